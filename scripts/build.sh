@@ -23,10 +23,10 @@ export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=time_macros CCA
 build=build/$kind
 # Configured again only when there is no build yet: afterwards Ninja does that itself when a CMake file changed.
 if [[ ! -f $build/build.ninja ]]; then
-  cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DSYNOD_SANITIZER="$sanitizer" >"build-$kind.log" 2>&1 || {
-    cat "build-$kind.log" >&2
+  mkdir -p "$build"
+  cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DSYNOD_SANITIZER="$sanitizer" >"$build/configure.log" 2>&1 || {
+    cat "$build/configure.log" >&2
     exit 1
   }
-  mv "build-$kind.log" "$build/configure.log"
 fi
 exec ninja -C "$build" -j "$(nproc)" "$@"
