@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Can the simulators fail? Builds deliberate bugs (tests/sim/mutants.txt) into them, one after the other, and prints how many seeds it takes to
+# Can the simulators fail? Builds deliberate bugs (tests/sim/mutants.txt) into them, one on each core, and prints how many seeds it takes to
 # find each. One that no seed finds is a failure, unless the list says why none can: then a test of its folder must find it.
 #   scripts/mutants.sh [--seeds N] [WORD...]    N: how many seeds each gets (default 400); only mutants whose name has one of the words
 set -euo pipefail

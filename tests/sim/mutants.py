@@ -4,12 +4,15 @@ A spoiled copy of one source file stands in a folder that the compiler searches 
 and linked before the libraries, so that the linker finds everything of that batch there.
 """
 import argparse
+import collections
+import concurrent.futures
 import json
 import os
 import re
 import shlex
 import subprocess
 import sys
+import tempfile
 import time
 
 
@@ -95,15 +98,21 @@ class Builder:
         return path
 
 
-def hunt(program, mutant, seeds):
-    """The seed that found it and what it said, or (None, "")."""
-    words = [program, "--seeds", str(seeds), "--until-failure"] + (["--brokers"] if mutant.file.startswith(OF_BROKERS) else [])
+def hunt(builder, thing, mutant, seeds):
+    """The seed that found it and what it said, or (None, ""). Raises ValueError if that seed fails without the mutant too."""
+    kind = ["--brokers"] if mutant.file.startswith(OF_BROKERS) else []
+    words = [builder.link(thing, "synod-sim"), *kind, "--seeds", str(seeds), "--until-failure"]
     try:
         said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=PATIENCE)
     except subprocess.TimeoutExpired:
         return None, f"no seed has failed in {PATIENCE} s"
     found = re.search(r"^seed (\d+): (.*)", said.stdout, re.M)
-    return (int(found.group(1)), found.group(2)) if found else (None, "")
+    if not found:
+        return None, ""
+    seed, why = found.groups()
+    if subprocess.run([os.path.join(builder.build, "bin", "synod-sim"), *kind, "--seed", seed], capture_output=True, check=False).returncode:
+        raise ValueError(f"seed {seed} fails without the mutant too")
+    return int(seed), why
 
 
 def hunt_cores(builder, thing, seeds):
@@ -133,43 +142,43 @@ def ask_test(builder, thing, mutant):
     return failed[0] if failed else re.findall(r"^\[ RUN      \] (\S+)", said.stdout, re.M)[-1]
 
 
+def judge(builder, mutant, seeds):
+    """("ok", "test" or "FAIL", what found it or why nothing did)."""
+    began, seed, why = time.monotonic(), None, ""
+    with tempfile.TemporaryDirectory(prefix="mutant-", dir=builder.build) as folder:
+        try:
+            thing = builder.compile(mutant, folder)
+            if not mutant.alone and builder.has("synod-sim", mutant.file):
+                seed, why = hunt(builder, thing, mutant, seeds)
+            if not mutant.alone and seed is None and mutant.file.startswith("coordinator/consensus/"):
+                seed, why = hunt_cores(builder, thing, seeds)
+            if seed is not None:
+                return "ok", f"seed {seed}, {time.monotonic() - began:.0f} s: {why[:100]}"
+            test = ask_test(builder, thing, mutant)
+        except (ValueError, subprocess.CalledProcessError) as e:
+            return "FAIL", str(e)
+    if test is None:
+        return "FAIL", why or f"survives {seeds} seeds and the tests"
+    return ("test", test) if mutant.alone else ("FAIL", f"{why or f'no seed of {seeds}'}, only {test}")
+
+
 def main():
     parser = argparse.ArgumentParser(prog="scripts/mutants.sh")
     parser.add_argument("root")
     parser.add_argument("--seeds", type=int, default=400)
     parser.add_argument("words", nargs="*")
     given = parser.parse_intermixed_args()
-    builder, found, only_tests, survive = Builder(given.root), 0, 0, 0
-    for number, mutant in enumerate(read_mutants(os.path.join(given.root, "tests", "sim", "mutants.txt"))):
-        if given.words and not any(word in mutant.name for word in given.words):
-            continue
-        folder, began, test = os.path.join(given.root, "build", "mutants", str(number)), time.monotonic(), None
-        try:
-            thing = builder.compile(mutant, folder)
-            seed, why = None, ""
-            if not mutant.alone and builder.has("synod-sim", mutant.file):
-                seed, why = hunt(builder.link(thing, "synod-sim"), mutant, given.seeds)
-            if not mutant.alone and seed is None and mutant.file.startswith("coordinator/consensus/"):
-                seed, why = hunt_cores(builder, thing, given.seeds)
-            if seed is None:
-                test = ask_test(builder, thing, mutant)
-        except (ValueError, subprocess.CalledProcessError) as e:
-            seed, why = None, str(e)
-        name = f"{mutant.name} ({mutant.breaks})"
-        if seed is not None:
-            found += 1
-            print(f"ok   {name}: seed {seed}, {time.monotonic() - began:.0f} s: {why[:100]}", flush=True)
-        elif test is not None and mutant.alone:
-            only_tests += 1
-            print(f"test {name}: {test}", flush=True)
-        elif test is not None:
-            survive += 1
-            print(f"FAIL {name}: no seed of {given.seeds}, only {test}", flush=True)
-        else:
-            survive += 1
-            print(f"FAIL {name}: {why or f'survives {given.seeds} seeds and the tests'}", flush=True)
-    print(f"{found} found by the simulators, {only_tests} by a test alone, {survive} survive")
-    return survive != 0
+    mutants = [mutant for mutant in read_mutants(os.path.join(given.root, "tests", "sim", "mutants.txt"))
+               if not given.words or any(word in mutant.name for word in given.words)]
+    if not mutants:
+        parser.error("no mutant has one of these words in its name")
+    builder, count = Builder(given.root), collections.Counter()
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        for mutant, (verdict, how) in zip(mutants, pool.map(lambda mutant: judge(builder, mutant, given.seeds), mutants)):
+            count[verdict] += 1
+            print(f"{verdict:4} {mutant.name} ({mutant.breaks}): {how}", flush=True)
+    print(f"{count['ok']} found by the simulators, {count['test']} by a test alone, {count['FAIL']} survive")
+    return count["FAIL"] != 0
 
 
 if __name__ == "__main__":
