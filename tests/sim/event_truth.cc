@@ -51,9 +51,25 @@ void TruthObserver::OnCommand(const statemachine::Command& command, const statem
   if (std::holds_alternative<statemachine::RaiseVersionOp>(command.operation)) truth_->RaiseVersion();
   if (state_->log_clock_us() < log_clock_us_) truth_->Violated("the log's clock went back (L5)");
   log_clock_us_ = state_->log_clock_us();
+  JudgeOwner(command, outcome);
   JudgeEphemerals(events);
   truth_->Observe(server_, events);
   next_->OnCommand(command, outcome, events);
+}
+
+// S2, S4: only the connection that has a session acts in its name, and number by number. Judged here, because a client
+// could tell only if the late command fell between two of its own.
+void TruthObserver::JudgeOwner(const statemachine::Command& command, const statemachine::Outcome& outcome) {
+  if (outcome.error != tree::Error::kOk || outcome.repeated || outcome.gap) return;
+  const auto* attach = std::get_if<statemachine::AttachSessionOp>(&command.operation);
+  if (attach != nullptr && outcome.grant.generation != attach->seen + 1)
+    truth_->Violated(absl::StrCat("a stale attach took session ", attach->session.value(), " (S4)"));
+  const sessions::Session* const session = state_->sessions().Find(command.session);
+  if (session == nullptr || session->closing()) return;
+  if (command.generation != session->generation())
+    truth_->Violated(absl::StrCat("an older owner wrote in the name of session ", command.session.value(), " (S4)"));
+  if (command.sequence != Sequence(0) && command.sequence != session->last_applied())
+    truth_->Violated(absl::StrCat("a write of session ", command.session.value(), " was done out of turn (S2)"));
 }
 
 // S1: they are made by sessions that live, and are gone when the session is.

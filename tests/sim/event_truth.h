@@ -108,6 +108,7 @@ class TruthObserver final : public statemachine::ApplyObserver {
   }
 
  private:
+  void JudgeOwner(const statemachine::Command& command, const statemachine::Outcome& outcome);
   void JudgeEphemerals(const std::vector<tree::Event>& events);
 
   const ServerId server_;

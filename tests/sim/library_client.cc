@@ -144,6 +144,13 @@ void LibraryClient::OnState(client::SessionState state) {
     loop_.Post([this] { NewSession(); });
 }
 
+std::optional<SimClient::SignOfLife> LibraryClient::ReliesOn() const {
+  const client::Session& session = session_->session();
+  const absl::Duration left = session.HeldUntil() - clock_.Monotonic();
+  if (left <= absl::ZeroDuration() || options_.grace > absl::ZeroDuration()) return std::nullopt;
+  return SignOfLife{SessionId(session.session_id()), (options_.timeout * 2 / 3 - left) * 1000 / pace_.clock_per_mille};
+}
+
 void LibraryClient::CloseSession() {
   closing_ = true;
   ++unanswered_;

@@ -21,6 +21,7 @@ class LibraryClient final : public SimClient {
   void GoAway(absl::Duration time) override;
   void Reset() override { session_->Reset(); }
   void Broken(const std::weak_ptr<void>& server) override { session_->Broken(server); }
+  std::optional<SignOfLife> ReliesOn() const override;
 
  private:
   bool MayAsk() const override;

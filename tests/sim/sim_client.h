@@ -53,6 +53,14 @@ class SimClient {
   // The server it is connected to crashed (its kernel resets the connection).
   virtual void Broken(const std::weak_ptr<void>& server) = 0;
 
+  // The sign of life by which it holds its session (S7).
+  struct SignOfLife {
+    SessionId session;
+    absl::Duration age;  // in true time
+  };
+  // nullopt: it holds none, or not by its timeout alone.
+  virtual std::optional<SignOfLife> ReliesOn() const { return std::nullopt; }
+
   absl::Duration timeout() const { return options_.timeout; }
   testing::RegisterHistory TakeHistory() { return std::move(history_); }
   // Sequential znodes this client was told it created, and how many it does not know about.

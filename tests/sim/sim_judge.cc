@@ -70,6 +70,19 @@ std::optional<std::string> JudgeTtl(const EventTruth& truth, const Clients& clie
   return std::nullopt;
 }
 
+std::optional<std::string> JudgeSignsOfLife(const std::map<SessionId, absl::Duration>& silences,
+                                            const Clients& clients) {
+  constexpr absl::Duration kRounding = absl::Microseconds(2);  // the leader counts in whole ones
+  for (size_t i = 0; i < clients.size(); ++i) {
+    const std::optional<SimClient::SignOfLife> sign = clients[i]->ReliesOn();
+    const auto silence = sign ? silences.find(sign->session) : silences.end();
+    if (silence == silences.end() || silence->second <= sign->age + kRounding) continue;
+    return absl::StrCat("client ", i, " counts its timeout from ", absl::FormatDuration(silence->second - sign->age),
+                        " later than the leader does (S6, S7)");
+  }
+  return std::nullopt;
+}
+
 std::optional<std::string> JudgeHistory(const testing::RegisterHistory& history, bool verbose) {
   testing::LinearizabilityResult result = testing::CheckLinearizable(history);
   if (result.verdict == testing::LinearizabilityResult::Verdict::kLinearizable) return std::nullopt;

@@ -1,6 +1,7 @@
-// What must be true of an ensemble that has come to rest, and of what its clients were told.
+// What must be true of an ensemble, once it has come to rest unless said otherwise, and of what its clients were told.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,5 +26,10 @@ std::optional<std::string> JudgeEphemerals(const statemachine::StateMachine& sta
 // L5: no TTL znode ended before its time, as the fastest clock may count it.
 std::optional<std::string> JudgeTtl(const EventTruth& truth, const Clients& clients, uint32_t time_per_mille);
 std::optional<std::string> JudgeHistory(const testing::RegisterHistory& history, bool verbose);
+// S6, S7, at any time: the leader, with these `silences` (SimServer::Silences), has heard of each session no earlier
+// than its client believes. Waiting for an expiry would miss every error smaller than the third of the timeout that
+// clients keep in hand.
+std::optional<std::string> JudgeSignsOfLife(const std::map<SessionId, absl::Duration>& silences,
+                                            const Clients& clients);
 
 }  // namespace synod::sim

@@ -22,7 +22,7 @@
 namespace synod::sim {
 namespace {
 
-constexpr uint64_t kBoundsEvery = 200;                        // events
+constexpr uint64_t kCostlyChecksEvery = 200;                  // events
 constexpr absl::Duration kLivenessPhase = absl::Seconds(20);  // a client may just have left for half of it
 
 class Ensemble {
@@ -42,7 +42,7 @@ class Ensemble {
     for (const ServerOptions& server : scenario_.servers) {
       cast_.servers.push_back(
           std::make_unique<SimServer>(&world_, &network_, &invariants_, &truth_, ServerId(cast_.servers.size() + 1),
-                                      server, [this](SimServer* of, Moment moment) { faults_.OnMoment(of, moment); }));
+                                      server, [this](SimServer* of, Moment moment) { OnMoment(of, moment); }));
     }
     const PickServer pick = [this](Random* random) {
       return cast_.servers[random->Below(cast_.servers.size())]->endpoint();
@@ -108,13 +108,29 @@ class Ensemble {
       for (auto& server : cast_.servers) {
         if (server->fatal()) return Fail(*server->fatal());
       }
-      if (++steps_ % kBoundsEvery == 0) CheckBounds();
+      if (++steps_ % kCostlyChecksEvery == 0) {
+        CheckBounds();
+        CheckSignsOfLife();
+      }
       faults_.LookAfter();
       if (options_.verbose) TellLeaders();
       if (done != nullptr && ++since_check >= 200) {
         since_check = 0;
         if (done()) return;
       }
+    }
+  }
+
+  void OnMoment(SimServer* server, Moment moment) {
+    if (moment == Moment::kElection) last_led_term_ = std::max(last_led_term_, server->node()->term());
+    faults_.OnMoment(server, moment);
+  }
+
+  // An earlier leader may not know yet that it is none, and can end no session any more.
+  void CheckSignsOfLife() {
+    for (const auto& server : cast_.servers) {
+      if (!server->up() || !server->node()->leading() || server->node()->term() != last_led_term_) continue;
+      if (const std::optional<std::string> wrong = JudgeSignsOfLife(server->Silences(), cast_.clients)) Fail(*wrong);
     }
   }
 
@@ -285,6 +301,7 @@ class Ensemble {
   FaultPlan plan_;
   EnsembleFaults faults_;
   std::map<ServerId, Term> told_;
+  Term last_led_term_;
   uint64_t steps_ = 0;
   std::string failure_;
 };

@@ -416,6 +416,15 @@ std::string SimServer::BeyondBounds() const {
   return absl::StrCat("server ", id_.value(), " queues ", queued, " bytes of commands, of ", most, " (L11)");
 }
 
+std::map<SessionId, absl::Duration> SimServer::Silences() const {
+  std::map<SessionId, absl::Duration> silences;
+  for (const service::SessionStatus& status : parts_->service->Sessions()) {
+    if (status.expires_in == absl::InfiniteDuration()) continue;
+    silences[status.session] = (status.timeout - status.expires_in) * 1000 / pace_.clock_per_mille;
+  }
+  return silences;
+}
+
 std::string SimServer::Leftovers() const {
   const service::ServiceStats stats = parts_->service->Stats();
   if (stats.outstanding + stats.outstanding_bytes + stats.pending_syncs + stats.paused_connections == 0) return "";

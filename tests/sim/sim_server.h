@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -105,6 +106,9 @@ class SimServer {
   std::string Leftovers() const;
   // L11: what it holds beyond the bounds of its queues; empty: nothing. REQUIRES up.
   std::string BeyondBounds() const;
+  // As the leader: for how long it has heard nothing of each session, in true time and up to its timeout. Empty if it
+  // expires none. REQUIRES up.
+  std::map<SessionId, absl::Duration> Silences() const;
   // A fatal stop (D12, D13) that no injected fault explains.
   const std::optional<std::string>& fatal() const { return fatal_; }
 

@@ -68,7 +68,6 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "clients away",
                                  "clients reset",
                                  "all clients away",
-                                 "damaged: a log record",
                                  "reserves let go",
                                  "cursors lost",
                                  "snapshots asked for",

@@ -207,9 +207,15 @@ class RandomEnsemble {
     TestServer& receiver = *servers_[to.value()];
     bool ok = sender.running() && receiver.running() && !cut_.contains(from) && !cut_.contains(to) &&
               !random_.OneIn(5) && sender.snapshot().index > LogIndex(0);
-    if (ok) receiver.Install(sender.snapshot());
+    if (ok) Install(receiver, sender);
     if (sender.running()) sender.core().SnapshotSendEnded(to, ok);
     if (sender.running() && sender.snapshot().index == LogIndex(0)) sender.TakeSnapshot(5);
+  }
+
+  void Install(TestServer& receiver, const TestServer& sender) {
+    const LogEnd before = receiver.core().Status().vote_end;
+    receiver.Install(sender.snapshot());
+    if (receiver.core().Status().vote_end < before) broken_ = "an install lowered the end that a server votes by (D9)";
   }
 
   void SyncStep(TestServer& server) {
@@ -320,7 +326,7 @@ class RandomEnsemble {
     for (auto& [id, peer] : servers_) {
       if (peer.get() == &server) continue;
       if (server.RepairFrom(*peer, index)) return;
-      if (peer->snapshot().index >= index) return server.Install(peer->snapshot());
+      if (peer->snapshot().index >= index) return Install(server, *peer);
     }
   }
 
