@@ -1,5 +1,6 @@
 // Forming, joining and keeping the ensemble together.
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -112,8 +113,6 @@ void Node::KeepMembership() {
       core_->AddGuest(hello.identity);
   }
   RaiseVersion();
-  // L6: whoever would join before the version is raised was not asked whether it knows it.
-  if (raise_proposed_ > deps_.state_machine->version_in_force()) return;
   std::optional<consensus::MembershipChange> change = members_.Next(core_->Status(), core_->configuration());
   if (!change) return;
   if (core_->ProposeMembership(*change) == consensus::ProposeResult::kAccepted) {
@@ -149,12 +148,16 @@ void Node::JudgeDigests() {
   }
 }
 
-// L6: only when every voter and learner has reported that it knows the version.
+// L6: only when every voter and learner has reported that it knows the version. One that lost its disk is for a while
+// only among the seeds (D10), and must not come back to a log that it cannot read.
 void Node::RaiseVersion() {
+  std::set<ServerId> others;
+  for (const consensus::Member& member : core_->configuration().members) others.insert(member.identity.server);
+  for (const Seed& seed : config_.seeds) others.insert(seed.server);
+  others.erase(self());
   uint32_t version = deps_.state_machine->version_known();
-  for (const consensus::Member& member : core_->configuration().members) {
-    if (member.identity.server == self()) continue;
-    auto known = versions_known_.find(member.identity.server);
+  for (const ServerId server : others) {
+    auto known = versions_known_.find(server);
     if (known == versions_known_.end()) return;
     version = std::min(version, known->second);
   }

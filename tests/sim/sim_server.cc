@@ -221,8 +221,6 @@ void SimServer::Build() {
   start.ensemble = parts.directory->ensemble();
   start.empty = start.ensemble.value() == 0;
   start.wiped = parts.directory->was_wiped();
-  new_storage_ = start.empty || start.wiped;
-  joined_at_ = LogIndex(0);
   start.recovered = parts.log->recovered();
   counts_["records to repair"] += start.recovered.damaged.size();
   invariants_->Restarted(config.core.self, parts.state_machine->applied_index());
@@ -241,7 +239,7 @@ void SimServer::Build() {
 uint32_t SimServer::VersionOfProgram() {
   constexpr uint32_t kOld = statemachine::kVersionKnown, kNew = kOld + 1;
   if (options_.upgrade_at == absl::ZeroDuration()) return kOld;
-  if (world_->now() >= options_.upgrade_at || upgraded_) return kNew;
+  if (world_->now() >= options_.upgrade_at) return kNew;
   world_->At(options_.upgrade_at - world_->now(), [this, life = incarnation()] {
     if (!life.expired() && !paused()) StopInOrder();
   });
@@ -294,10 +292,6 @@ node::NodeDependencies SimServer::NodeParts(Parts& parts) {
       invariants_->Installed(identity, parts_->state_machine->applied_index());
     }
     invariants_->Observe(identity, core, output);
-    // From that entry on the others must have asked it before they raise the version.
-    if (joined_at_ == LogIndex(0) && output.configuration && output.configuration->IsMember(identity))
-      joined_at_ = core.Status().last;
-    if (joined_at_ > LogIndex(0) && parts_->state_machine->applied_index() >= joined_at_) new_storage_ = false;
     // What it is and knows: runs of one seed must agree on it.
     world_->MixIntoTrace(core.term().value() ^ (parts_->state_machine->digest() << 1));
     TellMoments(output);
@@ -366,11 +360,6 @@ void SimServer::Fail(const absl::Status& why) {
     vanished_ = true;
     return;
   }
-  // Its disk was new when the others raised the version: they did not know of it, and the operator does as it says.
-  if (new_storage_ && absl::StrContains(why.message(), "install the newer release here")) {
-    upgraded_ = vanished_ = true;
-    return;
-  }
   if (!fatal_) fatal_ = absl::StrCat("server ", id_.value(), ": ", why.ToString());
 }
 
@@ -407,6 +396,8 @@ RunCounts SimServer::Counts() const {
 }
 
 std::string SimServer::BeyondBounds() const {
+  if (const size_t past = parts_->state_machine->window().bytes(); past > options_.watch_window_bytes)
+    return absl::StrCat("server ", id_.value(), " keeps ", past, " bytes of past events (W3)");
   // Clients are refused at the bound; each follower may send what it has credit for, and one command beyond.
   constexpr uint64_t kCommandBytes = 4'000;
   const node::NodeConfig& config = options_.node;

@@ -104,7 +104,7 @@ class SimServer {
   RunCounts Counts() const;
   // What it holds of requests though every client has its answer; empty: nothing.
   std::string Leftovers() const;
-  // L11: what it holds beyond the bounds of its queues; empty: nothing. REQUIRES up.
+  // L11, W3: what it holds beyond the bounds of its queue and of its window of events; empty: nothing. REQUIRES up.
   std::string BeyondBounds() const;
   // As the leader: for how long it has heard nothing of each session, in true time and up to its timeout. Empty if it
   // expires none. REQUIRES up.
@@ -161,12 +161,9 @@ class SimServer {
   bool sync_fails_ = false;    // is to fail, or did, since the last start
   bool lost_segment_ = false;  // of its log, since it last opened its disks
   std::unique_ptr<Parts> parts_;
-  bool new_storage_ = false;  // and in no configuration yet
-  LogIndex joined_at_;        // or later: the entry whose configuration has it
-  bool upgraded_ = false;     // before its time
-  ServerDisks::Log log_;      // of the incarnation that ended last, or runs
-  LogIndex synced_;           // when it last looked at its disk
-  bool installed_ = false;    // a snapshot went live since the last Output
+  ServerDisks::Log log_;    // of the incarnation that ended last, or runs
+  LogIndex synced_;         // when it last looked at its disk
+  bool installed_ = false;  // a snapshot went live since the last Output
   int64_t wall_jump_ms_ = 0;
   RunCounts counts_;  // of the lives that ended
   std::optional<std::string> fatal_;

@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -370,12 +369,12 @@ TEST_F(NodeTest, ADamagedEntryIsCoveredByAPeersSnapshotWithoutALeader) {
   Lead();
 }
 
-// R51 (ZooKeeper-4766): where each election wrote the whole tree, four of them took minutes.
 TEST_F(NodeTest, WhatWasFoundAtTheStartIsNotedAsSynced) {  // D3: or its last record, once rotten, would pass for torn
   Run(absl::Milliseconds(100));
   EXPECT_EQ(log_.marks, 1);
 }
 
+// R51 (ZooKeeper-4766): where each election wrote the whole tree, four of them took minutes.
 TEST_F(NodeTest, AnElectionWritesNoSnapshot) {
   Up(2);
   Up(3);
@@ -415,44 +414,34 @@ TEST_F(NodeTest, TheVersionRisesOnlyWhenEveryMemberKnowsIt) {
   EXPECT_EQ(state_.commands, std::vector<std::string>{"raise 2"});
 }
 
-// L6: who joins then was not asked whether it knows the new one.
-TEST_F(NodeTest, NobodyJoinsWhileTheVersionIsBeingRaised) {
+// L6, D10: between the removal of its old storage and the addition of its new one it is no member.
+TEST_F(NodeTest, TheVersionWaitsForAServerThatLostItsDisk) {
   state_.known = 2;
   Up(2);
-  Up(3);
   Lead();
-  interfaces::DigestReport report;
-  report.state_machine_version_known = 2;
-  Say(2, report);
-  Say(3, report);
-  // Server 3 lost its disk and is back with a new one, to which the leader sends everything.
   interfaces::PeerHello hello;
   hello.identity = {ServerId(3), StorageId(999)};
   hello.ensemble = EnsembleId(7);
   hello.empty = false;
-  const auto changes_after = [&](absl::Duration time) {
-    for (const absl::Duration end = executor_.now() + time; executor_.now() < end;) {
-      Run(absl::Milliseconds(10));
-      log_.FinishSync();
-      for (auto& [to, message] : transport_.Take<consensus::Message>()) {
-        Answer(message);
-        consensus::Message reply = From(3, MessageType::kAppendReply, message.term);
-        reply.from = hello.identity;
-        reply.match = log_.entries.back().index;
-        node_->OnPeerMessage(hello.identity, std::move(reply));
-      }
-    }
-    return std::count_if(log_.entries.begin(), log_.entries.end(), [](const consensus::Entry& entry) {
-      return entry.type == consensus::EntryType::kConfiguration;
-    });
-  };
-  const auto before = changes_after(absl::Seconds(1));
-  ASSERT_EQ(state_.commands, std::vector<std::string>{"raise 2"}) << "and not yet in force";
-  node_->OnPeerDown(ServerId(3));
   node_->OnPeerUp(hello);
-  EXPECT_EQ(changes_after(absl::Seconds(3)), before);
-  state_.in_force = 2;
-  EXPECT_GT(changes_after(absl::Seconds(3)), before);
+  interfaces::DigestReport report;
+  report.state_machine_version_known = 1;
+  node_->OnPeerMessage(hello.identity, report);
+  report.state_machine_version_known = 2;
+  Say(2, report);
+  for (int i = 0; i < 100; ++i) {
+    Run(absl::Milliseconds(10));
+    log_.FinishSync();
+    for (auto& [to, message] : transport_.Take<consensus::Message>()) {
+      Answer(message);
+      consensus::Message reply = From(3, MessageType::kAppendReply, message.term);
+      reply.from = hello.identity;
+      reply.match = log_.entries.back().index;
+      node_->OnPeerMessage(hello.identity, std::move(reply));
+    }
+  }
+  EXPECT_TRUE(node_->Status().configuration.IsVoter(hello.identity));
+  EXPECT_TRUE(state_.commands.empty());
 }
 
 }  // namespace

@@ -143,7 +143,7 @@ class ToyState final : public interfaces::StateMachine {
   uint64_t log_clock_us() const override { return 0; }
   uint64_t digest() const override { return 0; }
   uint32_t digest_version() const override { return 1; }
-  uint32_t version_in_force() const override { return in_force; }
+  uint32_t version_in_force() const override { return 1; }
   uint32_t version_known() const override { return known; }
   interfaces::SnapshotMeta CloseSnapshot() override { return {}; }
   bool WriteClosed(absl::Duration, std::vector<interfaces::SnapshotRecord>*) override { return true; }
@@ -161,7 +161,6 @@ class ToyState final : public interfaces::StateMachine {
 
   LogIndex applied;
   uint32_t known = 1;
-  uint32_t in_force = 1;
   interfaces::Shortage shortage = interfaces::Shortage::kNone;  // at the last AdmitCommand
   std::vector<std::string> commands;
 };
