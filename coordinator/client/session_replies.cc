@@ -119,7 +119,7 @@ void Session::OnEvent(const v1::WatchEvent& event) {
 
 void Session::OnPong(const v1::Pong& pong, absl::Duration now) {
   last_zxid_ = std::max(last_zxid_, pong.zxid());
-  watches_.ShownUpTo(pong.zxid());
+  if (pong.zxid() != 0) watches_.ShownUpTo(pong.zxid());
   while (!pings_.empty() && pings_.front().number <= pong.ping()) {
     // An answer to a later ping answers the earlier ones too.
     answered_ping_sent_at_ = std::max(answered_ping_sent_at_, pings_.front().sent_at);

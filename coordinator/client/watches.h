@@ -25,8 +25,8 @@ namespace synod::client {
 // repetition that nobody hears.
 //
 // Catching up. After a reconnect events of one watch come because another one asked for them, while the server may have
-// yet to say that this one's are lost. So until the first reply or pong a watch that breaks off again asks from where
-// it asked before.
+// yet to say that this one's are lost. So until the first reply, or pong with a zxid, a watch that breaks off again
+// asks from where it asked before.
 class Watches {
  public:
   using SharedCallback = std::shared_ptr<WatchCallback>;

@@ -23,7 +23,7 @@ class Connection {
   // In the order of the requests.
   virtual void OnReply(Reply reply) = 0;
   virtual void OnNotification(const Notification& notification) = 0;
-  // The answer to Ping; `zxid` as in a read's reply.
+  // The answer to Ping; `zxid` as in a read's reply, or 0 while its watches are still told what they missed.
   virtual void OnPong(uint64_t ping, Zxid zxid) = 0;
   // Send what was given before, then close. The last call; the service has forgotten the connection already.
   virtual void OnClose(CloseReason reason, std::string_view message) = 0;

@@ -61,11 +61,6 @@ void Service::Impl::EndRearm(Link* link) {
     Notify(link, {NotificationType::kEventsLost, path, applied, statemachine::Cursor::kAll});
   }
   if (!Rearm(link, rearming->sets)) return;
-  for (uint64_t ping : rearming->pings) {
-    ++stats.pongs;
-    ++stats.packets_sent;
-    link->door->OnPong(ping, applied);
-  }
   Advance(link);
   UpdateFlow(link);
 }

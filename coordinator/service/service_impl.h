@@ -29,13 +29,12 @@
 namespace synod::service {
 
 // A connection whose watches are still to be told of the past. Until the end is reached the session is answered nothing
-// and none of its watches is live (W2).
+// but its pings, and none of its watches is live (W2).
 struct Rearming {
   Rearming(std::vector<WatchSet> past, std::vector<WatchSet> all) : replay(std::move(past)), sets(std::move(all)) {}
 
   WatchReplay replay;
-  std::vector<WatchSet> sets;   // all that are to be set
-  std::vector<uint64_t> pings;  // to be answered then
+  std::vector<WatchSet> sets;  // all that are to be set
 };
 
 // One client connection.

@@ -189,13 +189,10 @@ void Service::Impl::OnAck(ServerId from, const LivenessAck& ack) {
   for (const Liveness::Pong& pong : pongs) {
     Link* link = ServingLink(pong.session);
     if (link == nullptr) continue;
-    if (link->rearming) {
-      link->rearming->pings.push_back(pong.ping);
-      continue;
-    }
     ++stats.pongs;
     ++stats.packets_sent;
-    link->door->OnPong(pong.ping, deps.state_machine->last_zxid());
+    // A zxid would say that all events up to it were told.
+    link->door->OnPong(pong.ping, link->rearming ? Zxid(0) : deps.state_machine->last_zxid());
   }
 }
 

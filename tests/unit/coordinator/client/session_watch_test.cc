@@ -130,6 +130,15 @@ TEST_F(SessionWatchTest, ABreakWhileCatchingUpAsksFromTheSamePlaceAgain) {  // W
   EXPECT_THAT(Reconnect(), ElementsAre("/t 90-all", "/t/x 90-all"));
 }
 
+TEST_F(SessionWatchTest, APongWithoutAZxidDoesNotEndTheCatchUp) {  // W3
+  WatchTree(10);
+  Reconnect();
+  const uint64_t ping = Sent().ping();
+  Event(kChanged, "/t/a", 11, 0);
+  Pong(ping, 0);
+  EXPECT_THAT(Reconnect(), ElementsAre("/t 10-all"));
+}
+
 TEST_F(SessionWatchTest, EachWatchGoesOnFromItsOwnLastEvent) {  // W3: an event says nothing of other watches
   Make();
   Open();

@@ -165,7 +165,10 @@ class FakeDoor final : public Connection {
     Log(absl::StrCat(TypeName(n.type), " ", n.path));
     notifications.push_back(n);
   }
-  void OnPong(uint64_t ping, Zxid) override { Log(absl::StrCat("pong ", ping)); }
+  void OnPong(uint64_t ping, Zxid zxid) override {
+    Log(absl::StrCat("pong ", ping));
+    pong_zxid = zxid;
+  }
   void OnClose(CloseReason reason, std::string_view) override {
     SYNOD_CHECK(!closed) << "closed twice";
     Log(absl::StrCat("close: ", std::string(CloseReasonName(reason))));
@@ -188,6 +191,7 @@ class FakeDoor final : public Connection {
   std::vector<Reply> replies;
   std::vector<Notification> notifications;
   std::optional<CloseReason> closed;
+  std::optional<Zxid> pong_zxid;  // of the last one
   bool paused = false;
   bool room_for_replay = true;
   std::vector<std::string> log;

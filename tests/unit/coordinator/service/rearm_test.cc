@@ -107,8 +107,6 @@ TEST(Rearm, LongPastComesInSlicesAndNothingOvertakesIt) {
   for (int i = 1; i < kChanges; ++i) w.ApplyOther(Set("/" + pad, "x"));
   FakeDoor& next = Reattach(&w, door, {{"/", kTreeKind, seen}, {"/" + pad, WatchKind::kData, w.Now()}});
   w.Submit(next, {Read(1, Exists{"/" + pad}), Write(1, Create("/mine"))});
-  w.service.Ping(next.id, 9);
-  for (const LivenessReport& report : w.Reports()) w.Acknowledge(report);
   int slices = 1;
   size_t before = 0;
   bool changed = false;
@@ -133,9 +131,35 @@ TEST(Rearm, LongPastComesInSlicesAndNothingOvertakesIt) {
   w.ApplyAll();
   std::vector<std::string> log = next.Take();
   ASSERT_GT(log.size(), kChanges + 2u);
-  // Behind the past: the one-shot watch, which is due by then, the pong, and what was asked.
+  // Behind the past: the one-shot watch, which is due by then, and what was asked.
   std::vector<std::string> tail(log.begin() + kChanges + 2, log.end());
-  EXPECT_THAT(tail, ElementsAre("changed /" + pad, "pong 9", "reply 1 Ok", "created /mine", "reply 1 Ok"));
+  EXPECT_THAT(tail, ElementsAre("changed /" + pad, "reply 1 Ok", "created /mine", "reply 1 Ok"));
+}
+
+// S7, W3: or who has much to catch up with takes its session for lost, and gives its locks up.
+TEST(Rearm, PingsAreAnsweredDuringALongPastAndCoverNoneOfIt) {
+  World w;
+  w.Follow(2);
+  FakeDoor& door = w.Connect();
+  w.AdvanceAcknowledged(absl::Seconds(1));
+  const Cursor seen = w.Now();
+  const std::string path = "/" + std::string(180, 'p');
+  constexpr size_t kChanges = 5000;
+  w.ApplyOther(Create(path));
+  for (size_t i = 1; i < kChanges; ++i) w.ApplyOther(Set(path, "x"));
+  FakeDoor& next = Reattach(&w, door, {{"/", kTreeKind, seen}});
+  next.room_for_replay = false;
+  w.service.Ping(next.id, 1);
+  w.AdvanceAcknowledged(absl::Seconds(1));
+  ASSERT_LT(next.notifications.size(), kChanges);
+  EXPECT_EQ(next.pong_zxid, Zxid(0));
+
+  next.room_for_replay = true;
+  w.service.ContinueReplay(next.id);
+  w.loop.Run();
+  w.service.Ping(next.id, 2);
+  w.AdvanceAcknowledged(absl::Seconds(1));
+  EXPECT_EQ(next.pong_zxid, w.Now().zxid);
 }
 
 // Else a client that was away for long is cut off as too slow whenever it comes back.
