@@ -93,14 +93,18 @@ class Opener {
     return absl::OkStatus();
   }
 
+  // Then nobody can lead, and give this server what it lost.
+  bool OnlyVoter() const {
+    return std::none_of(config_.seeds.begin(), config_.seeds.end(), [this](const node::Seed& seed) {
+      return seed.server != config_.id && seed.role == consensus::MemberRole::kVoter;
+    });
+  }
+
   absl::Status StartOver(const absl::Status& damage) {
     std::string what = damage.ok() ? absl::StrCat("this server's data was lost in part: ",
                                                   absl::StrJoin(disk_.directory->notes(), "; "))
                                    : absl::StrCat("the snapshot is damaged: ", damage.message());
-    bool others = std::any_of(config_.seeds.begin(), config_.seeds.end(), [this](const node::Seed& seed) {
-      return seed.server != config_.id && seed.role == consensus::MemberRole::kVoter;
-    });
-    if (!others && !config_.form_without_peers) {
+    if (OnlyVoter() && !config_.form_without_peers) {
       return absl::FailedPreconditionError(
           absl::StrCat(what, ". There is no other server to get it from. Restore ", config_.data_dir,
                        "/synod from a backup, or give all data up: set formWithoutPeers=true for one start"));
@@ -145,8 +149,8 @@ class Opener {
                          : scan.status();
     if (absl::IsDataLoss(log.status())) {
       return absl::DataLossError(
-          config_.seeds.size() < 2
-              ? absl::StrCat(log.status().message(), ". Restore the file: there is no other server that has it")
+          OnlyVoter()
+              ? absl::StrCat(log.status().message(), ". Restore the file: there is no other voter to get it from")
               : absl::StrCat(log.status().message(), ". Restore the file, or move ", directory.log_directory(),
                              " away and start again: this server then gets everything from the others"));
     }

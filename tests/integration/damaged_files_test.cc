@@ -1,5 +1,6 @@
 // Every file of a data directory damaged in every way that a disk or a hand damages files, one at a time: a server that
 // opens it has all it had, or says exactly what must be repaired, or refuses and names the file (D1, D5, D6, D10).
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -11,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -72,13 +74,17 @@ consensus::Configuration Members() {
 
 // What a server has open, with the threads it needs for that.
 struct Opened {
-  // `seed`: of the storage id of a server that starts over.
-  explicit Opened(const std::string& directory, uint64_t seed = 1) : random(seed) {
+  // `seed`: of the storage id of a server that starts over. `others`: what its configuration file calls its peers.
+  explicit Opened(const std::string& directory, uint64_t seed = 1,
+                  consensus::MemberRole others = consensus::MemberRole::kVoter)
+      : random(seed) {
     ServerConfig config;
     config.id = ServerId(1);
     config.data_dir = config.data_log_dir = directory;
-    for (const consensus::Member& member : Members().members)
-      config.seeds.push_back({member.identity.server, member.role, member.address});
+    for (const consensus::Member& member : Members().members) {
+      const ServerId id = member.identity.server;
+      config.seeds.push_back({id, id == config.id ? member.role : others, member.address});
+    }
     config.log_segment_bytes = kSegmentBytes;
     config.log_retain_bytes = 0;
     config.disk_reserve_bytes = 4096;
@@ -318,11 +324,13 @@ class DamagedFiles : public testing::Test {
     }
     Opened again(Damaged(), 2);
     if (!again.status.ok() || again.disk.directory->was_wiped()) return;
+    ++restarted_;
     const statemachine::StateMachine& state = *again.disk.state_machine;
     EXPECT_EQ(state.ComputeDigest(), digests[state.applied_index()]) << "at " << state.applied_index().value();
   }
 
   size_t good_ = 0, refused_ = 0;  // snapshots that were sent from damaged files
+  size_t restarted_ = 0;           // on them, with a state
 
   files::path root_;
   Had had_;
@@ -334,6 +342,25 @@ TEST_F(DamagedFiles, OneDamagedFileIsMendedOrNamedAndNeverBelieved) {
   const std::vector<std::string> names = FilesBelow("");
   for (const std::string& name : names) TryAll(name);
   EXPECT_GT(tried_, names.size() * std::min(FlipsOf(kSmall), uint64_t{100}));
+}
+
+TEST_F(DamagedFiles, TheOnlyVoterIsNotAdvisedToGiveItsLogUp) {
+  const auto advice = [&](consensus::MemberRole others) {
+    files::remove_all(Damaged());
+    std::set<files::path> segments;
+    {
+      Opened server(Damaged(), 1, others);
+      SYNOD_CHECK(server.status.ok()) << server.status.ToString();
+      server.Write(kLast);
+      for (const auto& file : files::directory_iterator(server.disk.directory->log_directory())) {
+        if (file.path().extension() == ".log") segments.insert(file.path());
+      }
+    }
+    files::remove(*segments.rbegin());
+    return Opened(Damaged(), 2, others).status.ToString();
+  };
+  EXPECT_THAT(advice(consensus::MemberRole::kVoter), testing::HasSubstr("gets everything from the others"));
+  EXPECT_THAT(advice(consensus::MemberRole::kLearner), testing::HasSubstr("there is no other voter"));
 }
 
 TEST_F(DamagedFiles, WhatRotsUnderARunningServerIsNeitherSentNorBuiltUpon) {
@@ -354,6 +381,7 @@ TEST_F(DamagedFiles, WhatRotsUnderARunningServerIsNeitherSentNorBuiltUpon) {
   }
   EXPECT_GT(refused_, 0u) << "no damage was ever met";
   EXPECT_GT(good_, 0u);
+  EXPECT_GT(restarted_, 0u);
 }
 
 }  // namespace
