@@ -1,5 +1,6 @@
 #include "tests/sim/apart.h"
 
+#include <sanitizer/lsan_interface.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -20,6 +21,15 @@ namespace {
 void Tell(FILE* out, const RunResult& result) {
   for (const auto& [name, count] : result.counts) std::fprintf(out, "count %lu %s\n", count, name.c_str());
   std::fprintf(out, "trace %lu\nfailure%s", result.trace, result.failure.c_str());
+}
+
+// The sanitizer does not look by itself when a process ends by _exit.
+bool Leaked() {
+#ifdef __SANITIZE_ADDRESS__
+  return __lsan_do_recoverable_leak_check() != 0;
+#else
+  return false;
+#endif
 }
 
 std::string ReadAll(int from) {
@@ -64,7 +74,9 @@ RunResult RunApart(const RunFunction& run, const RunOptions& options) {
       std::fprintf(out, "fault %d\n", number);
       std::fflush(out);
     };
-    Tell(out, run(told));
+    RunResult result = run(told);
+    if (result.failure.empty() && Leaked()) result.failure = "memory was leaked";
+    Tell(out, result);
     std::fflush(nullptr);
     _exit(0);
   }
