@@ -35,7 +35,7 @@ void EnsembleFaults::DrawKinds() {
       {&F::SlowDown, 1},       {&F::TransferAway, 1},   {&F::TakeSnapshot, 1},
       {&F::SendClientAway, 2}, {&F::ResetClient, 2},    {&F::LoseClients, 2},
       {&F::Partition, 4},      {&F::Flap, 1},           {&F::ResetPeers, 2},
-      {&F::ChangeWeather, 2},  {&F::WipeAny, disks},    {&F::SpoilAny, 2 * disks},
+      {&F::ChangeWeather, 2},  {&F::WipeAny, disks},    {&F::SpoilAny, 3 * disks},
       {&F::FailSync, 1},       {&F::FillDisk, 2},       {&F::JumpClock, 1},
   };
   for (const Kind& kind : all) {
@@ -350,7 +350,7 @@ void EnsembleFaults::SpoilAny() {
   if (cast_->voters < 3 || fragile_ != nullptr) return;
   SimServer& server = Any();
   if (!server.up()) return;
-  const auto damage = dice_.OneIn(2) || !healthy ? Damage::kLogRecord : static_cast<Damage>(dice_.Below(kDamages));
+  const auto damage = dice_.OneIn(4) || !healthy ? Damage::kLogRecord : static_cast<Damage>(dice_.Below(kDamages));
   const uint64_t down_ms = dice_.Between(20, 300);
   Stop(server, down_ms, Death::kKill);
   if (!server.Spoil(damage)) return;
