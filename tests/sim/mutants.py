@@ -120,7 +120,7 @@ def hunt_cores(builder, thing, seeds):
     words = [builder.link(thing, "consensus_test"), "--gtest_filter=RandomEnsemble.*"]
     try:
         said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=PATIENCE, cwd=builder.build,
-                              env={**os.environ, "SYNOD_SEEDS": str(100 * seeds)})
+                              env={**os.environ, "SYNOD_SEEDS": str(seeds)})
     except subprocess.TimeoutExpired:
         return None, f"no seed has failed in {PATIENCE} s"
     found = re.search(r"SYNOD_SEED=(\d+)", said.stdout + said.stderr)
@@ -148,10 +148,14 @@ def judge(builder, mutant, seeds):
     with tempfile.TemporaryDirectory(prefix="mutant-", dir=builder.build) as folder:
         try:
             thing = builder.compile(mutant, folder)
-            if not mutant.alone and builder.has("synod-sim", mutant.file):
+            of_cores = not mutant.alone and mutant.file.startswith("coordinator/consensus/")
+            # The cheapest search first.
+            if of_cores:
+                seed, why = hunt_cores(builder, thing, 5 * seeds)
+            if seed is None and not mutant.alone and builder.has("synod-sim", mutant.file):
                 seed, why = hunt(builder, thing, mutant, seeds)
-            if not mutant.alone and seed is None and mutant.file.startswith("coordinator/consensus/"):
-                seed, why = hunt_cores(builder, thing, seeds)
+            if seed is None and of_cores:
+                seed, why = hunt_cores(builder, thing, 100 * seeds)
             if seed is not None:
                 return "ok", f"seed {seed}, {time.monotonic() - began:.0f} s: {why[:100]}"
             test = ask_test(builder, thing, mutant)

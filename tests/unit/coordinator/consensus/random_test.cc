@@ -56,7 +56,7 @@ class RandomEnsemble {
         DeliverOne();
         break;
       case Event::kTick:
-        if (server.running()) server.core().Tick();
+        if (server.running()) Tick(server);
         break;
       case Event::kSync:
         SyncStep(server);
@@ -83,7 +83,7 @@ class RandomEnsemble {
     for (int round = 0; round < 600; ++round) {
       for (auto& [id, server] : servers_) {
         if (!server->running()) server->Start();
-        server->core().Tick();
+        Tick(*server);
         Repair(*server);
         SyncStep(*server);
         Settle();
@@ -196,8 +196,24 @@ class RandomEnsemble {
     if (lost || cut_.contains(message.from.server) || cut_.contains(message.to)) return;
     TestServer& to = *servers_[message.to.value()];
     if (!to.running()) return;
-    to.core().Step(std::move(message));
+    Deliver(message, to.core());
     Settle();
+  }
+
+  void Deliver(const Message& message, Core& to) {
+    const ServerId leader = to.leader();
+    const bool sticks =
+        to.role() == Role::kFollower && leader != ServerId(0) && just_heard_leader_.contains(message.to);
+    to.Step(message);
+    if (sticks && message.type == MessageType::kVote && !message.transfer && to.leader() != leader)
+      broken_ = "a candidate disturbed a server that hears its leader (L1)";
+    if (message.type == MessageType::kAppend && message.term == to.term() && message.from.server == to.leader())
+      just_heard_leader_.insert(message.to);
+  }
+
+  void Tick(TestServer& server) {
+    just_heard_leader_.erase(server.identity().server);
+    server.core().Tick();
   }
 
   void SendSnapshot() {
@@ -276,7 +292,10 @@ class RandomEnsemble {
   void DisconnectFrom(ServerId gone) {
     for (auto& [id, other] : servers_) {
       if (ServerId(id) == gone || !other->running()) continue;
+      const ServerId leader = other->core().leader();
       other->core().PeerDisconnected(gone);
+      if (leader != gone && other->core().leader() != leader)
+        broken_ = "a leader was given up for another's connection (L10)";
       Settle();
     }
   }
@@ -396,6 +415,7 @@ class RandomEnsemble {
   std::vector<Message> network_;
   std::vector<std::pair<ServerId, ServerId>> wants_snapshot_;
   std::set<ServerId> cut_;
+  std::set<ServerId> just_heard_leader_;  // since their last tick
   bool lonely_leaders_ = false;  // half of them are cut off as soon as they are elected (figure 8 of the Raft paper)
   bool calm_ = false;            // faults are over
   std::vector<TestServer*> removed_;
