@@ -5,12 +5,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::statemachine {
 namespace {
 
-constexpr uint8_t kWindowVersion = 1;
+constexpr uint8_t kHeaderVersion = 2;
+constexpr uint8_t kHeaderVersionWithoutChecksum = 1;
+constexpr uint8_t kBlockVersion = 1;
 constexpr size_t kBlockBytesMin = 1 << 10;
 constexpr size_t kBlockBytesMax = 64 << 10;
 constexpr size_t kMarkBytes = 2 << 10;
@@ -156,19 +159,26 @@ void EventWindow::AppendEvent(const tree::Event& event, uint32_t number, const a
 }
 
 void EventWindow::Seal() {
-  blocks_.back()->bytes = building_.bytes();
+  Block& block = *blocks_.back();
+  block.bytes = building_.bytes();
+  block.checksum = Crc32c(block.bytes, Crc32c(BlockKey(block.first)));
+  blocks_checksum_ += block.checksum;
+  header_changed_ = true;
   building_.Clear();
   open_ = false;
 }
 
+uint32_t EventWindow::Checksum() const { return Crc32c(BlockKey({begin_.zxid, begin_.ordinal})) + blocks_checksum_; }
+
 void EventWindow::MoveBegin(Cursor begin) {
   begin_ = begin;
-  begin_changed_ = true;
+  header_changed_ = true;
 }
 
 void EventWindow::DropOldest() {
   const Block& block = *blocks_.front();
   bytes_ -= BytesOf(block).size() + kBlockOverheadBytes;
+  blocks_checksum_ -= block.checksum;
   if (block.stored) dropped_.insert(block.first);
   MoveBegin(After(block.last));
   if (UnderConstruction(block)) {
@@ -232,12 +242,13 @@ bool EventWindow::CutOpen() const {
 void EventWindow::CloseChanges() {
   SYNOD_CHECK(!CutOpen()) << "the last cut is neither written nor reopened";
   if (open_) Seal();
-  closed_begin_changed_ = std::exchange(begin_changed_, false);
-  if (closed_begin_changed_) {
+  closed_header_changed_ = std::exchange(header_changed_, false);
+  if (closed_header_changed_) {
     ByteWriter out;
-    out.U8(kWindowVersion);
+    out.U8(kHeaderVersion);
     out.Varint(static_cast<uint64_t>(begin_.zxid.value()));
     out.Varint(begin_.ordinal);
+    out.U32(Checksum());
     closed_header_ = out.Take();
   }
   closed_dropped_.assign(dropped_.begin(), dropped_.end());
@@ -265,7 +276,7 @@ bool EventWindow::WriteClosed(const Emit& emit, const std::function<bool()>& kee
     ClosedBlock& closed = closed_[closed_next_++];
     std::string value;
     value.reserve(1 + closed.unwritten->bytes.size());
-    value.push_back(static_cast<char>(kWindowVersion));
+    value.push_back(static_cast<char>(kBlockVersion));
     value.append(closed.unwritten->bytes);
     closed.unwritten.reset();
     emit(BlockKey(closed.first), std::move(value));
@@ -280,7 +291,7 @@ void EventWindow::ReopenChanges() {
     if (const std::shared_ptr<Block> block = closed.block.lock()) block->stored = false;
   }
   dropped_.insert(closed_dropped_.begin(), closed_dropped_.end());
-  begin_changed_ |= std::exchange(closed_begin_changed_, false);
+  header_changed_ |= std::exchange(closed_header_changed_, false);
   closed_header_.reset();
   closed_dropped_.clear();
   dropped_next_ = 0;
@@ -297,13 +308,16 @@ absl::Status EventWindow::LoadRecord(std::string_view key, std::string_view valu
 absl::Status EventWindow::LoadHeader(std::string_view value) {
   if (has_header_) return absl::DataLossError("event window header: twice");
   ByteReader in(value);
-  if (in.U8() != kWindowVersion) return absl::DataLossError("event window header: unknown version");
+  const uint8_t version = in.U8();
+  if (version != kHeaderVersion && version != kHeaderVersionWithoutChecksum)
+    return absl::DataLossError("event window header: unknown version");
   const uint64_t zxid = in.Varint();
   const uint64_t ordinal = in.Varint();
+  if (version == kHeaderVersion) stored_checksum_ = in.U32();
   if (zxid > static_cast<uint64_t>(INT64_MAX) || ordinal > UINT32_MAX) in.Fail();
   SYNOD_RETURN_IF_ERROR(in.Finish("event window header"));
   begin_ = {Zxid(static_cast<int64_t>(zxid)), static_cast<uint32_t>(ordinal)};
-  begin_changed_ = false;
+  header_changed_ = false;
   has_header_ = true;
   return absl::OkStatus();
 }
@@ -321,7 +335,7 @@ absl::Status EventWindow::LoadBlock(std::string_view key, std::string_view value
   // It goes on with the command in which the one before it ended, or begins with a later one.
   const bool follows = number == 0 ? first.zxid > before.zxid : before == After({first.zxid, first.number - 1});
   if (!follows) return bad("does not follow the one before");
-  if (value.size() < 2 || static_cast<uint8_t>(value[0]) != kWindowVersion) return bad("unknown version, or empty");
+  if (value.size() < 2 || static_cast<uint8_t>(value[0]) != kBlockVersion) return bad("unknown version, or empty");
   value.remove_prefix(1);
 
   auto block = std::make_shared<Block>(Block{first, first, std::string(value), {}, true});
@@ -337,6 +351,8 @@ absl::Status EventWindow::LoadBlock(std::string_view key, std::string_view value
     }
   }
   block->last = reader.at();
+  block->checksum = Crc32c(block->bytes, Crc32c(key));
+  blocks_checksum_ += block->checksum;
   bytes_ += block->bytes.size() + kBlockOverheadBytes;
   blocks_.push_back(std::move(block));
   return absl::OkStatus();
@@ -345,6 +361,9 @@ absl::Status EventWindow::LoadBlock(std::string_view key, std::string_view value
 absl::Status EventWindow::FinishLoading(Zxid zxid) {
   if (begin_.zxid > zxid || (!blocks_.empty() && blocks_.back()->last.zxid > zxid)) {
     return absl::DataLossError("event window: goes beyond the state");
+  }
+  if (stored_checksum_ && *stored_checksum_ != Checksum()) {
+    return absl::DataLossError("event window: a record is missing, or not as it was written");
   }
   last_ = zxid;
   if (!has_header_) BeginAfter(zxid);

@@ -47,8 +47,9 @@ struct PastEvent {
 //
 // Events lie encoded in blocks of about 64 KB (of a small window: a sixteenth of its bound); the oldest block goes when
 // the window is over its bound, so the window may be short of the bound by a block. Snapshot (D7): CloseChanges seals
-// the block under construction; a sealed block never changes. Keys: "w" for the header (where the window begins), "w" +
-// first zxid (8 bytes, big-endian) + first number (4 bytes, big-endian) for a block. docs/formats/event_window.md.
+// the block under construction; a sealed block never changes. Keys: "w" for the header (where the window begins, and a
+// checksum of it all), "w" + first zxid (8 bytes, big-endian) + first number (4 bytes, big-endian) for a block.
+// docs/formats/event_window.md.
 class EventWindow {
  public:
   using Emit = std::function<void(std::string key, std::optional<std::string> value)>;
@@ -91,7 +92,8 @@ class EventWindow {
   // In key order, into an empty window. DataLoss if malformed: a block without header or with a hole before it
   // included.
   absl::Status LoadRecord(std::string_view key, std::string_view value);
-  // `zxid` of the loaded state. Without any record the window begins after it. DataLoss: the window goes beyond it.
+  // `zxid` of the loaded state. Without any record the window begins after it. DataLoss: the window goes beyond it,
+  // or a record is missing or not as it was written.
   absl::Status FinishLoading(Zxid zxid);
 
  private:
@@ -111,7 +113,8 @@ class EventWindow {
     Position last;
     std::string bytes;  // empty while it is under construction
     std::vector<Mark> marks;
-    bool stored = false;  // written by a cut, or closed to be
+    bool stored = false;    // written by a cut, or closed to be
+    uint32_t checksum = 0;  // of key and bytes; 0 while it is under construction
   };
   // A block of the cut. It is held until written, should it leave the window meanwhile.
   struct ClosedBlock {
@@ -130,6 +133,8 @@ class EventWindow {
   }
   void AppendEvent(const tree::Event& event, uint32_t number, const access::AclTable& acls);
   void Seal();
+  // Of begin_ and the sealed blocks. The digest does not cover them, and no block shows that another is missing.
+  uint32_t Checksum() const;
   void DropOldest();
   void Evict();
   void MoveBegin(Cursor begin);
@@ -144,15 +149,19 @@ class EventWindow {
   bool open_ = false;    // the last block is under construction: its bytes are in building_
   ByteWriter building_;  // keeps its memory from block to block
   size_t bytes_ = 0;
+  uint32_t blocks_checksum_ = 0;  // the sum of theirs
 
   // Changes since the last cut, beside the blocks not stored, which are the newest.
-  bool begin_changed_ = true;
+  bool header_changed_ = true;
   std::set<Position> dropped_;  // stored, and gone since
-  bool has_header_ = false;     // loading
+
+  // Loading.
+  bool has_header_ = false;
+  std::optional<uint32_t> stored_checksum_;  // a header of version 1 has none
 
   // The running cut: what is still to be written, and how to undo it.
   std::optional<std::string> closed_header_;
-  bool closed_begin_changed_ = false;
+  bool closed_header_changed_ = false;
   std::vector<Position> closed_dropped_;
   size_t dropped_next_ = 0;
   std::vector<ClosedBlock> closed_;

@@ -93,6 +93,15 @@ TEST(EventWindowSnapshot, AStateWithoutWindowBeginsAfterItself) {  // W3
   EXPECT_EQ(store.Load(Zxid(40))->begin(), loaded->begin());
 }
 
+absl::StatusCode LoadWindow(const std::map<std::string, std::string>& records, Zxid zxid) {
+  EventWindow loaded(kRoomy);
+  for (const auto& [key, value] : records) {
+    const absl::Status status = loaded.LoadRecord(key, value);
+    if (!status.ok()) return status.code();
+  }
+  return loaded.FinishLoading(zxid).code();
+}
+
 TEST(EventWindowSnapshot, RefusesMalformedRecords) {
   WindowModel model;
   WindowStore store;
@@ -104,30 +113,25 @@ TEST(EventWindowSnapshot, RefusesMalformedRecords) {
   window.CloseChanges();
   store.Finish(&window);
   ASSERT_EQ(store.records().size(), 3u);
+  // A header of version 1, so that it is not the checksum which refuses them all.
+  std::string& header = store.records().at("w");
+  header = "\1" + header.substr(1, header.size() - 1 - sizeof(uint32_t));
   const std::map<std::string, std::string> good = store.records();
   const std::string first = std::next(good.begin())->first, second = good.rbegin()->first;
   const std::string event = good.at(first).substr(1);
-  const auto load = [&](const std::map<std::string, std::string>& records, Zxid zxid) {
-    EventWindow loaded(kRoomy);
-    for (const auto& [key, value] : records) {
-      const absl::Status status = loaded.LoadRecord(key, value);
-      if (!status.ok()) return status.code();
-    }
-    return loaded.FinishLoading(zxid).code();
-  };
   const auto with = [&](const std::string& key, std::optional<std::string> value) {
     auto records = good;
     records.erase(key);
     if (value) records[key] = *value;
-    return load(records, model.zxid());
+    return LoadWindow(records, model.zxid());
   };
   const auto kLost = absl::StatusCode::kDataLoss;
-  EXPECT_EQ(load(good, model.zxid()), absl::StatusCode::kOk);
-  EXPECT_EQ(load(good, model.zxid() - 1), kLost) << "beyond the state";
-  EXPECT_EQ(load({{"w", good.at("w")}}, Zxid(0)), absl::StatusCode::kOk);
-  EXPECT_EQ(load({{"w", std::string("\1\x05\0", 3)}}, Zxid(4)), kLost) << "begins beyond the state";
+  EXPECT_EQ(LoadWindow(good, model.zxid()), absl::StatusCode::kOk);
+  EXPECT_EQ(LoadWindow(good, model.zxid() - 1), kLost) << "beyond the state";
+  EXPECT_EQ(LoadWindow({{"w", good.at("w")}}, Zxid(0)), absl::StatusCode::kOk);
+  EXPECT_EQ(LoadWindow({{"w", std::string("\1\x05\0", 3)}}, Zxid(4)), kLost) << "begins beyond the state";
   EXPECT_EQ(with("w", std::nullopt), kLost) << "no header";
-  EXPECT_EQ(with("w", "\2" + good.at("w").substr(1)), kLost) << "version of the header";
+  EXPECT_EQ(with("w", "\3" + good.at("w").substr(1)), kLost) << "version of the header";
   EXPECT_EQ(with("w", good.at("w") + "x"), kLost) << "a long header";
   EXPECT_EQ(with("w", std::string("\1")), kLost) << "a short header";
   EXPECT_EQ(with("w1", ""), kLost) << "key";
@@ -160,31 +164,30 @@ TEST(EventWindowSnapshot, RefusesMalformedRecords) {
   EXPECT_EQ(with("w\xff" + first.substr(2), "\1" + std::string("\1\0\2/a", 5)), kLost) << "a negative zxid";
 }
 
-// D6: rot is refused or is another event, never worse.
-TEST(EventWindowSnapshot, ADamagedBlockIsRefusedOrReadable) {
+// D6, W3: or a watch would go on behind events that it was never told of.
+TEST(EventWindowSnapshot, AnyMissingRecordOrFlippedBitIsRefused) {
   WindowModel model;
   WindowStore store;
   EventWindow window(kRoomy);
-  for (int i = 0; i < 6; ++i) model.Append(&window, 3);
-  window.CloseChanges();
-  store.Finish(&window);
-  ASSERT_EQ(store.records().size(), 2u);
-  const auto& [key, good] = *store.records().rbegin();
-  size_t refused = 0;
-  for (size_t i = 0; i < good.size(); ++i) {
-    for (int bit = 0; bit < 8; ++bit) {
-      std::string bad = good;
-      bad[i] = static_cast<char>(bad[i] ^ 1 << bit);
-      EventWindow loaded(kRoomy);
-      EXPECT_TRUE(loaded.LoadRecord("w", store.records().at("w")).ok());
-      if (loaded.LoadRecord(key, bad).ok() && loaded.FinishLoading(model.zxid() + 1000).ok()) {
-        ReadAll(loaded, loaded.begin());
-      } else {
-        ++refused;
-      }
+  for (int i = 0; i < 3; ++i) {
+    model.Append(&window, 3);
+    model.Append(&window, 3);
+    window.CloseChanges();
+    store.Finish(&window);
+  }
+  ASSERT_EQ(store.records().size(), 4u);
+  const Zxid later = model.zxid() + 1000;
+  ASSERT_EQ(LoadWindow(store.records(), later), absl::StatusCode::kOk);
+  for (const auto& [key, good] : store.records()) {
+    auto records = store.records();
+    records.erase(key);
+    EXPECT_EQ(LoadWindow(records, later), absl::StatusCode::kDataLoss);
+    for (size_t bit = 0; bit < 8 * good.size(); ++bit) {
+      records[key] = good;
+      records[key][bit / 8] ^= static_cast<char>(1 << bit % 8);
+      ASSERT_EQ(LoadWindow(records, later), absl::StatusCode::kDataLoss) << "bit " << bit;
     }
   }
-  EXPECT_GT(refused, good.size());
 }
 
 // D7, W3: whatever was appended, evicted, cut, lost and loaded, each snapshot is the window of its moment, and the

@@ -240,7 +240,6 @@ class DamagedSnapshot : public ::testing::Test {
 TEST_F(DamagedSnapshot, AMissingOrChangedRecordIsDataLoss) {  // D13
   EXPECT_EQ(LoadCode(store_, meta_), absl::StatusCode::kOk);
   for (const auto& [key, value] : store_) {
-    if (EventWindow::IsKey(key)) continue;  // outside the digest
     Store missing = store_;
     missing.erase(key);
     EXPECT_EQ(LoadCode(missing, meta_), absl::StatusCode::kDataLoss) << key;
