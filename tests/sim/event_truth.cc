@@ -57,13 +57,21 @@ void TruthObserver::OnCommand(const statemachine::Command& command, const statem
   next_->OnCommand(command, outcome, events);
 }
 
-// S2, S4: only the connection that has a session acts in its name, and number by number. Judged here, because a client
-// could tell only if the late command fell between two of its own.
+void TruthObserver::Expire(SessionId session) {
+  expired_in_ = state_->sessions().Find(session)->generation();
+  truth_->Expire(session);
+}
+
+// S2, S4, S5: only the connection that has a session acts in its name, and number by number. Judged here, because a
+// client could tell only if the late command fell between two of its own.
 void TruthObserver::JudgeOwner(const statemachine::Command& command, const statemachine::Outcome& outcome) {
   if (outcome.error != tree::Error::kOk || outcome.repeated || outcome.gap) return;
   const auto* attach = std::get_if<statemachine::AttachSessionOp>(&command.operation);
   if (attach != nullptr && outcome.grant.generation != attach->seen + 1)
     truth_->Violated(absl::StrCat("a stale attach took session ", attach->session.value(), " (S4)"));
+  const auto* expiry = std::get_if<statemachine::ExpireSessionOp>(&command.operation);
+  if (expiry != nullptr && expiry->seen != expired_in_)
+    truth_->Violated(absl::StrCat("session ", expiry->session.value(), " expired though it had moved on (S5)"));
   const sessions::Session* const session = state_->sessions().Find(command.session);
   if (session == nullptr || session->closing()) return;
   if (command.generation != session->generation())

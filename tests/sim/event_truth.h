@@ -93,13 +93,13 @@ class TruthObserver final : public statemachine::ApplyObserver {
     next_->OnSessionGranted(grant, connection);
   }
   void OnSessionClosing(SessionId session, bool expired) override {
-    if (expired) truth_->Expire(session);
+    if (expired) Expire(session);
     next_->OnSessionClosing(session, expired);
   }
   void OnQuotaExceeded(const tree::QuotaExcess& excess) override { next_->OnQuotaExceeded(excess); }
   void OnSessionEnded(SessionId session, bool expired) override {
     ended_ = session;
-    if (expired) truth_->Expire(session);
+    if (expired) Expire(session);
     next_->OnSessionEnded(session, expired);
   }
   void OnInstalled() override {
@@ -108,6 +108,7 @@ class TruthObserver final : public statemachine::ApplyObserver {
   }
 
  private:
+  void Expire(SessionId session);
   void JudgeOwner(const statemachine::Command& command, const statemachine::Outcome& outcome);
   void JudgeEphemerals(const std::vector<tree::Event>& events);
 
@@ -115,7 +116,8 @@ class TruthObserver final : public statemachine::ApplyObserver {
   EventTruth* const truth_;
   const statemachine::StateMachine* const state_;
   statemachine::ApplyObserver* const next_;
-  SessionId ended_;  // by the running command; 0: none
+  SessionId ended_;             // by the running command; 0: none
+  OwnerGeneration expired_in_;  // of the session that expired last
   uint64_t log_clock_us_ = 0;
 };
 

@@ -16,7 +16,7 @@ import tempfile
 import time
 
 
-PATIENCE = 300  # seconds for all seeds of a mutant
+PATIENCE = 1200  # seconds for all seeds of a mutant
 OF_BROKERS = "broker/"  # what only the simulator of brokers runs
 
 
@@ -155,7 +155,7 @@ def judge(builder, mutant, seeds):
             if seed is None and not mutant.alone and builder.has("synod-sim", mutant.file):
                 seed, why = hunt(builder, thing, mutant, seeds)
             if seed is None and of_cores:
-                seed, why = hunt_cores(builder, thing, 100 * seeds)
+                seed, why = hunt_cores(builder, thing, 20 * seeds)
             if seed is not None:
                 return "ok", f"seed {seed}, {time.monotonic() - began:.0f} s: {why[:100]}"
             test = ask_test(builder, thing, mutant)
@@ -169,7 +169,7 @@ def judge(builder, mutant, seeds):
 def main():
     parser = argparse.ArgumentParser(prog="scripts/mutants.sh")
     parser.add_argument("root")
-    parser.add_argument("--seeds", type=int, default=400)
+    parser.add_argument("--seeds", type=int, default=2000)
     parser.add_argument("words", nargs="*")
     given = parser.parse_intermixed_args()
     mutants = [mutant for mutant in read_mutants(os.path.join(given.root, "tests", "sim", "mutants.txt"))
