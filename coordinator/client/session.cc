@@ -20,6 +20,9 @@ constexpr char kClosed[] = "the client was closed";
 
 absl::Duration Fraction(absl::Duration d, int numerator, int denominator) { return d * numerator / denominator; }
 
+// S8: a server that is silent for so long may have seen the connection close. Less would make a loss of every election.
+absl::Duration SilenceMax(absl::Duration grace) { return std::max(absl::Milliseconds(300), Fraction(grace, 2, 3)); }
+
 void AppendVarint(uint64_t v, std::string* out) {
   while (v >= 0x80) {
     out->push_back(static_cast<char>(v | 0x80));
@@ -62,8 +65,7 @@ absl::Duration Session::StallTimeout() const {
   absl::Duration stall = times_.stall_timeout;
   if (stall <= absl::ZeroDuration()) {
     stall = std::min(absl::Seconds(1), timeout_ / 3);
-    if (grace_ > absl::ZeroDuration())
-      stall = std::min(stall, std::max(absl::Milliseconds(300), Fraction(grace_, 2, 3)));
+    if (grace_ > absl::ZeroDuration()) stall = std::min(stall, SilenceMax(grace_));
   }
   return std::max(stall, std::min(stall * (1 << std::min(stalls_in_row_, 4)), timeout_ / 3));
 }
@@ -82,6 +84,12 @@ absl::Duration Session::LostAt() const {
   return at;
 }
 
+// No part of LostAt: who passes HeldUntil on to a guardian would see it come near with every ping.
+absl::Duration Session::SilentAt() const {
+  if (grace_ == absl::ZeroDuration() || pings_.empty()) return absl::InfiniteDuration();
+  return std::max(heard_at_, pings_.front().sent_at) + SilenceMax(grace_);
+}
+
 absl::Duration Session::HeldUntil() const {
   if (session_id_ == 0) return -absl::InfiniteDuration();
   if (state_ != SessionState::kConnected && state_ != SessionState::kSuspended) return -absl::InfiniteDuration();
@@ -91,7 +99,9 @@ absl::Duration Session::HeldUntil() const {
 absl::Duration Session::NextDeadline() const {
   absl::Duration next = deadlines_.empty() ? absl::InfiniteDuration() : deadlines_.begin()->first;
   if (phase_ == Phase::kFinished) return next;
-  if (state_ == SessionState::kConnected || state_ == SessionState::kSuspended) next = std::min(next, LostAt());
+  if (state_ == SessionState::kConnected || state_ == SessionState::kSuspended || lost_by_silence_)
+    next = std::min(next, LostAt());
+  if (state_ == SessionState::kConnected) next = std::min(next, SilentAt());
   if (phase_ == Phase::kWaiting) return std::min(next, retry_at_);
   if (phase_ == Phase::kOpen) return std::min({next, ping_due_, StallAt()});
   return std::min(next, attempt_deadline_);
@@ -103,6 +113,11 @@ void Session::OnTick(absl::Duration now) {
   CheckLost(now);
   CheckRequestDeadlines(now);
   CheckStall(now);
+  // The connection stays, for closing it would begin the grace; the next pong brings the session back.
+  if (state_ == SessionState::kConnected && now >= SilentAt()) {
+    SetState(SessionState::kLost);
+    lost_by_silence_ = true;
+  }
   if ((phase_ == Phase::kConnecting || phase_ == Phase::kAttaching) && now >= attempt_deadline_) {
     Break(absl::DeadlineExceededError(phase_ == Phase::kConnecting ? "no connection in time" : "not attached in time"),
           true, false, now);
@@ -111,7 +126,7 @@ void Session::OnTick(absl::Duration now) {
 }
 
 void Session::CheckLost(absl::Duration now) {
-  if (state_ != SessionState::kConnected && state_ != SessionState::kSuspended) return;
+  if (state_ != SessionState::kConnected && state_ != SessionState::kSuspended && !lost_by_silence_) return;
   if (now < LostAt()) return;
   SetState(SessionState::kLost);
   // This server has not shown that a quorum knows of us; another may.
@@ -181,6 +196,7 @@ void Session::Break(const absl::Status& why, bool cancel, bool wait, absl::Durat
   attempt_deadline_ = absl::InfiniteDuration();
   sent_ = 0;
   pings_.clear();
+  lost_by_silence_ = false;
   waiting_since_ = absl::InfiniteDuration();
   retry_at_ = now;
   // The other servers are tried at once; only after a round without success is it time to wait.
@@ -364,6 +380,7 @@ void Session::Abandon() {
 void Session::SetState(SessionState state) {
   if (state_ == state) return;
   state_ = state;
+  lost_by_silence_ = false;
   if (on_state_ == nullptr) return;
   deliveries_.push_back([this, state] { on_state_(state); });
 }

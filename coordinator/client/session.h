@@ -134,6 +134,8 @@ class Session {
   void CheckStall(absl::Duration now);
   void CheckRequestDeadlines(absl::Duration now);
   absl::Duration LostAt() const;
+  // S8: when the server has been silent for so long that it may have seen the connection close.
+  absl::Duration SilentAt() const;
   absl::Duration StallAt() const;
   absl::Duration PingInterval() const;
   absl::Duration StallTimeout() const;
@@ -181,6 +183,7 @@ class Session {
   std::optional<uint64_t> disconnect_;
   std::map<size_t, std::string> last_errors_;           // by server, since it last was of use
   absl::Duration broke_at_ = absl::InfiniteDuration();  // S8; infinite while attached
+  bool lost_by_silence_ = false;                        // S8: of this connection, which is still to be left at LostAt
   absl::Duration heard_at_;
   absl::Duration waiting_since_ = absl::InfiniteDuration();  // of the oldest request unanswered on this stream
   int stalls_in_row_ = 0;

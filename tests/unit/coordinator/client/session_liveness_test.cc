@@ -161,6 +161,41 @@ TEST_F(SessionTest, WithAGraceASilentServerCountsFromThePingItDidNotAnswer) {  /
   EXPECT_EQ(session_->state(), SessionState::kLost);
 }
 
+// S8, counterexample 8: how long it waits for a server says nothing of how long the ensemble waits for it.
+TEST_F(SessionTest, WithAGracePatienceWithASilentServerDoesNotHoldTheSession) {
+  SessionTimes times;
+  times.disconnect_grace = absl::Milliseconds(600);
+  times.stall_timeout = absl::Milliseconds(1500);
+  Make(times);
+  Open(3000, 600);
+  Sent();
+  EXPECT_EQ(session_->HeldUntil(), now_ + absl::Seconds(2)) << "a ping under way is no reason to end a command";
+  now_ += absl::Milliseconds(399);
+  Step();
+  EXPECT_EQ(session_->state(), SessionState::kConnected);
+  now_ += absl::Milliseconds(1);
+  Step();
+  EXPECT_EQ(session_->state(), SessionState::kLost);
+  EXPECT_EQ(disconnects_, 0) << "closing the connection would begin the grace";
+  Pong(1);
+  EXPECT_EQ(session_->state(), SessionState::kConnected);
+}
+
+TEST_F(SessionTest, WithAGraceASilentServerIsStillLeftAtTwoThirdsOfTheTimeout) {  // S7
+  SessionTimes times;
+  times.disconnect_grace = absl::Milliseconds(600);
+  times.stall_timeout = absl::Seconds(5);
+  Make(times);
+  Open(3000, 600);
+  Sent();
+  now_ += absl::Milliseconds(1999);
+  Step();
+  EXPECT_EQ(disconnects_, 0);
+  now_ += absl::Milliseconds(1);
+  Step();
+  EXPECT_EQ(disconnects_, 1);
+}
+
 // S8: others broke its connection while it was stopped, it cannot know when. It may look at its timers before it hears.
 TEST_F(SessionTest, WithAGraceWhoWasStoppedCountsFromThePingThatWasDueMeanwhile) {
   SessionTimes times;
