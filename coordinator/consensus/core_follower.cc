@@ -39,7 +39,7 @@ void Core::HandleAppend(Message message) {
   // take us for dead.
   bool repeated = !heartbeat && log_.TermAt(reached) == message.entries.back().term;
   if (!AppendFromLeader(message)) return;
-  follower.matched = std::max(follower.matched, reached);
+  follower.matched = std::max(follower.matched, log_.LastCertain(reached));
   bool commit_news = log_.CommitTo(std::min(leader_commit, follower.matched));
   // Entries not yet synced are acknowledged by LogSynced (L8). News of a commit need no answer, if there is nothing
   // else to tell.
@@ -85,6 +85,8 @@ void Core::RejectAppend(const Message& message) {
   // Where the logs might agree: no later than the last entry of ours whose term is at most that of the leader's entry
   // (thesis 3.3, end).
   reply.match = std::max(log_.commit(), log_.LastWithTermAtMost(message.log_end.index, message.log_end.term));
+  // A guess or a lost branch that stayed behind a snapshot: the leader would look for that term before its log.
+  if (log_.TermAt(reply.match) < log_.TermAt(log_.commit())) reply.match = log_.commit();
   reply.log_end = LogEnd{log_.TermAt(reply.match).value_or(Term(0)), message.log_end.index};
   reply.read_round = message.read_round;
   follower.echoed_round = std::max(follower.echoed_round, message.read_round);

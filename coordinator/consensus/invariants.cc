@@ -40,6 +40,10 @@ void Invariants::CheckCore(const Identity& identity, const Core& core) {
   CoreFact& before = cores_[identity];
   if (status.term < before.term) Violated(identity, "the term went back");
   if (status.commit < before.commit) Violated(identity, "the commit index went back");
+  if (auto fact = committed_.find(status.commit);
+      fact != committed_.end() && core.TermAt(status.commit).value_or(fact->second.term) != fact->second.term) {
+    Violated(identity, "has another term at its commit index than was committed there (D6)");
+  }
   before.term = status.term;
   before.commit = status.commit;
   bool campaigns = status.role == Role::kCandidate || status.role == Role::kLeader;

@@ -28,10 +28,10 @@ Log::Log(const RecoveredLog& recovered, EntryReader* reader, uint64_t cache_byte
     SYNOD_CHECK(!runs_.empty() && runs_.front().index <= first_) << "terms are not known from the first entry on";
   }
   written_ = synced_ = last_cut_ = last_;
-  commit_ = std::min(std::max(commit_, recovered.snapshot_index), last_);
   for (LogIndex index : recovered.damaged) {
     if (index > recovered.snapshot_index && index <= last_) damaged_.insert(index);
   }
+  commit_ = LastCertain(std::min(std::max(commit_, recovered.snapshot_index), last_));
   if (!recovered.damaged.empty() || end() < recovered.vote_end) floor_ = std::max(recovered.vote_end, end());
   DropFloorIfReached();
 }
@@ -57,6 +57,12 @@ LogIndex Log::LastWithTermAtMost(LogIndex index, Term term) const {
   }
   if (at + 1 == first_ && at > LogIndex(0) && base_term_ && *base_term_ > term) return at - 1;
   return at;
+}
+
+LogIndex Log::LastCertain(LogIndex index) const {
+  if (!damaged_.contains(index + 1)) return index;
+  while (damaged_.contains(index)) index = index - 1;
+  return index;
 }
 
 LogIndex Log::AcknowledgeLimit() const {
@@ -123,18 +129,28 @@ void Log::Synced(LogIndex through, uint64_t cut_counter) {
 }
 
 bool Log::CommitTo(LogIndex index) {
-  LogIndex to = std::min(index, last_);
+  LogIndex to = LastCertain(std::min(index, last_));
   if (to <= commit_) return false;
   commit_ = to;
   return true;
 }
 
+bool Log::GuessMayBe(LogIndex index, Term term) const {
+  if (!damaged_.contains(index)) return false;
+  LogIndex known = index;
+  while (damaged_.contains(known + 1)) ++known;
+  return *TermAt(index) < term && term <= *TermAt(known);
+}
+
 bool Log::Install(LogIndex index, Term term) {
   bool was_damaged = !damaged_.empty();
+  // In doubt the entries behind stay: they may be the last copies of committed ones. If they are of a lost branch
+  // instead, a majority has entries of a later term, so they win no election, and a leader overwrites them.
+  bool guessed_wrong = GuessMayBe(index, term);
   damaged_.erase(damaged_.begin(), damaged_.upper_bound(index));
   // Below the log or handed out already: all of it stays, the snapshot brings nothing.
   bool covered = index < first_ && index <= commit_;
-  bool keep = covered || (index <= last_ && TermAt(index) == term);
+  bool keep = covered || guessed_wrong || (index <= last_ && TermAt(index) == term);
   if (!keep) {
     // Only a damaged record's term, told by its neighbours, may be wrong about what is committed.
     SYNOD_CHECK(commit_ <= index || was_damaged) << "a snapshot contradicts a committed entry";
@@ -157,6 +173,10 @@ bool Log::Install(LogIndex index, Term term) {
   commit_ = std::max(commit_, index);
   handed_out_ = std::max(handed_out_, index);
   synced_ = std::max(synced_, std::min(index, written_));
+  if (guessed_wrong) {
+    Compacted(index);
+    base_term_ = term;
+  }
   DropFloorIfReached();
   return keep;
 }

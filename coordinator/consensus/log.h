@@ -54,6 +54,9 @@ class Log {
   // Whether nothing is damaged and nothing once acknowledged is missing: only then may the server lead (D5).
   bool Whole() const { return damaged_.empty() && !floor_; }
   const std::set<LogIndex>& damaged() const { return damaged_; }
+  // `index`, or if its term may be a guess, the sound entry before the damage. Inside a run of damaged entries a term
+  // is guessed from below; only that of the run's last entry is known. Nothing may rest on a guess (D6).
+  LogIndex LastCertain(LogIndex index) const;
   // Up to where the log may be acknowledged: synced, and before the first damaged entry (D5, L8).
   LogIndex AcknowledgeLimit() const;
 
@@ -63,7 +66,7 @@ class Log {
   void CutFrom(LogIndex index);
   // L8: a sync begun under `cut_counter` covered everything up to `through`.
   void Synced(LogIndex through, uint64_t cut_counter);
-  // Raises the commit index, never beyond the log. Returns whether it moved.
+  // Raises the commit index, never beyond the log nor onto a guess. Returns whether it moved.
   bool CommitTo(LogIndex index);
 
   // A snapshot at (index, term) is installed. Returns whether the entries behind it stay (D9).
@@ -94,6 +97,7 @@ class Log {
   absl::StatusOr<std::vector<Entry>> ReadFromDisk(LogIndex low, LogIndex high, uint64_t max_bytes) const;
   void Evict();
   void DropFloorIfReached();
+  bool GuessMayBe(LogIndex index, Term term) const;
   void CorrectTerm(LogIndex index, Term term);
 
   EntryReader* const reader_;

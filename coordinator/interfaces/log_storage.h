@@ -42,9 +42,9 @@ class LogStorage : public consensus::EntryReader {
   // D3: writes an empty mark record that repeats the synced index, if the last record on disk does not already say so.
   // Not synced itself (the next sync takes it); called when the log has been idle for 10 ms.
   virtual absl::Status WriteMark(LogIndex commit) = 0;
-  // The records up to `through` may be deleted or recycled, but at least the configured bytes, and all from `keep_from`
-  // on (transfers in progress), stay. Returns the first index still there.
-  virtual absl::StatusOr<LogIndex> CompactTo(LogIndex through, LogIndex keep_from) = 0;
+  // A durable snapshot ends at `snapshot`. The records it covers may be deleted or recycled, but at least the
+  // configured bytes, and all from `keep_from` on (transfers in progress), stay. Returns the first index still there.
+  virtual absl::StatusOr<LogIndex> CompactTo(consensus::LogEnd snapshot, LogIndex keep_from) = 0;
   // D9: after an install at (index, term): drops everything, the next entry is index + 1. Durable on return.
   virtual absl::Status ResetTo(LogIndex index, Term term) = 0;
   // D6: puts a fetched record in place of a damaged one. Durable on return. InvalidArgument if (index, term) or

@@ -209,10 +209,20 @@ void Node::CarryOut(consensus::Output output) {
     if (fatal_) return;
   }
   for (const consensus::ReadReady& ready : output.reads) OnRead(ready);
-  for (ServerId peer : output.need_snapshot) {
-    sender_.Begin(peer, LogIndex(core_->Status().first.value() - 1), true, Now());
-  }
+  for (ServerId peer : output.need_snapshot) SendSnapshot(peer);
   if (output.removed) Fatal(absl::FailedPreconditionError("this server's storage was removed from the ensemble"));
+}
+
+void Node::SendSnapshot(ServerId peer) {
+  const consensus::CoreStatus status = core_->Status();
+  for (const consensus::PeerProgress& progress : status.peers) {
+    if (progress.identity.server != peer || !progress.needs_snapshot) continue;
+    const LogIndex at_least = std::max(status.first - 1, progress.next);
+    if (at_least <= snapshot_index_) return sender_.Begin(peer, at_least, true, Now());
+    // A record has rotted since it was applied (D6). Told of a failure, the core would send all before it again.
+    snapshot_wanted_ = std::max(snapshot_wanted_, at_least);
+    awaiting_snapshot_.insert(peer);
+  }
 }
 
 void Node::OnRoleChange(const consensus::RoleChange& change) {
@@ -271,7 +281,7 @@ void Node::MaybeSnapshot() {
   if (snapshotter_.running() || receiver_.finishing() || deps_.state_machine->applied_index() <= snapshot_index_ ||
       Now() < next_snapshot_)
     return;
-  if (bytes_since_snapshot_ < config_.snapshot_every_bytes &&
+  if (snapshot_index_ >= snapshot_wanted_ && bytes_since_snapshot_ < config_.snapshot_every_bytes &&
       deps_.state_machine->changed_records() < config_.snapshot_every_records) {
     return;
   }
@@ -298,7 +308,8 @@ void Node::BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done
                        TellDiskLow();
                        snapshot_index_ = result->meta.index;
                        SLOG_INFO("snapshot of index {} written, {} records", snapshot_index_.value(), result->records);
-                       CompactLog();
+                       CompactLog(result->meta);
+                       for (ServerId peer : std::exchange(awaiting_snapshot_, {})) SendSnapshot(peer);
                        done(result->records);
                      });
 }
@@ -313,9 +324,9 @@ void Node::RetrySnapshot() {
   SLOG_WARN("the disk is full: no snapshot can be written");
 }
 
-void Node::CompactLog() {
+void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {
   absl::StatusOr<LogIndex> first =
-      deps_.log->CompactTo(snapshot_index_, sender_.KeepFrom().value_or(snapshot_index_ + 1));
+      deps_.log->CompactTo({snapshot.term, snapshot.index}, sender_.KeepFrom().value_or(snapshot.index + 1));
   if (!Durable(first.status())) return;
   if (first->value() > 1) core_->Compacted(*first - 1);
 }

@@ -188,12 +188,13 @@ class Node final : public interfaces::TransportListener {
   void MaybePropose();
   void MaybeSync();
   void OnSynced(absl::StatusOr<interfaces::SyncDone> done);
+  void SendSnapshot(ServerId peer);
   void MaybeSnapshot();
   void BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done);
   void RetrySnapshot();
   bool DiskLow() const { return disk_low_ || snapshot_lacks_room_; }
   void TellDiskLow();
-  void CompactLog();
+  void CompactLog(const interfaces::SnapshotMeta& snapshot);
   void Fatal(absl::Status status);
   // Ends the process if a durable step failed (D12); whether to go on.
   bool Durable(const absl::Status& status);
@@ -250,6 +251,8 @@ class Node final : public interfaces::TransportListener {
   std::map<ServerId, uint32_t> versions_known_;      // L6; said since the connection was made: its program may change
   std::set<ServerId> low_disks_;                     // of peers, as they last said (L11)
   consensus::RoleChange role_;
+  LogIndex snapshot_wanted_;              // a peer needs a snapshot that reaches so far
+  std::set<ServerId> awaiting_snapshot_;  // the core wants it sent to them
   LogIndex snapshot_index_;
   uint64_t bytes_since_snapshot_ = 0;
   std::vector<consensus::Entry> held_;  // committed while a snapshot goes live, to be applied behind it

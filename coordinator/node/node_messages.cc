@@ -85,19 +85,29 @@ void Node::MaybeResubmit() {
 }
 
 void Node::Handle(const consensus::Identity& from, interfaces::RepairRequest request) {
+  Drain();  // a cut that only the core knows of would pair a record with a term of another branch
+  if (fatal_) return;
   interfaces::RepairReply reply;
   reply.index = request.index;
   reply.snapshot_index = snapshot_index_;
   absl::StatusOr<consensus::Entry> entry = deps_.log->ReadRecord(request.index, request.term);
-  if (entry.ok()) {
+  // Unknown only for the first retained record, which the snapshot covers. Without it the asker would write its guess
+  // into the mended record, and believe it from then on.
+  const std::optional<Term> previous_term = core_->TermAt(request.index - 1);
+  if (entry.ok() && previous_term) {
     reply.found = true;
     reply.entry = *std::move(entry);
-    reply.previous_term = core_->TermAt(request.index - 1).value_or(Term(0));
+    reply.previous_term = *previous_term;
+  } else if (request.index <= deps_.state_machine->applied_index()) {
+    // The state may be its last good copy.
+    snapshot_wanted_ = std::max(snapshot_wanted_, request.index);
   }
   deps_.transport->Send(from.server, std::move(reply));
 }
 
 void Node::Handle(const consensus::Identity& from, interfaces::RepairReply reply) {
+  Drain();  // the same
+  if (fatal_) return;
   if (repairer_.Wanted(reply)) {
     absl::Status status = deps_.log->Repair(reply.entry, reply.previous_term);
     if (absl::IsInvalidArgument(status)) {
@@ -161,7 +171,7 @@ void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<int
   snapshot_lacks_room_ = false;
   TellDiskLow();
   deps_.state_machine->Install(std::move(state), meta);
-  if (keep_tail) CompactLog();
+  if (keep_tail) CompactLog(meta);
   repairer_.Mended();
   for (const consensus::Entry& entry : std::exchange(held_, {})) {
     if (entry.index > meta.index) Apply(entry);

@@ -10,6 +10,7 @@ constexpr uint32_t kHardStateMagic = 0x53485953;  // "SYHS"
 constexpr uint8_t kWasWiped = 1;
 constexpr uint8_t kSnapshotCreated = 2;
 constexpr uint8_t kRemembersEnd = 4;
+constexpr uint8_t kHasKeptEnd = 8;
 
 SlotPair::Name SlotName(const std::string& directory) { return {directory, "hard_state", kHardStateMagic}; }
 
@@ -33,13 +34,14 @@ std::string StoredState::Encode() const {
   w.U64(vote.term.value());
   w.U32(vote.voted_for.value());
   w.U8(static_cast<uint8_t>((was_wiped ? kWasWiped : 0) | (snapshot_created ? kSnapshotCreated : 0) |
-                            (remembered_end ? kRemembersEnd : 0)));
+                            (remembered_end ? kRemembersEnd : 0) | (kept_end ? kHasKeptEnd : 0)));
   w.U64(cut_counter);
   w.U64(cut_from.value());
   PutEnd(&w, base);
   w.U64(base_segment);
   w.U64(base_cut_counter);
   PutEnd(&w, remembered_end.value_or(consensus::LogEnd{}));
+  if (kept_end) PutEnd(&w, *kept_end);
   w.U64(log_starts);
   w.Blob(founding.members.empty() ? std::string() : founding.Encode());
   return w.Take();
@@ -63,6 +65,7 @@ absl::StatusOr<StoredState> StoredState::Decode(std::string_view bytes) {
   s.base_cut_counter = r.U64();
   consensus::LogEnd end = GetEnd(&r);
   if ((flags & kRemembersEnd) != 0) s.remembered_end = end;
+  if ((flags & kHasKeptEnd) != 0) s.kept_end = GetEnd(&r);
   s.log_starts = r.U64();
   std::string_view founding = r.Blob();
   SYNOD_RETURN_IF_ERROR(r.Finish("hard state"));

@@ -33,6 +33,11 @@ struct StoredState {
   uint64_t base_cut_counter = 0;
   // D5. The end the server votes by, kept from the start that found damage until the last damaged record is repaired.
   std::optional<consensus::LogEnd> remembered_end;
+  // Only with a remembered end that a cut or a reset has taken out of the log: the end of what was left. What was
+  // written since may be of another branch, so the remembered end counts for votes alone.
+  std::optional<consensus::LogEnd> kept_end;
+  // Up to where a bad record is damage, whatever became of the marks in the log.
+  consensus::LogEnd Mark() const { return kept_end.value_or(remembered_end.value_or(consensus::LogEnd{})); }
 
   // How often the log was opened. In the upper half of the numbers of the segments made since, so that no number is
   // used twice, not even when a crash took a new segment's name and left its records in a file that is used again.

@@ -119,6 +119,7 @@ absl::Status LogFiles::Append(absl::Span<const Entry> entries, LogIndex commit) 
     MarkDirty(active().file);
     active().Place(entry.index, active().end);
     active().end += bytes;
+    if (terms_.empty() || terms_.rbegin()->second != entry.term) terms_[entry.index] = entry.term;
     last_ = {entry.term, entry.index};
     last_checksum_ = header.content_checksum;
     stated_synced_ = synced_.index;

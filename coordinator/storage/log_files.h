@@ -70,7 +70,7 @@ class LogFiles : public interfaces::LogStorage {
   bool SyncInFlight() const override { return in_flight_; }
   bool NeedsSync() const override { return needs_sync_; }
   absl::Status WriteMark(LogIndex commit) override;
-  absl::StatusOr<LogIndex> CompactTo(LogIndex through, LogIndex keep_from) override;
+  absl::StatusOr<LogIndex> CompactTo(consensus::LogEnd snapshot, LogIndex keep_from) override;
   absl::Status ResetTo(LogIndex index, Term term) override;
   // The record goes to the file `repair` beside the segments: the old place may be a bad sector, or its segment
   // missing.
@@ -93,6 +93,7 @@ class LogFiles : public interfaces::LogStorage {
   struct Link {
     Term term;
     uint32_t checksum = 0;  // 0: not known
+    bool guessed = false;   // no header tells the term
   };
 
   LogFiles(FileSystem* fs, LogOptions options, HardStateStore* state, SyncRunner* runner);
@@ -139,6 +140,8 @@ class LogFiles : public interfaces::LogStorage {
   HardStateStore* const state_;
   SyncRunner* const runner_;
   consensus::RecoveredLog recovered_;
+  std::map<LogIndex, Term> terms_;  // by the index at which each begins, for entries whose headers can't be read
+  consensus::LogEnd snapshot_;      // the newest one's end: its term holds where the record is damaged
   std::vector<std::string> notes_;
   absl::Status failed_;
 

@@ -34,13 +34,10 @@ LogFiles::Link LogFiles::LinkOf(LogIndex index) const {
     absl::StatusOr<RecordHeader> header = ReadHeader(*place, index + 1);
     if (header.ok()) return {header->previous_term, header->previous_checksum};
   }
-  if (index == recovered_.snapshot_index) return {recovered_.snapshot_term, 0};
+  if (index == snapshot_.index) return {snapshot_.term, 0};
   if (index == state_->state().base.index) return {state_->state().base.term, 0};
-  Term term;
-  for (const LogEnd& run : recovered_.term_runs) {
-    if (run.index <= index) term = run.term;
-  }
-  return {term, 0};
+  const auto behind = terms_.upper_bound(index);
+  return {.term = behind == terms_.begin() ? Term(0) : std::prev(behind)->second, .guessed = true};
 }
 
 absl::Status LogFiles::CutSuffix(LogIndex from) {
@@ -54,11 +51,13 @@ absl::Status LogFiles::CutSuffix(LogIndex from) {
   stored.cut_from = from;
   // The end remembered stays (D5): the term of a damaged entry may have been a guess, and then what is cut here was
   // acknowledged and comes again.
+  if (from <= stored.Mark().index) stored.kept_end = {before.term, from - 1};
   SYNOD_RETURN_IF_ERROR(Fail(state_->Save(stored)));
   // The next cut replaces this one in the hard state, so what this one killed must be gone from the disk by then.
   SYNOD_RETURN_IF_ERROR(Fail(EraseBehind(from)));
   SYNOD_RETURN_IF_ERROR(Fail(EraseRepairs(from)));
   damaged_links_.erase(damaged_links_.lower_bound(from), damaged_links_.end());
+  terms_.erase(terms_.lower_bound(from), terms_.end());
   last_ = {before.term, from - 1};
   last_checksum_ = before.checksum;
   if (synced_.index >= from) synced_ = last_;
@@ -134,7 +133,6 @@ absl::Status LogFiles::DropSegment(LogSegment segment) {
 absl::Status LogFiles::DropRepairs(LogIndex below) {
   if (!repair_) return absl::OkStatus();
   repairs_.erase(repairs_.begin(), repairs_.lower_bound(below));
-  damaged_links_.erase(damaged_links_.begin(), damaged_links_.lower_bound(below));
   if (!repairs_.empty()) return absl::OkStatus();
   repair_.reset();
   repair_end_ = 0;
@@ -142,13 +140,16 @@ absl::Status LogFiles::DropRepairs(LogIndex below) {
   return fs_->Remove(PathOf(kRepairName));
 }
 
-absl::StatusOr<LogIndex> LogFiles::CompactTo(LogIndex through, LogIndex keep_from) {
+absl::StatusOr<LogIndex> LogFiles::CompactTo(LogEnd snapshot, LogIndex keep_from) {
   SYNOD_RETURN_IF_ERROR(failed_);
-  // A snapshot at or above `through` is durable: damage below it merely shortens the log (D6).
+  snapshot_ = snapshot;
+  const LogIndex through = snapshot.index;
+  // Damage that it covers merely shortens the log (D6).
   auto covered = damaged_.upper_bound(through);
   if (covered != damaged_.begin()) {
     first_ = std::max(first_, *std::prev(covered) + 1);
     damaged_.erase(damaged_.begin(), covered);
+    damaged_links_.erase(damaged_links_.begin(), damaged_links_.upper_bound(through));
     SYNOD_RETURN_IF_ERROR(ForgetEndIfReached());
   }
   uint64_t bytes = 0;
@@ -166,6 +167,7 @@ absl::StatusOr<LogIndex> LogFiles::CompactTo(LogIndex through, LogIndex keep_fro
     --active_;
     SYNOD_RETURN_IF_ERROR(Fail(DropSegment(std::move(dropped))));
   }
+  while (terms_.size() > 1 && std::next(terms_.begin())->first < first_) terms_.erase(terms_.begin());
   SYNOD_RETURN_IF_ERROR(Fail(DropRepairs(first_)));
   return first_;
 }
@@ -182,6 +184,7 @@ absl::Status LogFiles::ResetTo(LogIndex index, Term term) {
   LogEnd before = std::max(synced_, stored.remembered_end.value_or(LogEnd{}));
   stored.remembered_end.reset();
   if (LogEnd{term, index} < before) stored.remembered_end = before;
+  stored.kept_end = stored.remembered_end ? std::optional(stored.base) : std::nullopt;
   // From here on the old segments are leftovers, whatever happens.
   SYNOD_RETURN_IF_ERROR(Fail(state_->Save(stored)));
   std::vector<LogSegment> old = std::move(segments_);
@@ -191,6 +194,7 @@ absl::Status LogFiles::ResetTo(LogIndex index, Term term) {
   repairs_.clear();
   damaged_.clear();
   damaged_links_.clear();
+  terms_.clear();
   SYNOD_RETURN_IF_ERROR(Fail(DropRepairs(index + 1)));
   absl::StatusOr<LogSegment> segment = NewSegment(stored.base_segment, options_.segment_bytes);
   if (!segment.ok()) return Fail(segment.status());
@@ -210,7 +214,7 @@ absl::Status LogFiles::ResetTo(LogIndex index, Term term) {
 absl::Status LogFiles::ForgetEndIfReached() {
   StoredState stored = state_->state();
   if (!stored.remembered_end || !damaged_.empty() || synced_ < *stored.remembered_end) return absl::OkStatus();
-  stored.remembered_end.reset();
+  stored.remembered_end = stored.kept_end = std::nullopt;
   return Fail(state_->Save(stored));
 }
 
@@ -233,7 +237,8 @@ absl::Status LogFiles::Repair(const Entry& entry, Term previous_term) {
     if (own->second.term != entry.term || own->second.checksum != content)
       return disagrees("the header of the damaged record");
   }
-  if (std::optional<Place> next = Find(entry.index + 1); next && next->segment != kRepairSegment) {
+  if (std::optional<Place> next = Find(entry.index + 1);
+      next && next->segment != kRepairSegment && !RottedSinceTheStart(entry.index + 1)) {
     SYNOD_ASSIGN_OR_RETURN(RecordHeader header, ReadHeader(*next, entry.index + 1));
     if (header.previous_term != entry.term || (header.previous_checksum != 0 && header.previous_checksum != content)) {
       return disagrees("the record behind it");
@@ -241,10 +246,10 @@ absl::Status LogFiles::Repair(const Entry& entry, Term previous_term) {
   }
   if (entry.index == last_.index && entry.term != last_.term) return disagrees("the end of the log");
   Link before = LinkOf(entry.index - 1);
-  // Of a damaged one with a bad header the term here is a guess, and what the peer knows is right.
-  bool guess = damaged_.contains(entry.index - 1) && !damaged_links_.contains(entry.index - 1);
-  if (guess) before.term = std::max(before.term, previous_term);
-  if (before.term > entry.term) return disagrees("the record before it");
+  // A guess is from below, and what the peer knows is right.
+  if (before.guessed) before.term = std::max(before.term, previous_term);
+  if (before.term > entry.term || (previous_term != Term(0) && before.term != previous_term))
+    return disagrees("the record before it");
 
   if (!repair_) {
     SYNOD_RETURN_IF_ERROR(Fail(WithReserve([this] {

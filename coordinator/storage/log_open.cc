@@ -136,14 +136,16 @@ absl::Status LogFiles::TakeOver(ScannedLog scan, Recovery recovery) {
   // What an interrupted cut left goes before that cut is forgotten for a new one; what is torn goes after the new one
   // is durable (D4).
   SYNOD_RETURN_IF_ERROR(Erase(scan.records, recovery.dead));
+  snapshot_ = {recovery.log.snapshot_term, recovery.log.snapshot_index};
   first_ = recovery.log.first;
-  last_ = {recovery.log.vote_end.term, recovery.log.last};
+  last_ = {recovery.end.term, recovery.log.last};
   if (recovery.start_anew) {
     recovered_ = recovery.log;
     SYNOD_RETURN_IF_ERROR(ResetTo(recovery.log.snapshot_index, recovery.log.snapshot_term));
   } else {
     StoredState stored = state_->state();
     stored.remembered_end = recovery.remembered_end;
+    stored.kept_end = recovery.end < recovery.log.vote_end ? std::optional(last_) : std::nullopt;
     if (recovery.torn_from) {
       ++stored.cut_counter;
       stored.cut_from = *recovery.torn_from;
@@ -153,6 +155,7 @@ absl::Status LogFiles::TakeOver(ScannedLog scan, Recovery recovery) {
     for (size_t i = 0; i < torn.size(); ++i) torn[i] = !recovery.kept[i] && !recovery.dead[i];
     SYNOD_RETURN_IF_ERROR(Erase(scan.records, torn));
     BuildTables(scan.records, recovery);
+    for (const consensus::LogEnd& run : recovery.log.term_runs) terms_[run.index] = run.term;
     damaged_ = std::set<LogIndex>(recovery.log.damaged.begin(), recovery.log.damaged.end());
     recovered_ = std::move(recovery.log);
   }

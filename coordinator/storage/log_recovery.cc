@@ -35,6 +35,7 @@ class Recoverer {
       FillTerms();
       Keep();
     }
+    FindVoteEnd();
     SYNOD_RETURN_IF_ERROR(ReadConfigurations());
     return std::move(out_);
   }
@@ -102,21 +103,11 @@ class Recoverer {
   }
 
   void FindMark() {
-    mark_ = std::max(LogEnd{snapshot_.term, snapshot_.index}, stored_.base, ByIndex);
-    if (stored_.remembered_end) mark_ = std::max(mark_, StillOwed(*stored_.remembered_end), ByIndex);
+    mark_ = std::max({LogEnd{snapshot_.term, snapshot_.index}, stored_.base, stored_.Mark()}, ByIndex);
     for (size_t i : live_) {
       // A repaired record stands outside the order of writing: what it says may have been cut since.
       if (records_[i].segment != kRepairSegment) mark_ = std::max(mark_, Header(i).synced, ByIndex);
     }
-  }
-
-  // The end remembered, less what a leader of a later term overwrote: that was never committed.
-  LogEnd StillOwed(LogEnd end) const {
-    for (size_t i : live_) {
-      const RecordHeader& h = Header(i);
-      if (h.kind == RecordKind::kEntry && h.term > end.term && h.index <= end.index) end.index = h.index - 1;
-    }
-    return end;
   }
 
   static bool ByIndex(const LogEnd& a, const LogEnd& b) { return a.index < b.index; }
@@ -140,8 +131,7 @@ class Recoverer {
     out_.header_only.clear();
     out_.log.first = snapshot_.index + 1;
     out_.log.last = snapshot_.index;
-    out_.log.vote_end = {snapshot_.term, snapshot_.index};
-    if (stored_.remembered_end) out_.log.vote_end = std::max(out_.log.vote_end, StillOwed(*stored_.remembered_end));
+    out_.end = {snapshot_.term, snapshot_.index};
     out_.log.commit = snapshot_.index;
     if (!live_.empty())
       Note("the log does not reach or fit the snapshot at ", snapshot_.index, ": it starts anew behind it");
@@ -160,23 +150,27 @@ class Recoverer {
     if (out_.torn_from) Note("torn tail: cut at ", index, ", behind the synced mark ", mark_.index);
     auto last = out_.good.find(out_.log.last);
     if (last != out_.good.end()) {
-      out_.log.vote_end = {Header(last->second).term, out_.log.last};
+      out_.end = {Header(last->second).term, out_.log.last};
     } else if (auto header = out_.header_only.find(out_.log.last); header != out_.header_only.end()) {
-      out_.log.vote_end = {Header(header->second).term, out_.log.last};
+      out_.end = {Header(header->second).term, out_.log.last};
     } else {
-      out_.log.vote_end = mark_;
+      out_.end = mark_;
     }
     // What is there counts in any case, whatever a mark says.
     for (const auto& [index, i] : out_.good) {
-      if (index <= out_.log.last) out_.log.vote_end = std::max(out_.log.vote_end, LogEnd{Header(i).term, index});
+      if (index <= out_.log.last) out_.end = std::max(out_.end, LogEnd{Header(i).term, index});
     }
     for (LogIndex damaged : out_.log.damaged) Note("entry ", damaged, " is damaged or missing");
-    if (!out_.log.damaged.empty()) out_.remembered_end = out_.log.vote_end;
     LogIndex commit = snapshot_.index;
     for (size_t i : live_) commit = std::max(commit, Header(i).commit);
     // Beyond a damaged entry nothing can be applied; the leader tells again how far it is.
     LogIndex readable = out_.log.damaged.empty() ? out_.log.last : out_.log.damaged.front() - 1;
     out_.log.commit = std::min(commit, readable);
+  }
+
+  void FindVoteEnd() {
+    out_.log.vote_end = std::max(out_.end, stored_.remembered_end.value_or(LogEnd{}));
+    if (!out_.log.damaged.empty() || out_.end < out_.log.vote_end) out_.remembered_end = out_.log.vote_end;
   }
 
   // D6: bad records at or below the snapshot merely shorten the retained log.
@@ -198,7 +192,7 @@ class Recoverer {
     for (const auto* map : {&out_.good, &out_.header_only}) {
       if (auto it = map->find(index + 1); it != map->end()) return Header(it->second).previous_term;
     }
-    if (index == out_.log.last) return out_.log.vote_end.term;
+    if (index == out_.log.last) return out_.end.term;
     return before;
   }
 

@@ -28,7 +28,9 @@ struct Recovery {
   // D5: there are records from here on that no completed sync covered, behind a bad one. They must be cut, durably,
   // before the next append.
   std::optional<LogIndex> torn_from;
-  // What the hard state must remember before anything else is written: set exactly if log.damaged is not empty.
+  // Of the log, damaged entries included. Below log.vote_end if that was cut off.
+  consensus::LogEnd end;
+  // What the hard state must remember before anything else is written: log.vote_end, unless the log is whole.
   std::optional<consensus::LogEnd> remembered_end;
   // Into the input, one per input record: it belongs to the log (a good or damaged entry up to log.last, or a mark
   // among them).

@@ -87,7 +87,7 @@ class Verifier {
     }
     Line(absl::StrCat("log: entries ", recovery->log.first.value(), " to ", recovery->log.last.value(),
                       ", committed at least to ", recovery->log.commit.value(), ", last term ",
-                      recovery->log.vote_end.term.value()));
+                      recovery->end.term.value()));
   }
 
   FileSystem* const fs_;

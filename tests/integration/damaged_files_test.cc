@@ -189,7 +189,7 @@ class DamagedFiles : public testing::Test {
       ASSERT_TRUE(server.disk.log->SaveHardState({Term(3), ServerId(2)}).ok());
       server.Write(kSecondSnapshot);
       ASSERT_TRUE(server.TakeSnapshot().ok());
-      ASSERT_TRUE(server.disk.log->CompactTo(kFirstSnapshot, kFirstSnapshot).ok());
+      ASSERT_TRUE(server.disk.log->CompactTo({Term(3), kFirstSnapshot}, kFirstSnapshot).ok());
       server.Write(kLast);
     }
     files::copy(Whole(), Damaged(), files::copy_options::recursive);

@@ -236,6 +236,7 @@ TEST(CoreReplication, NothingAtOrPastADamagedEntryIsAcknowledgedUntilItIsThereAg
   EXPECT_EQ(lone.server->applied(), LogIndex(1));
   TestServer peer(lone.config, nullptr, 1);
   peer.SetLog(Term(1), {MakeEntry(1, 1), MakeEntry(1, 2)});
+  peer.Start();
   ASSERT_TRUE(lone.server->RepairFrom(peer, LogIndex(2)));
   lone.Run();
   EXPECT_EQ(lone.Said(MessageType::kAppendReply)->match, LogIndex(4));
@@ -256,6 +257,56 @@ TEST(CoreReplication, ADamagedEntryIsDroppedOnlyWhereItIsOverwritten) {
   EXPECT_EQ(lone.said.cut_from, LogIndex(2));
   EXPECT_TRUE(lone.core().Status().damaged.empty());
   lone.Sync();
+  EXPECT_EQ(lone.Said(MessageType::kAppendReply)->match, LogIndex(2));
+}
+
+// D6: entries 2 and 3 are of term 2. Their records are gone, and entry 2 is guessed to be of term 1.
+class GuessedTerm : public testing::Test {
+ protected:
+  GuessedTerm() {
+    lone_.entries = {MakeEntry(1, 1), MakeEntry(2, 2), MakeEntry(2, 3), MakeEntry(2, 4)};
+    lone_.Start();
+    lone_.server->Crash(0);
+    lone_.server->DamageRun(LogIndex(2), LogIndex(3));
+    lone_.server->Start();
+  }
+  void RepairFrom(std::vector<Entry> entries) {
+    TestServer peer(lone_.config, nullptr, 1);
+    peer.SetLog(Term(2), std::move(entries));
+    peer.Start();
+    for (uint64_t index : {3, 2}) lone_.server->RepairFrom(peer, LogIndex(index));
+    lone_.Run();
+  }
+
+  LoneCore lone_;
+};
+
+TEST_F(GuessedTerm, ThatEqualsTheLeadersIsNoAgreement) {
+  lone_.Append(k2, 3, {Term(1), LogIndex(2)}, {}, 2);
+  RepairFrom(lone_.entries);
+  lone_.Append(k2, 3, {Term(1), LogIndex(1)}, {}, 2);
+  EXPECT_EQ(lone_.server->applied(), LogIndex(1)) << "what the leader committed at 2 is another entry";
+  EXPECT_EQ(lone_.Said(MessageType::kAppendReply)->match, LogIndex(1));
+}
+
+TEST_F(GuessedTerm, DoesNotBecomeTrueByACommit) {
+  lone_.Append(k2, 2, {Term(2), LogIndex(4)}, {}, 2);
+  lone_.Append(k3, 3, {Term(1), LogIndex(1)}, {MakeEntry(2, 2), MakeEntry(3, 3)}, 2);
+  RepairFrom({MakeEntry(1, 1), MakeEntry(1, 2)});
+  ASSERT_EQ(lone_.server->applied(), LogIndex(2));
+  EXPECT_EQ(lone_.server->applied_entries().back().term, Term(2));
+}
+
+// It would look for that term before the snapshot, and send the snapshot again and again.
+TEST(CoreReplication, ALeaderIsNotPointedToATermBelowThatOfTheSnapshot) {  // D6, D9
+  LoneCore lone;
+  lone.entries = {MakeEntry(1, 1), MakeEntry(3, 2), MakeEntry(3, 3), MakeEntry(3, 4), MakeEntry(3, 5)};
+  lone.Start();
+  lone.server->Crash(0);
+  lone.server->DamageRun(LogIndex(2), LogIndex(4));
+  lone.server->Start();
+  lone.server->Install({.index = LogIndex(2), .term = Term(2), .configuration = MakeConfiguration({1, 2, 3})});
+  lone.Append(k2, 4, {Term(2), LogIndex(4)}, {});
   EXPECT_EQ(lone.Said(MessageType::kAppendReply)->match, LogIndex(2));
 }
 

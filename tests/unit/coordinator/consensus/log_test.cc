@@ -221,6 +221,21 @@ TEST(Log, AnInstallCoversDamage) {
   EXPECT_EQ(log.last(), LogIndex(4));
 }
 
+TEST(Log, AnInstallGivesUpNoEntryForAGuessedTerm) {  // D6, D9
+  FakeReader reader;
+  RecoveredLog recovered = Recovered({1, 1, 1, 2, 2});  // the terms of 2 and 3 are guesses
+  recovered.damaged = {LogIndex(2), LogIndex(3), LogIndex(4)};
+  Log log(recovered, &reader, 1000);
+  log.CommitTo(LogIndex(5));
+  EXPECT_TRUE(log.Install(LogIndex(3), Term(2)));
+  EXPECT_EQ(log.commit(), LogIndex(5));
+  EXPECT_EQ(log.TermAt(LogIndex(3)), Term(2));
+  EXPECT_TRUE(log.Repaired(MakeEntry(2, 4), Term(2)));
+  EXPECT_TRUE(log.Whole());
+
+  EXPECT_FALSE(Log(recovered, &reader, 1000).Install(LogIndex(3), Term(3))) << "entry 4 is known to be older";
+}
+
 TEST(Log, CompactionForgetsEntriesButNotTheTermBeforeTheFirst) {
   FakeReader reader;
   for (uint64_t i = 1; i <= 4; ++i) reader.entries[LogIndex(i)] = MakeEntry(i < 3 ? 1 : 2, i);

@@ -41,7 +41,7 @@ class RandomEnsemble {
       config.append_message_bytes = message_bytes;
       config.append_window_bytes = 600;
       config.log_cache_bytes = 300;
-      config.apply_batch_bytes = 200;
+      config.apply_batch_bytes = message_bytes;
       servers_[id] = std::make_unique<TestServer>(config, &invariants_, random_.Next());
       servers_[id]->Found(MakeConfiguration(ids));
       servers_[id]->Start();
@@ -157,6 +157,9 @@ class RandomEnsemble {
     if (output.role_change || output.cut_from || (output.hard_state && output.hard_state->voted_for != ServerId(0))) {
       lately_ = &server;
     }
+    // A snapshot that ends in an older term than what a lonely leader has written since (D9).
+    const bool older = !output.committed.empty() && output.committed.back().term < server.core().term();
+    if (lonely_leaders_ && older && random_.OneIn(2)) server.TakeSnapshot(0);
     if (output.removed) removed_.push_back(&server);
     for (Message& message : output.messages) {
       if (message.type == MessageType::kAppendReply && !message.reject && !Durable(server, message.match)) {
@@ -204,7 +207,10 @@ class RandomEnsemble {
     const ServerId leader = to.leader();
     const bool sticks =
         to.role() == Role::kFollower && leader != ServerId(0) && just_heard_leader_.contains(message.to);
+    const Term term = to.term();
+    const bool stranger = !to.configuration().IsMember(message.from) && !guests_.contains({message.to, message.from});
     to.Step(message);
+    if (stranger && message.reject && to.term() != term) broken_ = "the answer of a stranger was believed (D10, R16)";
     if (sticks && message.type == MessageType::kVote && !message.transfer && to.leader() != leader)
       broken_ = "a candidate disturbed a server that hears its leader (L1)";
     if (message.type == MessageType::kAppend && message.term == to.term() && message.from.server == to.leader())
@@ -307,7 +313,8 @@ class RandomEnsemble {
       if (!server.running()) return false;
       const CoreStatus status = server.core().Status();
       const Configuration& configuration = server.core().configuration();
-      return status.damaged.empty() && !server.Owes() && status.vote_end.index <= server.core().last_index() &&
+      return status.damaged.empty() && !server.Owes() &&
+             status.vote_end == LogEnd{*server.core().TermAt(status.last), status.last} &&
              configuration.IsVoter(server.identity()) && configuration.VoterCount() == servers_.size();
     });
   }
@@ -334,14 +341,15 @@ class RandomEnsemble {
       DisconnectFrom(server.identity().server);
     } else if (server.last() > server.snapshot().index) {
       uint64_t span = server.last() - server.snapshot().index;
-      server.Damage(server.snapshot().index + 1 + random_.Below(span));
+      const LogIndex from = server.snapshot().index + 1 + random_.Below(span);
+      server.DamageRun(from, random_.OneIn(3) ? from : from + random_.Below(server.last() + 1 - from));
     }
     server.Start();
   }
 
   void Repair(TestServer& server) {
     if (!server.running() || server.damaged().empty()) return;
-    LogIndex index = *server.damaged().begin();
+    LogIndex index = *server.damaged().rbegin();  // its term is known
     for (auto& [id, peer] : servers_) {
       if (peer.get() == &server) continue;
       if (server.RepairFrom(*peer, index)) return;
@@ -355,7 +363,9 @@ class RandomEnsemble {
       if (!server->running() || server->core().role() != Role::kLeader) continue;
       Core& leader = server->core();
       for (auto& [other_id, other] : servers_) {
-        if (other->running() && !leader.configuration().IsMember(other->identity())) leader.AddGuest(other->identity());
+        if (!other->running() || leader.configuration().IsMember(other->identity())) continue;
+        leader.AddGuest(other->identity());
+        guests_.insert({ServerId(id), other->identity()});
       }
       for (const PeerProgress& peer : leader.Status().peers) {
         if (!peer.guest || peer.match + 3 < leader.commit() || peer.match == LogIndex(0)) continue;
@@ -383,7 +393,7 @@ class RandomEnsemble {
                   server->core().configuration().IsVoter(server->identity()) && server->damaged().empty();
       if (!same) return false;
     }
-    return true;
+    return leader->core().Status().peers.size() + 1 == servers_.size();  // nothing is left of who was removed (R24)
   }
 
   std::string Describe() {
@@ -414,6 +424,7 @@ class RandomEnsemble {
   std::map<uint32_t, std::unique_ptr<TestServer>> servers_;
   std::vector<Message> network_;
   std::vector<std::pair<ServerId, ServerId>> wants_snapshot_;
+  std::set<std::pair<ServerId, Identity>> guests_;  // whom each server was ever told of
   std::set<ServerId> cut_;
   std::set<ServerId> just_heard_leader_;  // since their last tick
   bool lonely_leaders_ = false;  // half of them are cut off as soon as they are elected (figure 8 of the Raft paper)

@@ -1,6 +1,7 @@
 #include "tests/unit/coordinator/consensus/test_server.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "coordinator/base/check.h"
 
@@ -118,6 +119,14 @@ void TestServer::Damage(LogIndex index) {
   commit_mark_ = std::min(commit_mark_, last());
 }
 
+void TestServer::DamageRun(LogIndex from, LogIndex through) {
+  const Term guess = from == first_ ? snapshot_.term : log_[from - 1 - first_].term;
+  for (LogIndex index = from; index <= through; ++index) {
+    Damage(index);
+    if (index < through) log_[index - first_].term = guess;
+  }
+}
+
 void TestServer::SetLog(Term term, std::vector<Entry> entries, LogIndex commit) {
   hard_state_.term = term;
   log_ = std::move(entries);
@@ -166,7 +175,10 @@ void TestServer::TakeSnapshot(uint64_t keep) {
   snapshot_.term = core_->TermAt(applied_).value_or(snapshot_.term);
   snapshot_.configuration = core_->ConfigurationAt(applied_);
   if (applied_.value() < keep + first_.value()) return;
-  LogIndex through = applied_ - keep;
+  Compact(applied_ - keep);
+}
+
+void TestServer::Compact(LogIndex through) {
   log_.erase(log_.begin(), log_.begin() + static_cast<ptrdiff_t>(through + 1 - first_));
   first_ = through + 1;
   synced_ = std::max(synced_, through);
@@ -179,7 +191,9 @@ void TestServer::Install(const Snapshot& snapshot) {
   bool keep = core_->SnapshotInstalled({snapshot.index, snapshot.term, snapshot.configuration});
   snapshot_ = snapshot;
   applied_ = snapshot.index;
-  damaged_.erase(damaged_.begin(), damaged_.upper_bound(snapshot.index));
+  const auto covered = damaged_.upper_bound(snapshot.index);
+  if (keep && covered != damaged_.begin()) Compact(*std::prev(covered));
+  damaged_.erase(damaged_.begin(), covered);
   if (!keep) {
     // D9: what it votes by is never lowered by an install.
     end = remembered_ ? std::max(*remembered_, end) : end;
@@ -201,9 +215,11 @@ void TestServer::Install(const Snapshot& snapshot) {
 bool TestServer::RepairFrom(const TestServer& peer, LogIndex index) {
   const Entry* entry = peer.Record(index);
   if (entry == nullptr || !damaged_.contains(index) || core_->TermAt(index) != entry->term) return false;
+  const std::optional<Term> previous_term = peer.core_ ? peer.core_->TermAt(index - 1) : std::nullopt;
+  if (!previous_term) return false;
   log_[index - first_] = *entry;
   damaged_.erase(index);
-  core_->EntryRepaired(*entry, peer.core_ ? peer.core_->TermAt(index - 1).value_or(Term(0)) : Term(0));
+  core_->EntryRepaired(*entry, *previous_term);
   if (damaged_.contains(index - 1)) log_[index - 1 - first_].term = *core_->TermAt(index - 1);
   return true;
 }

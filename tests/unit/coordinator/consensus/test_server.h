@@ -50,6 +50,8 @@ class TestServer : public EntryReader {
   void Wipe(StorageId storage);
   // While down: a synced record goes bad (D5); if it is the last one, it is not even seen.
   void Damage(LogIndex index);
+  // The same for a run of records with their headers: all terms but the last are guessed, as storage does it.
+  void DamageRun(LogIndex from, LogIndex through);
   // Installs what an ensemble begins with, before the first start.
   void Found(const Configuration& configuration) { snapshot_.configuration = configuration; }
   void SetLog(Term term, std::vector<Entry> entries, LogIndex commit = LogIndex(0));
@@ -72,9 +74,13 @@ class TestServer : public EntryReader {
   LogIndex applied() const { return applied_; }
   const std::set<LogIndex>& damaged() const { return damaged_; }
   // Whether a crash now would find it without something that it lost and got back only in memory.
-  bool Owes() const { return !damaged_.empty() || (remembered_ && synced_ < remembered_->index); }
+  bool Owes() const {
+    return !damaged_.empty() ||
+           (remembered_ && LogEnd{core_->TermAt(synced_).value_or(snapshot_.term), synced_} < *remembered_);
+  }
   const std::vector<Entry>& applied_entries() const { return applied_entries_; }
   RecoveredLog Recover() const;
+  void Compact(LogIndex through);
 
   absl::StatusOr<std::vector<Entry>> ReadEntries(LogIndex low, LogIndex high, uint64_t max_bytes) override;
 

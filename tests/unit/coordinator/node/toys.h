@@ -43,11 +43,20 @@ class ToyLog final : public interfaces::LogStorage {
     ++marks;
     return absl::OkStatus();
   }
-  absl::StatusOr<LogIndex> CompactTo(LogIndex, LogIndex) override { return LogIndex(1); }
+  absl::StatusOr<LogIndex> CompactTo(consensus::LogEnd, LogIndex) override { return LogIndex(1); }
   absl::Status ResetTo(LogIndex, Term) override { return absl::OkStatus(); }
-  absl::Status Repair(const consensus::Entry&, Term) override { return absl::OkStatus(); }
-  absl::StatusOr<consensus::Entry> ReadRecord(LogIndex, Term) override { return absl::NotFoundError("toy"); }
+  absl::Status Repair(const consensus::Entry& entry, Term) override {
+    if (!ReadRecord(entry.index, entry.term).ok()) return absl::InvalidArgumentError("another one stands there");
+    ++repairs;
+    return absl::OkStatus();
+  }
+  absl::StatusOr<consensus::Entry> ReadRecord(LogIndex index, Term term) override {
+    if (index == rotten) return absl::DataLossError("rotten");
+    if (index > last_index() || entries[index.value() - 1].term != term) return absl::NotFoundError("toy");
+    return entries[index.value() - 1];
+  }
   absl::StatusOr<std::vector<consensus::Entry>> ReadEntries(LogIndex low, LogIndex high, uint64_t) override {
+    if (low == rotten) return absl::DataLossError("rotten");
     std::vector<consensus::Entry> out;
     for (const consensus::Entry& entry : entries) {
       if (entry.index >= low && entry.index < high) out.push_back(entry);
@@ -58,6 +67,8 @@ class ToyLog final : public interfaces::LogStorage {
   uint64_t bytes_on_disk() const override { return 0; }
 
   std::vector<consensus::Entry> entries;
+  LogIndex rotten;  // no read can begin there
+  int repairs = 0;
   int marks = 0;
   uint64_t cut_counter = 0;
 

@@ -24,6 +24,7 @@ StoredState Example(uint64_t term) {
   s.base_segment = 9;
   s.base_cut_counter = 4;
   s.remembered_end = consensus::LogEnd{Term(3), LogIndex(120)};
+  s.kept_end = consensus::LogEnd{Term(2), LogIndex(110)};
   s.log_starts = 12;
   return s;
 }

@@ -118,7 +118,7 @@ class Model {
     if (durable_ <= h_.snapshot.index.value()) return;
     uint64_t through = random_.Between(h_.snapshot.index.value() + 1, durable_);
     h_.snapshot = {LogIndex(through), h_.written[through].term, {}};
-    auto first = h_.log->CompactTo(LogIndex(through), LogIndex(random_.Between(1, last() + 10)));
+    auto first = h_.log->CompactTo({h_.snapshot.term, LogIndex(through)}, LogIndex(random_.Between(1, last() + 10)));
     Expect(first.status());
     if (!first.ok()) return;
     ASSERT_LE(first->value(), through + 1);

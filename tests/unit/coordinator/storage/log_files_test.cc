@@ -200,11 +200,11 @@ TEST(LogFiles, CompactionKeepsTheRetainedBytesAndKeepFromAndRecycles) {  // D7
   h.AppendMany(200, 1, 400);
   h.SyncAndMark();
   h.snapshot = {LogIndex(200), Term(1), {}};
-  auto first = h.log->CompactTo(LogIndex(200), LogIndex(50));
+  auto first = h.log->CompactTo({Term(1), LogIndex(200)}, LogIndex(50));
   ASSERT_TRUE(first.ok());
   EXPECT_GT(*first, LogIndex(1));
   EXPECT_LE(*first, LogIndex(50));
-  first = h.log->CompactTo(LogIndex(200), LogIndex(1000));
+  first = h.log->CompactTo({Term(1), LogIndex(200)}, LogIndex(1000));
   ASSERT_TRUE(first.ok());
   EXPECT_GT(*first, LogIndex(100));
   EXPECT_GE((200 - first->value()) * 500, h.options.retain_bytes);

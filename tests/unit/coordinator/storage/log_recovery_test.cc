@@ -270,17 +270,91 @@ TEST(LogRecovery, ACutAtADamagedEntryDoesNotLowerTheVotedEnd) {  // D5, D6
   EXPECT_EQ(h.log->recovered().vote_end, (LogEnd{Term(5), LogIndex(60)}));
   // Without a crash: forgotten when all of it is back and synced, or when a later term stands in its place.
   for (uint64_t term : {5, 6}) {
-    ASSERT_TRUE(h.log->CutSuffix(LogIndex(50)).ok());
     h.AppendMany(term == 5 ? 10 : 3, term);
     ASSERT_TRUE(h.Sync().ok());
     EXPECT_EQ(h.state->state().remembered_end.has_value(), term == 5);
     if (term == 6) break;
     h.Open();
-    EXPECT_THAT(h.log->recovered().damaged, ElementsAre(LogIndex(60)));
+    EXPECT_EQ(h.log->recovered().vote_end, (LogEnd{Term(5), LogIndex(60)}));
+    ASSERT_TRUE(h.log->CutSuffix(LogIndex(50)).ok());
   }
   h.Open();
   EXPECT_THAT(h.log->recovered().damaged, IsEmpty());
   EXPECT_EQ(h.log->recovered().vote_end, (LogEnd{Term(6), LogIndex(52)}));
+}
+
+TEST(LogRecovery, WhatIsWrittenBehindASnapshotThatEndsInDamageOutlivesARestart) {  // D6, D9
+  for (const bool mended : {false, true}) {
+    LogHarness h;
+    h.Open();
+    h.AppendMany(2, 1);
+    h.AppendMany(4, 2);
+    h.SyncAndMark();
+    for (uint64_t index : {3, 4, 5}) h.FlipHeader(LogIndex(index));
+    h.Open();
+    h.snapshot = {LogIndex(4), Term(2), {}};
+    ASSERT_EQ(h.log->CompactTo({Term(2), LogIndex(4)}, LogIndex(5)).value(), LogIndex(5));
+    if (mended) {
+      ASSERT_TRUE(h.log->Repair(h.written[5], Term(2)).ok());
+    } else {
+      ASSERT_TRUE(h.log->CutSuffix(LogIndex(5)).ok());
+      h.AppendMany(2, 2);
+    }
+    h.SyncAndMark();
+    h.Open();
+    EXPECT_EQ(h.log->recovered().last, LogIndex(6)) << mended;
+    EXPECT_THAT(h.log->recovered().damaged, IsEmpty());
+  }
+}
+
+// D5: a leader that has entry 3/5 would take the entries before it for its own.
+TEST(LogRecovery, AnEndThatWasCutOffCountsForVotesButIsNoPartOfTheLog) {
+  LogHarness h;
+  h.Open();
+  h.AppendMany(1, 1);
+  h.AppendMany(4, 3);
+  h.SyncAndMark();
+  h.FlipPayload(LogIndex(3));
+  h.Open();
+  ASSERT_TRUE(h.log->CutSuffix(LogIndex(2)).ok());
+  for (uint64_t last : {2, 3}) {
+    h.AppendMany(1, 2);
+    h.SyncAndMark();
+    h.Open();
+    ASSERT_EQ(h.log->recovered().last, LogIndex(last));
+    EXPECT_THAT(h.log->recovered().damaged, IsEmpty());
+    EXPECT_EQ(h.log->recovered().vote_end, (LogEnd{Term(3), LogIndex(5)}));
+  }
+  h.AppendMany(1, 4);
+  h.SyncAndMark();
+  EXPECT_EQ(h.state->state().remembered_end, std::nullopt);
+}
+
+TEST(LogRecovery, DamageDoesNotPassForTornWhenACutTookTheMarkAlong) {  // D5
+  LogHarness h;
+  h.Open();
+  h.AppendMany(10, 1);
+  h.SyncAndMark();
+  h.FlipPayload(LogIndex(6));
+  h.Open();
+  ASSERT_TRUE(h.log->CutSuffix(LogIndex(10)).ok());
+  for (int life = 0; life < 2; ++life) {
+    h.Open();
+    EXPECT_EQ(h.log->recovered().last, LogIndex(9));
+    EXPECT_THAT(h.log->recovered().damaged, ElementsAre(LogIndex(6)));
+  }
+}
+
+TEST(LogRecovery, ARepairDoesNotJoinTwoBranches) {  // D6
+  LogHarness h;
+  h.Open();
+  h.AppendMany(2, 1);
+  h.AppendMany(4, 3);
+  h.SyncAndMark();
+  for (uint64_t index : {3, 4, 5}) h.FlipHeader(LogIndex(index));
+  h.Open();
+  ASSERT_TRUE(h.log->CompactTo({Term(2), LogIndex(4)}, LogIndex(5)).ok());
+  EXPECT_TRUE(absl::IsInvalidArgument(h.log->Repair(h.written[5], Term(3))));
 }
 
 // A repaired record outlives a later cut of entries that were synced when it came back. Its word for them would make
@@ -312,7 +386,27 @@ TEST(LogRecovery, AResetDoesNotLowerTheVotedEnd) {  // D9, counterexample 7, sec
   ASSERT_TRUE(h.log->ResetTo(LogIndex(90), Term(5)).ok());
   h.Open();
   EXPECT_EQ(h.log->recovered().vote_end, (LogEnd{Term(5), LogIndex(100)}));
-  EXPECT_FALSE(h.log->recovered().damaged.empty());
+  EXPECT_EQ(h.log->recovered().last, LogIndex(90));
+}
+
+TEST(LogRecovery, NeighboursThatRottedWhileRunningAreRepairedOrCut) {  // D6: one bad sector takes several
+  for (const bool cut : {false, true}) {
+    LogHarness h;
+    h.Open();
+    h.AppendMany(10, 3);
+    h.SyncAndMark();
+    for (uint64_t index : {4, 5}) h.FlipHeader(LogIndex(index));
+    if (cut) {
+      ASSERT_TRUE(h.log->CutSuffix(LogIndex(5)).ok());
+      h.AppendMany(6, 4);
+    }
+    EXPECT_EQ(h.log->Repair(h.written[4], Term(3)), absl::OkStatus());
+    EXPECT_EQ(h.log->Repair(h.written[5], Term(3)).ok(), !cut);
+    h.SyncAndMark();
+    h.Open();
+    EXPECT_EQ(h.log->recovered().last, LogIndex(10));
+    EXPECT_THAT(h.log->recovered().damaged, IsEmpty());
+  }
 }
 
 TEST(LogRecovery, ARecordThatRottedWhileRunningIsRepaired) {  // D6
