@@ -25,7 +25,8 @@ bool Cast::Healthy() const {
   return std::all_of(servers.begin(), servers.end(), [&](const auto& server) {
     if (!server->up() || server->paused()) return false;
     const node::NodeStatus status = server->node()->Status();
-    return status.started && status.core.damaged.empty() && Complete(status) && status.core.synced >= commit;
+    return status.started && status.core.damaged.empty() && status.core.vote_end.index == status.core.last &&
+           Complete(status) && status.core.synced >= commit;
   });
 }
 

@@ -26,6 +26,20 @@ void EventTruth::ObserveState(ServerId server, Zxid zxid, uint64_t digest) {
   Violated(absl::StrCat("the state of server ", server.value(), " differs at zxid ", zxid.value(), " (D13)"));
 }
 
+void EventTruth::ObservePast(ServerId server, const statemachine::StateMachine& state) {
+  const statemachine::EventWindow& window = state.window();
+  auto next = events_.upper_bound(window.begin());
+  bool same = true;
+  window.Read(window.begin(), SIZE_MAX, [&](const statemachine::PastEvent& event) {
+    same = next != events_.end() && next->first == Cursor{event.zxid, 2 * event.number} &&
+           next->second.type == event.type && next->second.path == event.path;
+    if (same) ++next;
+    return same;
+  });
+  if (same && next == events_.upper_bound(Cursor{state.last_zxid()})) return;
+  Violated(absl::StrCat("server ", server.value(), " has loaded other past events than there were (W3)"));
+}
+
 const TrueEvent* EventTruth::Next(Cursor after, Cursor* where) const {
   auto it = events_.upper_bound(after);
   if (it == events_.end()) return nullptr;

@@ -35,6 +35,8 @@ class EventTruth {
   void Observe(ServerId server, const std::vector<tree::Event>& events);
   // After each command, at every server: the same commands give the same state (D13).
   void ObserveState(ServerId server, Zxid zxid, uint64_t digest);
+  // W3: the window that came with a snapshot holds every event from its beginning on, and no other.
+  void ObservePast(ServerId server, const statemachine::StateMachine& state);
   void Violated(const std::string& what) {
     if (!violation_) violation_ = what;
   }
@@ -104,6 +106,7 @@ class TruthObserver final : public statemachine::ApplyObserver {
   }
   void OnInstalled() override {
     log_clock_us_ = state_->log_clock_us();
+    truth_->ObservePast(server_, *state_);
     next_->OnInstalled();
   }
 

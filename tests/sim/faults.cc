@@ -1,5 +1,6 @@
 #include "tests/sim/faults.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -30,13 +31,18 @@ void EnsembleFaults::DrawKinds() {
   slow_pace_ = dice_.OneIn(3);
   const uint64_t disks = slow_pace_ ? 8 : 1;
   const Kind all[] = {
-      {&F::CrashAny, 4},       {&F::CrashLeader, 2},    {&F::CutPower, 2},
-      {&F::VanishAny, 2},      {&F::StopAnyInOrder, 1}, {&F::PauseAny, 2},
-      {&F::SlowDown, 1},       {&F::TransferAway, 1},   {&F::TakeSnapshot, 1},
-      {&F::SendClientAway, 2}, {&F::ResetClient, 2},    {&F::LoseClients, 2},
-      {&F::Partition, 4},      {&F::Flap, 1},           {&F::ResetPeers, 2},
-      {&F::ChangeWeather, 2},  {&F::WipeAny, disks},    {&F::SpoilAny, 3 * disks},
-      {&F::FailSync, 1},       {&F::FillDisk, 2},       {&F::JumpClock, 1},
+      {&F::CrashAny, 4},         {&F::CrashLeader, 2},
+      {&F::CutPower, 2},         {&F::VanishAny, 2},
+      {&F::StopAnyInOrder, 1},   {&F::PauseAny, 2},
+      {&F::SlowDown, 1},         {&F::TransferAway, 1},
+      {&F::TakeSnapshot, 1},     {&F::SendClientAway, 2},
+      {&F::ResetClient, 2},      {&F::LoseClients, 2},
+      {&F::Partition, 4},        {&F::Flap, 1},
+      {&F::ResetPeers, 2},       {&F::ChangeWeather, 2},
+      {&F::WipeAny, disks},      {&F::SpoilAny, 3 * disks},
+      {&F::FailSync, 1},         {&F::FillDisk, 2},
+      {&F::JumpClock, 1},        {&F::SpoilAll, disks},
+      {&F::SpoilRunning, disks}, {&F::ReturnLate, 1},
   };
   for (const Kind& kind : all) {
     if (dice_.OneIn(4)) continue;
@@ -70,10 +76,13 @@ void EnsembleFaults::StrikeAny() {
 // ---- at the moments that hurt ----
 
 void EnsembleFaults::OnMoment(SimServer* server, Moment moment) {
-  if (one_moment_in_ == 0 || ended_) return;
+  // A damaged log is seldom cut or covered by a snapshot, and has much to get wrong then.
+  const bool rare = server->mending() && (moment == Moment::kCut || moment == Moment::kInstall);
+  const uint64_t one_in = rare ? 2 : one_moment_in_;
+  if (one_in == 0 || ended_) return;
   const int number = kFirstInterruption + moments_++;
   Random dice = plan_->Dice(number);
-  if (!dice.OneIn(one_moment_in_) || !plan_->Strikes(number)) return;
+  if (!dice.OneIn(one_in) || !plan_->Strikes(number)) return;
   // Not inside of what it does; before, while or after others hear of it.
   world_->At(absl::Microseconds(dice.Below(dice.OneIn(2) ? 1'000 : 10'000)), [this, server, moment, dice] {
     if (ended_ || !server->up() || server->paused()) return;
@@ -214,6 +223,20 @@ void EnsembleFaults::SendClientAway() {
   client.GoAway(dice_.OneIn(3) ? any : late);
 }
 
+// S5: its attach is in the log but not committed when the leader finds that its time is up.
+void EnsembleFaults::ReturnLate() {
+  ++Count("clients back at the last moment");
+  const uint64_t number = dice_.Below(cast_->clients.size());
+  SimClient& client = *cast_->clients[number];
+  const absl::Duration away = client.timeout() - absl::Milliseconds(dice_.Below(100));
+  say_(absl::StrCat("client ", number, " goes away, and all disks will be slow when it comes back"));
+  client.GoAway(away);
+  for (const auto& server : cast_->servers) {
+    world_->At(away, [&server] { server->SetSlow(absl::ZeroDuration(), 200); });
+    world_->At(away + absl::Milliseconds(200), [&server] { server->SetWell(); });
+  }
+}
+
 void EnsembleFaults::ResetClient() {
   ++Count("clients reset");
   const uint64_t number = dice_.Below(cast_->clients.size());
@@ -333,7 +356,7 @@ void EnsembleFaults::ChangeWeather() {
 // One server at a time loses its disk, and only while all members are voters and up: a minority, as the design promises
 // to survive.
 void EnsembleFaults::WipeAny() {
-  if (cast_->voters < 3 || !cast_->Healthy()) return;
+  if (cast_->voters < 3 || RotIsPending() || !cast_->Healthy()) return;
   SimServer& server = Any();
   ++Count("wipes");
   fragile_ = &server;
@@ -347,7 +370,7 @@ void EnsembleFaults::WipeAny() {
 void EnsembleFaults::SpoilAny() {
   const bool healthy = cast_->Healthy();
   if (healthy) fragile_ = nullptr;
-  if (cast_->voters < 3 || fragile_ != nullptr) return;
+  if (cast_->voters < 3 || RotIsPending() || fragile_ != nullptr) return;
   SimServer& server = Any();
   if (!server.up()) return;
   const auto damage = dice_.OneIn(4) || !healthy ? Damage::kLogRecord : static_cast<Damage>(dice_.Below(kDamages));
@@ -359,6 +382,57 @@ void EnsembleFaults::SpoilAny() {
   fragile_ = &server;
   // Does it help somebody to lead who lacks what it had?
   if (dice_.OneIn(2)) world_->At(absl::Milliseconds(down_ms + dice_.Below(20)), [this] { CrashLeader(); });
+}
+
+// Rot under a server that runs, in records that another one has missed: it shows when they are read.
+void EnsembleFaults::SpoilRunning() {
+  if (cast_->voters < 3 || RotIsPending() || !cast_->Healthy()) return;
+  SimServer& server = dice_.OneIn(4) ? Any() : *cast_->Leader();
+  rotting_ = server.incarnation();
+  Stop(Any(), dice_.Between(300, 400));
+  world_->At(absl::Milliseconds(300), [this, &server, life = rotting_] {
+    if (ended_ || life.expired() || !server.Spoil(Damage::kLogRecord)) return;
+    say_(absl::StrCat("damage the log of server ", server.id().value(), " while it runs"));
+    ++Count("damaged: the log of a running server");
+    fragile_ = &server;
+  });
+}
+
+// Rot in every log at once, such that each entry is left somewhere (counterexample 7): one server takes a snapshot and
+// falls behind, and the others lose records that it has. Nobody may lead until they have mended each other.
+void EnsembleFaults::SpoilAll() {
+  if (cast_->voters < 2 || RotIsPending() || !cast_->Healthy()) return;
+  spoiling_all_ = true;
+  if (dice_.OneIn(2)) TransferAway();  // where a term begins among the lost records, their terms are guessed wrong
+  SimServer* const keeper = cast_->servers[dice_.Below(cast_->voters)].get();
+  absl::Duration when = absl::Milliseconds(dice_.Between(1, 80));
+  world_->At(when, [keeper] {
+    if (keeper->up() && !keeper->paused()) keeper->node()->TakeSnapshot([](const absl::StatusOr<uint64_t>&) {});
+  });
+  world_->At(when += absl::Milliseconds(dice_.Between(1, 300)), [this, keeper] { CutOff(keeper->id()); });
+  when += absl::Milliseconds(dice_.Between(1, 40));
+  for (const auto& server : cast_->servers) world_->At(when, [this, id = server->id()] { CutOff(id); });
+  // By then the logs say how far they were synced.
+  world_->At(when + absl::Milliseconds(250), [this, keeper, dice = dice_.Fork()] {
+    spoiling_all_ = false;
+    network_->HealAll();
+    dice_ = dice;
+    if (!ended_ && keeper->up()) SpoilWhatIsKeptBy(*keeper);
+  });
+}
+
+void EnsembleFaults::SpoilWhatIsKeptBy(SimServer& keeper) {
+  const node::NodeStatus status = keeper.node()->Status();
+  const LogIndex snapshot = status.snapshot_index, kept = std::min(status.core.commit, status.core.synced);
+  fragile_ = &keeper;
+  ++Count("damaged: every log");
+  for (const auto& server : cast_->servers) {
+    Stop(*server, dice_.Between(20, dice_.OneIn(3) ? 1200 : 100), Death::kKill);  // who comes late may find a leader
+    const LogIndex first = snapshot - std::min(snapshot.value(), dice_.Below(200));
+    const LogIndex last = server.get() == &keeper ? snapshot : std::min(snapshot + dice_.Below(200), kept);
+    if (!dice_.OneIn(8) && server->SpoilRecords(first, last))
+      say_(absl::StrCat("damage records ", first.value(), " to ", last.value(), " of server ", server->id().value()));
+  }
 }
 
 void EnsembleFaults::FailSync() {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,7 @@ class EnsembleFaults {
   void TakeSnapshot();
   // ---- clients ----
   void SendClientAway();
+  void ReturnLate();
   void ResetClient();
   void LoseClients();
   // ---- the network ----
@@ -68,10 +70,15 @@ class EnsembleFaults {
   // ---- disks and clocks ----
   void WipeAny();
   void SpoilAny();
+  void SpoilRunning();
+  void SpoilAll();
+  void SpoilWhatIsKeptBy(SimServer& keeper);
   void FailSync();
   void FillDisk();
   void JumpClock();
 
+  // Is to come, or nobody may have seen it yet: the ensemble only looks healthy.
+  bool RotIsPending() const { return spoiling_all_ || !rotting_.expired(); }
   SimServer& Any() { return *cast_->servers[dice_.Below(cast_->servers.size())]; }
   uint64_t& Count(const std::string& what) { return (*counts_)[what]; }
 
@@ -89,6 +96,8 @@ class EnsembleFaults {
   int moments_ = 0;
   Random dice_;                   // of the fault that strikes
   SimServer* fragile_ = nullptr;  // lost something and has not been seen whole again
+  bool spoiling_all_ = false;     // is about to
+  std::weak_ptr<void> rotting_;   // the process under which a log rots
   bool ended_ = false;
 };
 

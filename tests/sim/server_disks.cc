@@ -13,6 +13,22 @@ namespace {
 
 std::string Under(const char* path) { return std::string(ServerDisks::kDirectory) + "/synod/" + path; }
 
+// The records and the file each is in.
+auto NotedRecords(SimDisk* files, const ServerDisks::Log& log) {
+  std::vector<std::pair<std::string, storage::ScannedRecord>> records;
+  for (const std::string& path : files->Files(Under("log/"))) {
+    const std::optional<uint64_t> number = storage::ParseSegmentName(path.substr(path.rfind('/') + 1));
+    if (!number) continue;
+    std::vector<storage::ScannedRecord> found;
+    storage::ScanRecords(files->Contents(path), storage::kSegmentHeaderBytes, *number, log.storage, &found);
+    for (storage::ScannedRecord& record : found) records.emplace_back(path, std::move(record));
+  }
+  std::erase_if(records, [&](const auto& item) {
+    return item.second.header.kind != storage::RecordKind::kEntry || item.second.header.index > log.noted;
+  });
+  return records;
+}
+
 }  // namespace
 
 std::string DamageName(Damage damage) {
@@ -52,11 +68,26 @@ bool ServerDisks::Spoil(Damage damage, const Log& log, Random* random) {
   return done;
 }
 
+bool ServerDisks::SpoilRecords(LogIndex first, LogIndex last, const Log& log, Random* random) {
+  const bool anywhere = random->OneIn(3);
+  bool done = false;
+  for (const auto& [path, record] : NotedRecords(files_.get(), log)) {
+    if (record.header.index < first || record.header.index > last) continue;
+    const uint64_t bytes = anywhere ? record.end() - record.offset : storage::kRecordHeaderBytes;
+    files_->FlipBit(path, record.offset + random->Below(bytes), static_cast<int>(random->Below(8)));
+    spoiled_ = done = true;
+  }
+  return done;
+}
+
 bool ServerDisks::SpoilOne(Damage damage, const Log& log, Random* random) {
   const std::vector<std::string> segments = files_->Files(Under("log/"));
   switch (damage) {
-    case Damage::kLogRecord:
-      return FlipLogBit(log, random);
+    case Damage::kLogRecord: {
+      if (random->OneIn(2)) return FlipLogBit(log, random);
+      const LogIndex last = log.noted - std::min(log.noted.value(), random->Below(10));
+      return SpoilRecords(last - std::min(last.value(), random->Below(200)), last, log, random);
+    }
     case Damage::kHardStateCopy:
     case Damage::kHardState:
       return SpoilCopies(Under("hard_state."), damage == Damage::kHardState, random);
@@ -93,7 +124,9 @@ bool ServerDisks::SpoilSnapshot(Random* random) {
   MemorySnapshotDisk::Records records = *snapshots_->records;
   const uint64_t how = records.empty() ? 0 : random->Below(3);
   if (how == 0) return snapshots_->damaged = true;
-  const auto record = std::next(records.begin(), static_cast<ptrdiff_t>(random->Below(records.size())));
+  // Past events are few records, the last ones, and outside the digest.
+  const size_t last = random->OneIn(2) ? records.size() : std::min<size_t>(records.size(), 4);
+  const auto record = std::prev(records.end(), static_cast<ptrdiff_t>(1 + random->Below(last)));
   if (how == 1 || record->second.empty()) {
     records.erase(record);
   } else {
@@ -110,18 +143,7 @@ void ServerDisks::FlipBitOf(const std::string& path, Random* random) {
 }
 
 bool ServerDisks::FlipLogBit(const Log& log, Random* random) {
-  // The records and the file each is in.
-  std::vector<std::pair<std::string, storage::ScannedRecord>> records;
-  for (const std::string& path : files_->Files(Under("log/"))) {
-    const std::optional<uint64_t> number = storage::ParseSegmentName(path.substr(path.rfind('/') + 1));
-    if (!number) continue;
-    std::vector<storage::ScannedRecord> found;
-    storage::ScanRecords(files_->Contents(path), storage::kSegmentHeaderBytes, *number, log.storage, &found);
-    for (storage::ScannedRecord& record : found) records.emplace_back(path, std::move(record));
-  }
-  std::erase_if(records, [&](const auto& item) {
-    return item.second.header.kind != storage::RecordKind::kEntry || item.second.header.index > log.noted;
-  });
+  const auto records = NotedRecords(files_.get(), log);
   if (records.empty()) return false;
   // Mostly near the end, where few hold the entry.
   const size_t last = random->OneIn(3) ? records.size() : std::min<size_t>(records.size(), 8);

@@ -1,4 +1,4 @@
-// The disks of a simulated server: what crashes leave of them, and what rots or goes while the server is down.
+// The disks of a simulated server: what crashes leave of them, and what rots or goes.
 #pragma once
 
 #include <memory>
@@ -13,7 +13,7 @@ namespace synod::sim {
 
 // What a server finds at its next start.
 enum class Damage : uint8_t {
-  kLogRecord,      // a bit of an acknowledged record: mended from a peer (D5, D6)
+  kLogRecord,      // a bit of an acknowledged record, or of many in a row: mended from a peer (D5, D6)
   kHardStateCopy,  // one of the two copies of term and vote: mended from the other (D1)
   kHardState,      // both: the server starts over (D10)
   kIdentityCopy,   // the same for whose log it is (D2)
@@ -38,8 +38,10 @@ class ServerDisks {
     StorageId storage;
     LogIndex noted;
   };
-  // REQUIRES that no process uses them. False: there is nothing of that kind.
+  // REQUIRES that no process uses them, but for records of the log. False: there is nothing of that kind.
   bool Spoil(Damage damage, const Log& log, Random* random);
+  // The same for all records of the log from `first` to `last`: mostly not even their headers can be read.
+  bool SpoilRecords(LogIndex first, LogIndex last, const Log& log, Random* random);
   // Whether anything but crashes ever happened to them. If not, a server finds there what it has synced.
   bool spoiled() const { return spoiled_; }
   void SetFull(bool full);

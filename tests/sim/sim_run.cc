@@ -24,6 +24,7 @@ namespace {
 
 constexpr uint64_t kCostlyChecksEvery = 200;                  // events
 constexpr absl::Duration kLivenessPhase = absl::Seconds(20);  // a client may just have left for half of it
+constexpr size_t kPendingMax = 100'000;                       // messages under way and timers
 
 class Ensemble {
  public:
@@ -135,6 +136,7 @@ class Ensemble {
   }
 
   void CheckBounds() {
+    if (world_.pending() > kPendingMax) Fail("a storm of messages (L11)");
     for (const auto& server : cast_.servers) {
       if (!server->up()) continue;
       if (const std::string beyond = server->BeyondBounds(); !beyond.empty()) Fail(beyond);

@@ -21,6 +21,10 @@ class LoaderSink : public interfaces::RecordSink {
   interfaces::StateLoader* loader_;
 };
 
+bool Reaches(const consensus::Core& core, consensus::LogEnd end) {
+  return core.Status().damaged.empty() && consensus::LogEnd{*core.TermAt(core.last_index()), core.last_index()} >= end;
+}
+
 }  // namespace
 
 std::string MomentName(Moment moment) {
@@ -124,12 +128,19 @@ absl::Status SimServer::OpenStorage(Parts& parts) {
   log.segment_bytes = options_.segment_bytes;
   log.retain_bytes = options_.retain_bytes;
   log.on_disk_full = [this] { return ReleaseReserve(); };
-  // It voted by more than a snapshot that was installed since: what it had may count as missing (D9).
-  const bool may_miss = parts.directory->hard_state()->state().remembered_end.has_value();
   SYNOD_ASSIGN_OR_RETURN(
       parts.log, storage::LogFiles::Open(disks_.files(), log, parts.directory->hard_state(), parts.syncs.get(), point));
-  if (!parts.log->recovered().damaged.empty() && !disks_.spoiled() && !may_miss)
+  return JudgeLog(parts.log->recovered(), parts.directory->identity().storage);
+}
+
+absl::Status SimServer::JudgeLog(const consensus::RecoveredLog& found, StorageId storage) {
+  if (!found.damaged.empty() && !disks_.spoiled())
     return absl::InternalError("calls records damaged that nothing had touched (D3, D5)");
+  if (storage != log_.storage) owed_ = {};
+  if (found.last > std::max(last_written_, found.snapshot_index))
+    return absl::InternalError("finds entries in its log that it had given up (D4, D5)");
+  if (found.vote_end < owed_) return absl::InternalError("has forgotten the end that it votes by (D5, D9)");
+  if (!found.damaged.empty()) owed_ = found.vote_end;
   return absl::OkStatus();
 }
 
@@ -142,6 +153,7 @@ absl::Status SimServer::LoadSnapshot(Parts& parts) {
   SYNOD_RETURN_IF_ERROR(parts.snapshots->Load(&sink));
   SYNOD_RETURN_IF_ERROR(loader->Finish(*meta));
   parts.state_machine->Install(std::move(loader), *meta);
+  truth_->ObservePast(id_, *parts.state_machine);
   return absl::OkStatus();
 }
 
@@ -292,6 +304,7 @@ node::NodeDependencies SimServer::NodeParts(Parts& parts) {
       invariants_->Installed(identity, parts_->state_machine->applied_index());
     }
     invariants_->Observe(identity, core, output);
+    if (mending() && Reaches(core, owed_)) owed_ = {};
     // What it is and knows: runs of one seed must agree on it.
     world_->MixIntoTrace(core.term().value() ^ (parts_->state_machine->digest() << 1));
     TellMoments(output);
@@ -313,6 +326,7 @@ void SimServer::TellMoments(const consensus::Output& output) {
 
 void SimServer::End() {
   SetDiskFull(false);
+  last_written_ = std::max(parts_->log->last_index(), parts_->node->Status().core.last);
   counts_ = Counts();
   parts_.reset();
   vanished_ = sync_fails_ = false;

@@ -79,8 +79,9 @@ class SimServer {
   uint64_t syncs() { return disks_.files()->syncs(); }
   // The disks are replaced by empty ones. REQUIRES crashed.
   void Wipe() { disks_.Replace(); }
-  // REQUIRES crashed. False: there is nothing of that kind.
+  // REQUIRES crashed, but for records of the log. False: there is nothing of that kind.
   bool Spoil(Damage damage);
+  bool SpoilRecords(LogIndex first, LogIndex last) { return disks_.SpoilRecords(first, last, log_, &random_); }
   void SetPaused(bool paused) { pace_.paused = paused; }
   // Every task takes `task_cost`, every sync `syncs` times as long.
   void SetSlow(absl::Duration task_cost, uint32_t syncs);
@@ -90,6 +91,8 @@ class SimServer {
   void SetDiskFull(bool full);
 
   bool up() const { return parts_ != nullptr && parts_->node != nullptr; }
+  // It found damage, and its log does not have all of it again.
+  bool mending() const { return owed_.index != LogIndex(0); }
   bool paused() const { return pace_.paused; }
   ServerId id() const { return id_; }
   // With the storage it has now. REQUIRES up.
@@ -139,6 +142,7 @@ class SimServer {
   void TellMoments(const consensus::Output& output);
   uint32_t VersionOfProgram();
   absl::Status OpenStorage(Parts& parts);
+  absl::Status JudgeLog(const consensus::RecoveredLog& found, StorageId storage);
   absl::Status LoadSnapshot(Parts& parts);
   bool ReleaseReserve();
   void LookAtDisk();
@@ -163,6 +167,8 @@ class SimServer {
   std::unique_ptr<Parts> parts_;
   ServerDisks::Log log_;    // of the incarnation that ended last, or runs
   LogIndex synced_;         // when it last looked at its disk
+  LogIndex last_written_;   // when its last life ended
+  consensus::LogEnd owed_;  // what it voted by when it found damage, until its log has that much again
   bool installed_ = false;  // a snapshot went live since the last Output
   int64_t wall_jump_ms_ = 0;
   RunCounts counts_;  // of the lives that ended

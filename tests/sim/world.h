@@ -39,6 +39,7 @@ class World {
     return true;
   }
   uint64_t events() const { return events_; }
+  size_t pending() const { return queue_.size(); }
   uint64_t trace() const { return trace_; }
   void MixIntoTrace(uint64_t word) { trace_ = (trace_ ^ word) * 0x100000001b3u; }
 
