@@ -135,7 +135,10 @@ void Core::EntryRepaired(const Entry& entry, Term previous_term) {
   if (entry.type == EntryType::kConfiguration && entry.payload != nullptr) {
     auto configuration = Configuration::Decode(*entry.payload);
     if (configuration.ok()) {
+      // The commit index may have passed the entry while nobody could read it.
+      const bool was_member = membership_.At(log_.commit()).IsMember(config_.self);
       membership_.Insert(entry.index, *std::move(configuration));
+      if (was_member && !membership_.At(log_.commit()).IsMember(config_.self)) out_.removed = true;
       ConfigurationChanged();
     }
   }

@@ -143,7 +143,6 @@ bool Log::GuessMayBe(LogIndex index, Term term) const {
 }
 
 bool Log::Install(LogIndex index, Term term) {
-  bool was_damaged = !damaged_.empty();
   // In doubt the entries behind stay: they may be the last copies of committed ones. If they are of a lost branch
   // instead, a majority has entries of a later term, so they win no election, and a leader overwrites them.
   bool guessed_wrong = GuessMayBe(index, term);
@@ -152,9 +151,7 @@ bool Log::Install(LogIndex index, Term term) {
   bool covered = index < first_ && index <= commit_;
   bool keep = covered || guessed_wrong || (index <= last_ && TermAt(index) == term);
   if (!keep) {
-    // Only a damaged record's term, told by its neighbours, may be wrong about what is committed.
-    SYNOD_CHECK(commit_ <= index || was_damaged) << "a snapshot contradicts a committed entry";
-    commit_ = index;
+    SYNOD_CHECK_LE(commit_, index) << "a snapshot contradicts a committed entry";
     LogEnd before = vote_end();
     if (LogEnd{term, index} < before) floor_ = before;
     first_ = index + 1;

@@ -243,6 +243,27 @@ TEST(CoreReplication, NothingAtOrPastADamagedEntryIsAcknowledgedUntilItIsThereAg
   EXPECT_EQ(lone.server->applied(), LogIndex(4));
 }
 
+TEST(CoreReplication, AServerLearnsOfItsRemovalFromARepairedEntryOnceThatIsCommitted) {
+  for (uint64_t commit : {1, 3}) {
+    LoneCore lone;
+    lone.entries = {MakeEntry(1, 1), MakeEntry(1, 2), MakeEntry(1, 3)};
+    lone.entries[1].type = EntryType::kConfiguration;
+    lone.entries[1].payload = Payload(MakeConfiguration({2, 3}).Encode());
+    lone.Start();
+    lone.server->Crash(0);
+    lone.server->Damage(LogIndex(2));
+    lone.server->Start();
+    lone.Append(k2, 1, {Term(1), LogIndex(3)}, {}, commit);
+    EXPECT_FALSE(lone.said.removed);
+    TestServer peer(lone.config, nullptr, 1);
+    peer.SetLog(Term(1), lone.entries);
+    peer.Start();
+    ASSERT_TRUE(lone.server->RepairFrom(peer, LogIndex(2)));
+    lone.Run();
+    EXPECT_EQ(lone.said.removed, commit == 3);
+  }
+}
+
 // D6, counterexample 6: only a leader of a later term drops a damaged entry, by overwriting it.
 TEST(CoreReplication, ADamagedEntryIsDroppedOnlyWhereItIsOverwritten) {
   LoneCore lone;
