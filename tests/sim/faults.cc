@@ -232,7 +232,9 @@ void EnsembleFaults::ReturnLate() {
   say_(absl::StrCat("client ", number, " goes away, and all disks will be slow when it comes back"));
   client.GoAway(away);
   for (const auto& server : cast_->servers) {
-    world_->At(away, [&server] { server->SetSlow(absl::ZeroDuration(), 200); });
+    world_->At(away, [this, &server] {
+      if (!ended_) server->SetSlow(absl::ZeroDuration(), 200);
+    });
     world_->At(away + absl::Milliseconds(200), [&server] { server->SetWell(); });
   }
 }
@@ -274,6 +276,7 @@ void EnsembleFaults::LoseClients() {
 // ---- the network ----
 
 void EnsembleFaults::CutOff(ServerId server) {
+  if (ended_) return;
   for (const auto& other : cast_->servers) {
     if (other->id() == server) continue;
     network_->Block(server, other->id());
