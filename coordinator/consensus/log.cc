@@ -223,8 +223,6 @@ void Log::DropFloorIfReached() {
 
 absl::StatusOr<std::vector<Entry>> Log::ReadFromDisk(LogIndex low, LogIndex high, uint64_t max_bytes) const {
   auto read = reader_->ReadEntries(low, high, max_bytes);
-  // Damage further on must not be taken for damage at `low`.
-  if (absl::IsDataLoss(read.status()) && high > low + 1) read = reader_->ReadEntries(low, low + 1, max_bytes);
   if (!read.ok()) return read.status();
   size_t sound = 0;
   for (const Entry& entry : *read) {

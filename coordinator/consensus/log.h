@@ -16,8 +16,8 @@ namespace synod::consensus {
 class EntryReader {
  public:
   virtual ~EntryReader() = default;
-  // The entries [low, high) in order, cut after `max_bytes` but at least one. Errors: NotFound if `low` is compacted
-  // away, DataLoss if a record is damaged. Blocks for a page-cache read at most.
+  // The entries [low, high) in order, cut after `max_bytes` or before a damaged one, but at least one. Errors:
+  // NotFound if `low` is compacted away, DataLoss if it is damaged. Blocks for a page-cache read at most.
   virtual absl::StatusOr<std::vector<Entry>> ReadEntries(LogIndex low, LogIndex high, uint64_t max_bytes) = 0;
 };
 

@@ -297,11 +297,14 @@ absl::StatusOr<std::vector<Entry>> LogFiles::ReadEntries(LogIndex low, LogIndex 
   uint64_t bytes = 0;
   for (LogIndex index = low; index < high; ++index) {
     std::optional<Place> place = Find(index);
-    if (!place) return absl::DataLossError(absl::StrCat("entry ", index.value(), " is damaged or missing"));
-    SYNOD_ASSIGN_OR_RETURN(Entry entry, ReadAt(*place, index));
-    bytes += entry.payload->size();
+    absl::StatusOr<Entry> entry =
+        place ? ReadAt(*place, index)
+              : absl::DataLossError(absl::StrCat("entry ", index.value(), " is damaged or missing"));
+    if (!entry.ok() && !entries.empty()) break;
+    SYNOD_RETURN_IF_ERROR(entry.status());
+    bytes += entry->payload->size();
     if (bytes > max_bytes && !entries.empty()) break;
-    entries.push_back(std::move(entry));
+    entries.push_back(*std::move(entry));
   }
   return entries;
 }

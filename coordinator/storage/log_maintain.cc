@@ -237,10 +237,10 @@ absl::Status LogFiles::Repair(const Entry& entry, Term previous_term) {
     if (own->second.term != entry.term || own->second.checksum != content)
       return disagrees("the header of the damaged record");
   }
-  if (std::optional<Place> next = Find(entry.index + 1);
-      next && next->segment != kRepairSegment && !RottedSinceTheStart(entry.index + 1)) {
-    SYNOD_ASSIGN_OR_RETURN(RecordHeader header, ReadHeader(*next, entry.index + 1));
-    if (header.previous_term != entry.term || (header.previous_checksum != 0 && header.previous_checksum != content)) {
+  if (std::optional<Place> place = Find(entry.index + 1); place && place->segment != kRepairSegment) {
+    const absl::StatusOr<RecordHeader> next = ReadHeader(*place, entry.index + 1);
+    if (next.ok() &&
+        (next->previous_term != entry.term || (next->previous_checksum != 0 && next->previous_checksum != content))) {
       return disagrees("the record behind it");
     }
   }
@@ -273,10 +273,17 @@ absl::Status LogFiles::Repair(const Entry& entry, Term previous_term) {
   std::copy(entry.payload->begin(), entry.payload->end(), record.begin() + kRecordHeaderBytes);
   SYNOD_RETURN_IF_ERROR(Fail(WithReserve([&] { return repair_->WriteAt(repair_end_, record); })));
   SYNOD_RETURN_IF_ERROR(Fail(repair_->Sync()));
+  // A cut erases only the copy that it knows (D4).
+  if (auto old = repairs_.find(entry.index); old != repairs_.end()) {
+    SYNOD_RETURN_IF_ERROR(Fail(WriteZeros(repair_.get(), old->second.offset, old->second.offset + old->second.bytes)));
+    SYNOD_RETURN_IF_ERROR(Fail(repair_->Sync()));
+  }
   repairs_[entry.index] = {repair_end_, bytes};
   repair_end_ += bytes;
   damaged_.erase(entry.index);
   damaged_links_.erase(entry.index);
+  terms_[entry.index] = entry.term;  // it may have been a guess
+  if (before.guessed) terms_[entry.index - 1] = before.term;
   if (entry.index == last_.index) last_checksum_ = content;
   return ForgetEndIfReached();
 }

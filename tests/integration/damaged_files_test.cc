@@ -163,6 +163,7 @@ Had Everything(const Opened& server) {
   Had had{server.disk.directory->hard_state()->state(), server.disk.state_machine->digest(), {}};
   const auto entries = server.disk.log->ReadEntries(server.disk.log->first_index(), kLast + 1, 1 << 30);
   SYNOD_CHECK(entries.ok()) << entries.status().ToString();
+  SYNOD_CHECK_EQ(entries->back().index, kLast);
   for (const consensus::Entry& entry : *entries) had.entries[entry.index] = *entry.payload;
   return had;
 }

@@ -64,6 +64,7 @@ class SimFile : public storage::File {
 
   absl::StatusOr<size_t> Read(uint64_t offset, size_t n, char* out) override {
     SYNOD_RETURN_IF_ERROR(Alive());
+    SYNOD_RETURN_IF_ERROR(disk_->Hit(&disk_->read_fault_, path_));
     if (offset >= inode_->data.size()) return size_t{0};
     n = std::min<uint64_t>(n, inode_->data.size() - offset);
     for (uint64_t sector : inode_->broken) {
@@ -199,7 +200,7 @@ void SimDisk::KillProcess() {
   ClearFaults();
 }
 
-void SimDisk::ClearFaults() { write_fault_ = sync_fault_ = {}; }
+void SimDisk::ClearFaults() { read_fault_ = write_fault_ = sync_fault_ = {}; }
 
 uint64_t SimDisk::used_bytes() const {
   uint64_t used = 0;

@@ -55,6 +55,8 @@ class SimDisk : public storage::FileSystem {
   // and Rename; syncs are Sync and SyncDirectory. A failing Write has written a prefix.
   void FailWrite(Fault fault, uint64_t skip = 0);
   void FailSync(Fault fault, uint64_t skip = 0);
+  // The same for a read (DataLoss); the bytes stay as they are.
+  void FailRead(uint64_t skip = 0) { read_fault_ = {.left = skip}; }
   // As if the process vanished before the n-th sync or write from now: that one and all later calls fail until Crash,
   // and change nothing.
   void StopAfterSyncs(uint64_t n);
@@ -125,6 +127,7 @@ class SimDisk : public storage::FileSystem {
   std::map<std::string, uint64_t> locks_;  // path to the epoch in which it was taken
   uint64_t epoch_ = 1;                     // of the process; handles of an older one are stale
   bool stopped_ = false;
+  Countdown read_fault_;
   Countdown write_fault_;
   Countdown sync_fault_;
   uint64_t capacity_ = kUnlimited;

@@ -17,6 +17,7 @@ class FakeReader : public EntryReader {
     uint64_t bytes = 0;
     for (LogIndex i = low; i < high; ++i) {
       auto at = entries.find(i);
+      if (at == entries.end() && !out.empty()) break;
       if (at == entries.end()) return absl::DataLossError("gone");
       bytes += CostOf(at->second);
       if (bytes > max_bytes && !out.empty()) break;

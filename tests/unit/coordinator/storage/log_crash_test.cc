@@ -325,6 +325,7 @@ TEST(LogCrash, RotInSyncedRecordsIsDamageNeverTornAndRepairs) {  // D5, D6
     }
     auto entries = h.log->ReadEntries(LogIndex(1), LogIndex(last + 1), 1 << 30);
     ASSERT_TRUE(entries.ok()) << "seed " << seed << entries.status();
+    ASSERT_EQ(entries->size(), last) << "seed " << seed;
     for (const Entry& entry : *entries)
       ASSERT_TRUE(SameEntry(entry, h.written[entry.index.value()])) << "seed " << seed;
   }

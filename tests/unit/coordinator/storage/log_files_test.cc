@@ -57,6 +57,7 @@ TEST(LogFiles, EntryLargerThanASegmentGetsOneOfItsOwn) {
   h.Open();
   auto entries = h.log->ReadEntries(LogIndex(1), LogIndex(4), 1 << 20);
   ASSERT_TRUE(entries.ok());
+  EXPECT_EQ(entries->size(), 3u);
   for (const Entry& entry : *entries) EXPECT_TRUE(SameEntry(entry, h.written[entry.index.value()]));
 }
 
@@ -140,9 +141,26 @@ TEST(LogFiles, RottenRecordIsDataLossWhenReadAndNotServedToPeers) {
   h.Open();
   h.AppendMany(5, 1);
   h.FlipPayload(LogIndex(3));
-  EXPECT_TRUE(absl::IsDataLoss(h.log->ReadEntries(LogIndex(1), LogIndex(6), 1 << 20).status()));
+  const auto before = h.log->ReadEntries(LogIndex(1), LogIndex(6), 1 << 20);
+  ASSERT_TRUE(before.ok()) << "what was read in vain would be read again for each entry";
+  EXPECT_EQ(before->size(), 2u);
+  EXPECT_TRUE(absl::IsDataLoss(h.log->ReadEntries(LogIndex(3), LogIndex(6), 1 << 20).status()));
   EXPECT_TRUE(absl::IsNotFound(h.log->ReadRecord(LogIndex(3), Term(1)).status()));
   EXPECT_EQ(h.log->ReadEntries(LogIndex(4), LogIndex(6), 1 << 20)->size(), 2u);
+}
+
+TEST(LogFiles, ACutLeavesNoCopyOfARecordThatWasRepairedTwice) {  // D4
+  LogHarness h;
+  h.Open();
+  h.AppendMany(5, 1);
+  h.SyncAndMark();
+  for (int time = 0; time < 2; ++time) {
+    h.disk.FailRead();
+    ASSERT_EQ(h.log->Repair(h.written[3], Term(1)), absl::OkStatus());
+  }
+  ASSERT_TRUE(h.log->CutSuffix(LogIndex(3)).ok());
+  for (const std::string& path : h.disk.Files())
+    EXPECT_EQ(h.disk.Contents(path).find(*h.written[3].payload), std::string::npos) << path;
 }
 
 TEST(LogFiles, CommitIsKnownAgainAsFarAsRecordsTellIt) {  // D8
@@ -209,7 +227,7 @@ TEST(LogFiles, CompactionKeepsTheRetainedBytesAndKeepFromAndRecycles) {  // D7
   EXPECT_GT(*first, LogIndex(100));
   EXPECT_GE((200 - first->value()) * 500, h.options.retain_bytes);
   EXPECT_TRUE(absl::IsNotFound(h.log->ReadEntries(*first - 1, LogIndex(200), 100).status()));
-  EXPECT_TRUE(h.log->ReadEntries(*first, LogIndex(201), 1 << 20).ok());
+  EXPECT_EQ(h.log->ReadEntries(*first, LogIndex(201), 1 << 20).value().back().index, LogIndex(200));
   int spares = 0;
   for (const std::string& path : h.disk.Files("/d/log/spare-")) spares += !path.empty();
   EXPECT_EQ(spares, 2);

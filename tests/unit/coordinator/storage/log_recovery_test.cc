@@ -178,6 +178,7 @@ TEST(LogRecovery, RepairBringsTheDamagedRecordsBackAndForgetsTheEnd) {  // D6
   EXPECT_EQ(h.log->last_index(), LogIndex(50));
   auto entries = h.log->ReadEntries(LogIndex(1), LogIndex(51), 1 << 20);
   ASSERT_TRUE(entries.ok()) << entries.status();
+  EXPECT_EQ(entries->size(), 50u);
   for (const auto& entry : *entries) EXPECT_TRUE(SameEntry(entry, h.written[entry.index.value()]));
 }
 
