@@ -129,9 +129,7 @@ void Node::OnTick() {
     mark_written_ = true;
     if (!Durable(deps_.log->WriteMark(core_->commit()))) return;
   }
-  if (std::optional<interfaces::RepairRequest> request = repairer_.Tick(now, *core_, core_->Status())) {
-    for (const auto& [peer, hello] : peers_) deps_.transport->Send(peer, *request);
-  }
+  MaybeRepair();
   sender_.Tick(now);
   KeepMembership();
   MaybeSnapshot();
@@ -157,6 +155,7 @@ void Node::ScheduleDrain() {
 void Node::Drain() {
   if (draining_ || fatal_ || !core_) return;
   draining_ = true;
+  if (!receiver_.finishing()) ApplyHeld();  // the snapshot found no room
   while (!fatal_) {
     MaybePropose();
     if (!core_->HasOutput()) break;
@@ -213,12 +212,21 @@ void Node::CarryOut(consensus::Output output) {
   if (output.removed) Fatal(absl::FailedPreconditionError("this server's storage was removed from the ensemble"));
 }
 
+void Node::ApplyHeld() {
+  for (const consensus::Entry& entry : std::exchange(held_, {})) {
+    if (!fatal_ && entry.index > snapshot_index_) Apply(entry);
+  }
+}
+
 void Node::SendSnapshot(ServerId peer) {
   const consensus::CoreStatus status = core_->Status();
   for (const consensus::PeerProgress& progress : status.peers) {
     if (progress.identity.server != peer || !progress.needs_snapshot) continue;
     const LogIndex at_least = std::max(status.first - 1, progress.next);
-    if (at_least <= snapshot_index_) return sender_.Begin(peer, at_least, true, Now());
+    if (at_least <= snapshot_index_) {
+      sender_.Begin(peer, at_least, true, Now());
+      continue;  // a server that lost its disk is known under two identities (D10)
+    }
     // A record has rotted since it was applied (D6). Told of a failure, the core would send all before it again.
     snapshot_wanted_ = std::max(snapshot_wanted_, at_least);
     awaiting_snapshot_.insert(peer);
@@ -242,6 +250,7 @@ void Node::OnRoleChange(const consensus::RoleChange& change) {
   } else if (was_leader) {
     own_term_applied_ = false;
     proposals_.Clear();  // the service submits them again to whoever leads next (S2)
+    awaiting_snapshot_.clear();
     FailBarriers();
   }
   if (change.leader.value() != 0 && change.leader != self()) leader_heard_ = Now();
@@ -304,14 +313,18 @@ void Node::BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done
                          return done(result.status());
                        }
                        if (!Durable(result.status())) return done(result.status());
-                       snapshot_lacks_room_ = false;
-                       TellDiskLow();
-                       snapshot_index_ = result->meta.index;
+                       OnSnapshotDurable(result->meta.index);
                        SLOG_INFO("snapshot of index {} written, {} records", snapshot_index_.value(), result->records);
                        CompactLog(result->meta);
-                       for (ServerId peer : std::exchange(awaiting_snapshot_, {})) SendSnapshot(peer);
                        done(result->records);
                      });
+}
+
+void Node::OnSnapshotDurable(LogIndex index) {
+  snapshot_index_ = index;
+  snapshot_lacks_room_ = false;
+  TellDiskLow();
+  for (ServerId peer : std::exchange(awaiting_snapshot_, {})) SendSnapshot(peer);
 }
 
 // The log still has everything, and shrinks once there is a snapshot: the reserve is there for that, too.
@@ -322,6 +335,7 @@ void Node::RetrySnapshot() {
   if (first && deps_.release_reserve && deps_.release_reserve()) return;
   next_snapshot_ = Now() + kSnapshotAgainAfter;
   SLOG_WARN("the disk is full: no snapshot can be written");
+  if (!awaiting_snapshot_.empty()) TransferLeadership(ServerId(0));  // another one may have the record, or the room
 }
 
 void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {

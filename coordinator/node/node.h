@@ -188,9 +188,12 @@ class Node final : public interfaces::TransportListener {
   void MaybePropose();
   void MaybeSync();
   void OnSynced(absl::StatusOr<interfaces::SyncDone> done);
+  void ApplyHeld();
   void SendSnapshot(ServerId peer);
+  void MaybeRepair();
   void MaybeSnapshot();
   void BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done);
+  void OnSnapshotDurable(LogIndex index);  // an own one, or one that was received
   void RetrySnapshot();
   bool DiskLow() const { return disk_low_ || snapshot_lacks_room_; }
   void TellDiskLow();

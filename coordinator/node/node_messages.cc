@@ -84,6 +84,18 @@ void Node::MaybeResubmit() {
   ScheduleDrain();
 }
 
+void Node::MaybeRepair() {
+  const std::optional<interfaces::RepairRequest> request = repairer_.Tick(Now(), *core_, core_->Status());
+  if (!request) return;
+  // A read may fail once and succeed the next time.
+  if (const auto own = deps_.log->ReadRecord(request->index, request->term); own.ok()) {
+    SLOG_WARN("record {} can be read again", request->index.value());
+    core_->EntryRepaired(*own, core_->TermAt(request->index - 1).value_or(Term(0)));
+    return repairer_.Mended();
+  }
+  for (const auto& [peer, hello] : peers_) deps_.transport->Send(peer, *request);
+}
+
 void Node::Handle(const consensus::Identity& from, interfaces::RepairRequest request) {
   Drain();  // a cut that only the core knows of would pair a record with a term of another branch
   if (fatal_) return;
@@ -108,7 +120,7 @@ void Node::Handle(const consensus::Identity& from, interfaces::RepairRequest req
 void Node::Handle(const consensus::Identity& from, interfaces::RepairReply reply) {
   Drain();  // the same
   if (fatal_) return;
-  if (repairer_.Wanted(reply)) {
+  if (repairer_.Wanted(reply) && core_->TermAt(reply.entry.index) == reply.entry.term) {
     absl::Status status = deps_.log->Repair(reply.entry, reply.previous_term);
     if (absl::IsInvalidArgument(status)) {
       SLOG_WARN("repair of record {} refused: {}", reply.index.value(), status.ToString());
@@ -165,18 +177,12 @@ void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<int
   SLOG_INFO("snapshot of index {} installed", meta.index.value());
   bool keep_tail = core_->SnapshotInstalled({meta.index, meta.term, meta.configuration});
   if (!keep_tail && !Durable(deps_.log->ResetTo(meta.index, meta.term))) return;
-  snapshot_index_ = meta.index;
   bytes_since_snapshot_ = 0;
-  // There was room for it, and no own snapshot may be due for long that could tell.
-  snapshot_lacks_room_ = false;
-  TellDiskLow();
+  OnSnapshotDurable(meta.index);
   deps_.state_machine->Install(std::move(state), meta);
   if (keep_tail) CompactLog(meta);
   repairer_.Mended();
-  for (const consensus::Entry& entry : std::exchange(held_, {})) {
-    if (entry.index > meta.index) Apply(entry);
-    if (fatal_) return;
-  }
+  ApplyHeld();
   ScheduleDrain();
 }
 

@@ -21,8 +21,11 @@ class Repairer {
   bool Wanted(const interfaces::RepairReply& reply) const;
   // Whether the replier's snapshot covers what is missing.
   bool CoveredBySnapshot(const interfaces::RepairReply& reply) const;
-  // Something was mended: ask for the next at once.
-  void Mended() { next_ask_ = absl::ZeroDuration(); }
+  // Something was mended: ask for the next at once. Further answers are not wanted.
+  void Mended() {
+    wanted_.reset();
+    next_ask_ = absl::ZeroDuration();
+  }
   bool active() const { return wanted_.has_value(); }
   LogIndex wanted_index() const { return wanted_ ? wanted_->index : LogIndex(0); }
 

@@ -17,7 +17,10 @@ void SnapshotSender::Begin(ServerId peer, LogIndex at_least, bool for_core, absl
     Offer(peer, it->second, now);
     return;
   }
-  if (it != transfers_.end()) transfers_.erase(it);
+  if (it != transfers_.end()) {
+    for_core |= it->second.for_core;
+    transfers_.erase(it);
+  }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotReader>> reader = deps_.store->OpenReader();
   if (!reader.ok() || (*reader)->meta().index < at_least) {
     if (!reader.ok()) SLOG_WARN("no snapshot to send to server {}: {}", peer.value(), reader.status().ToString());

@@ -200,6 +200,7 @@ TEST_F(NodeTest, WhatIsCommittedWhileASnapshotGoesLiveIsAppliedBehindIt) {
     heartbeat.log_end = {Term(1), LogIndex(3)};
     heartbeat.commit = LogIndex(3);
     node_->OnPeerMessage(Id(2), std::move(heartbeat));
+    return absl::OkStatus();
   };
   SaySnapshot(LogIndex(2));
   EXPECT_EQ(state_.applied, LogIndex(3));

@@ -26,7 +26,8 @@ consensus::RecoveredLog HundredEntries(ToyLog* log) {
 // vote: without a snapshot from who does not lead either nobody ever would.
 TEST_F(NodeTest, ADamagedEntryIsCoveredByAPeersSnapshotWithoutALeader) {
   consensus::RecoveredLog recovered = HundredEntries(&log_);
-  recovered.damaged = {LogIndex(50)};
+  log_.rotten = LogIndex(50);
+  recovered.damaged = {log_.rotten};
   recovered.commit = LogIndex(90);
   Start(std::move(recovered));
   Up(2);
@@ -49,7 +50,8 @@ TEST_F(NodeTest, ADamagedEntryIsCoveredByAPeersSnapshotWithoutALeader) {
 
 TEST_F(NodeTest, ARecordThatWasCutInThisTurnIsNeitherMendedNorHandedOut) {
   consensus::RecoveredLog recovered = HundredEntries(&log_);
-  recovered.damaged = {LogIndex(50)};
+  log_.rotten = LogIndex(50);
+  recovered.damaged = {log_.rotten};
   Start(std::move(recovered));
   Up(3);
   const auto overwrite = [this](uint64_t term, uint64_t index) {
@@ -81,19 +83,80 @@ TEST_F(NodeTest, ARecordIsHandedOutOnlyWithTheTermBeforeIt) {
   }
 }
 
-// Were that follower needed for the quorum, no snapshot would ever become due.
-TEST_F(NodeTest, ALeaderTakesASnapshotForWhoNeedsAnAppliedRecordThatHasRotted) {
+TEST_F(NodeTest, ARecordThatCanBeReadAgainNeedsNoPeer) {
+  consensus::RecoveredLog recovered = HundredEntries(&log_);
+  recovered.commit = LogIndex(90);
+  log_.rotten = LogIndex(1);
+  Start(std::move(recovered));
+  Run(absl::Seconds(1));
+  EXPECT_EQ(state_.applied, LogIndex(0));
+  log_.rotten = LogIndex(0);
+  Run(absl::Seconds(1));
+  EXPECT_EQ(state_.applied, LogIndex(90));
+}
+
+// D9, L11
+TEST_F(NodeTest, WhatWasHeldBackForASnapshotThatFindsNoRoomIsApplied) {
   Start(HundredEntries(&log_));
   Up(2);
-  Up(3);
-  Lead();
-  log_.rotten = LogIndex(50);
-  consensus::Message behind = From(3, MessageType::kAppendReply, node_->term());
-  behind.match = LogIndex(49);
-  Say(3, std::move(behind));
-  Run(absl::Milliseconds(100));
-  EXPECT_TRUE(node_->Status().core.peers.back().needs_snapshot) << "it waits, and is not sent the same again and again";
-  EXPECT_EQ(snapshots_.writes.size(), 1u);
+  snapshots_.while_finishing = [this] {
+    consensus::Message heartbeat = From(2, MessageType::kAppend, Term(1));
+    heartbeat.log_end = {Term(1), LogIndex(100)};
+    heartbeat.commit = LogIndex(90);
+    node_->OnPeerMessage(Id(2), std::move(heartbeat));
+    return absl::ResourceExhaustedError("full");
+  };
+  SaySnapshot(LogIndex(80));
+  EXPECT_EQ(state_.applied, LogIndex(90));
+}
+
+// Server 3 needs a record that has rotted since the leader applied it. Were it needed for the quorum, no snapshot would
+// ever become due.
+class RotUnderTheLeader : public NodeTest {
+ protected:
+  RotUnderTheLeader() {
+    Start(HundredEntries(&log_));
+    Up(2);
+    Up(3);
+    Lead();
+    log_.rotten = LogIndex(50);
+    consensus::Message behind = From(3, MessageType::kAppendReply, node_->term());
+    behind.match = LogIndex(49);
+    Say(3, std::move(behind));
+    Run(absl::Milliseconds(100));
+  }
+
+  bool PeerWaits() { return node_->Status().core.peers.back().needs_snapshot; }
+  void EndWrite(size_t number, absl::Status status) {
+    ASSERT_EQ(snapshots_.writes.size(), number + 1);
+    snapshots_.writes[number](std::move(status));
+    Run(absl::Milliseconds(20));
+  }
+};
+
+TEST_F(RotUnderTheLeader, ASnapshotIsTakenAndSentOnceThereIsRoom) {
+  EXPECT_TRUE(PeerWaits()) << "and is not sent the same again and again";
+  EndWrite(0, absl::ResourceExhaustedError("full"));
+  EXPECT_EQ(transport_.Take<interfaces::SnapshotOffer>().size(), 0u);
+  EndWrite(1, absl::OkStatus());
+  EXPECT_EQ(transport_.Take<interfaces::SnapshotOffer>().size(), 1u);
+}
+
+TEST_F(RotUnderTheLeader, WithoutRoomForASnapshotItHandsOver) {
+  EndWrite(0, absl::ResourceExhaustedError("full"));
+  EXPECT_EQ(node_->Status().core.transfer_target, ServerId(0)) << "there is the reserve";
+  EndWrite(1, absl::ResourceExhaustedError("full"));
+  EXPECT_EQ(node_->Status().core.transfer_target, ServerId(2));
+}
+
+TEST_F(NodeTest, TheCoreHearsOfTheEndOfATransferThatANewerOneReplaced) {
+  int ended = 0;
+  SnapshotSender sender({&executor_, &executor_, &snapshots_, &transport_, 100, StorageId(1), [] { return Term(1); },
+                         [&](ServerId, bool) { ++ended; }, nullptr});
+  sender.Begin(ServerId(2), snapshots_.newest = LogIndex(10), /*for_core=*/true, {});
+  sender.Begin(ServerId(2), snapshots_.newest = LogIndex(20), /*for_core=*/false, {});
+  sender.OnPeerDown(ServerId(2));
+  EXPECT_EQ(ended, 1);
 }
 
 TEST_F(NodeTest, WhoIsAskedForAnAppliedRecordThatHasRottedTakesASnapshot) {

@@ -46,7 +46,8 @@ class ToyLog final : public interfaces::LogStorage {
   absl::StatusOr<LogIndex> CompactTo(consensus::LogEnd, LogIndex) override { return LogIndex(1); }
   absl::Status ResetTo(LogIndex, Term) override { return absl::OkStatus(); }
   absl::Status Repair(const consensus::Entry& entry, Term) override {
-    if (!ReadRecord(entry.index, entry.term).ok()) return absl::InvalidArgumentError("another one stands there");
+    if (entries.at(entry.index.value() - 1).term != entry.term)
+      return absl::InvalidArgumentError("another one stands there");
     ++repairs;
     return absl::OkStatus();
   }
@@ -80,35 +81,45 @@ class ToyLog final : public interfaces::LogStorage {
 
 class ToyInstaller final : public interfaces::SnapshotInstaller {
  public:
-  explicit ToyInstaller(std::function<void()> meanwhile) : meanwhile_(std::move(meanwhile)) {}
+  explicit ToyInstaller(std::function<absl::Status()> meanwhile) : meanwhile_(std::move(meanwhile)) {}
   absl::Status Add(std::string_view, std::string_view) override { return absl::OkStatus(); }
-  absl::Status Finish() override {
-    if (meanwhile_) meanwhile_();
-    return absl::OkStatus();
-  }
+  absl::Status Finish() override { return meanwhile_ ? meanwhile_() : absl::OkStatus(); }
 
  private:
-  const std::function<void()> meanwhile_;
+  const std::function<absl::Status()> meanwhile_;
+};
+
+class ToyReader final : public interfaces::SnapshotReader {
+ public:
+  explicit ToyReader(LogIndex index) : meta_{.index = index} {}
+  const interfaces::SnapshotMeta& meta() const override { return meta_; }
+  absl::StatusOr<interfaces::SnapshotChunk> ReadChunk(uint64_t, size_t) override { return absl::DataLossError("toy"); }
+
+ private:
+  const interfaces::SnapshotMeta meta_;
 };
 
 class ToySnapshots final : public interfaces::SnapshotStore {
  public:
   std::optional<interfaces::SnapshotMeta> meta() const override { return std::nullopt; }
   absl::Status Load(interfaces::RecordSink*) override { return absl::OkStatus(); }
-  void Write(std::vector<interfaces::SnapshotRecord>, interfaces::SnapshotMeta,
+  void Write(std::vector<interfaces::SnapshotRecord>, interfaces::SnapshotMeta meta,
              absl::AnyInvocable<void(absl::Status)> done) override {
+    newest = meta.index;
     writes.push_back(std::move(done));
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotReader>> OpenReader() override {
-    return absl::NotFoundError("toy");
+    return std::make_unique<ToyReader>(newest);
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotInstaller>> BeginInstall(
-      const interfaces::SnapshotMeta&) override {
+      const interfaces::SnapshotMeta& meta) override {
+    newest = meta.index;
     return std::make_unique<ToyInstaller>(while_finishing);
   }
   uint64_t bytes_on_disk() const override { return 0; }
   std::vector<absl::AnyInvocable<void(absl::Status)>> writes;  // their completions
-  std::function<void()> while_finishing;                       // an install
+  std::function<absl::Status()> while_finishing;               // an install, and how that ends
+  LogIndex newest;                                             // that was begun
 };
 
 class ToyTransport final : public interfaces::Transport {
@@ -156,7 +167,7 @@ class ToyState final : public interfaces::StateMachine {
   uint32_t digest_version() const override { return 1; }
   uint32_t version_in_force() const override { return 1; }
   uint32_t version_known() const override { return known; }
-  interfaces::SnapshotMeta CloseSnapshot() override { return {}; }
+  interfaces::SnapshotMeta CloseSnapshot() override { return {.index = applied}; }
   bool WriteClosed(absl::Duration, std::vector<interfaces::SnapshotRecord>*) override { return true; }
   void AbandonSnapshot() override {}
   size_t changed_records() const override { return 0; }
