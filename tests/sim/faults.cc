@@ -43,6 +43,7 @@ void EnsembleFaults::DrawKinds() {
       {&F::FailSync, 1},         {&F::FillDisk, 2},
       {&F::JumpClock, 1},        {&F::SpoilAll, disks},
       {&F::SpoilRunning, disks}, {&F::ReturnLate, 1},
+      {&F::FailRead, 2},
   };
   for (const Kind& kind : all) {
     if (dice_.OneIn(4)) continue;
@@ -436,6 +437,19 @@ void EnsembleFaults::SpoilWhatIsKeptBy(SimServer& keeper) {
     if (!dice_.OneIn(8) && server->SpoilRecords(first, last))
       say_(absl::StrCat("damage records ", first.value(), " to ", last.value(), " of server ", server->id().value()));
   }
+}
+
+// Nothing is lost, but the server can't know that.
+void EnsembleFaults::FailRead() {
+  SimServer& server = Any();
+  if (dice_.OneIn(2)) {  // it reads most when it applies its log again
+    Stop(server, 1, Death::kKill);
+    server.Start();
+  }
+  if (!server.up()) return;
+  ++Count("failed reads");
+  say_(absl::StrCat("a read of server ", server.id().value(), " will fail"));
+  server.FailRead(dice_.Below(2));
 }
 
 void EnsembleFaults::FailSync() {

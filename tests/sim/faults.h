@@ -73,6 +73,7 @@ class EnsembleFaults {
   void SpoilRunning();
   void SpoilAll();
   void SpoilWhatIsKeptBy(SimServer& keeper);
+  void FailRead();
   void FailSync();
   void FillDisk();
   void JumpClock();

@@ -82,6 +82,8 @@ class SimServer {
   // REQUIRES crashed, but for records of the log. False: there is nothing of that kind.
   bool Spoil(Damage damage);
   bool SpoilRecords(LogIndex first, LogIndex last) { return disks_.SpoilRecords(first, last, log_, &random_); }
+  // The read of this process after the next `skip` ones fails, once.
+  void FailRead(uint64_t skip) { disks_.files()->FailRead(skip); }
   void SetPaused(bool paused) { pace_.paused = paused; }
   // Every task takes `task_cost`, every sync `syncs` times as long.
   void SetSlow(absl::Duration task_cost, uint32_t syncs);

@@ -79,6 +79,7 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "damaged: a log record",
                                  "damaged: every log",
                                  "damaged: the log of a running server",
+                                 "failed reads",
                                  "clients back at the last moment",
                                  "damaged: one copy of the hard state",
                                  "damaged: the hard state",
