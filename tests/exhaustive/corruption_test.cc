@@ -22,26 +22,36 @@ constexpr size_t kEntries = 4;
 enum class Found { kGood, kDamaged, kMissing };
 
 // The terms of entries 0 to 4, 0 being the one before the log. `changes` has a bit for each of entries 2 to 4 that
-// another leader wrote than the entry before.
+// another leader wrote than the entry before. Odd terms are left to lost branches.
 using Terms = std::array<uint64_t, kEntries + 1>;
 Terms TermsOf(size_t changes) {
-  Terms terms{0, 1};
-  for (size_t i = 2; i <= kEntries; ++i) terms[i] = terms[i - 1] + (changes >> (i - 2) & 1);
+  Terms terms{0, 2};
+  for (size_t i = 2; i <= kEntries; ++i) terms[i] = terms[i - 1] + 2 * (changes >> (i - 2) & 1);
   return terms;
 }
 
+// What a server had before the rot.
+struct Past {
+  Terms terms;
+  size_t last = kEntries;
+  size_t committed = kEntries;  // what it has behind that is of a lost branch
+  size_t snapshot = 0;          // the log begins behind it
+  bool marked = true;           // a mark says how far it had synced
+};
+
 // One server's disk, and what storage makes of it.
 struct Disk {
-  std::string
-      name;  // a letter for each entry it once held: good, damaged, missing; ! if a mark says how far it had synced
-  std::array<Found, kEntries + 1> records;
+  // For each entry it once held, its term and a letter: good, damaged, missing, in the snapshot; ! if it is marked.
+  std::string name;
+  std::array<bool, kEntries + 1> has{};  // a good copy of that committed entry
   consensus::RecoveredLog log;
   std::vector<Entry> entries;
 };
 
-Disk MakeDisk(const std::vector<Found>& found, bool marked, const Terms& terms) {
+// `found` is by index.
+Disk MakeDisk(const Past& past, const std::vector<Found>& found) {
+  const Terms& terms = past.terms;
   Disk disk;
-  disk.records.fill(Found::kMissing);
   std::vector<ScannedRecord> records;
   storage::StoredState state;
   state.identity = consensus::MakeIdentity(1);
@@ -53,22 +63,21 @@ Disk MakeDisk(const std::vector<Found>& found, bool marked, const Terms& terms) 
     record.header.index = LogIndex(index);
     record.header.storage = state.identity.storage;
     record.header.previous_term = Term(terms[index - 1]);
-    record.header.commit = LogIndex(synced);
+    record.header.commit = LogIndex(std::min(synced, past.committed));
     record.header.synced = LogEnd{Term(terms[synced]), LogIndex(synced)};
     records.push_back(record);
   };
-  for (size_t i = 1; i <= found.size(); ++i) {
-    disk.records[i] = found[i - 1];
-    disk.name += "gdm"[static_cast<size_t>(disk.records[i])];
-    if (disk.records[i] == Found::kMissing) continue;
-    add(storage::RecordKind::kEntry, i, i - 1, disk.records[i] == Found::kGood);
+  for (size_t i = 1; i <= past.last; ++i) {
+    disk.has[i] = i <= past.snapshot || (i <= past.committed && found[i] == Found::kGood);
+    disk.name += std::to_string(terms[i]) + (i <= past.snapshot ? 's' : "gdm"[static_cast<size_t>(found[i])]);
+    if (found[i] != Found::kMissing) add(storage::RecordKind::kEntry, i, i - 1, found[i] == Found::kGood);
   }
-  if (marked && !found.empty()) add(storage::RecordKind::kMark, found.size(), found.size(), true);
-  if (marked) disk.name += "!";
-  disk.log = storage::RecoverLog(records, state, {})->log;
-  for (size_t i = 1; i <= disk.log.last.value(); ++i) {
+  if (past.marked && past.last > 0) add(storage::RecordKind::kMark, past.last, past.last, true);
+  if (past.marked) disk.name += "!";
+  disk.log = storage::RecoverLog(records, state, {LogIndex(past.snapshot), Term(terms[past.snapshot])})->log;
+  for (size_t i = disk.log.first.value(); i <= disk.log.last.value(); ++i) {
     disk.entries.push_back(consensus::MakeEntry(terms[i], i, "entry " + std::to_string(i)));
-    if (disk.records[i] == Found::kGood) continue;
+    if (found[i] == Found::kGood) continue;
     disk.entries.back().payload = consensus::Payload("rot");
     for (const LogEnd& run : disk.log.term_runs) {
       if (run.index.value() <= i) disk.entries.back().term = run.term;
@@ -77,17 +86,45 @@ Disk MakeDisk(const std::vector<Found>& found, bool marked, const Terms& terms) 
   return disk;
 }
 
-// Every disk that held `had` entries: 3^had.
-std::vector<Disk> AllDisks(size_t had, bool marked, const Terms& terms) {
+// Every disk with one of these pasts, each record of its log being found in one of these ways.
+std::vector<Disk> AllDisks(const std::vector<Past>& pasts,
+                           const std::vector<Found>& ways = {Found::kGood, Found::kDamaged, Found::kMissing}) {
   std::vector<Disk> disks;
-  size_t count = 1;
-  for (size_t i = 0; i < had; ++i) count *= 3;
-  for (size_t number = 0; number < count; ++number) {
-    std::vector<Found> found;
-    for (size_t i = 0, rest = number; i < had; ++i, rest /= 3) found.push_back(static_cast<Found>(rest % 3));
-    disks.push_back(MakeDisk(found, marked, terms));
+  for (const Past& past : pasts) {
+    size_t count = 1;
+    for (size_t i = past.snapshot; i < past.last; ++i) count *= ways.size();
+    for (size_t number = 0; number < count; ++number) {
+      std::vector<Found> found(past.snapshot + 1, Found::kMissing);
+      for (size_t rest = number; found.size() <= past.last; rest /= ways.size())
+        found.push_back(ways[rest % ways.size()]);
+      disks.push_back(MakeDisk(past, found));
+    }
   }
   return disks;
+}
+
+// Every log that is behind the committed one, or leaves it for entries of one term that were never committed: an old
+// leader went on, or one came between, perhaps after the committed entry was written (Raft's figure 8).
+std::vector<Past> LostBranches(const Terms& terms) {
+  std::vector<Past> pasts;
+  for (size_t shared = 0; shared < kEntries; ++shared) {
+    pasts.push_back({.terms = terms, .last = shared, .committed = shared});
+    for (uint64_t term = std::max<uint64_t>(terms[shared], 1); term < terms[kEntries]; ++term) {
+      if (term == terms[shared + 1] || (term % 2 == 0 && term != terms[shared])) continue;
+      Past past{.terms = terms, .committed = shared};
+      std::fill(past.terms.begin() + shared + 1, past.terms.end(), term);
+      for (past.last = shared + 1; past.last <= kEntries; ++past.last) pasts.push_back(past);
+    }
+  }
+  return pasts;
+}
+
+std::vector<Past> WithEverySnapshot(const std::vector<Past>& pasts) {
+  std::vector<Past> all;
+  for (Past past : pasts) {
+    for (; past.snapshot <= past.committed; ++past.snapshot) all.push_back(past);
+  }
+  return all;
 }
 
 using Disks = std::array<const Disk*, kServers>;
@@ -95,7 +132,7 @@ using Disks = std::array<const Disk*, kServers>;
 // The whole condition: of each entry somebody has a good copy. Who has it, and what else is lost, does not matter.
 bool Recoverable(const Disks& disks) {
   for (size_t i = 1; i <= kEntries; ++i) {
-    auto good = [&](const Disk* disk) { return disk->records[i] == Found::kGood; };
+    auto good = [&](const Disk* disk) { return disk->has[i]; };
     if (std::none_of(disks.begin(), disks.end(), good)) return false;
   }
   return true;
@@ -147,35 +184,25 @@ class CorruptionMatrix : public testing::TestWithParam<size_t> {
       ensemble.Tick();
       if (!CommitIsHeld(ensemble)) problem = "something was committed that no majority holds";
     }
-    if (problem.empty()) problem = recoverable ? JudgeRecovered(ensemble) : JudgeStopped(ensemble, disks);
+    if (problem.empty()) problem = Judge(ensemble, disks, recoverable);
     if (ensemble.invariants().violation()) problem = *ensemble.invariants().violation();
     if (problem.empty()) return problem;
     return problem + ": " + disks[0]->name + " " + disks[1]->name + " " + disks[2]->name;
   }
 
-  std::string JudgeRecovered(SmallEnsemble& ensemble) {
-    if (!AllBack(ensemble)) return "not all came back";
-    for (size_t server = 0; server < kServers; ++server) {
-      for (size_t i = 1; i <= kEntries; ++i) {
-        bool same = IsOriginal(ensemble.At(server).Record(LogIndex(i)), terms_, i) &&
-                    IsOriginal(&ensemble.At(server).applied_entries()[i - 1], terms_, i);
-        if (!same) return "something else was committed";
+  // Either everybody has everything, or nobody led and what is left is still there for whoever brings a lost disk back.
+  std::string Judge(SmallEnsemble& ensemble, const Disks& disks, bool recoverable) {
+    if (recoverable && !AllBack(ensemble)) return "not all came back";
+    if (!recoverable && ensemble.elections() != 0) return "led without the whole log";
+    for (size_t number = 0; number < kServers; ++number) {
+      const consensus::TestServer& server = ensemble.At(number);
+      for (const Entry& entry : server.applied_entries()) {
+        const size_t i = entry.index.value();
+        if (i <= kEntries && !IsOriginal(&entry, terms_, i)) return "something else was applied";
       }
-    }
-    return "";
-  }
-
-  // Nobody led, nobody applied anything else, and what is left is still there for whoever brings a lost disk back.
-  std::string JudgeStopped(SmallEnsemble& ensemble, const Disks& disks) {
-    if (ensemble.elections() != 0) return "led without the whole log";
-    for (size_t server = 0; server < kServers; ++server) {
-      const std::vector<Entry>& applied = ensemble.At(server).applied_entries();
-      for (size_t i = 1; i <= applied.size(); ++i) {
-        if (!IsOriginal(&applied[i - 1], terms_, i)) return "something else was applied";
-      }
-      for (size_t i = 1; i <= kEntries; ++i) {
-        bool had = disks[server]->records[i] == Found::kGood;
-        if (had && !IsOriginal(ensemble.At(server).Record(LogIndex(i)), terms_, i)) return "a good record went";
+      for (size_t i = server.snapshot().index.value() + 1; i <= kEntries; ++i) {
+        const bool due = recoverable || disks[number]->has[i];
+        if (due && !IsOriginal(server.Record(LogIndex(i)), terms_, i)) return "a committed record is gone";
       }
     }
     return "";
@@ -188,7 +215,7 @@ class CorruptionMatrix : public testing::TestWithParam<size_t> {
 
 // 3^12 = 531,441 ways, 91,881 when the order of the servers does not count.
 TEST_P(CorruptionMatrix, EntriesComeBackIfEachHasAGoodCopyElseNobodyLeads) {
-  std::vector<Disk> all = AllDisks(kEntries, true, terms_);
+  std::vector<Disk> all = AllDisks({{.terms = terms_}});
   for (size_t a = 0; a < all.size(); ++a) {
     for (size_t b = a; b < all.size(); ++b) {
       for (size_t c = b; c < all.size(); ++c) ASSERT_EQ(Run({&all[a], &all[b], &all[c]}), "");
@@ -203,17 +230,31 @@ TEST_P(CorruptionMatrix, EntriesComeBackIfEachHasAGoodCopyElseNobodyLeads) {
 class CorruptionMatrixWithAnOddServer : public CorruptionMatrix {};
 
 TEST_P(CorruptionMatrixWithAnOddServer, EntriesComeBackAllTheSame) {
-  std::vector<Disk> all = AllDisks(kEntries, true, terms_);
-  std::vector<Disk> odd = AllDisks(kEntries, false, terms_);
-  for (size_t had = 0; had < kEntries; ++had) {
-    for (Disk& disk : AllDisks(had, true, terms_)) odd.push_back(std::move(disk));
-  }
+  std::vector<Disk> all = AllDisks({{.terms = terms_}});
+  std::vector<Past> pasts = {{.terms = terms_, .marked = false}};
+  for (size_t last = 0; last < kEntries; ++last) pasts.push_back({.terms = terms_, .last = last});
+  std::vector<Disk> odd = AllDisks(pasts);
   for (size_t a = 0; a < all.size(); ++a) {
     for (size_t b = a; b < all.size(); ++b) {
       for (const Disk& c : odd) ASSERT_EQ(Run({&all[a], &all[b], &c}), "");
     }
   }
   EXPECT_EQ(cases_, 3321u * 121u);
+}
+
+// Where terms are guessed (decision 0017), which is only for missing records. One of the three has a lost branch, and
+// each a snapshot anywhere.
+TEST_P(CorruptionMatrix, ALostBranchIsNeverAppliedAndNoSnapshotCostsAnEntry) {
+  const std::vector<Found> ways = {Found::kGood, Found::kMissing};
+  const std::vector<Disk> all = AllDisks(WithEverySnapshot({{.terms = terms_}}), ways);
+  const std::vector<Disk> astray = AllDisks(WithEverySnapshot(LostBranches(terms_)), ways);
+  for (size_t a = 0; a < all.size(); ++a) {
+    for (size_t b = a; b < all.size(); ++b) {
+      for (const Disk& c : astray) ASSERT_EQ(Run({&all[a], &all[b], &c}), "");
+    }
+  }
+  EXPECT_GT(recovered_, 0u);
+  EXPECT_LT(recovered_, cases_);
 }
 
 INSTANTIATE_TEST_SUITE_P(Terms, CorruptionMatrix, testing::Range<size_t>(0, 8));

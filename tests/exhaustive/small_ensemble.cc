@@ -29,7 +29,9 @@ consensus::CoreConfig SmallEnsemble::Config(size_t server) {
 SmallEnsemble::SmallEnsemble(uint64_t seed) : repair_after_(seed % 2 * 20) {
   static const consensus::Configuration kMembers = consensus::MakeConfiguration({1, 2, 3});
   for (size_t i = 0; i < kServers; ++i) {
-    servers_[i] = std::make_unique<TestServer>(Config(i), &invariants_, seed * kServers + i);
+    consensus::CoreConfig config = Config(i);
+    if (seed % 5 < 2) config.append_message_bytes = 1;
+    servers_[i] = std::make_unique<TestServer>(config, &invariants_, seed * kServers + i);
     servers_[i]->Found(kMembers);
     up_[i].fill(true);
   }
@@ -57,6 +59,7 @@ void SmallEnsemble::Settle() {
   for (bool any = true; any;) {
     any = false;
     messages.clear();
+    std::vector<std::pair<TestServer*, ServerId>> snapshots;
     for (auto& server : servers_) {
       if (!server->running()) continue;
       while (server->core().HasOutput()) {
@@ -64,15 +67,24 @@ void SmallEnsemble::Settle() {
         any = true;
         if (out.role_change && out.role_change->role == Role::kLeader) ++elections_;
         for (Message& message : out.messages) messages.push_back(std::move(message));
+        for (ServerId peer : out.need_snapshot) snapshots.emplace_back(server.get(), peer);
       }
       if (server->NeedsSync()) server->StartSync(), server->FinishSync(), any = true;
     }
+    for (const auto& [leader, peer] : snapshots) SendSnapshot(*leader, peer);
     for (Message& message : messages) {
       size_t to = message.to.value() - 1;
       if (!up_[message.from.server.value() - 1][to] || !servers_[to]->running()) continue;
       servers_[to]->core().Step(std::move(message));
     }
   }
+}
+
+void SmallEnsemble::SendSnapshot(TestServer& leader, ServerId peer) {
+  TestServer& to = *servers_[peer.value() - 1];
+  const bool arrives = to.running() && up_[leader.identity().server.value() - 1][peer.value() - 1];
+  if (arrives) to.Install(leader.snapshot());
+  leader.core().SnapshotSendEnded(peer, arrives);
 }
 
 // What the node does (D6): asks everybody for the record it misses, and takes it if it is the one.
@@ -83,6 +95,11 @@ bool SmallEnsemble::Repair(size_t server) {
   if (!request) return false;
   for (size_t i = 0; i < kServers; ++i) {
     if (i == server || !servers_[i]->running() || !up_[server][i] || !up_[i][server]) continue;
+    if (repairers_[server].CoveredBySnapshot({.snapshot_index = servers_[i]->snapshot().index})) {
+      self.Install(servers_[i]->snapshot());
+      repairers_[server].Mended();
+      return true;
+    }
     const consensus::Entry* entry = servers_[i]->Record(request->index);
     if (entry == nullptr || entry->term != request->term) continue;
     interfaces::RepairReply reply{.index = request->index, .found = true, .entry = *entry};

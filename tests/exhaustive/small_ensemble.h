@@ -16,7 +16,7 @@ inline constexpr size_t kServers = 3;
 class SmallEnsemble {
  public:
   // Elections take a third of the usual number of ticks. Nobody runs yet. Every other seed repairs nothing before the
-  // first leader is there, if there can be one.
+  // first leader is there, if there can be one. Two in five send each entry in a message of its own.
   explicit SmallEnsemble(uint64_t seed);
 
   consensus::TestServer& At(size_t server) { return *servers_[server]; }
@@ -35,7 +35,8 @@ class SmallEnsemble {
 
  private:
   void Settle();
-  // Whether a record came back.
+  void SendSnapshot(consensus::TestServer& leader, ServerId peer);
+  // Whether a record came back, or a snapshot in its place.
   bool Repair(size_t server);
 
   consensus::Invariants invariants_;

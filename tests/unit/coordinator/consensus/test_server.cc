@@ -135,7 +135,10 @@ void TestServer::SetLog(Term term, std::vector<Entry> entries, LogIndex commit) 
 }
 
 void TestServer::SetFound(const RecoveredLog& found, std::vector<Entry> records) {
-  SYNOD_CHECK(!running() && found.first == LogIndex(1) && found.last == LogIndex(records.size()));
+  SYNOD_CHECK(!running() && found.last + 1 == found.first + records.size());
+  first_ = found.first;
+  snapshot_.index = found.snapshot_index;
+  snapshot_.term = found.snapshot_term;
   SetLog(found.hard_state.term, std::move(records), found.commit);
   hard_state_ = found.hard_state;
   damaged_ = {found.damaged.begin(), found.damaged.end()};
