@@ -1,6 +1,5 @@
 #include "tests/sim/faults.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -43,7 +42,7 @@ void EnsembleFaults::DrawKinds() {
       {&F::FailSync, 1},         {&F::FillDisk, 2},
       {&F::JumpClock, 1},        {&F::SpoilAll, disks},
       {&F::SpoilRunning, disks}, {&F::ReturnLate, 1},
-      {&F::FailRead, 2},
+      {&F::FailRead, 2},         {&F::RaceSnapshot, 2},
   };
   for (const Kind& kind : all) {
     if (dice_.OneIn(4)) continue;
@@ -355,119 +354,29 @@ void EnsembleFaults::ChangeWeather() {
   world_->held_up_one_in = dice_.OneIn(2) ? 0 : dice_.Between(200, 5000);
 }
 
-// ---- disks and clocks ----
-
-// One server at a time loses its disk, and only while all members are voters and up: a minority, as the design promises
-// to survive.
-void EnsembleFaults::WipeAny() {
-  if (cast_->voters < 3 || RotIsPending() || !cast_->Healthy()) return;
-  SimServer& server = Any();
-  ++Count("wipes");
-  fragile_ = &server;
-  Stop(server, dice_.Between(50, 500));
-  say_(absl::StrCat("wipe server ", server.id().value()));
-  server.Wipe();
-}
-
-// Rot on one server at a time, while no other one has lost anything: what it acknowledged stands in another log,
-// whoever is up (D5, D6). What makes it start over needs more, as a lost disk does.
-void EnsembleFaults::SpoilAny() {
-  const bool healthy = cast_->Healthy();
-  if (healthy) fragile_ = nullptr;
-  if (cast_->voters < 3 || RotIsPending() || fragile_ != nullptr) return;
-  SimServer& server = Any();
-  if (!server.up()) return;
-  const auto damage = dice_.OneIn(4) || !healthy ? Damage::kLogRecord : static_cast<Damage>(dice_.Below(kDamages));
-  const uint64_t down_ms = dice_.Between(20, 300);
-  Stop(server, down_ms, Death::kKill);
-  if (!server.Spoil(damage)) return;
-  say_(absl::StrCat("damage ", DamageName(damage), " of server ", server.id().value()));
-  ++Count("damaged: " + DamageName(damage));
-  fragile_ = &server;
-  // Does it help somebody to lead who lacks what it had?
-  if (dice_.OneIn(2)) world_->At(absl::Milliseconds(down_ms + dice_.Below(20)), [this] { CrashLeader(); });
-}
-
-// Rot under a server that runs, in records that another one has missed: it shows when they are read.
-void EnsembleFaults::SpoilRunning() {
-  if (cast_->voters < 3 || RotIsPending() || !cast_->Healthy()) return;
-  SimServer& server = dice_.OneIn(4) ? Any() : *cast_->Leader();
-  rotting_ = server.incarnation();
-  Stop(Any(), dice_.Between(300, 400));
-  world_->At(absl::Milliseconds(300), [this, &server, life = rotting_] {
-    if (ended_ || life.expired() || !server.Spoil(Damage::kLogRecord)) return;
-    say_(absl::StrCat("damage the log of server ", server.id().value(), " while it runs"));
-    ++Count("damaged: the log of a running server");
-    fragile_ = &server;
+// D9: a server that is behind gets a peer's snapshot, as if an old request for one had come late, and the leader's
+// entries while that goes live.
+void EnsembleFaults::RaceSnapshot() {
+  const SimServer* const leader = cast_->Leader();
+  if (leader == nullptr || cast_->servers.size() < 3) return;
+  // The two that come behind the leader, whose id is its place plus one.
+  SimServer& behind = *cast_->servers[leader->id().value() % cast_->servers.size()];
+  SimServer& peer = *cast_->servers[behind.id().value() % cast_->servers.size()];
+  if (!behind.up()) return;
+  ++Count("snapshots that race the log");
+  say_(absl::StrCat("server ", behind.id().value(), " falls behind and gets the snapshot of ", peer.id().value()));
+  network_->Block(leader->id(), behind.id());
+  world_->At(absl::Milliseconds(50), [&peer] {
+    if (peer.up() && !peer.paused()) peer.node()->TakeSnapshot([](const absl::StatusOr<uint64_t>&) {});
   });
-}
-
-// Rot in every log at once, such that each entry is left somewhere (counterexample 7): one server takes a snapshot and
-// falls behind, and the others lose records that it has. Nobody may lead until they have mended each other.
-void EnsembleFaults::SpoilAll() {
-  if (cast_->voters < 2 || RotIsPending() || !cast_->Healthy()) return;
-  spoiling_all_ = true;
-  if (dice_.OneIn(2)) TransferAway();  // where a term begins among the lost records, their terms are guessed wrong
-  SimServer* const keeper = cast_->servers[dice_.Below(cast_->voters)].get();
-  absl::Duration when = absl::Milliseconds(dice_.Between(1, 80));
-  world_->At(when, [keeper] {
-    if (keeper->up() && !keeper->paused()) keeper->node()->TakeSnapshot([](const absl::StatusOr<uint64_t>&) {});
+  world_->At(absl::Milliseconds(100), [&peer, from = behind.identity()] {
+    if (peer.up() && !peer.paused()) peer.node()->OnPeerMessage(from, interfaces::SnapshotRequest{LogIndex(1)});
   });
-  world_->At(when += absl::Milliseconds(dice_.Between(1, 300)), [this, keeper] { CutOff(keeper->id()); });
-  when += absl::Milliseconds(dice_.Between(1, 40));
-  for (const auto& server : cast_->servers) world_->At(when, [this, id = server->id()] { CutOff(id); });
-  // By then the logs say how far they were synced.
-  world_->At(when + absl::Milliseconds(250), [this, keeper, dice = dice_.Fork()] {
-    spoiling_all_ = false;
-    network_->HealAll();
-    dice_ = dice;
-    if (!ended_ && keeper->up()) SpoilWhatIsKeptBy(*keeper);
-  });
+  world_->At(absl::Milliseconds(dice_.Between(80, 180)),
+             [this, from = leader->id(), to = behind.id()] { network_->Heal(from, to); });
 }
 
-void EnsembleFaults::SpoilWhatIsKeptBy(SimServer& keeper) {
-  const node::NodeStatus status = keeper.node()->Status();
-  const LogIndex snapshot = status.snapshot_index, kept = std::min(status.core.commit, status.core.synced);
-  fragile_ = &keeper;
-  ++Count("damaged: every log");
-  for (const auto& server : cast_->servers) {
-    Stop(*server, dice_.Between(20, dice_.OneIn(3) ? 1200 : 100), Death::kKill);  // who comes late may find a leader
-    const LogIndex first = snapshot - std::min(snapshot.value(), dice_.Below(200));
-    const LogIndex last = server.get() == &keeper ? snapshot : std::min(snapshot + dice_.Below(200), kept);
-    if (!dice_.OneIn(8) && server->SpoilRecords(first, last))
-      say_(absl::StrCat("damage records ", first.value(), " to ", last.value(), " of server ", server->id().value()));
-  }
-}
-
-// Nothing is lost, but the server can't know that.
-void EnsembleFaults::FailRead() {
-  SimServer& server = Any();
-  if (dice_.OneIn(2)) {  // it reads most when it applies its log again
-    Stop(server, 1, Death::kKill);
-    server.Start();
-  }
-  if (!server.up()) return;
-  ++Count("failed reads");
-  say_(absl::StrCat("a read of server ", server.id().value(), " will fail"));
-  server.FailRead(dice_.Below(2));
-}
-
-void EnsembleFaults::FailSync() {
-  SimServer& server = Any();
-  if (!server.up()) return;
-  ++Count("failed syncs");
-  say_(absl::StrCat("a sync of server ", server.id().value(), " will fail"));
-  server.FailSync(dice_.Below(10));
-}
-
-void EnsembleFaults::FillDisk() {
-  SimServer& server = Any();
-  if (!server.up()) return;
-  say_(absl::StrCat("the disk of server ", server.id().value(), " is full"));
-  ++Count("full disks");
-  server.SetDiskFull(true);
-  world_->At(absl::Milliseconds(dice_.Between(100, 6000)), [&server] { server.SetDiskFull(false); });
-}
+// ---- clocks ----
 
 void EnsembleFaults::JumpClock() {
   ++Count("clock jumps");

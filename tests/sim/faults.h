@@ -67,6 +67,7 @@ class EnsembleFaults {
   void Toggle(ServerId a, ServerId b, bool both, int times, Random dice);
   void ResetPeers();
   void ChangeWeather();
+  void RaceSnapshot();
   // ---- disks and clocks ----
   void WipeAny();
   void SpoilAny();

@@ -31,7 +31,7 @@ ServerOptions DrawServer(Random* random) {
   server.service.session_timeout_min = absl::Seconds(1);
   server.node.snapshot_every_records = random->Between(20, 200);
   server.node.snapshot_slice = absl::Microseconds(random->Between(1, random->OneIn(2) ? 10 : 100));
-  server.node.snapshot_chunk_bytes = random->Between(200, 4'000);
+  server.node.snapshot_chunk_bytes = random->OneIn(3) ? 1 << 20 : random->Between(200, 4'000);
   if (random->OneIn(3)) server.node.core.apply_batch_bytes = random->Between(1, 2'000);  // apply lags behind commit
   server.node.digest_every = random->Between(8, 64);
   server.segment_bytes = random->OneIn(3) ? random->Between(8 << 10, 32 << 10) : 64 << 10;

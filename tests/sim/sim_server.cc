@@ -193,7 +193,8 @@ void SimServer::Build() {
   parts_ = std::make_unique<Parts>();
   Parts& parts = *parts_;
   parts.loop = std::make_unique<SimExecutor>(world_, &pace_);
-  parts.worker = std::make_unique<SimExecutor>(world_, &pace_);
+  parts.worker = std::make_unique<SimWorker>(world_, &pace_, random_.Fork());
+  disks_.snapshots()->full_for_next_install = random_.OneIn(3);
   parts.clock = std::make_unique<SimClock>(world_, absl::Seconds(1000 * id_.value()), &pace_);
   parts.clock->wall_jump_ms = wall_jump_ms_;
   parts.syncs = std::make_unique<Syncs>(parts.loop.get(), random_.Fork(), options_.sync_delay_max, &slow_syncs_);

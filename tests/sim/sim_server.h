@@ -123,7 +123,7 @@ class SimServer {
   struct Parts {
     std::shared_ptr<int> token = std::make_shared<int>(0);
     std::unique_ptr<SimExecutor> loop;
-    std::unique_ptr<SimExecutor> worker;
+    std::unique_ptr<SimWorker> worker;
     std::unique_ptr<SimClock> clock;
     std::unique_ptr<storage::SyncRunner> syncs;
     std::unique_ptr<storage::DataDirectory> directory;

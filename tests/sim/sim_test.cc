@@ -80,6 +80,7 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "damaged: every log",
                                  "damaged: the log of a running server",
                                  "failed reads",
+                                 "snapshots that race the log",
                                  "clients back at the last moment",
                                  "damaged: one copy of the hard state",
                                  "damaged: the hard state",

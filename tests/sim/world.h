@@ -119,6 +119,29 @@ class SimExecutor final : public Executor {
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
+// A thread for what takes long: its tasks stay in order, and each is done up to 40 ms later, so that the loop goes on
+// meanwhile. Destroying it drops them.
+class SimWorker final : public Executor {
+ public:
+  SimWorker(World* world, const Pace* pace, Random random)
+      : thread_(world, pace), random_(random), most_us_(random_.OneIn(3) ? 0 : random_.Below(40'000)) {}
+  void Post(Task task) override {
+    tasks_.push_back(std::move(task));
+    thread_.PostAfter(absl::Microseconds(random_.Between(0, most_us_)), [this] {
+      Task first = std::move(tasks_.front());
+      tasks_.pop_front();
+      std::move(first)();
+    });
+  }
+  void PostAfter(absl::Duration delay, Task task) override { thread_.PostAfter(delay, std::move(task)); }
+
+ private:
+  SimExecutor thread_;
+  Random random_;
+  const uint64_t most_us_;
+  std::deque<Task> tasks_;
+};
+
 // A server's clock: runs with the world, at the machine's pace and from an offset of its own; its wall clock jumps when
 // the test says so (L5).
 class SimClock final : public Clock {

@@ -81,7 +81,7 @@ class MemorySnapshotInstaller : public interfaces::SnapshotInstaller {
     if (finished_) return absl::FailedPreconditionError("snapshot install: already ended");
     finished_ = true;
     MemorySnapshotDisk* disk = store_->disk_;
-    if (disk->full) return Full();
+    if (disk->full || std::exchange(disk->full_for_next_install, false)) return Full();
     disk->records = std::make_shared<const Records>(std::move(records_));
     disk->meta = meta_;
     disk->damaged = false;

@@ -19,8 +19,9 @@ struct MemorySnapshotDisk {
   using Records = std::map<std::string, std::string>;
   std::optional<interfaces::SnapshotMeta> meta;
   std::shared_ptr<const Records> records = std::make_shared<const Records>();
-  bool damaged = false;  // set by the test: the store reports DataLoss until an install
-  bool full = false;     // set by the test: no write finds room
+  bool damaged = false;                // set by the test: the store reports DataLoss until an install
+  bool full = false;                   // set by the test: no write finds room
+  bool full_for_next_install = false;  // set by the test: that needs room for two snapshots
 };
 
 // Loop thread only. Destroying the store is the crash: writes not yet on the disk are lost, completions do not come.

@@ -101,7 +101,7 @@ void SimBroker::Build() {
   process_ = std::make_unique<Process>();
   Process& process = *process_;
   process.loop = std::make_unique<SimExecutor>(world_, &pace_);
-  process.worker = std::make_unique<SimExecutor>(world_, &pace_);
+  process.worker = std::make_unique<SimWorker>(world_, &pace_, random_.Fork());
   process.disk_reads = std::make_unique<SimExecutor>(world_, &pace_);
   process.clock = std::make_unique<SimClock>(world_, absl::Seconds(100 * id_));
   process.syncs = std::make_unique<Syncs>(process.loop.get(), random_.Fork(), &slow_);

@@ -80,7 +80,7 @@ class SimBroker {
   // Torn down in the reverse order.
   struct Process {
     std::unique_ptr<SimExecutor> loop;
-    std::unique_ptr<SimExecutor> worker;
+    std::unique_ptr<SimWorker> worker;
     std::unique_ptr<SimExecutor> disk_reads;
     std::unique_ptr<SimClock> clock;
     std::unique_ptr<storage::SyncRunner> syncs;
