@@ -140,6 +140,8 @@ class LogFiles : public interfaces::LogStorage {
   HardStateStore* const state_;
   SyncRunner* const runner_;
   consensus::RecoveredLog recovered_;
+  // Where the start found no good record behind a good one of a segment: the offset at which that entry would stand.
+  std::map<LogIndex, uint64_t> gaps_;
   std::map<LogIndex, Term> terms_;  // by the index at which each begins, for entries whose headers can't be read
   consensus::LogEnd snapshot_;      // the newest one's end: its term holds where the record is damaged
   std::vector<std::string> notes_;

@@ -83,11 +83,8 @@ absl::Status LogFiles::EraseBehind(LogIndex from) {
     if (segment.empty() || segment.first >= from) continue;
     LogIndex good = std::min(segment.last(), from - 1);
     while (good > segment.first && segment.OffsetOf(good) == 0) good = good - 1;  // places[0] is never 0
-    SYNOD_ASSIGN_OR_RETURN(
-        RecordHeader header,
-        ReadHeader({segment.file.get(), segment.number, segment.OffsetOf(good), segment.size}, good));
     target = i;
-    end = segment.OffsetOf(good) + RecordBytes(header.payload_bytes);
+    end = gaps_.at(good + 1);
     break;
   }
   for (size_t i = target; i < segments_.size(); ++i) {

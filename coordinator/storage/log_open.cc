@@ -104,6 +104,9 @@ void LogFiles::BuildTables(const std::vector<ScannedRecord>& records, const Reco
       repairs_[index] = {records[i].offset, records[i].end() - records[i].offset};
     } else {
       segment_of(records[i])->Place(index, records[i].offset);
+      const auto next = recovery.good.find(index + 1);
+      if (next == recovery.good.end() || records[next->second].segment != records[i].segment)
+        gaps_[index + 1] = records[i].end();
     }
   }
   for (const auto& [index, i] : recovery.header_only) {

@@ -163,6 +163,22 @@ TEST(LogFiles, ACutLeavesNoCopyOfARecordThatWasRepairedTwice) {  // D4
     EXPECT_EQ(h.disk.Contents(path).find(*h.written[3].payload), std::string::npos) << path;
 }
 
+TEST(LogFiles, ACutAtADamagedRecordDoesNotNeedToReadTheOneBefore) {  // D6: rot spreads
+  LogHarness h;
+  h.Open();
+  h.AppendMany(5, 1);
+  h.SyncAndMark();
+  h.FlipPayload(LogIndex(4));
+  h.Open();
+  h.FlipHeader(LogIndex(3));
+  ASSERT_EQ(h.log->CutSuffix(LogIndex(4)), absl::OkStatus());
+  h.AppendMany(1, 2);
+  h.SyncAndMark();
+  h.Open();
+  EXPECT_EQ(h.log->recovered().last, LogIndex(4));
+  EXPECT_EQ(h.log->recovered().damaged, std::vector{LogIndex(3)});
+}
+
 TEST(LogFiles, CommitIsKnownAgainAsFarAsRecordsTellIt) {  // D8
   LogHarness h;
   h.Open();
