@@ -107,7 +107,7 @@ absl::StatusOr<Outcome> DecodeOutcome(std::string_view bytes) {
   Outcome outcome;
   uint8_t version = in.U8();
   if (in.ok() && version != kOutcomeVersion) {
-    return absl::UnimplementedError(absl::StrCat("outcome: unknown version ", static_cast<int>(version)));
+    return absl::DataLossError(absl::StrCat("outcome: unknown version ", static_cast<int>(version)));
   }
   outcome.error = ReadError(&in);
   outcome.zxid = Zxid(static_cast<int64_t>(in.Varint()));

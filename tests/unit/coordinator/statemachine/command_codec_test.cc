@@ -308,7 +308,7 @@ TEST(OutcomeCodec, RandomCorruptionNeverCrashesTheDecoder) {
 TEST(OutcomeCodec, AnUnknownVersionIsRefused) {
   std::string bytes = Encoded(SomeOutcomes()[0]);
   bytes[0] = 2;
-  EXPECT_EQ(DecodeOutcome(bytes).status().code(), absl::StatusCode::kUnimplemented);
+  EXPECT_EQ(DecodeOutcome(bytes).status().code(), absl::StatusCode::kDataLoss);  // D6: fetched from a peer
 }
 
 }  // namespace
