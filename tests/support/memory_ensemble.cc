@@ -71,6 +71,7 @@ WriteOutcome MemoryEnsemble::Commit(const std::vector<Write>& writes) { return C
 
 WriteOutcome MemoryEnsemble::CommitAs(int64_t session, const std::vector<Write>& writes) {
   MemoryTree::Changes changes;
+  writer_ = session;
   WriteOutcome outcome = tree_.Commit(writes, session, clock_->WallMillis(), &changes);
   if (outcome.result == WriteResult::kDone) Announce(std::move(changes));
   return outcome;

@@ -72,6 +72,8 @@ class MemoryEnsemble {
   // Sees every transaction when it has happened, before anybody hears of it: the place for invariants.
   using Observer = std::function<void(const MemoryTree::Changes&, int64_t zxid)>;
   void Observe(Observer observer) { observers_.push_back(std::move(observer)); }
+  // For observers: the session of the last commit.
+  int64_t writer() const { return writer_; }
 
  private:
   friend class Client;
@@ -91,6 +93,7 @@ class MemoryEnsemble {
   std::vector<Client*> clients_;         // in the order of their making
   std::vector<Observer> observers_;
   int64_t last_session_ = 0;
+  int64_t writer_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -2,6 +2,12 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/group/znodes.h"
+
 namespace synod::sim {
 
 class MemoryBelow::Session final : public EnsembleSession {
@@ -58,7 +64,27 @@ MemoryBelow::MemoryBelow(World* world)
     : loop_(world),
       clock_(world, absl::ZeroDuration()),
       ensemble_(&loop_, &clock_, world->random().Next(),
-                {absl::Microseconds(100), absl::Milliseconds(4), absl::Seconds(3), absl::Milliseconds(200)}) {}
+                {absl::Microseconds(100), absl::Milliseconds(4), absl::Seconds(3), absl::Milliseconds(200)}) {
+  Observe([this](const MemoryTree::Changes& changes) {
+    for (const broker::cluster::ZnodeChange& change : changes) JudgeWriter(change);
+  });
+}
+
+// B8: only the owner of a group's slot writes below "/consumers/GROUP". Seldom does a former owner's write show in the
+// offsets, but here it is known who writes.
+void MemoryBelow::JudgeWriter(const broker::cluster::ZnodeChange& change) {
+  namespace cluster = broker::cluster;
+  if (!change.data.has_value() || !violation_.empty()) return;
+  const cluster::ImagePath path = cluster::ParseImagePath(change.path);
+  if (path.kind == cluster::ImagePath::Kind::kBroker) registered_[ensemble_.writer()] = broker::BrokerId(path.number);
+  const auto writer = registered_.find(ensemble_.writer());
+  if (!change.path.starts_with(cluster::kGroupsPath) || writer == registered_.end()) return;
+  const std::vector<std::string> parts = absl::StrSplit(change.path, '/');
+  if (parts.size() < 4) return;
+  const cluster::Value slot = Get(cluster::GroupSlotPath(broker::group::SlotOf(parts[2]))).value();
+  if (cluster::DecodeGroupSlot(slot.data, slot.version)->broker != writer->second)
+    violation_ = absl::StrCat("broker ", writer->second.value(), " wrote ", change.path, " without its slot (B8)");
+}
 
 std::unique_ptr<EnsembleSession> MemoryBelow::Connect(Executor* loop) { return std::make_unique<Session>(this, loop); }
 

@@ -15,14 +15,18 @@ class MemoryBelow final : public EnsembleBelow {
   std::optional<broker::cluster::Value> Get(const std::string& path) const override { return ensemble_.Get(path); }
   void Disturb(Random*) override {}
   void Heal() override {}
+  std::string Violation() const override { return violation_; }
   void AddCounts(RunCounts* counts) const override;
 
  private:
   class Session;
+  void JudgeWriter(const broker::cluster::ZnodeChange& change);
 
   SimExecutor loop_;
   SimClock clock_;
   MemoryEnsemble ensemble_;
+  std::map<int64_t, broker::BrokerId> registered_;  // by session
+  std::string violation_;
   uint64_t cuts_ = 0;
   uint64_t expiries_ = 0;
   uint64_t images_held_ = 0;
