@@ -1,12 +1,18 @@
 # One static library per folder (synod_library in the top CMakeLists.txt). DEPS is the floor plan (docs/architecture.md): a folder may
 # include only what stands on its line, and `base`. tests/lint reads the same table from the #include lines and fails on a breach.
 synod_library(base LIBS ${ABSL} spdlog::spdlog PkgConfig::ISAL Threads::Threads)
+synod_library(access DEPS base LIBS OpenSSL::Crypto)
+synod_library(client DEPS access base LIBS synod_proto gRPC::grpc++)
+synod_library(recipes DEPS client base)
+if(NOT SYNOD_BUILD_PROGRAMS)
+  return()
+endif()
+
 # Asio without Boost; it reports errors by code, never by exception, where we call it. aligned_alloc is
 # stated because asio's own guess depends on which headers a file includes before it: two answers in one program free wrongly.
 synod_library(process DEPS base)
 target_compile_definitions(coordinator_process PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_HAS_STD_ALIGNED_ALLOC=1)
 synod_library(consensus DEPS base)
-synod_library(access DEPS base LIBS OpenSSL::Crypto)
 synod_library(tree DEPS access base)
 synod_library(sessions DEPS base)
 synod_library(watches DEPS tree base)
@@ -21,8 +27,6 @@ synod_library(frontdoor/grpc DEPS service tree access base LIBS synod_proto gRPC
 synod_library(frontdoor/commands DEPS service tree base LIBS nlohmann_json::nlohmann_json)
 synod_library(frontdoor/zookeeper DEPS frontdoor/commands service statemachine watches tree access process base)
 synod_library(frontdoor/admin DEPS frontdoor/commands service tree base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
-synod_library(client DEPS access base LIBS synod_proto gRPC::grpc++)
-synod_library(recipes DEPS client base)
 synod_library(cli DEPS client recipes base LIBS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka)
 synod_library(server DEPS frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage node statemachine base)
 synod_binary(synod-coordinator server)

@@ -6,6 +6,10 @@
 #   SERIAL   runs alone: it starts servers or measures time.
 #   SHARDS   it runs as N processes, each with its part of the tests.
 #   OPTIMIZED  its own code is what takes the time, not what it tests. The others compile in half the time without.
+find_package(GTest REQUIRED)
+find_package(benchmark REQUIRED)
+find_package(rapidcheck REQUIRED)
+
 add_custom_target(asan_tests)
 add_custom_target(tsan_tests)
 
@@ -141,7 +145,7 @@ add_library(header_check OBJECT ${lone})
 target_compile_options(header_check PRIVATE -O0 -g0)
 target_link_libraries(header_check PRIVATE coordinator_server coordinator_client coordinator_cli broker_server synod_flags)
 
-foreach(area lint sim exhaustive integration chaos overload bench interop fuzz)
+foreach(area lint sim exhaustive integration chaos overload bench interop fuzz compatibility packaging scripts)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${area}/CMakeLists.txt)
     add_subdirectory(${area})
   endif()

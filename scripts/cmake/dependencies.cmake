@@ -1,0 +1,27 @@
+# Third-party libraries. Those of the tests are looked up in tests/CMakeLists.txt.
+
+# The client library.
+find_package(Threads REQUIRED)
+find_package(absl REQUIRED)
+find_package(Protobuf REQUIRED)
+find_package(gRPC REQUIRED)
+find_package(fmt REQUIRED)
+find_package(spdlog REQUIRED)
+find_package(OpenSSL REQUIRED)
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
+set(ABSL absl::status absl::statusor absl::strings absl::time absl::flat_hash_map absl::flat_hash_set absl::btree
+    absl::inlined_vector absl::span absl::any_invocable)
+
+if(NOT SYNOD_BUILD_PROGRAMS)
+  return()
+endif()
+
+find_package(RocksDB REQUIRED)
+find_package(nlohmann_json REQUIRED)
+find_package(prometheus-cpp REQUIRED)
+
+# Debian's library is built with OpenSSL, and its header must know: some classes have another size then.
+add_library(synod_httplib INTERFACE)
+target_compile_definitions(synod_httplib INTERFACE CPPHTTPLIB_OPENSSL_SUPPORT)
+target_link_libraries(synod_httplib INTERFACE cpp-httplib OpenSSL::SSL)
