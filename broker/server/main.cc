@@ -31,6 +31,7 @@ constexpr char kHelp[] = R"(synod-broker: one broker of a Synod cluster, which s
   synod-broker --help
 
 SIGTERM or SIGINT: hand leaderships over, close the clients' connections, end. A second one: end at once.
+SIGHUP: reopen the log file (synod.messages.file), for log rotation.
 Exit codes: 0 ended in order, or the configuration is good; 1 refused to start, or failed; 2 wrong usage.
 
 A configuration for a single broker, beside an ensemble whose clientPort is 2181:

@@ -1,15 +1,79 @@
 #include "coordinator/base/log.h"
 
 #include <spdlog/async.h>
-#include <spdlog/sinks/basic_file_sink.h>
+#include <spdlog/details/file_helper.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include <cstdio>
 #include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "coordinator/base/log_reopen.h"
 
 namespace synod {
 namespace {
 
 constexpr char kTime[] = "%Y-%m-%dT%H:%M:%S.%e";
+
+// Appends to a file, and can open it again under the same name. Thread-safe.
+class ReopenableFileSink final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  explicit ReopenableFileSink(std::string path) : path_(std::move(path)), file_(Open(path_)) {}
+
+  // The outcome is written here and not through the logger, which may be shutting down.
+  void Reopen() {
+    std::lock_guard lock(mutex_);
+    try {
+      file_ = Open(path_);
+      Report(spdlog::level::info, "reopened the log file " + path_);
+    } catch (const spdlog::spdlog_ex& error) {
+      Report(spdlog::level::err, fmt::format("cannot reopen the log file, so the old one stays in use: {}; make the "
+                                             "path writable and send SIGHUP again",
+                                             error.what()));
+    }
+  }
+
+ private:
+  static std::unique_ptr<spdlog::details::file_helper> Open(const std::string& path) {
+    auto file = std::make_unique<spdlog::details::file_helper>();
+    file->open(path);
+    return file;
+  }
+
+  // REQUIRES mutex_.
+  void Report(spdlog::level::level_enum level, const std::string& text) {
+    try {
+      sink_it_(spdlog::details::log_msg("synod", level, text));
+      flush_();
+    } catch (const spdlog::spdlog_ex& error) {
+      std::fprintf(stderr, "%s (%s)\n", text.c_str(), error.what());
+    }
+  }
+
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    file_->write(line);
+  }
+  void flush_() override { file_->flush(); }
+
+  const std::string path_;
+  std::unique_ptr<spdlog::details::file_helper> file_;  // guarded by mutex_
+};
+
+struct CurrentFileSink {
+  std::mutex mutex;
+  std::weak_ptr<ReopenableFileSink> sink;  // guarded by mutex
+
+  // Never destroyed: the signal thread outlives main.
+  static CurrentFileSink& Get() {
+    static auto* const kCurrent = new CurrentFileSink;
+    return *kCurrent;
+  }
+};
 
 }  // namespace
 
@@ -19,7 +83,11 @@ void InitLogging(const std::string& level, const std::string& file) {
   if (file.empty()) {
     sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
   } else {
-    sink = std::make_shared<spdlog::sinks::basic_file_sink_mt>(file);
+    CurrentFileSink& current = CurrentFileSink::Get();
+    std::lock_guard lock(current.mutex);
+    auto file_sink = std::make_shared<ReopenableFileSink>(file);
+    current.sink = file_sink;
+    sink = std::move(file_sink);
   }
   auto logger = std::make_shared<spdlog::async_logger>("synod", std::move(sink), spdlog::thread_pool(),
                                                        spdlog::async_overflow_policy::overrun_oldest);
@@ -27,6 +95,12 @@ void InitLogging(const std::string& level, const std::string& file) {
   logger->flush_on(spdlog::level::info);
   spdlog::set_default_logger(std::move(logger));
   SetLogPrefix("-");
+}
+
+void ReopenLogFile() {
+  CurrentFileSink& current = CurrentFileSink::Get();
+  std::lock_guard lock(current.mutex);
+  if (const std::shared_ptr<ReopenableFileSink> sink = current.sink.lock()) sink->Reopen();
 }
 
 void SetLogPrefix(const std::string& prefix) { spdlog::set_pattern(fmt::format("{} {} %l %v", kTime, prefix)); }

@@ -8,6 +8,7 @@
 #include <thread>
 #include <utility>
 
+#include "coordinator/base/log_reopen.h"
 #include "coordinator/process/process_info.h"
 
 namespace synod::process {
@@ -35,12 +36,15 @@ void HandleSignals(std::function<void()> leave) {
   sigemptyset(&stops);
   sigaddset(&stops, SIGTERM);
   sigaddset(&stops, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &stops, nullptr);
+  sigset_t handled = stops;
+  sigaddset(&handled, SIGHUP);
+  pthread_sigmask(SIG_BLOCK, &handled, nullptr);
   // A thread and not the loop: the second signal must work when the loop hangs. It does not use the log, which may be
   // gone at the end.
-  std::thread([stops, leave = std::move(leave)] {
+  std::thread([stops, handled, leave = std::move(leave)] {
     int which = 0;
-    while (sigwait(&stops, &which) != 0) {
+    while (which != SIGTERM && which != SIGINT) {
+      if (sigwait(&handled, &which) == 0 && which == SIGHUP) ReopenLogFile();
     }
     leave();
     const bool asked_again = NextSignal(stops, kLeaveWithin) > 0;

@@ -36,6 +36,7 @@ constexpr char kHelp[] = R"(synod-coordinator: one server of a Synod ensemble.
   synod-coordinator --help
 
 SIGTERM or SIGINT: hand leadership over, close the clients' connections, end. A second one: end at once.
+SIGHUP: reopen the log file (logFile), for log rotation.
 Exit codes: 0 ended in order, or the directory is whole; 1 refused to start, failed, or damage found; 2 wrong usage.
 
 A configuration for a single server:
