@@ -11,7 +11,7 @@ add_custom_command(
   DEPENDS protocol/generate.py protocol/messages.txt)
 synod_library(protocol DEPS model coordinator/base)
 target_sources(broker_protocol PRIVATE ${messages}.cc ${messages}.h)
-target_include_directories(broker_protocol SYSTEM PUBLIC ${CMAKE_BINARY_DIR})
+target_include_directories(broker_protocol SYSTEM PUBLIC ${PROJECT_BINARY_DIR})
 
 synod_library(log DEPS model coordinator/storage/files coordinator/base LIBS snappy lz4 zstd z)
 synod_library(cluster DEPS model coordinator/base LIBS nlohmann_json::nlohmann_json)
@@ -26,4 +26,5 @@ synod_library(node DEPS handlers group controller replication log cluster model 
 synod_library(server DEPS node frontdoor peers coordination protocol log cluster model coordinator/storage/files coordinator/process coordinator/base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/server/main.cc)
   synod_binary(synod-broker server)
+  target_link_libraries(synod-broker PRIVATE synod_build_version)
 endif()

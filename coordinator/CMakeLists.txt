@@ -4,13 +4,16 @@ synod_library(base LIBS ${ABSL} spdlog::spdlog PkgConfig::ISAL Threads::Threads)
 synod_library(access DEPS base LIBS OpenSSL::Crypto)
 synod_library(client DEPS access base LIBS synod_proto gRPC::grpc++)
 synod_library(recipes DEPS client base)
+include(${PROJECT_SOURCE_DIR}/scripts/cmake/client.cmake)
 if(NOT SYNOD_BUILD_PROGRAMS)
   return()
 endif()
+include(${PROJECT_SOURCE_DIR}/scripts/cmake/version.cmake)
 
 # Asio without Boost; it reports errors by code, never by exception, where we call it. aligned_alloc is
 # stated because asio's own guess depends on which headers a file includes before it: two answers in one program free wrongly.
-synod_library(process DEPS base)
+synod_library(process DEPS base LIBS PkgConfig::SYSTEMD)
+target_sources(coordinator_process PRIVATE ${SYNOD_VERSION_SOURCE})
 target_compile_definitions(coordinator_process PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_HAS_STD_ALIGNED_ALLOC=1)
 synod_library(consensus DEPS base)
 synod_library(tree DEPS access base)
@@ -31,3 +34,5 @@ synod_library(cli DEPS client recipes base LIBS synod_proto gRPC::grpc++ readlin
 synod_library(server DEPS frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage node statemachine base)
 synod_binary(synod-coordinator server)
 synod_binary(synod cli)
+target_link_libraries(synod-coordinator PRIVATE synod_build_version)
+target_link_libraries(synod PRIVATE synod_build_version)

@@ -11,8 +11,10 @@
 
 #include "broker/server/config.h"
 #include "broker/server/server.h"
+#include "coordinator/base/build_version.h"
 #include "coordinator/base/log.h"
 #include "coordinator/process/process_info.h"
+#include "coordinator/process/service_manager.h"
 #include "coordinator/process/signals.h"
 
 namespace {
@@ -76,6 +78,7 @@ int Serve(const BrokerConfig& config) {
     std::lock_guard lock(running->mutex);
     if (running->server == nullptr) std::_Exit(kRefused);  // nothing has been promised to anybody yet
     SLOG_INFO("asked to leave");
+    synod::process::NotifyStopping();
     running->server->Stop();
   });
   synod::InitLogging(config.message_level, config.message_file);
@@ -92,6 +95,7 @@ int Serve(const BrokerConfig& config) {
     // One line, on standard output, that a program can wait for.
     std::printf("%s\n", (*server)->Summary().c_str());
     std::fflush(stdout);
+    synod::process::NotifyReady((*server)->Summary());
     (*server)->Run();
     {
       std::lock_guard lock(running->mutex);
@@ -121,7 +125,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (words.size() == 1 && words[0] == "--version") {
-    std::printf("synod-broker %s\n", synod::process::kVersion);
+    std::printf("synod-broker %s\n", synod::kBuildVersion);
     return 0;
   }
   const bool verify = !words.empty() && words[0] == "--verify";

@@ -148,19 +148,27 @@ int RunVerb(Environment& env, std::vector<std::string> words) {
 }
 
 int RunCommandLine(std::vector<std::string> arguments, const std::string& default_servers, bool interactive,
-                   Streams streams) {
+                   Streams streams, const std::string& version) {
   Settings settings;
   settings.servers = default_servers;
   Environment env(settings, streams);
   CLI::App app("The command line of a Synod ensemble.", "synod");
   Run run;
   app.fallthrough();  // global options may stand behind the verb; the verbs inherit this
+  const CLI::Option* wants_version =
+      app.add_flag("--version")->description("Print the version and the commit, and exit");
   AddGlobalOptions(app, env.settings, /*shell=*/false);
   AddAllVerbs(app, env, run);
   app.require_subcommand(0, 1);
   app.footer(kFooter);
   env.command = TakeCommand(&arguments);
   if (const int code = Parse(app, arguments, env); code >= 0) return code;
+  if (wants_version->count() > 0) {
+    // Options that a verb does not know fall through to here: its command must not seem to have succeeded.
+    if (run) return env.UsageError("--version is not an option of this command; `synod --version` prints the version");
+    env.io.out << "synod " << version << "\n";
+    return kExitOk;
+  }
   // A single command has no session whose writes it could see: another server may not have applied yet what the last
   // command wrote.
   if (run && !env.settings.strength_given) env.settings.strength = client::ReadStrength::kLinearizable;

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "coordinator/base/build_version.h"
 #include "coordinator/cli/cli.h"
 #include "coordinator/cli/exit_code.h"
 
@@ -19,7 +20,7 @@ int main(int argc, char** argv) {
   const int code = synod::cli::RunCommandLine(
       std::vector<std::string>(argv + 1, argv + argc), given ? servers : "127.0.0.1:2281,127.0.0.1:2282,127.0.0.1:2283",
       isatty(STDIN_FILENO) && isatty(STDOUT_FILENO),
-      {std::cin, std::cout, std::cerr, isatty(STDIN_FILENO) != 0, isatty(STDERR_FILENO) != 0});
+      {std::cin, std::cout, std::cerr, isatty(STDIN_FILENO) != 0, isatty(STDERR_FILENO) != 0}, synod::kBuildVersion);
   if (std::cout.flush()) return code;
   // A reader that went away wanted no more; anything else is output that the user misses.
   pollfd out = {STDOUT_FILENO, POLLOUT, 0};

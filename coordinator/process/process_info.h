@@ -8,7 +8,8 @@
 
 namespace synod::process {
 
-inline constexpr char kVersion[] = "0.1.0";
+// The version of project() in CMakeLists.txt (scripts/cmake/version.cmake).
+extern const char* const kVersion;
 // What the process's last words begin with. Another program's main changes it, before it starts a thread.
 inline const char* program_name = "synod-coordinator";
 

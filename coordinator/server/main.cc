@@ -9,8 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "coordinator/base/build_version.h"
 #include "coordinator/base/log.h"
 #include "coordinator/process/process_info.h"
+#include "coordinator/process/service_manager.h"
 #include "coordinator/process/signals.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/server.h"
@@ -87,6 +89,7 @@ int Serve(const ServerConfig& config, Announced announced) {
     std::lock_guard lock(running->mutex);
     if (running->server == nullptr) std::_Exit(kRefused);  // nothing has been promised to anybody yet
     SLOG_INFO("asked to leave");
+    synod::process::NotifyStopping();
     running->server->Stop();
   });
   synod::InitLogging(config.log_level, config.log_file);
@@ -97,7 +100,10 @@ int Serve(const ServerConfig& config, Announced announced) {
   int code = 0;
   synod::server::ServerHooks hooks;
   Server* started = nullptr;
-  if (announced == Announced::kReady) hooks.ready = [&started] { Announce(*started); };
+  hooks.ready = [&started, announced] {
+    if (announced == Announced::kReady) Announce(*started);
+    synod::process::NotifyStatus(started->Summary());
+  };
   absl::StatusOr<std::unique_ptr<Server>> server = Server::Start(config, std::move(hooks));
   if (server.ok()) {
     started = server->get();
@@ -106,6 +112,8 @@ int Serve(const ServerConfig& config, Announced announced) {
       std::lock_guard lock(running->mutex);
       running->server = server->get();
     }
+    // Without waiting for a quorum: the first server of an ensemble must finish starting before its peers start.
+    synod::process::NotifyReady("waiting for a quorum");
     (*server)->Run();
     {
       std::lock_guard lock(running->mutex);
@@ -157,7 +165,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (words.size() == 1 && words[0] == "--version") {
-    std::printf("synod-coordinator %s\n", synod::process::kVersion);
+    std::printf("synod-coordinator %s\n", synod::kBuildVersion);
     return 0;
   }
   if (!words.empty() && words[0] == "--verify") return Verify(words);

@@ -20,6 +20,7 @@ endif()
 find_package(RocksDB REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(prometheus-cpp REQUIRED)
+pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 
 # Debian's library is built with OpenSSL, and its header must know: some classes have another size then.
 add_library(synod_httplib INTERFACE)
