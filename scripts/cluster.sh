@@ -18,15 +18,36 @@
 # P defaults to the first of 2180, 3180, ... whose ports are free.
 # SYNOD_BIN_DIR names other binaries.
 set -euo pipefail
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-bin=${SYNOD_BIN_DIR:-$root/build/release/bin}
+# This file is also installed, as synod-cluster, beside the programs.
+script=$(realpath "${BASH_SOURCE[0]}")
+if [[ $script == */cluster.sh ]]; then
+  root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+  self=scripts/cluster.sh bin=${SYNOD_BIN_DIR:-$root/build/release/bin}
+  data=$root/run/default default_data_text=run/default
+  help_hint="see the head of $0" missing_hint="build it: scripts/build.sh"
+else
+  self=${0##*/} bin=${SYNOD_BIN_DIR:-${script%/*}}
+  data=${XDG_STATE_HOME:-${HOME:+$HOME/.local/state}}
+  data=${data:+$data/synod/cluster} default_data_text="\$XDG_STATE_HOME/synod/cluster, or ~/.local/state/synod/cluster"
+  help_hint="see $self --help" missing_hint="install Synod again, or set SYNOD_BIN_DIR to the directory of the programs"
+fi
 wait_seconds=60
 
-fail() { echo "cluster.sh: $*" >&2; exit 1; }
+fail() { echo "${self##*/}: $*" >&2; exit 1; }
+
+# The comment at the head of this file, with the command's name and its descriptions still in one column.
+print_help() {
+  local line written=scripts/cluster.sh
+  while IFS= read -r line; do
+    line=${line/#"$(printf '%*s' $((${#written} + 2)) '')"/"$(printf '%*s' $((${#self} + 2)) '')"}
+    line=${line/"$written"/"$self"}
+    echo "${line/run\/default/"$default_data_text"}"
+  done < <(sed -n '2,/^set -/s/^# \{0,1\}//p' "$script")
+}
 
 command=${1:-}
 [[ -n $command ]] && shift
-servers= brokers= data=$root/run/default base= words=() settings=() broker_settings=()
+servers= brokers= base= words=() settings=() broker_settings=()
 while (($# > 0)); do
   case "$1" in
     --servers) servers=${2:?--servers needs 3 or 5}; shift 2 ;;
@@ -35,11 +56,15 @@ while (($# > 0)); do
     --base-port) base=${2:?--base-port needs a number}; shift 2 ;;
     --set) [[ ${2:-} == ?*=* ]] || fail "--set needs KEY=VALUE"; settings+=("$2"); shift 2 ;;
     --broker-set) [[ ${2:-} == ?*=* ]] || fail "--broker-set needs KEY=VALUE"; broker_settings+=("$2"); shift 2 ;;
-    -*) fail "unknown option $1 (see the head of $0)" ;;
+    -*) fail "unknown option $1 ($help_hint)" ;;
     *) words+=("$1"); shift ;;
   esac
 done
-data=$(realpath -m "$data")
+if [[ -n $data ]]; then
+  data=$(realpath -m "$data")
+elif [[ $command != -h && $command != --help ]]; then
+  fail "HOME is not set, so there is no default directory; name one with --data DIR"
+fi
 
 # ---- where things are ----
 # Functions take a member: server-N or broker-N, which is also the name of its directory; those of ports take N.
@@ -64,7 +89,7 @@ all_brokers() { local id; for ((id = 1; id <= brokers; id++)); do echo "broker-$
 
 # Reads what `up` wrote: servers, base, and brokers if there are any.
 load() {
-  [[ -f $data/cluster ]] || fail "no cluster in $data; start one: scripts/cluster.sh up --data $data"
+  [[ -f $data/cluster ]] || fail "no cluster in $data; start one: $self up --data $data"
   read -r servers base brokers <"$data/cluster"
   brokers=${brokers:-0}
 }
@@ -107,7 +132,7 @@ start_member() {
   local member=$1 dir program pid started
   dir=$(dir_of "$member") program=$(program_of "$member")
   running_pid "$member" >/dev/null && return 0
-  [[ -x $bin/$program ]] || fail "$bin/$program is missing; build it: scripts/build.sh"
+  [[ -x $bin/$program ]] || fail "$bin/$program is missing; $missing_hint"
   setsid "$bin/$program" "$(config_of "$member")" >>"$dir/log" 2>&1 </dev/null &
   pid=$!
   # Until setsid has become the server, /proc/PID/exe names the shell or setsid.
@@ -135,7 +160,7 @@ end_members() {
   done
   for member in "$@"; do
     if ! wait_until_ended "$member" && pid=$(running_pid "$member"); then
-      echo "cluster.sh: $(name_of "$member") did not end in 10 s; killing it" >&2
+      echo "${self##*/}: $(name_of "$member") did not end in 10 s; killing it" >&2
       kill -s KILL "$pid"
     fi
     rm -f "$(dir_of "$member")/pid"
@@ -148,7 +173,7 @@ write_config() {
   mkdir -p "$dir/data"
   echo "$id" >"$dir/data/myid"
   {
-    echo "# Written by scripts/cluster.sh."
+    echo "# Written by $self."
     echo "tickTime=2000"
     echo "dataDir=$dir/data"
     echo "clientPort=$(client_port "$id")"
@@ -167,7 +192,7 @@ write_broker_config() {
   dir=$(dir_of "broker-$id")
   mkdir -p "$dir/data"
   {
-    echo "# Written by scripts/cluster.sh."
+    echo "# Written by $self."
     echo "broker.id=$id"
     echo "zookeeper.connect=$(addresses "$servers" client_port)"
     echo "listeners=PLAINTEXT://127.0.0.1:$(broker_port "$id")"
@@ -203,12 +228,12 @@ choose_base() {
 }
 
 # ---- what servers say ----
-is_ready() { curl -fsS -m 2 -o /dev/null "$(ready_url "$1")/ready" 2>/dev/null; }
+is_ready() { curl --noproxy '*' -fsS -m 2 -o /dev/null "$(ready_url "$1")/ready" 2>/dev/null; }
 # Fields of a member's /status, given as Python expressions over `s`, or a "-" for each if it does not answer.
 describe() {
   local member=$1
   shift
-  curl -fsS -m 2 "$(ready_url "$member")/status" 2>/dev/null | python3 -c '
+  curl --noproxy '*' -fsS -m 2 "$(ready_url "$member")/status" 2>/dev/null | python3 -I -c '
 import json, sys
 fields = sys.argv[1:]
 try:
@@ -315,7 +340,7 @@ case "$command" in
     addresses "$servers" client_port ;;
   bootstrap)
     load
-    ((brokers > 0)) || fail "the cluster has no brokers; add some: scripts/cluster.sh up --brokers 3 --data $data"
+    ((brokers > 0)) || fail "the cluster has no brokers; add some: $self up --brokers 3 --data $data"
     addresses "$brokers" broker_port ;;
   start)
     load
@@ -341,6 +366,6 @@ case "$command" in
     end_members $(all_servers)
     echo "down; the data stays in $data" ;;
   *)
-    sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"
+    print_help
     [[ $command == -h || $command == --help ]] || exit 2 ;;
 esac
