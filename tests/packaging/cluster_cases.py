@@ -1,0 +1,50 @@
+"""The installed synod-cluster, as a user who is not root."""
+import os
+from pathlib import Path
+
+from harness import ROOT, check, contains, equal, run, scratch
+
+NOBODY = 65534
+
+
+def a_user_runs_a_cluster_with_brokers(bindir, servers, own_directory):
+    with scratch() as home:
+        user = {}
+        if os.geteuid() == 0:
+            os.chown(home, NOBODY, NOBODY)
+            user = {"user": NOBODY, "group": NOBODY, "extra_groups": []}
+        data = home / ("my cluster" if own_directory else ".local/state/synod/cluster")
+        where = ["--data", data.name] if own_directory else []
+
+        def call(*words):
+            return run(*words, cwd=home, env={"HOME": home, "XDG_STATE_HOME": "", "PATH": f"{bindir}:/usr/bin:/bin"}, **user).strip()
+
+        try:
+            table = call("synod-cluster", "up", "--servers", servers, "--brokers", 3, *where)
+            equal(table.count("follower"), servers - 1, table)
+            for member in ("server-1", "broker-3"):
+                pid, _, program = (data / member / "pid").read_text().split(maxsplit=2)
+                check(Path("/proc", pid).stat().st_uid != 0, f"{member} runs as root")
+                equal(Path(program.strip()).parent, (bindir / "synod-cluster").resolve().parent)
+            synod = [(bindir / "synod-cluster").resolve().with_name("synod"), "--servers", call("synod-cluster", "servers", *where)]
+            call(*synod, "create", "/greeting", "hello")
+            equal(call(*synod, "get", "/greeting"), "hello")
+            call(*synod, "topic", "create", "orders", "--replication-factor", 3)
+            call(*synod, "produce", "orders", "one")
+            equal(call(*synod, "consume", "orders", "--until-end"), "one")
+        finally:
+            if (data / "cluster").exists():
+                call("synod-cluster", "down", *where)
+
+
+def the_cluster_command_names_itself_as_it_was_called(prefix):
+    with scratch() as work:
+        (work / "other-name").symlink_to(prefix / "bin/synod-cluster")
+        for command, name in ((prefix / "bin/synod-cluster", "synod-cluster"), (work / "other-name", "other-name"),
+                              (ROOT / "scripts/cluster.sh", "scripts/cluster.sh")):
+            equal(run(command, "status", "--data", work, code=1),
+                  f"{command.name}: no cluster in {work}; start one: {name} up --data {work}\n")
+            text = run(command, "--help")
+            contains(text, f"\n  {name} up [")
+            equal("scripts/" in text or "run/default" in text, command.name == "cluster.sh", f"{name} --help speaks of the checkout")
+        contains(run(prefix / "bin/synod-cluster", "up", code=1, env={"HOME": "", "XDG_STATE_HOME": ""}), "name one with --data DIR")

@@ -1,0 +1,143 @@
+"""The Debian packages: built, inspected, used from another project, and installed in a sandbox."""
+import os
+import re
+import sys
+
+import cluster_cases
+import consumer
+from harness import BUILD, PROGRAMS, ROOT, Suite, check, contains, equal, files_below, refusal, run, scratch
+
+# Root runs package.sh with another uid and without capabilities, but still owns the build tree.
+UNPRIVILEGED = ("unshare", "--user", "--map-user=1000", "--map-group=1000") if os.geteuid() == 0 else ()
+# Ending the first process ends all others in it.
+SANDBOX = ("unshare", "--mount", "--net", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc")
+# Until a licence is chosen there is no copyright notice to give.
+LICENCE_TAGS = {"copyright-without-copyright-notice"}
+
+
+def package(work, name):
+    (found,) = (work / "packages").glob(f"{name}_*.deb")
+    return found
+
+
+def build_packages(work, *wrapper):
+    run(*wrapper, ROOT / "scripts/package.sh", "--built", BUILD, "--output", work / "packages")
+    for name in ("synod", "libsynod-dev"):
+        run("dpkg-deb", "--extract", package(work, name), work / "root")
+        equal({line.split()[1] for line in run("dpkg-deb", "--contents", package(work, name)).splitlines()}, {"root/root"}, "owners")
+
+
+def the_packages_build_without_root(work):
+    build_packages(work, *UNPRIVILEGED)
+
+
+def the_packages_build(work):
+    build_packages(work)
+
+
+def an_unfinished_tree_is_refused(work):
+    contains(run(ROOT / "scripts/package.sh", "--built", work, "--output", work / "none", code=1), "is not a finished build tree")
+
+
+def lintian_finds_no_error(work):
+    said = run("lintian", "--fail-on", "none", *(work / "packages").iterdir())
+    equal([line for line in said.splitlines() if line.startswith("E: ") and line.split()[2] not in LICENCE_TAGS], [])
+
+
+def dependencies_are_computed(work):
+    depends = run("dpkg-deb", "--field", package(work, "synod"), "Depends")
+    for library in ("libc6", "librocksdb", "libgrpc", "libsystemd0", "librdkafka1"):
+        contains(depends, library)
+    depends = run("dpkg-deb", "--field", package(work, "libsynod-dev"), "Depends")
+    for name in ("libgrpc++-dev", "libprotobuf-dev", "libabsl-dev", "libspdlog-dev", "libisal-dev", "libssl-dev"):
+        contains(depends, name)
+    check("rocksdb" not in depends, f"the client depends on RocksDB: {depends}")
+
+
+def the_programs_are_stripped(work):
+    for program in PROGRAMS:
+        sections = run("readelf", "--sections", "--wide", work / "root/usr/bin" / program)
+        equal(re.findall(r"\.(?:text|symtab|debug_info)\b", sections), [".text"], program)
+
+
+def the_unpacked_package_runs_a_cluster_without_root(work):
+    cluster_cases.a_user_runs_a_cluster_with_brokers(work / "root/usr/bin", servers=3, own_directory=True)
+
+
+def the_example_builds_with_find_package(work):
+    project = work / "with-cmake"
+    consumer.write_project(project)
+    consumer.configure(project, f"-DCMAKE_PREFIX_PATH={work}/root/usr")
+    contains((project / "build/CMakeCache.txt").read_text(), f"Synod_DIR:PATH={work}/root/usr/")
+    consumer.check_flags(project)
+    run("ninja", "-C", project / "build")
+    consumer.check_example(project / "build/fenced_lock")
+
+
+def pkg_config_environment(work):
+    (module,) = (work / "root").rglob("synod.pc")
+    return {"PKG_CONFIG_PATH": module.parent}
+
+
+def the_example_builds_with_pkg_config(work):
+    project = work / "with-pkg-config"
+    consumer.write_project(project)
+    run("sh", "-ec", consumer.documented("sh", "pkg-config --cflags"), cwd=project, env=pkg_config_environment(work))
+    consumer.check_example(project / "fenced_lock")
+
+
+def all_headers_and_all_objects_make_a_shared_library(work):
+    headers = files_below(work / "root/usr/include/synod")
+    public = {str(path.relative_to(ROOT)) for folder in ("client", "recipes") for path in (ROOT / "coordinator" / folder).glob("*.h")}
+    equal(public - headers, set(), "headers that are not installed")
+    (work / "all.cc").write_text("".join(f'#include "{header}"\n' for header in sorted(headers)))
+    flags = run("pkg-config", "--cflags", "--libs", "synod", env=pkg_config_environment(work)).split()
+    archives = [flag for flag in flags if flag.startswith("-lsynod_")]
+    run("g++", "-shared", "-fPIC", "all.cc", "-o", "liball.so", "-Wl,--no-undefined,-z,text", "-Wl,--whole-archive", *archives,
+        "-Wl,--no-whole-archive", *flags, cwd=work)
+
+
+def the_proto_files_compile(work):
+    directory = run("pkg-config", "--variable=protodir", "synod", env=pkg_config_environment(work)).strip()
+    names = [str(path.relative_to(ROOT / "proto")) for path in (ROOT / "proto").rglob("*.proto")]
+    run("protoc", "-I", directory, "--descriptor_set_out", work / "descriptors", *names, cwd=work)
+
+
+def dpkg_installs_upgrades_removes_and_purges_and_the_data_stays(work):
+    print(run(*SANDBOX, sys.executable, "-B", ROOT / "tests/packaging/lifecycle.py", work, package(work, "synod"),
+              package(work, "libsynod-dev")), end="")
+
+
+def sandbox_refusal(work):
+    if os.geteuid() != 0:
+        return "needs root: in a user namespace, dpkg can neither write below root's directories nor give files to a second user"
+    return refusal(*SANDBOX, sys.executable, "-B", str(ROOT / "tests/packaging/sandbox.py"), str(work))
+
+
+def main():
+    suite = Suite()
+    with scratch() as work:
+        suite.run(an_unfinished_tree_is_refused, work)
+        no_namespace = refusal(*UNPRIVILEGED, "true")
+        built = suite.run(the_packages_build_without_root, work, needs=["dh"], unless=no_namespace)
+        if no_namespace:
+            built = suite.run(the_packages_build, work, needs=["dh"])
+        failed = "" if built else "the packages were not built"
+        for test, needs in (
+            (lintian_finds_no_error, ["lintian"]),
+            (dependencies_are_computed, []),
+            (the_programs_are_stripped, []),
+            (the_unpacked_package_runs_a_cluster_without_root, ["curl"]),
+            (the_example_builds_with_find_package, []),
+            (the_example_builds_with_pkg_config, []),
+            (all_headers_and_all_objects_make_a_shared_library, []),
+            (the_proto_files_compile, []),
+        ):
+            suite.run(test, work, needs=needs, unless=failed)
+        suite.run(dpkg_installs_upgrades_removes_and_purges_and_the_data_stays, work,
+                  needs=["adduser", "curl", "ip", "logrotate", "man", "systemd-analyze"], unless=failed or sandbox_refusal(work))
+    return suite.end()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,58 @@
+"""The installed man pages and bash completion."""
+import re
+
+from harness import COMMANDS, check, contains, equal, run
+
+
+def render(prefix, command):
+    page = prefix / f"share/man/man1/{command}.1"
+    equal(run("groff", "-man", "-ww", "-z", "-Tutf8", page), "", f"warnings about {page.name}")
+    return run("groff", "-man", "-Tascii", "-P-cbou", "-rLL=400n", page)
+
+
+def man_pages_have_every_command_and_option_of_the_help(prefix):
+    for command in COMMANDS:
+        page = render(prefix, command)
+        for option in re.findall(r"--[a-z-]+", run(prefix / "bin" / command, "--help")):
+            contains(page, option)
+
+    sections = dict(re.findall(r"^   (synod [a-z -]+)\n(.*?)(?=^ {0,3}\S)", render(prefix, "synod"), re.M | re.S))
+    pending, seen = [[]], 0
+    while pending:
+        words = pending.pop()
+        text = run(prefix / "bin/synod", *words, "--help")
+        pending += [[*words, name] for name in re.findall(r"^  (\S+)", text.partition("Subcommands:\n")[2].partition("\n\n")[0], re.M)]
+        if words:
+            seen += 1
+            section = sections[" ".join(["synod", *words])]
+            contains(section, text.splitlines()[0])
+            for option in set(re.findall(r"^  (-\S+)", text, re.M)) - {"-h,--help"}:
+                contains(section, option)
+    check(seen > 40, f"only {seen} commands were found in the help")
+
+
+def bash_completes_commands_and_options(prefix):
+    def complete(line):
+        words = line.split(" ")
+        script = """source "$1"; shift; COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))
+                    read -ra spec < <(complete -p "$1"); "${spec[-2]}"; echo "${COMPREPLY[*]}" """
+        return set(run("bash", "-c", script, "bash", prefix / "share/bash-completion/completions" / words[0], *words).split())
+
+    for line, expected in {
+        "synod to": {"topic"},
+        "synod --v": {"--version"},
+        "synod topic ": {"create", "list", "describe", "delete", "alter"},
+        "synod --servers get --json topic cr": {"create"},
+        "synod --servers = get to": {"topic"},
+        "synod topic create orders --rep": {"--replication-factor"},
+        "synod topic create --ser": {"--servers"},
+        "synod create --v": set(),
+        "synod --servers ": set(),
+        "synod lock /a -- ls --": set(),
+        "synod-coordinator --ver": {"--verify", "--version"},
+        "synod-broker file --o": {"--override"},
+        "synod-cluster st": {"start", "status"},
+        "synod-cluster up --b": {"--brokers", "--base-port", "--broker-set"},
+        "synod-cluster down --": {"--data"},
+    }.items():
+        equal(complete(line), expected, line)
