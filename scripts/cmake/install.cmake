@@ -1,6 +1,5 @@
 # `cmake --install`, with the components `programs` and `development`. The target `installable` builds all that it needs.
-option(SYNOD_INSTALL "Define install rules" ${PROJECT_IS_TOP_LEVEL})
-if(NOT SYNOD_INSTALL)
+if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 

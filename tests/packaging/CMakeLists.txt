@@ -1,6 +1,6 @@
 # Installing, the Debian packages, and the client in other projects. Each script uses the finished build tree, builds nothing in it,
 # and changes nothing outside its own directories.
-if(SYNOD_SANITIZER OR NOT SYNOD_INSTALL)
+if(SYNOD_SANITIZER)
   return()
 endif()
 
