@@ -1,0 +1,144 @@
+"""Single Kafka requests, encoded by kafka-python. Its producer is not idempotent and cannot resend a given batch."""
+import socket
+
+from grpc_client import encoded
+from harness import TIMEOUT, check, equal, eventually
+from kafka.protocol.admin import CreateTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest
+from kafka.protocol.api import Request, Response
+from kafka.protocol.commit import GroupCoordinatorRequest, OffsetCommitRequest, OffsetFetchRequest
+from kafka.protocol.fetch import FetchRequest
+from kafka.protocol.metadata import MetadataRequest
+from kafka.protocol.parser import KafkaProtocol
+from kafka.protocol.produce import ProduceRequest
+from kafka.protocol.types import Int16, Int32, Int64, Schema, String
+from kafka.record.default_records import DefaultRecordBatchBuilder
+from kafka.record.memory_records import MemoryRecords
+
+CODECS = {"none": 0, "gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4}
+# The protocol tells clients to ask again: the partition or group is being loaded, or has just moved.
+LEADER_MOVED = (3, 5, 6)
+COORDINATOR_MOVED = (14, 15, 16)
+
+
+class InitProducerIdResponse(Response):
+    API_KEY, API_VERSION = 22, 0
+    SCHEMA = Schema(("throttle_time_ms", Int32), ("error_code", Int16), ("producer_id", Int64), ("producer_epoch", Int16))
+
+
+class InitProducerIdRequest(Request):
+    API_KEY, API_VERSION, RESPONSE_TYPE = 22, 0, InitProducerIdResponse
+    SCHEMA = Schema(("transactional_id", String("utf-8")), ("transaction_timeout_ms", Int32))
+
+
+def batch(records, codec="none", producer=-1, sequence=-1):
+    """`records` are (timestamp, key, value, headers)."""
+    builder = DefaultRecordBatchBuilder(2, CODECS[codec], False, producer, -1 if producer < 0 else 0, sequence, 1 << 20)
+    for offset, record in enumerate(records):
+        builder.append(offset, *record)
+    return bytes(builder.build())
+
+
+def decode(data):
+    """The records of whole batches, as JSON values."""
+    found, batches = [], MemoryRecords(data)
+    while batches.has_next():
+        one = batches.next_batch()
+        check(one.validate_crc(), "a batch has a wrong checksum")
+        found += [{"offset": record.offset, "timestamp": record.timestamp, "timestamp_type": record.timestamp_type,
+                   "codec": one.compression_type, "key": encoded(record.key), "value": encoded(record.value),
+                   "headers": [[name, encoded(value)] for name, value in record.headers]} for record in one]
+    return found
+
+
+class Kafka:
+    def __init__(self, cluster):
+        self.cluster = cluster
+
+    def send(self, broker, request):
+        protocol = KafkaProtocol(client_id="compatibility", api_version=(2, 1))
+        protocol.send_request(request)
+        host, port = self.cluster.broker_host(broker).split(":")
+        with socket.create_connection((host, int(port)), TIMEOUT) as connection:
+            connection.sendall(protocol.send_bytes())
+            while data := connection.recv(1 << 16):
+                for _, response in protocol.receive_bytes(data):
+                    return response
+        raise ConnectionError(f"broker {broker} closed the connection without answering {type(request).__name__}")
+
+    def _routed(self, find, request, result, moved):
+        """Sends to the broker that `find` names. result(response) is a tuple that starts with the error code; returns the rest."""
+        def ask():
+            broker = find()
+            answer = result(self.send(broker, request)) if broker > 0 else None
+            return answer if answer and answer[0] not in moved else None
+        error, *rest = eventually(ask, f"a broker takes {type(request).__name__}", TIMEOUT)
+        equal(error, 0, f"error code of {type(request).__name__}")
+        return rest
+
+    def to_leader(self, topic, partition, request):
+        def leader():
+            return self.partitions(topic).get(partition, {"leader": -1})["leader"]
+        return self._routed(leader, request, lambda response: response.topics[0][1][0][1:], LEADER_MOVED)
+
+    def to_coordinator(self, group, request, result=lambda response: (response.error_code, response)):
+        return self._routed(lambda: self.send(1, GroupCoordinatorRequest[0](group)).coordinator_id, request, result, COORDINATOR_MOVED)
+
+    def partitions(self, topic):
+        listed = self.send(1, MetadataRequest[4]([topic], False)).topics[0][3]
+        return {number: {"leader": leader, "replicas": replicas, "isr": isr} for _, number, leader, replicas, isr in listed}
+
+    def topics(self):
+        return sorted(topic[1] for topic in self.send(1, MetadataRequest[4](None, False)).topics)
+
+    def create_topic(self, topic, replicas, settings):
+        """`replicas` has a list of brokers per partition."""
+        request = CreateTopicsRequest[1]([(topic, -1, -1, list(enumerate(replicas)), list(settings.items()))], TIMEOUT * 1000, False)
+        equal(self.send(1, request).topic_errors[0][1:], (0, None), f"result of creating {topic}")
+
+    def settings(self, topic):
+        error, _, _, _, entries = self.send(1, DescribeConfigsRequest[0]([(2, topic, None)])).resources[0]
+        equal(error, 0, f"error code of describing {topic}")
+        return {name: value for name, value, *_ in entries}
+
+    def new_producer(self):
+        return self._routed(lambda: 1, InitProducerIdRequest(None, 0), lambda r: (r.error_code, r.producer_id), COORDINATOR_MOVED)[0]
+
+    def produce(self, topic, partition, data):
+        """Writes a batch with acks=all; returns (its offset, the broker's timestamp or -1)."""
+        return tuple(self.to_leader(topic, partition, ProduceRequest[7](None, -1, TIMEOUT * 1000, [(topic, [(partition, data)])]))[:2])
+
+    def _fetch(self, topic, partition, offset):
+        request = FetchRequest[10](-1, 0, 0, 1 << 24, 0, 0, -1, [(topic, [(partition, -1, offset, -1, 1 << 24)])], [])
+        return self.to_leader(topic, partition, request)
+
+    def high_watermark(self, topic, partition):
+        return self._fetch(topic, partition, 0)[0]
+
+    def read(self, topic, partition):
+        """All records below the high watermark."""
+        records = []
+        while True:
+            offset = records[-1]["offset"] + 1 if records else 0
+            more = [record for record in decode(self._fetch(topic, partition, offset)[-1]) if record["offset"] >= offset]
+            if not more:
+                return records
+            records += more
+
+    def commit(self, group, topic, partition, offset, metadata="", generation=-1, member=""):
+        request = OffsetCommitRequest[2](group, generation, member, -1, [(topic, [(partition, offset, metadata)])])
+        self.to_coordinator(group, request, lambda response: response.topics[0][1][0][1:])
+
+    def offsets(self, group):
+        topics = self.to_coordinator(group, OffsetFetchRequest[2](group, None))[0].topics
+        return {f"{topic}-{number}": [offset, metadata] for topic, partitions in topics for number, offset, metadata, _ in partitions}
+
+    def group(self, group):
+        _, state, kind, protocol, members = self.to_coordinator(group, DescribeGroupsRequest[0]([group]), lambda r: r.groups[0])
+        return {"state": state, "type": kind, "protocol": protocol,
+                "members": [[*member[:3], encoded(member[3]), encoded(member[4])] for member in members]}
+
+    def wait_in_sync(self, topic):
+        def in_sync():
+            partitions = self.partitions(topic).values()
+            return partitions and all(one["leader"] > 0 and sorted(one["isr"]) == sorted(one["replicas"]) for one in partitions)
+        eventually(in_sync, f"all replicas of {topic} are in sync", TIMEOUT)

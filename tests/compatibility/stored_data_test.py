@@ -1,0 +1,151 @@
+"""Opens the stored cluster of every release with the current programs and compares all content.
+
+    stored_data_test.py WALL_CLOCK_LIBRARY      the library built from tests/support/wall_clock.cc
+
+The servers' wall clock is set relative to the time of writing, so the result does not depend on the date of the run.
+"""
+import copy
+import os
+import shutil
+import struct
+import sys
+import time
+from pathlib import Path
+from unittest import mock
+
+import stored_cluster
+import stored_topics
+import stored_znodes
+from harness import Report, Scratch, check, equal, raises, releases
+from kafka_client import Kafka, batch
+
+HOUR = 3600
+YEAR = 365 * 24 * HOUR
+
+
+def start_servers(cluster):
+    for server in cluster.ids():
+        cluster.start(server)
+    for server in cluster.ids():
+        cluster.wait(server)
+
+
+def start_brokers(cluster, expected):
+    for broker in cluster.broker_ids():
+        cluster.start_broker(broker)
+    for broker in cluster.broker_ids():
+        cluster.wait_broker(broker)
+    equal(Kafka(cluster).topics(), sorted(expected["topics"]), "topics")
+    for topic in expected["topics"]:
+        Kafka(cluster).wait_in_sync(topic)
+
+
+def compare(test, release, cluster, expected):
+    """Checks that change the content come after those that compare it. Returns whether the cluster started."""
+    for server in cluster.ids():
+        test(f"server {server} passes --verify", stored_znodes.check_verify, cluster, server)
+        test(f"server {server} loads its own disk", stored_znodes.check_alone, release, cluster, server, expected["servers"][str(server)])
+    if not test("the ensemble starts", start_servers, cluster):
+        return False
+    for server in cluster.ids():
+        test(f"server {server} has every znode", stored_znodes.check_tree, release, cluster, server, expected)
+        test(f"server {server} replays the watch history", stored_znodes.check_history, release, cluster, server, expected)
+        test(f"server {server} resumes the sessions", stored_znodes.check_sessions, release, cluster, server, expected)
+    if not test("the brokers start", start_brokers, cluster, expected):
+        return False
+    kafka = Kafka(cluster)
+    for topic, want in expected["topics"].items():
+        test(f"topic {topic} has its settings and records", stored_topics.check_topic, kafka, topic, want)
+    test("groups have their offsets and members", stored_topics.check_groups, kafka, expected)
+    test("no replica was fetched again", stored_topics.check_nothing_fetched, kafka, expected)
+    for broker in cluster.broker_ids():
+        test(f"broker {broker} repaired nothing", stored_topics.check_nothing_recovered, cluster, broker)
+    test("counters, quotas and ACLs act", stored_znodes.check_rules, release, cluster, expected)
+    test("the export imports", stored_znodes.check_import, release, cluster, expected)
+    test("closed sessions lose their ephemerals", stored_znodes.check_closing, release, cluster, expected)
+    return True
+
+
+def fails(mention, function, *arguments):
+    error = raises(AssertionError, function, *arguments)
+    check(mention in str(error), f"the check failed without mentioning {mention!r}: {error}")
+
+
+def flip_byte(path, position):
+    data = bytearray(path.read_bytes())
+    data[position] ^= 0xFF
+    path.write_bytes(data)
+
+
+def check_clocks(release, cluster, now):
+    """Shows that the preloaded library sets the clock that the servers read."""
+    with stored_znodes.connect(release, cluster, 1) as connection:
+        created = int(connection.do(create={"path": "/now"})["result"]["stat"]["ctime_ms"]) / 1000
+    appended = Kafka(cluster).produce("append-time", 0, batch([(0, None, b"now", [])]))[1] / 1000
+    check(all(now <= seen < now + HOUR for seen in (created, appended)), f"the servers' clocks say {created} and {appended}, set to {now}")
+
+
+def an_hour_later(test, release, cluster, expected, now):
+    if compare(test, release, cluster, expected):
+        # Not in the other scenario: brokers forget a silent producer after producer.id.expiration.ms, which is at most 25 days.
+        test("duplicate batches are recognised", stored_topics.check_producer, Kafka(cluster), expected)
+        test("the servers' clocks are set", check_clocks, release, cluster, now)
+
+
+def twenty_years_later(test, release, cluster, expected, now):
+    if compare(test, release, cluster, expected):
+        test("the servers' clocks are set", check_clocks, release, cluster, now)
+
+
+def damaged(test, release, cluster, expected, _):
+    """The checks must notice damage that the cluster repairs by itself, and any change of the expected content."""
+    flip_byte(max((cluster.server_data(1) / "synod" / "snapshot").rglob("*.sst"), key=lambda path: path.stat().st_size), 100)
+    test("--verify finds a corrupt snapshot", fails, "--verify", stored_znodes.check_verify, cluster, 1)
+    test("a server that lost its snapshot is noticed", fails, "status of server 1", stored_znodes.check_alone, release, cluster, 1,
+         expected["servers"]["1"])
+    flip_byte(Path(cluster.broker_data(1)) / "idempotent-0" / "checkpoint", 40)
+    # Broker 1 left first, so it is not in the stored in-sync sets and must follow.
+    shutil.rmtree(Path(cluster.broker_data(1)) / "compacted-0")
+    if not test("the ensemble starts", start_servers, cluster):
+        return
+    wrong = copy.deepcopy(expected)
+    wrong["znodes"]["/in-log/a"]["stat"]["version"] += 1
+    wrong["history"]["super"].pop()
+    wrong["topics"]["codecs"]["records"][1][-1]["headers"][0][0] = "other"
+    wrong["groups"][stored_topics.MEMBER_GROUP]["offsets"]["codecs-1"][0] += 1
+    wrong["producer"]["batches"][0][0]["offset"] += 1
+    test("another Stat is noticed", fails, "/in-log/a", stored_znodes.check_tree, release, cluster, 2, wrong)
+    test("another history is noticed", fails, "length of events", stored_znodes.check_history, release, cluster, 2, wrong)
+    if not test("the brokers start", start_brokers, cluster, expected):
+        return
+    kafka = Kafka(cluster)
+    test("a rebuilt checkpoint is noticed", fails, "idempotent-0", stored_topics.check_nothing_recovered, cluster, 1)
+    test("another header is noticed", fails, "headers", stored_topics.check_topic, kafka, "codecs", wrong["topics"]["codecs"])
+    test("another committed offset is noticed", fails, "codecs-1", stored_topics.check_groups, kafka, wrong)
+    test("another offset of a duplicate is noticed", fails, "duplicate", stored_topics.check_producer, kafka, wrong)
+    test("a replica fetched again is noticed", fails, "fetched", stored_topics.check_nothing_fetched, kafka, expected)
+
+
+def main():
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    report, scratch = Report(), Scratch("stored-data")
+    for release in releases():
+        for scenario, age in ((an_hour_later, HOUR), (twenty_years_later, 20 * YEAR), (damaged, HOUR)):
+            def test(name, *arguments, prefix=f"{release.name} {scenario.__name__}"):
+                return report.run(f"{prefix}: {name}", *arguments)
+
+            cluster, expected = stored_cluster.unpack(release, Path(scratch.path) / release.name / scenario.__name__)
+            now, clock = expected["written_at"] + age, Path(cluster.data) / "clock"
+            clock.write_bytes(struct.pack("q", int((now - time.time()) * 1e9)))
+            try:
+                with mock.patch.dict(os.environ, LD_PRELOAD=os.path.abspath(sys.argv[1]), SYNOD_WALL_CLOCK=str(clock)):
+                    scenario(test, release, cluster, expected, now)
+            finally:
+                cluster.down()
+    scratch.end(report.failed)
+    return report.end()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
