@@ -1,0 +1,51 @@
+"""A valid value for every configuration key that has an effect. Read only when a release is recorded.
+
+Each string is one configuration file; keys that exclude each other, or are other names of one key, are in different files. @DIR@ is a
+scratch directory.
+"""
+
+COORDINATOR = ["""
+dataDir=@DIR@ dataLogDir=@DIR@/log datadir.autocreate=true server.1=127.0.0.1:12702:12703 standaloneEnabled=false peerType=participant
+quorumListenOnAllIPs=false formWithoutPeers=false electionTimeoutMin=300 electionTimeoutMax=600
+clientPort=12700 clientPortAddress=127.0.0.1 clientPortListenBacklog=100 clientTcpKeepAlive=true grpcPort=12701
+admin.enableServer=true admin.serverAddress=127.0.0.1 admin.serverPort=12704 admin.commandURL=/commands admin.idleTimeout=1000
+metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider metricsProvider.httpHost=127.0.0.1
+metricsProvider.httpPort=12705 4lw.commands.whitelist=* maxClientCnxns=60 maxCnxns=100 globalOutstandingLimit=1000
+connection_throttle_tokens=100 connection_throttle_fill_time=1 connection_throttle_fill_count=1 nio.sessionlessCnxnTimeout=10000
+tickTime=2000 minSessionTimeout=4000 maxSessionTimeout=40000 readonlymode.enabled=true linearizableReads=true
+enforce.auth.enabled=true enforce.auth.schemes=digest jute.maxbuffer=0xfffff znode.container.checkIntervalMs=60000
+znode.container.maxPerMinute=10000 watchWindowMb=16 memoryLimitMb=1000 diskReserveMb=1 snapCount=100000 snapSizeLimitInKb=32768
+preAllocSize=1024 logCacheMb=4 logRetainMb=64 DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4= skipACL=no
+enforceQuota=true extendedTypesEnabled=true logLevel=warn logFile=@DIR@/messages slowOperationMs=500
+""", """
+dataDir=@DIR@ clientPort=12700 clientPortAddress=127.0.0.1 grpcPort=12701 diskReserveMb=1 preAllocSize=1024
+dynamicConfigFile=@DIR@/dynamic adminPort=12704 connectionMaxTokens=100 connectionTokenFillTime=1 connectionTokenFillCount=1
+sessionlessCnxnTimeout=10000 zookeeper.snapCount=100000
+"""]
+
+BROKER = ["""
+broker.id=1 reserved.broker.max.id=1000 broker.id.generation.enable=true broker.rack=a zookeeper.connect=127.0.0.1:12700
+zookeeper.session.timeout.ms=6000 synod.disconnect.grace.ms=200 zookeeper.connection.timeout.ms=18000 log.dirs=@DIR@
+controlled.shutdown.enable=true listeners=INSIDE://127.0.0.1:12710 advertised.listeners=INSIDE://127.0.0.1:12710
+listener.security.protocol.map=INSIDE:PLAINTEXT inter.broker.listener.name=INSIDE max.connections=100 connections.max.idle.ms=600000
+socket.request.max.bytes=104857600 fetch.max.bytes=57671680 num.partitions=2 default.replication.factor=3 min.insync.replicas=2
+auto.create.topics.enable=false delete.topic.enable=false max.broker.partitions=100 unclean.leader.election.enable=false
+auto.leader.rebalance.enable=false leader.imbalance.check.interval.seconds=30 synod.log.sync=true replica.lag.time.max.ms=20000
+replica.fetch.wait.max.ms=400 replica.fetch.max.bytes=2000000 replica.fetch.response.max.bytes=20000000 synod.isr.change.interval.ms=50
+log.retention.check.interval.ms=1000 replica.high.watermark.checkpoint.interval.ms=1000 group.initial.rebalance.delay.ms=100
+group.min.session.timeout.ms=1000 group.max.session.timeout.ms=100000 group.max.size=10 offsets.retention.minutes=100
+offset.metadata.max.bytes=100 synod.offset.commit.interval.ms=10 synod.admin.enable=true synod.admin.address=127.0.0.1
+synod.admin.port=12711 synod.messages.level=warn synod.messages.file=@DIR@/messages log.cleanup.policy=compact compression.type=producer
+log.cleaner.delete.retention.ms=1000 log.index.interval.bytes=1024 log.cleaner.max.compaction.lag.ms=100000 message.max.bytes=100000
+log.message.timestamp.after.max.ms=1000 log.message.timestamp.before.max.ms=1000 log.message.timestamp.type=LogAppendTime
+log.cleaner.min.cleanable.ratio=0.1 log.cleaner.min.compaction.lag.ms=1000 log.preallocate=false producer.id.expiration.ms=1000
+log.retention.bytes=1000000 log.retention.ms=100000 log.segment.bytes=1048576 log.index.size.max.bytes=1048576 log.roll.jitter.ms=0
+log.roll.ms=100000
+""", """
+node.id=1 zookeeper.connect=127.0.0.1:12700 log.dir=@DIR@ log.retention.minutes=10 log.roll.hours=1 security.inter.broker.protocol=PLAINTEXT
+""", """
+broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ log.retention.hours=1
+"""]
+
+# In the documentation's tables, but accepted with the same kind of warning as an unknown key.
+WITHOUT_EFFECT = {"initLimit", "syncLimit", "log.segment.delete.delay.ms", "log.flush.interval.messages", "log.flush.interval.ms"}

@@ -1,0 +1,86 @@
+"""Lists the HTTP routes, admin commands, four-letter commands, metrics and topic settings of a running cluster."""
+import contextlib
+import json
+import re
+
+from harness import TIMEOUT, Cluster, eventually, four_letters, http_get
+from kafka_client import Kafka, batch
+from kazoo.client import KazooClient
+
+BASE_PORT = 12600
+TOPIC = "sample"
+
+
+@contextlib.contextmanager
+def loaded_cluster(directory):
+    """Some metrics appear with the first request, partition or group."""
+    cluster = Cluster(directory, BASE_PORT, brokers=1, settings={"preAllocSize": 1024, "diskReserveMb": 1})
+    try:
+        cluster.up()
+        client = KazooClient(cluster.hosts())
+        client.start(TIMEOUT)
+        client.get(client.create("/sample"))
+        client.stop()
+        kafka = Kafka(cluster)
+        kafka.create_topic(TOPIC, [[1]], {})
+        kafka.produce(TOPIC, 0, batch([(1, b"key", b"value", [])]))
+        kafka.read(TOPIC, 0)
+        kafka.commit("group", TOPIC, 0, 0)
+        yield cluster
+    finally:
+        cluster.down()
+
+
+def documented_routes(checkout):
+    """Everything in the release's documentation that may be a route or a command; the running release decides which are."""
+    names = set(re.findall(r"`(/?[a-z_]+)`", (checkout / "docs" / "operations.md").read_text()))
+    return [entry for name in names for entry in (
+        [f"coordinator GET {name}", f"broker GET {name}"] if name.startswith("/") else
+        [f"coordinator GET /commands/{name}"] + [f"coordinator word {name}"] * (len(name) == 4))]
+
+
+def _fields(body):
+    """The top-level fields of a JSON object, without the metrics (a list of their own) and echoes of the configuration file."""
+    value = json.loads(body) if body.startswith("{") else {}
+    return [] if value.get("command") == "monitor" else [name for name in value if not name.startswith("zookeeper.")]
+
+
+def observe_routes(cluster, candidates):
+    """Those of the candidates that a server answers, and the fields of each JSON answer. The leader answers with the most."""
+    found, leader = set(), cluster.leader()
+    ports = {"coordinator": cluster.admin_port(leader), "broker": cluster.broker_admin_port(1)}
+    for server, kind, name in {tuple(entry.split()[:3]) for entry in candidates}:
+        if kind == "word":
+            answer = four_letters(cluster.port(leader), name, TIMEOUT)
+            if answer and "not in the whitelist" not in answer:
+                found.add(f"{server} word {name}")
+            continue
+        status, body = http_get(ports[server], name)
+        if status == 200:
+            found |= {f"{server} GET {name}", *(f"{server} GET {name} field {field}" for field in _fields(body))}
+    return found
+
+
+def parse_metrics(server, page):
+    found = {f"{server} {name} {kind}" for name, kind in re.findall(r"^# TYPE (\S+) (\S+)", page, re.M)}
+    for name, labels in re.findall(r"^([\w:]+)(\{.*\})? ", page, re.M):
+        found |= {f"{server} {name}", *(f"{server} {name} label {label}" for label in re.findall(r'[{,](\w+)="', labels))}
+    return found
+
+
+def observe_metrics(cluster):
+    found = parse_metrics("broker", http_get(cluster.broker_admin_port(1), "/metrics")[1])
+
+    # The leader has all that a follower has, and more; one that lost its leadership meanwhile does not.
+    def from_leader():
+        leader = cluster.leader()
+        pages = http_get(cluster.admin_port(leader), "/metrics")[1], http_get(cluster.admin_port(leader), "/commands/monitor")[1]
+        mntr = four_letters(cluster.port(leader), "mntr", TIMEOUT) or ""
+        return (*pages, mntr) if "zk_server_state\tleader" in mntr else None
+    metrics, monitor, mntr = eventually(from_leader, "a leader answers mntr", TIMEOUT)
+    return (found | parse_metrics("coordinator", metrics) | {f"monitor {name}" for name in json.loads(monitor)}
+            | {f"mntr {line.split()[0]}" for line in mntr.splitlines()})
+
+
+def observe_topic_settings(cluster):
+    return set(Kafka(cluster).settings(TOPIC))
