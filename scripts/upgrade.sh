@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# Builds a release and the working tree, then upgrades a loaded cluster of three coordinators and three brokers from one to the other, one
+# process at a time, and checks that nothing acknowledged is lost or doubled. The last line is `N passed, N failed`.
+#   scripts/upgrade.sh [--from COMMIT] [--old-bin DIR] [--new-bin DIR] [--base-port P]
+# --from: a release in tests/compatibility/releases (default e9708d2). It is built in build/upgrade/COMMIT.
+# --old-bin, --new-bin: use the programs in DIR instead of building them.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+programs=(synod synod-coordinator synod-broker)
+
+fail() { echo "upgrade.sh: $*" >&2; exit 2; }
+
+release=e9708d2 old='' new='' options=()
+while (($# > 0)); do
+  case "$1" in
+    --from) release=${2:?--from needs a commit}; shift 2 ;;
+    --old-bin) old=${2:?--old-bin needs a directory}; shift 2 ;;
+    --new-bin) new=${2:?--new-bin needs a directory}; shift 2 ;;
+    --base-port) options+=(--base-port "${2:?--base-port needs a number}"); shift 2 ;;
+    -h | --help) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    *) fail "unknown argument $1; see scripts/upgrade.sh --help" ;;
+  esac
+done
+[[ -f $root/tests/compatibility/releases/$release/proto.desc ]] ||
+  fail "--from $release is not a recorded release; name a directory of tests/compatibility/releases"
+
+if [[ -z $old ]]; then
+  checkout=$root/build/upgrade/$release
+  if [[ ! -d $checkout ]]; then
+    git -C "$root" cat-file -e "$release^{commit}" || fail "commit $release is not in this clone; run git fetch --unshallow, or use --old-bin"
+    # Renamed when complete, so that an interrupted run leaves no partial checkout.
+    rm -rf "$checkout.partial"
+    mkdir -p "$checkout.partial"
+    git -C "$root" archive "$release" | tar -x -C "$checkout.partial"
+    mv "$checkout.partial" "$checkout"
+  fi
+  "$checkout/scripts/build.sh" release "${programs[@]}"
+  old=$checkout/build/release/bin
+fi
+if [[ -z $new ]]; then
+  "$root/scripts/build.sh" release "${programs[@]}"
+  new=$root/build/release/bin
+fi
+/usr/bin/python3 -c 'import google.protobuf, grpc, kafka, kazoo' ||
+  fail "Python clients are missing; run apt-get install python3-protobuf python3-grpcio python3-kafka python3-kazoo"
+exec /usr/bin/python3 "$root/tests/compatibility/rolling_upgrade.py" --release "$release" --old "$old" --new "$new" "${options[@]}"

@@ -1,0 +1,105 @@
+"""Rolls a loaded cluster from one set of programs to another, one process at a time. Run by scripts/upgrade.sh."""
+import argparse
+import contextlib
+import logging
+import os
+import signal
+import sys
+from pathlib import Path
+
+from grpc_client import Server
+from harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually
+from kafka_client import Kafka
+from upgrade_load import TOPIC, GrpcWriter, Pipeline, ZooKeeperWriter
+
+# Every client must get this many operations through each mix of old and new processes.
+OPERATIONS_PER_STEP = 100
+
+
+def check_runs(cluster, member, directory):
+    name = "synod-broker" if member.startswith("broker") else "synod-coordinator"
+    pid = (Path(cluster.data) / member / "pid").read_text().split()[0]
+    running = Path(f"/proc/{pid}/exe")
+    check(running.samefile(directory / name), f"{member} runs {running.readlink()}, not {directory / name}")
+
+
+def wait_for_progress(clients):
+    def reached(client, goal):
+        client.raise_if_failed()
+        return client.progress >= goal
+    for client, goal in [(client, client.progress + OPERATIONS_PER_STEP) for client in clients]:
+        eventually(lambda client=client, goal=goal: reached(client, goal), f"progress of {client.name}", TIMEOUT)
+
+
+def upgrade(cluster, member, old, new, clients):
+    kind, number = member.split("-")
+    kill, start, wait = (cluster.kill_broker, cluster.start_broker, cluster.wait_broker) if kind == "broker" else (
+        cluster.kill, cluster.start, cluster.wait)
+    check_runs(cluster, member, old)
+    kill(int(number), "TERM")
+    wait_for_progress(clients)
+    start(int(number))
+    wait(int(number))
+    check_runs(cluster, member, new)
+    Kafka(cluster).wait_in_sync(TOPIC)
+    wait_for_progress(clients)
+
+
+def check_digests(release, cluster):
+    def digests():
+        found = []
+        for server in cluster.ids():
+            with Server(release, cluster.grpc_host(server)) as connection:
+                found.append(connection.ensemble("Digest"))
+        return found if len({one["applied_index"] for one in found}) == 1 else None
+    found = eventually(digests, "all servers have applied the same index", TIMEOUT)
+    equal([one["digest"] for one in found], [found[0]["digest"]] * len(found), "digests")
+
+
+def roll(report, release, directory, given):
+    cluster, old, new = Cluster(directory, given.base_port), given.old.resolve(), given.new.resolve()
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(cluster.down)
+        os.environ["SYNOD_BIN_DIR"] = str(old)
+        cluster.up()
+        clients = []
+        for kind, *arguments in ((GrpcWriter, release, cluster), (ZooKeeperWriter, release, cluster),
+                                 (Pipeline, cluster, old / "synod", directory)):
+            clients.append(kind(*arguments))
+            cleanup.callback(clients[-1].close)
+        wait_for_progress(clients)
+        os.environ["SYNOD_BIN_DIR"] = str(new)
+        # The leader goes second: an old leader serves a new follower, and then old and new servers elect one together.
+        leader = cluster.leader()
+        first, last = (server for server in cluster.ids() if server != leader)
+        for member in [f"server-{server}" for server in (first, leader, last)] + [f"broker-{broker}" for broker in cluster.broker_ids()]:
+            if not report.run(f"{member} is upgraded under load", upgrade, cluster, member, old, new, clients):
+                return
+        for client in clients:
+            client.stop()
+        for client in clients:
+            report.run(f"nothing of {client.name} is lost or doubled", client.verify)
+            print(f"     {client.progress} operations")
+        report.run("the servers' digests agree", check_digests, release, cluster)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--release", required=True, help="the old release's directory in releases/; its .proto files make the gRPC client")
+    parser.add_argument("--old", type=Path, required=True, help="directory of the old programs")
+    parser.add_argument("--new", type=Path, required=True, help="directory of the new programs")
+    parser.add_argument("--base-port", type=int, default=12800, help="as for scripts/cluster.sh")
+    given = parser.parse_args()
+    for path in (directory / name for directory in (given.old, given.new) for name in ("synod", "synod-coordinator", "synod-broker")):
+        if not path.is_file():
+            parser.error(f"{path} does not exist; name a directory with all three programs")
+    logging.getLogger("kazoo").setLevel(logging.ERROR)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    report, scratch = Report(), Scratch("upgrade")
+    report.run("the cluster runs and shuts down", roll, report, HERE / "releases" / given.release, Path(scratch.path), given)
+    scratch.end(report.failed)
+    return report.end()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
