@@ -105,4 +105,9 @@ void ReopenLogFile() {
 
 void SetLogPrefix(const std::string& prefix) { spdlog::set_pattern(fmt::format("{} {} %l %v", kTime, prefix)); }
 
+void internal::WriteLogLine(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args arguments) {
+  spdlog::logger* const logger = spdlog::default_logger_raw();
+  if (logger->should_log(level)) logger->log(level, spdlog::string_view_t(fmt::vformat(format, arguments)));
+}
+
 }  // namespace synod

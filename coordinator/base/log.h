@@ -15,9 +15,21 @@ void InitLogging(const std::string& level, const std::string& file);
 // What stands at the beginning of every later line, behind the time.
 void SetLogPrefix(const std::string& prefix);
 
+namespace internal {
+
+void WriteLogLine(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args arguments);
+
+// The format is checked at compile time, but applied in log.cc. spdlog's own templates would compile all of fmt's
+// formatting code into every caller, which costs several seconds for each translation unit.
+template <typename... Arguments>
+void Log(spdlog::level::level_enum level, fmt::format_string<Arguments...> format, Arguments&&... arguments) {
+  WriteLogLine(level, format, fmt::make_format_args(arguments...));
+}
+
+}  // namespace internal
 }  // namespace synod
 
 #define SLOG_DEBUG(...) SPDLOG_LOGGER_DEBUG(spdlog::default_logger_raw(), __VA_ARGS__)
-#define SLOG_INFO(...) spdlog::info(__VA_ARGS__)
-#define SLOG_WARN(...) spdlog::warn(__VA_ARGS__)
-#define SLOG_ERROR(...) spdlog::error(__VA_ARGS__)
+#define SLOG_INFO(...) ::synod::internal::Log(spdlog::level::info, __VA_ARGS__)
+#define SLOG_WARN(...) ::synod::internal::Log(spdlog::level::warn, __VA_ARGS__)
+#define SLOG_ERROR(...) ::synod::internal::Log(spdlog::level::err, __VA_ARGS__)
