@@ -1,9 +1,10 @@
 """More than real servers can take: load, retries, sessions, watchers, data, disk. Nobody who is alive loses a session, no server outgrows
 its bounds or ends, and all is well within ten seconds after it is over, by itself.
 
-    overload_test.py LOAD [--base-port P] [--data DIR] [--only NAME]
+    overload_test.py LOAD [--base-port P] [--data DIR] [--only NAME] [--part processor|space]
 
-LOAD is the program overload_load. What was measured is printed with each test.
+LOAD is the program overload_load. What was measured is printed with each test. SYNOD_FLOOD_SECONDS is the length of the flood
+(default 60).
 """
 import contextlib
 import json
@@ -16,7 +17,7 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(os.path.dirname(HERE), "interop", "support")]
 from ensemble import Ensemble, Scratch, arguments, four_letters  # noqa: E402  pylint: disable=wrong-import-position
-from report import Report, check, equal, eventually  # noqa: E402  pylint: disable=wrong-import-position
+from report import Report, Unavailable, check, equal, eventually  # noqa: E402  pylint: disable=wrong-import-position
 from kazoo.client import KazooClient  # noqa: E402  pylint: disable=wrong-import-position
 from kazoo.exceptions import KazooException  # noqa: E402  pylint: disable=wrong-import-position
 
@@ -24,6 +25,7 @@ NORMAL_SECONDS = 10
 CROWD_SECONDS = 6  # after which a session that nobody hears of expires
 MEGABYTES_MAX = 400  # of a server, whatever is asked of it
 MEGABYTE = 1 << 20
+FLOOD_SECONDS = int(os.environ.get("SYNOD_FLOOD_SECONDS", "60"))
 
 
 class Load:
@@ -180,9 +182,9 @@ def check_memory(memory):
     check(0 < memory.most < MEGABYTES_MAX, f"a server had {memory.most} MB")
 
 
-def three_times_the_load_for_a_minute(world):
+def three_times_the_load(world):
     with world.servers() as servers, Watcher(servers) as memory:
-        with living(world, servers, 3000), world.start(servers, 6000, "flood", "--times", 3, "--seconds", 60) as flood:
+        with living(world, servers, 3000), world.start(servers, 6000, "flood", "--times", 3, "--seconds", FLOOD_SECONDS) as flood:
             capacity = flood.line()["capacity"]
             result = flood.line()
             flood.end()
@@ -308,6 +310,9 @@ def memory_limit_refuses_and_lifts_by_itself(world):
 @contextlib.contextmanager
 def small_disks(world, **settings):
     """Servers with a disk each, and what fills one."""
+    if os.environ["SYNOD_OWN_MOUNTS"] == "no":
+        raise Unavailable("this machine allows no mount namespace, so no disk can be filled")
+
     def directory(server):
         return os.path.join(servers.data, f"server-{server}", "data")
 
@@ -369,24 +374,24 @@ def full_disks_refuse_and_lift_by_themselves(world):
         check_normal(servers)
 
 
-TESTS = [three_times_the_load_for_a_minute, retries_end_with_what_caused_them, fifty_thousand_sessions_come_back_after_a_killed_leader,
-         ten_thousand_watchers_of_one_node, memory_limit_refuses_and_lifts_by_itself, full_disks_refuse_and_lift_by_themselves]
+# The first part needs the whole machine.
+TESTS = {"processor": [three_times_the_load, retries_end_with_what_caused_them, fifty_thousand_sessions_come_back_after_a_killed_leader,
+                       ten_thousand_watchers_of_one_node],
+         "space": [memory_limit_refuses_and_lifts_by_itself, full_disks_refuse_and_lift_by_themselves]}
 
 
 def main():
     parser = arguments(__doc__, 26100)
     parser.add_argument("load", help="the program overload_load")
+    parser.add_argument("--part", choices=TESTS, help="run only the tests that exhaust this")
     given = parser.parse_args()
     mounts = os.environ.get("SYNOD_OWN_MOUNTS")
     if mounts is None:
         wrapper = os.path.join(os.path.dirname(HERE), "support", "own_mounts.sh")
         os.execv(wrapper, [wrapper, sys.executable, *sys.argv])
-    if mounts == "no":
-        print("no disks can be mounted here: none will be full")
-        TESTS.remove(full_disks_refuse_and_lift_by_themselves)
     scratch, report = Scratch("overload", given.data), Report(given.only)
     world = World(os.path.abspath(given.load), scratch.path, given.base_port)
-    for test in TESTS:
+    for test in TESTS[given.part] if given.part else sum(TESTS.values(), []):
         report.run(test.__name__, test, world)
     scratch.end(report.failed > 0)
     return report.end()

@@ -35,7 +35,6 @@ class Suite:
 
     def __init__(self):
         self.report = report.Report()
-        self.skipped = 0
 
     def run(self, test, *arguments, needs=(), unless=""):
         """`needs` are commands; `unless` is another reason to skip, or empty. Says whether the test ran and passed."""
@@ -43,14 +42,12 @@ class Suite:
         missing = [command for command in needs if not shutil.which(command)]
         reason = f"not installed: {', '.join(missing)}" if missing else unless
         if reason:
-            self.skipped += 1
-            print(f"skipped: {name}: {reason}", flush=True)
+            self.report.skip(name, reason)
             return False
         return self.report.run(name, test, *arguments)
 
     def end(self):
-        print(f"{self.report.passed} passed, {self.report.failed} failed, {self.skipped} skipped", flush=True)
-        return 1 if self.report.failed else 0
+        return self.report.end()
 
 
 def run(*command, code=0, env=None, **options):

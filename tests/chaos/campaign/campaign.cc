@@ -77,7 +77,9 @@ class Campaign {
       disk_ = *std::move(disk);
       bad_disk_.disk = disk_.get();
     } else {
-      absl::StrAppend(&report_, "no disk is filled: ", disk.status().message(), "\n");
+      // The brokers' small disk fails for the same reason.
+      ++skipped_;
+      absl::StrAppend(&report_, "skipped: full disks of servers and brokers: ", disk.status().message(), "\n");
     }
     auto started = RealCluster::Start(cluster);
     if (!started.ok()) return started.status();
@@ -251,7 +253,7 @@ class Campaign {
       }
       absl::StrAppend(&report_, "histories, and the servers' logs and data, are in ", options_.directory, "\n");
     }
-    absl::StrAppend(&report_, passed_, " passed, ", failed_, " failed\n");
+    absl::StrAppend(&report_, passed_, " passed, ", failed_, " failed, ", skipped_, " skipped\n");
     std::ofstream(options_.directory + "/report.txt") << report_;
     std::cout << report_ << std::flush;
     // Clients first: their threads wait for servers that end.
@@ -284,6 +286,7 @@ class Campaign {
   std::string report_;
   int passed_ = 0;
   int failed_ = 0;
+  int skipped_ = 0;
 };
 
 }  // namespace

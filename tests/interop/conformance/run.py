@@ -25,6 +25,7 @@ import traceback
 sys.dont_write_bytecode = True
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 DOCUMENT = os.path.join(ROOT, "docs", "zookeeper_differences.md")
+sys.path.append(os.path.join(ROOT, "tests", "support"))
 
 # pylint: disable=wrong-import-position
 import compare
@@ -32,6 +33,7 @@ import document
 import scenarios  # noqa: F401  (registers them)
 import servers
 from scenario import FIRST, LAST, QUICK, SCENARIOS, SLOW, Run
+from supervise import ensure_supervised
 
 BASE_PORT = 26100
 
@@ -82,6 +84,7 @@ def start(sides):
 
 
 def main():
+    ensure_supervised()
     parser = argparse.ArgumentParser()
     parser.add_argument("--synod", default=os.path.join(ROOT, "build/release/bin/synod-coordinator"))
     parser.add_argument("--only", default="*")

@@ -3,7 +3,7 @@
 
     curator_test.py [--against zookeeper] [--only NAME] [--build DIR]
 
-Where Maven Central cannot be reached it says `unavailable: ...` and counts nothing. DIR takes what Maven builds.
+Where Maven Central cannot be reached it is skipped. DIR takes what Maven builds.
 """
 import os
 import subprocess
@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "support"))
 
 from ensemble import Ensemble, EnsembleError, Scratch, arguments  # noqa: E402
 from registries import java_class_path  # noqa: E402
+from report import Unavailable  # noqa: E402
 
 
 def main():
@@ -27,14 +28,13 @@ def main():
     code = 1
     try:
         classpath = java_class_path(HERE, os.path.abspath(given.build or os.path.join(scratch.path, "build")))
-        if classpath is None:
-            print("0 passed, 0 failed")
-            scratch.end(0)
-            return 0
         ensemble.up()
         code = subprocess.run(["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classpath, "synod.interop.Main",
                                " ".join(ensemble.control()), str(given.base_port), given.against, given.only],
                               stdin=subprocess.DEVNULL, timeout=300, check=False).returncode
+    except Unavailable as reason:
+        print(f"skipped: curator: {reason}\n0 passed, 0 failed, 1 skipped")
+        code = 0
     except (EnsembleError, OSError, subprocess.TimeoutExpired) as e:
         print(f"FAIL curator: {e}\n0 passed, 1 failed")
     finally:

@@ -4,8 +4,8 @@ and refusals that each client understands.
 
     clients_test.py [--only NAME] [--build DIR] PROGRAM
 
-PROGRAM is kafka_driver. DIR takes what comes from Maven Central and the npm registry; where they cannot be reached it says `unavailable: ...`
-and tests the other clients.
+PROGRAM is kafka_driver. DIR takes what comes from Maven Central and the npm registry; where they cannot be reached those clients are
+skipped and the others are tested.
 """
 import concurrent.futures
 import os
@@ -183,7 +183,7 @@ def main():
     try:
         cluster.up()
         build = os.path.abspath(given.build or os.path.join(scratch.path, "build"))
-        clients = drivers.start_all(given.program, cluster.bootstrap(), build)
+        clients = drivers.start_all(given.program, cluster.bootstrap(), build, report.skip)
         run(report, cluster, {client.name: client for client in clients})
     except Exception:  # pylint: disable=broad-except
         report.add("the cluster", traceback.format_exc())

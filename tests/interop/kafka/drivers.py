@@ -21,6 +21,7 @@ import subprocess
 
 from ensemble import EnsembleError
 from registries import java_class_path, node_modules
+from report import Unavailable
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -107,31 +108,31 @@ class Kcat:
 
 
 def java(version, build):
-    """How the Java client of a version from Maven Central is run, or None."""
+    """How the Java client of a version from Maven Central is run."""
     class_path = java_class_path(os.path.join(HERE, "java"), os.path.join(build, f"java-{version}"), f"-Dkafka.version={version}")
-    if class_path is None:
-        return None
     return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", class_path, "synod.interop.Driver"]
 
 
-def kafkajs(brokers, build):
-    """kafkajs from the npm registry, or None."""
-    modules = node_modules(os.path.join(HERE, "kafkajs"), os.path.join(build, "kafkajs"))
-    if modules is None:
-        return None
-    return Driver("kafkajs", ["node", os.path.join(HERE, "kafkajs", "driver.js"), brokers], {"NODE_PATH": modules})
+def kafkajs_modules(build):
+    return node_modules(os.path.join(HERE, "kafkajs"), os.path.join(build, "kafkajs"))
 
 
-def start_all(program, brokers, build):
-    """All clients that can be had. `program` is kafka_driver; what comes from registries is built in the directory `build`."""
+def start_all(program, brokers, build, skip):
+    """All clients that can be had; `skip` is called with the name and the reason for each of the others. `program` is kafka_driver; what
+    comes from registries is built in the directory `build`."""
     drivers = [
         Kcat(brokers),
         Driver("librdkafka", [program, brokers]),
         Driver("kafka-python", ["/usr/bin/python3", os.path.join(HERE, "kafka_python_driver.py"), brokers],
                lacks=("idempotence", "delete_records", "begin_transaction")),
-        kafkajs(brokers, build),
     ]
+    try:
+        drivers.append(Driver("kafkajs", ["node", os.path.join(HERE, "kafkajs", "driver.js"), brokers], {"NODE_PATH": kafkajs_modules(build)}))
+    except Unavailable as reason:
+        skip("kafkajs", reason)
     for version in JAVA_VERSIONS:
-        words = java(version, build)
-        drivers.append(words and Driver(f"java-{version}", [*words, brokers]))
-    return [driver for driver in drivers if driver is not None]
+        try:
+            drivers.append(Driver(f"java-{version}", [*java(version, build), brokers]))
+        except Unavailable as reason:
+            skip(f"java-{version}", reason)
+    return drivers

@@ -105,7 +105,8 @@ def main():
     os.makedirs(OUT, exist_ok=True)
     try:
         cluster.up()
-        for client in drivers.start_all(given.program, f"127.0.0.1:{tap_port}", os.path.abspath(given.build or os.path.join(scratch.path, "build"))):
+        build = os.path.abspath(given.build or os.path.join(scratch.path, "build"))
+        for client in drivers.start_all(given.program, f"127.0.0.1:{tap_port}", build, lambda name, why: print(f"skipped: {name}: {why}")):
             tap.requests = {}
             use(client)
             if isinstance(client, drivers.Driver):

@@ -17,6 +17,9 @@ import tempfile
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
+sys.path.append(os.path.join(ROOT, "tests", "support"))
+from supervise import ensure_supervised  # noqa: E402
+
 CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
 SERVE_SECONDS = 60
 # All words are asked for by one client or another; TTL nodes are off in ZooKeeper unless asked for.
@@ -234,7 +237,9 @@ class Scratch:
 
 def arguments(description, base_port):
     """The options that all tests with ZooKeeper's clients have. `base_port` + 5,900 and all between must lie below 32,768: from there on
-    the kernel draws ports for clients, and a server may find one of its own taken."""
+    the kernel draws ports for clients, and a server may find one of its own taken. Restarts the test under a supervisor, so
+    that it leaves no server behind if it is killed."""
+    ensure_supervised()
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--against", choices=["synod", "zookeeper"], default="synod", help="whose servers; zookeeper tests the test")
     parser.add_argument("--base-port", type=int, default=base_port)

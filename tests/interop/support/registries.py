@@ -1,5 +1,5 @@
-"""Clients that no Debian package has: from Maven Central and the npm registry, into a build directory. Each function returns None, and
-says `unavailable: ...`, where its registry cannot be reached; what else goes wrong raises."""
+"""Clients that no Debian package has: from Maven Central and the npm registry, into a build directory. Each function raises
+Unavailable if its tool is missing or its registry cannot be reached, and EnsembleError for any other failure."""
 import hashlib
 import os
 import re
@@ -7,18 +7,18 @@ import shutil
 import subprocess
 
 from ensemble import EnsembleError
+from report import Unavailable
 
 # What Maven and npm say when it is the network that fails, and not our program.
 UNREACHABLE = re.compile(r"Could not transfer artifact|Unknown host|UnknownHostException|Connection refused|Connection timed out|Connect timed out"
                          r"|Network is unreachable|Temporary failure in name resolution|No route to host|Name or service not known|timed out"
                          r"|ENOTFOUND|ECONNREFUSED|ECONNRESET|ETIMEDOUT|EAI_AGAIN|ENETUNREACH|EHOSTUNREACH")
-PATIENCE = 120
+PATIENCE = 600
 
 
 def run(words, registry):
-    """Whether it was done; None: the registry cannot be reached."""
     if not shutil.which(words[0]):
-        raise EnsembleError(f"{words[0]} is not installed; scripts/packages.sh installs it")
+        raise Unavailable(f"{words[0]} is not installed; scripts/packages.sh installs it")
     try:
         done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE,
                               check=False)
@@ -26,10 +26,9 @@ def run(words, registry):
     except subprocess.TimeoutExpired:
         code, said = 1, f"Connection timed out: no answer in {PATIENCE} s"
     if code == 0:
-        return True
+        return
     if UNREACHABLE.search(said) and "COMPILATION ERROR" not in said:
-        print(f"unavailable: {registry} cannot be reached from here ({UNREACHABLE.search(said)[0]})", flush=True)
-        return None
+        raise Unavailable(f"{registry} cannot be reached from here ({UNREACHABLE.search(said)[0]})")
     raise EnsembleError(f"{words[0]} failed:\n{said}")
 
 
@@ -37,7 +36,7 @@ def digest(directory, *more):
     """Of all that a program is built of."""
     found = hashlib.sha256(repr(more).encode())
     for folder, folders, files in os.walk(directory):
-        folders.sort()
+        folders[:] = sorted(set(folders) - {"__pycache__"})
         for name in sorted(files):
             with open(os.path.join(folder, name), "rb") as file:
                 found.update(name.encode() + file.read())
@@ -70,9 +69,8 @@ def java_class_path(project, build, *properties):
     state = digest(project, properties)
     if not built(build, state) or not all(os.path.exists(jar) for jar in jars(build)):
         # By its full name: what Maven says of a plugin that it looked up by its short one does not tell of the network.
-        if not run(["mvn", "-q", "-B", "-f", os.path.join(project, "pom.xml"), f"-Dinterop.build={build}", *properties,
-                    "org.apache.maven.plugins:maven-dependency-plugin:build-classpath", "compile"], "Maven Central"):
-            return None
+        run(["mvn", "-q", "-B", "-f", os.path.join(project, "pom.xml"), f"-Dinterop.build={build}", *properties,
+             "org.apache.maven.plugins:maven-dependency-plugin:build-classpath", "compile"], "Maven Central")
         keep(build, state)
     return ":".join([os.path.join(build, "classes"), *jars(build)])
 
@@ -80,14 +78,10 @@ def java_class_path(project, build, *properties):
 def node_modules(project, build):
     """Installs what the package.json in the directory `project` names, and tells where; programs find it by NODE_PATH."""
     modules, state = os.path.join(build, "node_modules"), digest(project)
-    if not shutil.which("npm"):  # Debian's would bring hundreds of packages along, so scripts/packages.sh leaves it to the machine
-        print("unavailable: npm is not installed", flush=True)
-        return None
     if not built(build, state):
         os.makedirs(build, exist_ok=True)
         shutil.copy(os.path.join(project, "package.json"), build)
         # No package that is named there needs scripts of its own to be installed.
-        if not run(["npm", "install", "--prefix", build, "--ignore-scripts", "--no-audit", "--no-fund", "--no-package-lock"], "the npm registry"):
-            return None
+        run(["npm", "install", "--prefix", build, "--ignore-scripts", "--no-audit", "--no-fund", "--no-package-lock"], "the npm registry")
         keep(build, state)
     return modules

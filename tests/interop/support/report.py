@@ -4,10 +4,14 @@ import time
 import traceback
 
 
+class Unavailable(Exception):
+    """This machine lacks something that a test needs. The test is skipped, which fails scripts/test.sh."""
+
+
 class Report:
     def __init__(self, only=""):
         self.only = only
-        self.passed, self.failed = 0, 0
+        self.passed, self.failed, self.skipped = 0, 0, 0
         self._lock = threading.Lock()
 
     def run(self, name, test, *args):
@@ -17,6 +21,9 @@ class Report:
         started = time.monotonic()
         try:
             test(*args)
+        except Unavailable as reason:
+            self.skip(name, reason)
+            return False
         except Exception:  # pylint: disable=broad-except
             self.add(name, traceback.format_exc(), time.monotonic() - started)
             return False
@@ -33,11 +40,16 @@ class Report:
                 self.passed += 1
                 print(f"ok   {name} ({seconds:.1f} s)", flush=True)
 
+    def skip(self, name, reason):
+        with self._lock:
+            self.skipped += 1
+            print(f"skipped: {name}: {reason}", flush=True)
+
     def end(self):
         """Prints the last line; the exit code of the process."""
-        if self.passed + self.failed == 0:
+        if self.passed + self.failed + self.skipped == 0:
             self.add("anything at all", "no test ran")
-        print(f"{self.passed} passed, {self.failed} failed", flush=True)
+        print(f"{self.passed} passed, {self.failed} failed, {self.skipped} skipped", flush=True)
         return 1 if self.failed else 0
 
 

@@ -1,0 +1,39 @@
+#!/usr/bin/python3
+"""Fetches and builds the clients that Debian does not have, so that the tests themselves need no network.
+
+    fetch_clients.py DIR
+
+DIR is this folder's place in the build tree. A client that cannot be fetched is named; its tests will then be skipped or fail.
+"""
+import functools
+import os
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path[:0] = [os.path.join(HERE, "support"), os.path.join(HERE, "kafka")]
+
+import drivers  # noqa: E402
+from ensemble import EnsembleError  # noqa: E402
+from registries import java_class_path  # noqa: E402
+from report import Unavailable  # noqa: E402
+
+
+def main():
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    build = os.path.abspath(sys.argv[1])
+    kafka = os.path.join(build, "kafka")
+    clients = {
+        "Curator": functools.partial(java_class_path, os.path.join(HERE, "curator"), os.path.join(build, "curator")),
+        "kafkajs": functools.partial(drivers.kafkajs_modules, kafka),
+        **{f"Kafka's Java client {version}": functools.partial(drivers.java, version, kafka) for version in drivers.JAVA_VERSIONS},
+    }
+    for name, fetch in clients.items():
+        try:
+            fetch()
+        except (Unavailable, EnsembleError) as error:
+            print(f"fetch_clients.py: cannot fetch {name}: {error}", flush=True)
+
+
+if __name__ == "__main__":
+    main()
