@@ -19,6 +19,7 @@ endif()
 
 include(scripts/cmake/dependencies.cmake)
 include(scripts/cmake/compiler.cmake)
+include(scripts/cmake/profiles.cmake)
 include(scripts/cmake/targets.cmake)
 
 add_subdirectory(proto)
@@ -30,4 +31,4 @@ if(SYNOD_BUILD_PROGRAMS AND SYNOD_BUILD_TESTS)
   enable_testing()
   add_subdirectory(tests)
 endif()
-include(scripts/cmake/install.cmake OPTIONAL)
+include(scripts/cmake/install.cmake)

@@ -1,9 +1,9 @@
 # One static library per folder (synod_library in the top CMakeLists.txt). DEPS is the floor plan (docs/architecture.md): a folder may
 # include only what stands on its line, and `base`. tests/lint reads the same table from the #include lines and fails on a breach.
-synod_library(base LIBS ${ABSL} spdlog::spdlog PkgConfig::ISAL Threads::Threads)
-synod_library(access DEPS base LIBS OpenSSL::Crypto)
-synod_library(client DEPS access base LIBS synod_proto gRPC::grpc++)
-synod_library(recipes DEPS client base)
+synod_library(base PROFILE client LIBS ${ABSL} spdlog::spdlog PkgConfig::ISAL Threads::Threads)
+synod_library(access PROFILE client DEPS base LIBS OpenSSL::Crypto)
+synod_library(client PROFILE client DEPS access base LIBS synod_proto gRPC::grpc++)
+synod_library(recipes PROFILE client DEPS client base)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/client.cmake)
 if(NOT SYNOD_BUILD_PROGRAMS)
   return()
@@ -27,10 +27,12 @@ synod_library(storage DEPS storage/files interfaces consensus base LIBS RocksDB:
 synod_library(transport DEPS process interfaces consensus base)
 synod_library(service DEPS node statemachine watches sessions tree access base)
 synod_library(frontdoor/grpc DEPS service tree access base LIBS synod_proto gRPC::grpc++ gRPC::grpc++_reflection)
-synod_library(frontdoor/commands DEPS service tree base LIBS nlohmann_json::nlohmann_json)
+synod_library(frontdoor/commands PROFILE light DEPS service tree base LIBS nlohmann_json::nlohmann_json)
 synod_library(frontdoor/zookeeper DEPS frontdoor/commands service statemachine watches tree access process base)
-synod_library(frontdoor/admin DEPS frontdoor/commands service tree base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
-synod_library(cli DEPS client recipes base LIBS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka)
+synod_library(frontdoor/admin PROFILE light
+  DEPS frontdoor/commands service tree base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
+synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
+  DEPS client recipes base LIBS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka)
 synod_library(server DEPS frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage node statemachine base)
 synod_binary(synod-coordinator server)
 synod_binary(synod cli)

@@ -1,6 +1,7 @@
 # Generated code is third-party code: it gets no warnings of ours.
 file(GLOB protos CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/synod/v1/*.proto)
-set(generated)
+set(messages)
+set(stubs)
 foreach(proto ${protos})
   get_filename_component(stem ${proto} NAME_WE)
   set(base ${CMAKE_CURRENT_BINARY_DIR}/synod/v1/${stem})
@@ -9,8 +10,12 @@ foreach(proto ${protos})
     COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${CMAKE_CURRENT_BINARY_DIR}
             --grpc_out=${CMAKE_CURRENT_BINARY_DIR} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin> ${proto}
     DEPENDS ${proto})
-  list(APPEND generated ${base}.pb.cc ${base}.grpc.pb.cc)
+  list(APPEND messages ${base}.pb.cc)
+  list(APPEND stubs ${base}.grpc.pb.cc)
 endforeach()
-add_library(synod_proto STATIC ${generated})
+add_library(synod_proto STATIC ${messages} ${stubs})
+# The stubs are mostly gRPC's templates, so they are compiled as one. The messages cannot be: their files use the same static names.
+set_target_properties(synod_proto PROPERTIES UNITY_BUILD ${SYNOD_BATCHES} UNITY_BUILD_MODE GROUP)
+set_source_files_properties(${stubs} PROPERTIES UNITY_GROUP stubs)
 target_include_directories(synod_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(synod_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)

@@ -1,98 +1,58 @@
 # One test binary per folder of tests/unit: it mirrors the source tree and links the library of the same name.
-#
-# synod_test(NAME SOURCES ... [DEPS ...] [LABELS ...] [TIMEOUT S] [SERIAL] [OPTIMIZED] [SHARDS N] [ENVIRONMENT ...])
-#   LABELS   in which sanitized trees scripts/test.sh runs it besides release: asan, tsan. Default asan.
-#   TIMEOUT  seconds after which the run counts as hung. Default 300, or 900 with a sanitizer.
-#   SERIAL   runs alone: it starts servers or measures time.
-#   SHARDS   it runs as N processes, each with its part of the tests.
-#   OPTIMIZED  its own code is what takes the time, not what it tests. The others compile in half the time without.
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
 find_package(rapidcheck REQUIRED)
-
-add_custom_target(asan_tests)
-add_custom_target(tsan_tests)
+include(functions.cmake)
 
 # Where the checkout and the programs are. Nobody else's flags name a folder: the compiler cache serves every checkout.
 add_library(test_places STATIC support/places.cc)
 target_compile_definitions(test_places PRIVATE SYNOD_SOURCE_DIR="${CMAKE_SOURCE_DIR}" SYNOD_BIN_DIR="${CMAKE_BINARY_DIR}/bin")
 target_link_libraries(test_places PUBLIC synod_flags)
 
-function(synod_test name)
-  cmake_parse_arguments(ARG "SERIAL;OPTIMIZED" "TIMEOUT;SHARDS" "SOURCES;DEPS;LABELS;ENVIRONMENT" ${ARGN})
-  list(TRANSFORM ARG_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/]")
-  synod_batches(sources ${name} ${ARG_SOURCES})
-  add_executable(${name} ${sources})
-  target_link_libraries(${name} PRIVATE ${ARG_DEPS} test_places synod_flags GTest::gtest GTest::gmock GTest::gtest_main rapidcheck
-    Threads::Threads)
-  if(NOT ARG_OPTIMIZED)
-    target_compile_options(${name} PRIVATE -Og)
-  endif()
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300)
-    if(SYNOD_SANITIZER)
-      set(ARG_TIMEOUT 900)
-    endif()
-  endif()
-  if(NOT DEFINED ARG_LABELS)
-    set(ARG_LABELS asan)
-  endif()
-  if(NOT ARG_SHARDS)
-    set(ARG_SHARDS 1)
-  endif()
-  foreach(shard RANGE 1 ${ARG_SHARDS})
-    set(test ${name})
-    set(environment ${ARG_ENVIRONMENT})
-    if(ARG_SHARDS GREATER 1)
-      math(EXPR index "${shard} - 1")
-      set(test ${name}_${shard})
-      list(APPEND environment GTEST_TOTAL_SHARDS=${ARG_SHARDS} GTEST_SHARD_INDEX=${index})
-    endif()
-    add_test(NAME ${test} COMMAND ${name})
-    set_tests_properties(${test} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}" ENVIRONMENT "${environment}")
-    if(ARG_SERIAL)
-      set_tests_properties(${test} PROPERTIES RUN_SERIAL ON)
-    endif()
-  endforeach()
-  foreach(kind asan tsan)
-    if(kind IN_LIST ARG_LABELS)
-      add_dependencies(${kind}_tests ${name})
-    endif()
-  endforeach()
-endfunction()
-
 # Disks in memory, that fail as disks do.
-add_library(sim_disk STATIC support/sim_file.cc support/memory_snapshot_store.cc)
-target_link_libraries(sim_disk PUBLIC coordinator_storage_files coordinator_interfaces synod_flags)
+synod_test_library(sim_disk SOURCES support/sim_file.cc support/memory_snapshot_store.cc DEPS coordinator_storage_files coordinator_interfaces
+  OPTIMIZED)
 
 # The ensemble in memory, for the tests of all brokers' folders and the simulator.
-add_library(broker_test_support STATIC support/memory_ensemble.cc support/memory_tree.cc support/state_judge.cc)
-target_link_libraries(broker_test_support PUBLIC sim_disk broker_cluster coordinator_storage_files synod_flags)
+synod_test_library(broker_test_support SOURCES support/memory_ensemble.cc support/memory_tree.cc support/state_judge.cc
+  DEPS sim_disk broker_cluster coordinator_storage_files OPTIMIZED)
 
-# PART is coordinator or broker; the binary of a folder is FOLDER_test, with broker_ before it for the broker's.
-function(synod_folder_tests part prefix threaded)
-  foreach(folder ${ARGN})
-    file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${part}/${folder}/*.cc)
-    if(sources)
-      string(REPLACE "/" "_" name ${folder})
-      set(labels asan)
-      if(folder IN_LIST threaded)
-        list(APPEND labels tsan)
-      endif()
-      set(deps ${part}_${name})
-      if(part STREQUAL broker)
-        list(APPEND deps broker_test_support)
-      endif()
-      synod_test(${prefix}${name}_test SOURCES ${sources} DEPS ${deps} LABELS ${labels})
+# CI runs the tests of every folder with the address sanitizer, where searches get a tenth of their seeds. These run in more trees:
+# with threads of their own, or called from several
+set(tsan_folders coordinator/base coordinator/process coordinator/storage coordinator/transport coordinator/frontdoor/grpc
+  coordinator/frontdoor/admin coordinator/client coordinator/recipes coordinator/server broker/coordination broker/server)
+# with searches that CI runs in full, or with limits on memory that a sanitizer would distort
+set(release_folders coordinator/consensus coordinator/tree coordinator/storage coordinator/frontdoor/zookeeper broker/log broker/controller
+  broker/group)
+# with tests that take more than 20 s
+set(slow_folders coordinator/consensus coordinator/tree coordinator/statemachine coordinator/storage coordinator/service coordinator/server
+  coordinator/cli broker/log broker/handlers)
+
+# The binary of a folder is FOLDER_test, with broker_ before it for the broker's.
+file(GLOB_RECURSE folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/coordinator/*.cc unit/broker/*.cc)
+list(TRANSFORM folders REPLACE "/[^/]*$" "")
+list(REMOVE_DUPLICATES folders)
+foreach(folder ${folders})
+  file(GLOB sources ${CMAKE_CURRENT_SOURCE_DIR}/unit/${folder}/*.cc)
+  string(REPLACE "/" "_" library ${folder})
+  string(REGEX REPLACE "^coordinator_" "" name ${library})
+  set(options DEPS ${library} LABELS asan)
+  foreach(kind tsan release)
+    if(folder IN_LIST ${kind}_folders)
+      list(APPEND options LABELS ${kind})
     endif()
   endforeach()
-endfunction()
-# Before the folders: those with threads of their own, or that are called from several.
-synod_folder_tests(coordinator "" "base;process;storage;transport;frontdoor/grpc;frontdoor/admin;client;recipes;server"
-  base process access consensus tree sessions watches interfaces statemachine node storage transport service frontdoor/grpc frontdoor/commands
-  frontdoor/zookeeper frontdoor/admin client recipes cli server)
-synod_folder_tests(broker broker_ "coordination;server"
-  model protocol log cluster replication group controller coordination peers handlers frontdoor node server)
+  if(folder IN_LIST slow_folders)
+    list(APPEND options COST 30)
+  endif()
+  if(folder MATCHES "^broker/")
+    list(APPEND options DEPS broker_test_support)
+  endif()
+  if(SYNOD_SANITIZER)
+    list(APPEND options SHARE SYNOD_SEARCH_PERCENT=10)
+  endif()
+  synod_test(${name}_test SOURCES ${sources} ${options})
+endforeach()
 # Fakes that a folder's tests share with the simulator.
 if(TARGET storage_test)
   target_sources(storage_test PRIVATE support/fault_file_system.cc)
@@ -120,10 +80,8 @@ if(TARGET synod-broker AND TARGET broker_server_test)
 endif()
 
 # What tests of several folders share, and its own tests.
-add_library(test_support STATIC support/linearizability.cc)
-target_link_libraries(test_support PUBLIC synod_flags absl::statusor absl::strings)
-add_library(real_cluster STATIC support/real_cluster.cc support/server_process.cc)
-target_link_libraries(real_cluster PUBLIC coordinator_client synod_proto synod_flags PRIVATE test_places)
+synod_test_library(test_support SOURCES support/linearizability.cc DEPS absl::statusor absl::strings OPTIMIZED)
+synod_test_library(real_cluster SOURCES support/real_cluster.cc support/server_process.cc DEPS coordinator_client synod_proto test_places)
 add_library(wall_clock SHARED support/wall_clock.cc)
 set_target_properties(wall_clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 add_dependencies(real_cluster wall_clock)
@@ -144,9 +102,8 @@ endforeach()
 add_library(header_check OBJECT ${lone})
 target_compile_options(header_check PRIVATE -O0 -g0)
 target_link_libraries(header_check PRIVATE coordinator_server coordinator_client coordinator_cli broker_server synod_flags)
+add_dependencies(release_tests header_check installable)
 
 foreach(area lint sim exhaustive integration chaos overload bench interop fuzz compatibility packaging scripts)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${area}/CMakeLists.txt)
-    add_subdirectory(${area})
-  endif()
+  add_subdirectory(${area})
 endforeach()

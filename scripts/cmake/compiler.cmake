@@ -1,4 +1,13 @@
 # Compiler and linker options. Every target of the project links `synod_flags`.
+add_library(synod_flags INTERFACE)
+target_include_directories(synod_flags INTERFACE ${PROJECT_SOURCE_DIR})
+target_compile_features(synod_flags INTERFACE cxx_std_20)
+
+# A project that includes this one chooses its own warnings, optimization and tools.
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()
+endif()
+
 if(SYNOD_SANITIZER)
   # A third less to compile than with -O1, which is most of what these trees cost.
   set(CMAKE_CXX_FLAGS_RELEASE "-Og -g1")
@@ -8,19 +17,26 @@ endif()
 
 find_program(SYNOD_CCACHE ccache)
 if(SYNOD_CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${SYNOD_CCACHE})
+  # All checkouts share the cache: paths are taken relative to this one, and the debug information does not name it. Depend mode saves a
+  # run of the preprocessor on each miss. The sloppiness is what ccache requires for precompiled headers.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 CCACHE_INODECACHE=1
+      CCACHE_SLOPPINESS=pch_defines,time_macros ${SYNOD_CCACHE})
 endif()
 find_program(SYNOD_MOLD mold)
 if(SYNOD_MOLD)
   add_link_options(-fuse-ld=mold)
 endif()
 
-add_library(synod_flags INTERFACE)
 target_compile_options(synod_flags INTERFACE -Wall -Wextra -Werror -Werror=unused-result -Wno-missing-field-initializers
   -fno-omit-frame-pointer
+  # gRPC adds this for some targets; a precompiled header serves only those that agree with it.
+  -pthread
   # g++ 12 sees these in std::string and std::variant where nothing is wrong (gcc bugs 105329, 105651, 105562).
-  -Wno-restrict -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
-target_include_directories(synod_flags INTERFACE ${PROJECT_SOURCE_DIR})
+  -Wno-restrict -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread
+  # Sources are compiled in batches, and a class of one .cc file may well have members of types that only that file knows.
+  -Wno-subobject-linkage)
+# g++ collects garbage from 128 MB on; large batches need more than this anyway.
+target_compile_options(synod_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=600000>)
 if(SYNOD_SANITIZER STREQUAL "address")
   target_compile_options(synod_flags INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=all
     -Wno-maybe-uninitialized)

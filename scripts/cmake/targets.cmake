@@ -1,20 +1,16 @@
 # How a folder becomes a library or a program.
 
-# synod_batches(OUT TARGET SOURCE...): the sources in batches of eight or less, each a file that includes them. Headers, and what templates
+# synod_batches(OUT TARGET SOURCE...): the sources in batches of 64 or less, each a file that includes them. Headers, and what templates
 # become, are most of the compiling time, and are paid for once a batch. So names in anonymous namespaces belong to a folder, not to a file.
 # Paths are relative to the checkout: the compiler cache then serves other ones too.
 option(SYNOD_BATCHES "Sources are compiled in batches" ON)
-if(SYNOD_BATCHES)
-  # A class of one .cc file may well have members of types that only that file knows.
-  target_compile_options(synod_flags INTERFACE -Wno-subobject-linkage)
-endif()
 function(synod_batches out target)
   if(NOT SYNOD_BATCHES)
     set(${out} ${ARGN} PARENT_SCOPE)
     return()
   endif()
   list(LENGTH ARGN count)
-  math(EXPR batches "(${count} + 7) / 8")
+  math(EXPR batches "(${count} + 63) / 64")
   set(files)
   while(batches GREATER 0)
     math(EXPR size "(${count} + ${batches} - 1) / ${batches}")
@@ -33,16 +29,25 @@ function(synod_batches out target)
   set(${out} ${files} PARENT_SCOPE)
 endfunction()
 
-# synod_library(FOLDER [DEPS ...] [LIBS ...]): a static library of the folder's *.cc, named PART_FOLDER after the part of the source (coordinator,
+# synod_library(FOLDER [DEPS ...] [LIBS ...] [PROFILE NAME] [OPTIMIZED FILE...]): a static library of the folder's *.cc, named PART_FOLDER after the part of the source (coordinator,
 # broker) that calls it. DEPS are folders of the same part, or of the coordinator as `coordinator/FOLDER`; LIBS are anything else.
+# PROFILE is one of profiles.cmake, by default `optimized`. OPTIMIZED names the files of a `light` folder that must be fast all the same.
 function(synod_library folder)
-  cmake_parse_arguments(ARG "" "" "DEPS;LIBS" ${ARGN})
+  cmake_parse_arguments(ARG "" "PROFILE" "DEPS;LIBS;OPTIMIZED" ${ARGN})
   get_filename_component(part ${CMAKE_CURRENT_SOURCE_DIR} NAME)
   string(REPLACE "/" "_" name ${part}/${folder})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cc)
   list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
   if(sources)
+    list(TRANSFORM ARG_OPTIMIZED PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/)
+    list(REMOVE_ITEM sources "" ${ARG_OPTIMIZED})
     synod_batches(sources ${name} ${sources})
+    if(ARG_OPTIMIZED)
+      synod_batches(optimized ${name}_optimized ${ARG_OPTIMIZED})
+      set_source_files_properties(${optimized} PROPERTIES COMPILE_OPTIONS $<$<AND:$<CONFIG:Release>,$<NOT:$<BOOL:${SYNOD_SANITIZER}>>>:-O2>)
+      # First, so that the linker takes their copies of inline functions.
+      list(PREPEND sources ${optimized})
+    endif()
     add_library(${name} STATIC ${sources})
     set(scope PUBLIC)
   else()
@@ -58,6 +63,12 @@ function(synod_library folder)
     target_link_libraries(${name} ${scope} ${dep})
   endforeach()
   target_link_libraries(${name} ${scope} ${ARG_LIBS})
+  if(NOT ARG_PROFILE)
+    set(ARG_PROFILE optimized)
+  endif()
+  if(sources)
+    synod_use_profile(${name} ${ARG_PROFILE})
+  endif()
 endfunction()
 
 # synod_binary(TARGET FOLDER): the program whose main.cc stands in the folder.
@@ -66,4 +77,5 @@ function(synod_binary target folder)
   string(REPLACE "/" "_" name ${part}/${folder})
   add_executable(${target} ${folder}/main.cc)
   target_link_libraries(${target} PRIVATE ${name})
+  synod_use_profile(${target} optimized)
 endfunction()

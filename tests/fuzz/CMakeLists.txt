@@ -3,27 +3,31 @@
 # a test, and what is like them.
 option(SYNOD_FUZZ "This tree is for the fuzzers; needs clang" OFF)
 
-# Of some folders one file is wanted, and not all that the folder's library needs.
 set(sources connection.cc kafka.cc kafka_frames.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
   coordinator_file.cc record_batch.cc partition_log.cc broker_file.cc grpc_session.cc server_message.cc configuration.cc)
+# Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
 set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc coordinator/server/server_list.cc
   coordinator/server/config.cc coordinator/server/config_completion.cc coordinator/server/config_keys.cc
   coordinator/server/ineffective_keys.cc coordinator/server/server_line.cc broker/server/config.cc broker/server/config_completion.cc
   broker/server/config_keys.cc broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/near_key.cc
   broker/frontdoor/frame_reader.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
   broker/server/log_directory.cc tests/sim/ensemble_wire.cc)
-list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-list(TRANSFORM wanted PREPEND ${CMAKE_SOURCE_DIR}/)
-synod_batches(sources fuzz_targets ${sources} ${wanted})
-add_library(fuzz_targets STATIC ${sources})
-target_link_libraries(fuzz_targets PUBLIC coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc coordinator_client coordinator_storage sim_disk
-  broker_protocol broker_log broker_cluster)
+if(SYNOD_FUZZ)
+  list(TRANSFORM wanted PREPEND ${CMAKE_SOURCE_DIR}/)
+  list(APPEND sources ${wanted})
+  set(libraries)
+else()
+  set(libraries coordinator_server broker_server sim)
+endif()
+synod_test_library(fuzz_targets SOURCES ${sources} DEPS ${libraries} coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc
+  coordinator_client coordinator_storage sim_disk broker_protocol broker_log broker_cluster)
 
 if(SYNOD_FUZZ)
   # Everything below the parsers is watched too: that is where a value that they let through does its harm. -w: g++ is whom the warnings
   # are for.
   target_compile_options(synod_flags INTERFACE -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
     -fno-sanitize=vptr -O1 -w)
+  set_target_properties(profile_test PROPERTIES INTERFACE_COMPILE_OPTIONS "")
   target_compile_definitions(synod_flags INTERFACE SYNOD_FUZZ)
   target_link_options(synod_flags INTERFACE -fsanitize=address,undefined)
   add_executable(fuzz main.cc)

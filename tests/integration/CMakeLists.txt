@@ -2,6 +2,6 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 set(environment "")
 if(SYNOD_SANITIZER)
-  set(environment "SYNOD_FLIPS=20")
+  set(environment ENVIRONMENT SYNOD_FLIPS=20 SHARE SYNOD_FLIPS=4)
 endif()
-synod_test(integration_test SOURCES ${sources} DEPS coordinator_server LABELS asan TIMEOUT 600 ENVIRONMENT ${environment})
+synod_test(integration_test SOURCES ${sources} DEPS coordinator_server LABELS release asan TIMEOUT 600 COST 50 ${environment})

@@ -4,7 +4,9 @@
 
 #include <cstdio>
 
+#include "coordinator/base/random.h"
 #include "tests/sim/sim_run.h"
+#include "tests/support/search_share.h"
 
 namespace synod::sim {
 namespace {
@@ -30,9 +32,12 @@ TEST_P(CrashPoints, OfEveryServerHarmNobody) {
   const RunResult recorded = RunEnsemble(options);
   ASSERT_EQ(recorded.failure, "");
   EXPECT_GT(Count(recorded, "acknowledged writes"), 20u);
+  Random sample(GetParam().syncs_fail ? 2 : 1);
   uint64_t runs = 0, crashes = 0;
   for (size_t server = 0; server < recorded.syncs.size(); ++server) {
-    for (uint64_t sync = 0; sync < recorded.syncs[server]; ++sync, ++runs) {
+    for (uint64_t sync = 0; sync < recorded.syncs[server]; ++sync) {
+      if (sample.Below(100) >= SearchShare(100u)) continue;
+      ++runs;
       options.crash_point = CrashPoint{server, sync, GetParam().syncs_fail};
       const RunResult result = RunEnsemble(options);
       ASSERT_EQ(result.failure, "") << "server " << server << ", sync " << sync << ", seed " << options.seed;
@@ -40,6 +45,7 @@ TEST_P(CrashPoints, OfEveryServerHarmNobody) {
     }
   }
   std::printf("%zu crash points, %zu crashes\n", static_cast<size_t>(runs), static_cast<size_t>(crashes));
+  EXPECT_GT(runs, 0u);
   EXPECT_GE(crashes, runs);
 }
 INSTANTIATE_TEST_SUITE_P(Histories, CrashPoints, ::testing::Values(History{1, false}, History{1, true}));

@@ -10,16 +10,18 @@
 #include "tests/sim/apart.h"
 #include "tests/sim/sim_run.h"
 #include "tests/support/places.h"
+#include "tests/support/search_share.h"
 
 namespace synod::sim {
 namespace {
 
-// SYNOD_SIM_SEEDS: seeds in all (sanitized builds run fewer).
-uint64_t SeedsPerShard() {
+// SYNOD_SIM_SEEDS: seeds in all (CI runs fewer).
+uint64_t SeedCount() {
   const char* seeds = std::getenv("SYNOD_SIM_SEEDS");
-  uint64_t all = seeds == nullptr ? 2000 : std::strtoull(seeds, nullptr, 10);
-  return std::max<uint64_t>(all / 10, 1);
+  return std::max<uint64_t>(seeds == nullptr ? 2000 : std::strtoull(seeds, nullptr, 10), 2);
 }
+// Each group is a test, with enough seeds to meet every fault. Two at least, one for each shard.
+uint64_t Groups() { return std::max<uint64_t>(SeedCount() / 200, 2); }
 
 class Seeds : public ::testing::TestWithParam<uint64_t> {
  protected:
@@ -28,7 +30,7 @@ class Seeds : public ::testing::TestWithParam<uint64_t> {
 
 TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   RunCounts total;
-  uint64_t count = SeedsPerShard();
+  uint64_t count = SeedCount() / Groups();
   for (uint64_t i = 0; i < count; ++i) {
     RunOptions options;
     options.seed = GetParam() * 1000 + i;
@@ -102,11 +104,11 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Ensemble, Seeds, ::testing::Range<uint64_t>(1, 11));
+INSTANTIATE_TEST_SUITE_P(Ensemble, Seeds, ::testing::Range<uint64_t>(1, Groups() + 1));
 
 // Another process has its things at other addresses, and hashes in another way.
 std::string TraceOfAProcess() {
-  const std::string command = BinaryDirectory() + "/synod-sim --seeds 10";
+  const std::string command = BinaryDirectory() + "/synod-sim --seeds " + std::to_string(SearchShare(10));
   FILE* const out = popen(command.c_str(), "r");
   std::string said;
   for (int c = 0; (c = std::fgetc(out)) != EOF;) said.push_back(static_cast<char>(c));
@@ -115,7 +117,7 @@ std::string TraceOfAProcess() {
 }
 TEST(Determinism, OneSeedGivesOneTraceInEveryProcess) {
   const std::string first = TraceOfAProcess();
-  EXPECT_NE(first.find("10 seeds, 0 failed, trace "), std::string::npos) << first;
+  EXPECT_NE(first.find(std::to_string(SearchShare(10)) + " seeds, 0 failed, trace "), std::string::npos) << first;
   EXPECT_EQ(first, TraceOfAProcess());
 }
 

@@ -12,8 +12,6 @@
 namespace synod::interop {
 namespace {
 
-const int kDeleted = 2;
-
 // As when a network goes: the socket to this port is shut under the library's feet.
 void BreakConnectionTo(int port) {
   for (int fd = 3; fd < 1024; ++fd) {
@@ -100,7 +98,7 @@ void Expires(Ensemble& ensemble) {
   struct Stat stat = {};
   INTEROP_EQ(zoo_wexists(watcher.handle(), "/expires", &Client::OnWatch, watcher.Watch("w"), &stat), ZOK);
   INTEROP_TRUE(watcher.WaitForEvents(1, std::chrono::seconds(20)));
-  INTEROP_EQ(watcher.Events(), (std::vector<Event>{{kDeleted, "/expires", "w"}}));
+  INTEROP_EQ(watcher.Events(), (std::vector<Event>{{ZOO_DELETED_EVENT, "/expires", "w"}}));
   INTEROP_TRUE(std::chrono::steady_clock::now() - started > std::chrono::seconds(3));
 }
 

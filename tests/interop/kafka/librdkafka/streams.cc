@@ -20,7 +20,7 @@ using Steady = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
 constexpr milliseconds kTick(20);
-constexpr int kPollMs = 10;
+constexpr int kStreamPollMs = 10;
 constexpr int kEndMs = 120000;
 constexpr int kKeys = 100;
 constexpr int kValueBytes = 100;
@@ -46,7 +46,7 @@ struct Deliveries {
   int64_t failed = 0;
 };
 
-void OnDelivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
+void OnStreamDelivery(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
   auto* deliveries = static_cast<Deliveries*>(opaque);
   if (message->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
     ++deliveries->acked;
@@ -76,7 +76,7 @@ void SendNumber(rd_kafka_t* producer, const std::string& topic, int64_t number) 
   while (rd_kafka_producev(producer, RD_KAFKA_V_TOPIC(topic.c_str()), RD_KAFKA_V_KEY(key.data(), key.size()),
                            RD_KAFKA_V_VALUE(value.data(), value.size()), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
                            RD_KAFKA_V_END) == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
-    rd_kafka_poll(producer, kPollMs);
+    rd_kafka_poll(producer, kStreamPollMs);
   }
 }
 
@@ -94,14 +94,14 @@ int WriteNumbers(const std::string& brokers, const std::string& topic, int64_t l
        {"partitioner", "murmur2_random"},
        {"linger.ms", "5"},
        {"message.timeout.ms", "120000"}},
-      [](rd_kafka_conf_t* conf) { rd_kafka_conf_set_dr_msg_cb(conf, OnDelivery); }, &deliveries);
+      [](rd_kafka_conf_t* conf) { rd_kafka_conf_set_dr_msg_cb(conf, OnStreamDelivery); }, &deliveries);
   const auto begin = Steady::now();
   int64_t sent = 0;
   while (!ToldToEnd()) {
     const auto turn = Steady::now();
     for (const int64_t due = (turn - begin) / milliseconds(1) * rate / 1000; sent < due; ++sent)
       SendNumber(producer.get(), topic, sent);
-    while (Steady::now() < turn + kTick) rd_kafka_poll(producer.get(), kPollMs);
+    while (Steady::now() < turn + kTick) rd_kafka_poll(producer.get(), kStreamPollMs);
     if (deliveries.failed > 0) break;
     Tell(&deliveries);
   }
@@ -122,7 +122,7 @@ int FollowTopic(const std::string& brokers, const std::string& topic, int32_t pa
   while (!ToldToEnd()) {
     const auto turn = Steady::now();
     while (Steady::now() < turn + kTick) {
-      const Message message(rd_kafka_consumer_poll(consumer.get(), kPollMs));
+      const Message message(rd_kafka_consumer_poll(consumer.get(), kStreamPollMs));
       if (message == nullptr) continue;
       const auto* text = static_cast<const char*>(message->payload);
       if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
@@ -217,7 +217,7 @@ int JoinGroup(const std::string& brokers, const std::string& topic, const Member
   while (!ToldToEnd()) {
     const auto turn = Steady::now();
     while (Steady::now() < turn + kTick) {
-      const Message message(rd_kafka_consumer_poll(consumer.get(), kPollMs));
+      const Message message(rd_kafka_consumer_poll(consumer.get(), kStreamPollMs));
       if (message == nullptr || message->err != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
       std::printf("read %d %" PRId64 "\n", message->partition, message->offset);
       reading.next[message->partition] = message->offset + 1;

@@ -8,6 +8,7 @@
 #include "broker/cluster/znode_layout.h"
 #include "broker/controller/election.h"
 #include "gtest/gtest.h"
+#include "tests/support/search_share.h"
 #include "tests/support/state_judge.h"
 #include "tests/unit/broker/controller/small_cluster.h"
 
@@ -197,7 +198,8 @@ class Chaos {
 TEST(ControllerChaos, B3HoldsAtEveryWriteAndAllSettlesWhenFaultsEnd) {
   const char* one = std::getenv("SYNOD_SEED");
   const uint64_t first = one == nullptr ? 1 : std::strtoull(one, nullptr, 10);
-  for (uint64_t seed = first; seed < first + (one == nullptr ? 150 : 1) && !::testing::Test::HasFailure(); ++seed) {
+  for (uint64_t seed = first; seed < first + (one == nullptr ? SearchShare(150) : 1) && !::testing::Test::HasFailure();
+       ++seed) {
     SCOPED_TRACE(absl::StrCat("SYNOD_SEED=", seed));
     Chaos chaos(seed);
     for (int step = 0; step < 100 && !::testing::Test::HasFailure(); ++step) chaos.Step();

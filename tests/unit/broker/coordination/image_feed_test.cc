@@ -10,6 +10,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "coordinator/base/random.h"
+#include "tests/support/search_share.h"
 
 namespace synod::broker::coordination {
 namespace {
@@ -169,7 +170,7 @@ std::vector<ZnodeChange> ReadAtRandom(const History& history, int64_t from, Rand
 }
 
 TEST(ImageFeedProperty, WhatTheImageSaysOfAZxidIsSo) {
-  for (uint64_t seed = 1; seed <= 2000; ++seed) {
+  for (uint64_t seed = 1; seed <= SearchShare(2000u); ++seed) {
     Random random(seed);
     ClusterImage image;
     ImageFeed feed(&image);

@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "tests/support/search_share.h"
 #include "tests/unit/broker/group/coordinator_harness.h"
 
 namespace synod::broker::group {
@@ -349,7 +350,7 @@ class Chaos {
 };
 
 TEST(GroupFaults, NothingIsGivenTwiceNoCommitGoesBackAndAllSettles) {
-  for (uint64_t seed = 1; seed <= 60 && !::testing::Test::HasFailure(); ++seed) {
+  for (uint64_t seed = 1; seed <= SearchShare(60u) && !::testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE(absl::StrCat("seed ", seed));
     Chaos chaos(seed);
     for (int i = 0; i < 100; ++i) chaos.Disturb();

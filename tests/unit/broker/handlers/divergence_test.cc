@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/search_share.h"
 #include "tests/unit/broker/handlers/replica_cluster.h"
 
 namespace synod::broker::handlers {
@@ -76,6 +77,7 @@ TEST_P(TwoCrashes, LoseNothingAcknowledged) {
     for (int first_at = 0; first_at < 30; first_at += 2) {
       for (int second_at = first_at; second_at < first_at + 30; second_at += 2) {
         Random random(++seed);
+        if (Random(seed).Below(100) >= SearchShare(100u)) continue;
         const Blow one{GetParam(), first_at, static_cast<int>(random.Below(20))};
         const Blow two{second, second_at, static_cast<int>(random.Below(20))};
         ASSERT_EQ(Suffer(seed, {one, two}), "")

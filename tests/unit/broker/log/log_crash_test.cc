@@ -6,6 +6,7 @@
 
 #include "coordinator/base/check.h"
 #include "coordinator/base/random.h"
+#include "tests/support/search_share.h"
 #include "tests/unit/broker/log/log_harness.h"
 
 namespace synod::broker::log {
@@ -200,7 +201,7 @@ void Model::Reopen(bool power_cut) {
 }
 
 TEST(LogCrash, D3D4D5SyncedBatchesSurviveCutOnesDoNotAndNoCrashIsDamage) {
-  for (uint64_t seed = 1; seed <= 3000; ++seed) {
+  for (uint64_t seed = 1; seed <= SearchShare(3000u); ++seed) {
     Model(seed).Run();
     ASSERT_FALSE(HasFailure()) << "seed " << seed;
   }
@@ -267,7 +268,7 @@ TEST_P(EveryCall, MayFailOrBeTheLastAndNothingSyncedIsLost) {  // D3, D4, D5, D1
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Histories, EveryCall, testing::Range<uint64_t>(1, 9));
+INSTANTIATE_TEST_SUITE_P(Histories, EveryCall, testing::Range<uint64_t>(1, 1 + SearchShare(8)));
 
 TEST(LogCrash, TornTailIsCutAtTheLastGoodBatch) {
   LogHarness h;

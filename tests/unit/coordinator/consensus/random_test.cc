@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/support/search_share.h"
 #include "tests/unit/coordinator/consensus/test_server.h"
 
 namespace synod::consensus {
@@ -455,7 +456,7 @@ extern "C" void PrintSeed(int) {
 // SYNOD_SEED replays one seed, SYNOD_SEEDS runs so many.
 TEST(RandomEnsemble, InvariantsHoldUnderFaultsAndItRecovers) {
   uint64_t first = FromEnvironment("SYNOD_SEED", 1);
-  uint64_t last = std::getenv("SYNOD_SEED") ? first : FromEnvironment("SYNOD_SEEDS", 2000);
+  uint64_t last = std::getenv("SYNOD_SEED") ? first : FromEnvironment("SYNOD_SEEDS", SearchShare(2000));
   std::signal(SIGABRT, PrintSeed);
   size_t elections = 0;
   size_t reads = 0;

@@ -3,6 +3,7 @@
 #include "tests/unit/coordinator/statemachine/model.h"
 
 #include "coordinator/tree/path.h"
+#include "tests/support/search_share.h"
 #include "tests/unit/coordinator/statemachine/generator.h"
 
 namespace synod::statemachine {
@@ -115,7 +116,7 @@ TEST_P(ModelTest, AMachineRestoredAtRandomPlacesGoesOnAlike) {  // D7, D8, D13, 
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ModelTest, ::testing::Range<uint64_t>(1, 21));
+INSTANTIATE_TEST_SUITE_P(Seeds, ModelTest, ::testing::Range<uint64_t>(1, 1 + SearchShare(20)));
 
 }  // namespace
 }  // namespace synod::statemachine

@@ -5,6 +5,7 @@
 
 #include <set>
 
+#include "tests/support/search_share.h"
 #include "tests/unit/coordinator/storage/log_harness.h"
 
 namespace synod::storage {
@@ -184,7 +185,7 @@ void Model::Reopen(bool may_die) {
 }
 
 TEST(LogCrash, SyncedEntriesSurviveCutOnesDoNotAndNoCrashIsDamage) {  // D2, D4, D5, L8
-  for (uint64_t seed = 1; seed <= 4000; ++seed) {
+  for (uint64_t seed = 1; seed <= SearchShare(4000u); ++seed) {
     Model(seed).Run();
     ASSERT_FALSE(HasFailure()) << "seed " << seed;
   }
@@ -275,7 +276,7 @@ TEST_P(EveryCall, AfterAFailedSyncEveryDeathOfTheNextLifeIsSurvived) {  // D1, D
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Histories, EveryCall, testing::Range<uint64_t>(1, 9));
+INSTANTIATE_TEST_SUITE_P(Histories, EveryCall, testing::Range<uint64_t>(1, 1 + SearchShare(8)));
 
 // A log of several segments, synced, with a mark that says so.
 void MakeSyncedLog(LogHarness* h, Random* random) {

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "coordinator/tree/znode.h"
+#include "tests/support/search_share.h"
 
 namespace synod::tree {
 namespace {
@@ -108,7 +109,7 @@ TEST_P(ChildListTest, OrderIsThatOfASetWhateverWasListedBefore) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, ChildListTest, testing::Range(0, 30));
+INSTANTIATE_TEST_SUITE_P(Seeds, ChildListTest, testing::Range(0, SearchShare(30)));
 
 using OneChildListTest = ChildListTest;
 

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/tree/data_tree.h"
+#include "tests/support/search_share.h"
 #include "tests/unit/coordinator/tree/tree_dump.h"
 #include "tests/unit/coordinator/tree/tree_model.h"
 
@@ -482,7 +483,7 @@ TEST_P(RandomCommands, LoadedTreeGoesOnTheSame) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, RandomCommands, testing::Range(0, 60));
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomCommands, testing::Range(0, SearchShare(60)));
 
 }  // namespace
 }  // namespace synod::tree

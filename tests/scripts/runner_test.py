@@ -1,0 +1,128 @@
+"""scripts/run_tests.py counts what did not run as skipped, and a test that is killed leaves no process behind."""
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/interop/support"))
+from report import Report, check, equal, eventually  # noqa: E402
+
+RUNNER = [sys.executable, "-B", str(ROOT / "scripts/run_tests.py")]
+PASSES = "echo '1 passed, 0 failed'"
+# As scripts/cluster.sh starts a server: in a session of its own, and orphaned at once.
+DETACHES = "(setsid sh -c 'echo $$ >pid.new; mv pid.new pid; exec sleep 600' &); until test -e pid; do sleep 0.01; done"
+# name: (script, the runner's last line, what it must also say)
+COUNTS = {
+    "passing script": (PASSES, "1 passed, 0 failed, 0 skipped", ""),
+    "counted skip": ("echo 'skipped: npm: absent'; echo '2 passed, 0 failed, 1 skipped'", "2 passed, 0 failed, 1 skipped", "npm: absent"),
+    "skip that is only named": (f"echo 'unavailable: no Maven'; {PASSES}", "1 passed, 0 failed, 1 skipped", "no Maven"),
+    "skip that is only counted": ("echo '1 passed, 0 failed, 1 skipped'", "1 passed, 0 failed, 1 skipped", "no reason given"),
+    "suite that ran nothing": ("echo '0 passed, 0 failed'", "0 passed, 0 failed, 1 skipped", "/suite: it ran no test"),
+    "silent script": ("true", "0 passed, 1 failed, 0 skipped", "does not say what passed"),
+    "bad exit code": (f"{PASSES}; exit 3", "1 passed, 1 failed, 0 skipped", "exited with 3"),
+    "crash": (f"{PASSES}; kill -SEGV $$", "1 passed, 1 failed, 0 skipped", "killed by signal 11"),
+}
+
+
+def register(tree, script, properties="LABELS script"):
+    (tree / "suite.sh").write_text(script)
+    (tree / "CTestTestfile.cmake").write_text(f"add_test(suite /bin/sh suite.sh)\nset_tests_properties(suite PROPERTIES {properties})\n")
+
+
+def run(tree, *options):
+    done = subprocess.run([*RUNNER, *options, tree], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    last_line = done.stdout.strip().rpartition("\n")[2]
+    equal(done.returncode, 0 if last_line.endswith(" 0 failed, 0 skipped") else 1, f"exit code after\n{done.stdout}")
+    return last_line, done.stdout
+
+
+def exists(pid):
+    return Path(f"/proc/{pid}").exists()
+
+
+def is_counted(tree, script, want, words):
+    register(tree, script)
+    last_line, output = run(tree)
+    equal(last_line, want, output)
+    check(words in output, f"{words!r} is not in:\n{output}")
+
+
+def share_is_lifted_in_a_long_run(tree):
+    register(tree, 'echo "$SEEDS passed, 0 failed"', "LABELS script ENVIRONMENT SEEDS=9 ENVIRONMENT_MODIFICATION SEEDS=set:2")
+    equal(run(tree)[0], "2 passed, 0 failed, 0 skipped")
+    equal(run(tree, "--long")[0], "9 passed, 0 failed, 0 skipped")
+
+
+def missing_registry_is_a_skip(tree):
+    """The real suite, on a machine without Maven."""
+    register(tree, shlex.join(["env", "PATH=/nonexistent", sys.executable, "-B", str(ROOT / "tests/interop/curator/curator_test.py")]))
+    last_line, output = run(tree)
+    equal(last_line, "0 passed, 0 failed, 1 skipped", output)
+    check("mvn is not installed" in output, output)
+
+
+def forbidden_mount_is_a_skip(tree):
+    """The real suite, on a machine that allows no mounts."""
+    overload = [sys.executable, "-B", str(ROOT / "tests/overload/overload_test.py"), "unused", "--only", "full_disks"]
+    register(tree, shlex.join(["env", "SYNOD_OWN_MOUNTS=no", *overload]))
+    last_line, output = run(tree)
+    equal(last_line, "0 passed, 0 failed, 1 skipped", output)
+    check("full_disks" in output, output)
+
+
+def finished_suite_leaves_nothing(tree):
+    register(tree, f"{DETACHES}; {PASSES}")
+    equal(run(tree)[0], "1 passed, 0 failed, 0 skipped")
+    check(not exists((tree / "pid").read_text().strip()), "the detached process still runs")
+
+
+def suite_that_hangs_leaves_nothing(tree):
+    register(tree, f"{DETACHES}; sleep 600", "LABELS script TIMEOUT 5")
+    check("did not end within 5 s" in run(tree)[1], "the timeout is not reported")
+    check(not exists((tree / "pid").read_text().strip()), "the detached process still runs")
+
+
+def killed_runner_leaves_nothing(tree, number):
+    register(tree, f"{DETACHES}; sleep 600")
+    with subprocess.Popen([*RUNNER, tree], start_new_session=True) as runner:
+        eventually((tree / "pid").exists, "the suite has started", 60)
+        os.killpg(runner.pid, number)
+    pid = (tree / "pid").read_text().strip()
+    eventually(lambda: not exists(pid), "the detached process is gone")
+
+
+def test_killed_by_hand_leaves_no_server(tree):
+    """The real suite with its real servers, started without the runner."""
+    with subprocess.Popen([sys.executable, "-B", ROOT / "tests/interop/kazoo/kazoo_test.py", "--data", tree],
+                          stdout=subprocess.DEVNULL) as test:
+        def servers():
+            return re.findall(r"^\d+", "".join(path.read_text() for path in tree.rglob("pid")), re.M)
+
+        eventually(lambda: len(servers()) == 3, "three servers have started", 60)
+        pids = servers()
+        test.kill()
+    eventually(lambda: not any(map(exists, pids)), "the servers are gone")
+
+
+def main():
+    # What is started here must find no supervisor.
+    os.environ.pop("SYNOD_SUPERVISED", None)
+    tests = [(name, is_counted, *case) for name, case in COUNTS.items()]
+    tests += [(test.__name__, test) for test in (share_is_lifted_in_a_long_run, missing_registry_is_a_skip, forbidden_mount_is_a_skip,
+                                                 finished_suite_leaves_nothing, suite_that_hangs_leaves_nothing,
+                                                 test_killed_by_hand_leaves_no_server)]
+    tests += [(f"runner killed by {number.name}", killed_runner_leaves_nothing, number) for number in (signal.SIGKILL, signal.SIGINT)]
+    report = Report()
+    for name, test, *arguments in tests:
+        with tempfile.TemporaryDirectory() as tree:
+            report.run(name, test, Path(tree), *arguments)
+    return report.end()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
