@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Installs what is missing and builds.
 #   scripts/build.sh [release|asan|tsan] [TARGET...]    -> build/KIND/bin
-# asan is address + undefined behaviour, tsan is threads. Without targets everything is built.
+# asan is address + undefined behaviour, tsan is threads. Without targets everything is built. The tests are configured, and their
+# packages installed, only once a target needs them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
@@ -16,17 +17,25 @@ case "$kind" in
   asan) sanitizer=address ;;
   tsan) sanitizer=thread ;;
 esac
-
-scripts/packages.sh
-# Two checkouts share the cache: paths are taken relative to this one, and the debug information does not name it.
-export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=time_macros CCACHE_IGNOREOPTIONS=-Wno-subobject-linkage
 build=build/$kind
-# Configured again only when there is no build yet: afterwards Ninja does that itself when a CMake file changed.
-if [[ ! -f $build/build.ninja ]]; then
+
+# Its argument is ON or OFF: with the tests or without. Later changes of CMake files are Ninja's to notice.
+configure() {
   mkdir -p "$build"
-  cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DSYNOD_SANITIZER="$sanitizer" >"$build/configure.log" 2>&1 || {
+  cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DSYNOD_SANITIZER="$sanitizer" -DSYNOD_BUILD_TESTS="$1" \
+    >"$build/configure.log" 2>&1 || {
     cat "$build/configure.log" >&2
     exit 1
   }
+}
+has_tests() { grep -qx 'SYNOD_BUILD_TESTS:BOOL=ON' "$build/CMakeCache.txt"; }
+
+scripts/packages.sh build
+[[ -f $build/build.ninja ]] || configure OFF
+if has_tests; then
+  scripts/packages.sh tests
+elif (($# == 0)) || ! ninja -C "$build" -t query "$@" >/dev/null 2>&1; then
+  scripts/packages.sh tests
+  configure ON
 fi
 exec ninja -C "$build" -j "$(nproc)" "$@"

@@ -1,30 +1,49 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that building, testing and formatting need. A no-op, and quick, when all are there.
-#   scripts/packages.sh          install what is missing (as root, or through sudo)
-#   scripts/packages.sh --list   print the list
+# Installs the Debian packages that are missing, as root or through sudo. Quick when all are there.
+#   scripts/packages.sh [GROUP...]          install these groups (default: all)
+#   scripts/packages.sh --list [GROUP...]   print their packages
+# Groups: build (the three programs), packaging (scripts/package.sh), tests (with the real clients and servers), checks (scripts/lint.sh).
 set -euo pipefail
 
-packages=(
-  # build
-  cmake ninja-build ccache g++ mold pkg-config
+build=(
+  cmake ninja-build ccache g++ mold pkg-config python3 curl
   # gRPC, protobuf, abseil
   libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev libabsl-dev
   # storage, network, command line, logs, metrics
   librocksdb-dev libasio-dev libcli11-dev libspdlog-dev libfmt-dev nlohmann-json3-dev prometheus-cpp-dev
-  libsnappy-dev liblz4-dev libzstd-dev librdkafka-dev
-  libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev
-  # tests and benchmarks
-  libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev libclang-rt-14-dev clang-14
-  # the real ZooKeeper, its clients, and etcd: what we are compared with and must serve
-  zookeeper libzookeeper-mt-dev python3-kazoo default-jre-headless default-jdk-headless maven etcd-server
+  libsnappy-dev liblz4-dev libzstd-dev librdkafka-dev libzookeeper-mt-dev
+  libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev libsystemd-dev
+)
+packaging=(debhelper dpkg-dev)
+tests=(
+  libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev libclang-rt-14-dev clang-14 iproute2 git
+  # the tests of the packages, and of compatibility
+  lintian systemd logrotate man-db groff-base adduser procps python3-grpcio python3-protobuf python3-clang-14
+  # the real ZooKeeper and its clients
+  zookeeper python3-kazoo default-jre-headless default-jdk-headless maven
   # Kafka's clients
   kcat python3-kafka python3-snappy python3-lz4 python3-zstandard
-  # tools the scripts call
-  clang-format-14 clang-tidy-14 python3 curl iproute2 git
 )
+# Debian's npm has hundreds of dependencies, and conflicts with other builds of Node.js. Any npm will do.
+command -v npm >/dev/null || tests+=(nodejs npm)
+checks=(clang-format-14 clang-tidy-16 shellcheck mypy python3-venv git)
 
-if [[ "${1:-}" == --list ]]; then
-  printf '%s\n' "${packages[@]}"
+list=false
+[[ ${1:-} != --list ]] || { list=true; shift; }
+(($# > 0)) || set -- build packaging tests checks
+packages=()
+for group in "$@"; do
+  case "$group" in
+    build) packages+=("${build[@]}") ;;
+    packaging) packages+=("${packaging[@]}") ;;
+    tests) packages+=("${tests[@]}") ;;
+    checks) packages+=("${checks[@]}") ;;
+    *) sed -n '2,5s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+  esac
+done
+
+if $list; then
+  printf '%s\n' "${packages[@]}" | sort -u
   exit 0
 fi
 if ! command -v dpkg-query >/dev/null; then

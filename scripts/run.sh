@@ -23,10 +23,12 @@ brokers=$(scripts/cluster.sh bootstrap --data "$data")
 # A message of its own each time, acknowledged by every replica in sync, and read back from where it was put.
 echo
 message="hello from $(date +%T)"
-echo "\$ echo '$message' | kcat -P -b $brokers -t greetings"
-timeout 30 kcat -P -b "$brokers" -t greetings -X acks=all <<<"$message"
-echo "\$ kcat -C -b $brokers -t greetings -o -1 -e"
-received=$(timeout 30 kcat -C -b "$brokers" -t greetings -o -1 -e -q)
+synod=(timeout 30 build/release/bin/synod --servers "$servers" --brokers "$brokers")
+"${synod[@]}" topic list | grep -w greetings >/dev/null || "${synod[@]}" topic create greetings
+echo "\$ synod produce greetings '$message'"
+"${synod[@]}" produce greetings "$message"
+echo "\$ synod consume greetings --from=-1 --until-end"
+received=$("${synod[@]}" consume greetings --from=-1 --until-end)
 echo "$received"
 grep -qxF "$message" <<<"$received" || { echo "run.sh: the message did not come back; see $data/broker-1/log" >&2; exit 1; }
 
@@ -38,16 +40,13 @@ Try next:
   synod create /greeting hello       # a znode
   synod get /greeting
   synod                              # an interactive shell
-  /usr/share/zookeeper/bin/zkCli.sh -server $zookeeper ls /      # ZooKeeper's own shell, as any client of it
-  /usr/bin/python3 -c "from kazoo.client import KazooClient as K; k = K('$zookeeper'); k.start(); print(k.get('/greeting'))"
-  kcat -L -b $brokers                # brokers, topics, leaders
-  kcat -C -b $brokers -t greetings   # every greeting, and those to come
-  kcat -b $brokers -G readers greetings      # the same as a group, which goes on where it left off
+  synod consume greetings            # every greeting, and those to come
   scripts/cluster.sh status          # who leads what
   scripts/cluster.sh kill 1          # kill -9 a coordinator; the others go on
   scripts/cluster.sh start 1
   scripts/cluster.sh kill broker-1   # kill -9 a broker; its partitions are led by others within a second
   scripts/cluster.sh start broker-1
   scripts/run.sh stop
-The tour in README.md goes on from here.
+ZooKeeper clients connect to $zookeeper, Kafka clients to $brokers.
+docs/tutorial.md continues from here.
 TEXT
