@@ -1,37 +1,33 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds, runs every test. The last line is `N passed, N failed, N skipped`; any failure, any skip, or no test at
-# all is a failure.
-#   scripts/test.sh            release, address + undefined-behaviour sanitizers, and threads for the tests that have them
+# Installs what is missing, builds, and runs the static checks and every test. It prints the time of each phase. The last line is
+# `N passed, N failed, N skipped`; any failure, any skip, or no test at all is a failure.
+#   scripts/test.sh            what CI runs: every test, in release or under sanitizers or both; of long searches a seeded share
 #   scripts/test.sh --quick    release only, without the tests that have the label `full`
+#   scripts/test.sh --long     every search in full, and every test in release too
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
-trees=(build/release build/asan:asan build/tsan:tsan)
-skip=()
+arguments=(build/release:release build/asan:asan build/tsan:tsan)
 case "${1:-}" in
   "") ;;
-  --quick) trees=(build/release) skip=(--skip-label full) ;;
-  *) sed -n '2,5s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+  --quick) arguments=(--skip-label full build/release) ;;
+  --long) arguments=(--long build/release "${arguments[@]:1}") ;;
+  *) sed -n '2,6s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac
 
-for tree in "${trees[@]}"; do
-  kind=${tree#build/} kind=${kind%%:*}
-  echo "== build $kind ($(date +%H:%M:%S))"
-  # Of the sanitized trees only what their tests need is built.
-  targets=()
-  [[ $kind == release ]] || targets=("${kind}_tests")
-  if ! scripts/build.sh "$kind" "${targets[@]}" >"build-$kind.log" 2>&1; then
-    grep -E 'error|FAILED|warning' "build-$kind.log" | head -50 || true
-    tail -n 30 "build-$kind.log"
-    echo "the $kind build failed; build-$kind.log has all of it"
-    echo "0 passed, 1 failed, 0 skipped"
-    exit 1
-  fi
-  rm -f "build-$kind.log"
-done
+# phase NAME COMMAND...
+phase() {
+  local started=$SECONDS
+  echo "== $1"
+  "${@:2}" || { echo "test.sh: \`${*:2}\` failed"; echo "0 passed, 1 failed, 0 skipped"; exit 1; }
+  echo "ok   $1 ($((SECONDS - started)) s)"
+}
 
-echo "== test ($(date +%H:%M:%S))"
+phase "Debian packages" scripts/packages.sh
+phase "linters" scripts/lint.sh --install
+[[ ${1:-} == --quick ]] || phase "clients from Maven and npm" /usr/bin/python3 -B tests/interop/fetch_clients.py build/release/tests/interop
+
 export ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1 UBSAN_OPTIONS=print_stacktrace=1
 export TSAN_OPTIONS="suppressions=$root/tests/support/tsan.supp:second_deadlock_stack=1"
-exec python3 scripts/run_tests.py "${skip[@]}" "${trees[@]}"
+exec /usr/bin/python3 -B scripts/run_tests.py --build "${arguments[@]}"

@@ -40,7 +40,7 @@ void HintLeader(const cluster::ClusterImage& image, std::string_view listener, c
   const cluster::BrokerInfo* const leader = LiveLeader(image, *info->state);
   const cluster::Endpoint* const endpoint = leader == nullptr ? nullptr : EndpointOf(*leader, listener);
   if (endpoint == nullptr) return;
-  entry->current_leader.emplace();
+  entry->current_leader = typename decltype(entry->current_leader)::value_type();  // clang rejects emplace() here
   entry->current_leader->leader_id = leader->id.value();
   entry->current_leader->leader_epoch = info->state->leader_epoch.value();
   auto& nodes = response->node_endpoints;

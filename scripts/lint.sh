@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# The static checks, as scripts/test.sh runs them: clang-format on all C++; clang-tidy, ruff, shellcheck and mypy on the files that
+# scripts/lint/exempt.txt does not list. The last line is `N passed, N failed`.
+#   scripts/lint.sh [CHECK...]    install what is missing and run these checks (default: all)
+#   scripts/lint.sh --install     only install
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+cd "$root"
+case "${1:-}" in -h | --help) sed -n '2,5s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+
+scripts/packages.sh checks
+# Debian 12 has no ruff.
+tools=build/tools ruff=0.17.8
+if [[ $("$tools/bin/ruff" --version 2>/dev/null) != "ruff $ruff" ]]; then
+  /usr/bin/python3 -m venv "$tools"
+  "$tools/bin/pip" install --quiet --disable-pip-version-check "ruff==$ruff"
+fi
+[[ ${1:-} != --install ]] || exit 0
+
+# clang-tidy needs the generated headers and the compiler's definitions.
+scripts/build.sh release generated_headers >&2
+exec /usr/bin/python3 -B scripts/lint/main.py --build build/release "$@"
