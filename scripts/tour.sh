@@ -1,22 +1,20 @@
 #!/usr/bin/env bash
-# Runs the tour of README.md and compares what it prints with what the README says it prints.
-#   scripts/tour.sh [README]
-# Every fenced block of the section "A tour" whose language is `console` is run in one shell, in order: a line `$ command` is typed, the
+# Runs the tutorial and compares what it prints with what the page says it prints.
+#   scripts/tour.sh [PAGE]    default docs/tutorial.md; of a page with a section "A tour", only that section
+# Every fenced block whose language is `console` is run in one shell, in order: a line `$ command` is typed, the
 # lines up to the next command are what it must print. `...` alone on a line stands for any lines, `<...>` inside one for any text.
 # The ensemble is one of its own, started and ended here; nothing else on the machine is touched.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 export SYNOD_TOUR_ROOT=$root
-exec python3 - "${1:-$root/README.md}" <<'PYTHON'
+exec python3 - "${1:-$root/docs/tutorial.md}" <<'PYTHON'
 import os, re, shutil, subprocess, sys, tempfile
 
 root = os.environ["SYNOD_TOUR_ROOT"]
 text = open(sys.argv[1], encoding="utf-8").read()
 tour = re.search(r"^## A tour.*?(?=^## |\Z)", text, re.M | re.S)
-if not tour:
-    sys.exit("tour.sh: no section 'A tour'")
 steps = []  # [command, expected lines]
-for block in re.findall(r"^```console\n(.*?)^```", tour.group(0), re.M | re.S):
+for block in re.findall(r"^```console\n(.*?)^```", tour.group(0) if tour else text, re.M | re.S):
     for line in block.splitlines():
         if line.startswith("$ "):
             steps.append([line[2:], []])
@@ -57,7 +55,7 @@ try:
     shell = subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=root,
                              env=environment)
     for command, expected in steps:
-        # The README speaks of the default cluster; the tour has one of its own.
+        # The page speaks of the default cluster; the tour has one of its own.
         typed = command.replace("$PWD/build/release/bin", binaries)
         typed = re.sub(r"SYNOD_SERVERS=\S+", "SYNOD_SERVERS=" + servers, typed)
         typed = re.sub(r"scripts/cluster\.sh (\w+)", rf"scripts/cluster.sh \1 --data {data}", typed)

@@ -1,4 +1,4 @@
-// The tour of README.md, and the scripts it names, work as printed.
+// The tour of docs/tutorial.md, and the scripts it names, work as printed.
 #include <gtest/gtest.h>
 
 #include <array>
