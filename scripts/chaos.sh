@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A campaign against real servers: all workloads at once while servers are killed, paused, cut off, restarted, wiped and damaged; then
-# the histories are checked. Prints a report, whose last line is `N passed, N failed`.
+# the histories are checked. Prints a report, whose last line is `N passed, N failed, N skipped`.
 #   scripts/chaos.sh [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--faults all|KIND,...] [--sanitized]
 #                   [--directory DIR]
 # --brokers: three brokers on the ensemble, with messages through them and faults of their own.

@@ -62,7 +62,7 @@ while (($# > 0)); do
 done
 if [[ -n $data ]]; then
   data=$(realpath -m "$data")
-elif [[ $command != -h && $command != --help ]]; then
+elif [[ $command != -h && $command != --help && $command != --version ]]; then
   fail "HOME is not set, so there is no default directory; name one with --data DIR"
 fi
 
@@ -365,6 +365,9 @@ case "$command" in
     # shellcheck disable=SC2046
     end_members $(all_servers)
     echo "down; the data stays in $data" ;;
+  --version)
+    version=$("$bin/synod" --version)
+    echo "${self##*/} ${version#synod }" ;;
   *)
     print_help
     [[ $command == -h || $command == --help ]] || exit 2 ;;

@@ -3,6 +3,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
+command -v clang-format-14 >/dev/null || scripts/packages.sh checks
 mapfile -t files < <(git ls-files --cached --others --exclude-standard -- '*.cc' '*.h')
 ((${#files[@]} > 0)) || exit 0
 case "${1:-}" in

@@ -17,8 +17,7 @@ jobs=2
 deep=" connection peer_message snapshot commands coordinator_log kafka_request kafka_response record_batch partition_log grpc_session "
 build=build/fuzz
 
-scripts/packages.sh
-export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=time_macros CCACHE_IGNOREOPTIONS=-Wno-subobject-linkage
+scripts/packages.sh build tests
 mkdir -p "$build"
 if ! {
   [[ -f $build/build.ninja ]] || cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=clang++-14 -DSYNOD_FUZZ=ON

@@ -71,3 +71,4 @@ echo "packages.sh: installing ${missing[*]}" >&2
 export DEBIAN_FRONTEND=noninteractive
 "${sudo[@]}" apt-get -q update >&2
 "${sudo[@]}" apt-get -q install -y --no-install-recommends "${missing[@]}" >&2
+echo "packages.sh: installed in $SECONDS s" >&2

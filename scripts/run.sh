@@ -15,6 +15,7 @@ case "${1:-start}" in
 esac
 
 scripts/build.sh release synod-coordinator synod-broker synod
+echo "run.sh: installed and built in $SECONDS s"
 scripts/cluster.sh up --brokers 3 --data "$data"
 servers=$(scripts/cluster.sh servers --data "$data")
 zookeeper=$(scripts/cluster.sh zookeeper --data "$data")

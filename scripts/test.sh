@@ -16,6 +16,10 @@ case "${1:-}" in
   *) sed -n '2,6s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac
 
+if ((EUID != 0)) && [[ ${1:-} != --quick ]]; then
+  echo "test.sh: the test that installs the packages needs root. It will be skipped, which fails this run; use sudo, or --quick." >&2
+fi
+
 # phase NAME COMMAND...
 phase() {
   local started=$SECONDS

@@ -24,6 +24,7 @@ done
 [[ -f $root/tests/compatibility/releases/$release/proto.desc ]] ||
   fail "--from $release is not a recorded release; name a directory of tests/compatibility/releases"
 
+"$root/scripts/packages.sh" build tests
 if [[ -z $old ]]; then
   checkout=$root/build/upgrade/$release
   if [[ ! -d $checkout ]]; then
@@ -41,6 +42,4 @@ if [[ -z $new ]]; then
   "$root/scripts/build.sh" release "${programs[@]}"
   new=$root/build/release/bin
 fi
-/usr/bin/python3 -c 'import google.protobuf, grpc, kafka, kazoo' ||
-  fail "Python clients are missing; run apt-get install python3-protobuf python3-grpcio python3-kafka python3-kazoo"
 exec /usr/bin/python3 "$root/tests/compatibility/rolling_upgrade.py" --release "$release" --old "$old" --new "$new" "${options[@]}"

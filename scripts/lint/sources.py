@@ -19,6 +19,8 @@ class Sources:
 
 def find(root: Path) -> Sources:
     """Files that are not committed yet count too."""
+    if not (root / ".git").exists():
+        raise SystemExit(f"{root} is not a git checkout; the static checks need one to tell sources from other files")
     listing = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=root, stdout=subprocess.PIPE,
                              text=True, check=True).stdout
     paths = sorted({path for path in listing.split("\0") if (root / path).is_file()})

@@ -53,9 +53,11 @@ def run_command(command: list[str], directory: str, environment: dict[str, str],
     log.parent.mkdir(parents=True, exist_ok=True)
     if background:
         command = [str(ROOT / "tests/support/low_priority.sh"), *command]
+    variables = {**os.environ, **environment}
+    variables.pop("SYNOD_SUPERVISED", None)  # each command needs a supervisor of its own, even if the runner has one
     with log.open("wb") as output:
-        process = subprocess.Popen([*SUPERVISE, *command], cwd=directory, env={**os.environ, **environment}, stdin=subprocess.DEVNULL,
-                                   stdout=output, stderr=subprocess.STDOUT)
+        process = subprocess.Popen([*SUPERVISE, *command], cwd=directory, env=variables, stdin=subprocess.DEVNULL, stdout=output,
+                                   stderr=subprocess.STDOUT)
     expired = threading.Event()
 
     def expire() -> None:

@@ -110,7 +110,7 @@ class Schedule:
         print(f"== phases (minutes; they overlap)\n{'start':>7} {'length':>7}")
         for name, (start, end) in sorted(self._phases.items(), key=lambda phase: phase[1]):
             print(f"{(start - self._started) / 60:7.1f} {(end - start) / 60:7.1f}  {name}")
-        print(f"{'':7} {(time.monotonic() - self._started) / 60:7.1f}  in all")
+        print(f"{'':7} {(time.monotonic() - self._started) / 60:7.1f}  all of these")
         for name, reason in self._total.skipped:
             print(f"skipped: {name}: {reason}")
         for name in dict(self._total.failed):

@@ -5,5 +5,5 @@ if(SYNOD_SANITIZER)
 endif()
 
 synod_script_test(packaging_install COMMAND install_test.py SERVERS LABELS full)
-synod_script_test(packaging_debian COMMAND debian_test.py LABELS full TIMEOUT 900 COST 60)
-synod_script_test(packaging_fetch_content COMMAND fetch_content_test.py LABELS full TIMEOUT 900 COST 80)
+synod_script_test(packaging_debian COMMAND debian_test.py SERVERS LABELS full TIMEOUT 900 COST 60)
+synod_script_test(packaging_fetch_content COMMAND fetch_content_test.py SERVERS LABELS full TIMEOUT 900 COST 80)

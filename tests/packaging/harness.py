@@ -17,8 +17,9 @@ PROGRAMS = ("synod", "synod-coordinator", "synod-broker")
 COMMANDS = (*PROGRAMS, "synod-cluster")
 GIT = ("git", "-c", "user.name=test", "-c", "user.email=test@test.invalid", "-c", "commit.gpgsign=false")
 
-sys.path.insert(0, str(ROOT / "tests/interop/support"))
+sys.path[:0] = [str(ROOT / "tests/interop/support"), str(ROOT / "tests/support")]
 import report  # noqa: E402
+from supervise import ensure_supervised  # noqa: E402
 
 check, equal, eventually = report.check, report.equal, report.eventually
 
@@ -34,6 +35,7 @@ class Suite:
     """Runs tests, and counts those that cannot run as skipped."""
 
     def __init__(self):
+        ensure_supervised()
         self.report = report.Report()
 
     def run(self, test, *arguments, needs=(), unless=""):

@@ -1,5 +1,6 @@
 """Makes the system directories of this process disposable. Run as a script, it tries that and exits."""
 import os
+import shutil
 import sys
 from pathlib import Path
 
@@ -15,8 +16,6 @@ def enter(work):
     check(os.getpid() == 1, "this must be the first process of new PID and mount namespaces; run debian_test.py")
     for path in WRITTEN:
         check(Path(path).resolve().parts[1] in OVERLAID, f"{path} leads to a directory that the overlays would not cover")
-    for path in ("/etc/synod", "/var/lib/synod", "/var/log/synod"):
-        check(not os.path.lexists(path), f"{path} exists, but the test needs a machine on which Synod is not installed")
     layers = work / "layers"
     layers.mkdir(exist_ok=True)
     run("mount", "--no-mtab", "--make-rprivate", "/")
@@ -28,6 +27,19 @@ def enter(work):
         options = f"lowerdir=/{name},upperdir={layers}/{name}/upper,workdir={layers}/{name}/work"
         run("mount", "--no-mtab", "-t", "overlay", "-o", options, "overlay", f"/{name}")
     run("ip", "link", "set", "lo", "up")
+    hide_installed_synod()
+
+
+def hide_installed_synod():
+    """In the overlays only. Links are removed first and never followed, because they may lead out of the overlays."""
+    for path in map(Path, ("/etc/synod", "/var/lib/synod", "/var/log/synod")):
+        if path.is_symlink():
+            path.unlink()
+        elif path.exists():
+            shutil.rmtree(path)
+    run("dpkg", "--no-triggers", "--force-unsafe-io", "--force-depends", "--purge", "synod", "libsynod-dev")
+    if run("getent", "passwd", "synod", code=None):
+        run("userdel", "synod")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@
 
 There are three processes. This one only waits. Its child, the supervisor, has a session of its own and adopts all orphans of the
 command, including servers that detached themselves. The supervisor kills its descendants when the command exits or when this process
-dies, even of SIGKILL. The exit status is the command's.
+dies, even of SIGKILL. The exit status is the command's. A command that already has a supervisor gets no second one.
 """
 import contextlib
 import ctypes
@@ -15,13 +15,14 @@ import sys
 
 MARK = "SYNOD_SUPERVISED"
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+IGNORED_BY_PYTHON = (signal.SIGPIPE, signal.SIGXFSZ)  # which the command would inherit
 WATCHED = {signal.SIGCHLD, signal.SIGTERM, signal.SIGINT, signal.SIGHUP}
 
 
 def ensure_supervised():
     """For a Python test that is started by hand: starts it again under a supervisor, unless it has one."""
     if MARK not in os.environ:
-        os.execv(sys.executable, [sys.executable, os.path.abspath(__file__), sys.executable, *sys.argv])
+        os.execv(sys.executable, [sys.executable, os.path.abspath(__file__), *sys.orig_argv])
 
 
 def prctl(option, value):
@@ -70,8 +71,7 @@ def supervise(command, parent):
     if os.getppid() != parent:
         return -signal.SIGTERM
     try:
-        # Python ignores the last two signals, which the command would inherit.
-        pid = os.posix_spawnp(command[0], command, {**os.environ, MARK: "1"}, setsigmask=(), setsigdef=(signal.SIGPIPE, signal.SIGXFSZ))
+        pid = os.posix_spawnp(command[0], command, {**os.environ, MARK: "1"}, setsigmask=(), setsigdef=IGNORED_BY_PYTHON)
     except OSError as error:
         print(f"supervise.py: cannot start {command[0]}: {error.strerror}", file=sys.stderr, flush=True)
         return 127
@@ -84,6 +84,10 @@ def supervise(command, parent):
 def main():
     if len(sys.argv) < 2:
         sys.exit(__doc__)
+    if MARK in os.environ:
+        for number in IGNORED_BY_PYTHON:
+            signal.signal(number, signal.SIG_DFL)
+        os.execvp(sys.argv[1], sys.argv[1:])
     signal.pthread_sigmask(signal.SIG_BLOCK, WATCHED)
     # Whoever started us may be killed as well.
     prctl(PR_SET_PDEATHSIG, signal.SIGTERM)

@@ -222,9 +222,11 @@ def _start_time(pid):
 
 
 class Scratch:
-    """A directory of a test's own: removed in the end, unless something failed."""
+    """A directory of a test's own: removed in the end, unless something failed. Make it first: a test that has no supervisor is
+    restarted under one here, so that it leaves no server behind if it is killed."""
 
     def __init__(self, name, given=None):
+        ensure_supervised()
         self.path = os.path.abspath(given) if given else tempfile.mkdtemp(prefix=f"synod-{name}-")
         os.makedirs(self.path, exist_ok=True)
 
@@ -237,9 +239,7 @@ class Scratch:
 
 def arguments(description, base_port):
     """The options that all tests with ZooKeeper's clients have. `base_port` + 5,900 and all between must lie below 32,768: from there on
-    the kernel draws ports for clients, and a server may find one of its own taken. Restarts the test under a supervisor, so
-    that it leaves no server behind if it is killed."""
-    ensure_supervised()
+    the kernel draws ports for clients, and a server may find one of its own taken."""
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--against", choices=["synod", "zookeeper"], default="synod", help="whose servers; zookeeper tests the test")
     parser.add_argument("--base-port", type=int, default=base_port)
