@@ -25,7 +25,7 @@ brokers=$(scripts/cluster.sh bootstrap --data "$data")
 echo
 message="hello from $(date +%T)"
 synod=(timeout 30 build/release/bin/synod --servers "$servers" --brokers "$brokers")
-"${synod[@]}" topic list | grep -w greetings >/dev/null || "${synod[@]}" topic create greetings
+"${synod[@]}" topic list 2>/dev/null | grep -w greetings >/dev/null || "${synod[@]}" topic create greetings
 echo "\$ synod produce greetings '$message'"
 "${synod[@]}" produce greetings "$message"
 echo "\$ synod consume greetings --from=-1 --until-end"
