@@ -107,11 +107,12 @@ int Serve(const ServerConfig& config, Announced announced) {
   absl::StatusOr<std::unique_ptr<Server>> server = Server::Start(config, std::move(hooks));
   if (server.ok()) {
     started = server->get();
-    if (announced == Announced::kListening) Announce(*started);
     {
       std::lock_guard lock(running->mutex);
       running->server = server->get();
     }
+    // Only now: whoever reads the line may send SIGTERM at once, and expects an orderly exit.
+    if (announced == Announced::kListening) Announce(*started);
     // Without waiting for a quorum: the first server of an ensemble must finish starting before its peers start.
     synod::process::NotifyReady("waiting for a quorum");
     (*server)->Run();
