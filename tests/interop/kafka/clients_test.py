@@ -2,15 +2,16 @@
 """Kafka's clients against three brokers: what each writes all read, groups that one client leaves and the next goes on with, administration,
 and refusals that each client understands.
 
-    clients_test.py [--only NAME] [--build DIR] PROGRAM
+    clients_test.py [--only NAME] [--build DIR] [--go] PROGRAM
 
 PROGRAM is kafka_driver. DIR takes what comes from Maven Central and the npm registry; where they cannot be reached those clients are
-skipped and the others are tested.
+skipped and the others are tested. --go adds sarama and franz-go, which take minutes to compile.
 """
 import concurrent.futures
 import os
 import struct
 import sys
+import time
 import traceback
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
@@ -73,6 +74,7 @@ def ways_of(writer):
 def written_records_are_read_by_all(cluster, clients, writer):
     ways, topic = ways_of(writer), f"written-by-{writer.name}"
     clients["librdkafka"].ask("create_topic", topic=topic, partitions=len(ways), replicas=3, config={})
+    started_ms = int(time.time() * 1000)
     for partition, (what, codec, acks, idempotent) in enumerate(ways):
         first = writer.ask("produce", topic=topic, partition=partition, codec=codec, acks=acks, idempotent=idempotent,
                            records=records_of(writer.name, what))
@@ -87,6 +89,7 @@ def written_records_are_read_by_all(cluster, clients, writer):
     together(read, clients.values())
     for partition, (what, codec, _, _) in enumerate(ways):
         equal(codec_on_disk(cluster, topic, partition), codec, f"codec of {what} in the log")
+    equal(clients["kcat"].offsets_at(topic, len(ways), started_ms), [0] * len(ways), "offsets found by the time of the first write")
 
 
 def group_goes_on_from_client_to_client(clients):
@@ -176,6 +179,7 @@ def run(report, cluster, clients):
 def main():
     parser = arguments(__doc__.splitlines()[0], 22100)
     parser.add_argument("--build", help="what comes from registries goes here (default: into the data directory)")
+    parser.add_argument("--go", action="store_true", help="also test the clients written in Go")
     parser.add_argument("program")
     given = parser.parse_args()
     report, scratch, clients = Report(given.only), Scratch("kafka-clients", given.data), []
@@ -184,6 +188,8 @@ def main():
         cluster.up()
         build = os.path.abspath(given.build or os.path.join(scratch.path, "build"))
         clients = drivers.start_all(given.program, cluster.bootstrap(), build, report.skip)
+        if given.go:
+            clients += drivers.start_go(cluster.bootstrap(), build, report.skip)
         run(report, cluster, {client.name: client for client in clients})
     except Exception:  # pylint: disable=broad-except
         report.add("the cluster", traceback.format_exc())

@@ -20,12 +20,14 @@ import os
 import subprocess
 
 from ensemble import EnsembleError
-from registries import java_class_path, node_modules
+from registries import go_program, java_class_path, node_modules
 from report import Unavailable
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 JAVA_VERSIONS = ["3.9.1", "4.4.0"]
+# Name: (package of go/, versions that replace those of its go.mod). sarama before 1.45.1 leaves a batch's max_timestamp at -1.
+GO_CLIENTS = {"sarama-1.45.0": ("sarama", ["github.com/IBM/sarama@v1.45.0"]), "sarama": ("sarama", []), "franz-go": ("franz", [])}
 PATIENCE = 60
 
 
@@ -95,6 +97,12 @@ class Kcat:
     def read_as_group(self, topic, group, count):
         return self.records(["-X", "auto.offset.reset=earliest", "-c", str(count), "-G", group, topic])
 
+    def offsets_at(self, topic, partitions, timestamp_ms):
+        """For each partition, the first offset whose timestamp is not earlier; -1 if there is none."""
+        lines = self.run(["-Q", *(f"-t{topic}:{partition}:{timestamp_ms}" for partition in range(partitions))]).splitlines()
+        found = {int(line.split()[1].strip("[]")): int(line.split()[-1]) for line in lines}
+        return [found[partition] for partition in range(partitions)]
+
     def records(self, words):
         found = [json.loads(line) for line in self.run(["-J", "-q", *words]).splitlines()]
         return [{"partition": r["partition"], "offset": r["offset"], "key": r["key"], "value": r["payload"],
@@ -135,4 +143,15 @@ def start_all(program, brokers, build, skip):
             drivers.append(Driver(f"java-{version}", [*java(version, build), brokers]))
         except Unavailable as reason:
             skip(f"java-{version}", reason)
+    return drivers
+
+
+def start_go(brokers, build, skip):
+    """The clients written in Go, with the arguments of start_all."""
+    drivers = []
+    for name, (package, requirements) in GO_CLIENTS.items():
+        try:
+            drivers.append(Driver(name, [go_program(os.path.join(HERE, "go"), package, os.path.join(build, name), *requirements), brokers]))
+        except Unavailable as reason:
+            skip(name, reason)
     return drivers

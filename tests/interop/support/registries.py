@@ -1,6 +1,7 @@
-"""Clients that no Debian package has: from Maven Central and the npm registry, into a build directory. Each function raises
+"""Clients that no Debian package has: from Maven Central, the npm registry and the Go module proxy, into a build directory. Each function raises
 Unavailable if its tool is missing or its registry cannot be reached, and EnsembleError for any other failure."""
 import hashlib
+import json
 import os
 import re
 import shutil
@@ -16,17 +17,17 @@ UNREACHABLE = re.compile(r"Could not transfer artifact|Unknown host|UnknownHostE
 PATIENCE = 600
 
 
-def run(words, registry):
+def run(words, registry, directory=None):
     if not shutil.which(words[0]):
         raise Unavailable(f"{words[0]} is not installed; scripts/packages.sh installs it")
     try:
         done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE,
-                              check=False)
+                              check=False, cwd=directory)
         code, said = done.returncode, done.stdout
     except subprocess.TimeoutExpired:
         code, said = 1, f"Connection timed out: no answer in {PATIENCE} s"
     if code == 0:
-        return
+        return said
     if UNREACHABLE.search(said) and "COMPILATION ERROR" not in said:
         raise Unavailable(f"{registry} cannot be reached from here ({UNREACHABLE.search(said)[0]})")
     raise EnsembleError(f"{words[0]} failed:\n{said}")
@@ -85,3 +86,34 @@ def node_modules(project, build):
         run(["npm", "install", "--prefix", build, "--ignore-scripts", "--no-audit", "--no-fund", "--no-package-lock"], "the npm registry")
         keep(build, state)
     return modules
+
+
+def go_command(version):
+    """A `go` of at least this version. If the installed one is older, as Debian's is, it downloads that version as a module."""
+    if not shutil.which("go"):
+        raise Unavailable("go is not installed; install Debian's golang-go")
+    installed, system, machine = run(["go", "env", "GOVERSION", "GOOS", "GOARCH"], "the Go module proxy", "/").split()
+    if [int(n) for n in re.findall(r"\d+", installed)] >= [int(n) for n in version.split(".")]:
+        return "go"
+    said = run(["go", "mod", "download", "-json", f"golang.org/toolchain@v0.0.1-go{version}.{system}-{machine}"], "the Go module proxy", "/")
+    root = json.loads(said[said.index("{"):])["Dir"]
+    # A module has no executable files.
+    run(["chmod", "-R", "a+x", os.path.join(root, "bin"), os.path.join(root, "pkg", "tool")], "the Go module proxy")
+    return os.path.join(root, "bin", "go")
+
+
+def go_program(project, package, build, *requirements):
+    """Builds one package of the Go module in the directory `project` and returns the program's path. `requirements`, each MODULE@VERSION,
+    replace the versions of its go.mod."""
+    program, state = os.path.join(build, package), digest(project, requirements)
+    if not built(build, state):
+        source = os.path.join(build, "source")
+        shutil.rmtree(source, ignore_errors=True)
+        shutil.copytree(project, source)
+        with open(os.path.join(project, "go.mod"), encoding="utf-8") as file:
+            go = go_command(re.search(r"^go (\S+)", file.read(), re.M)[1])
+        for requirement in requirements:
+            run([go, "mod", "edit", f"-require={requirement}"], "the Go module proxy", source)
+        run([go, "build", "-mod=mod", "-buildvcs=false", "-o", program, f"./{package}"], "the Go module proxy", source)
+        keep(build, state)
+    return program
