@@ -2,21 +2,34 @@
 
 #include <spdlog/async.h>
 #include <spdlog/details/file_helper.h>
+#include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <cstdio>
+#include <ctime>
 #include <memory>
 #include <mutex>
 #include <string>
 #include <utility>
 
 #include "coordinator/base/log_reopen.h"
+#include "coordinator/base/printable.h"
 
 namespace synod {
 namespace {
 
 constexpr char kTime[] = "%Y-%m-%dT%H:%M:%S.%e";
+
+// Replaces spdlog's %v, so that one event is one line whatever a client put into it.
+class EscapedMessage final : public spdlog::custom_flag_formatter {
+ public:
+  void format(const spdlog::details::log_msg& message, const std::tm& /*time*/, spdlog::memory_buf_t& line) override {
+    const std::string text = Printable({message.payload.data(), message.payload.size()});
+    line.append(text.data(), text.data() + text.size());
+  }
+  std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<EscapedMessage>(); }
+};
 
 // Appends to a file, and can open it again under the same name. Thread-safe.
 class ReopenableFileSink final : public spdlog::sinks::base_sink<std::mutex> {
@@ -103,7 +116,11 @@ void ReopenLogFile() {
   if (const std::shared_ptr<ReopenableFileSink> sink = current.sink.lock()) sink->Reopen();
 }
 
-void SetLogPrefix(const std::string& prefix) { spdlog::set_pattern(fmt::format("{} {} %l %v", kTime, prefix)); }
+void SetLogPrefix(const std::string& prefix) {
+  auto formatter = std::make_unique<spdlog::pattern_formatter>();
+  formatter->add_flag<EscapedMessage>('v').set_pattern(fmt::format("{} {} %l %v", kTime, prefix));
+  spdlog::set_formatter(std::move(formatter));
+}
 
 void internal::WriteLogLine(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args arguments) {
   spdlog::logger* const logger = spdlog::default_logger_raw();

@@ -2,6 +2,7 @@
 #include "coordinator/base/log.h"
 
 #include <fcntl.h>
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
@@ -26,6 +27,20 @@ namespace {
 TEST(LogDeathTest, AFullPipeHoldsUpNobody) {  // R58 (etcd#22214)
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(LogIntoAFullPipe(), testing::ExitedWithCode(0), "");
+}
+
+[[noreturn]] void LogAClientsText() {
+  InitLogging("info", "");
+  SetLogPrefix("2L t7");
+  SLOG_WARN("group {} joined", "a\nb\x1b[2J\xff");
+  spdlog::shutdown();
+  _exit(0);
+}
+
+TEST(LogDeathTest, OneEventIsOneLine) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(LogAClientsText(), testing::ExitedWithCode(0),
+              testing::HasSubstr(" 2L t7 warning group a\\nb\\x1b[2J\\xff joined\n"));
 }
 
 }  // namespace
