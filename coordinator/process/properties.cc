@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/text_file.h"
 
 namespace synod::process {
 namespace {
@@ -43,6 +44,8 @@ class LineReader {
   // The next line of the file without leading blanks.
   std::string_view Part() {
     ++number_;
+    // Where files were concatenated.
+    if (text_.substr(at_).starts_with(kUtf8ByteOrderMark)) at_ += kUtf8ByteOrderMark.size();
     while (at_ < text_.size() && IsBlank(text_[at_])) ++at_;
     const size_t begin = at_;
     while (at_ < text_.size() && !IsEnd(text_[at_])) ++at_;
@@ -145,6 +148,7 @@ absl::StatusOr<std::string> Unescaped(int line, std::string_view text) {
 }  // namespace
 
 absl::StatusOr<std::vector<Property>> ParseProperties(std::string_view text) {
+  SYNOD_ASSIGN_OR_RETURN(text, SkipByteOrderMark(text));
   std::vector<Property> properties;
   LineReader reader(text);
   while (std::optional<LogicalLine> line = reader.Next()) {

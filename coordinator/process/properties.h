@@ -4,7 +4,7 @@
 // skipped. A line that ends with an odd number of backslashes goes on in the next one, whose leading blanks do not
 // count. The key ends at the first = or : or blank that is not escaped; one = or :, and blanks around it, part it from
 // the value. In both, \t \n \r \f are control characters, \uXXXX a UTF-16 unit, and any other escaped character stands
-// for itself.
+// for itself. A UTF-8 byte-order mark at the start of a line is skipped.
 #pragma once
 
 #include <string>
@@ -24,7 +24,7 @@ struct Property {
 };
 
 // In the order of the text, keys that stand several times included. InvalidArgument with the line: \u without four
-// hexadecimal digits.
+// hexadecimal digits. InvalidArgument: the text is UTF-16 or UTF-32.
 absl::StatusOr<std::vector<Property>> ParseProperties(std::string_view text);
 
 // InvalidArgument "line N: KEY=VALUE: why".

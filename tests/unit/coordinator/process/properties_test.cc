@@ -85,5 +85,14 @@ TEST(PropertiesTest, BlanksAtTheEndsAreDroppedAsZooKeeperTrimsThem) {
   EXPECT_THAT(Pairs("  a = 1 2  \r\n"), ElementsAre(Pair("a", "1 2")));
 }
 
+TEST(PropertiesTest, AByteOrderMarkIsNoPartOfAKey) {
+  EXPECT_THAT(Pairs("\xef\xbb\xbfx=1\r\n\xef\xbb\xbf# appended\r\ny=2"), ElementsAre(Pair("x", "1"), Pair("y", "2")));
+}
+
+TEST(PropertiesTest, Utf16IsRefusedByName) {
+  EXPECT_EQ(ParseProperties(std::string("\xff\xfex\0=\0y\0", 8)).status().message(),
+            "the text is encoded as UTF-16; save it as UTF-8");
+}
+
 }  // namespace
 }  // namespace synod::process
