@@ -1,5 +1,6 @@
 // acl, auth, whoami.
 #include <memory>
+#include <optional>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
@@ -17,6 +18,7 @@ struct AclOptions {
   std::string acl;
   int32_t version = -1;
   bool recursive = false;
+  bool stat = false;
 };
 
 int GetAcl(Environment& env, const AclOptions& o) {
@@ -25,7 +27,8 @@ int GetAcl(Environment& env, const AclOptions& o) {
   auto found = client->GetAcl(o.path, env.settings.strength);
   if (!found.ok()) return env.Fail(found.error(), o.path);
   if (!env.settings.json) {
-    for (const client::AclEntry& entry : found->acl) env.io.out << AclEntryText(entry) << "\n";
+    for (const client::AclEntry& entry : found->acl) env.io.out << env.Shown(AclEntryText(entry)) << "\n";
+    if (o.stat) env.io.out << StatText(found->stat);
     env.io.out.flush();
     return kExitOk;
   }
@@ -44,10 +47,11 @@ int PrintSet(Environment& env, const AclOptions& o, uint64_t nodes, const client
     if (written != nullptr) object.Number("zxid", written->zxid).Stat("stat", written->stat);
     env.io.out << object.Take() << std::endl;
   } else if (written != nullptr) {
-    env.io.out << "Set the ACL of " << o.path << ", version " << written->stat.aversion << std::endl;
+    env.io.out << "Set the ACL of " << env.Shown(o.path) << ", version " << written->stat.aversion << "\n"
+               << (o.stat ? StatText(written->stat) : "") << std::flush;
   } else {
-    env.io.out << "Set the ACL of " << o.path << " and all below it, " << nodes << (nodes == 1 ? " node" : " nodes")
-               << std::endl;
+    env.io.out << "Set the ACL of " << env.Shown(o.path) << " and all below it, " << nodes
+               << (nodes == 1 ? " node" : " nodes") << std::endl;
   }
   return kExitOk;
 }
@@ -64,7 +68,12 @@ int SetAclRecursively(Environment& env, client::BlockingClient& client, const Ac
   if (!walked.ok()) return env.Fail(walked, o.path);
   Progress progress(env.ProgressStream(), "acl set " + o.path, paths.size());
   uint64_t nodes = 0;
+  std::optional<client::Written> root;
   for (const std::string& path : paths) {
+    if (env.interrupted()) {
+      progress.Wipe();
+      return env.Interrupted(absl::StrCat("the ACL of ", nodes, " of ", paths.size(), " nodes was set"));
+    }
     auto written = client.SetAcl(path, acl, path == o.path ? o.version : -1);
     if (!written.ok() && (written.error().code != client::ErrorCode::kNoNode || path == o.path)) {
       progress.Wipe();
@@ -73,10 +82,13 @@ int SetAclRecursively(Environment& env, client::BlockingClient& client, const Ac
       return code;
     }
     if (written.ok()) ++nodes;
+    if (path == o.path) root = *written;
     progress.Advance(1);
   }
   progress.Wipe();
-  return PrintSet(env, o, nodes, nullptr);
+  const int code = PrintSet(env, o, nodes, nullptr);
+  if (o.stat && root.has_value() && !env.settings.json) env.io.out << StatText(root->stat) << std::flush;
+  return code;
 }
 
 int SetAcl(Environment& env, const AclOptions& o) {
@@ -91,7 +103,8 @@ int SetAcl(Environment& env, const AclOptions& o) {
 }
 
 int Authenticate(Environment& env, const std::string& scheme, const std::string& text) {
-  if (!env.shell) return env.UsageError("auth is for the shell; with one command: synod --auth SCHEME:CREDENTIAL ...");
+  if (!env.shell)
+    return env.UsageError("auth and addauth are for the shell; with one command: synod --auth SCHEME:CREDENTIAL ...");
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
   auto done = client->Authenticate({scheme, text});
@@ -116,7 +129,7 @@ int WhoAmI(Environment& env) {
     if (env.settings.json) {
       env.io.out << JsonObject().Text("scheme", identity.scheme).Text("id", identity.id).Take() << "\n";
     } else {
-      env.io.out << identity.scheme << ":" << identity.id << "\n";
+      env.io.out << env.Shown(identity.scheme + ":" + identity.id) << "\n";
     }
   }
   if (who->identities.empty() && !env.settings.json) env.io.out << "nobody in particular: world:anyone\n";
@@ -141,6 +154,7 @@ void AddAcl(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<AclOptions>();
   CLI::App* get = verb->add_subcommand("get", "Print a node's ACL");
   get->add_option("PATH", o->path, "The node")->required();
+  get->add_flag("-s,--stat", o->stat, "Print the node's Stat too");
   get->footer(kAclFooter);
   get->callback([o, &env, &run] { run = [o, &env] { return GetAcl(env, *o); }; });
   CLI::App* set = verb->add_subcommand("set", "Replace a node's ACL");
@@ -148,6 +162,7 @@ void AddAcl(CLI::App& app, Environment& env, Run& run) {
   set->add_option("ACL", o->acl, "Entries SCHEME:ID:PERMS, separated by commas")->required();
   set->add_option("-v,--version", o->version, "Only if this is the present version of its ACL");
   set->add_flag("-R,--recursive", o->recursive, "And of everything below it, one by one (not atomic)");
+  set->add_flag("-s,--stat", o->stat, "Print the node's Stat too");
   set->footer(kAclFooter);
   set->callback([o, &env, &run] { run = [o, &env] { return SetAcl(env, *o); }; });
 }

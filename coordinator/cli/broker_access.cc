@@ -98,7 +98,7 @@ int FailBrokers(Environment& env, const absl::Status& status, const std::string&
 int FailChange(Environment& env, const absl::Status& status, const std::string& topic) {
   if (!absl::IsDeadlineExceeded(status)) return FailBrokers(env, status, topic);
   (void)env.Fail(absl::DeadlineExceededError(
-      absl::StrCat(status.message(), "\nIt may have been done: look before you repeat it.")));
+      absl::StrCat(status.message(), ". It may have been done: look before you repeat it.")));
   return kExitUnknown;
 }
 

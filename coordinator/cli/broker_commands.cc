@@ -31,8 +31,8 @@ int ListBrokers(Environment& env) {
                     absl::StrCat(load.follows), absl::StrCat(load.not_in_sync)});
   }
   if (!env.settings.json) {
-    env.io.out << AlignedTable(rows) << "Cluster " << cluster->id << ". " << HealthText(CountReplicas(cluster->topics))
-               << "\n";
+    env.io.out << AlignedTable(rows) << "Cluster " << env.Shown(cluster->id) << ". "
+               << HealthText(CountReplicas(cluster->topics)) << "\n";
   }
   env.io.out.flush();
   return kExitOk;

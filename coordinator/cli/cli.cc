@@ -5,12 +5,16 @@
 #include <algorithm>
 #include <ostream>
 
+#include "coordinator/cli/arguments.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/shell.h"
 
 namespace synod::cli {
 namespace {
+
+// librdkafka counts milliseconds in 32 bits.
+constexpr int kMaxTimeoutDays = 21;
 
 constexpr char kFooter[] =
     "Without a verb: a shell with history and completion; from a pipe or file, commands line by line.\n\n"
@@ -22,31 +26,34 @@ constexpr char kFooter[] =
     "its first "
     "command that failed."
     "\n\n"
+    "Put -- before arguments that start with a dash. A TIME is seconds, or has units: 500ms, 90s, 1h30m, 7d, 2w.\n\n"
     "Environment: SYNOD_SERVERS, as --servers; SYNOD_BROKERS, as --brokers; SYNOD_AUTH, as --auth (others on the "
     "machine "
     "can read arguments).\n\n"
     "Examples:\n  synod create /app \"hello\"\n  synod get /app\n  synod ensemble status\n  synod topic list\n  synod "
     "create --help";
 
-std::string CheckTime(const std::string& text, absl::Duration* out) {
+std::string CheckTime(const std::string& text, int max_days, absl::Duration* out) {
   const auto time = ParseTime(text);
-  if (!time.has_value()) return "not a time: " + text;
-  if (*time >= absl::Hours(24)) return "not a time between 0 and a day: " + text;
+  if (!time.has_value()) return NotATime(text);
+  if (*time > absl::Hours(24) * max_days)
+    return text + " is longer than the limit of " + std::to_string(max_days) + "d";
   *out = *time;
   return "";
 }
 
 void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
-  const auto time = [](absl::Duration* out) {
-    return CLI::Validator([out](std::string& text) { return CheckTime(text, out); }, "TIME");
+  const auto time = [](absl::Duration* out, int max_days) {
+    return CLI::Validator([out, max_days](std::string& text) { return CheckTime(text, max_days, out); }, "TIME");
   };
   static std::string ignored;
   app.add_option(
       "--servers", settings.servers,
       "host:port,host:port with an optional /chroot, as ZooKeeper's clients write it (clientPort or grpcPort)");
-  app.add_option("--timeout", ignored, "How long to wait for an answer (default 10s)")->check(time(&settings.timeout));
+  app.add_option("--timeout", ignored, "How long to wait for an answer (default 10s)")
+      ->check(time(&settings.timeout, kMaxTimeoutDays));
   app.add_option("--session-timeout", ignored, "Of the session that writes use (default 10s)")
-      ->check(time(&settings.session_timeout));
+      ->check(time(&settings.session_timeout, 1));
   app.add_option("--strength", settings.strength,
                  "Of reads: session (the shell's default), linearizable (a single command's), or local (answers "
                  "without a quorum)")
@@ -68,40 +75,22 @@ void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
       ->envname("SYNOD_AUTH");
 }
 
-// What is wrong with a command line, in the words of one who types it.
-std::string Explain(const CLI::ParseError& error, const std::vector<std::string>& arguments) {
-  const auto verbs = VerbNames();
-  const bool verb = !arguments.empty() && std::find(verbs.begin(), verbs.end(), arguments[0]) != verbs.end();
-  if (!arguments.empty() && !verb && arguments[0][0] != '-')
-    return "no such command: " + arguments[0] + "; see `synod --help`, in the shell `help`";
-  if (error.get_name() == "RequiredError" && std::string(error.what()).find("subcommand") != std::string::npos) {
-    std::string list;
-    for (const std::string& name : SubVerbNames(verb ? arguments[0] : "")) list += (list.empty() ? "" : ", ") + name;
-    return "`synod " + (verb ? arguments[0] : "VERB") + "` needs one of " + list;
-  }
-  return std::string(error.what()) + "; see `synod " + (verb ? arguments[0] + " " : "") + "--help`";
-}
-
 // Parses, with CLI11's exceptions stopped here. Returns -1 to go on, otherwise the exit code.
 int Parse(CLI::App& app, const std::vector<std::string>& words, Environment& env) {
-  std::vector<std::string> arguments(words.rbegin(), words.rend());  // as CLI11 wants them
+  const auto refuse = [&](const std::string& why) {
+    env.settings.json = env.settings.json || std::find(words.begin(), words.end(), "--json") != words.end();
+    return env.UsageError(why);
+  };
+  auto arguments = ProtectArguments(app, words);
+  if (!arguments.ok()) return refuse(std::string(arguments.status().message()));
+  env.command = std::move(arguments->command);
   try {
-    app.parse(arguments);
+    app.parse(arguments->for_parser);
     return -1;
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return app.exit(error, env.io.out, env.io.err);  // --help
-    env.settings.json = env.settings.json || std::find(words.begin(), words.end(), "--json") != words.end();
-    return env.UsageError(Explain(error, words));
+    return refuse(std::string(error.what()) + "; " + HelpHint(arguments->verb));
   }
-}
-
-// Splits off what stands behind "--".
-std::vector<std::string> TakeCommand(std::vector<std::string>* arguments) {
-  auto dashes = std::find(arguments->begin(), arguments->end(), "--");
-  if (dashes == arguments->end()) return {};
-  std::vector<std::string> command(dashes + 1, arguments->end());
-  arguments->erase(dashes, arguments->end());
-  return command;
 }
 
 }  // namespace
@@ -113,13 +102,16 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
                    &AddTopic,  &AddGroup,      &AddBroker, &AddProduce, &AddConsume}) {
     add(app, env, run);
   }
+  AddZkCliVerbs(app, env, run);
 }
 
 std::vector<std::string> VerbNames() {
-  return {"create", "get",        "set",    "delete",  "rm",      "ls",    "tree",     "stat",
-          "exists", "count",      "watch",  "multi",   "txn",     "acl",   "auth",     "whoami",
-          "quota",  "ephemerals", "export", "import",  "lock",    "elect", "ensemble", "bench",
-          "topic",  "group",      "broker", "produce", "consume", "help",  "quit"};
+  return {"create", "get", "set", "delete", "rm", "ls", "tree", "stat", "exists", "count", "watch", "multi", "txn",
+          "acl", "auth", "whoami", "quota", "ephemerals", "export", "import", "lock", "elect", "ensemble", "bench",
+          "topic", "group", "broker", "produce", "consume", "help", "quit",
+          // Of zkCli.sh.
+          "deleteall", "getAcl", "setAcl", "addauth", "getAllChildrenNumber", "getEphemerals", "listquota", "setquota",
+          "config", "delquota", "sync", "addWatch", "removewatches", "close"};
 }
 
 std::vector<std::string> SubVerbNames(const std::string& verb) {
@@ -140,7 +132,6 @@ int RunVerb(Environment& env, std::vector<std::string> words) {
   AddGlobalOptions(app, env.settings, /*shell=*/true);
   AddAllVerbs(app, env, run);
   app.require_subcommand(1);
-  env.command = TakeCommand(&words);
   int code = Parse(app, words, env);
   if (code < 0) code = run ? run() : kExitUsage;
   env.settings = kept;  // an option given with one command holds for it alone
@@ -161,7 +152,6 @@ int RunCommandLine(std::vector<std::string> arguments, const std::string& defaul
   AddAllVerbs(app, env, run);
   app.require_subcommand(0, 1);
   app.footer(kFooter);
-  env.command = TakeCommand(&arguments);
   if (const int code = Parse(app, arguments, env); code >= 0) return code;
   if (wants_version->count() > 0) {
     // Options that a verb does not know fall through to here: its command must not seem to have succeeded.

@@ -54,8 +54,9 @@ void AddExport(CLI::App& app, Environment& env, Run& run);  // export_command.cc
 void AddImport(CLI::App& app, Environment& env, Run& run);  // import_command.cc
 void AddLock(CLI::App& app, Environment& env, Run& run);    // lock_commands.cc
 void AddElect(CLI::App& app, Environment& env, Run& run);
-void AddEnsemble(CLI::App& app, Environment& env, Run& run);  // ensemble_commands.cc
-void AddBench(CLI::App& app, Environment& env, Run& run);     // bench_command.cc
+void AddEnsemble(CLI::App& app, Environment& env, Run& run);    // ensemble_commands.cc
+void AddBench(CLI::App& app, Environment& env, Run& run);       // bench_command.cc
+void AddZkCliVerbs(CLI::App& app, Environment& env, Run& run);  // zkcli_commands.cc
 // Of the brokers.
 void AddTopic(CLI::App& app, Environment& env, Run& run);    // topic_commands.cc
 void AddGroup(CLI::App& app, Environment& env, Run& run);    // group_commands.cc

@@ -84,7 +84,8 @@ class Reader {
       return std::nullopt;
     }
     const Record record = ToRecord(message);
-    env_.io.out << (env_.settings.json ? RecordJson(record) : RecordText(record, o_.key_separator)) << "\n";
+    env_.io.out << (env_.settings.json ? RecordJson(record) : env_.Shown(RecordText(record, o_.key_separator), "\n\t"))
+                << "\n";
     const TopicPartition partition{record.topic, record.partition};
     read_[partition] = record.offset + 1;
     at_end_.erase(partition);
@@ -219,8 +220,9 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
   CLI::App* verb =
       app.add_subcommand("consume", "Print the records of a topic of the brokers, a line each, as they come");
   verb->add_option("TOPIC", o->topic, "The topic")->required();
-  verb->add_option("--from", o->from,
-                   "beginning (default), end, an offset, -N for the last N of each partition, or a time");
+  verb->add_option(
+      "--from", o->from,
+      "beginning or earliest (default), end or latest, an offset, -N for the last N of each partition, or a time");
   verb->add_option("-p,--partition", o->partitions, "Only this one; repeatable")
       ->allow_extra_args(false)
       ->check(CLI::Range(0, 1'000'000));

@@ -37,7 +37,7 @@ int PrintEphemerals(Environment& env, client::BlockingClient& client, client::Ep
     auto page = client.GetEphemerals(options, env.settings.strength);
     if (!page.ok()) return env.Fail(page.error(), options.prefix.empty() ? "/" : options.prefix);
     for (const std::string& path : page->paths) {
-      env.io.out << (env.settings.json ? JsonObject().Text("path", path).Take() : path) << "\n";
+      env.io.out << (env.settings.json ? JsonObject().Text("path", path).Take() : env.Shown(path)) << "\n";
     }
     if (!page->more || (page->next.empty() && page->paths.empty())) break;
     options.after = page->next.empty() ? page->paths.back() : page->next;

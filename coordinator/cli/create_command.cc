@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <memory>
+#include <optional>
 #include <ostream>
 
 #include "coordinator/cli/acl_text.h"
@@ -25,7 +26,9 @@ struct CreateOptions {
   bool hex = false;
   bool container = false;
   std::string ttl;
+  int64_t ttl_ms = 0;
   std::string acl;
+  std::optional<std::string> acl_argument;
   bool if_absent = false;
   bool or_set = false;
 };
@@ -36,17 +39,25 @@ bool FillOptions(Environment& env, const CreateOptions& o, client::CreateOptions
     env.UsageError(why);
     return false;
   };
-  const auto mode = ModeOf(o.ephemeral, o.sequential, o.container, !o.ttl.empty());
+  const auto mode = ModeOf(o.ephemeral, o.sequential, o.container, !o.ttl.empty() || o.ttl_ms > 0);
   if (!mode.has_value()) return wrong("these of -e, -s, --container and --ttl do not go together");
   out->mode = *mode;
+  if (o.ttl_ms > 0) out->ttl = absl::Milliseconds(o.ttl_ms);
   if (!o.ttl.empty()) {
     const auto ttl = ParseTime(o.ttl);
-    if (!ttl.has_value()) return wrong("--ttl: not a time: " + o.ttl);
+    if (!ttl.has_value()) return wrong("--ttl: " + NotATime(o.ttl));
     out->ttl = *ttl;
   }
   if (!o.acl.empty()) {
     auto acl = ParseAcl(o.acl);
     if (!acl.ok()) return wrong("--acl: " + std::string(acl.status().message()));
+    out->acl = *std::move(acl);
+  }
+  if (o.acl_argument.has_value()) {
+    auto acl = ParseAcl(*o.acl_argument);
+    if (!acl.ok())
+      return wrong("the argument after DATA is an ACL (quote data that contains spaces): " +
+                   std::string(acl.status().message()));
     out->acl = *std::move(acl);
   }
   if (o.if_absent && o.or_set) return wrong("--if-absent and --or-set do not go together");
@@ -103,7 +114,8 @@ int HoldEphemeral(Environment& env, const std::string& path) {
     env.CloseSession();
     return code;
   }
-  if (!env.settings.json) env.io.out << "Holding " << path << " until Ctrl-C; it goes with this session." << std::endl;
+  if (!env.settings.json)
+    env.io.out << "Holding " << env.Shown(path) << " until Ctrl-C; it goes with this session." << std::endl;
   env.WakeOnSessionEnd(&interrupts);
   while (!env.session_over() && interrupts.Wait()) {
   }
@@ -114,12 +126,16 @@ int HoldEphemeral(Environment& env, const std::string& path) {
 }
 
 int Create(Environment& env, const CreateOptions& o) {
-  client::Data data;
-  if (o.has_data && !env.ReadData(o.data, o.hex, &data)) return kExitUsage;
   if (!env.command.empty() && !o.ephemeral)
-    return env.UsageError("-- COMMAND goes with -e: it runs while the ephemeral node exists");
+    return env.UsageError(
+        "-- COMMAND goes with -e: it runs while the ephemeral node exists; to pass data after --, put the -- before "
+        "PATH");
+  if (!env.command.empty() && env.shell)
+    return env.UsageError("create runs no COMMAND in the shell; use `synod create -e PATH -- COMMAND`");
   client::CreateOptions options;
   if (!FillOptions(env, o, &options)) return kExitUsage;
+  client::Data data;
+  if (const int code = o.has_data ? env.ReadData(o.data, o.hex, &data) : kExitOk; code != kExitOk) return code;
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
   if (o.parents) {
@@ -138,7 +154,10 @@ int Create(Environment& env, const CreateOptions& o) {
     object.Text("path", created->path).Bool("created", created->created).Number("zxid", created->zxid);
     env.io.out << object.Stat("stat", created->stat).Take() << std::endl;
   } else {
-    env.io.out << (created->created ? "Created " : o.or_set ? "Set " : "Kept ") << created->path << std::endl;
+    env.io.out << (created->created ? "Created "
+                   : o.or_set       ? "Set "
+                                    : "Kept ")
+               << env.Shown(created->path) << std::endl;
   }
   return o.ephemeral && created->created && !env.shell ? HoldEphemeral(env, created->path) : kExitOk;
 }
@@ -150,13 +169,19 @@ void AddCreate(CLI::App& app, Environment& env, Run& run) {
   CLI::App* verb = app.add_subcommand("create", "Create a node");
   verb->add_option("PATH", o->path, "Where; with -s a prefix")->required();
   CLI::Option* data = verb->add_option("DATA", o->data, "Its data; - reads standard input; none: null");
+  CLI::Option* acl = verb->add_option("ACL", o->acl_argument, "The same as --acl");
   verb->add_flag("-e,--ephemeral", o->ephemeral, "Goes with the session: held until Ctrl-C, or while COMMAND runs");
   verb->add_flag("-s,--sequential", o->sequential, "Append a number that only grows");
   verb->add_flag("-p,--parents", o->parents, "Create missing parents");
   verb->add_flag("--hex", o->hex, "DATA is hex");
-  verb->add_flag("--container", o->container, "Goes some time after its last child went");
-  verb->add_option("--ttl", o->ttl, "Goes when it has no children and was not written for so long (30s, 12h)");
-  verb->add_option("--acl", o->acl, "Who may do what, see `synod acl --help`; default world:anyone:cdrwa");
+  verb->add_flag("-c,--container", o->container, "Goes some time after its last child went");
+  CLI::Option* ttl =
+      verb->add_option("--ttl", o->ttl, "Goes when it has no children and was not written for so long (30s, 12h, 7d)");
+  verb->add_option("-t", o->ttl_ms, "--ttl in milliseconds, as in zkCli.sh")
+      ->check(CLI::Range(int64_t{1}, (int64_t{1} << 40) - 1))
+      ->excludes(ttl);
+  verb->add_option("--acl", o->acl, "Who may do what, see `synod acl --help`; default world:anyone:cdrwa")
+      ->excludes(acl);
   verb->add_flag("--if-absent", o->if_absent, "If it is there, leave it as it is");
   verb->add_flag("--or-set", o->or_set, "If it is there, set its data");
   verb->footer(

@@ -1,11 +1,13 @@
 #include "coordinator/cli/environment.h"
 
 #include <istream>
-#include <iterator>
 #include <ostream>
 
+#include "coordinator/base/printable.h"
+#include "coordinator/base/text_file.h"
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/input.h"
 #include "coordinator/client/server_list.h"
 
 namespace synod::cli {
@@ -107,7 +109,7 @@ int Environment::Fail(const client::Error& error, std::string_view path) {
     object.Bool("may_have_been_done", error.effect == client::Effect::kMayHaveBeenDone);
     io.err << object.Take() << std::endl;
   } else {
-    io.err << "synod: " << ErrorText(error, path) << std::endl;
+    io.err << "synod: " << Printable(ErrorText(error, path)) << std::endl;
   }
   const int code = ExitCodeOf(error);
   unreachable_ = code == kExitUnavailable || code == kExitUnknown;
@@ -134,15 +136,15 @@ int Environment::Refuse(std::string_view what) {
 
 void Environment::Notice(std::string_view what) {
   io.out.flush();
-  if (!settings.json) io.err << "synod: " << what << std::endl;
+  if (!settings.json) io.err << "synod: " << Printable(what) << std::endl;
 }
 
 bool Environment::Confirm(std::string_view question) {
   io.out.flush();
-  io.err << question << " [y/N] " << std::flush;
+  io.err << Printable(question) << " [y/N] " << std::flush;
   std::string answer;
   std::getline(io.in, answer);
-  return answer == "y" || answer == "Y" || answer == "yes";
+  return !interrupted() && (answer == "y" || answer == "Y" || answer == "yes");
 }
 
 void Environment::Print(std::string_view error, std::string_view what) {
@@ -150,21 +152,38 @@ void Environment::Print(std::string_view error, std::string_view what) {
   if (settings.json) {
     io.err << JsonObject().Text("error", error).Text("message", what).Take() << std::endl;
   } else {
-    io.err << "synod: " << what << std::endl;
+    io.err << "synod: " << Printable(what) << std::endl;
   }
 }
 
-bool Environment::ReadData(const std::string& argument, bool hex, client::Data* out) {
-  std::string text = argument;
-  if (argument == "-") text.assign(std::istreambuf_iterator<char>(io.in), {});
+std::string Environment::Shown(std::string_view text, std::string_view keep) const {
+  return io.out_is_terminal ? Printable(text, keep) : std::string(text);
+}
+
+int Environment::Interrupted(std::string_view outcome) {
+  Print("Interrupted", "interrupted; " + std::string(outcome));
+  return 128 + command_start.signal();
+}
+
+int Environment::CheckInput(std::string_view source, const absl::Status& read) {
+  if (interrupted()) return Interrupted();
+  return read.ok() ? kExitOk : UsageError(std::string(source) + ": " + std::string(read.message()));
+}
+
+int Environment::ReadData(const std::string& argument, bool hex, client::Data* out) {
+  absl::StatusOr<std::string> read = argument;
+  if (argument == "-") read = ReadToEnd(io.in);
+  if (const int code = CheckInput("standard input", read.status()); code != kExitOk) return code;
   if (!hex) {
-    *out = std::move(text);
-    return true;
+    *out = *std::move(read);
+    return kExitOk;
   }
+  const absl::StatusOr<std::string_view> digits = SkipByteOrderMark(*read);
+  if (!digits.ok()) return CheckInput("--hex", digits.status());
+  std::string text(*digits);
   while (!text.empty() && (text.back() == '\n' || text.back() == '\r' || text.back() == ' ')) text.pop_back();
   *out = FromHex(text);
-  if (!out->has_value()) UsageError("--hex needs an even number of hex digits");
-  return out->has_value();
+  return out->has_value() ? kExitOk : UsageError("--hex needs an even number of hex digits");
 }
 
 }  // namespace synod::cli

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/exit_code.h"
+#include "coordinator/cli/interrupts.h"
 #include "coordinator/client/blocking.h"
 #include "coordinator/client/ensemble_client.h"
 #include "coordinator/client/follow.h"
@@ -36,6 +37,7 @@ struct Streams {
   std::ostream& err;
   bool in_is_terminal = false;
   bool err_is_terminal = false;
+  bool out_is_terminal = false;
 };
 
 // Used by one thread, but where it says otherwise. Clients are made when first needed.
@@ -76,12 +78,23 @@ class Environment {
   bool Confirm(std::string_view question);
   // Where progress is drawn; null: nobody looks.
   std::ostream* ProgressStream() const { return io.err_is_terminal && !settings.json ? &io.err : nullptr; }
-  // The argument DATA: text, "-" for all of standard input, hex if asked for. False after a message.
-  bool ReadData(const std::string& argument, bool hex, client::Data* out);
+  // A name or data for the output stream: on a terminal it is escaped, except for the characters in `keep`; scripts get
+  // it unchanged.
+  std::string Shown(std::string_view text, std::string_view keep = "") const;
+  // Whether Ctrl-C came during this command without ending the process. Nothing more may be written then.
+  bool interrupted() const { return command_start.signal() != 0; }
+  // Prints "interrupted; " and `outcome`; returns the exit code. REQUIRES: interrupted().
+  int Interrupted(std::string_view outcome = "nothing was written");
+  // Call after reading the input that `source` names, before writing any of it. Returns kExitOk if it was read to its
+  // end, otherwise the exit code after a message.
+  int CheckInput(std::string_view source, const absl::Status& read);
+  // The argument DATA: text, "-" for all of standard input, hex if asked for. Returns as CheckInput does.
+  int ReadData(const std::string& argument, bool hex, client::Data* out);
 
   Settings settings;
   Streams io;
   bool shell = false;
+  SignalMark command_start;
   std::vector<std::string> command;          // what stood behind "--"
   std::shared_ptr<EventQueue> shell_events;  // where watches of a shell report; printed before its next prompt
 

@@ -212,8 +212,8 @@ int Exporter::Finish() {
   if (peer_ == nullptr) {
     env_.io.out << ExportText(end_) << std::endl;
   } else {
-    env_.io.out << "Copied " << root_ << " into " << o_.zookeeper << ": " << Grouped(written_.created) << " created, "
-                << Grouped(written_.kept) << " kept, " << Grouped(written_.set) << " set" << std::endl;
+    env_.io.out << "Copied " << env_.Shown(root_) << " into " << o_.zookeeper << ": " << Grouped(written_.created)
+                << " created, " << Grouped(written_.kept) << " kept, " << Grouped(written_.set) << " set" << std::endl;
   }
   if (end_.ephemerals > 0) env_.Notice(absl::StrCat(end_.ephemerals, " ephemeral nodes were left out"));
   if (!end_.consistent)

@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/utf8.h"
 
 namespace synod::cli {
@@ -40,16 +41,14 @@ std::string JsonString(std::string_view text) {
     const char c = text[0];
     if (length == 0) {
       out += "\\ufffd";
-    } else if (length > 1) {
-      out.append(text.substr(0, length));
     } else if (c == '"' || c == '\\') {
       out += {'\\', c};
     } else if (c == '\n') {
       out += "\\n";
-    } else if (static_cast<uint8_t>(c) < 0x20) {
-      absl::StrAppendFormat(&out, "\\u%04x", c);
+    } else if (const char32_t character = CodePoint(text.substr(0, length)); IsUnprintable(character)) {
+      absl::StrAppendFormat(&out, "\\u%04x", static_cast<uint32_t>(character));
     } else {
-      out += c;
+      out.append(text.substr(0, length));
     }
     text.remove_prefix(std::max<size_t>(length, 1));
   }
@@ -127,13 +126,14 @@ JsonObject& JsonObject::Stat(std::string_view name, const client::Stat& s) {
 
 std::string JsonArray(const std::vector<std::string>& elements) { return "[" + absl::StrJoin(elements, ",") + "]"; }
 
-std::string AlignedTable(const std::vector<std::vector<std::string>>& rows) {
+std::string AlignedTable(std::vector<std::vector<std::string>> rows) {
   std::vector<size_t> widths;
   std::vector<bool> numbers;
   for (size_t r = 0; r < rows.size(); ++r) {
     widths.resize(std::max(widths.size(), rows[r].size()), 0);
     numbers.resize(widths.size(), true);
     for (size_t c = 0; c < rows[r].size(); ++c) {
+      rows[r][c] = Printable(rows[r][c]);
       widths[c] = std::max(widths[c], DisplayWidth(rows[r][c]));
       if (r > 0 && !IsNumber(rows[r][c])) numbers[c] = false;
     }
@@ -174,7 +174,7 @@ std::string StatText(const client::Stat& s) {
 std::string EventText(const client::WatchEvent& event, bool json) {
   const std::string name(client::WatchEventName(event.type));
   if (json) return JsonObject().Text("event", name).Text("path", event.path).Number("zxid", event.zxid).Take() + "\n";
-  return absl::StrFormat("%-8s %s  zxid=%d\n", name, event.path, event.zxid);
+  return absl::StrFormat("%-8s %s  zxid=%d\n", name, Printable(event.path), event.zxid);
 }
 
 std::string JoinPath(std::string_view parent, std::string_view name) {
@@ -269,7 +269,7 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
   }
   if (!error.message.empty() && error.message != client::ErrorCodeName(error.code)) text += " (" + error.message + ")";
   if (error.effect == client::Effect::kMayHaveBeenDone)
-    text += "\nThe write may have been done: read before you repeat it.";
+    text += ". The write may have been done: read before you repeat it.";
   return text;
 }
 

@@ -33,11 +33,12 @@ int ListGroups(Environment& env) {
   if (access.client == nullptr) return access.code;
   auto list = ListGroups(*access.client);
   if (!list.ok()) return FailBrokers(env, list.status());
-  std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE"}};
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE", "TYPE"}};
   for (const GroupListing& group : list->groups) {
     if (env.settings.json)
-      env.io.out << JsonObject().Text("group", group.name).Text("state", group.state).Take() << "\n";
-    rows.push_back({group.name, group.state});
+      env.io.out << JsonObject().Text("group", group.name).Text("state", group.state).Text("type", group.type).Take()
+                 << "\n";
+    rows.push_back({group.name, group.state, group.type});
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
   env.io.out.flush();
@@ -92,7 +93,7 @@ std::string DescriptionJson(const std::string& name, const GroupDescription& gro
     members.push_back(o.Number("partitions", static_cast<int64_t>(member.partitions.size())).Take());
   }
   JsonObject json;
-  json.Text("group", name).Text("state", group.state).Text("assignor", group.assignor);
+  json.Text("group", name).Text("state", group.state).Text("assignor", group.assignor).Text("type", group.type);
   json.Number("coordinator", group.coordinator).Raw("partitions", JsonArray(partitions));
   return json.Raw("members", JsonArray(members)).Take();
 }
@@ -111,11 +112,13 @@ void PrintDescription(Environment& env, const std::string& name, const GroupDesc
   for (const GroupMember& member : group.members)
     table.push_back({member.id, member.client_id, member.host, absl::StrCat(member.partitions.size())});
   if (!group.members.empty()) env.io.out << AlignedTable(table) << "\n";
-  env.io.out << name << ": " << group.state << ", " << group.members.size()
+  env.io.out << env.Shown(name) << ": " << group.state << ", " << group.members.size()
              << (group.members.size() == 1 ? " member" : " members");
-  if (!group.assignor.empty()) env.io.out << " (" << group.assignor << ")";
+  if (!group.assignor.empty()) env.io.out << " (" << env.Shown(group.assignor) << ")";
   env.io.out << ", ";
-  if (rows.empty()) {
+  if (group.type != kConsumerGroupType) {
+    env.io.out << "protocol type " << env.Shown(group.type);
+  } else if (rows.empty()) {
     env.io.out << "nothing committed yet";
   } else {
     env.io.out << Grouped(static_cast<uint64_t>(lag)) << " records behind";
@@ -163,7 +166,7 @@ int Delete(Environment& env, const DeleteOptions& o) {
   if (env.settings.json) {
     env.io.out << JsonObject().Text("group", o.group).Bool("deleted", true).Take() << std::endl;
   } else {
-    env.io.out << "Deleted " << o.group << std::endl;
+    env.io.out << "Deleted " << env.Shown(o.group) << std::endl;
   }
   return kExitOk;
 }
@@ -177,7 +180,7 @@ void AddGroup(CLI::App& app, Environment& env, Run& run) {
       "Examples:\n  synod group list\n  synod group describe billing\n"
       "  synod group reset-offsets billing --to-datetime 2026-12-19T08:30\n"
       "  synod group reset-offsets billing --topic orders:0,2 --shift-by -100 --execute\n  synod group delete billing");
-  group->add_subcommand("list", "The groups and their states")->callback([&env, &run] {
+  group->add_subcommand("list", "The groups, with their states and protocol types")->callback([&env, &run] {
     run = [&env] { return ListGroups(env); };
   });
   auto described = std::make_shared<std::string>();

@@ -9,6 +9,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/export_record.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/input.h"
 #include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/node_writer.h"
 #include "coordinator/cli/progress.h"
@@ -38,6 +39,8 @@ class Importer {
   int TakeNode(ExportNode node);
   int Flush();
   int Finish();
+  // After Ctrl-C.
+  int Stop();
   // What is wrong with the present line.
   int Malformed(absl::string_view why);
   // Says where to go on. `sure`: nothing of the waiting lines was done.
@@ -124,13 +127,15 @@ int Importer::TakeNode(ExportNode node) {
   return kExitOk;
 }
 
+int Importer::Stop() {
+  progress_.Wipe();
+  SayHowToResume(true);
+  return 128 + interrupts_.signal();
+}
+
 int Importer::Flush() {
   if (writer_.empty()) return kExitOk;
-  if (interrupts_.interrupted()) {
-    progress_.Wipe();
-    SayHowToResume(true);
-    return 128 + interrupts_.signal();
-  }
+  if (interrupts_.interrupted()) return Stop();
   if (std::optional<NodeWriter::Failure> failure = writer_.Flush()) {
     progress_.Wipe();
     const int code = env_.Fail(failure->error, failure->path);
@@ -153,7 +158,7 @@ int Importer::Finish() {
     object.Number("kept", static_cast<int64_t>(writer_.kept())).Number("set", static_cast<int64_t>(writer_.set()));
     env_.io.out << object.Bool("complete", end_.has_value()).Take() << std::endl;
   } else {
-    env_.io.out << "Imported into " << into << ": " << Grouped(writer_.created()) << " created, "
+    env_.io.out << "Imported into " << env_.Shown(into) << ": " << Grouped(writer_.created()) << " created, "
                 << Grouped(writer_.kept()) << " kept, " << Grouped(writer_.set()) << " set" << std::endl;
   }
   if (!end_.has_value())
@@ -167,12 +172,15 @@ int Importer::Finish() {
 }
 
 int Importer::Run() {
-  for (std::string text; std::getline(in_, text);) {
+  InputLines lines(in_);
+  for (std::string text; lines.Next(&text) && !interrupts_.interrupted();) {
     ++line_;
-    if (text.empty()) continue;
+    if (text.find_first_not_of(" \t") == std::string::npos) continue;
     if (const int code = TakeLine(text); code != kExitOk) return code;
   }
   ++line_;  // one behind the last, for "everything before"
+  if (interrupts_.interrupted()) return Stop();
+  if (!lines.status().ok()) return Malformed(lines.status().message());
   if (const int code = Flush(); code != kExitOk) return code;
   if (!head_.has_value()) return env_.Refuse("nothing to import: the input has no head");
   return Finish();
@@ -198,7 +206,8 @@ int Import(Environment& env, const ImportOptions& o) {
     file.open(o.file, std::ios::binary);
     if (!file) return env.UsageError("cannot read " + o.file);
   }
-  const bool counts = o.file != "-" && env.ProgressStream() != nullptr;
+  // A pipe cannot be read twice.
+  const bool counts = o.file != "-" && env.ProgressStream() != nullptr && file.tellg() == std::streampos(0);
   const uint64_t lines = counts ? CountLines(file) : 0;
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;

@@ -16,6 +16,8 @@ namespace {
 
 // A signal handler can reach globals only.
 std::atomic<Interrupts*> all[Interrupts::kMost];
+std::atomic<unsigned> signals_caught = 0;
+std::atomic<int> last_signal = 0;
 std::mutex counting;  // guards what follows; not taken by the handler
 int count = 0;
 struct sigaction old_int, old_term;
@@ -23,6 +25,8 @@ struct sigaction old_int, old_term;
 }  // namespace
 
 void Interrupts::OnSignal(int number) {
+  last_signal = number;
+  ++signals_caught;
   for (auto& slot : all) {
     Interrupts* const one = slot.load();
     if (one == nullptr) continue;
@@ -81,5 +85,9 @@ bool Interrupts::WaitFor(absl::Duration timeout, int fd) {
   }
   return caught_ == 0;
 }
+
+SignalMark::SignalMark() : signals_before_(signals_caught) {}
+
+int SignalMark::signal() const { return signals_caught == signals_before_ ? 0 : last_signal.load(); }
 
 }  // namespace synod::cli

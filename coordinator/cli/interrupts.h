@@ -29,11 +29,23 @@ class Interrupts {
   // The signal, 0 if none came, and waits for the next.
   int Take() { return caught_.exchange(0); }
 
- private:
+  // The signal handler. The shell installs it for SIGINT while no Interrupts exists.
   static void OnSignal(int number);
 
+ private:
   int pipe_ends_[2] = {-1, -1};
   std::atomic<int> caught_ = 0;
+};
+
+// Tells whether Interrupts::OnSignal has run since this was constructed, whoever waited for the signal.
+class SignalMark {
+ public:
+  SignalMark();
+  // The last signal, 0 if none came.
+  int signal() const;
+
+ private:
+  unsigned signals_before_;
 };
 
 }  // namespace synod::cli

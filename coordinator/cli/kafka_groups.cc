@@ -1,7 +1,9 @@
 #include "coordinator/cli/kafka_groups.h"
 
 #include <algorithm>
+#include <map>
 #include <tuple>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 
@@ -31,6 +33,42 @@ std::vector<TopicPartition> PartitionsOf(const rd_kafka_MemberDescription_t* mem
   return partitions;
 }
 
+void SortMembers(GroupDescription* group) {
+  std::sort(group->members.begin(), group->members.end(),
+            [](const auto& a, const auto& b) { return std::tie(a.client_id, a.id) < std::tie(b.client_id, b.id); });
+}
+
+// librdkafka's admin API hides groups of other protocol types; only its older call shows them. `name` may be null.
+absl::StatusOr<std::map<std::string, GroupDescription>> NonConsumerGroups(KafkaClient& client, const char* name) {
+  const rd_kafka_group_list* answer = nullptr;
+  const auto error = rd_kafka_list_groups(client.handle(), name, &answer, client.timeout_ms());
+  const Owned<const rd_kafka_group_list, rd_kafka_group_list_destroy> list(answer);
+  if (error == RD_KAFKA_RESP_ERR__PARTIAL) return absl::UnavailableError("not all brokers listed their groups in time");
+  if (error != RD_KAFKA_RESP_ERR_NO_ERROR) return KafkaStatus(error, "listing groups");
+  std::map<std::string, GroupDescription> groups;
+  for (int i = 0; i < list->group_cnt; ++i) {
+    const rd_kafka_group_info& info = list->groups[i];
+    const std::string type = TextOf(info.protocol_type);
+    if (type.empty() || type == kConsumerGroupType) continue;
+    GroupDescription group{TextOf(info.state), TextOf(info.protocol), type, info.broker.id, {}};
+    for (int m = 0; m < info.member_cnt; ++m) {
+      const rd_kafka_group_member_info& member = info.members[m];
+      group.members.push_back({TextOf(member.member_id), TextOf(member.client_id), TextOf(member.client_host), {}});
+    }
+    SortMembers(&group);
+    groups[TextOf(info.group)] = std::move(group);
+  }
+  return groups;
+}
+
+absl::StatusOr<GroupDescription> DescribeNonConsumerGroup(KafkaClient& client, const std::string& group,
+                                                          const rd_kafka_error_t* refusal) {
+  auto groups = NonConsumerGroups(client, group.c_str());
+  if (!groups.ok()) return groups.status();
+  if (groups->empty()) return absl::FailedPreconditionError(rd_kafka_error_string(refusal));
+  return std::move(groups->begin()->second);
+}
+
 }  // namespace
 
 absl::StatusOr<GroupList> ListGroups(KafkaClient& client) {
@@ -46,9 +84,17 @@ absl::StatusOr<GroupList> ListGroups(KafkaClient& client) {
     out.groups.push_back({rd_kafka_ConsumerGroupListing_group_id(groups[i]),
                           rd_kafka_consumer_group_state_name(rd_kafka_ConsumerGroupListing_state(groups[i]))});
   }
-  std::sort(out.groups.begin(), out.groups.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   const rd_kafka_error_t** errors = rd_kafka_ListConsumerGroups_result_errors(answer, &count);
   for (size_t i = 0; i < count; ++i) out.failures.push_back(rd_kafka_error_string(errors[i]));
+  if (out.failures.empty()) {
+    const auto others = NonConsumerGroups(client, nullptr);
+    if (others.ok()) {
+      for (const auto& [name, group] : *others) out.groups.push_back({name, group.state, group.type});
+    } else {
+      out.failures.emplace_back(others.status().message());
+    }
+  }
+  std::sort(out.groups.begin(), out.groups.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   return out;
 }
 
@@ -62,8 +108,11 @@ absl::StatusOr<GroupDescription> DescribeGroup(KafkaClient& client, const std::s
   const auto* answer = rd_kafka_event_DescribeConsumerGroups_result(event->get());
   const rd_kafka_ConsumerGroupDescription_t** groups = rd_kafka_DescribeConsumerGroups_result_groups(answer, &count);
   if (count != 1) return absl::InternalError(absl::StrCat(group, ": the answer names ", count, " groups"));
-  if (const rd_kafka_error_t* error = rd_kafka_ConsumerGroupDescription_error(groups[0]); error != nullptr)
+  if (const rd_kafka_error_t* error = rd_kafka_ConsumerGroupDescription_error(groups[0]); error != nullptr) {
+    if (rd_kafka_error_code(error) == RD_KAFKA_RESP_ERR__INVALID_ARG)
+      return DescribeNonConsumerGroup(client, group, error);
     return KafkaStatus(rd_kafka_error_code(error), "group " + group);
+  }
   GroupDescription out;
   out.state = rd_kafka_consumer_group_state_name(rd_kafka_ConsumerGroupDescription_state(groups[0]));
   out.assignor = TextOf(rd_kafka_ConsumerGroupDescription_partition_assignor(groups[0]));
@@ -75,8 +124,7 @@ absl::StatusOr<GroupDescription> DescribeGroup(KafkaClient& client, const std::s
                            TextOf(rd_kafka_MemberDescription_client_id(member)),
                            TextOf(rd_kafka_MemberDescription_host(member)), PartitionsOf(member)});
   }
-  std::sort(out.members.begin(), out.members.end(),
-            [](const auto& a, const auto& b) { return std::tie(a.client_id, a.id) < std::tie(b.client_id, b.id); });
+  SortMembers(&out);
   return out;
 }
 

@@ -10,8 +10,12 @@
 
 namespace synod::cli {
 
+// The protocol type of ordinary groups. Others, such as Kafka Connect's "connect", are not assigned partitions.
+inline constexpr char kConsumerGroupType[] = "consumer";
+
 struct GroupListing {
   std::string name, state;
+  std::string type = kConsumerGroupType;
 };
 struct GroupList {
   std::vector<GroupListing> groups;   // by name
@@ -26,6 +30,7 @@ struct GroupMember {
 struct GroupDescription {
   std::string state;     // Stable, Empty, PreparingRebalance, ...; Dead: there is no such group
   std::string assignor;  // range, cooperative-sticky, ...
+  std::string type = kConsumerGroupType;
   int32_t coordinator = -1;
   std::vector<GroupMember> members;  // by client id and id
 };

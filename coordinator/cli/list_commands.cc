@@ -50,7 +50,7 @@ class Printer {
       } else if (o_.longer) {
         rows.push_back(Row(entry));
       } else {
-        env_.io.out << entry.name << "\n";
+        env_.io.out << env_.Shown(entry.name) << "\n";
       }
     }
     if (!rows.empty()) {
@@ -99,7 +99,7 @@ class Printer {
 // Every path at and below, one per line.
 int ListAll(Environment& env, client::BlockingClient& client, const ListOptions& o) {
   const client::Error walked = Walk(client, o.path, {env.settings.strength}, [&env](WalkedNode& node) {
-    env.io.out << (env.settings.json ? JsonObject().Text("path", node.path).Take() : node.path) << "\n";
+    env.io.out << (env.settings.json ? JsonObject().Text("path", node.path).Take() : env.Shown(node.path)) << "\n";
     return WalkStep::kGoOn;
   });
   env.io.out.flush();
@@ -167,14 +167,14 @@ int PrintTree(Environment& env, client::BlockingClient& client, const std::strin
     const bool passed = count->nodes > 0 && (code == client::ErrorCode::kNoNode || code == client::ErrorCode::kNoAuth);
     return passed ? kExitOk : env.Fail(children.error(), path);
   }
-  if (count->nodes++ == 0) env.io.out << path << "\n";
+  if (count->nodes++ == 0) env.io.out << env.Shown(path) << "\n";
   if (o.depth > 0 && depth >= o.depth) {
     count->cut = count->cut || !children->names.empty();
     return kExitOk;
   }
   for (size_t i = 0; i < children->names.size(); ++i) {
     const bool last = i + 1 == children->names.size();
-    env.io.out << indent << (last ? "└── " : "├── ") << children->names[i] << "\n";
+    env.io.out << indent << (last ? "└── " : "├── ") << env.Shown(children->names[i]) << "\n";
     const std::string below = indent + (last ? "    " : "│   ");
     const int code = PrintTree(env, client, JoinPath(path, children->names[i]), below, depth + 1, o, count);
     if (code != kExitOk) return code;

@@ -46,7 +46,7 @@ bool FillTimes(Environment& env, const HoldOptions& o, Times* out) {
   const auto parse = [&](const char* name, const std::string& text, absl::Duration* time) {
     if (text.empty()) return true;
     const auto parsed = text == "0" ? absl::ZeroDuration() : ParseTime(text);
-    if (!parsed.has_value()) env.UsageError(absl::StrCat(name, ": not a time: ", text));
+    if (!parsed.has_value()) env.UsageError(absl::StrCat(name, ": ", NotATime(text)));
     if (parsed.has_value()) *time = *parsed;
     return parsed.has_value();
   };

@@ -26,14 +26,15 @@ std::optional<int64_t> ParseMoment(std::string_view text) {
 
 absl::StatusOr<LogPosition> ParseLogPosition(const std::string& text) {
   using Kind = LogPosition::Kind;
-  if (text == "beginning") return LogPosition{Kind::kBeginning, 0};
-  if (text == "end") return LogPosition{Kind::kEnd, 0};
+  if (text == "beginning" || text == "earliest") return LogPosition{Kind::kBeginning, 0};
+  if (text == "end" || text == "latest") return LogPosition{Kind::kEnd, 0};
   int64_t number = 0;
   if (absl::SimpleAtoi(text, &number) && number > std::numeric_limits<int64_t>::min())
     return number < 0 ? LogPosition{Kind::kLast, -number} : LogPosition{Kind::kOffset, number};
   if (const auto moment = ParseMoment(text); moment.has_value()) return LogPosition{Kind::kTime, *moment};
-  return absl::InvalidArgumentError(
-      "\"" + text + "\" is none of beginning, end, an offset, -N for the last N, or a time as 2026-12-19T08:30:00");
+  return absl::InvalidArgumentError("\"" + text +
+                                    "\" is none of beginning (earliest), end (latest), an offset, -N for the last N, "
+                                    "or a time as 2026-12-19T08:30:00");
 }
 
 std::optional<int64_t> Resolve(const LogPosition& position, const LogRange& log) {

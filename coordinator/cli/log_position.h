@@ -23,7 +23,8 @@ struct LogPosition {
   int64_t value = 0;
 };
 
-// "beginning", "end", "17", "-10" (the last ten), or a moment. InvalidArgument: none of these.
+// "beginning" or "earliest", "end" or "latest", "17", "-10" (the last ten), or a moment. InvalidArgument: none of
+// these.
 absl::StatusOr<LogPosition> ParseLogPosition(const std::string& text);
 // ms since 1970 of "2026-12-19", "2026-12-19T08:30", "...:15.250", with "Z" or "+01:00" behind, or with a space for the
 // T; UTC unless it says otherwise. nullopt: none of these.

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/input.h"
 #include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/outcome_output.h"
 #include "coordinator/cli/words.h"
@@ -13,12 +14,14 @@ namespace {
 
 int Multi(Environment& env, std::vector<std::string> lines) {
   if (lines.empty()) {
-    for (std::string line; std::getline(env.io.in, line);) {
+    InputLines input(env.io.in);
+    for (std::string line; input.Next(&line);) {
       auto words = SplitWords(line);
       if (!words.ok() || !words->empty()) lines.push_back(line);
       // In a shell the operations share its input: an empty line ends them.
       if (env.shell && words.ok() && words->empty()) break;
     }
+    if (const int code = env.CheckInput("standard input", input.status()); code != kExitOk) return code;
   }
   std::vector<client::Operation> operations;
   for (const std::string& line : lines) {

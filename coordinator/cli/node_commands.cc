@@ -55,7 +55,8 @@ int Get(Environment& env, const ReadOptions& o) {
   } else if (!value->data.has_value()) {
     if (!o.raw) env.io.out << "null\n";
   } else {
-    env.io.out << (o.hex ? ToHex(*value->data) : *value->data) << (o.raw ? "" : "\n");
+    const std::string text = o.hex ? ToHex(*value->data) : *value->data;
+    env.io.out << (o.raw ? text : env.Shown(text, "\n\t") + "\n");
   }
   if (o.stat && !env.settings.json) env.io.out << StatText(value->stat);
   env.io.out.flush();
@@ -89,12 +90,13 @@ struct SetOptions {
   std::string path;
   std::string data;
   int32_t version = -1;
+  bool stat = false;
   bool hex = false;
 };
 
 int Set(Environment& env, const SetOptions& o) {
   client::Data data;
-  if (!env.ReadData(o.data, o.hex, &data)) return kExitUsage;
+  if (const int code = env.ReadData(o.data, o.hex, &data); code != kExitOk) return code;
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
   auto written = client->Set(o.path, std::move(data), o.version);
@@ -103,7 +105,8 @@ int Set(Environment& env, const SetOptions& o) {
     env.io.out << JsonObject().Text("path", o.path).Number("zxid", written->zxid).Stat("stat", written->stat).Take()
                << std::endl;
   } else {
-    env.io.out << "Set " << o.path << ", version " << written->stat.version << std::endl;
+    env.io.out << "Set " << env.Shown(o.path) << ", version " << written->stat.version << "\n"
+               << (o.stat ? StatText(written->stat) : "") << std::flush;
   }
   return kExitOk;
 }
@@ -151,6 +154,7 @@ void AddSet(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("PATH", o->path, "The node")->required();
   verb->add_option("DATA", o->data, "Its new data; - reads standard input")->required();
   verb->add_option("-v,--version", o->version, "Only if this is its present version (compare and set)");
+  verb->add_flag("-s,--stat", o->stat, "Print its new Stat too");
   verb->add_flag("--hex", o->hex, "DATA is hex");
   verb->footer("Examples:\n  synod set /app \"other text\"\n  synod set /app next -v 3\n  synod set /blob --hex 00ff");
   verb->callback([o, &env, &run] { run = [o, &env] { return Set(env, *o); }; });

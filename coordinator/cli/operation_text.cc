@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -42,12 +43,16 @@ struct Parts {
   bool has(const std::string& option) const { return options.count(option) > 0; }
 };
 
-// "--" is not needed: data that begins with a dash is only taken for an option if it is one of this operation's.
+// "--" is rarely needed: data that begins with a dash is only taken for an option if it is one of this operation's.
 absl::StatusOr<Parts> Sort(const std::vector<std::string>& words, const Grammar& grammar) {
   static const std::set<std::string> kWithValue = {"-v", "--ttl", "--acl", "--max"};
   Parts out;
   for (size_t i = 0; i < words.size(); ++i) {
     const std::string& word = words[i];
+    if (word == "--" && i + 1 < words.size()) {
+      out.plain.insert(out.plain.end(), words.begin() + static_cast<std::ptrdiff_t>(i) + 1, words.end());
+      break;
+    }
     if (grammar.options.count(word) == 0) {
       if (word.size() > 2 && word[0] == '-' && word[1] == '-')
         return absl::InvalidArgumentError("unknown option " + word);
@@ -70,7 +75,7 @@ absl::Status FillCreate(const Parts& parts, Operation* out) {
   out->mode = *mode;
   if (parts.has("--ttl")) {
     const auto ttl = ParseTime(parts.options.at("--ttl"));
-    if (!ttl.has_value()) return absl::InvalidArgumentError("not a time: " + parts.options.at("--ttl"));
+    if (!ttl.has_value()) return absl::InvalidArgumentError(NotATime(parts.options.at("--ttl")));
     out->ttl = *ttl;
   }
   if (parts.has("--acl")) {
@@ -107,11 +112,26 @@ std::optional<absl::Duration> ParseTime(const std::string& text) {
   absl::Duration out;
   if (absl::SimpleAtod(text, &seconds)) {
     out = absl::Seconds(seconds);
-  } else if (!absl::ParseDuration(text, &out)) {
-    return std::nullopt;
+  } else {
+    // Abseil knows no unit above the hour.
+    absl::string_view rest = text;
+    for (const auto& [unit, hours] : {std::pair('w', 7 * 24), std::pair('d', 24)}) {
+      const size_t at = rest.find_first_not_of("0123456789.");
+      double count = 0;
+      if (at == absl::string_view::npos || rest[at] != unit || !absl::SimpleAtod(rest.substr(0, at), &count)) continue;
+      out += absl::Hours(hours) * count;
+      rest.remove_prefix(at + 1);
+    }
+    absl::Duration smaller;
+    if (!rest.empty() && (!absl::ParseDuration(rest, &smaller) || smaller < absl::ZeroDuration())) return std::nullopt;
+    out += smaller;
   }
   if (out <= absl::ZeroDuration() || out == absl::InfiniteDuration()) return std::nullopt;
   return out;
+}
+
+std::string NotATime(const std::string& text) {
+  return "not a time: " + text + "; give a positive one such as 500ms, 90s, 1h30m, 7d or 2w";
 }
 
 absl::StatusOr<Operation> ParseOperation(const std::vector<std::string>& words) {

@@ -19,7 +19,8 @@ inline constexpr char kOperationGrammar[] =
     "  rm PATH [-v N] [--max NODES]       (with all below it)\n"
     "  check PATH [-v N]\n"
     "  acl PATH ACL [-v N]\n"
-    "DATA after --hex is hex; no DATA is null; quotes and backslashes as in a Unix shell.\n";
+    "DATA after --hex is hex; no DATA is null; quotes as in a Unix shell, but JSON needs none;\n"
+    "after -- no word is an option.\n";
 
 // One operation from the words of its line. InvalidArgument: what is wrong, without the line.
 absl::StatusOr<client::Operation> ParseOperation(const std::vector<std::string>& words);
@@ -28,7 +29,9 @@ std::string_view OperationName(client::Operation::Kind kind);
 
 // Of the flags -e -s --container --ttl; nullopt: no such kind of node.
 std::optional<client::CreateMode> ModeOf(bool ephemeral, bool sequential, bool container, bool ttl);
-// "5" is seconds, as is "5s"; "500ms" and "1h30m" work too. nullopt: no time, or not above zero.
+// "5" is seconds, as is "5s"; "500ms", "1h30m" and "2w3d" work too. nullopt: no time, or not above zero.
 std::optional<absl::Duration> ParseTime(const std::string& text);
+// The message for a text that ParseTime refuses.
+std::string NotATime(const std::string& text);
 
 }  // namespace synod::cli

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/cli/broker_access.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/input.h"
 #include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/kafka_topics.h"
 #include "coordinator/cli/progress.h"
@@ -22,6 +23,7 @@ struct ProduceOptions {
   std::optional<std::string> key, key_separator;
   int32_t partition = RD_KAFKA_PARTITION_UA;  // chosen by the key
   bool null = false;
+  bool raw = false;
 };
 
 // Counts what the brokers answer, and remembers how bad it was.
@@ -72,8 +74,8 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
   // A person who types would find the line of the progress in their own.
   Progress progress(env.io.in_is_terminal ? nullptr : env.ProgressStream(), "produce " + o.topic, 0);
   int64_t number = 0;
-  for (std::string line; !interrupts.interrupted() && std::getline(env.io.in, line);) {
-    if (interrupts.interrupted() && env.io.in.eof()) break;  // half a line
+  InputLines lines(env.io.in, o.raw);
+  for (std::string line; !interrupts.interrupted() && lines.Next(&line) && !interrupts.interrupted();) {
     ++number;
     client::Data key = o.key;
     if (o.key_separator.has_value()) {
@@ -88,7 +90,10 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
     rd_kafka_poll(client.handle(), 0);
     progress.Set(static_cast<uint64_t>(outcomes.production().written()));
   }
-  return absl::OkStatus();
+  if (lines.status().ok() || interrupts.interrupted()) return absl::OkStatus();
+  const bool encoding = absl::IsInvalidArgument(lines.status());
+  return absl::InvalidArgumentError(
+      absl::StrCat("standard input: ", lines.status().message(), encoding ? ", or send its bytes with --raw" : ""));
 }
 
 // The largest batch that the topic takes. librdkafka does not part one that was refused: small records would fail for
@@ -129,8 +134,8 @@ int Produce(Environment& env, const ProduceOptions& o) {
   options.properties.merge(std::map<std::string, std::string>{
       {"enable.idempotence", "true"},  // acks=all with it: each record once, in order
       {"message.timeout.ms", absl::StrCat(patience)},
-      // A topic that is not there is said to be so, and not to be slow.
-      {"topic.metadata.propagation.max.ms", absl::StrCat(patience / 2)},
+      // A topic that is not there is said to be so, and not to be slow. librdkafka takes an hour at most.
+      {"topic.metadata.propagation.max.ms", absl::StrCat(std::min<int64_t>(patience / 2, 3'600'000))},
       // The topic's own limit counts.
       {"message.max.bytes", "1000000000"},
       // A key goes where Java's clients put it.
@@ -139,6 +144,7 @@ int Produce(Environment& env, const ProduceOptions& o) {
   options.on_delivered = [&outcomes](const rd_kafka_message_t& message) { outcomes.Take(message); };
   const BrokerAccess access = ConnectToBrokers(env, RD_KAFKA_PRODUCER, std::move(options));
   if (access.client == nullptr) return access.code;
+  if (env.interrupted()) return env.Interrupted();
   // Ctrl-C ends the reading, not the process: what was read is still written and counted.
   Interrupts interrupts;
   absl::Status stopped;
@@ -154,7 +160,7 @@ int Produce(Environment& env, const ProduceOptions& o) {
   if (env.settings.json) {
     env.io.out << production.Json(o.topic) << std::endl;
   } else if (production.written() > 0 || (production.failed() == 0 && stopped.ok())) {
-    env.io.out << production.Text(o.topic) << std::endl;
+    env.io.out << env.Shown(production.Text(o.topic)) << std::endl;
   }
   if (production.failed() > 0) {
     const std::string trouble = access.client->TakeTrouble();
@@ -178,6 +184,7 @@ void AddProduce(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("-p,--partition", o->partition, "The partition, instead of the one that the key chooses")
       ->check(CLI::Range(0, 1'000'000));
   verb->add_flag("--null", o->null, "A record without a value: deletes its key in a compacted topic");
+  verb->add_flag("--raw", o->raw, "Keep a byte-order mark and the CR of CRLF in the input, and accept any encoding");
   verb->footer(
       "Each record is on the disks of all replicas in sync before it counts, once and in order. Says where they went; "
       "the\n"

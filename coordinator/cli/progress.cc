@@ -1,10 +1,10 @@
 #include "coordinator/cli/progress.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/client/stream_loop.h"
 
 namespace synod::cli {
@@ -20,8 +20,8 @@ std::string Grouped(uint64_t number) {
   return out;
 }
 
-Progress::Progress(std::ostream* out, std::string what, uint64_t total)
-    : out_(out), what_(std::move(what)), total_(total), begin_(client::MonotonicNow()), next_(begin_ + kInterval) {}
+Progress::Progress(std::ostream* out, std::string_view what, uint64_t total)
+    : out_(out), what_(Printable(what)), total_(total), begin_(client::MonotonicNow()), next_(begin_ + kInterval) {}
 
 std::string Progress::Line(double seconds) const {
   std::string out = what_ + "  ";

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <ostream>
 #include <string>
+#include <string_view>
 
 #include "absl/time/time.h"
 
@@ -14,7 +15,7 @@ namespace synod::cli {
 class Progress {
  public:
   // `what`: "export /app". `total` 0: not known.
-  Progress(std::ostream* out, std::string what, uint64_t total);
+  Progress(std::ostream* out, std::string_view what, uint64_t total);
   ~Progress() { Wipe(); }
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;

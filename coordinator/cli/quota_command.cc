@@ -42,7 +42,8 @@ std::string Limit(int64_t value) { return value < 0 ? "-" : absl::StrCat(value);
 
 int PrintQuota(Environment& env, const QuotaOptions& o, const Quota& quota) {
   if (!env.settings.json) {
-    if (quota.path != o.path) env.io.out << o.path << " counts to the quota of " << quota.path << "\n";
+    if (quota.path != o.path)
+      env.io.out << env.Shown(o.path) << " counts to the quota of " << env.Shown(quota.path) << "\n";
     env.io.out << AlignedTable(
                       {{"OF " + quota.path, "USED", "SOFT", "HARD"},
                        {"count", Limit(quota.used.count), Limit(quota.limits.count), Limit(quota.limits.hard_count)},
@@ -116,7 +117,7 @@ int Rm(Environment& env, const QuotaOptions& o) {
   if (env.settings.json) {
     env.io.out << JsonObject().Text("path", o.path).Bool("removed", true).Take() << std::endl;
   } else {
-    env.io.out << "Removed the quota of " << o.path << std::endl;
+    env.io.out << "Removed the quota of " << env.Shown(o.path) << std::endl;
   }
   return kExitOk;
 }

@@ -28,10 +28,10 @@ int PrintDeleted(Environment& env, const RemoveOptions& o, uint64_t nodes) {
     return kExitOk;
   }
   if (nodes == 0) {
-    env.io.out << o.path << " was not there" << std::endl;
+    env.io.out << env.Shown(o.path) << " was not there" << std::endl;
     return kExitOk;
   }
-  env.io.out << "Deleted " << o.path;
+  env.io.out << "Deleted " << env.Shown(o.path);
   if (o.recursive) env.io.out << ", " << Grouped(nodes) << (nodes == 1 ? " node" : " nodes");
   env.io.out << std::endl;
   return kExitOk;
@@ -48,6 +48,10 @@ int DeleteInSteps(Environment& env, client::BlockingClient& client, const Remove
   Progress progress(env.ProgressStream(), "rm -R " + o.path, total);
   uint64_t deleted = 0;
   for (;;) {
+    if (env.interrupted()) {
+      progress.Wipe();
+      return env.Interrupted(absl::StrCat(deleted, " nodes below ", o.path, " were deleted"));
+    }
     client::DeleteTreeOptions options;
     options.version = o.version;
     options.max_nodes = kNodesPerStep;
@@ -80,6 +84,7 @@ int DeleteTree(Environment& env, client::BlockingClient& client, const RemoveOpt
   if (ask && !env.Confirm(absl::StrCat("Delete ", o.path, " and all below it, ", Grouped(total),
                                        total == 1 ? " node?" : " nodes?")))
     return env.Refuse("nothing was deleted");
+  if (env.interrupted()) return env.Interrupted("nothing was deleted");
   client::DeleteTreeOptions options;
   options.version = o.version;
   auto done = client.DeleteTree(o.path, options);

@@ -9,9 +9,14 @@
 
 #include <iostream>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
 #include "coordinator/cli/cli.h"
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/input.h"
+#include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/words.h"
 
 namespace synod::cli {
@@ -28,7 +33,9 @@ constexpr char kHelp[] =
     "lock PATH -- COMMAND                elect PATH -- COMMAND   ensemble status|members|transfer|snapshot|digest\n"
     "topic create|list|describe|delete|alter   group list|describe|reset-offsets|delete   broker list\n"
     "produce TOPIC VALUE ... [-k KEY]    consume TOPIC [--from beginning|end|OFFSET|-N] [--group GROUP] [--until-end]\n"
-    "help                                VERB --help             quit\n";
+    "help                                VERB --help             quit\n"
+    "As in zkCli.sh: deleteall, getAcl, setAcl, addauth, sync, getAllChildrenNumber, getEphemerals, listquota,\n"
+    "setquota, delquota, addWatch, removewatches, config, close\n";
 
 // Readline's hooks are globals without an argument; there is one shell per process.
 Environment* completing = nullptr;
@@ -38,13 +45,12 @@ void PrintEvents(Environment& env) {
 }
 
 // Ctrl-C at the prompt drops the line, as in other shells; it does not end the session.
-volatile sig_atomic_t line_dropped = 0;
-void OnInterrupt(int) { line_dropped = 1; }
+SignalMark line_start;
 
 // Called by readline while it waits: events appear above the prompt.
 int OnIdle() {
-  if (line_dropped != 0) {
-    line_dropped = 0;
+  if (line_start.signal() != 0) {
+    line_start = SignalMark();
     completing->io.out << "^C\n" << std::flush;
     rl_replace_line("", 0);
     rl_on_new_line();
@@ -85,6 +91,7 @@ std::string HistoryFile() {
 // Runs one line; false at `quit`. `code` becomes the code of the line's command.
 bool RunLine(Environment& env, const std::string& line, int* code) {
   *code = kExitOk;
+  env.command_start = SignalMark();
   auto words = SplitWords(line);
   if (!words.ok()) {
     *code = env.UsageError(std::string(words.status().message()));
@@ -100,30 +107,59 @@ bool RunLine(Environment& env, const std::string& line, int* code) {
   return true;
 }
 
+// Runs what was entered at one prompt, which is several lines if they were pasted; false at `quit`.
+bool RunEntered(Environment& env, const std::string& text, int* first_failed) {
+  for (const std::string& line : SplitPastedLines(text)) {
+    if (!line.empty() && !MayHoldPassword(line)) add_history(line.c_str());
+    ResumeInput(env.io.in);
+    int code = kExitOk;
+    if (!RunLine(env, line, &code)) return false;
+    if (*first_failed == kExitOk) *first_failed = code;
+    if (env.interrupted()) break;
+  }
+  return true;
+}
+
+// Also removes passwords that the file holds.
+void LoadHistory(const std::string& file) {
+  read_history(file.c_str());
+  for (int i = history_length - 1; i >= 0; --i) {
+    if (MayHoldPassword(history_get(history_base + i)->line)) free_history_entry(remove_history(i));
+  }
+}
+
 int RunInteractive(Environment& env) {
   completing = &env;
   rl_readline_name = "synod";
   rl_attempted_completion_function = &Complete;
   rl_completer_word_break_characters = const_cast<char*>(" \t");
   rl_event_hook = &OnIdle;
+  // In the C locale readline would take the bytes of a non-ASCII character for editing commands.
+  rl_initialize();
+  rl_variable_bind("convert-meta", "off");
+  rl_variable_bind("input-meta", "on");
+  rl_variable_bind("output-meta", "on");
   struct sigaction drop = {};
   struct sigaction before = {};
-  drop.sa_handler = &OnInterrupt;
+  drop.sa_handler = &Interrupts::OnSignal;
   sigaction(SIGINT, &drop, &before);
   const std::string history = HistoryFile();
-  if (!history.empty()) read_history(history.c_str());
+  if (!history.empty()) LoadHistory(history);
   env.io.out << "Synod shell on " << env.settings.servers << "; `help` lists the commands, Ctrl-D ends it.\n";
   int first_failed = kExitOk;
   for (;;) {
     PrintEvents(env);
+    line_start = SignalMark();
     char* line = readline("synod> ");
     if (line == nullptr) break;
     const std::string text = line;
     free(line);
-    if (!text.empty()) add_history(text.c_str());
-    int code = kExitOk;
-    if (!RunLine(env, text, &code)) break;
-    if (first_failed == kExitOk) first_failed = code;
+    // Ctrl-C and Enter may both arrive before OnIdle has dropped the line.
+    if (line_start.signal() != 0) {
+      env.Notice("interrupted; the line was not run");
+      continue;
+    }
+    if (!RunEntered(env, text, &first_failed)) break;
   }
   if (!history.empty()) {
     write_history(history.c_str());
@@ -185,19 +221,32 @@ std::vector<std::string> Completions(Environment& env, const std::string& start,
   return out;
 }
 
+bool MayHoldPassword(const std::string& line) {
+  // Not by SplitWords: a line with a typing error holds the password too.
+  const std::string lower = absl::AsciiStrToLower(line);
+  for (const absl::string_view word : absl::StrSplit(lower, absl::ByAnyChar(" \t\n'\"="))) {
+    if (word == "auth" || word == "addauth" || word == "--auth" || word == "--zookeeper-auth") return true;
+  }
+  return absl::StrContains(lower, "digest-password");
+}
+
 int RunShell(Environment& env, bool interactive) {
   env.shell = true;
   env.shell_events = std::make_shared<EventQueue>(nullptr);
   if (interactive) return RunInteractive(env);
   int first_failed = kExitOk;
-  for (std::string line; std::getline(env.io.in, line);) {
+  InputLines lines(env.io.in);
+  for (std::string line; lines.Next(&line);) {
     int code = kExitOk;
     const bool more = RunLine(env, line, &code);
     PrintEvents(env);
     if (first_failed == kExitOk) first_failed = code;
+    // A command that handles Ctrl-C itself, as watch does, must not let the rest of the script run.
+    if (env.interrupted()) return env.Interrupted("the rest of the script was not run");
     if (!more) break;
   }
-  return first_failed;
+  const int code = env.CheckInput("the script", lines.status());
+  return first_failed == kExitOk ? code : first_failed;
 }
 
 }  // namespace synod::cli

@@ -26,7 +26,7 @@ int Done(Environment& env, const std::string& topic, const std::string& text, co
   if (env.settings.json) {
     env.io.out << JsonObject().Text("topic", topic).Bool(json, done).Take() << std::endl;
   } else {
-    env.io.out << text << std::endl;
+    env.io.out << env.Shown(text) << std::endl;
   }
   return kExitOk;
 }

@@ -1,12 +1,13 @@
 #include <fstream>
 #include <istream>
-#include <iterator>
 #include <memory>
 #include <ostream>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/text_file.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/input.h"
 #include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/outcome_output.h"
 #include "coordinator/cli/txn_text.h"
@@ -20,30 +21,30 @@ struct TxnOptions {
   bool json_input = false;
 };
 
-// False after a message.
-bool ReadText(Environment& env, const TxnOptions& o, std::string* out) {
-  if (o.file.empty() == o.text.empty()) {
-    env.UsageError("txn needs a FILE, - for standard input, or --text TEXT");
-    return false;
-  }
-  if (!o.text.empty()) {
-    *out = o.text;
-  } else if (o.file == "-") {
-    out->assign(std::istreambuf_iterator<char>(env.io.in), {});
-  } else {
+// Returns kExitOk, or the exit code after a message.
+int ReadText(Environment& env, const TxnOptions& o, std::string* out) {
+  if (o.file.empty() == o.text.empty()) return env.UsageError("txn needs a FILE, - for standard input, or --text TEXT");
+  std::string source = "--text";
+  absl::StatusOr<std::string> read = o.text;
+  if (o.file == "-") {
+    source = "standard input";
+    read = ReadToEnd(env.io.in);
+  } else if (!o.file.empty()) {
     std::ifstream in(o.file, std::ios::binary);
-    if (!in) {
-      env.UsageError("cannot read " + o.file);
-      return false;
-    }
-    out->assign(std::istreambuf_iterator<char>(in), {});
+    if (!in) return env.UsageError("cannot read " + o.file);
+    source = o.file;
+    read = ReadToEnd(in);
   }
-  return true;
+  if (const int code = env.CheckInput(source, read.status()); code != kExitOk) return code;
+  const absl::StatusOr<std::string_view> text = SkipByteOrderMark(*read);
+  if (!text.ok()) return env.CheckInput(source, text.status());
+  *out = *text;
+  return kExitOk;
 }
 
 int Txn(Environment& env, const TxnOptions& o) {
   std::string text;
-  if (!ReadText(env, o, &text)) return kExitUsage;
+  if (const int code = ReadText(env, o, &text); code != kExitOk) return code;
   const bool json = o.json_input || absl::EndsWith(o.file, ".json");
   auto txn = json ? ParseTransactionJson(text) : ParseTransaction(text);
   if (!txn.ok()) return env.UsageError(std::string(txn.status().message()));

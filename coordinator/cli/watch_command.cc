@@ -87,7 +87,9 @@ class Words {
 
 class Watcher {
  public:
-  Watcher(Environment& env, const WatchOptions& o, std::optional<Cursor> until) : env_(env), o_(o), until_(until) {}
+  // `oldest`, if not null, receives the oldest cursor instead of an error if the first one is too old.
+  Watcher(Environment& env, const WatchOptions& o, std::optional<Cursor> until, std::optional<Cursor>* oldest)
+      : env_(env), o_(o), until_(until), oldest_(oldest) {}
 
   // Returns the exit code once there is no more to do.
   std::optional<int> Take(Word word) {
@@ -134,8 +136,8 @@ class Watcher {
       env_.io.out << JsonObject().Text("event", "watching").Text("path", o_.path).Text("cursor", from).Take()
                   << std::endl;
     } else {
-      env_.io.out << "Watching " << o_.path << (o_.recursive ? " and everything below" : "") << " from " << from
-                  << "; Ctrl-C ends." << std::endl;
+      env_.io.out << "Watching " << env_.Shown(o_.path) << (o_.recursive ? " and everything below" : "") << " from "
+                  << from << "; Ctrl-C ends." << std::endl;
     }
   }
   void Print(const FollowEvent& event, Cursor cursor) {
@@ -148,12 +150,16 @@ class Watcher {
       env_.io.out << object.Take() << "\n";
       return;
     }
-    env_.io.out << absl::StrFormat("%-8s %s  cursor=%s", name, event.path, cursor.ToString());
+    env_.io.out << absl::StrFormat("%-8s %s  cursor=%s", name, env_.Shown(event.path), cursor.ToString());
     if (shown && !event.data.has_value()) env_.io.out << "  null";
     if (shown && event.data.has_value()) env_.io.out << "  " << JsonString(*event.data);
     env_.io.out << "\n";
   }
   int TakeLost(Cursor oldest) {
+    if (oldest_ != nullptr && !began()) {
+      *oldest_ = oldest;
+      return kExitRefused;
+    }
     env_.io.out.flush();
     const std::string from = last_.has_value() ? last_->ToString() : o_.from;
     const std::string text = absl::StrCat("the servers hold no events as old as ", from,
@@ -171,12 +177,13 @@ class Watcher {
   Environment& env_;
   const WatchOptions& o_;
   const std::optional<Cursor> until_;
+  std::optional<Cursor>* const oldest_;
   std::optional<Cursor> last_;  // everything up to it was printed
   std::string why_;             // of the last interruption
   int seen_ = 0;
 };
 
-int Watch(Environment& env, const WatchOptions& o) {
+int WatchFromCursor(Environment& env, const WatchOptions& o, std::optional<Cursor>* oldest_cursor) {
   if (const std::string problem = PathProblem(o.path); !problem.empty()) return env.UsageError(o.path + ": " + problem);
   auto options = env.FollowOptions();
   if (!options.has_value()) return kExitUsage;
@@ -203,7 +210,7 @@ int Watch(Environment& env, const WatchOptions& o) {
   callbacks.on_failed = [&words](const client::Error& error) { words.Push(error); };
   auto follow = client::Follow::Start(*std::move(options), std::move(callbacks));
   if (!follow.ok()) return env.UsageError(std::string(follow.status().message()));
-  Watcher watcher(env, o, until);
+  Watcher watcher(env, o, until, oldest_cursor);
   std::optional<int> code;
   const absl::Duration first = client::MonotonicNow() + env.settings.timeout;
   while (!code.has_value()) {
@@ -218,6 +225,22 @@ int Watch(Environment& env, const WatchOptions& o) {
   return *code;
 }
 
+int Watch(Environment& env, WatchOptions o) {
+  if (o.from == "latest") o.from.clear();
+  if (o.from == "earliest") {
+    // The servers name their oldest cursor when they refuse an older one, and it moves on while others write.
+    constexpr int kAttempts = 5;
+    o.from = "0";
+    for (int attempt = 0; attempt < kAttempts; ++attempt) {
+      std::optional<Cursor> oldest;
+      const int code = WatchFromCursor(env, o, &oldest);
+      if (!oldest.has_value()) return code;
+      o.from = oldest->ToString();
+    }
+  }
+  return WatchFromCursor(env, o, nullptr);
+}
+
 }  // namespace
 
 void AddWatch(CLI::App& app, Environment& env, Run& run) {
@@ -226,7 +249,9 @@ void AddWatch(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("PATH", o->path, "The node; it need not exist")->required();
   verb->add_flag("-R,--recursive", o->recursive, "And of everything below it");
   verb->add_flag("--data", o->data, "With the data as of the change, unless it was changed again meanwhile");
-  verb->add_option("--from", o->from, "Go on behind this cursor: what came since, each once, and then what comes");
+  verb->add_option(
+      "--from", o->from,
+      "Start after this cursor, at the oldest event that the servers keep (earliest), or now (latest, the default)");
   verb->add_option("--until", o->until, "End when everything up to this cursor was printed");
   verb->add_option("--count", o->count, "End after so many events")->check(CLI::Range(1, 2'000'000'000));
   verb->footer(

@@ -286,7 +286,7 @@ int ZooKeeperImporter::Report() {
     object.Number("beside", static_cast<int64_t>(beside_));
     env_.io.out << object.Number("counters_raised", static_cast<int64_t>(counters_raised_)).Take() << std::endl;
   } else {
-    env_.io.out << "Copied " << o_.hosts << " into " << Target("/") << ": " << Grouped(writer_.created())
+    env_.io.out << "Copied " << o_.hosts << " into " << env_.Shown(Target("/")) << ": " << Grouped(writer_.created())
                 << " created, " << Grouped(writer_.kept()) << " kept, " << Grouped(writer_.set()) << " set; "
                 << Grouped(ephemerals_) << " ephemeral nodes left out\nVerified " << Grouped(verified_)
                 << " nodes against ZooKeeper: "

@@ -55,10 +55,36 @@ TEST_F(KafkaCommandsTest, WhatIsProducedIsConsumed) {
   EXPECT_THAT(out_, AllOf(HasSubstr("\"partition\":1,\"offset\":0,"), HasSubstr("\"key\":null,\"value\":\"one\"}\n")));
 }
 
+TEST_F(KafkaCommandsTest, EachArgumentIsOneRecord) {
+  ASSERT_EQ(
+      Kafka({"--timeout", "1d", "produce", "orders", "-p", "0", "--key=", "[a,b]", "[]", "", "++", "ls", "--", "-k"}),
+      0)
+      << err_;
+  EXPECT_EQ(Kafka({"consume", "orders", "-p", "0", "--until-end"}), 0) << err_;
+  EXPECT_EQ(out_, "[a,b]\n[]\n\n++\nls\n-k\n");
+  EXPECT_EQ(Kafka({"--json", "consume", "orders", "-p", "0", "--count", "1"}), 0) << err_;
+  EXPECT_THAT(out_, HasSubstr("\"key\":\"\","));
+}
+
+TEST_F(KafkaCommandsTest, AFileOfRecordsIsTextUnlessRaw) {
+  const std::string saved = "\xef\xbb\xbfone\r\ntwo\r\n";
+  ASSERT_EQ(Kafka({"produce", "orders", "-p", "0"}, saved), 0) << err_;
+  ASSERT_EQ(Kafka({"produce", "orders", "-p", "0", "--raw"}, saved), 0) << err_;
+  EXPECT_EQ(Kafka({"produce", "orders", "-p", "0"}, std::string("\xff\xfex\0\n\0", 6)), 1);
+  EXPECT_THAT(err_, AllOf(HasSubstr("UTF-16"), HasSubstr("--raw")));
+  EXPECT_EQ(Kafka({"consume", "orders", "-p", "0", "--until-end"}), 0) << err_;
+  EXPECT_EQ(out_, "one\ntwo\n" + saved);
+}
+
 TEST_F(KafkaCommandsTest, ReadingBeginsWhereItIsToldTo) {
   ASSERT_EQ(Kafka({"produce", "orders", "-p", "1"}, "a\nb\nc\nd\n"), 0) << err_;
-  for (const auto& [from, printed] : std::vector<std::pair<std::string, std::string>>{
-           {"beginning", "a\nb\nc\nd\n"}, {"2", "c\nd\n"}, {"-1", "d\n"}, {"-9", "a\nb\nc\nd\n"}, {"end", ""}}) {
+  for (const auto& [from, printed] : std::vector<std::pair<std::string, std::string>>{{"beginning", "a\nb\nc\nd\n"},
+                                                                                      {"2", "c\nd\n"},
+                                                                                      {"-1", "d\n"},
+                                                                                      {"-9", "a\nb\nc\nd\n"},
+                                                                                      {"end", ""},
+                                                                                      {"earliest", "a\nb\nc\nd\n"},
+                                                                                      {"latest", ""}}) {
     EXPECT_EQ(Kafka({"consume", "orders", "-p", "1", "--until-end", "--from=" + from}), 0) << err_;
     EXPECT_EQ(out_, printed) << from;
   }

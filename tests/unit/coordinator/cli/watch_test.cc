@@ -83,6 +83,19 @@ TEST_F(WatchTest, ACursorThatIsTooOldIsRefusedWithTheOldestOnOffer) {
   EXPECT_THAT(err_, AllOf(StartsWith("{\"error\":\"EventsLost\""), HasSubstr("\"oldest\":\"2-all\"")));
 }
 
+TEST_F(WatchTest, EarliestIsTheOldestCursorOnOffer) {
+  ASSERT_EQ(Synod({"create", "/a", "x"}), 0);
+  {
+    std::lock_guard lock(state_->mutex);
+    state_->ForgetEvents();
+  }
+  ASSERT_EQ(Synod({"set", "/a", "y"}), 0);
+  EXPECT_EQ(Synod({"watch", "/a", "--from", "earliest", "--count", "1"}), 0) << err_;
+  EXPECT_THAT(out_, AllOf(HasSubstr("from 2-all"), HasSubstr("changed  /a")));
+  EXPECT_EQ(Synod({"watch", "/a", "--from", "latest", "--until", "0"}), 0) << err_;
+  EXPECT_THAT(out_, ::testing::Not(HasSubstr("changed")));
+}
+
 TEST_F(WatchTest, SaysWhatIsWrong) {
   EXPECT_EQ(Synod({"watch", "/a", "--from", "yesterday"}), 2);
   EXPECT_EQ(Synod({"watch", "/a", "--until", "1-2-3"}), 2);

@@ -1,0 +1,233 @@
+#include "coordinator/cli/zkcli_commands.h"
+
+#include <memory>
+#include <ostream>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "coordinator/cli/cli.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
+
+namespace synod::cli {
+namespace {
+
+// A verb of zkCli.sh that runs one of Synod's.
+struct VerbAlias {
+  struct Argument {
+    const char* name;  // an option if it starts with a dash, otherwise a positional
+    const char* help;
+    std::vector<std::string> becomes = {};  // of an option: Synod's words; its value, if it has one, follows them
+    bool has_value = false;
+    bool optional = false;  // of a positional
+  };
+  const char* name;
+  std::vector<std::string> target;
+  std::vector<Argument> arguments;
+  const char* example;
+};
+
+std::vector<VerbAlias> VerbAliases() {
+  const VerbAlias::Argument path = {"PATH", "The node"};
+  const VerbAlias::Argument stat = {"-s", "Print the node's Stat too", {"--stat"}};
+  return {
+      {"deleteall",
+       {"rm", "-R", "--force", "--non-atomic"},
+       {path, {"-b", "Has no effect: the size of a batch is fixed", {}, true}},
+       "/old"},
+      {"getAcl", {"acl", "get"}, {path, stat}, "/app"},
+      {"setAcl",
+       {"acl", "set"},
+       {path,
+        {"ACL", "Entries SCHEME:ID:PERMS, separated by commas"},
+        stat,
+        {"-v", "Only if this is the current version of the ACL", {"--version"}, true},
+        {"-R", "Also on every node below it", {"--recursive"}}},
+       "/app world:anyone:r"},
+      {"addauth", {"auth"}, {{"SCHEME", "digest"}, {"CREDENTIAL", "For digest: USER:PASSWORD"}}, "digest me:secret"},
+      {"getAllChildrenNumber", {"count"}, {path}, "/app"},
+      {"getEphemerals", {"ephemerals"}, {{"PREFIX", "Only paths that start with this", {}, false, true}}, "/workers"},
+      {"listquota", {"quota", "get"}, {path}, "/app"},
+      {"setquota",
+       {"quota", "set"},
+       {path,
+        {"-n", "Soft limit on nodes", {"--count"}, true},
+        {"-b", "Soft limit on bytes", {"--bytes"}, true},
+        {"-N", "Hard limit on nodes", {"--hard-count"}, true},
+        {"-B", "Hard limit on bytes", {"--hard-bytes"}, true}},
+       "-n 1000 /app"},
+      {"config", {"get", "/zookeeper/config"}, {stat, {"-w", "Watch it for one change", {"--watch"}}}, "-s"},
+  };
+}
+
+// The command line in Synod's words. `options` are those of alias.arguments, parsed.
+std::vector<std::string> Translate(const VerbAlias& alias, const std::vector<const CLI::Option*>& options) {
+  std::vector<std::string> words = alias.target;
+  std::vector<std::string> positionals = {"--"};
+  for (size_t i = 0; i < options.size(); ++i) {
+    const VerbAlias::Argument& argument = alias.arguments[i];
+    if (options[i]->count() == 0) continue;
+    if (options[i]->get_positional()) positionals.push_back(options[i]->results().front());
+    if (argument.becomes.empty()) continue;
+    words.insert(words.end(), argument.becomes.begin(), argument.becomes.end());
+    if (argument.has_value) words.push_back(options[i]->results().front());
+  }
+  words.insert(words.end(), positionals.begin(), positionals.end());
+  return words;
+}
+
+CLI::App* AddZkCliVerb(CLI::App& app, const char* name, const std::string& help, const std::string& example) {
+  CLI::App* verb = app.add_subcommand(name, "zkCli.sh: " + help);
+  verb->footer(absl::StrCat("Example (in the shell):\n  ", name, example.empty() ? "" : " ", example));
+  return verb;
+}
+
+void AddAlias(CLI::App& app, Environment& env, Run& run, const VerbAlias& alias) {
+  std::string help = "the same as";
+  for (const std::string& word : alias.target) absl::StrAppend(&help, " ", word);
+  CLI::App* verb = AddZkCliVerb(app, alias.name, help, alias.example);
+  std::vector<const CLI::Option*> options;
+  for (const VerbAlias::Argument& argument : alias.arguments) {
+    const bool positional = argument.name[0] != '-';
+    CLI::Option* option = positional || argument.has_value
+                              ? verb->add_option(argument.name)->type_name(positional ? "TEXT" : "INT")
+                              : verb->add_flag(argument.name);
+    options.push_back(option->description(argument.help)->required(positional && !argument.optional));
+  }
+  verb->callback([alias, options, &env, &run] {
+    run = [words = Translate(alias, options), &env] { return RunVerb(env, words); };
+  });
+}
+
+void AddDelQuota(CLI::App& app, Environment& env, Run& run) {
+  struct Options {
+    std::string path;
+    std::vector<std::string> limits;
+  };
+  auto o = std::make_shared<Options>();
+  CLI::App* verb = AddZkCliVerb(app, "delquota", "remove a quota, or some of its limits", "-n /app");
+  verb->add_option("PATH", o->path, "The node")->required();
+  const auto add = [&](const char* name, const char* help, const char* limit) {
+    verb->add_flag_callback(
+        name, [o, limit] { o->limits.push_back(absl::StrCat(limit, "=-1")); }, help);
+  };
+  add("-n", "Only the soft limit on nodes", "--count");
+  add("-b", "Only the soft limit on bytes", "--bytes");
+  add("-N", "Only the hard limit on nodes", "--hard-count");
+  add("-B", "Only the hard limit on bytes", "--hard-bytes");
+  verb->callback([o, &env, &run] {
+    std::vector<std::string> words = {"quota", o->limits.empty() ? "rm" : "set"};
+    words.insert(words.end(), o->limits.begin(), o->limits.end());
+    words.insert(words.end(), {"--", o->path});
+    run = [words, &env] { return RunVerb(env, words); };
+  });
+}
+
+// Prints `text` and the path, or the path and the zxid as JSON.
+int ReportZxid(Environment& env, const client::Result<int64_t>& zxid, const char* text, const std::string& path) {
+  if (!zxid.ok()) return env.Fail(zxid.error(), path);
+  if (env.settings.json) {
+    env.io.out << JsonObject().Text("path", path).Number("zxid", *zxid).Take() << std::endl;
+  } else {
+    env.io.out << text << env.Shown(path) << std::endl;
+  }
+  return kExitOk;
+}
+
+void AddSyncVerb(CLI::App& app, Environment& env, Run& run) {
+  auto path = std::make_shared<std::string>();
+  CLI::App* verb = AddZkCliVerb(app, "sync", "wait until the session's server has caught up with the leader", "/app");
+  verb->add_option("PATH", *path, "Any path")->required();
+  verb->callback([path, &env, &run] {
+    run = [path, &env] {
+      client::BlockingClient* client = env.Session();
+      return client == nullptr ? kExitUsage : ReportZxid(env, client->Sync(*path), "Synced ", *path);
+    };
+  });
+}
+
+struct PersistentWatchOptions {
+  std::string path;
+  client::PersistentWatchKind kind = client::PersistentWatchKind::kPersistentRecursive;
+};
+
+int SetPersistentWatch(Environment& env, const PersistentWatchOptions& o) {
+  if (!env.shell) return env.UsageError("addWatch works in the shell; as a single command use `synod watch`");
+  client::BlockingClient* client = env.Session();
+  if (client == nullptr) return kExitUsage;
+  return ReportZxid(env, client->AddWatch(o.path, o.kind, EventQueue::Into(env.shell_events)), "Watching ", o.path);
+}
+
+struct RemoveWatchOptions {
+  std::string path;
+  bool children = false;
+  bool data = false;
+  bool all = false;
+};
+
+int RemoveWatches(Environment& env, const RemoveWatchOptions& o) {
+  using client::WatchKind;
+  client::BlockingClient* client = env.Session();
+  if (client == nullptr) return kExitUsage;
+  const bool all = o.all || (!o.children && !o.data);
+  std::optional<int64_t> zxid;
+  for (const WatchKind kind :
+       {WatchKind::kData, WatchKind::kChildren, WatchKind::kPersistent, WatchKind::kPersistentRecursive}) {
+    if (!all && !(o.data && kind == WatchKind::kData) && !(o.children && kind == WatchKind::kChildren)) continue;
+    const client::Result<int64_t> removed = client->RemoveWatch(o.path, kind);
+    if (removed.ok()) {
+      zxid = *removed;
+    } else if (removed.error().code != client::ErrorCode::kNoWatcher) {
+      return env.Fail(removed.error(), o.path);
+    }
+  }
+  if (!zxid.has_value()) return env.Refuse("this session has no such watch on " + o.path);
+  return ReportZxid(env, *zxid, "Removed watches on ", o.path);
+}
+
+void AddWatchVerbs(CLI::App& app, Environment& env, Run& run) {
+  using Kind = client::PersistentWatchKind;
+  auto added = std::make_shared<PersistentWatchOptions>();
+  CLI::App* add = AddZkCliVerb(app, "addWatch", "in the shell, print every change of a node", "-m PERSISTENT /app");
+  add->add_option("PATH", added->path, "The node")->required();
+  add->add_option("-m", added->kind, "PERSISTENT, or PERSISTENT_RECURSIVE (default) to include the nodes below it")
+      ->transform(
+          OneOf<Kind>({{"persistent", Kind::kPersistent}, {"persistent_recursive", Kind::kPersistentRecursive}}));
+  add->callback([added, &env, &run] { run = [added, &env] { return SetPersistentWatch(env, *added); }; });
+
+  auto removed = std::make_shared<RemoveWatchOptions>();
+  CLI::App* remove = AddZkCliVerb(app, "removewatches", "remove the shell's watches on a node", "/app");
+  remove->add_option("PATH", removed->path, "The node")->required();
+  remove->add_flag("-c", removed->children, "Watches on its children");
+  remove->add_flag("-d", removed->data, "Watches on its data");
+  remove->add_flag("-a", removed->all, "Watches of every kind (default)");
+  remove->callback([removed, &env, &run] { run = [removed, &env] { return RemoveWatches(env, *removed); }; });
+}
+
+}  // namespace
+
+void AddZkCliVerbs(CLI::App& app, Environment& env, Run& run) {
+  for (const VerbAlias& alias : VerbAliases()) AddAlias(app, env, run, alias);
+  AddDelQuota(app, env, run);
+  AddSyncVerb(app, env, run);
+  AddWatchVerbs(app, env, run);
+  AddZkCliVerb(app, "close", "end the shell's session; the next command opens a new one", "")->callback([&env, &run] {
+    run = [&env] {
+      env.CloseSession();
+      return kExitOk;
+    };
+  });
+}
+
+std::optional<std::string> ZkCliVerbHint(const std::string& verb) {
+  if (verb == "connect") return "start another shell with `synod --servers HOST:PORT`";
+  if (verb == "history" || verb == "redo") return "use the arrow keys or Ctrl-R in the shell";
+  if (verb == "printwatches") return "events are always printed; `removewatches PATH` stops them";
+  if (verb == "reconfig") return "the list of servers cannot be changed; `synod ensemble members` shows it";
+  if (verb == "rmr") return "use `deleteall PATH`";
+  if (verb == "version") return "use `synod --version`";
+  return std::nullopt;
+}
+
+}  // namespace synod::cli
