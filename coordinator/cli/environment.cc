@@ -75,6 +75,11 @@ client::BlockingClient* Environment::Reader() {
 }
 
 client::BlockingClient* Environment::Session() {
+  if (shell_servers.has_value() && settings.servers != *shell_servers) {
+    UsageError("--servers " + settings.servers + ": this shell's session is with " + *shell_servers +
+               "; start another shell for other servers");
+    return nullptr;
+  }
   // A shell whose session expired goes on with a new one.
   if (session_over_) session_.reset();
   if (session_ == nullptr) {

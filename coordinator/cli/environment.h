@@ -94,6 +94,7 @@ class Environment {
   Settings settings;
   Streams io;
   bool shell = false;
+  std::optional<std::string> shell_servers;  // those of a shell's session
   SignalMark command_start;
   std::vector<std::string> command;          // what stood behind "--"
   std::shared_ptr<EventQueue> shell_events;  // where watches of a shell report; printed before its next prompt

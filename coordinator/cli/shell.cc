@@ -232,6 +232,7 @@ bool MayHoldPassword(const std::string& line) {
 
 int RunShell(Environment& env, bool interactive) {
   env.shell = true;
+  env.shell_servers = env.settings.servers;
   env.shell_events = std::make_shared<EventQueue>(nullptr);
   if (interactive) return RunInteractive(env);
   int first_failed = kExitOk;

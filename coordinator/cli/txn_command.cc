@@ -45,7 +45,7 @@ int ReadText(Environment& env, const TxnOptions& o, std::string* out) {
 int Txn(Environment& env, const TxnOptions& o) {
   std::string text;
   if (const int code = ReadText(env, o, &text); code != kExitOk) return code;
-  const bool json = o.json_input || absl::EndsWith(o.file, ".json");
+  const bool json = o.json_input || absl::EndsWithIgnoreCase(o.file, ".json");
   auto txn = json ? ParseTransactionJson(text) : ParseTransaction(text);
   if (!txn.ok()) return env.UsageError(std::string(txn.status().message()));
   client::BlockingClient* client = env.Session();

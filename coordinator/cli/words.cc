@@ -22,9 +22,9 @@ class WordScanner {
   absl::StatusOr<std::vector<std::string>> Run() {
     while (!AtEnd(at_)) {
       if (SeparatesWords(text_[at_])) {
-        ++at_;
+        SYNOD_RETURN_IF_ERROR(SkipTo(at_ + 1));
       } else if (AtComment()) {
-        at_ = statement_ ? std::min(text_.find('\n', at_), text_.size()) : text_.size();
+        SYNOD_RETURN_IF_ERROR(SkipTo(statement_ ? std::min(text_.find('\n', at_), text_.size()) : text_.size()));
       } else {
         SYNOD_RETURN_IF_ERROR(TakeWord());
       }
@@ -37,6 +37,15 @@ class WordScanner {
  private:
   bool AtEnd(size_t at) const { return at == text_.size() || (statement_ && (text_[at] == '\n' || text_[at] == ';')); }
   bool AtWordEnd(size_t at) const { return AtEnd(at) || SeparatesWords(text_[at]); }
+
+  // Skips blanks or a comment. A file whose lines end with CR alone would be read as one command, or one comment.
+  absl::Status SkipTo(size_t end) {
+    for (; at_ < end; ++at_) {
+      if (text_[at_] == '\r' && at_ + 1 < text_.size() && text_[at_ + 1] != '\n' && text_[at_ + 1] != '\r')
+        return absl::InvalidArgumentError("a line ends with CR alone; save the file with LF or CRLF line endings");
+    }
+    return absl::OkStatus();
+  }
 
   // In `set /color #ff0000` it is the data.
   bool AtComment() const { return text_[at_] == '#' && (AtWordEnd(at_ + 1) || !DataComesNext()); }

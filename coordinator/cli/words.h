@@ -15,7 +15,7 @@ namespace synod::cli {
 //   - {...} and [...] are taken verbatim, with their quotes and spaces, unless their quotes are escaped;
 //   - a backslash before a letter or a digit is kept;
 //   - #word is no comment where the data of create, set or produce is expected.
-// InvalidArgument: a quote or JSON that is not closed.
+// InvalidArgument: a quote or JSON that is not closed, or a CR that ends a line without an LF.
 absl::StatusOr<std::vector<std::string>> SplitWords(std::string_view line);
 
 // A text of statements, each on a line of its own or separated by semicolons outside quotes; quotes may span lines.

@@ -103,6 +103,8 @@ TEST_F(InputTest, AnArgumentThatWouldBeDroppedIsRefusedByName) {
   refused({"quota", "set", "/a", "--count", "99999999999999999999"}, "is not a 64-bit integer");
   refused({"bench", "--seconds", "nan"}, "\"nan\" is not a number");
   EXPECT_EQ(Synod({}, "create -e /b -- true\n"), 2);
+  EXPECT_EQ(Synod({}, "get /a\nset /a x --servers " + List() + "/other\n"), 2);
+  EXPECT_THAT(err_, HasSubstr("start another shell"));
   EXPECT_EQ(Stored("/a"), "kept");
   EXPECT_EQ(state_->nodes.count("/b"), 0u);
 }
@@ -218,6 +220,15 @@ TEST_F(InputTest, Utf16IsRefusedByName) {
   for (const auto& words : std::vector<std::vector<std::string>>{{}, {"multi"}, {"txn", "-"}, {"import"}}) {
     EXPECT_NE(Synod(words, AsUtf16("create /a\r\n")), 0);
     EXPECT_THAT(err_, HasSubstr("UTF-16"));
+  }
+}
+
+TEST_F(InputTest, LinesThatEndWithCrAloneAreRefusedByName) {
+  for (const auto& words : std::vector<std::vector<std::string>>{{}, {"multi"}, {"txn", "-"}}) {
+    for (const char* text : {"# first\rcreate /a\r", "create /a\rquit\r"}) {
+      EXPECT_EQ(Synod(words, text), 2);
+      EXPECT_THAT(err_, HasSubstr("ends with CR alone"));
+    }
   }
 }
 
