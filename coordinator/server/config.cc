@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/text_file.h"
 #include "coordinator/process/properties.h"
 #include "coordinator/server/config_completion.h"
 #include "coordinator/server/config_keys.h"
@@ -63,7 +64,10 @@ class Parser {
   }
 
   absl::StatusOr<ServerConfig> Complete(std::string_view my_id) {
-    SYNOD_RETURN_IF_ERROR(CompleteConfig(my_id, &raw_));
+    const absl::StatusOr<std::string_view> id = SkipByteOrderMark(my_id);
+    if (!id.ok())
+      return absl::InvalidArgumentError(absl::StrCat(raw_.config.data_dir, "/myid: ", id.status().message()));
+    SYNOD_RETURN_IF_ERROR(CompleteConfig(*id, &raw_));
     return std::move(raw_.config);
   }
 

@@ -191,6 +191,13 @@ TEST(ServerConfigTest, TheClientPartOfTheOwnServerLineIsTheClientPort) {
               HasSubstr("clientPort contradicts"));
 }
 
+TEST(ServerConfigTest, MyIdMayBeSavedOnWindows) {
+  const absl::StatusOr<ServerConfig> config = ParseConfig(kThree, std::string("\xef\xbb\xbf") + "2\r\n");
+  ASSERT_TRUE(config.ok()) << config.status();
+  EXPECT_EQ(config->id, ServerId(2));
+  EXPECT_THAT(Error(kThree, std::string("\xff\xfe") + '2' + '\0'), HasSubstr("/d/myid: the text is encoded as UTF-16"));
+}
+
 TEST(ServerConfigTest, MyIdNamesTheServer) {
   EXPECT_THAT(Error(kThree, ""), HasSubstr("/d/myid is missing"));
   EXPECT_THAT(Error(kThree, "4"), HasSubstr("no line server.4"));
