@@ -5,9 +5,15 @@
 """
 import json
 import os
+import pty
+import select
 import signal
+import socket
+import struct
 import subprocess
 import sys
+import tempfile
+import termios
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
@@ -193,6 +199,73 @@ def ctrl_c_ends_both_ends_with_all_said(_, tool):
     equal(ended(reader), (0, "", ""), "the end of the reader")
 
 
+def join_group(broker, group, protocol_type):
+    """Sends JoinGroup v0 as a new member; returns the error code."""
+    def string(text):
+        return struct.pack(">h", len(text)) + text.encode()
+
+    request = struct.pack(">hhi", 11, 0, 1) + string("worker-1") + string(group) + struct.pack(">i", 30_000) + string("")
+    request += string(protocol_type) + struct.pack(">i", 1) + string("sessioned") + struct.pack(">i", 0)
+    host, port = broker.rsplit(":", 1)
+    with socket.create_connection((host, int(port)), timeout=60) as connection, connection.makefile("rb") as answer:
+        connection.sendall(struct.pack(">i", len(request)) + request)
+        return struct.unpack(">iih", answer.read(10))[2]
+
+
+def groups_of_other_protocol_types_are_shown(cluster, tool):
+    name = "sinks\x1b[H"
+    eventually(lambda: any(join_group(broker, name, "connect") == 0 for broker in cluster.bootstrap().split(",")), "a member joins")
+    equal([g["type"] for g in tool.json("group", "list") if g["group"] == name], ["connect"], "the list")
+    check("sinks\\x1b[H" in tool.ok("group", "list"), "the table escapes the name")
+    group = tool.json("group", "describe", name)[0]
+    equal((group["type"], [member["client_id"] for member in group["members"]]), ("connect", ["worker-1"]), "the group")
+
+
+def the_shell_on_a_terminal_writes_only_what_was_entered(_, tool):
+    terminal, device = pty.openpty()
+
+    def wait_for(text):
+        shown = b""
+        while text not in shown:
+            check(select.select([terminal], [], [], 60)[0], f"{text!r} is not in {shown!r}")
+            shown += os.read(terminal, 1)
+
+    def enter(line):
+        wait_for(b"synod> ")
+        os.write(terminal, line.encode() + b"\r")
+        wait_for(b"\n")
+
+    def reads_standard_input():
+        """Readline has given the terminal back, and the shell's main thread sleeps."""
+        with open(f"/proc/{shell.pid}/stat", encoding="ascii") as file:
+            return termios.tcgetattr(device)[3] & termios.ICANON and file.read().split()[2] == "S"
+
+    with tempfile.TemporaryDirectory() as home:
+        shell = subprocess.Popen([SYNOD], env={**tool.environment, "HOME": home, "LC_ALL": "C", "TERM": "dumb"}, stdin=device,
+                                 stdout=device, stderr=device)
+        try:
+            enter("addauth digest me:secret")
+            enter('create /typed {"größe": 1}')
+            enter("set /typed -")
+            eventually(reads_standard_input, "the shell waits for the data")
+            shell.send_signal(signal.SIGINT)
+            wait_for(b"nothing was written")
+            for path in ("/first", "/second"):  # Ctrl-D must not end later input too
+                enter(f"create {path} -")
+                eventually(reads_standard_input, "the shell waits for the data")
+                os.write(terminal, b"text\n\x04")
+            enter("quit")
+            equal(shell.wait(60), 130, "exit code of the shell")
+        finally:
+            shell.kill()
+            os.close(terminal)
+            os.close(device)
+        with open(os.path.join(home, ".synod_history"), encoding="utf-8") as file:
+            history = file.read()
+    check("create /typed" in history and "secret" not in history, history)
+    equal([tool.ok("get", "--raw", path) for path in ("/typed", "/second")], ['{"größe": 1}', "text\n"], "what was stored")
+
+
 def all_goes_on_without_one_broker(cluster, tool):
     tool.ok("topic", "create", "stays", "-p", "3", "-r", "3")
     cluster.kill_broker(3)
@@ -223,6 +296,7 @@ def records_flow_without_a_quorum(cluster, tool):
 
 TESTS = [brokers_are_listed, topics_are_created_changed_and_deleted, records_go_both_ways_and_to_kcat, large_records_count_by_the_topics_limit,
          a_group_is_described_and_moved, lag_is_measured_wherever_the_leader_is, ctrl_c_ends_both_ends_with_all_said,
+         groups_of_other_protocol_types_are_shown, the_shell_on_a_terminal_writes_only_what_was_entered,
          all_goes_on_without_one_broker, records_flow_without_a_quorum]
 
 
