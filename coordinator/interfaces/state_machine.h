@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -21,8 +22,9 @@ class StateLoader : public RecordSink {
   virtual absl::Status Finish(const SnapshotMeta& meta) = 0;
 };
 
-// What there is too little of to take writes that grow (L11).
-enum class Shortage : uint8_t { kNone, kMemory, kDisk };
+// What there is too little of to take writes that grow (L11). kVersion: the command needs a state-machine version
+// that not every server is known to support (L6).
+enum class Shortage : uint8_t { kNone, kMemory, kDisk, kVersion };
 
 // Loop thread only. Deterministic: the same entries give the same state, digest and outcomes on every server.
 class StateMachine {
@@ -44,6 +46,8 @@ class StateMachine {
   // L6: the version in force (replicated), and the newest this code knows.
   virtual uint32_t version_in_force() const = 0;
   virtual uint32_t version_known() const = 0;
+  // The version that must be in force before this encoded command is logged.
+  virtual uint32_t VersionOf(std::string_view /*command*/) const { return 1; }
 
   // D7. Closes the set of records changed since the last close, as of applied_index(). Until all of it is written, the
   // first change of a closed record saves its old version. REQUIRES the last cut is written out or abandoned. Fills
@@ -62,8 +66,8 @@ class StateMachine {
   // Bytes of memory held by the state, near enough for limits (L11).
   virtual size_t memory_bytes() const = 0;
 
-  // Leader only, before logging (S2): a command that must not take effect comes back as the refusal to log in its place
-  // under the same number; any other comes back unchanged. With a shortage (L11) writes that grow are refused.
+  // Before logging or forwarding (S2): a command that must not take effect comes back as the refusal to log in its
+  // place under the same number; any other comes back unchanged. With a shortage (L11) writes that grow are refused.
   virtual std::string AdmitCommand(std::string command, Shortage shortage) = 0;
 };
 

@@ -176,7 +176,8 @@ class Node final : public interfaces::TransportListener {
   void KeepMembership();
   void ReportDigest(ServerId to);
   void JudgeDigests();
-  void RaiseVersion();
+  // Whether a command of `version` may be proposed next; proposes the raise if that is needed and allowed (L6).
+  bool RaiseVersion(uint32_t version);
 
   // ---- the loop (node.cc) ----
   void ScheduleTick();
@@ -209,6 +210,8 @@ class Node final : public interfaces::TransportListener {
   void OnRead(const consensus::ReadReady& ready);
   void ReleaseBarriers();
   void FailBarriers();
+  // Leader: queues the command, or the refusal that takes its place. `from` as in Proposals::Push.
+  void Admit(ServerId from, std::string command, interfaces::Shortage shortage);
   interfaces::BatchTimes Times() const;
   interfaces::Shortage ShortOf() const;
   bool MajorityHasRoom() const;

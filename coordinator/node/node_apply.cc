@@ -77,10 +77,25 @@ SubmitResult Node::Submit(std::string command) {
     full_told_ = true;
     return SubmitResult::kFull;
   }
-  if (LeadingAndCaughtUp()) command = deps_.state_machine->AdmitCommand(std::move(command), ShortOf());
-  proposals_.Push(ServerId(0), std::move(command));
+  if (LeadingAndCaughtUp()) {
+    Admit(ServerId(0), std::move(command), ShortOf());
+  } else {
+    proposals_.Push(ServerId(0), std::move(command));
+  }
   ScheduleDrain();
   return SubmitResult::kQueued;
+}
+
+// L6: the version is raised by the first command that needs it, so that a rollback works until then.
+void Node::Admit(ServerId from, std::string command, interfaces::Shortage shortage) {
+  interfaces::StateMachine& state_machine = *deps_.state_machine;
+  const size_t received = command.size();
+  command = state_machine.AdmitCommand(std::move(command), shortage);
+  if (!RaiseVersion(state_machine.VersionOf(command)))
+    command = state_machine.AdmitCommand(std::move(command), interfaces::Shortage::kVersion);
+  // L11: a refusal is shorter than the command for which the follower spent its credit.
+  if (from != ServerId(0) && command.size() < received) proposals_.Refund(from, received - command.size());
+  proposals_.Push(from, std::move(command));
 }
 
 void Node::ReadBarrier(absl::AnyInvocable<void(bool)> done) {

@@ -112,7 +112,6 @@ void Node::KeepMembership() {
     if (hello.ensemble == ensemble_ && !core_->configuration().IsMember(hello.identity))
       core_->AddGuest(hello.identity);
   }
-  RaiseVersion();
   std::optional<consensus::MembershipChange> change = members_.Next(core_->Status(), core_->configuration());
   if (!change) return;
   if (core_->ProposeMembership(*change) == consensus::ProposeResult::kAccepted) {
@@ -150,21 +149,22 @@ void Node::JudgeDigests() {
 
 // L6: only when every voter and learner has reported that it knows the version. One that lost its disk is for a while
 // only among the seeds (D10), and must not come back to a log that it cannot read.
-void Node::RaiseVersion() {
+bool Node::RaiseVersion(uint32_t version) {
+  if (version <= deps_.state_machine->version_in_force() || version <= raise_proposed_) return true;
+  if (version > deps_.state_machine->version_known()) return false;
   std::set<ServerId> others;
   for (const consensus::Member& member : core_->configuration().members) others.insert(member.identity.server);
   for (const Seed& seed : config_.seeds) others.insert(seed.server);
   others.erase(self());
-  uint32_t version = deps_.state_machine->version_known();
   for (const ServerId server : others) {
     auto known = versions_known_.find(server);
-    if (known == versions_known_.end()) return;
-    version = std::min(version, known->second);
+    if (known == versions_known_.end()) return false;
+    if (known->second < version) return false;
   }
-  if (version <= deps_.state_machine->version_in_force() || version == raise_proposed_) return;
   raise_proposed_ = version;
   SLOG_INFO("raising the state-machine version to {}", version);
   proposals_.Push(ServerId(0), deps_.make_raise_version(version));
+  return true;
 }
 
 }  // namespace synod::node

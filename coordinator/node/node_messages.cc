@@ -23,9 +23,7 @@ void Node::Handle(const consensus::Identity& from, interfaces::Forward forward) 
   // Meant for a leader of another time: its sender hears of the new one and submits again.
   if (!LeadingAndCaughtUp() || forward.term != core_->term()) return;
   const interfaces::Shortage shortage = ShortOf();
-  for (std::string& command : forward.commands) {
-    proposals_.Push(from.server, deps_.state_machine->AdmitCommand(std::move(command), shortage));
-  }
+  for (std::string& command : forward.commands) Admit(from.server, std::move(command), shortage);
   ScheduleDrain();
 }
 
@@ -58,7 +56,16 @@ void Node::FlushForwards() {
     forward.term = term;
     forward.commands = proposals_.Pop(std::min(credit_.Available(term), config_.entry_bytes_max));
     uint64_t bytes = 0;
-    for (const std::string& command : forward.commands) bytes += command.size();
+    for (std::string& command : forward.commands) {
+      // L6: an older leader would log a newer command unchecked, and every older server would stop at it.
+      const uint32_t version = deps_.state_machine->VersionOf(command);
+      if (version > deps_.state_machine->version_in_force()) {
+        const auto known = versions_known_.find(leader);
+        if (known == versions_known_.end() || known->second < version)
+          command = deps_.state_machine->AdmitCommand(std::move(command), interfaces::Shortage::kVersion);
+      }
+      bytes += command.size();
+    }
     credit_.Spend(bytes);
     deps_.transport->Send(leader, std::move(forward));
   }

@@ -21,6 +21,8 @@ class Proposals {
   bool HasRoom(size_t bytes) const { return queue_.empty() || bytes_ + bytes <= bytes_max_; }
   // `from`: the server whose credit the bytes count against; 0 for the own clients.
   void Push(ServerId from, std::string command);
+  // Credit of `from` that no queued command accounts for.
+  void Refund(ServerId from, uint64_t bytes) { freed_[from] += bytes; }
   bool empty() const { return queue_.empty(); }
   uint64_t bytes() const { return bytes_; }
 

@@ -241,7 +241,9 @@ TEST_F(NodeTest, TheVersionRisesOnlyWhenEveryMemberKnowsIt) {
   Up(2);
   Up(3);
   Lead();
-  const auto work = [this] {
+  using Commands = std::vector<std::string>;
+  const auto logged = [this](std::string command) {
+    node_->Submit(std::move(command));
     for (int i = 0; i < 20; ++i) {
       Run(absl::Milliseconds(10));
       log_.FinishSync();
@@ -249,20 +251,54 @@ TEST_F(NodeTest, TheVersionRisesOnlyWhenEveryMemberKnowsIt) {
         if (to == ServerId(2)) Answer(message);
       }
     }
+    return std::exchange(state_.commands, {});
   };
   interfaces::DigestReport report;
   report.state_machine_version_known = 2;
   Say(2, report);
-  work();
-  EXPECT_TRUE(state_.commands.empty()) << "server 3 has not said what it knows";
+  EXPECT_EQ(logged("version 2"), Commands{"no"}) << "server 3 has not said what it knows";
   node_->OnPeerDown(ServerId(2));
   Up(2);
   Say(3, report);
-  work();
-  EXPECT_TRUE(state_.commands.empty()) << "server 2 may have been started with an older program";
+  EXPECT_EQ(logged("version 2"), Commands{"no"}) << "server 2 may have been started with an older program";
   Say(2, report);
-  work();
-  EXPECT_EQ(state_.commands, std::vector<std::string>{"raise 2"});
+  EXPECT_EQ(logged("version 1"), Commands{"version 1"}) << "a rollback is still possible";
+  EXPECT_EQ(logged("version 2"), (Commands{"raise 2", "version 2"}));
+  EXPECT_EQ(logged("version 2"), Commands{"version 2"});
+}
+
+// L6
+TEST_F(NodeTest, ANewerCommandIsForwardedOnlyToALeaderThatKnowsItsVersion) {
+  state_.known = 2;
+  Up(2);
+  Follow(Term(1));
+  Say(2, interfaces::ForwardCredit{Term(1), 1000});
+  for (const uint32_t leader_knows : {1u, 2u}) {
+    interfaces::DigestReport report;
+    report.state_machine_version_known = leader_knows;
+    Say(2, report);
+    node_->Submit("version 2");
+    Follow(Term(1));
+    const auto forwards = transport_.Take<interfaces::Forward>();
+    ASSERT_EQ(forwards.size(), 1u);
+    EXPECT_EQ(forwards[0].second.commands, std::vector<std::string>{leader_knows == 2 ? "version 2" : "no"});
+  }
+}
+
+// L11
+TEST_F(NodeTest, AFollowerGetsAllCreditBackForACommandThatWasRefused) {
+  Up(2);
+  Lead();
+  transport_.Take<interfaces::ForwardCredit>();
+  interfaces::Forward forward;
+  forward.term = node_->term();
+  forward.commands = {"version 2" + std::string(991, '.')};
+  Say(2, forward);
+  log_.FinishSync();
+  Run(absl::Milliseconds(20));
+  uint64_t granted = 0;
+  for (const auto& [to, credit] : transport_.Take<interfaces::ForwardCredit>()) granted += credit.bytes;
+  EXPECT_EQ(granted, 1000u);
 }
 
 // L6, D10: between the removal of its old storage and the addition of its new one it is no member.
@@ -281,6 +317,7 @@ TEST_F(NodeTest, TheVersionWaitsForAServerThatLostItsDisk) {
   report.state_machine_version_known = 2;
   Say(2, report);
   for (int i = 0; i < 100; ++i) {
+    node_->Submit("version 2");
     Run(absl::Milliseconds(10));
     log_.FinishSync();
     for (auto& [to, message] : transport_.Take<consensus::Message>()) {
@@ -292,7 +329,8 @@ TEST_F(NodeTest, TheVersionWaitsForAServerThatLostItsDisk) {
     }
   }
   EXPECT_TRUE(node_->Status().configuration.IsVoter(hello.identity));
-  EXPECT_TRUE(state_.commands.empty());
+  EXPECT_FALSE(state_.commands.empty());
+  EXPECT_EQ(state_.commands, std::vector<std::string>(state_.commands.size(), "no"));
 }
 
 }  // namespace

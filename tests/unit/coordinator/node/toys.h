@@ -178,8 +178,9 @@ class ToyState final : public interfaces::StateMachine {
   size_t memory_bytes() const override { return 0; }
   std::string AdmitCommand(std::string command, interfaces::Shortage short_of) override {
     shortage = short_of;
-    return command;
+    return short_of == interfaces::Shortage::kVersion ? "no" : command;
   }
+  uint32_t VersionOf(std::string_view command) const override { return command.starts_with("version 2") ? 2 : 1; }
 
   LogIndex applied;
   uint32_t known = 1;
