@@ -44,6 +44,7 @@ void Clear(Outcome* outcome) {
 
 absl::Status Applier::Apply(const interfaces::BatchTimes& times, std::string_view bytes, ApplyObserver* observer) {
   SYNOD_RETURN_IF_ERROR(DecodeCommandInto(bytes, &command_));
+  if (command_.version > options_.version_known) return VersionUnknown(command_.version, options_.version_known);
   const auto* raise = std::get_if<RaiseVersionOp>(&command_.operation);
   if (raise != nullptr && raise->version > options_.version_known) {
     return absl::UnimplementedError(absl::StrCat("the ensemble raised its state-machine version to ", raise->version,

@@ -211,6 +211,8 @@ struct Command {
   uint32_t max_data_bytes = 1048575;
   Origin origin;
   Operation operation;
+  // The state-machine version whose rules apply to it (L6). Senders use VersionNeeded (limits.h).
+  uint32_t version = 1;
 };
 
 }  // namespace synod::statemachine

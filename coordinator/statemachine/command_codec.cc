@@ -10,10 +10,8 @@
 namespace synod::statemachine {
 namespace {
 
-constexpr uint8_t kFormatVersion = 1;
-
 void WriteHeader(const Command& c, ByteWriter* out) {
-  out->U8(kFormatVersion);
+  out->U8(static_cast<uint8_t>(c.version));
   out->U8(static_cast<uint8_t>(KindOf(c.operation)));
   WriteSession(c.session, out);
   out->Varint(c.generation.value());
@@ -28,12 +26,9 @@ void WriteHeader(const Command& c, ByteWriter* out) {
 
 // Reads up to the body; the kind may be unknown.
 absl::Status ReadHeader(ByteReader* in, Command* c, OperationKind* kind) {
-  uint8_t version = in->U8();
-  if (in->ok() && version == 0) return absl::DataLossError("command: version 0");
-  if (in->ok() && version > kFormatVersion) {
-    return absl::UnimplementedError(absl::StrCat("command: needs state-machine version ", static_cast<int>(version),
-                                                 "; this server knows ", kVersionKnown));
-  }
+  c->version = in->U8();
+  if (in->ok() && c->version == 0) return absl::DataLossError("command: version 0");
+  if (in->ok() && c->version > kVersionKnown) return VersionUnknown(c->version, kVersionKnown);
   *kind = static_cast<OperationKind>(in->U8());
   c->session = ReadSession(in);
   c->generation = OwnerGeneration(in->Varint());
@@ -59,6 +54,11 @@ bool Grows(const std::vector<TreeOp>& ops) {
 
 }  // namespace
 
+absl::Status VersionUnknown(uint32_t needed, uint32_t known) {
+  return absl::UnimplementedError(
+      absl::StrCat("command: needs state-machine version ", needed, "; this server knows ", known));
+}
+
 std::string EncodeCommand(const Command& command) {
   ByteWriter out;
   WriteHeader(command, &out);
@@ -81,7 +81,8 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
 }
 
 CommandGrowth PeekGrowth(std::string_view bytes) {
-  if (bytes.size() < 2 || static_cast<uint8_t>(bytes[0]) != kFormatVersion) return CommandGrowth::kMalformed;
+  if (bytes.size() < 2 || PeekVersion(bytes) == 0 || PeekVersion(bytes) > kVersionKnown)
+    return CommandGrowth::kMalformed;
   const OperationKind kind = static_cast<OperationKind>(bytes[1]);
   if (kind == OperationKind::kCreate || kind == OperationKind::kSetData) return CommandGrowth::kGrows;
   if (kind != OperationKind::kMulti && kind != OperationKind::kTxn && kind != OperationKind::kSetAcl)
@@ -105,6 +106,7 @@ std::optional<std::string> EncodeRefusalOf(std::string_view bytes, tree::Error e
   OperationKind kind;
   if (!ReadHeader(&in, &command, &kind).ok()) return std::nullopt;
   command.operation = RefusedOp{error};
+  command.version = 1;
   return EncodeCommand(command);
 }
 

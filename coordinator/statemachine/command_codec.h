@@ -16,7 +16,7 @@ namespace synod::statemachine {
 
 // The state-machine version this code knows (L6). A command carries the version it needs; a server that meets a newer
 // one stops.
-inline constexpr uint32_t kVersionKnown = 1;
+inline constexpr uint32_t kVersionKnown = 2;
 
 // Limits of a command, part of state-machine version 1: judged alike on every server, they keep a turn of the loop
 // short (L3). Beyond them: kTooLarge, under the command's number.
@@ -36,6 +36,12 @@ inline constexpr size_t kEphemeralsPerCommand = 1000;           // that one comm
 inline constexpr uint64_t kMaxTtlMs = (uint64_t{1} << 40) - 1;  // protocol sheet 8.6
 inline constexpr size_t kPasswordBytes = 16;
 
+// State-machine version 2 admits every multi that fits a ZooKeeper request of max_data_bytes, where an operation takes
+// more than kMultiOpBytesMin. kMaxLargeMultiOps keeps the stored reply smaller than a frame between servers.
+inline constexpr uint32_t kLargeMultiVersion = 2;
+inline constexpr size_t kMultiOpBytesMin = 16;
+inline constexpr size_t kMaxLargeMultiOps = 500'000;
+
 // REQUIRES values that the format can carry (no check of meaning).
 std::string EncodeCommand(const Command& command);
 // Unimplemented: a newer version or an operation this code does not know (L6); says which. DataLoss: malformed.
@@ -43,13 +49,18 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes);
 // The same into an old command, whose strings' memory is reused. On error `command` is anything.
 absl::Status DecodeCommandInto(std::string_view bytes, Command* command);
 
+// The state-machine version in an encoded command's header; 0 if there is none.
+inline uint32_t PeekVersion(std::string_view bytes) { return bytes.empty() ? 0 : static_cast<uint8_t>(bytes[0]); }
+// The error of a server that knows version `known` and meets a command of version `needed` (L6).
+absl::Status VersionUnknown(uint32_t needed, uint32_t known);
+
 // What the leader needs to know of a command before logging it.
 enum class CommandGrowth : uint8_t { kNone, kGrows, kMalformed };
 // Whether it adds data to the tree: create, set data, set ACL with a list, a multi or (either branch of) a txn with one
 // of them. Looks only at what it must.
 CommandGrowth PeekGrowth(std::string_view bytes);
 // The refusal to log in place of `bytes`: the same session, generation, sequence, confirmed_below and origin (S2).
-// nullopt if malformed.
+// It has version 1, so every server can apply it. nullopt if malformed.
 std::optional<std::string> EncodeRefusalOf(std::string_view bytes, tree::Error error);
 
 // For reply tables: error, zxid, results and succeeded. Grant, repeated and gap are not part of it.

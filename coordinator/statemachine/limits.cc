@@ -1,5 +1,6 @@
 #include "coordinator/statemachine/limits.h"
 
+#include <algorithm>
 #include <type_traits>
 
 namespace synod::statemachine {
@@ -30,5 +31,19 @@ void OperationBytes::Add(const TreeOp& op) {
 }
 
 void OperationBytes::Add(const Compare& compare) { data += compare.path.size() + BytesOf(compare.value); }
+
+size_t MultiOpsMax(uint32_t max_data_bytes, uint32_t version) {
+  if (version < kLargeMultiVersion) return kMaxMultiOps;
+  return std::clamp(max_data_bytes / kMultiOpBytesMin, kMaxMultiOps, kMaxLargeMultiOps);
+}
+
+uint32_t VersionNeeded(const Operation& operation, uint32_t max_data_bytes) {
+  const auto* multi = std::get_if<MultiOp>(&operation);
+  if (multi == nullptr) return 1;
+  if (multi->ops.size() > kMaxMultiOps) return kLargeMultiVersion;
+  OperationBytes bytes;
+  for (const TreeOp& op : multi->ops) bytes.Add(op);
+  return bytes.TooLarge(max_data_bytes) ? kLargeMultiVersion : 1;
+}
 
 }  // namespace synod::statemachine

@@ -23,9 +23,17 @@ struct OperationBytes {
 
   void Add(const TreeOp& op);
   void Add(const Compare& compare);
-  bool TooLarge(uint32_t max_data_bytes) const {
-    return data > size_t{max_data_bytes} + kMaxPathBytes || acl > kMaxAclBytes;
+  // From kLargeMultiVersion on, ACLs may also use the room that paths and data leave.
+  bool TooLarge(uint32_t max_data_bytes, uint32_t version = 1) const {
+    const size_t room = size_t{max_data_bytes} + kMaxPathBytes;
+    return data > room || (acl > kMaxAclBytes && (version < kLargeMultiVersion || data + acl > room));
   }
 };
+
+// How many operations a multi of that state-machine version may have.
+size_t MultiOpsMax(uint32_t max_data_bytes, uint32_t version);
+
+// The version for a command with this operation: 1, unless it is a multi beyond the limits of version 1.
+uint32_t VersionNeeded(const Operation& operation, uint32_t max_data_bytes);
 
 }  // namespace synod::statemachine

@@ -135,6 +135,8 @@ void StateMachine::Install(std::unique_ptr<interfaces::StateLoader> loader, cons
 }
 
 std::string StateMachine::AdmitCommand(std::string command, interfaces::Shortage shortage) {
+  if (shortage == interfaces::Shortage::kVersion)
+    return EncodeRefusalOf(command, tree::Error::kTooLarge).value_or(std::move(command));
   if (shortage == interfaces::Shortage::kNone || PeekGrowth(command) != CommandGrowth::kGrows) return command;
   const tree::Error refusal =
       shortage == interfaces::Shortage::kDisk ? tree::Error::kRefusedDisk : tree::Error::kRefusedMemory;

@@ -79,8 +79,8 @@ struct StateMachineOptions {
 //   delete tree  size; kTooLarge (the command's delete-trees took kMaxTreeDelete nodes already); DataTree's:
 //                kBadArguments, kNoNode (parent), kNoAuth (DELETE on it), kNoNode, kBadVersion, kTooLarge (more nodes
 //                than max_nodes, or than is left of kMaxTreeDelete; not if partial), kNoAuth (a node below)
-//   multi        per operation as above; before that, for the operation that passes kMaxMultiOps, the sum of bytes, or
-//                kMaxAclBytes: kTooLarge. The first that fails decides and undoes all.
+//   multi        per operation as above; before that, for the operation that passes the count or the bytes that the
+//                command's version allows (limits.h): kTooLarge. The first that fails decides and undoes all.
 //   txn          kTooLarge (more than kMaxCompares). Per compare, all of them, in order: kTooLarge (the sum of their
 //                bytes), size, kBadArguments (existence compared with another number than 0 and 1, or by order; path
 //                rules), kNoAuth (READ on a node that is there). Then the branch, as a multi.
@@ -143,8 +143,9 @@ class StateMachine final : public interfaces::StateMachine {
   void Install(std::unique_ptr<interfaces::StateLoader> loader, const interfaces::SnapshotMeta& meta) override;
   size_t memory_bytes() const override;
   // Refuses what PeekGrowth (command_codec.h) says grows, when growth is refused. Deletes, checks, syncs, closes
-  // and everything about sessions go on.
+  // and everything about sessions go on. Shortage::kVersion refuses any command, with kTooLarge.
   std::string AdmitCommand(std::string command, interfaces::Shortage shortage) override;
+  uint32_t VersionOf(std::string_view command) const override { return PeekVersion(command); }
 
  private:
   std::unique_ptr<Applier> NewApplier();

@@ -219,7 +219,7 @@ TEST_F(Apply, AnUnknownCommandStopsTheServerAndChangesNothing) {  // L6, counter
   uint64_t digest = h_.machine.digest();
   Zxid zxid = h_.machine.last_zxid();
   std::string newer = EncodeCommand({.operation = CreateOp{"/a"}});
-  newer[0] = 2;
+  newer[0] = kVersionKnown + 1;
   EXPECT_EQ(h_.TryApplyBytes({newer}).code(), absl::StatusCode::kUnimplemented);
   EXPECT_EQ(h_.machine.last_zxid(), zxid);
   EXPECT_EQ(h_.machine.tree().digest() + h_.machine.sessions().digest(),
@@ -231,9 +231,9 @@ TEST_F(Apply, AnUnknownCommandStopsTheServerAndChangesNothing) {  // L6, counter
 }
 
 TEST_F(Apply, ARaiseBeyondWhatTheCodeKnowsStopsTheServer) {  // L6
-  absl::Status status = h_.TryApplyBytes({EncodeCommand({.operation = RaiseVersionOp{2}})});
+  absl::Status status = h_.TryApplyBytes({EncodeCommand({.operation = RaiseVersionOp{3}})});
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_NE(status.message().find("raised its state-machine version to 2"), std::string::npos);
+  EXPECT_NE(status.message().find("raised its state-machine version to 3"), std::string::npos);
   EXPECT_EQ(h_.machine.version_in_force(), 1u);
 
   Harness newer({.version_known = 2});
