@@ -31,8 +31,8 @@ class Connection {
   // client that is not read are not missed: its session counts as heard while the connection stands.
   virtual void OnFlowPause() = 0;
   virtual void OnFlowResume() = 0;
-  // Whether more of what its watches missed may come: after false not before Service::ContinueReplay. What is told as
-  // it happens does not wait for it.
+  // Whether more of what its watches missed, or the reply to a read that waited for its turn, may come: after false not
+  // before Service::ContinueReplay. What is told as it happens does not wait for it.
   virtual bool HasRoomForReplay() { return true; }
 };
 

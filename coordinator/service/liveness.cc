@@ -11,7 +11,9 @@ namespace {
 // A client has no use for more; the oldest is forgotten, a younger one's answer says more.
 constexpr size_t kPingsMax = 64;
 // A leader may be slow, so answers are awaited long after a report was repeated.
-constexpr size_t kInFlightMax = 64;
+constexpr size_t kInFlightMax = 128;
+// With so many reports unanswered, a hurried one waits for an answer or for its interval: no client floods the leader.
+constexpr ptrdiff_t kHurriedMax = 8;
 constexpr absl::Duration kNever = absl::InfiniteDuration();
 }  // namespace
 
@@ -84,6 +86,8 @@ void Liveness::LeaderChanged() {
 }
 
 bool Liveness::Due(absl::Duration now) const {
+  const auto awaited = [](const InFlight& report) { return !report.given_up; };
+  if (hurried_ && std::count_if(in_flight_.begin(), in_flight_.end(), awaited) < kHurriedMax) return true;
   absl::Duration since = now - last_report_;
   if (urgent_ && since >= options_.ping_report_interval) return true;
   return since >= options_.report_interval && (!listed_.empty() || !standing_.empty());
@@ -127,7 +131,7 @@ std::optional<std::string> Liveness::TakeReport(absl::Duration now) {
     }
     ++it;
   }
-  urgent_ = false;
+  urgent_ = hurried_ = false;
   if (report.heard.empty() && report.disconnected.empty()) return std::nullopt;
   ++next_number_;
   last_report_ = now;

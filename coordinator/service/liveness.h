@@ -62,6 +62,8 @@ class Liveness {
     List(entry);
   }
   void Ping(Entry* entry, uint64_t ping, absl::Duration now);
+  // Requests wait behind this session's pings: the report that covers them is due at once.
+  void Hurry(const Entry& entry) { hurried_ |= !entry.pings.empty() && entry.pings.back().report == next_number_; }
   // L11: this client is not read at the moment; it counts as heard while its connection stands.
   void SetStanding(Entry* entry, bool standing);
   // S8: the other side closed the connection of this generation. Reported until acknowledged, to every new leader
@@ -109,7 +111,8 @@ class Liveness {
   std::deque<InFlight> in_flight_;  // by number
   uint64_t next_number_ = 1;
   uint64_t acknowledged_ = 0;
-  bool urgent_ = false;  // a ping or a disconnect waits
+  bool urgent_ = false;   // a ping or a disconnect waits
+  bool hurried_ = false;  // requests wait behind a ping
   absl::Duration last_report_ = -absl::InfiniteDuration();
 };
 

@@ -1,8 +1,8 @@
 // A server without quorum serves clients that accept it from the state it has (specs: ZooKeeper protocol, 16.1).
 //
 // Such a connection has no part in the log: its session is a number of this server, its identities are kept with it,
-// nothing it asks for waits, and nothing of it is reported to a leader. What is applied here meanwhile fires its
-// watches as everybody's.
+// nothing it asks for waits for a leader, and nothing of it is reported to a leader. What is applied here meanwhile
+// fires its watches as everybody's.
 #include "coordinator/service/read_only.h"
 
 #include <optional>
@@ -77,27 +77,15 @@ void Service::Impl::GrantReadOnly(Link* link) {
   link->request = {};
 }
 
-void Service::Impl::SubmitReadOnly(Link* link, absl::Span<Request> requests, absl::Duration now) {
+void Service::Impl::AnswerReadOnly(Link* link, const SessionQueue::Item& item, const Operation& operation,
+                                   absl::Duration now) {
   link->progress = now;
-  for (Request& request : requests) {
-    AnswerReadOnly(link, &request, now);
-    if (link->phase == Link::Phase::kClosed) return;
-  }
-}
-
-void Service::Impl::AnswerReadOnly(Link* link, Request* request, absl::Duration now) {
-  const Operation& operation = request->operation;
-  SessionQueue::Item item;
-  item.strength = request->strength;
-  item.operation_index = static_cast<uint8_t>(operation.index());
-  item.id = request->id;
-  item.sequence = request->sequence;
-  item.since = now;
   const bool close = std::holds_alternative<CloseSession>(operation);
   const auto* authenticate = std::get_if<Authenticate>(&operation);
   const bool needs_quorum = IsWrite(operation) || std::holds_alternative<Sync>(operation);
   if (!needs_quorum || std::holds_alternative<Unintelligible>(operation)) return AnswerRead(link, item, operation, now);
-  item.kind = SessionQueue::Kind::kWrite;
+  SessionQueue::Item write = item;
+  write.kind = SessionQueue::Kind::kWrite;
   Reply reply;
   reply.zxid = deps.state_machine->last_zxid();
   if (authenticate != nullptr) {
@@ -107,7 +95,7 @@ void Service::Impl::AnswerReadOnly(Link* link, Request* request, absl::Duration 
     reply.error = ErrorCode::kNotReadOnly;
     reply.message = "this server has no quorum and serves reads only";
   }
-  GiveReply(link, item, std::move(reply), PathOf(operation), now);
+  GiveReply(link, write, std::move(reply), PathOf(operation), now);
   if (close) Close(link, CloseReason::kSessionClosed);
 }
 

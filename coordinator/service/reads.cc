@@ -7,6 +7,9 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "coordinator/base/utf8.h"
 #include "coordinator/service/credentials.h"
 #include "coordinator/tree/path.h"
 
@@ -15,8 +18,16 @@ namespace {
 
 using tree::Error;
 
-// The smaller of a default and a maximum that a page's limit means.
-size_t PageLimit(uint32_t limit) { return limit == 0 ? kPageDefault : std::min(limit, kPageMax); }
+// The path to look up. To ZooKeeper the empty one is another name of the root.
+std::string_view NodePath(std::string_view path, const ReadContext& context) {
+  return path.empty() && context.lenient_paths ? "/" : path;
+}
+
+// The name under which a watch is kept. ZooKeeper keeps watches on malformed paths; they never fire, but can be checked
+// and removed. Ours get a name that no node has and that is printable in operators' lists.
+std::string WatchName(const std::string& path) {
+  return tree::IsValidPath(path) ? path : absl::StrCat("malformed:", absl::CHexEscape(path));
+}
 
 class Reader {
  public:
@@ -26,43 +37,45 @@ class Reader {
   Error operator()(const Exists& op) {
     tree::Stat stat;
     if (Error e = NeedWatches(op.watch); e != Error::kOk) return e;
-    Error e = tree().Exists(context_.caller, op.path, &stat);
+    Error e = tree().Exists(context_.caller, NodePath(op.path, context_), &stat);
+    if (e == Error::kBadArguments && op.path.find('\0') == std::string::npos) e = Lenient(e);
     if (e == Error::kOk) reply_->stat = stat;
     // A missing node is watched for its creation (13.3); both kinds share one table.
-    if (op.watch && (e == Error::kOk || e == Error::kNoNode))
-      Watch(op.path, e == Error::kOk ? WatchKind::kData : WatchKind::kExists);
+    if (op.watch && e == Error::kOk) WatchFound(op.path, WatchKind::kData);
+    if (op.watch && e == Error::kNoNode) Watch(WatchName(op.path), WatchKind::kExists);
     return e;
   }
   Error operator()(const GetData& op) {
     tree::Stat stat;
     std::optional<std::string_view> data;
     if (Error e = NeedWatches(op.watch); e != Error::kOk) return e;
-    Error e = tree().GetData(context_.caller, op.path, &data, &stat);
-    if (e != Error::kOk) return e;
+    Error e = tree().GetData(context_.caller, NodePath(op.path, context_), &data, &stat);
+    if (e != Error::kOk) return Lenient(e);
     reply_->stat = stat;
     if (data) reply_->data.emplace(*data);
-    if (op.watch) Watch(op.path, WatchKind::kData);
+    if (op.watch) WatchFound(op.path, WatchKind::kData);
     return e;
   }
   Error operator()(const GetChildren& op) {
     tree::Stat stat;
     if (Error e = NeedWatches(op.watch); e != Error::kOk) return e;
-    Error e = tree().GetChildren(context_.caller, op.path, &reply_->children, &stat);
-    if (e != Error::kOk) return e;
+    Error e = tree().GetChildren(context_.caller, NodePath(op.path, context_), &reply_->children, &stat);
+    if (e != Error::kOk) return Lenient(e);
     if (op.with_stat) reply_->stat = stat;
-    if (op.watch) Watch(op.path, WatchKind::kChildren);
+    if (op.watch) WatchFound(op.path, WatchKind::kChildren);
     return e;
   }
   Error operator()(const GetAcl& op) {
     tree::Stat stat;
     AclId acl;
     bool admin = false;
-    Error e = tree().GetAcl(context_.caller, op.path, &acl, &admin, &stat);
-    if (e != Error::kOk) return e;
+    const std::string_view path = NodePath(op.path, context_);
+    Error e = tree().GetAcl(context_.caller, path, &acl, &admin, &stat);
+    if (e != Error::kOk) return Lenient(e);
     const access::Acl& list = context_.state_machine->acls().Get(acl);
     reply_->acl = admin ? list : access::Masked(list);
     reply_->stat = stat;
-    const tree::Lifetime lifetime = tree().LifetimeOf(op.path);
+    const tree::Lifetime lifetime = tree().LifetimeOf(path);
     if (stat.ephemeral_owner.value() != 0) reply_->mode = CreateMode::kEphemeral;
     if (lifetime.container) reply_->mode = CreateMode::kContainer;
     if (lifetime.ttl_ms != 0) reply_->mode = CreateMode::kPersistentTtl;
@@ -95,7 +108,9 @@ class Reader {
   Error operator()(const MultiRead& op);
   Error operator()(const GetEphemerals& op);
   Error operator()(const CountDescendants& op) {
-    return tree().CountDescendants(context_.caller, op.path, &reply_->count);
+    const Error e = tree().CountDescendants(context_.caller, NodePath(op.path, context_), &reply_->count);
+    if (e == Error::kOk && op.path.empty()) ++reply_->count;  // ZooKeeper counts "/" as lying below ""
+    return Lenient(e);
   }
   Error operator()(const WhoAmI&) {
     reply_->identities = Displayed(*context_.identities, context_.state_machine->settings().super_digest);
@@ -106,20 +121,23 @@ class Reader {
     if (Error e = NeedWatches(true); e != Error::kOk) return e;
     if (op.kind != WatchKind::kPersistent && op.kind != WatchKind::kPersistentRecursive)
       return Bad("a one-shot watch is set by a read");
-    if (!tree::IsValidPath(op.path)) return Bad("malformed path");
-    Watch(op.path, op.kind);
+    if (!context_.lenient_paths && !tree::IsValidPath(op.path)) return Bad("malformed path");
+    Watch(WatchName(op.path), op.kind);
     return Error::kOk;
   }
   Error operator()(const RemoveWatch& op) {
     if (Error e = NeedWatches(true); e != Error::kOk) return e;
-    const bool removed = op.any ? context_.watches->RemoveAny(context_.watcher, op.path)
-                                : context_.watches->Remove(context_.watcher, op.path, op.kind);
+    const std::string name = WatchName(op.path);
+    const bool removed = op.any ? context_.watches->RemoveAny(context_.watcher, name)
+                                : context_.watches->Remove(context_.watcher, name, op.kind);
     return removed ? Error::kOk : Error::kNoWatcher;
   }
   Error operator()(const CheckWatch& op) {
     if (Error e = NeedWatches(true); e != Error::kOk) return e;
-    const bool has = op.any ? context_.watches->HasAny(context_.watcher, op.path)
-                            : context_.watches->Has(context_.watcher, op.path, op.kind);
+    if (op.path.empty()) return Error::kNoWatcher;  // as in ZooKeeper, even if there is one
+    const std::string name = WatchName(op.path);
+    const bool has = op.any ? context_.watches->HasAny(context_.watcher, name)
+                            : context_.watches->Has(context_.watcher, name, op.kind);
     return has ? Error::kOk : Error::kNoWatcher;
   }
   // Their events go before the reply, so a connection's are RearmWatches' business.
@@ -142,6 +160,12 @@ class Reader {
   Error NeedWatches(bool wanted) {
     return wanted && context_.watches == nullptr ? Bad("a watch needs a session's connection") : Error::kOk;
   }
+  // Of a lookup, whose kBadArguments means a malformed path.
+  Error Lenient(Error e) const { return e == Error::kBadArguments && context_.lenient_paths ? Error::kNoNode : e; }
+  // A path that led to a node is well-formed or empty.
+  void WatchFound(const std::string& path, WatchKind kind) {
+    path.empty() ? Watch(WatchName(path), kind) : Watch(path, kind);
+  }
   void Watch(const std::string& path, WatchKind kind) {
     context_.watches->Add(context_.watcher, path, kind);
     watch_set_ = true;
@@ -151,13 +175,6 @@ class Reader {
   Reply* reply_;
   bool watch_set_ = false;
 };
-
-size_t BytesOfReply(const Reply& reply) {
-  size_t bytes = reply.data ? reply.data->size() : 0;
-  for (const std::string& child : reply.children) bytes += child.size() + sizeof(uint32_t);
-  for (const access::AclEntry& entry : reply.acl) bytes += entry.scheme.size() + entry.id.size() + sizeof(uint32_t);
-  return bytes;
-}
 
 Operation WithoutWatch(const ReadOp& op) {
   return std::visit(
@@ -169,15 +186,17 @@ Operation WithoutWatch(const ReadOp& op) {
 }
 
 Error Reader::operator()(const MultiRead& op) {
-  if (op.ops.size() > kMultiReadOpsMax) return Error::kTooLarge;
-  size_t bytes = 0;
+  const size_t bytes_max = op.large ? kLargeMultiReadBytesMax : kMultiReadBytesMax;
+  if (op.ops.size() > (op.large ? bytes_max / kMultiReadPartBytes : kMultiReadOpsMax)) return Error::kTooLarge;
+  size_t bytes = op.large ? op.ops.size() * kMultiReadPartBytes : 0;
+  reply_->reads.reserve(op.ops.size());
   for (const ReadOp& one : op.ops) {
     Operation operation = WithoutWatch(one);
     Reply& part = reply_->reads.emplace_back();
     ExecuteRead(operation, context_, &part);
     part.operation = static_cast<uint8_t>(operation.index());
     bytes += BytesOfReply(part);
-    if (bytes > kMultiReadBytesMax && reply_->reads.size() > 1) {
+    if (bytes > bytes_max && reply_->reads.size() > 1) {
       reply_->reads.clear();
       reply_->message = "the results together are too large; read them in smaller parts";
       return Error::kTooLarge;
@@ -221,8 +240,9 @@ struct Due {
 std::optional<Due> ChangedSince(const WatchSet& set, const ReadContext& context) {
   const tree::DataTree& tree = context.state_machine->tree();
   tree::Stat stat;
-  const bool exists = tree.Exists(access::Caller::Unrestricted(), set.path, &stat) == Error::kOk;
-  const bool may_read = !exists || tree.Exists(context.caller, set.path, nullptr) == Error::kOk;
+  const std::string_view path = NodePath(set.path, context);
+  const bool exists = tree.Exists(access::Caller::Unrestricted(), path, &stat) == Error::kOk;
+  const bool may_read = !exists || tree.Exists(context.caller, path, nullptr) == Error::kOk;
   switch (set.kind) {
     case WatchKind::kData:
       if (!exists) return Due{NotificationType::kDeleted};
@@ -243,6 +263,13 @@ std::optional<Due> ChangedSince(const WatchSet& set, const ReadContext& context)
 }
 
 }  // namespace
+
+size_t BytesOfReply(const Reply& reply) {
+  size_t bytes = reply.data ? reply.data->size() : 0;
+  for (const std::string& child : reply.children) bytes += child.size() + sizeof(uint32_t);
+  for (const access::AclEntry& entry : reply.acl) bytes += entry.scheme.size() + entry.id.size() + sizeof(uint32_t);
+  return bytes;
+}
 
 bool SetsWatch(const Operation& operation) {
   return std::visit(
@@ -268,12 +295,12 @@ bool RearmWatches(absl::Span<const WatchSet> sets, const ReadContext& context, s
                   std::vector<Notification>* fired) {
   const Zxid applied = context.state_machine->last_zxid();
   for (const WatchSet& set : sets) {
-    if (!tree::IsValidPath(set.path)) continue;
+    if (!context.lenient_paths && !tree::IsValidPath(set.path)) continue;
     if (std::optional<Due> due = ChangedSince(set, context)) {
-      if (due->told) fired->push_back({due->type, set.path, applied, statemachine::Cursor::kAll});
+      if (due->told) fired->push_back({due->type, AsUtf8(set.path), applied, statemachine::Cursor::kAll});
     } else {
       if (context.watches->memory_bytes() >= table_bytes_max) return false;
-      context.watches->Add(context.watcher, set.path, set.kind);
+      context.watches->Add(context.watcher, WatchName(set.path), set.kind);
     }
   }
   return true;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coordinator/service/read_cost.h"
 #include "coordinator/service/service_impl.h"
 #include "coordinator/tree/path.h"
 
@@ -48,7 +49,12 @@ void Service::Impl::ContinueRearm(Link* link) {
 
 void Service::Impl::ContinueReplay(ConnectionId id) {
   Link* const link = FindLink(id);
-  if (link != nullptr && link->rearming) ContinueRearm(link);
+  if (link == nullptr) return;
+  if (link->turn == Link::Turn::kClientFull) {
+    link->drained = true;
+    JoinLine(link, EstimateCost(link->queue.Front().operation, deps.state_machine->tree()));
+  }
+  if (link->rearming) ContinueRearm(link);
 }
 
 // In the turn in which the replay reached the end, so nothing falls between.

@@ -128,6 +128,7 @@ struct List {
 using ReadOp = std::variant<Exists, GetData, GetChildren, GetAcl>;
 struct MultiRead {
   std::vector<ReadOp> ops;
+  bool large = false;  // the reply need not fit a gRPC message: the higher limits of reads.h apply
 };
 struct GetEphemerals {
   SessionId session;  // 0: the caller's own

@@ -4,9 +4,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/log.h"
+#include "coordinator/service/read_cost.h"
 #include "coordinator/service/service_impl.h"
 #include "coordinator/service/writes.h"
 #include "coordinator/statemachine/command_codec.h"
+#include "coordinator/statemachine/limits.h"
 
 namespace synod::service {
 
@@ -20,11 +23,19 @@ void Service::Impl::Submit(ConnectionId id, absl::Span<Request> requests, Sequen
   absl::Duration now = Now();
   stats.packets_received += requests.size();
   stats.requests += requests.size();
-  if (link->read_only) return SubmitReadOnly(link, requests, now);
-  liveness.Heard(link->liveness, now);
+  if (link->read_only) {
+    link->progress = now;
+  } else {
+    liveness.Heard(link->liveness, now);
+  }
+  if (link->pings_confirmed != link->pings_received && !requests.empty()) {  // S6: they wait one round trip
+    liveness.Hurry(*link->liveness);
+    MaybeReport(now);
+  }
   if (confirmed_below != Sequence(0) && link->options.numbers_own_writes)
     Confirm(link, confirmed_below);  // S3: before the cap is looked at
   if (!AtReplyCap(*link)) link->capped_since.reset();
+  burst = 0;
   for (Request& request : requests) {
     Enqueue(link, &request, now);
     if (link->phase == Link::Phase::kClosed) return;
@@ -34,38 +45,64 @@ void Service::Impl::Submit(ConnectionId id, absl::Span<Request> requests, Sequen
 }
 
 void Service::Impl::Enqueue(Link* link, Request* request, absl::Duration now) {
-  if (IsWrite(request->operation)) return EnqueueWrite(link, request, now);
-  if (request->sequence != Sequence(0)) return Close(link, CloseReason::kProtocolError, "a read with a number");
-  const bool barrier =
-      std::holds_alternative<Sync>(request->operation) ||
-      (request->strength == ReadStrength::kLinearizable && !std::holds_alternative<Unintelligible>(request->operation));
-  // Nothing to wait for, as for most reads: the queue need not hold it.
-  if (!barrier && link->queue.empty() && !link->rearming && !link->ending) return AnswerAtOnce(link, request, now);
+  bool barrier = false;
+  if (!link->read_only) {  // otherwise every request is answered here, like a read
+    if (IsWrite(request->operation)) return EnqueueWrite(link, request, now);
+    if (request->sequence != Sequence(0)) return Close(link, CloseReason::kProtocolError, "a read with a number");
+    barrier = std::holds_alternative<Sync>(request->operation) ||
+              (request->strength == ReadStrength::kLinearizable &&
+               !std::holds_alternative<Unintelligible>(request->operation));
+  }
   SessionQueue::Item item;
   item.kind = barrier ? Kind::kBarrier : Kind::kRead;
   item.strength = request->strength;
   item.operation_index = static_cast<uint8_t>(request->operation.index());
-  item.bytes = static_cast<uint32_t>(sizeof(SessionQueue::Item) + BytesOf(request->operation));
   item.id = request->id;
+  item.sequence = request->sequence;
   item.since = now;
+  // Nothing to wait for, as for most reads: the queue need not hold it.
+  if (!barrier && link->queue.empty() && !link->rearming && !link->ending) {
+    const bool behind_ping = link->pings_answered != link->pings_received;
+    const std::optional<uint64_t> cost = behind_ping ? std::nullopt : AdmitRead(link, request->operation);
+    if (cost) return AnswerAdmitted(link, item, request->operation, *cost, now);
+  }
+  item.pings_before = link->pings_received;
+  item.bytes = static_cast<uint32_t>(sizeof(SessionQueue::Item) + BytesOf(request->operation));
   item.operation = std::move(request->operation);
   uint64_t position = link->queue.Push(std::move(item));
   if (barrier) StartBarrier(link, position);
 }
 
-void Service::Impl::AnswerAtOnce(Link* link, Request* request, absl::Duration now) {
-  SessionQueue::Item item;
-  item.strength = request->strength;
-  item.operation_index = static_cast<uint8_t>(request->operation.index());
-  item.id = request->id;
-  item.since = now;
-  AnswerRead(link, item, request->operation, now);
+std::optional<tree::Error> Service::Impl::Refuse(const Operation& operation, Limit* limit) const {
+  if (std::optional<tree::Error> refusal = RefusalOf(operation, config.max_data_bytes)) return refusal;
+  if (!CreatesTooDeep(operation, deps.state_machine->tree())) return std::nullopt;
+  *limit = Limit::kPathDepth;
+  return tree::Error::kTooLarge;
+}
+
+// L6: the node raises the version for a command that needs it, or logs kTooLarge in its place.
+void Service::Impl::SetOperation(Operation operation, Limit* limit) {
+  command.operation = ToCommandOperation(std::move(operation));
+  command.version = statemachine::VersionNeeded(command.operation, config.max_data_bytes);
+  if (command.version > deps.state_machine->version_in_force()) *limit = Limit::kVersion;
+}
+
+void Service::Impl::ExplainRefusal(Limit limit, Reply* reply) {
+  constexpr absl::Duration kLogEvery = absl::Seconds(10);
+  // A multi that ran has results, even if it failed.
+  if (limit == Limit::kNone || reply->error != ToErrorCode(tree::Error::kTooLarge) || !reply->results.empty()) return;
+  reply->message = Explain(limit);
+  const absl::Duration now = Now();
+  if (now - limit_told < kLogEvery) return;
+  limit_told = now;
+  SLOG_WARN("a write was refused: {}", reply->message);
 }
 
 void Service::Impl::EnqueueWrite(Link* link, Request* request, absl::Duration now) {
   SessionQueue::Item item;
   item.id = request->id;
   item.since = now;
+  item.pings_before = link->pings_received;
   item.operation_index = static_cast<uint8_t>(request->operation.index());
   if (!link->options.numbers_own_writes) {
     item.sequence = link->last_number + 1;
@@ -92,12 +129,13 @@ void Service::Impl::EnqueueWrite(Link* link, Request* request, absl::Duration no
   command.identities.clear();  // the session's own hold
   command.max_data_bytes = config.max_data_bytes;
   command.origin = {};
-  if (std::optional<tree::Error> refusal = RefusalOf(request->operation, config.max_data_bytes)) {
+  if (std::optional<tree::Error> refusal = Refuse(request->operation, &item.limit)) {
     ++stats.refused_writes;
     if (*refusal == tree::Error::kAuthFailed) ++stats.auth_failed;
     command.operation = statemachine::RefusedOp{*refusal};  // keeps its number (counterexample 14)
+    command.version = 1;
   } else {
-    command.operation = ToCommandOperation(std::move(request->operation));
+    SetOperation(std::move(request->operation), &item.limit);
   }
   item.command = statemachine::EncodeCommand(command);
   item.bytes = static_cast<uint32_t>(sizeof(SessionQueue::Item) + item.command.size());
@@ -159,34 +197,43 @@ void Service::Impl::Advance(Link* link, bool from_table) {
 
 void Service::Impl::Release(Link* link, bool from_table) {
   if (link->rearming || link->ending) return;
-  while (link->phase == Link::Phase::kServing && !link->queue.empty()) {
+  burst = 0;
+  while (link->phase == Link::Phase::kServing) {
+    ReleasePongs(link);
+    if (link->queue.empty() || link->turn == Link::Turn::kInLine || link->turn == Link::Turn::kClientFull) return;
     SessionQueue::Item& front = link->queue.Front();
+    if (front.pings_before > link->pings_answered) return;
     if (front.kind == Kind::kBarrier && !front.passed) return;
     if (front.kind == Kind::kWrite) {
       const sessions::Session* session = from_table ? deps.state_machine->sessions().Find(link->session) : nullptr;
       if (session == nullptr || front.sequence > session->last_applied()) return;
     }
+    // L3: what stands before a sent write is answered before that write is applied.
+    const bool at_once = front.kind == Kind::kWrite || link->queue.FrontIsOvertaken();
+    const std::optional<uint64_t> cost = at_once ? std::optional<uint64_t>(0) : AdmitRead(link, front.operation);
+    if (!cost) return;
     SessionQueue::Item item = std::move(front);
     link->queue.Pop();
-    switch (item.kind) {
-      case Kind::kWrite:
-        AnswerFromTable(link, item, false);
-        break;
-      case Kind::kRepeat:
-        AnswerFromTable(link, item, true);
-        break;
-      case Kind::kRead:
-      case Kind::kBarrier:
-        AnswerRead(link, item, item.operation, Now());
-        break;
-    }
+    AnswerAdmitted(link, item, item.operation, *cost, Now());
   }
 }
 
-// Hands writes over as far as a barrier, the reply cap or the node's queue lets them go.
+void Service::Impl::ReleasePongs(Link* link) {
+  while (link->pings_answered < link->pings_confirmed &&
+         (link->queue.empty() || link->pings_answered < link->queue.Front().pings_before)) {
+    Pong(link, ++link->pings_answered);
+  }
+}
+
+// Hands writes over as far as a barrier, a ping, large reads, the reply cap or the node's queue lets them go.
 void Service::Impl::Pump(Link* link) {
-  if (!can_submit || node_full || link->rearming || link->ending) return;
+  if (!can_submit || node_full || link->rearming || link->ending || link->turn != Link::Turn::kNone) return;
+  const auto cost_of = [this](const Operation& read) {
+    return CostAfterWrites(read, deps.state_machine->tree(), SmallReadCost());
+  };
   while (SessionQueue::Item* item = link->queue.NextToSend()) {
+    // Once sent, its reply cannot wait: nothing before it may hold that up.
+    if (item->pings_before > link->pings_confirmed || !link->queue.MayOvertakeReads(config.read_slice, cost_of)) break;
     if (AtReplyCap(*link)) {  // S3. Reading goes on up to the limit of requests, or no confirmation could ever come
       if (link->capped_since) return;
       link->capped_since = Now();
@@ -271,8 +318,13 @@ const access::IdentitySet& Service::Impl::IdentitiesHere(const Link& link) const
 // By the identities that the session has now.
 ReadContext Service::Impl::ContextOf(const Link& link) {
   const access::IdentitySet& identities = IdentitiesHere(link);
-  return {deps.state_machine, deps.state_machine->CallerOf(identities), &identities, link.session,
-          &watch_table,       watches::WatcherId(link.id.value())};
+  return {deps.state_machine,
+          deps.state_machine->CallerOf(identities),
+          &identities,
+          link.session,
+          &watch_table,
+          watches::WatcherId(link.id.value()),
+          link.options.lenient_paths};
 }
 
 void Service::Impl::AnswerFromTable(Link* link, const SessionQueue::Item& item, bool repeated) {
@@ -304,6 +356,8 @@ void Service::Impl::GiveReply(Link* link, const SessionQueue::Item& item, Reply&
   reply.id = item.id;
   reply.sequence = item.sequence;
   reply.operation = item.operation_index;
+  if (item.limit != Limit::kNone) ExplainRefusal(item.limit, &reply);
+  burst += CostOf(reply);
   ++stats.replies;
   ++stats.packets_sent;
   absl::Duration took = now - item.since;

@@ -47,7 +47,8 @@ Service::Impl::Impl(const ServiceConfig& c, ServiceDependencies dependencies)
       liveness(LivenessOptions(c, incarnation)),
       expirer(c.expiry_tick),
       streams(StreamOptions(c), deps.loop, deps.clock, deps.state_machine, &stats),
-      duties(DutyOptions(c), deps.state_machine, &stats) {}
+      duties(DutyOptions(c), deps.state_machine, &stats),
+      read_line(c.read_slice) {}
 
 void Service::Impl::Start(NodePort* port) {
   node = port;
@@ -172,7 +173,7 @@ uint64_t Service::Impl::Share() const {
 }
 
 void Service::Impl::UpdateFlow(Link* link) {
-  if (link->phase != Link::Phase::kServing || link->read_only) return;
+  if (link->phase != Link::Phase::kServing) return;
   if (!link->queue.empty()) Stir(link);
   busy_links += link->queue.empty() ? 0 : 1;
   busy_links -= link->counted_items == 0 ? 0 : 1;
@@ -186,10 +187,12 @@ void Service::Impl::UpdateFlow(Link* link) {
   const uint64_t scale = link->paused && !link->capped_since ? 2 : 1;
   const uint64_t limit = link->capped_since ? config.max_outstanding : Share() / scale;
   bool own = link->queue.size() > limit || link->queue.bytes() > config.connection_bytes_max / scale;
-  bool pause = own || node_full || over_budget;
+  own |= link->pings_received - link->pings_answered > kPingsWaitingMax;
+  bool pause = own || (!link->read_only && (node_full || over_budget));
   if (pause == link->paused) return;
   link->paused = pause;
-  liveness.SetStanding(link->liveness, pause);  // L11: counts as heard while its connection stands
+  // L11: counts as heard while its connection stands.
+  if (!link->read_only) liveness.SetStanding(link->liveness, pause);
   if (pause) {
     ++paused_links;
     ++stats.flow_pauses;

@@ -41,6 +41,9 @@ struct ServiceConfig {
       4 << 20;                           // of requests not answered, per connection; beyond it the client is not read
   uint64_t total_bytes_max = 256 << 20;  // of all connections; beyond it nobody is read, and nobody new accepted
   uint64_t watch_bytes_max = 256 << 20;  // of all watches; beyond it a read that sets one is refused with kOverloaded
+  // How much reading is done before other work gets the loop, in the units of read_cost.h (L12).
+  uint32_t read_slice = 16'384;
+  absl::Duration unary_read_wait = absl::Seconds(10);  // for its turn; then a large unary read fails with kOverloaded
   uint32_t max_connections = 20000;
   uint32_t max_unary_calls = 10000;                             // not answered
   uint32_t unconfirmed_replies_max = sessions::kReplyCountCap;  // S3
@@ -85,6 +88,11 @@ struct ConnectionOptions {
   // Our own clients number their writes; for a ZooKeeper connection the service does (S2).
   bool numbers_own_writes = true;
   std::string address;  // of the client, without port: its identity of scheme ip. Empty: none
+  // Pongs keep their place among the replies, so requests behind a ping wait for its confirmation (S6). The service
+  // numbers the pings from 1.
+  bool pings_in_order = false;
+  // Reads and watches treat paths as ZooKeeper does: a malformed one names no node, and the empty one reads the root.
+  bool lenient_paths = false;
 };
 
 // Loop thread only, all of it.

@@ -1,7 +1,7 @@
 // The inside of Service. Its parts: service.cc (the face, connections, flow), connecting.cc (create, attach),
-// rearming.cc (watches of a client that comes back), requests.cc (a session's requests), read_only.cc (clients of a
-// server without quorum), applying.cc (what apply brings), unary.cc (calls without session), timing.cc (clocked duties,
-// leadership, liveness), operators.cc.
+// rearming.cc (watches of a client that comes back), requests.cc (a session's requests), read_turns.cc (reads that
+// wait for their turn), read_only.cc (clients of a server without quorum), applying.cc (what apply brings), unary.cc
+// (calls without session), timing.cc (clocked duties, leadership, liveness), operators.cc.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,7 @@
 #include "coordinator/access/caller.h"
 #include "coordinator/service/leader_duties.h"
 #include "coordinator/service/liveness.h"
+#include "coordinator/service/read_scheduler.h"
 #include "coordinator/service/reads.h"
 #include "coordinator/service/service.h"
 #include "coordinator/service/session_expirer.h"
@@ -36,6 +37,9 @@ struct Rearming {
   WatchReplay replay;
   std::vector<WatchSet> sets;  // all that are to be set
 };
+
+// A client with more ordered pings unanswered is not read.
+inline constexpr uint64_t kPingsWaitingMax = 1000;
 
 // One client connection.
 struct Link {
@@ -76,10 +80,19 @@ struct Link {
   Sequence gap_mark;        // numbers up to it were sent again because of a gap, and nothing was applied since
   absl::Duration progress;  // the last time a write was answered, or all were sent again; read-only: it was heard
   absl::Duration patience;  // how long to wait for progress before sending again
-  bool read_only = false;   // served without a quorum: its session is nowhere else, and has neither generation nor
-                            // numbers; nothing of it waits, and liveness does not know it
-  bool closing = false;     // its session is gone by its CloseSession; the reply is still to be given
-  bool ending = false;      // its CloseSession was applied, but ephemerals are still to be deleted
+  // With options.pings_in_order: received >= confirmed (by the leader, S6) >= answered.
+  uint64_t pings_received = 0;
+  uint64_t pings_confirmed = 0;
+  uint64_t pings_answered = 0;
+  // L12: what the read at the front waits for. While it waits, no write of the queue has been sent and none is.
+  enum class Turn : uint8_t { kNone, kInLine, kClientFull, kGranted } turn = Turn::kNone;
+  bool drained = false;       // the client caught up since its last turn, so the next one is not put off again
+  absl::Duration full_since;  // kClientFull
+  uint64_t read_tag = 0;      // ReadScheduler's
+  bool read_only = false;     // served without a quorum: its session is nowhere else, and has neither generation nor
+                              // numbers; nothing of it waits for a leader, and liveness does not know it
+  bool closing = false;       // its session is gone by its CloseSession; the reply is still to be given
+  bool ending = false;        // its CloseSession was applied, but ephemerals are still to be deleted
   std::unique_ptr<Rearming> rearming;
   bool has_watches = false;    // has, or had
   bool stirred = false;        // in Impl::stirred
@@ -97,6 +110,7 @@ struct UnaryCall {
     kBehind,   // a read for which this server must catch up first
     kBarrier,  // a read under way to its barrier
     kRetry,    // whose barrier failed
+    kTurn,     // a large read that waits for its turn (L12)
   };
   uint64_t number = 0;
   CallRequest call;  // without its credentials
@@ -106,6 +120,7 @@ struct UnaryCall {
   absl::Duration since;
   absl::Duration deadline = absl::InfiniteDuration();
   std::string command;
+  Limit limit = Limit::kNone;  // what a kTooLarge in place of the write means
   uint64_t bytes = 0;
 };
 
@@ -182,7 +197,14 @@ struct Service::Impl {
   void Pump(Link* link);
   void PumpAll();
   void SendAgain(Link* link, absl::Duration now);
-  void AnswerAtOnce(Link* link, Request* request, absl::Duration now);
+  // Answers the ordered pings that are confirmed and have no unanswered request before them.
+  void ReleasePongs(Link* link);
+  // Why this write must not reach the log, if so; may set `limit`.
+  std::optional<tree::Error> Refuse(const Operation& operation, Limit* limit) const;
+  // Makes `operation` that of `command`; may set `limit`.
+  void SetOperation(Operation operation, Limit* limit);
+  // If the write was refused for `limit`, says so in the reply and, for protocols without messages, in the log.
+  void ExplainRefusal(Limit limit, Reply* reply);
   // `operation` is the item's, wherever it lies. May close the connection.
   void AnswerRead(Link* link, const SessionQueue::Item& item, const Operation& operation, absl::Duration now);
   // Whom it is judged by at this moment. Good until the next command.
@@ -194,6 +216,21 @@ struct Service::Impl {
   // kFull is remembered, and everybody paused (L11). False: full.
   bool SubmitToNode(std::string command);
 
+  // ---- read_turns.cc ----
+  // The estimated cost of a read that may be answered now; nullopt: the link is in line, and the read is to be at the
+  // front of its queue.
+  std::optional<uint64_t> AdmitRead(Link* link, const Operation& operation);
+  // Answers anything but a write that waits for its outcome, and accounts for it. May close the connection.
+  void AnswerAdmitted(Link* link, const SessionQueue::Item& item, const Operation& operation, uint64_t cost,
+                      absl::Duration now);
+  void AdmitUnaryRead(UnaryCall* call);
+  void JoinLine(Link* link, uint64_t cost);
+  void PauseReadsIfDue();
+  void ServeLine();
+  void GiveTurn(Link* link);
+  bool IsSmallRead(uint64_t cost) const { return cost <= SmallReadCost(); }
+  uint32_t SmallReadCost() const { return config.read_slice / 16; }
+
   // ---- read_only.cc ----
   // Whether this client may be served while there is no quorum, should that last.
   bool AcceptsReadOnly(const Link& link) const;
@@ -202,8 +239,7 @@ struct Service::Impl {
   // There is a leader again: those clients are to find it.
   void EndReadOnly();
   void GrantReadOnly(Link* link);
-  void SubmitReadOnly(Link* link, absl::Span<Request> requests, absl::Duration now);
-  void AnswerReadOnly(Link* link, Request* request, absl::Duration now);
+  void AnswerReadOnly(Link* link, const SessionQueue::Item& item, const Operation& operation, absl::Duration now);
 
   // ---- applying.cc ----
   void OnCommand(const statemachine::Command& command, const statemachine::Outcome& outcome,
@@ -241,6 +277,8 @@ struct Service::Impl {
   void Sweep(absl::Duration now);
   void SweepLink(Link* link, absl::Duration now);
   void Ping(ConnectionId id, uint64_t ping);
+  void Pong(Link* link, uint64_t ping);
+  void OnPingConfirmed(Link* link, uint64_t ping);
   void MaybeReport(absl::Duration now);
   void OnServiceMessage(ServerId from, const std::string& bytes);
   void OnReport(ServerId from, LivenessReport report);
@@ -288,6 +326,10 @@ struct Service::Impl {
   ServiceStats stats;
   WatchStreams streams;
   LeaderDuties duties;
+  ReadScheduler read_line;
+  uint64_t burst = 0;         // cost of what one client was answered since the loop last turned to it
+  bool serving_line = false;  // inside ServeLine
+  absl::Duration limit_told = -absl::InfiniteDuration();
   bool close_due = false;   // a session began closing in the running command
   ConnectionId ended_link;  // whose ending session ended in the running command; 0: none
   absl::Duration quota_told = -absl::InfiniteDuration();

@@ -28,6 +28,7 @@ void SessionQueue::Pop() {
   SYNOD_CHECK(!empty());
   Item& front = Front();
   bytes_ -= front.bytes;
+  if (head_ < costed_end_) overtaken_cost_ -= front.cost;
   front = Item();
   ++head_;
   send_ = std::max(send_, head_);
@@ -44,6 +45,17 @@ SessionQueue::Item* SessionQueue::NextToSend() {
     if (item.kind == Kind::kBarrier) return nullptr;  // in the queue, so not answered: it holds back what is behind it
   }
   return nullptr;
+}
+
+bool SessionQueue::MayOvertakeReads(uint64_t cost_max, absl::FunctionRef<uint32_t(const Operation&)> cost_of) {
+  for (costed_end_ = std::max(costed_end_, head_); costed_end_ < send_; ++costed_end_) {
+    Item& item = At(costed_end_);
+    if (item.kind != Kind::kRead) continue;
+    if (item.cost == 0) item.cost = cost_of(item.operation);
+    if (overtaken_cost_ + item.cost > cost_max) return false;
+    overtaken_cost_ += item.cost;
+  }
+  return true;
 }
 
 bool SessionQueue::HasSent() { return LastSent() != Sequence(0); }

@@ -1,13 +1,16 @@
 // The requests of one session at the server that holds its connection, in the order sent (S9, L3). Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
 #include "coordinator/service/request.h"
+#include "coordinator/service/writes.h"
 
 namespace synod::service {
 
@@ -32,11 +35,14 @@ class SessionQueue {
     ReadStrength strength = ReadStrength::kSession;
     uint8_t operation_index = 0;  // of the request's Operation
     uint32_t bytes = 0;
+    uint32_t cost = 0;           // reads: as estimated by MayOvertakeReads; 0: not yet
+    Limit limit = Limit::kNone;  // kWrite: what a kTooLarge in its place means
     uint64_t id = 0;
-    Sequence sequence;     // kWrite, kRepeat
-    absl::Duration since;  // when it came
-    std::string command;   // kWrite: as first encoded (S2)
-    Operation operation;   // reads
+    uint64_t pings_before = 0;  // how many ordered pings the connection had sent before it
+    Sequence sequence;          // kWrite, kRepeat
+    absl::Duration since;       // when it came
+    std::string command;        // kWrite: as first encoded (S2)
+    Operation operation;        // reads
   };
 
   bool empty() const { return head_ == tail_; }
@@ -56,8 +62,13 @@ class SessionQueue {
 
   // The next write that may be sent and was not yet; nullptr: none. Stays the same until Sent or Rewind.
   Item* NextToSend();
+  // A read with a sent write behind it must be answered before that write is applied (L3), so it cannot wait for its
+  // turn. Whether all such reads cost at most `cost_max` together if the write of NextToSend is sent too.
+  bool MayOvertakeReads(uint64_t cost_max, absl::FunctionRef<uint32_t(const Operation&)> cost_of);
+  // Whether the front has a write behind it that was sent, before a Rewind or since.
+  bool FrontIsOvertaken() const { return head_ < sent_end_; }
   // It was taken. REQUIRES NextToSend() was not null.
-  void Sent() { ++send_; }
+  void Sent() { sent_end_ = std::max(sent_end_, ++send_); }
   // Everything unanswered is to be sent again, in order, from the last applied + 1 (S2).
   void Rewind() { send_ = head_; }
   // Whether a write was sent and is not answered.
@@ -72,7 +83,10 @@ class SessionQueue {
   std::vector<Item> ring_;  // a power of two
   uint64_t head_ = 0;       // the oldest unanswered
   uint64_t tail_ = 0;
-  uint64_t send_ = 0;  // in [head_, tail_]: writes before it were sent
+  uint64_t send_ = 0;        // in [head_, tail_]: writes before it were sent
+  uint64_t sent_end_ = 0;    // the highest that send_ has been after a write
+  uint64_t costed_end_ = 0;  // reads in [head_, costed_end_) count in overtaken_cost_
+  uint64_t overtaken_cost_ = 0;
   uint64_t bytes_ = 0;
 };
 

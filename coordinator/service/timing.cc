@@ -101,7 +101,11 @@ void Service::Impl::SweepLink(Link* link, absl::Duration now) {
     case Link::Phase::kServing:
       break;
   }
-  if (link->read_only) {  // nobody else counts its time
+  // A paused client counts as heard (L11), so nothing else would end one that has stopped reading.
+  if (link->turn == Link::Turn::kClientFull && now - link->full_since >= link->timeout)
+    return Close(link, CloseReason::kOverloaded, "the client reads too slowly");
+  if (link->turn != Link::Turn::kNone) return;  // it waits for this server, not for a leader
+  if (link->read_only) {                        // nobody else counts its time
     if (now - link->progress >= link->timeout) Close(link, CloseReason::kSessionExpired);
     return;
   }
@@ -130,14 +134,28 @@ void Service::Impl::Ping(ConnectionId id, uint64_t ping) {
   if (link->phase != Link::Phase::kServing)
     return Close(link, CloseReason::kProtocolError, "a ping before the connection was granted");
   absl::Duration now = Now();
+  if (link->options.pings_in_order) ping = ++link->pings_received;
   if (link->read_only) {  // there is no leader whom this could mislead about its life (S6)
     link->progress = now;
-    ++stats.pongs;
-    ++stats.packets_sent;
-    return link->door->OnPong(ping, deps.state_machine->last_zxid());
+    return OnPingConfirmed(link, ping);
   }
   liveness.Ping(link->liveness, ping, now);
   MaybeReport(now);
+  if (link->pings_received - link->pings_answered > kPingsWaitingMax) UpdateFlow(link);
+}
+
+void Service::Impl::OnPingConfirmed(Link* link, uint64_t ping) {
+  if (!link->options.pings_in_order) return Pong(link, ping);
+  link->pings_confirmed = std::max(link->pings_confirmed, ping);  // which covers the earlier ones
+  Advance(link);
+  UpdateFlow(link);
+}
+
+void Service::Impl::Pong(Link* link, uint64_t ping) {
+  ++stats.pongs;
+  ++stats.packets_sent;
+  // A zxid would say that all events up to it were told.
+  link->door->OnPong(ping, link->rearming ? Zxid(0) : deps.state_machine->last_zxid());
 }
 
 void Service::Impl::MaybeReport(absl::Duration now) {
@@ -187,13 +205,9 @@ void Service::Impl::OnAck(ServerId from, const LivenessAck& ack) {
   pongs.clear();
   liveness.OnAck(ack, &pongs);
   for (const Liveness::Pong& pong : pongs) {
-    Link* link = ServingLink(pong.session);
-    if (link == nullptr) continue;
-    ++stats.pongs;
-    ++stats.packets_sent;
-    // A zxid would say that all events up to it were told.
-    link->door->OnPong(pong.ping, link->rearming ? Zxid(0) : deps.state_machine->last_zxid());
+    if (Link* link = ServingLink(pong.session)) OnPingConfirmed(link, pong.ping);
   }
+  MaybeReport(Now());  // a hurried one may have waited for this answer
 }
 
 // S5: each expiry names the generation seen, and takes effect through the log only.

@@ -5,6 +5,7 @@
 
 #include "coordinator/base/check.h"
 #include "coordinator/service/credentials.h"
+#include "coordinator/service/read_cost.h"
 #include "coordinator/service/service_impl.h"
 #include "coordinator/service/writes.h"
 #include "coordinator/statemachine/command_codec.h"
@@ -54,7 +55,7 @@ void Service::Impl::Call(CallRequest request, CallDone done) {
 
 void Service::Impl::StartUnaryWrite(UnaryCall* call) {
   Operation& operation = call->call.request.operation;
-  std::optional<tree::Error> refusal = RefusalOf(operation, config.max_data_bytes);
+  std::optional<tree::Error> refusal = Refuse(operation, &call->limit);
   std::string_view why;
   if (std::holds_alternative<CloseSession>(operation)) {
     refusal = tree::Error::kBadArguments;
@@ -73,7 +74,7 @@ void Service::Impl::StartUnaryWrite(UnaryCall* call) {
   command.identities = call->identities;
   command.max_data_bytes = config.max_data_bytes;
   command.origin = {node->self(), incarnation, call->number};
-  command.operation = ToCommandOperation(std::move(operation));
+  SetOperation(std::move(operation), &call->limit);
   call->command = statemachine::EncodeCommand(command);
   if (!can_submit) {
     // S6: held through an election, counted from when the leader was lost.
@@ -113,7 +114,7 @@ void Service::Impl::DoubtUnaryWrites(absl::Duration now) {
 void Service::Impl::StartUnaryRead(UnaryCall* call) {
   bool barrier = std::holds_alternative<Sync>(call->call.request.operation) ||
                  call->call.request.strength == ReadStrength::kLinearizable;
-  if (!barrier || std::holds_alternative<Unintelligible>(call->call.request.operation)) return AnswerUnaryRead(call);
+  if (!barrier || std::holds_alternative<Unintelligible>(call->call.request.operation)) return AdmitUnaryRead(call);
   call->deadline = std::max(call->since, leader_lost_at) + config.hold_max;
   if (HeldTooLong(call->since, config.hold_max)) {
     return FailUnary(call->number, ErrorCode::kNoQuorum, Effect::kNotDone, "no leader is known here");
@@ -130,7 +131,7 @@ void Service::Impl::StartUnaryBarrier(UnaryCall* call) {
     auto it = calls.find(number);
     if (it == calls.end()) return;
     if (ok) {
-      AnswerUnaryRead(it->second.get());
+      AdmitUnaryRead(it->second.get());
     } else {
       it->second->waiting = Waiting::kRetry;
     }
@@ -144,6 +145,7 @@ void Service::Impl::AnswerUnaryRead(UnaryCall* call) {
       watches::WatcherId(0)};
   ExecuteRead(call->call.request.operation, context, &reply);
   if (call->call.request.strength == ReadStrength::kLocal) reply.age = leader_age + (Now() - leader_age_at);
+  burst += CostOf(reply);
   std::string path(PathOf(call->call.request.operation));
   FinishUnary(call->number, std::move(reply), path);
 }
@@ -177,6 +179,7 @@ void Service::Impl::FinishUnary(uint64_t number, Reply reply, std::string_view p
   const Operation& operation = call->call.request.operation;
   reply.id = call->call.request.id;
   reply.operation = static_cast<uint8_t>(operation.index());
+  ExplainRefusal(call->limit, &reply);
   ++stats.packets_sent;
   absl::Duration took = Now() - call->since;
   (IsWrite(operation) ? stats.write_latency : stats.read_latency).Add(took);
@@ -195,6 +198,11 @@ void Service::Impl::ExpireCalls(absl::Duration now) {
   }
   for (uint64_t number : due) {
     const UnaryCall& call = *calls.find(number)->second;
+    if (call.waiting == Waiting::kTurn) {
+      FailUnary(number, ErrorCode::kOverloaded, Effect::kNotDone,
+                "too many large reads are waiting on this server; try later, or list in pages");
+      continue;
+    }
     bool handed_over = call.waiting == Waiting::kOutcome;
     FailUnary(number, ErrorCode::kNoQuorum, handed_over ? Effect::kMayHaveBeenDone : Effect::kNotDone,
               handed_over ? "the leader changed; whether it was done is unknown" : "no quorum answered in time");

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/service/credentials.h"
 #include "coordinator/statemachine/command_codec.h"
@@ -81,6 +82,15 @@ size_t Held(const std::vector<Part>& parts) {
 bool IsTooLarge(const std::vector<TreeOp>& ops, uint32_t max_data_bytes) {
   return ops.size() > statemachine::kMaxMultiOps || Sum(ops).TooLarge(max_data_bytes);
 }
+bool IsTooLarge(const MultiOp& multi, uint32_t max_data_bytes) {
+  constexpr uint32_t kVersion = statemachine::kLargeMultiVersion;
+  // Each setAcl copies its node's data, whatever the size of the request.
+  const auto acl_changes = std::count_if(multi.ops.begin(), multi.ops.end(),
+                                         [](const TreeOp& op) { return std::holds_alternative<SetAclOp>(op); });
+  return multi.ops.size() > statemachine::MultiOpsMax(max_data_bytes, kVersion) ||
+         static_cast<size_t>(acl_changes) > statemachine::kMaxMultiOps ||
+         Sum(multi.ops).TooLarge(max_data_bytes, kVersion);
+}
 bool IsTooLarge(const std::vector<Compare>& compares, uint32_t max_data_bytes) {
   return compares.size() > statemachine::kMaxCompares || Sum(compares).TooLarge(max_data_bytes);
 }
@@ -135,7 +145,7 @@ struct Refuser {
   // Malformed paths inside a multi are the state machine's to judge: each operation gets its own result.
   std::optional<Error> operator()(const MultiOp& op) const {
     if (AnyOutOfRange(op.ops)) return Error::kBadArguments;
-    return IsTooLarge(op.ops, max_data_bytes) ? std::optional(Error::kTooLarge) : std::nullopt;
+    return IsTooLarge(op, max_data_bytes) ? std::optional(Error::kTooLarge) : std::nullopt;
   }
   std::optional<Error> operator()(const TxnOp& op) const {
     if (AnyOutOfRange(op.compares) || AnyOutOfRange(op.then_ops) || AnyOutOfRange(op.else_ops))
@@ -163,6 +173,16 @@ struct Refuser {
     return std::nullopt;
   }
 };
+
+bool IsTooDeep(const CreateOp* create, const tree::DataTree& tree) {
+  if (create == nullptr || create->path.size() <= kMaxPathDepth) return false;
+  const auto depth = static_cast<size_t>(std::count(create->path.begin(), create->path.end(), '/'));
+  return depth > kMaxPathDepth && (statemachine::IsSequential(create->mode) || !tree.Has(create->path));
+}
+bool AnyTooDeep(const std::vector<TreeOp>& ops, const tree::DataTree& tree) {
+  return std::any_of(ops.begin(), ops.end(),
+                     [&](const TreeOp& op) { return IsTooDeep(std::get_if<CreateOp>(&op), tree); });
+}
 
 template <typename Op>
 std::string_view FirstPath(const std::vector<Op>& ops) {
@@ -196,6 +216,28 @@ std::string_view PathOfAny(const Variant& operation) {
 
 std::optional<Error> RefusalOf(const Operation& operation, uint32_t max_data_bytes) {
   return std::visit(Refuser{max_data_bytes}, operation);
+}
+
+bool CreatesTooDeep(const Operation& operation, const tree::DataTree& tree) {
+  if (const auto* multi = std::get_if<MultiOp>(&operation)) return AnyTooDeep(multi->ops, tree);
+  if (const auto* txn = std::get_if<TxnOp>(&operation))
+    return AnyTooDeep(txn->then_ops, tree) || AnyTooDeep(txn->else_ops, tree);
+  return IsTooDeep(std::get_if<CreateOp>(&operation), tree);
+}
+
+std::string Explain(Limit limit) {
+  switch (limit) {
+    case Limit::kPathDepth:
+      return absl::StrCat("the path of a new znode has more than ", kMaxPathDepth, " levels; use a flatter hierarchy");
+    case Limit::kVersion:
+      return absl::StrCat("a multi with more than ", statemachine::kMaxMultiOps,
+                          " operations or 1 MiB of ACLs needs state-machine version ", statemachine::kLargeMultiVersion,
+                          ", which is enabled once every server is upgraded and connected to the leader; upgrade or "
+                          "start the remaining servers, or split the multi");
+    case Limit::kNone:
+      break;
+  }
+  return {};
 }
 
 statemachine::Operation ToCommandOperation(Operation operation) {

@@ -17,6 +17,17 @@ namespace synod::service {
 // right, credentials that prove nothing (kAuthFailed).
 std::optional<tree::Error> RefusalOf(const Operation& operation, uint32_t max_data_bytes);
 
+// Levels of a new znode's path. Snapshot records hold whole paths, so a chain of nodes costs the square of its depth.
+// Checked before proposing, not in apply: deeper nodes of older logs and snapshots stay usable.
+inline constexpr size_t kMaxPathDepth = 1024;
+// Whether the write may create a node deeper than kMaxPathDepth that `tree` does not have.
+bool CreatesTooDeep(const Operation& operation, const tree::DataTree& tree);
+
+// Limits for which kTooLarge alone would not tell the caller what to do.
+enum class Limit : uint8_t { kNone, kPathDepth, kVersion };
+// The explanation; empty for kNone.
+std::string Explain(Limit limit);
+
 // REQUIRES IsWrite. Unintelligible becomes its refusal, a credential the identities that it proves: it goes no further.
 statemachine::Operation ToCommandOperation(Operation operation);
 

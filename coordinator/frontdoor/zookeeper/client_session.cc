@@ -170,6 +170,8 @@ void ClientSession::TakeConnect(std::string_view payload) {
   service::ConnectionOptions options;
   options.numbers_own_writes = false;
   options.address = address_;
+  options.pings_in_order = true;
+  options.lenient_paths = true;
   id_ = service_->Open(this, options);
   if (id_ == service::ConnectionId(0)) {
     ++workspace_->counters.rejected;
@@ -186,8 +188,8 @@ bool ClientSession::TakeRequest(std::string_view payload) {
   if (!decoded) return false;
   ++received_;
   if (decoded->kind == DecodedRequest::Kind::kPing) {
-    // Numbered by when it came, so that nothing needs to be kept of it.
-    service_->Ping(id_, static_cast<uint64_t>(absl::ToInt64Microseconds(taken_)));
+    SubmitBatch();  // the requests before it
+    service_->Ping(id_, 0);
     return true;
   }
   if (!authenticated_) EnforceAuthentication(&*decoded);
@@ -264,6 +266,7 @@ void ClientSession::Sent(size_t bytes) {
   if (unsent().size() <= options_->unsent_bytes_pause / 2) output_paused_ = false;
   // Its pings lie unread behind its requests, but it reads: its session is heard.
   if (granted_ && id_ != service::ConnectionId(0)) service_->Submit(id_, {});
+  if (!output_paused_) service_->ContinueReplay(id_);
 }
 
 void ClientSession::Finish() {

@@ -18,8 +18,8 @@ namespace synod::frontdoor::zookeeper {
 
 struct ClientSessionOptions {
   size_t frame_bytes_max = 1048575;  // jute.maxbuffer; a longer or negative length ends the connection (section 1)
-  // A reader slower than this is cut off; its largest frame does not count. The replies to all reads behind one write
-  // come at once, however fast it reads.
+  // A reader slower than this is cut off; its largest frame does not count. Events, and the replies to reads between
+  // two writes, come however slowly it reads.
   size_t unsent_bytes_max = 64 << 20;
   size_t unsent_bytes_pause = 1 << 20;    // beyond it nothing more is taken from the client, until half of it is left
   bool local_reads_linearizable = false;  // linearizableReads: every read is a barrier (section 15)
@@ -63,7 +63,7 @@ class ClientSessionHost {
 // byte by byte is answered when it is done, and one that does not must still ping in whole frames, or its session
 // expires and takes the connection along.
 //
-// Pongs stand where the service gives them (S6), everything else in the order of the requests.
+// Replies leave in the order of the requests, pongs included (S6).
 class ClientSession final : public service::Connection {
  public:
   ClientSession(const ClientSessionOptions* options, service::Service* service, const Clock* clock,
@@ -112,6 +112,7 @@ class ClientSession final : public service::Connection {
   void OnClose(service::CloseReason reason, std::string_view message) override;
   void OnFlowPause() override { flow_paused_ = true; }
   void OnFlowResume() override;
+  bool HasRoomForReplay() override { return !output_paused_; }
 
  private:
   enum class Phase : uint8_t {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "coordinator/base/utf8.h"
 #include "coordinator/frontdoor/zookeeper/decode_records.h"
 #include "coordinator/frontdoor/zookeeper/jute.h"
 
@@ -92,6 +93,8 @@ ErrorNumber ReadWatchType(JuteReader* in, Watch* out) {
 
 ErrorNumber ReadCheckWatch(JuteReader* in, service::CheckWatch* out) {
   const ErrorNumber path = ReadPath(in, &out->path);
+  // ZooKeeper throws when it looks for the parent of a name without a slash.
+  if (!out->path.empty() && out->path.find('/') == std::string::npos) return ErrorNumber::kMarshallingError;
   return path == ErrorNumber::kOk ? ReadWatchType(in, out) : path;
 }
 
@@ -104,7 +107,7 @@ ErrorNumber ReadRemoveWatch(JuteReader* in, service::RemoveWatch* out) {
 
 ErrorNumber ReadSync(JuteReader* in, DecodedRequest* out) {
   const std::optional<std::string_view> path = in->Buffer();
-  if (path) More(&out->shape)->path.emplace(*path);
+  if (path) More(&out->shape)->path = AsUtf8(*path);
   out->operation.emplace<service::Sync>().path = path.value_or(std::string_view());
   return Judge(*in);
 }

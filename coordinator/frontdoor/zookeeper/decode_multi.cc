@@ -1,5 +1,4 @@
 #include "coordinator/frontdoor/zookeeper/decode_records.h"
-#include "coordinator/service/reads.h"
 #include "coordinator/statemachine/command_codec.h"
 
 namespace synod::frontdoor::zookeeper {
@@ -68,22 +67,22 @@ ErrorNumber ReadMulti(JuteReader* in, DecodedRequest* out) {
     const MultiHeader header = ReadHeader(in);
     if (!in->ok()) return ErrorNumber::kMarshallingError;
     if (header.done) return ErrorNumber::kOk;
-    if (ops.size() == statemachine::kMaxMultiOps) return ErrorNumber::kBadArguments;
+    if (ops.size() == statemachine::kMaxLargeMultiOps) return ErrorNumber::kBadArguments;
     const ErrorNumber error = ReadPart(header.type, in, &ops, &parts.emplace_back());
     if (error != ErrorNumber::kOk) return error;
   }
 }
 
 ErrorNumber ReadMultiRead(JuteReader* in, DecodedRequest* out) {
-  std::vector<service::ReadOp>& ops = out->operation.emplace<service::MultiRead>().ops;
+  auto& multi = out->operation.emplace<service::MultiRead>();
+  multi.large = true;
   std::vector<OpCode>& parts = (out->shape.more = std::make_unique<Shape::More>())->parts;
   for (;;) {
     const MultiHeader header = ReadHeader(in);
     if (!in->ok()) return ErrorNumber::kMarshallingError;
     if (header.done) return ErrorNumber::kOk;
-    if (ops.size() == service::kMultiReadOpsMax) return ErrorNumber::kBadArguments;
     parts.push_back(header.type);
-    const ErrorNumber error = ReadReadPart(header.type, in, &ops);
+    const ErrorNumber error = ReadReadPart(header.type, in, &multi.ops);
     if (error != ErrorNumber::kOk) return error;
   }
 }

@@ -31,7 +31,7 @@ ErrorNumber ReadPathAndWatch(JuteReader* in, std::string* path, bool* watch);
 ErrorNumber ReadPath(JuteReader* in, std::string* path);
 
 // decode_multi.cc: sections 12.1 and 12.5. kMarshallingError: a list of mixed or unknown operations, or one that does
-// not decode. kBadArguments: more operations than anybody may ask for at once.
+// not decode. kBadArguments: a multi with more than kMaxLargeMultiOps operations.
 ErrorNumber ReadMulti(JuteReader* in, DecodedRequest* out);
 ErrorNumber ReadMultiRead(JuteReader* in, DecodedRequest* out);
 

@@ -184,6 +184,7 @@ TEST(GetEphemeralsWhole, GivesAllOfTheOwnSession) {
   GetEphemerals others = whole;
   others.session = SessionId(99);
   w.Submit(door, {Read(2, whole), Read(3, odd), Read(4, others)});
+  w.loop.Run();
   ASSERT_GE(door.replies.size(), 3u);
   const Reply* last = &door.replies.back();
   EXPECT_EQ(last[-2].children.size(), count);

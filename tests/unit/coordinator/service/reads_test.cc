@@ -17,6 +17,7 @@ class Reads : public ::testing::Test {
   Reply Ask(Operation operation) { return Ask(*door, std::move(operation)); }
   Reply Ask(FakeDoor& from, Operation operation) {
     w.Submit(from, {Read(++id, std::move(operation))});
+    w.loop.Run();  // a large read may have to wait for its turn
     return from.replies.back();
   }
   static std::vector<std::string> Names(const Reply& reply) {

@@ -119,7 +119,7 @@ TEST(ClientSessionFlow, ManyRepliesOfLargeNodesBehindManySmallOnesDoNotCut) {
   client->Send(bytes);
   EXPECT_THAT(client->Answers(), SizeIs(200));
   EXPECT_FALSE(client->session().finished());
-  // Behind a write all are answered in one turn, whatever they were asked in.
+  // Behind a write they are answered in slices, whatever they were asked in.
   world.server.holding = true;
   client->Send(SetData(1, "/a", std::string(1000000, 'e')) + bytes.substr(0, bytes.size() / 200 * 40));
   world.server.Release();
@@ -198,8 +198,7 @@ TEST(ClientSessionFlow, WhatIsSentRightBehindTheCredentialWaitsForIt) {
   client->Run();
   client->Advance(absl::Seconds(1));
   std::vector<Answer> answers = client->Answers();
-  std::erase_if(answers, [](const Answer& answer) { return answer.xid == -2; });
-  EXPECT_THAT(answers, ElementsAre(Is(-4, 0), Is(-4, 0), Is(1, 0)));
+  EXPECT_THAT(answers, ElementsAre(Is(-2, 0), Is(-4, 0), Is(-4, 0), Is(1, 0)));
   EXPECT_FALSE(client->session().finished());
 }
 
@@ -269,7 +268,7 @@ TEST(ClientSessionFlow, FactsTellWhatTheConnectionDid) {
   EXPECT_EQ(facts.last_latency, absl::Milliseconds(30));
   EXPECT_EQ(facts.last_response, world.clock.now);
 
-  client->Send(Ping() + Auth("digest", "bob:secret"));
+  client->Send(Auth("digest", "bob:secret") + Ping());
   client->Advance(absl::Seconds(1));
   facts = client->session().Facts();
   EXPECT_EQ(facts.last_operation, "PING");

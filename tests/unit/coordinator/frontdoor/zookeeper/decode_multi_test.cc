@@ -133,14 +133,12 @@ TEST(DecodeMulti, Reads) {
   EXPECT_EQ(std::get<service::GetChildren>(ops[1]).path, "/a");
 }
 
-TEST(DecodeMulti, TooManyOperationsAreRefusedWithoutReadingThemAll) {
+TEST(DecodeMulti, AFrameMayBeFullOfOperations) {
   const RequestExample check = {"", 13, Record().Text("/a").Int(1).bytes()};
   const RequestExample read = {"", 4, Record().Text("/a").Bool(false).bytes()};
   const auto times = [](const RequestExample& part, size_t n) { return MultiRecord(std::vector(n, part)); };
-  EXPECT_EQ(AnswerTo(OpCode::kMulti, times(check, 5000)), std::nullopt);
-  EXPECT_EQ(AnswerTo(OpCode::kMulti, times(check, 5001)), ErrorNumber::kBadArguments);
-  EXPECT_EQ(AnswerTo(OpCode::kMultiRead, times(read, 1000)), std::nullopt);
-  EXPECT_EQ(AnswerTo(OpCode::kMultiRead, times(read, 1001)), ErrorNumber::kBadArguments);
+  EXPECT_EQ(AnswerTo(OpCode::kMulti, times(check, 55'000)), std::nullopt);
+  EXPECT_EQ(AnswerTo(OpCode::kMultiRead, times(read, 65'000)), std::nullopt);
 }
 
 // A multi in a multi is no operation that may be in one, however deep it is nested.

@@ -91,7 +91,9 @@ TEST(DoorLoad, AClientThatDoesNotReadIsReadNoMoreAndGetsAllOnceItReads) {
 }
 
 TEST(DoorLoad, AClientThatLetsTooMuchLieIsCutAndTheOthersAreServed) {
-  DoorWorld world;
+  DoorConfig config;
+  config.session.unsent_bytes_max = 1 << 20;  // less than one slice of reads
+  DoorWorld world(config);
   TcpClient lazy(world.port, 4096), other(world.port);
   world.Connect(&lazy);
   world.Connect(&other);
