@@ -116,11 +116,9 @@ DIFFERENCES = [
         READING, "exists on a node that the caller may not read", "Ok", "NoAuth", AS_3_9,
         (("exists-without-read", "alice exists */closed", "Ok *", "NoAuth"),)),
     Difference(
-        READING, "Malformed paths in reads", "NoNode; the empty path is the root", "BadArguments",
-        "A caller's mistake is named. Clients check paths first.",
-        (("paths-of-reads", "*", "NoNode", "BadArguments"), ("empty-and-null-paths-of-reads", "* empty", "Ok a record", "BadArguments"),
-         ("failed-reads-set-no-watch", "bob exists */bad/ watch", "NoNode", "BadArguments"),
-         ("multi-read", "alice multiRead [getData x, *", "*NoNode*", "*BadArguments*"))),
+        CREATING, "A new node more than 1,024 levels deep", "as any other",
+        "BadArguments, in a multi for all of it; the server's log names the limit", "A chain of nodes costs the square of its depth on disk.",
+        (("deep-path", "alice create at level 1025 *", "NoNode", "BadArguments"),)),
     Difference(
         READING, "Malformed paths in delete", "NoNode", "BadArguments", "A caller's mistake is named.",
         (("paths-of-writes", "alice delete *", "NoNode", "BadArguments"),)),
@@ -168,18 +166,16 @@ DIFFERENCES = [
         WATCHES, "checkWatches when only another connection watches the path", "Ok", "NoWatcher", "The question is about the caller's watches.",
         (("watches-of-another-connection", "alice checkWatches *", "Ok", "NoWatcher"),)),
     Difference(
-        WATCHES, "checkWatches with a path without a slash", "MarshallingError", "NoWatcher", "As removeWatches.",
-        (("watch-removal-paths", "alice checkWatches *", "MarshallingError", "NoWatcher"),)),
-    Difference(
-        WATCHES, "addWatch with a malformed path", "registered", "BadArguments", "It could never fire.",
-        (("add-watch-arguments", "alice addWatch * mode=0", "Ok 0", "BadArguments"),)),
-    Difference(
-        WATCHES, "setWatches with malformed paths", "NodeDeleted for each; the empty path is the root", "nothing for them",
-        "They could never have been set.", (("set-watches-lists", "bob setWatches since zero *", "event *; Ok", "Ok"),)),
-    Difference(
         WATCHES, "Events of setWatches on a node that the caller may not read", "sent", "not sent", "All other events are held back so too.",
         (("set-watches-without-read", "bob setWatches *", "event *; Ok", "Ok"),)),
     # ---- multi ----
+    Difference(
+        MULTI, "A multi of more than 5,000 operations", "done",
+        "done; but the first one is BadArguments while a server is down or runs release e9708d2",
+        "It raises the state-machine version, which every server must know (rule L6)."),
+    Difference(
+        MULTI, "A multi of more than 500,000 operations; a multiRead with more than 64 MiB of results", "answered if the heap allows",
+        "BadArguments", "Each runs in one piece, while other clients wait."),
     Difference(
         MULTI, "Results of create2, createContainer and createTTL in a multi", "by the flag: type 1 with the path alone, unless it is 4, 5 or 6",
         "type 15, with path and Stat", AS_3_9,
@@ -245,7 +241,8 @@ DIFFERENCES = [
         "to be applied", "a read barrier that a quorum confirmed", "What sync is for (rule L9)."),
     Difference(
         GUARANTEES, "Pings", "answered by the server alone",
-        "answered when the leader has confirmed the session with a quorum; else the connection is closed at two thirds of the timeout",
+        "answered, in request order, when the leader has confirmed the session with a quorum: requests right behind a ping wait one round trip. "
+        "Without a quorum the connection is closed, at two thirds of the timeout at the latest",
         "A client is not told that its session lives when nobody can know (rule S6)."),
     Difference(
         GUARANTEES, "A write behind another client's setACL that was already answered", "may still pass under the old list",

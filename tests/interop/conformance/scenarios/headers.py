@@ -21,6 +21,16 @@ def xids(run):
 
 
 @scenario
+def pings_in_a_pipeline(run):
+    alice = run.start(at="follower")
+    with alice.together():
+        for _ in range(3):
+            alice.ping()
+            alice.exists(run.root)
+            alice.set(run.root, b"x")
+
+
+@scenario
 def pipeline(run):
     """Everything in one segment: replies in order, every read sees the writes before it and none of those behind it."""
     alice = run.start()
