@@ -10,10 +10,13 @@ from pathlib import Path
 from grpc_client import Server
 from harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually
 from kafka_client import Kafka
+from large_multi import check_large_multi_raises_version, check_large_multi_refused, check_version
 from upgrade_load import TOPIC, GrpcWriter, Pipeline, ZooKeeperWriter
 
 # Every client must get this many operations through each mix of old and new processes.
 OPERATIONS_PER_STEP = 100
+# The release that knows only state-machine version 1.
+VERSION_1_RELEASE = "e9708d2"
 
 
 def check_runs(cluster, member, directory):
@@ -43,6 +46,13 @@ def upgrade(cluster, member, old, new, clients):
     check_runs(cluster, member, new)
     Kafka(cluster).wait_in_sync(TOPIC)
     wait_for_progress(clients)
+
+
+def roll_back(cluster, server, old, new, clients):
+    """Runs the old program on the data that the new one wrote, then the new one again."""
+    for before, after in ((new, old), (old, new)):
+        os.environ["SYNOD_BIN_DIR"] = str(after)
+        upgrade(cluster, f"server-{server}", before, after, clients)
 
 
 def check_digests(release, cluster):
@@ -75,6 +85,12 @@ def roll(report, release, directory, given):
         for member in [f"server-{server}" for server in (first, leader, last)] + [f"broker-{broker}" for broker in cluster.broker_ids()]:
             if not report.run(f"{member} is upgraded under load", upgrade, cluster, member, old, new, clients):
                 return
+            if release.name == VERSION_1_RELEASE and member in (f"server-{first}", f"server-{leader}"):
+                report.run("every server of the mixed ensemble refuses a large multi", check_large_multi_refused, release, cluster)
+        if release.name == VERSION_1_RELEASE:
+            report.run("the upgrade alone does not raise the state-machine version", check_version, release, cluster, 1)
+            report.run("a coordinator can still be rolled back", roll_back, cluster, last, old, new, clients)
+        report.run("a large multi raises the version and is applied", check_large_multi_raises_version, release, cluster)
         for client in clients:
             client.stop()
         for client in clients:
