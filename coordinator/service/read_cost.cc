@@ -10,7 +10,6 @@
 namespace synod::service {
 namespace {
 
-constexpr uint64_t kBytesPerUnit = 256;
 constexpr uint64_t kLookupCost = 4;  // of finding a node, or building its path or Stat
 // Estimating a multiRead takes a lookup per read; only so many are looked up.
 constexpr size_t kEstimatedReadsMax = 1024;
@@ -71,7 +70,7 @@ uint32_t CostAfterWrites(const Operation& operation, const tree::DataTree& tree,
   return static_cast<uint32_t>(std::min<uint64_t>(cost, UINT32_MAX));
 }
 
-uint64_t CostOf(const Reply& reply) {
+uint64_t CostOfLists(const Reply& reply) {
   size_t bytes = BytesOfReply(reply);
   for (const ListEntry& entry : reply.entries) bytes += entry.name.size() + (entry.data ? entry.data->size() : 0);
   uint64_t cost = 1 + bytes / kBytesPerUnit + reply.children.size() + reply.entries.size() + reply.results.size();

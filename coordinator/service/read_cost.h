@@ -2,11 +2,18 @@
 #pragma once
 
 #include <cstdint>
+#include <variant>
 
 #include "coordinator/service/request.h"
 #include "coordinator/tree/data_tree.h"
 
 namespace synod::service {
+
+inline constexpr uint64_t kBytesPerUnit = 256;
+
+inline bool ReadsOneNode(const Operation& operation) {
+  return std::holds_alternative<GetData>(operation) || std::holds_alternative<Exists>(operation);
+}
 
 // Before a read runs; at least 1. Only reads that return lists are looked into, so the others pay no second lookup.
 uint64_t EstimateCost(const Operation& operation, const tree::DataTree& tree);
@@ -16,6 +23,10 @@ uint64_t EstimateCost(const Operation& operation, const tree::DataTree& tree);
 uint32_t CostAfterWrites(const Operation& operation, const tree::DataTree& tree, uint32_t list_min);
 
 // After it ran; at least 1.
-uint64_t CostOf(const Reply& reply);
+uint64_t CostOfLists(const Reply& reply);
+inline uint64_t CostOf(const Reply& reply) {
+  const bool one_node = reply.stat && reply.children.empty() && reply.entries.empty();
+  return one_node ? 1 + (reply.data ? reply.data->size() / kBytesPerUnit : 0) : CostOfLists(reply);
+}
 
 }  // namespace synod::service

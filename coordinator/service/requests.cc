@@ -63,6 +63,8 @@ void Service::Impl::Enqueue(Link* link, Request* request, absl::Duration now) {
   // Nothing to wait for, as for most reads: the queue need not hold it.
   if (!barrier && link->queue.empty() && !link->rearming && !link->ending) {
     const bool behind_ping = link->pings_answered != link->pings_received;
+    if (!behind_ping && ReadsOneNode(request->operation) && burst < config.read_slice)
+      return AnswerRead(link, item, request->operation, now);  // what the lines below come to, for less
     const std::optional<uint64_t> cost = behind_ping ? std::nullopt : AdmitRead(link, request->operation);
     if (cost) return AnswerAdmitted(link, item, request->operation, *cost, now);
   }
