@@ -63,6 +63,8 @@ void TruthObserver::OnCommand(const statemachine::Command& command, const statem
                               const std::vector<tree::Event>& events) {
   truth_->ObserveState(server_, state_->last_zxid(), state_->digest());
   if (std::holds_alternative<statemachine::RaiseVersionOp>(command.operation)) truth_->RaiseVersion();
+  if (command.version > state_->version_in_force())
+    truth_->Violated("a command is newer than the version in force (L6)");
   if (state_->log_clock_us() < log_clock_us_) truth_->Violated("the log's clock went back (L5)");
   log_clock_us_ = state_->log_clock_us();
   JudgeOwner(command, outcome);

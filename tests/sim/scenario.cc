@@ -45,6 +45,7 @@ ServerOptions DrawServer(Random* random) {
     server.node.core.election_ticks_max =
         server.node.core.election_ticks_min * static_cast<uint32_t>(random->Between(2, 6));
   }
+  if (random->OneIn(4)) server.service.read_slice = static_cast<uint32_t>(random->Between(1, 20));  // reads take turns
   if (random->OneIn(4)) MakeTight(&server, random);
   return server;
 }
@@ -97,6 +98,8 @@ Scenario DrawScenario(int voters, Random* random) {
   int under_way = 0;
   for (uint64_t i = 0; i < clients; ++i) {
     scenario.clients.push_back(DrawClient(random, value_bytes, scenario.time_per_mille));
+    scenario.clients.back().large_multis =
+        upgrade_at > absl::ZeroDuration() && scenario.clients.back().kind != ClientKind::kLibrary;
     under_way += scenario.clients.back().outstanding;
   }
   // The more is under way at once on one register, the longer it takes to judge its history: without bound.

@@ -4,6 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/statemachine/command_codec.h"
 
 namespace synod::sim {
 
@@ -134,7 +135,10 @@ void SimClient::MakeCreate(uint64_t dice, const std::string& value, Op* op) {
   create.path = absl::StrCat("/seq/c", id_, "-");
   create.mode = service::CreateMode::kPersistentSequential;
   if (dice < 54) {
-    op->request.operation = service::MultiOp{{service::CheckOp{"/seq"}, std::move(create)}};
+    service::MultiOp multi{{service::CheckOp{"/seq"}}};
+    if (options_.large_multis && random_.OneIn(12)) multi.ops.resize(statemachine::kMaxMultiOps, service::CheckOp{"/"});
+    multi.ops.emplace_back(std::move(create));
+    op->request.operation = std::move(multi);
   } else if (dice < 55) {
     // Fails behind the create, which must leave nothing.
     op->request.operation = service::MultiOp{{std::move(create), service::CheckOp{"/seq", INT32_MAX}}};
@@ -173,6 +177,8 @@ void SimClient::Settle(Op op, const service::Reply& reply) {
   }
   ToldUpTo(reply.zxid);
   if (op.sequential) {
+    if (reply.results.size() > statemachine::kMaxMultiOps) ++counts_["large multis"];
+    if (error == tree::Error::kTooLarge) ++counts_["large multis refused"];
     const std::string& path = reply.results.empty() ? reply.result.path : reply.results.back().path;
     if (error == tree::Error::kOk && !created_.insert(path).second)
       Violated("one sequential name was given twice (S2)");

@@ -250,8 +250,8 @@ void SimServer::Build() {
 }
 
 uint32_t SimServer::VersionOfProgram() {
-  constexpr uint32_t kOld = statemachine::kVersionKnown, kNew = kOld + 1;
-  if (options_.upgrade_at == absl::ZeroDuration()) return kOld;
+  constexpr uint32_t kOld = 1, kNew = statemachine::kVersionKnown;
+  if (options_.upgrade_at == absl::ZeroDuration()) return kNew;
   if (world_->now() >= options_.upgrade_at) return kNew;
   world_->At(options_.upgrade_at - world_->now(), [this, life = incarnation()] {
     if (!life.expired() && !paused()) StopInOrder();
@@ -399,7 +399,7 @@ std::optional<Endpoint> SimServer::endpoint() {
 RunCounts SimServer::Counts() const {
   RunCounts counts = counts_;
   if (parts_ == nullptr || parts_->service == nullptr) return counts;
-  if (parts_->state_machine->version_in_force() > statemachine::kVersionKnown) ++counts["lives on a raised version"];
+  if (parts_->state_machine->version_in_force() > 1) ++counts["lives on a raised version"];
   const service::ServiceStats stats = parts_->service->Stats();
   counts["commands sent again"] += stats.resubmitted;
   counts["readers paused"] += stats.flow_pauses;
@@ -414,7 +414,7 @@ std::string SimServer::BeyondBounds() const {
   if (const size_t past = parts_->state_machine->window().bytes(); past > options_.watch_window_bytes)
     return absl::StrCat("server ", id_.value(), " keeps ", past, " bytes of past events (W3)");
   // Clients are refused at the bound; each follower may send what it has credit for, and one command beyond.
-  constexpr uint64_t kCommandBytes = 4'000;
+  constexpr uint64_t kCommandBytes = 24'000;  // a large multi
   const node::NodeConfig& config = options_.node;
   const uint64_t most = config.queue_bytes_max + config.seeds.size() * (config.forward_credit_bytes + kCommandBytes);
   const uint64_t queued = parts_->node->Status().queued_bytes;

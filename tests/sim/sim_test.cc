@@ -99,6 +99,8 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "not done",
                                  "may have been done",
                                  "lives on a raised version",
+                                 "large multis",
+                                 "large multis refused",
                                  "idle znodes removed"}) {
     EXPECT_GT(total[must], 0u) << must;
   }

@@ -30,6 +30,8 @@ service::ErrorCode ToErrorCode(int32_t number) {
       return service::ToErrorCode(tree::Error::kNodeExists);
     case ErrorNumber::kBadVersion:
       return service::ToErrorCode(tree::Error::kBadVersion);
+    case ErrorNumber::kBadArguments:  // a multi that needs a newer state-machine version
+      return service::ToErrorCode(tree::Error::kTooLarge);
     case ErrorNumber::kSystemError:  // refused for want of room
       return service::ToErrorCode(tree::Error::kRefusedDisk);
     case ErrorNumber::kRuntimeInconsistency:
@@ -66,7 +68,7 @@ class ZookeeperLink final : public ClientLink {
   using OpCode = frontdoor::zookeeper::OpCode;
   using JuteReader = frontdoor::zookeeper::JuteReader;
   using JuteWriter = frontdoor::zookeeper::JuteWriter;
-  // A request whose reply has not come. They come in order.
+  // A request whose reply has not come. They come in order, pongs too (S6).
   struct Sent {
     int32_t xid = 0;
     OpCode op = OpCode::kError;
@@ -93,7 +95,6 @@ class ZookeeperLink final : public ClientLink {
   Zxid seen_;  // by the client, when it connected
   int32_t next_xid_ = 1;
   std::deque<Sent> sent_;
-  std::deque<uint64_t> pings_;
 };
 
 // ---- there ----
@@ -151,7 +152,7 @@ void ZookeeperLink::Submit(service::Request request, Sequence) {
 }
 
 void ZookeeperLink::Ping(uint64_t number) {
-  pings_.push_back(number);
+  sent_.push_back({frontdoor::zookeeper::kPingXid, OpCode::kPing, number});
   std::string frame;
   JuteWriter out(&frame);
   const size_t begin = out.BeginFrame();
@@ -257,12 +258,6 @@ void ZookeeperLink::OnFrame(std::string_view frame) {
   const int32_t xid = in.Int();
   const Zxid zxid(in.Long());
   const int32_t error = in.Int();
-  if (xid == frontdoor::zookeeper::kPingXid) {
-    SYNOD_CHECK(!pings_.empty()) << "a pong that nobody asked for";
-    const uint64_t ping = pings_.front();
-    pings_.pop_front();
-    return ToClient([ping](LinkListener& client) { client.OnPong(ping); });
-  }
   if (xid != frontdoor::zookeeper::kNotificationXid) return OnReplyFrame(xid, zxid, error, in);
   service::Notification notification;
   notification.type = static_cast<service::NotificationType>(in.Int());
@@ -293,6 +288,7 @@ void ZookeeperLink::OnReplyFrame(int32_t xid, Zxid zxid, int32_t error, JuteRead
   SYNOD_CHECK(!sent_.empty() && sent_.front().xid == xid) << "a reply to " << xid << " out of order";
   const Sent sent = sent_.front();
   sent_.pop_front();
+  if (sent.op == OpCode::kPing) return ToClient([ping = sent.id](LinkListener& client) { client.OnPong(ping); });
   if (sent.own) return;
   service::Reply reply;
   reply.id = sent.id;
