@@ -46,7 +46,7 @@ class Group {
   void Join(JoinRequest request, absl::Duration now, JoinReply reply);
   // Answered when the leader's assignment is stored. Errors: kUnknownMemberId; kFencedInstanceId; kIllegalGeneration;
   // kInconsistentGroupProtocol; kRebalanceInProgress (join again); kCoordinatorNotAvailable (Dead, or the assignment
-  // could not be stored).
+  // could not be stored); kGroupMaxSizeReached (it is too large to store).
   void Sync(SyncRequest request, absl::Duration now, SyncReply reply);
   // kNone; kRebalanceInProgress (join again); kUnknownMemberId; kFencedInstanceId; kIllegalGeneration;
   // kCoordinatorNotAvailable (Dead).

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/cluster/znode_layout.h"
 #include "broker/group/subscription.h"
 #include "coordinator/base/log.h"
 
@@ -41,6 +40,7 @@ LiveGroup::LiveGroup(const GroupWorld* world, std::string name, SlotClaim claim,
       claim_(claim),
       group_(MakeGroup(world, stored.generation)),
       offsets_(std::move(stored.offsets)),
+      parts_(std::move(stored.parts)),
       empty_since_ms_(stored.generation ? stored.generation->empty_since_ms : 0) {}
 
 void LiveGroup::Begin() {
@@ -63,24 +63,40 @@ void LiveGroup::Settle() {
   if (std::optional<Generation> stored = group_.TakeUnsaved()) {
     empty_since_ms_ = stored->members.empty() ? world_->clock->WallMillis() : 0;
     stored->empty_since_ms = empty_since_ms_;
-    std::vector<cluster::Write> writes = {
-        cluster::Write::Put(cluster::GroupStatePath(name_), EncodeGeneration(*stored))};
-    writes.back().make_parents = true;
-    // Members whose words do not fit into a znode cannot be coordinated; they hear an error that no client repeats for
-    // ever.
-    const bool too_large = writes.back().data.size() > cluster::Store::kMaxBytes * 3 / 4;
-    if (too_large) {
-      SLOG_WARN("group {}: {} members with {} bytes of metadata and assignments are more than can be stored", name_,
-                stored->members.size(), writes.back().data.size());
-      writes.clear();
-    }
-    Write(std::move(writes), [this, too_large](ErrorCode error) {
-      if (error == ErrorCode::kNone && too_large) error = ErrorCode::kUnknownServerError;
-      group_.Saved(error, now());
-      Settle();
-    });
+    Save(*std::move(stored));
   }
   SetTimer();
+}
+
+void LiveGroup::Save(Generation generation) {
+  const size_t members = generation.members.size();
+  std::string state = EncodeForStorage(std::move(generation));
+  auto first_error = std::make_shared<ErrorCode>(ErrorCode::kNone);
+  StateParts::Plan plan;
+  if (state.size() > kMaxStateBytes) {
+    SLOG_WARN(
+        "group {}: the subscriptions and assignments of its {} members take {} bytes, and the limit is {}: split the "
+        "group, or subscribe to fewer topics",
+        name_, members, state.size(), kMaxStateBytes);
+    *first_error = ErrorCode::kGroupMaxSizeReached;
+  } else {
+    plan = parts_.Replace(name_, std::move(state));
+  }
+  // When the ensemble does not take a part, the queue also fails the writes behind it: the old state stays whole.
+  for (cluster::Write& part : plan.parts) {
+    Write({std::move(part)}, [first_error](ErrorCode error) {
+      if (*first_error == ErrorCode::kNone) *first_error = error;
+    });
+  }
+  // Queued even if it is empty, because Group::Saved is called in the order of the saves.
+  Write(
+      std::move(plan.last),
+      [this, first_error, deleted = std::move(plan.deleted_sets)](ErrorCode error) {
+        if (error == ErrorCode::kNone) parts_.OnDeleted(deleted);
+        group_.Saved(*first_error == ErrorCode::kNone ? error : *first_error, now());
+        Settle();
+      },
+      plan.deleted_nodes);
 }
 
 void LiveGroup::SetTimer() {

@@ -12,6 +12,7 @@
 #include "broker/group/group.h"
 #include "broker/group/offsets.h"
 #include "broker/group/requests.h"
+#include "broker/group/state_parts.h"
 #include "broker/group/stored_group.h"
 #include "broker/group/write_queue.h"
 #include "broker/model/error_code.h"
@@ -87,6 +88,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   void Write(std::vector<cluster::Write> writes, WriteQueue::Done done, size_t removes = 0);
   // After whatever may have changed the state machine: stores it, and sets the timer.
   void Settle();
+  void Save(Generation generation);
   void SetTimer();
   ErrorCode StageCommit(const Commit::Topic& topic, const cluster::TopicInfo* info, Commit::Partition* partition,
                         std::vector<cluster::Write>* writes);
@@ -99,6 +101,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   const SlotClaim claim_;
   Group group_;
   Offsets offsets_;
+  StateParts parts_;
   int64_t empty_since_ms_ = 0;
   Standing standing_ = Standing::kGood;
   int32_t open_writes_ = 0;

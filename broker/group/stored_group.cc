@@ -25,15 +25,27 @@ void Answered(const ReadingPtr& reading, bool ok) {
   if (--reading->open == 0) reading->done(reading->failed ? nullptr : std::move(reading->stored));
 }
 
-void TakeGeneration(const ReadingPtr& reading, const std::optional<cluster::Value>& value) {
-  if (!value) return;
-  absl::StatusOr<Generation> generation = DecodeGeneration(value->data);
+void TakeGeneration(const ReadingPtr& reading, absl::StatusOr<Generation> generation) {
   if (generation.ok()) {
     reading->stored->generation = *std::move(generation);
   } else {
     // Its members are told that they are unknown, and join again.
     SLOG_WARN("group {}: its members are not known: {}", reading->group, generation.status().ToString());
   }
+}
+
+void TakeState(const ReadingPtr& reading, const std::string& state) {
+  const std::optional<PartsIndex> index = DecodePartsIndex(state);
+  if (!index) return TakeGeneration(reading, DecodeGeneration(state));
+  ++reading->open;
+  reading->store->List(PartsPath(reading->group, index->set), true,
+                       [reading, index = *index](const cluster::Store::Children& parts) {
+                         if (parts) {
+                           const absl::StatusOr<std::string> joined = JoinParts(index, *parts);
+                           TakeGeneration(reading, joined.ok() ? DecodeGeneration(*joined) : joined.status());
+                         }
+                         Answered(reading, parts.has_value());
+                       });
 }
 
 void ReadTopic(const ReadingPtr& reading, const std::string& topic, const std::string& id_text) {
@@ -58,10 +70,16 @@ void ReadGroup(cluster::Store* store, const std::string& group,
   reading->group = group;
   reading->done = std::move(done);
   reading->stored.reset(new StoredGroup{std::nullopt, Offsets(group)});
-  reading->open = 2;
+  reading->open = 3;
   store->Read({cluster::GroupStatePath(group)}, [reading](const cluster::Store::Values& values) {
-    if (values) TakeGeneration(reading, values->front());
+    if (values && values->front()) TakeState(reading, values->front()->data);
     Answered(reading, values.has_value());
+  });
+  store->List(PartsPath(group), false, [reading](const cluster::Store::Children& sets) {
+    if (sets) {
+      for (const auto& [name, value] : *sets) reading->stored->parts.Load(name);
+    }
+    Answered(reading, sets.has_value());
   });
   store->List(cluster::GroupOffsetsPath(group), true, [reading](const cluster::Store::Children& topics) {
     if (topics) {

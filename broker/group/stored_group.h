@@ -8,6 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/cluster/store.h"
 #include "broker/group/offsets.h"
+#include "broker/group/state_parts.h"
 #include "broker/group/znodes.h"
 
 namespace synod::broker::group {
@@ -15,6 +16,7 @@ namespace synod::broker::group {
 struct StoredGroup {
   std::optional<Generation> generation;  // nullopt: it never had members
   Offsets offsets;
+  StateParts parts = {};
 };
 
 // Reads all of it; `done` gets null if the ensemble could not answer. Nobody else may write it meanwhile: the reads are
