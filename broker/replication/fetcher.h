@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
@@ -16,6 +17,7 @@
 #include "broker/replication/deadlines.h"
 #include "broker/replication/fetch_source.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/throttle.h"
 #include "coordinator/base/executor.h"
 
 namespace synod::broker::replication {
@@ -28,6 +30,7 @@ class Fetcher {
     const Clock* clock = nullptr;
     Executor* loop = nullptr;
     Deadlines* deadlines = nullptr;
+    Throttle* throttle = nullptr;  // shared by all fetchers of the broker
     FetchSource* source = nullptr;
   };
   // `czxid` names the present life of this broker to the leader.
@@ -47,7 +50,7 @@ class Fetcher {
     kToTell,   // the next request says where it is
     kTold,     // the leader knows, and will send what comes
     kSyncing,  // has records that are on their way to the disk
-    kPaused    // was refused; is told again in a while
+    kPaused    // was refused or is throttled; is told again in a while
   };
   struct Followed {
     Partition* partition = nullptr;
@@ -55,6 +58,7 @@ class Fetcher {
     uint64_t told_in = 0;  // number of the request that said where it is: answers to earlier ones are of another time
     uint64_t turn = 0;     // of the phase: a sync or pause that ends in another one means nothing
     bool in_session = false;  // the leader knows it
+    int32_t reserved = 0;     // bytes charged to the throttle in advance: all that it asks for. 0: it is not throttled
   };
   static Key KeyOf(const Partition& partition) { return {partition.topic_id(), partition.name().partition}; }
 
@@ -67,6 +71,10 @@ class Fetcher {
   void Enter(const Key& key, Followed* followed, Phase phase);
   // Synced, it is told; else when it is.
   void TellWhenSynced(const Key& key, Followed* followed);
+  // Tells a throttled partition if the throttle has bytes left for it.
+  bool TellWithinAllowance(const Key& key, Followed* followed);
+  void ReleaseThrottledLater();
+  void ReleaseThrottled();
   void BeginSession();
   void BackOff();
 
@@ -77,6 +85,8 @@ class Fetcher {
   absl::btree_set<Key> to_tell_;    // those in kToTell
   absl::btree_set<Key> to_forget_;  // the leader's session has them still
   int syncing_ = 0;                 // those in kSyncing
+  // Those that wait for the throttle, oldest first, each with its turn. A timer is set while there are any.
+  std::vector<std::pair<Key, uint64_t>> throttled_;
 
   int32_t session_id_ = 0;     // as the leader named it; 0: none yet
   int32_t session_epoch_ = 0;  // of the next request; 0 begins a session
