@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "broker/cluster/throttle_settings.h"
 
 namespace synod::broker::cluster {
 namespace {
@@ -38,6 +39,8 @@ std::string NumberRule(const TopicSetting& setting) {
 // What `value` must be; nullopt: it is.
 std::optional<std::string> BrokenRule(const TopicSetting& setting, absl::string_view value) {
   const absl::string_view text = absl::StripAsciiWhitespace(value);
+  const bool names_replicas = setting.name == kLeaderThrottledReplicas || setting.name == kFollowerThrottledReplicas;
+  if (names_replicas && !ParseThrottledReplicas(text)) return "* or a list of PARTITION:BROKER, as in 0:1,0:2";
   switch (setting.type) {
     case ConfigType::kBoolean:
       if (absl::EqualsIgnoreCase(text, "true") || absl::EqualsIgnoreCase(text, "false")) return std::nullopt;

@@ -14,7 +14,6 @@ constexpr double kMaxInt = 2147483647;
 constexpr double kAny = std::numeric_limits<double>::max();
 constexpr absl::string_view kSynced =
     "records are synced to disk before they are acknowledged, unless the broker runs with synod.log.sync=false";
-constexpr absl::string_view kNoThrottle = "replication is not throttled here: move fewer partitions at a time";
 
 struct Range {
   double min = 0;
@@ -117,8 +116,11 @@ std::vector<TopicSetting> Records() {
 
 std::vector<TopicSetting> Replication() {
   return {
-      Idle(kFixed, "follower.replication.throttled.replicas", kList, "", "", "Only empty.", kNoThrottle),
-      Idle(kFixed, "leader.replication.throttled.replicas", kList, "", "", "Only empty.", kNoThrottle),
+      Choice("follower.replication.throttled.replicas", kList, "", "", {},
+             "Replicas that catch up at follower.replication.throttled.rate at most: PARTITION:BROKER,... or *."),
+      Choice("leader.replication.throttled.replicas", kList, "", "", {},
+             "Leaders that send to lagging replicas at leader.replication.throttled.rate at most: PARTITION:BROKER,... "
+             "or *."),
       Number("min.insync.replicas", kInt, "1", "min.insync.replicas", &TopicSettings::min_insync_replicas, {1, kMaxInt},
              "How many replicas must have a record before acks=all is answered. Not set: 2 for three replicas or more, "
              "else 1."),
