@@ -65,6 +65,8 @@ class Leadership {
   bool under_min_insync() const { return static_cast<int32_t>(state_.isr.size()) < assignment_.min_insync_replicas; }
   bool under_replicated() const { return state_.isr.size() < assignment_.replicas.size(); }
   const cluster::PartitionState& state() const { return state_; }
+  // In the present in-sync set, or in the one that is being written.
+  bool InMaximalSet(BrokerId id) const;
   int64_t epoch_start() const { return epoch_start_; }
   // The smallest log start of all replicas that are registered, `own_start` among them; -1 while one of them has not
   // said.
@@ -110,7 +112,6 @@ class Leadership {
   bool IsReplica(BrokerId id) const;
   bool MayJoin(BrokerId id, const Follower& follower) const;
   bool FellBehind(BrokerId id, int64_t leader_end, absl::Duration now) const;
-  bool InMaximalSet(BrokerId id) const;
   void Advance();
 
   const BrokerId self_;

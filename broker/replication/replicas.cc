@@ -270,6 +270,7 @@ void Replicas::SetFetcher(Partition* partition, bool tell_anew) {
                                                        .clock = parts_.clock,
                                                        .loop = parts_.loop,
                                                        .deadlines = &deadlines_,
+                                                       .throttle = &follower_throttle_,
                                                        .source = parts_.fetches},
                                         leader, registration_.czxid);
   }

@@ -26,6 +26,7 @@
 #include "broker/replication/high_watermarks.h"
 #include "broker/replication/in_sync_changes.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/throttle.h"
 #include "broker/replication/upkeep.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
@@ -75,6 +76,7 @@ class Replicas {
 
   const Registration& registration() const { return registration_; }  // czxid 0: none yet
   Deadlines* deadlines() { return &deadlines_; }
+  Throttle* leader_throttle() { return &leader_throttle_; }
   const log::SyncQueue& syncs() const { return syncs_; }
   const Surroundings::Counts& counts() const { return surroundings_.counts; }
 
@@ -110,6 +112,8 @@ class Replicas {
   log::LogFiles log_files_;
   log::SyncQueue syncs_;
   Deadlines deadlines_;
+  Throttle leader_throttle_{Throttle::Side::kLeader, parts_.options, parts_.image, parts_.clock};
+  Throttle follower_throttle_{Throttle::Side::kFollower, parts_.options, parts_.image, parts_.clock};
   Surroundings surroundings_;
   InSyncChanges in_sync_changes_;
   Registration registration_;
