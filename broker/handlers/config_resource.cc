@@ -2,6 +2,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/throttle_settings.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/topic_name.h"
 
@@ -21,7 +22,16 @@ const cluster::ConfigText& ConfigResource::Own(const cluster::ClusterImage& imag
 }
 
 std::optional<std::string> ConfigResource::ProblemOf(const cluster::ConfigText& config) const {
-  return is_topic() ? cluster::ProblemOfTopicConfig(config) : cluster::ProblemOfBrokerConfig(config);
+  if (is_topic()) return cluster::ProblemOfTopicConfig(config);
+  cluster::ConfigText topic_defaults;
+  for (const auto& [key, value] : config) {
+    if (!cluster::IsThrottleRate(key)) {
+      topic_defaults.emplace(key, value);
+    } else if (!cluster::ParseThrottleRate(value)) {
+      return absl::StrCat(key, " must be a whole number of bytes per second, not '", value, "'");
+    }
+  }
+  return cluster::ProblemOfBrokerConfig(topic_defaults);
 }
 
 EntryResult CheckResource(const AdminParts& parts, int8_t type, const std::string& name) {

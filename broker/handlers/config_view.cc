@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/throttle_settings.h"
 #include "broker/handlers/broker_settings.h"
 
 namespace synod::broker::handlers {
@@ -32,8 +33,24 @@ DescribedConfig Describe(const TopicSetting& setting, absl::string_view name, co
   return out;
 }
 
-std::vector<DescribedConfig> DescribeBroker(const AdminParts& parts) {
+// Rates have no default: only those that are set are listed.
+std::vector<DescribedConfig> DescribeThrottleRates(const cluster::ConfigText& of_broker,
+                                                   const cluster::ConfigText& of_all) {
   std::vector<DescribedConfig> out;
+  for (const absl::string_view key : cluster::kThrottleRates) {
+    const std::string name(key);
+    std::vector<ConfigLayer> layers;
+    if (of_broker.contains(name)) layers.push_back({name, of_broker.at(name), ConfigSource::kBroker});
+    if (of_all.contains(name)) layers.push_back({name, of_all.at(name), ConfigSource::kAllBrokers});
+    const TopicSetting setting{key, cluster::ConfigType::kLong, "", key, "Limit for throttled replicas, in bytes/s."};
+    if (!layers.empty()) out.push_back(Describe(setting, key, layers));
+  }
+  return out;
+}
+
+std::vector<DescribedConfig> DescribeBroker(const AdminParts& parts, const cluster::ConfigText& own) {
+  const ConfigResource all_brokers{ConfigResource::Type::kBroker, ""};
+  std::vector<DescribedConfig> out = DescribeThrottleRates(own, all_brokers.Own(*parts.image));
   for (const TopicSetting& setting : cluster::TopicSettingTable()) {
     if (setting.broker_key.empty()) continue;
     out.push_back(Describe(setting, setting.broker_key, parts.config->Layers(setting, {}, 0)));
@@ -47,12 +64,11 @@ std::vector<DescribedConfig> DescribeBroker(const AdminParts& parts) {
     config.config_source = static_cast<int8_t>(setting.is_default ? ConfigSource::kDefault : ConfigSource::kFile);
     config.config_type = static_cast<int8_t>(setting.type);
   }
-  std::sort(out.begin(), out.end(), [](const DescribedConfig& a, const DescribedConfig& b) { return a.name < b.name; });
   return out;
 }
 
 std::vector<DescribedConfig> DescribeAllBrokers(const cluster::ConfigText& own) {
-  std::vector<DescribedConfig> out;
+  std::vector<DescribedConfig> out = DescribeThrottleRates({}, own);
   for (const auto& [name, value] : own) {
     const TopicSetting* const setting = cluster::FindTopicSettingOfBroker(name);
     if (setting != nullptr) out.push_back(Describe(*setting, name, {{name, value, ConfigSource::kAllBrokers}}));
@@ -80,7 +96,9 @@ std::vector<DescribedConfig> DescribeResource(const AdminParts& parts, const Con
     const cluster::TopicInfo* const topic = parts.image->topic(resource.name);
     return DescribeTopicConfig(*parts.config, own, topic->partitions.front().replicas.size());
   }
-  return resource.name.empty() ? DescribeAllBrokers(own) : DescribeBroker(parts);
+  std::vector<DescribedConfig> out = resource.name.empty() ? DescribeAllBrokers(own) : DescribeBroker(parts, own);
+  std::sort(out.begin(), out.end(), [](const DescribedConfig& a, const DescribedConfig& b) { return a.name < b.name; });
+  return out;
 }
 
 }  // namespace synod::broker::handlers

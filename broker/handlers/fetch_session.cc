@@ -218,6 +218,24 @@ size_t FetchSession::ReadableBytes(const Entry& entry) const {
   return entry.wish.fetch_offset < limit ? entry.partition->log()->ReadableBytes(entry.wish.fetch_offset, limit) : 0;
 }
 
+bool FetchSession::IsThrottled(const Entry& entry) const {
+  if (reader_.kind != Reader::Kind::kFollower) return false;
+  // The high watermark waits for a follower that is joining the in-sync set, before the image shows it there.
+  const replication::Leadership* const leadership = entry.partition->leadership();
+  return leadership != nullptr && !leadership->InMaximalSet(reader_.broker) &&
+         parts_.replicas->leader_throttle()->Limits(entry.partition->name(), reader_.broker);
+}
+
+void FetchSession::LookWhenThrottleAllows() {
+  if (std::exchange(waits_for_throttle_, true)) return;
+  parts_.replicas->deadlines()->After(parts_.replicas->leader_throttle()->Delay(), [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    self->waits_for_throttle_ = false;
+    self->LookSoon();
+  });
+}
+
 bool FetchSession::IsReady() {
   size_t bytes = 0;
   for (const Entry* entry : *candidates()) {
@@ -226,7 +244,12 @@ bool FetchSession::IsReady() {
     // A follower is to drop what was deleted here without delay: somebody may wait for it.
     const int64_t start = entry->partition->log()->start_offset();
     if (id_ != 0 && start > entry->wish.log_start_offset && start != entry->told_start) return true;
-    bytes += ReadableBytes(*entry);
+    const size_t readable = ReadableBytes(*entry);
+    if (readable > 0 && IsThrottled(*entry) && parts_.replicas->leader_throttle()->Allowance() == 0) {
+      LookWhenThrottleAllows();
+      continue;
+    }
+    bytes += readable;
     if (bytes > 0 && bytes >= min_bytes_) return true;
   }
   return min_bytes_ == 0 && id_ == 0;
@@ -303,8 +326,10 @@ bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found)
   if (id_ != 0 && (!entry->accepted || entry->satisfied)) return false;
   const size_t readable = ReadableBytes(*entry);
   size_t bytes = 0;
-  if (readable > 0 && (*left > 0 || !*found)) {
-    const size_t most = std::min(*left, static_cast<size_t>(std::max(entry->wish.partition_max_bytes, 0)));
+  const bool throttled = readable > 0 && IsThrottled(*entry);
+  const size_t allowance = throttled ? parts_.replicas->leader_throttle()->Allowance() : SIZE_MAX;
+  if (readable > 0 && allowance > 0 && (*left > 0 || !*found)) {
+    const size_t most = std::min({*left, allowance, static_cast<size_t>(std::max(entry->wish.partition_max_bytes, 0))});
     absl::StatusOr<size_t> read =
         entry->partition->log()->Read(entry->wish.fetch_offset, LimitOf(*entry), most, !*found, records_.get());
     if (read.ok()) {
@@ -319,6 +344,7 @@ bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found)
       entry->partition->CheckInSync();
     }
   }
+  if (throttled) parts_.replicas->leader_throttle()->Charge(static_cast<int64_t>(bytes));
   *left -= std::min(*left, bytes);
   *found |= bytes > 0;
   Describe(*entry, answer);

@@ -89,6 +89,9 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   void AcceptAll();
   int64_t LimitOf(const Entry& entry) const;
   size_t ReadableBytes(const Entry& entry) const;
+  // Whether what is sent for it counts against leader.replication.throttled.rate.
+  bool IsThrottled(const Entry& entry) const;
+  void LookWhenThrottleAllows();
   // There is reason to answer before the time is up.
   bool IsReady();
   void LookSoon();
@@ -117,6 +120,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   bool read_committed_ = false;
   replication::Deadlines::Id deadline_;
   bool looking_soon_ = false;
+  bool waits_for_throttle_ = false;
   bool loading_ = false;    // something that was not in memory
   int loading_rounds_ = 0;  // for the request that waits
 };

@@ -51,13 +51,53 @@ void Fetcher::Enter(const Key& key, Followed* followed, Phase phase) {
 }
 
 void Fetcher::TellWhenSynced(const Key& key, Followed* followed) {
-  if (followed->partition->IsSynced()) return Enter(key, followed, Phase::kToTell);
+  if (followed->partition->IsSynced()) {
+    followed->reserved = 0;
+    if (!parts_.throttle->Limits(followed->partition->name(), parts_.options->id))
+      return Enter(key, followed, Phase::kToTell);
+    if (throttled_.empty() && TellWithinAllowance(key, followed)) return;
+    Enter(key, followed, Phase::kPaused);
+    if (throttled_.empty()) ReleaseThrottledLater();
+    throttled_.emplace_back(key, followed->turn);
+    return;
+  }
   Enter(key, followed, Phase::kSyncing);
   followed->partition->Sync([this, key, turn = followed->turn, alive = std::weak_ptr<bool>(alive_)] {
     if (alive.expired()) return;
     auto found = followed_.find(key);
     if (found != followed_.end() && found->second.turn == turn) TellWhenSynced(key, &found->second);
   });
+}
+
+// ---- throttling ----
+
+// The bytes are charged before they arrive: otherwise every waiting partition would ask for the same allowance.
+bool Fetcher::TellWithinAllowance(const Key& key, Followed* followed) {
+  const auto allowance = static_cast<int32_t>(parts_.throttle->Allowance());
+  if (allowance == 0) return false;
+  followed->reserved = std::min(allowance, std::max(parts_.options->replica_fetch_response_max_bytes, 1));
+  parts_.throttle->Charge(followed->reserved);
+  Enter(key, followed, Phase::kToTell);
+  return true;
+}
+
+void Fetcher::ReleaseThrottledLater() {
+  parts_.deadlines->After(parts_.throttle->Delay(), [this, alive = std::weak_ptr<bool>(alive_)] {
+    if (!alive.expired()) ReleaseThrottled();
+  });
+}
+
+void Fetcher::ReleaseThrottled() {
+  for (const auto& [key, turn] : std::exchange(throttled_, {})) {
+    const auto found = followed_.find(key);
+    if (found == followed_.end() || found->second.turn != turn) continue;
+    if (!parts_.throttle->Limits(found->second.partition->name(), parts_.options->id)) {
+      Enter(key, &found->second, Phase::kToTell);
+    } else if (!throttled_.empty() || !TellWithinAllowance(key, &found->second)) {
+      throttled_.emplace_back(key, turn);
+    }
+  }
+  if (!throttled_.empty()) ReleaseThrottledLater();
 }
 
 // ---- sending ----
@@ -121,7 +161,8 @@ protocol::FetchRequest Fetcher::BuildRequest() {
       request.topics.emplace_back().topic_id = key.first;
     }
     request.topics.back().partitions.push_back(followed.partition->NextFetch());
-    request.topics.back().partitions.back().partition_max_bytes = std::max(options.replica_fetch_max_bytes, share);
+    request.topics.back().partitions.back().partition_max_bytes =
+        followed.reserved > 0 ? followed.reserved : std::max(options.replica_fetch_max_bytes, share);
     followed.phase = Phase::kTold;
     followed.turn = ++turns_;
     followed.told_in = requests_;
@@ -168,7 +209,12 @@ void Fetcher::TakeAll(uint64_t number, const protocol::FetchResponse& answer) {
       if (found == followed_.end()) continue;
       Followed& followed = found->second;
       if (followed.phase != Phase::kTold || followed.told_in > number) continue;
-      switch (followed.partition->Take(partition)) {
+      const Partition::Taken taken = followed.partition->Take(partition);
+      if (taken != Partition::Taken::kNothing && followed.reserved > 0) {
+        const auto received = static_cast<int64_t>(partition.records.value_or("").size());
+        parts_.throttle->Charge(received - std::exchange(followed.reserved, 0));
+      }
+      switch (taken) {
         case Partition::Taken::kNothing:
           break;
         case Partition::Taken::kAppended:

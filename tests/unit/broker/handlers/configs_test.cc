@@ -136,6 +136,27 @@ TEST_F(ConfigsTest, OneBadResourceDoesNotHoldUpTheOthers) {
   }
 }
 
+TEST_F(ConfigsTest, ThrottlesAreSetDescribedAndRemoved) {
+  MustCreate("t");
+  for (const char* key : {"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}) {
+    for (const char* good : {"*", "", "0:1, 12:2"}) EXPECT_EQ(ChangeIt(kTopic, "t", {{key, kSet, good}}), 0) << good;
+    for (const char* bad : {"1", "0:x", "0:1,*", "-1:1", "0:1:2"})
+      EXPECT_EQ(ChangeIt(kTopic, "t", {{key, kSet, bad}}), Code(ErrorCode::kInvalidConfig)) << bad;
+    EXPECT_EQ(DescribeOne(kTopic, "t", key).value, "0:1, 12:2");
+  }
+  for (const char* key : {"leader.replication.throttled.rate", "follower.replication.throttled.rate",
+                          "replica.alter.log.dirs.io.max.bytes.per.second"}) {
+    for (const char* bad : {"-1", "50MB", ""})
+      EXPECT_EQ(ChangeIt(kBroker, "1", {{key, kSet, bad}}), Code(ErrorCode::kInvalidConfig)) << bad;
+    EXPECT_EQ(ChangeIt(kBroker, "", {{key, kSet, "7"}}), 0);
+    EXPECT_EQ(ChangeIt(kBroker, "1", {{key, kSet, "50000000000"}}), 0);
+    EXPECT_EQ(DescribeOne(kBroker, "1", key).value, "50000000000");
+    EXPECT_EQ(DescribeOne(kBroker, "", key).value, "7");
+    EXPECT_EQ(ChangeIt(kBroker, "1", {{key, kDelete, std::nullopt}}), 0);
+    EXPECT_EQ(DescribeOne(kBroker, "1", key).value, "7");
+  }
+}
+
 // kafka-reassign-partitions takes its throttles away at the end, whether it had set any or not.
 TEST_F(ConfigsTest, TakingAwayWhatIsNotThereIsFine) {
   MustCreate("t");
