@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/handlers/api_versions.h"
 #include "broker/protocol/headers.h"
 
 namespace synod::broker::frontdoor {
@@ -80,6 +81,7 @@ bool Connection::MayBegin(std::string_view frame) const {
 void Connection::Begin(std::string_view frame) {
   const uint64_t number = first_pending_ + pending_.size();
   last_api_ = protocol::ApiKeyOf(frame);
+  if (last_api_ == static_cast<int16_t>(protocol::ApiKey::kApiVersions)) client_.software = handlers::SoftwareOf(frame);
   pending_.push_back({frame.size() + kRequestOverhead});
   unanswered_bytes_ += pending_.back().bytes;
   dispatch_->Handle(frame, client_, [self = self_, number](handlers::Outcome outcome) {

@@ -85,7 +85,7 @@ class Connection {
 
   const ConnectionLimits* const limits_;
   handlers::Dispatch* const dispatch_;
-  const handlers::Client client_;
+  handlers::Client client_;
   ConnectionHost* const host_;
   // Answers find the connection through this; it is null once the connection is gone.
   const std::shared_ptr<Connection*> self_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/handlers/describe_cluster.h"
+#include "broker/handlers/unsupported.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -37,6 +38,7 @@ void Admin::Serve(Dispatch* dispatch) {
                      Respond<protocol::DescribeClusterResponse> respond) {
         respond(DescribeCluster(*parts_.image, info, request));
       });
+  ServeUnsupported(dispatch);
 }
 
 }  // namespace synod::broker::handlers

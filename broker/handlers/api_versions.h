@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -19,6 +20,9 @@ struct VersionRange {
 
 // [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?
 bool IsSoftwareName(std::string_view name);
+
+// "name version" of the client's software, from the frame of an ApiVersions request. Empty: it names none.
+std::string SoftwareOf(std::string_view frame);
 
 // The answer to a request of a version that is served. INVALID_REQUEST: from version 3 on a client names its software,
 // and this one does not do it well.

@@ -61,6 +61,10 @@ void Dispatch::Add(const protocol::KnownApi& known, VersionRange served, Version
   announced_.insert(behind, row);
 }
 
+void Dispatch::Hide(protocol::ApiKey key) {
+  std::erase_if(announced_, [key](const auto& row) { return row.api_key == static_cast<int16_t>(key); });
+}
+
 void Dispatch::Close(std::string why, Answer answer) { answer({Outcome::Kind::kClose, std::move(why)}); }
 
 void Dispatch::Handle(std::string_view frame, const Client& client, Answer answer) {

@@ -37,8 +37,9 @@ using Answer = absl::AnyInvocable<void(Outcome)>;
 
 // Who is connected.
 struct Client {
-  std::string host;      // "127.0.0.1"
-  std::string listener;  // the name of the listener
+  std::string host;           // "127.0.0.1"
+  std::string listener;       // the name of the listener
+  std::string software = {};  // "name version" from its ApiVersions request; empty: it did not say
 };
 
 // What was asked of one API so far.
@@ -96,6 +97,9 @@ class Dispatch {
     Serve<Request>(served, served, std::move(handler));
   }
 
+  // Leaves an API that is served out of ApiVersions.
+  void Hide(protocol::ApiKey key);
+
   // `frame`: without its size; read before this returns.
   void Handle(std::string_view frame, const Client& client, Answer answer);
 
@@ -141,8 +145,8 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
         bool silent = false;
         if constexpr (std::is_same_v<Request, protocol::ProduceRequest>) silent = request->acks == 0;
         auto exchange = std::make_unique<Exchange>(figures, clock_, header, silent, std::move(answer));
-        const RequestInfo info = {header.api_version, std::string(header.client_id), client.host, client.listener,
-                                  unsent_bytes_ > kUnsentBytesMuch};
+        const RequestInfo info = {header.api_version, std::string(header.client_id),    client.host,
+                                  client.listener,    unsent_bytes_ > kUnsentBytesMuch, client.software};
         handler(info, *request,
                 Respond<typename Request::Response>(
                     [exchange = std::move(exchange)](const auto& response) { exchange->Finish(response); }));

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/gathering.h"
 #include "broker/handlers/metadata_view.h"
+#include "broker/handlers/unsupported.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -20,19 +21,22 @@ namespace {
 // Read, delete, describe, as bits by Kafka's numbers of operations: there are no ACLs, so everybody may.
 constexpr int32_t kGroupOperations = 1 << 3 | 1 << 6 | 1 << 8;
 
-// A transactional id is looked up like a group. There are no transactions, but librdkafka and kafkajs would ask again
-// and again if that were said here; what all clients take for final is the refusal of InitProducerId.
+// A transactional id that is not refused here is looked up like a group, and refused by InitProducerId.
 constexpr int8_t kTransactionKey = 1;
 
 using Coordinator = protocol::FindCoordinatorResponse::Coordinators;
 
-Coordinator Find(const cluster::ClusterImage& image, const std::string& listener, int8_t key_type, std::string key) {
+Coordinator Find(const cluster::ClusterImage& image, const RequestInfo& info, int8_t key_type, std::string key) {
+  const std::string& listener = info.listener;
   Coordinator found;
   found.node_id = -1;
   found.port = -1;
   if (key_type > kTransactionKey) {
     found.error_code = Code(ErrorCode::kInvalidRequest);
     found.error_message = "this broker has no groups but consumer groups";
+  } else if (key_type == kTransactionKey && RefusesTransactionsAtLookup(info)) {
+    found.error_code = Code(ErrorCode::kUnsupportedVersion);
+    found.error_message = kNoTransactions;
   } else if (const cluster::BrokerInfo* const broker = group::CoordinatorOf(image, key); broker == nullptr) {
     found.error_code = Code(ErrorCode::kCoordinatorNotAvailable);
     found.error_message = "no living broker coordinates this group yet";
@@ -83,9 +87,9 @@ void GroupAdmin::FindCoordinator(const RequestInfo& info, const protocol::FindCo
   protocol::FindCoordinatorResponse response;
   if (info.version >= 4) {
     for (const std::string& key : request.coordinator_keys)
-      response.coordinators.push_back(Find(*image_, info.listener, request.key_type, key));
+      response.coordinators.push_back(Find(*image_, info, request.key_type, key));
   } else {
-    Coordinator found = Find(*image_, info.listener, request.key_type, request.key);
+    Coordinator found = Find(*image_, info, request.key_type, request.key);
     response.error_code = found.error_code;
     response.error_message = std::move(found.error_message);
     response.node_id = found.node_id;

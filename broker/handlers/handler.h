@@ -16,6 +16,7 @@ struct RequestInfo {
   std::string client_host;       // "127.0.0.1"
   std::string listener;          // the name of the listener it came in on: its endpoints are what the client is told
   bool memory_is_short = false;  // answers to clients that read slowly take much: large ones are to be kept small
+  std::string client_software = {};  // as Client::software
 };
 
 // Answers a request. Called once, on the loop, inside the handler or any time later. The response is encoded before the

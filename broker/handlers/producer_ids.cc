@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/cluster/znode_layout.h"
+#include "broker/handlers/unsupported.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::handlers {
@@ -14,15 +15,16 @@ constexpr absl::Duration kPatience = absl::Seconds(5);
 
 }  // namespace
 
-void ProducerIds::Handle(const RequestInfo&, const protocol::InitProducerIdRequest& request,
+void ProducerIds::Handle(const RequestInfo& info, const protocol::InitProducerIdRequest& request,
                          Respond<protocol::InitProducerIdResponse> respond) {
   // Since version 3 a producer may name what it had, to go on with the next epoch. Without transactions a new number
   // serves it as well.
   const bool half_named = (request.producer_id == -1) != (request.producer_epoch == -1);
   if (request.transactional_id.has_value() || half_named) {
     protocol::InitProducerIdResponse response;
-    response.error_code =
-        static_cast<int16_t>(half_named ? ErrorCode::kInvalidRequest : ErrorCode::kTransactionalIdAuthorizationFailed);
+    response.error_code = half_named ? Code(ErrorCode::kInvalidRequest) : TransactionsErrorCode(info);
+    if (!half_named && !std::exchange(logged_transactions_, true))
+      SLOG_WARN("InitProducerId from {} is refused: {}", info.client_host, kNoTransactions);
     return respond(response);
   }
   if (!free_.empty()) {

@@ -20,8 +20,7 @@ class ProducerIds {
 
   explicit ProducerIds(const DataParts& parts) : parts_(parts) {}
 
-  // Transactions are not offered: a transactional id gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED, which ends the
-  // producer at once instead of letting it try on.
+  // A transactional id is refused (unsupported.h).
   void Handle(const RequestInfo& info, const protocol::InitProducerIdRequest& request,
               Respond<protocol::InitProducerIdResponse> respond);
 
@@ -38,6 +37,7 @@ class ProducerIds {
   void Give(Respond<protocol::InitProducerIdResponse> respond);
 
   const DataParts parts_;
+  bool logged_transactions_ = false;
   std::deque<cluster::ProducerIdBlock> free_;  // none empty
   bool taking_ = false;
   replication::Deadlines::Id patience_;

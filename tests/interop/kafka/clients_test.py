@@ -25,7 +25,7 @@ from drivers import CODECS, Refused  # noqa: E402
 RECORDS = 12
 # Kafka's numbers.
 UNKNOWN_TOPIC, REQUEST_TIMED_OUT, TOO_LARGE, TOPIC_EXISTS = 3, 7, 10, 36
-INVALID_REPLICATION, TRANSACTIONS_REFUSED, GROUP_NOT_FOUND = 38, 53, 69
+INVALID_REPLICATION, GROUP_NOT_FOUND = 38, 69
 # librdkafka's own for a topic, or a partition of it, that the brokers do not know.
 LOCAL_UNKNOWN_TOPIC, LOCAL_UNKNOWN_PARTITION = -188, -190
 
@@ -41,7 +41,7 @@ def refused(number, driver, command, **what):
         result = driver.ask(command, **what)
     except Refused as e:
         check(e.number in (number if isinstance(number, tuple) else (number,)), f"{e}; wanted {number}")
-        return
+        return e
     raise AssertionError(f"{driver.name} was not refused to {command}: {result}")
 
 
@@ -159,7 +159,9 @@ def refusals(client):
     refused(INVALID_REPLICATION, client, "create_topic", topic=missing, partitions=1, replicas=9, config={})
     refused(GROUP_NOT_FOUND, client, "delete_group", group=missing)
     if client.can("begin_transaction"):
-        refused(TRANSACTIONS_REFUSED, client, "begin_transaction", id=missing)
+        # The number differs from client to client; each must say that the feature is not supported.
+        text = str(refused((35, -165, -1), client, "begin_transaction", id=missing))
+        check("not support" in text, f"{client.name} does not say why it has no transactions: {text}")
 
 
 def run(report, cluster, clients):

@@ -236,5 +236,20 @@ TEST_F(ConnectionTest, AnswersAfterItsEndAreDropped) {
   EXPECT_FALSE(woken_);
 }
 
+TEST_F(ConnectionTest, HandlersAreToldWhichSoftwareTheClientNamed) {
+  std::string software;
+  dispatch_.Serve<protocol::InitProducerIdRequest>({0, 4},
+                                                   [&](const RequestInfo& info, const protocol::InitProducerIdRequest&,
+                                                       Respond<protocol::InitProducerIdResponse> respond) {
+                                                     software = info.client_software;
+                                                     respond({});
+                                                   });
+  std::string frames;
+  protocol::AppendRequest(protocol::ApiVersionsRequest{"librdkafka", "2.0.2"}, 3, 1, "me", &frames);
+  protocol::AppendRequest(protocol::InitProducerIdRequest{}, 4, 2, "me", &frames);
+  Receive(frames);
+  EXPECT_EQ(software, "librdkafka 2.0.2");
+}
+
 }  // namespace
 }  // namespace synod::broker::frontdoor

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
+#include "broker/handlers/unsupported.h"
 #include "broker/model/error_code.h"
 
 namespace synod::broker::handlers {
@@ -136,6 +137,61 @@ TEST_F(DispatchTest, ApiVersionsWantsANameFromNewClients) {
   EXPECT_EQ(Decoded<ApiVersionsResponse>(*Ask(ApiVersionsRequest{"", ""}, 3), 3).error_code,
             static_cast<int16_t>(ErrorCode::kInvalidRequest));
   EXPECT_EQ(Decoded<ApiVersionsResponse>(*Ask(ApiVersionsRequest{}, 2), 2).error_code, 0);
+}
+
+TEST_F(DispatchTest, AclRequestsAreToldThatThereAreNoAcls) {
+  ServeUnsupported(&dispatch_);
+  const auto expect_refusal = [](const auto& result) {
+    EXPECT_EQ(result.error_code, Code(ErrorCode::kSecurityDisabled));
+    EXPECT_THAT(result.error_message.value_or(""), HasSubstr("does not support ACLs"));
+  };
+  protocol::CreateAclsRequest create;
+  create.creations.resize(2);
+  protocol::DeleteAclsRequest erase;
+  erase.filters.resize(2);
+  for (int16_t version = 0; version <= 3; ++version) {
+    expect_refusal(Decoded<protocol::DescribeAclsResponse>(*Ask(protocol::DescribeAclsRequest{}, version), version));
+    expect_refusal(Decoded<protocol::CreateAclsResponse>(*Ask(create, version), version).results.at(1));
+    expect_refusal(Decoded<protocol::DeleteAclsResponse>(*Ask(erase, version), version).filter_results.at(1));
+  }
+}
+
+TEST_F(DispatchTest, NewGroupProtocolsAndSaslAreAnnouncedAndRefused) {
+  ServeUnsupported(&dispatch_);
+  const auto heartbeat =
+      Decoded<protocol::ConsumerGroupHeartbeatResponse>(*Ask(protocol::ConsumerGroupHeartbeatRequest{}, 1), 1);
+  EXPECT_EQ(heartbeat.error_code, Code(ErrorCode::kUnsupportedVersion));
+  EXPECT_THAT(heartbeat.error_message.value_or(""), HasSubstr("set group.protocol=classic"));
+  EXPECT_EQ(Decoded<protocol::SaslHandshakeResponse>(*Ask(protocol::SaslHandshakeRequest{"PLAIN"}, 1), 1).error_code,
+            Code(ErrorCode::kUnsupportedSaslMechanism));
+  std::vector<int16_t> announced;
+  const auto versions = Decoded<ApiVersionsResponse>(*Ask(ApiVersionsRequest{}, 0), 0);
+  for (const auto& row : versions.api_keys) announced.push_back(row.api_key);
+  EXPECT_THAT(announced, ElementsAre(17, 18, 30, 31, 36, 68, 76));
+}
+
+TEST_F(DispatchTest, QuotaAndScramRequestsAreAnsweredThoughNotAnnounced) {
+  ServeUnsupported(&dispatch_);
+  protocol::AlterClientQuotasRequest quotas;
+  quotas.entries.resize(1);
+  quotas.entries[0].entity.push_back({"user", "alice"});
+  const auto entry = Decoded<protocol::AlterClientQuotasResponse>(*Ask(quotas, 0), 0).entries.at(0);
+  EXPECT_EQ(entry.error_code, Code(ErrorCode::kUnsupportedVersion));
+  EXPECT_EQ(entry.entity.at(0).entity_name, "alice");
+  protocol::AlterUserScramCredentialsRequest scram;
+  scram.deletions.push_back({"alice", 1});
+  const auto result = Decoded<protocol::AlterUserScramCredentialsResponse>(*Ask(scram, 0), 0).results.at(0);
+  EXPECT_EQ(result.error_code, Code(ErrorCode::kUnsupportedVersion));
+  EXPECT_EQ(result.user, "alice");
+}
+
+TEST(Transactions, LibrdkafkaIsSentTheOnlyFittingErrorThatItDoesNotRetry) {
+  for (const char* software : {"librdkafka 2.0.2", "confluent-kafka-go 2.3.0", "ruby 0.15-rdkafka-2.3.0"}) {
+    const RequestInfo info = {.version = 4, .client_software = software};
+    EXPECT_FALSE(RefusesTransactionsAtLookup(info)) << software;
+    EXPECT_EQ(TransactionsErrorCode(info), -165) << software;
+  }
+  EXPECT_EQ(TransactionsErrorCode({.client_software = "sarama 1.45.0"}), Code(ErrorCode::kUnsupportedVersion));
 }
 
 TEST(SoftwareNames, AreThoseOfKip511) {

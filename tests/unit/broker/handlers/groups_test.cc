@@ -190,6 +190,9 @@ TEST_F(GroupHandlers, TheCoordinatorIsFoundOnTheClientsListener) {
   request.key_type = 1;
   EXPECT_EQ(Call(&elsewhere.admin, &GroupAdmin::FindCoordinator, 2, request).node_id, 1)
       << "librdkafka takes no error here for final; InitProducerId refuses transactions";
+  const auto refused = Call(&elsewhere.admin, &GroupAdmin::FindCoordinator, 4, request).coordinators.at(0);
+  EXPECT_EQ(refused.error_code, Code(ErrorCode::kUnsupportedVersion));
+  EXPECT_THAT(refused.error_message.value_or(""), ::testing::HasSubstr("does not support transactions"));
   request.key_type = 2;
   EXPECT_EQ(Call(&elsewhere.admin, &GroupAdmin::FindCoordinator, 2, request).error_code,
             Code(ErrorCode::kInvalidRequest))

@@ -80,7 +80,7 @@ TEST_F(ProducerIdsTest, WhoWaitsIsRefusedWhenTheEnsembleIsAway) {
 TEST_F(ProducerIdsTest, TransactionsAreRefusedForGood) {
   protocol::InitProducerIdRequest request;
   request.transactional_id = "mine";
-  EXPECT_EQ(Begin(0, request)->error_code, static_cast<int16_t>(ErrorCode::kTransactionalIdAuthorizationFailed));
+  EXPECT_EQ(Begin(0, request)->error_code, static_cast<int16_t>(ErrorCode::kUnsupportedVersion));
   request = {};
   request.producer_id = 5;
   EXPECT_EQ(Begin(0, request)->error_code, static_cast<int16_t>(ErrorCode::kInvalidRequest));

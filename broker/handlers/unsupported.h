@@ -1,0 +1,24 @@
+// Answers for the Kafka features that Synod does not support. Each is the answer that makes clients give up at once and
+// say why (docs/kafka_tools.md lists what they show).
+#pragma once
+
+#include <cstdint>
+
+#include "broker/handlers/dispatch.h"
+#include "broker/handlers/handler.h"
+
+namespace synod::broker::handlers {
+
+// Registers the refusals of ACLs, SASL, SCRAM credentials, client quotas, and the group protocols of KIP-848 and
+// KIP-932.
+void ServeUnsupported(Dispatch* dispatch);
+
+inline constexpr char kNoTransactions[] = "Synod does not support transactions: remove transactional.id";
+
+// Whether to refuse a transactional producer at FindCoordinator, whose response can carry kNoTransactions. Java and
+// franz-go give up there. librdkafka and sarama retry and kafkajs hides the error, so they are refused one step later.
+bool RefusesTransactionsAtLookup(const RequestInfo& find_coordinator);
+// The error code for an InitProducerId request with a transactional id.
+int16_t TransactionsErrorCode(const RequestInfo& init_producer_id);
+
+}  // namespace synod::broker::handlers
