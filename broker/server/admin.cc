@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/server/admin_listener.h"
 #include "broker/server/admin_pages.h"
 #include "broker/server/metrics.h"
 
@@ -18,7 +19,6 @@ namespace synod::broker::server {
 namespace {
 
 constexpr std::chrono::seconds kLoopMustAnswerWithin{2};
-constexpr std::chrono::milliseconds kLook{1};
 
 // Whether the figures may still be asked for: tasks that wait on the loop outlive the door.
 struct Source {
@@ -59,10 +59,8 @@ class AdminDoorImpl final : public AdminDoor {
     if (config_.port == 0 ? port_ == 0 : !server_.bind_to_port(config_.address, config_.port)) {
       return absl::UnavailableError(absl::StrCat("cannot listen on ", config_.address, ":", config_.port));
     }
-    thread_ = std::thread([this] {
-      server_.listen_after_bind();
-      ended_ = true;
-    });
+    server_.Adopt();
+    thread_ = std::thread([this] { server_.Serve(); });
     return absl::OkStatus();
   }
 
@@ -71,9 +69,7 @@ class AdminDoorImpl final : public AdminDoor {
   void Stop() override {
     source_->open = false;
     if (!thread_.joinable()) return;
-    // A stop before the thread has begun to serve is lost on httplib, and the thread would serve for ever.
-    while (!server_.is_running() && !ended_) std::this_thread::sleep_for(kLook);
-    server_.stop();
+    server_.Shutdown();
     thread_.join();
   }
 
@@ -108,9 +104,8 @@ class AdminDoorImpl final : public AdminDoor {
   const AdminConfig config_;
   Executor* const loop_;
   const std::shared_ptr<Source> source_;
-  httplib::Server server_;
+  AdminListener server_;
   uint16_t port_ = 0;
-  std::atomic<bool> ended_ = false;  // the thread serves no more
   std::thread thread_;
 };
 

@@ -10,8 +10,8 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 AdminPage Page(int status, const Json& body) {
-  // Bytes that are no UTF-8 are an exception otherwise.
-  return {status, body.dump(2, ' ', false, Json::error_handler_t::replace) + "\n"};
+  // Bytes that are no UTF-8 are an exception otherwise. In ASCII no control character reaches a terminal.
+  return {status, body.dump(2, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace) + "\n"};
 }
 
 Json OrNull(BrokerId id) { return id == kNoBroker ? Json() : Json(id.value()); }

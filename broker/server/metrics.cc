@@ -4,11 +4,14 @@
 #include <prometheus/text_serializer.h>
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "broker/server/admin_pages.h"
+#include "coordinator/base/utf8.h"
 
 namespace synod::broker::server {
 namespace {
@@ -17,6 +20,28 @@ using prometheus::ClientMetric;
 using prometheus::MetricFamily;
 using prometheus::MetricType;
 using Labels = std::vector<ClientMetric::Label>;
+
+// A label value must be UTF-8. Bytes that are not, and control characters, become \xHH. So does a backslash that could
+// be mistaken for such an escape, which keeps different names apart.
+std::string LabelValue(std::string_view name) {
+  const auto is_hex = [&name](size_t i) { return absl::ascii_isxdigit(static_cast<unsigned char>(name[i])); };
+  std::string value;
+  while (!name.empty()) {
+    const size_t length = Utf8Length(name);
+    const auto first = static_cast<unsigned char>(name[0]);
+    const bool is_control =
+        absl::ascii_iscntrl(first) || (length == 2 && first == 0xc2 && static_cast<unsigned char>(name[1]) < 0xa0);
+    const bool looks_escaped = name.size() >= 4 && name.starts_with("\\x") && is_hex(2) && is_hex(3);
+    const bool escape = length == 0 || is_control || looks_escaped;
+    if (escape) {
+      absl::StrAppend(&value, "\\x", absl::Hex(first, absl::kZeroPad2));
+    } else {
+      value.append(name.substr(0, length));
+    }
+    name.remove_prefix(escape ? 1 : length);
+  }
+  return value;
+}
 
 class PrometheusText {
  public:
@@ -70,7 +95,9 @@ class PrometheusText {
   std::vector<MetricFamily> families_;
 };
 
-Labels Of(const TopicPartition& p) { return {{"topic", p.topic}, {"partition", absl::StrCat(p.partition)}}; }
+Labels Of(const TopicPartition& p) {
+  return {{"topic", LabelValue(p.topic)}, {"partition", absl::StrCat(p.partition)}};
+}
 
 void Requests(const node::Figures& f, PrometheusText* out) {
   auto each = [&](auto value) {
@@ -139,7 +166,7 @@ void Groups(const node::Figures& f, PrometheusText* out) {
   out->Gauge("synod_broker_groups_rebalancing", "Of them, groups that rebalance").Add(f.groups.rebalancing);
   auto labels = [](const node::GroupOffset& offset) {
     Labels all = Of(offset.partition);
-    all.insert(all.begin(), {"group", offset.group});
+    all.insert(all.begin(), {"group", LabelValue(offset.group)});
     return all;
   };
   out->Gauge("synod_group_committed_offset", "Offset a group has committed; of groups coordinated here");

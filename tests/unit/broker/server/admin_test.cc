@@ -3,6 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <httplib.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 
 #include <nlohmann/json.hpp>
 #include <thread>
@@ -10,6 +13,7 @@
 #include "broker/server/admin_pages.h"
 #include "broker/server/metrics.h"
 #include "coordinator/process/loop.h"
+#include "tests/unit/coordinator/server/ensemble.h"
 
 namespace synod::broker::server {
 namespace {
@@ -79,6 +83,20 @@ TEST(Metrics, LagIsGivenPerGroupAndPartitionWhereItIsKnown) {
   EXPECT_THAT(text, Not(HasSubstr("synod_group_lag{group=\"billing\",topic=\"orders\",partition=\"1\"}")));
 }
 
+TEST(Metrics, AnyGroupNameMakesAValidLabelOfItsOwn) {
+  const std::vector<std::pair<std::string, std::string>> labels = {{"caf\xc3\xa9", "caf\xc3\xa9"},
+                                                                   {"caf\xe9", R"(caf\\xe9)"},
+                                                                   {"caf\xe8", R"(caf\\xe8)"},
+                                                                   {R"(caf\xe9)", R"(caf\\x5cxe9)"},
+                                                                   {"\x1b[2J\xc2\x9b", R"(\\x1b[2J\\xc2\\x9b)"},
+                                                                   {R"(corp\"x")", R"(corp\\\"x\")"}};
+  for (const auto& [name, label] : labels) {
+    node::Figures figures = Ready();
+    figures.group_offsets = {{name, {"orders", 0}, 90, 100}};
+    EXPECT_THAT(MetricsText(figures, {}), HasSubstr("synod_group_lag{group=\"" + label + "\",topic="));
+  }
+}
+
 TEST(Metrics, RequestsAreCountedByApiWithTheirLatency) {
   node::Figures figures = Ready();
   node::RequestCounts& produce = figures.requests["Produce"];
@@ -107,7 +125,7 @@ class AdminDoorTest : public ::testing::Test {
     thread_ = std::thread([this] { loop_.Run(); });
   }
   void TearDown() override {
-    door_->Stop();
+    if (door_ != nullptr) door_->Stop();
     loop_.Stop();
     thread_.join();
   }
@@ -132,6 +150,46 @@ TEST_F(AdminDoorTest, AnswersItsPages) {
   EXPECT_EQ(Get("/metrics", &body), 200);
   EXPECT_THAT(body, HasSubstr("synod_broker_ready 1\n"));
   EXPECT_EQ(Get("/nothing"), 404);
+}
+
+TEST_F(AdminDoorTest, PagesAreCompressedWithGzipAndNeverWithBrotli) {
+  httplib::Client client("127.0.0.1", door_->port());
+  for (const auto& [accepted, used] : {std::pair("gzip, br", "gzip"), std::pair("br", "")}) {
+    const httplib::Result result = client.Get("/metrics", {{"Accept-Encoding", accepted}});
+    ASSERT_TRUE(result);
+    EXPECT_EQ(result->get_header_value("Content-Encoding"), used);
+  }
+}
+
+// A descriptor of this process that listens on `port`; -1: none.
+int ListeningSocket(uint16_t port) {
+  for (int fd = 0; fd < 1024; ++fd) {
+    sockaddr_in address = {};
+    socklen_t size = sizeof address;
+    int listens = 0;
+    socklen_t flag_size = sizeof listens;
+    if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &flag_size) == 0 && listens != 0 &&
+        getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0 && ntohs(address.sin_port) == port)
+      return fd;
+  }
+  return -1;
+}
+
+TEST_F(AdminDoorTest, TheListenerHasABacklogAndSurvivesAnErrorOfAccept) {
+  // A socket keeps its port through a shutdown only if it was bound to that number.
+  const uint16_t port = door_->port();
+  door_.reset();
+  auto door = AdminDoor::Open({"127.0.0.1", port}, &loop_, {Ready, [](const auto& done) { done(Ready()); }});
+  ASSERT_TRUE(door.ok()) << door.status();
+  door_ = *std::move(door);
+  ASSERT_EQ(Get("/live"), 200);
+  const int socket = ListeningSocket(port);
+  tcp_info info = {};
+  socklen_t size = sizeof info;
+  ASSERT_EQ(getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size), 0);
+  EXPECT_GE(info.tcpi_sacked, 128u) << "the backlog of a listening socket";
+  ASSERT_EQ(shutdown(socket, SHUT_RDWR), 0);  // accept fails with EINVAL
+  EXPECT_TRUE(synod::server::testing::Eventually([&] { return Get("/live") == 200; }));
 }
 
 TEST_F(AdminDoorTest, ATakenPortIsAnErrorForTheCaller) {
