@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "broker/cluster/topic_config.h"
+#include "broker/server/config_auth_file.h"
 #include "broker/server/config_completion.h"
 #include "broker/server/config_keys.h"
 #include "broker/server/ineffective_keys.h"
@@ -144,7 +145,8 @@ absl::StatusOr<BrokerConfig> LoadConfig(const std::string& path, const std::vect
   std::ostringstream text;
   if (!in || !(text << in.rdbuf())) return absl::NotFoundError(absl::StrCat(path, ": cannot be read, or is empty"));
   absl::StatusOr<BrokerConfig> config = ParseConfig(text.str(), overrides, HostName());
-  if (!config.ok()) return absl::Status(config.status().code(), absl::StrCat(path, ": ", config.status().message()));
+  const absl::Status status = config.ok() ? LoadAuthFile(&*config) : config.status();
+  if (!status.ok()) return absl::Status(status.code(), absl::StrCat(path, ": ", status.message()));
   return config;
 }
 

@@ -41,6 +41,8 @@ struct BrokerConfig {
   absl::Duration session_timeout = absl::Seconds(6);   // zookeeper.session.timeout.ms
   absl::Duration ensemble_within = absl::Seconds(18);  // zookeeper.connection.timeout.ms: at the start
   absl::Duration disconnect_grace = absl::Milliseconds(200);  // synod.disconnect.grace.ms
+  std::string ensemble_auth_file;                             // synod.zookeeper.auth.file; empty: no credentials
+  std::string ensemble_digest;  // "user:password", which LoadConfig reads from that file. Never printed
   // ---- operations ----
   bool controlled_shutdown = true;          // controlled.shutdown.enable
   bool admin_enabled = true;                // synod.admin.enable
@@ -59,7 +61,8 @@ struct BrokerConfig {
 // what to do.
 absl::StatusOr<BrokerConfig> ParseConfig(std::string_view text, const std::vector<std::string>& overrides,
                                          std::string_view host_name);
-// Reads the file, and asks the machine for its name. NotFound: it cannot be read.
+// Reads the file and the credentials that it names, and asks the machine for its name. NotFound: one of the two files
+// cannot be read.
 absl::StatusOr<BrokerConfig> LoadConfig(const std::string& path, const std::vector<std::string>& overrides);
 
 }  // namespace synod::broker::server

@@ -39,6 +39,7 @@ class Completion {
 
   absl::Status Run() {
     SYNOD_RETURN_IF_ERROR(CheckRoles());
+    SYNOD_RETURN_IF_ERROR(CheckAddressFilter());
     SYNOD_RETURN_IF_ERROR(TakeId());
     SYNOD_RETURN_IF_ERROR(TakeLogDirectory());
     SYNOD_RETURN_IF_ERROR(TakeEnsemble());
@@ -55,11 +56,29 @@ class Completion {
                   "this file is for a controller of KRaft: there is none here, brokers elect one of themselves");
   }
 
+  // In Kafka a limit of 0 shuts addresses out: all but the overrides, or one of the overrides.
+  absl::Status CheckAddressFilter() const {
+    for (const char* key : {"max.connections.per.ip", "max.connections.per.ip.overrides"}) {
+      const Property* property = raw_.Find(key);
+      if (property == nullptr) continue;
+      for (const absl::string_view item : absl::StrSplit(property->value, ',')) {
+        int64_t limit = -1;
+        if (!absl::SimpleAtoi(item.substr(item.rfind(':') + 1), &limit) || limit != 0) continue;
+        return Refuse(*property,
+                      "connections are not filtered by address, so every host could connect: use a firewall, and "
+                      "remove the key");
+      }
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status TakeId() {
     const Property *broker = raw_.Find("broker.id"), *node = raw_.Find("node.id");
     if (broker != nullptr && node != nullptr && broker->value != node->value)
       return Refuse(*node, absl::StrCat("contradicts broker.id=", broker->value, ": they mean the same, keep one"));
-    bool generate = true;
+    // KRaft reserves no ids for generation, so its files may use any.
+    bool generate = raw_.Find("process.roles") == nullptr || (broker == nullptr && node == nullptr) ||
+                    raw_.ValueOf("broker.id") == "-1" || raw_.ValueOf("node.id") == "-1";
     if (const Property* property = raw_.Find("broker.id.generation.enable")) {
       SYNOD_ASSIGN_OR_RETURN(generate, TrueOrFalse(*property));
     }

@@ -123,6 +123,7 @@ void AddDoors(BrokerConfig* c, std::map<std::string, Setter>* setters) {
       {"connections.max.idle.ms", IdleLimit(&c->connections_max_idle)},
       {"zookeeper.session.timeout.ms", Millis(&c->session_timeout, 1)},
       {"zookeeper.connection.timeout.ms", Millis(&c->ensemble_within, 1)},
+      {"synod.zookeeper.auth.file", Text(&c->ensemble_auth_file)},
       {"synod.disconnect.grace.ms", Millis(&c->disconnect_grace, 0)},
       {"controlled.shutdown.enable", Flag(&c->controlled_shutdown)},
       {"synod.admin.enable", Flag(&c->admin_enabled)},

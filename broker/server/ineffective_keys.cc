@@ -38,7 +38,8 @@ constexpr std::string_view kOffsets = "offsets are kept in the ensemble: there i
 constexpr std::string_view kTransactions = "transactions are not offered in this version";
 constexpr std::string_view kNewGroups =
     "groups rebalance by the classic protocol: the new ones of KIP-848 and KIP-932 are not offered";
-constexpr std::string_view kQuotas = "there are no quotas in this version: nobody is throttled";
+constexpr std::string_view kQuotas = "client quotas are not supported";
+constexpr std::string_view kDynamic = "set replication throttles on the running cluster, with kafka-configs";
 constexpr std::string_view kTiered =
     "tiered storage is not offered: records that lie there already could not be read. Leave the key out if there are "
     "none";
@@ -70,6 +71,7 @@ constexpr Row kTable[] = {
      "the cluster's znodes would be open to every client of the ensemble: leave the key out if that is right",
      kRefused},
     {"config.providers*", "", "values like ${file:...} would be taken literally: write them out", kRefused},
+    {"security.protocol", "plaintext", "TLS and SASL are not supported: all listeners use plain text", kRefused},
     {"principal.builder.class", "", kNoJava},
     {"security.providers", "", kNoJava},
     {"ssl.*", "", kTls},
@@ -83,6 +85,7 @@ constexpr Row kTable[] = {
     // the cluster
     {"process.roles", "", kKraft},
     {"controller.quorum.*", "", kKraft},
+    {"controller.performance.*", "", kKraft},
     {"metadata.*", "", kKraft},
     {"broker.heartbeat.interval.ms", "", kKraft},
     {"broker.session.timeout.ms", "", "zookeeper.session.timeout.ms says when a silent broker is given up"},
@@ -155,6 +158,8 @@ constexpr Row kTable[] = {
     {"group.coordinator.*", "", kOneLoop},
     {"group.consumer.*", "", kNewGroups},
     {"group.share.*", "", kNewGroups},
+    {"group.streams.*", "", kNewGroups},
+    {"share.*", "", kNewGroups},
 
     // transactions
     {"transaction.*", "", kTransactions},
@@ -163,8 +168,11 @@ constexpr Row kTable[] = {
     // quotas, metrics
     {"quota.window.*", "", kQuotas},
     {"controller.quota.*", "", kQuotas},
-    {"replication.quota.*", "", kQuotas},
-    {"alter.log.dirs.replication.quota.*", "", kQuotas},
+    {"replication.quota.*", "", "replication throttles average over one second"},
+    {"leader.replication.throttled.*", "", kDynamic},
+    {"follower.replication.throttled.*", "", kDynamic},
+    {"replica.alter.log.dirs.io.max.bytes.per.second", "", "a broker has one log directory"},
+    {"alter.log.dirs.replication.quota.*", "", "a broker has one log directory"},
     {"client.quota.callback.class", "", kQuotas},
     {"kafka.metrics.*", "", kMetrics},
     {"metric.reporters", "", kMetrics},

@@ -73,6 +73,7 @@ class ListenerCompletion {
 
   absl::Status Run() {
     SYNOD_RETURN_IF_ERROR(TakeProtocols());
+    SYNOD_RETURN_IF_ERROR(TakeControllers());
     SYNOD_RETURN_IF_ERROR(TakeListeners());
     SYNOD_RETURN_IF_ERROR(TakeAdvertised());
     return TakeInterBroker();
@@ -102,18 +103,34 @@ class ListenerCompletion {
     return absl::OkStatus();
   }
 
+  // What KRaft sends over these listeners goes to the ensemble here, in plain text.
+  absl::Status TakeControllers() {
+    const Property* property = raw_.Find("controller.listener.names");
+    if (property == nullptr) return absl::OkStatus();
+    for (const std::string& name : Items(absl::AsciiStrToUpper(property->value))) {
+      controllers_.insert(name);
+      const auto protocol = protocols_.find(name);
+      if (protocol == protocols_.end() || protocol->second == kPlain) continue;
+      return Refuse(*property, absl::StrCat(name, " asks for ", protocol->second,
+                                            ", but the cluster's metadata would go to the ensemble in plain text: map ",
+                                            name, " to PLAINTEXT in ", kProtocols, " if the network is trusted"));
+    }
+    return absl::OkStatus();
+  }
+
+  bool IsForControllers(const Listener& listener) const { return controllers_.contains(listener.name); }
+
   absl::Status TakeListeners() {
     SYNOD_ASSIGN_OR_RETURN(std::vector<Listener> listeners, ParseListeners(Source()));
-    const std::vector<std::string> controllers =
-        Items(absl::AsciiStrToUpper(raw_.ValueOf("controller.listener.names")));
     for (Listener& listener : listeners) {
-      if (std::find(controllers.begin(), controllers.end(), listener.name) != controllers.end()) {
+      if (IsForControllers(listener)) {
         config_.warnings.push_back(
             absl::StrCat(Where(Source()), ": ", listener.name,
                          " is not listened at: it is for KRaft's controllers, and there are none"));
         continue;
       }
       SYNOD_RETURN_IF_ERROR(CheckProtocol(listener));
+      SYNOD_RETURN_IF_ERROR(CheckClientAuth(listener));
       if (listener.address.empty()) {
         listener.address = "127.0.0.1";
         config_.warnings.push_back(absl::StrCat(Where(Source()), ": ", listener.name,
@@ -140,6 +157,16 @@ class ListenerCompletion {
                                "anybody. Make it PLAINTEXT on a network of your own, or put a TLS proxy before it"));
   }
 
+  absl::Status CheckClientAuth(const Listener& listener) const {
+    const Property* own =
+        raw_.Find(absl::StrCat("listener.name.", absl::AsciiStrToLower(listener.name), ".ssl.client.auth"));
+    const Property* property = own != nullptr ? own : raw_.Find("ssl.client.auth");
+    if (property == nullptr || !absl::EqualsIgnoreCase(property->value, "required")) return absl::OkStatus();
+    return Refuse(*property, absl::StrCat("TLS is not supported, so ", listener.name,
+                                          " would admit clients without a certificate: remove the key if that is "
+                                          "acceptable"));
+  }
+
   // One of IPv4 and one of IPv6 may share a port.
   absl::Status CheckPorts() const {
     for (size_t i = 0; i < config_.listeners.size(); ++i) {
@@ -164,6 +191,8 @@ class ListenerCompletion {
       return absl::OkStatus();
     }
     SYNOD_ASSIGN_OR_RETURN(std::vector<Listener> advertised, ParseListeners(*property));
+    std::erase_if(advertised, [this](const Listener& listener) { return IsForControllers(listener); });
+    if (advertised.empty()) return Refuse(*property, "names only controller listeners: add one for clients");
     for (Listener& listener : advertised) {
       if (IsAnyAddress(listener.address)) {
         return Refuse(*property, absl::StrCat(listener.address,
@@ -216,6 +245,7 @@ class ListenerCompletion {
   RawConfig& raw_;
   BrokerConfig& config_;
   std::map<std::string, std::string> protocols_;  // by the listener's name
+  std::set<std::string> controllers_;             // controller.listener.names
 };
 
 }  // namespace

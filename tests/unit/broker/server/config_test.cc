@@ -274,6 +274,21 @@ TEST(BrokerConfig, AFileForKraftIsToldWhatIsMissing) {
   EXPECT_THAT(config->listeners, ElementsAre(Listener{"PLAINTEXT", "127.0.0.1", 9092}));
 }
 
+TEST(BrokerConfig, AKraftFileMayAdvertiseItsControllerAndUseAnyId) {
+  constexpr char kKraft[] =
+      "process.roles=broker,controller\nnode.id=3001\ncontroller.listener.names=CONTROLLER\nlog.dirs=/data\n"
+      "listeners=PLAINTEXT://:9092,CONTROLLER://:9093\nshare.coordinator.state.topic.min.isr=1\nzookeeper.connect=z\n"
+      "advertised.listeners=CONTROLLER://localhost:9093,PLAINTEXT://localhost:9092\n";
+  const absl::StatusOr<BrokerConfig> config = ParseConfig(kKraft, {}, "host.example");
+  ASSERT_TRUE(config.ok()) << config.status();
+  EXPECT_EQ(config->options.id, BrokerId(3001));
+  ASSERT_EQ(config->endpoints.size(), 1u);
+  EXPECT_EQ(config->endpoints[0].port, 9092);
+  EXPECT_THAT(config->warnings, Not(Contains(HasSubstr("neither Kafka nor Synod"))));
+  EXPECT_THAT(ParseConfig(kKraft, {"advertised.listeners=CONTROLLER://a:9093"}, "a").status().message(),
+              HasSubstr("names only controller listeners"));
+}
+
 TEST(BrokerConfig, WhatContradictsIsAnError) {
   EXPECT_THAT(ErrorOf("group.min.session.timeout.ms=90000\ngroup.max.session.timeout.ms=80000\n"),
               HasSubstr("is above"));
@@ -296,6 +311,21 @@ TEST(BrokerConfig, WhatWouldOpenWhatTheFileClosesIsAnError) {
       Parse("authorizer.class.name=\nzookeeper.set.acl=false\nzookeeper.ssl.client.enable=false\n");
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_THAT(config->warnings, IsEmpty());
+}
+
+TEST(BrokerConfig, KeysThatShutClientsOutStopTheStart) {
+  for (const char* line :
+       {"ssl.client.auth=required", "listener.name.plaintext.ssl.client.auth=required", "security.protocol=SASL_SSL",
+        "max.connections.per.ip=0", "max.connections.per.ip.overrides=a:5,10.0.0.9:0"}) {
+    EXPECT_THAT(ErrorOf(line), StartsWith(absl::StrCat("line 5: ", line, ": "))) << line;
+  }
+  EXPECT_THAT(ErrorOf("controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:SSL\n"),
+              HasSubstr("CONTROLLER asks for SSL"));
+  for (const char* lines : {"ssl.client.auth=none", "listener.name.unused.ssl.client.auth=required",
+                            "ssl.client.auth=required\nlistener.name.plaintext.ssl.client.auth=none",
+                            "security.protocol=PLAINTEXT", "max.connections.per.ip=100"}) {
+    EXPECT_EQ(ErrorOf(lines), "") << lines;
+  }
 }
 
 }  // namespace
