@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "broker/coordination/many_reads.h"
 #include "broker/coordination/operations.h"
 #include "coordinator/base/check.h"
@@ -20,6 +21,14 @@ constexpr uint32_t kPage = 10'000;  // names, or about 1 MB
 
 cluster::Value ValueOf(client::Data data, const client::Stat& stat) {
   return {std::move(data).value_or(""), stat.version, stat.czxid, stat.mzxid, stat.mtime_ms};
+}
+
+client::Error FirstDenial(const std::vector<client::ReadResult>& results) {
+  for (const client::ReadResult& result : results) {
+    if (result.error == ErrorCode::kNoAuth)
+      return {result.error, client::Effect::kNotDone, "an ACL denies reading the cluster's znodes"};
+  }
+  return {};
 }
 
 cluster::Store::Values ValuesOf(client::Result<ManyResults> read) {
@@ -77,6 +86,24 @@ auto Ensemble::OnLoop(Done done) {
   };
 }
 
+auto Ensemble::RefusalCheck() {
+  return [report = OnLoop<std::string>([this](const std::string& reason) { OnRefused(reason); })](
+             const client::Error& error) mutable {
+    if (error.code == ErrorCode::kAuthFailed || error.code == ErrorCode::kNoAuth) report(error.ToString());
+  };
+}
+
+// Logged once, not for every call that fails.
+void Ensemble::OnRefused(const std::string& reason) {
+  if (!refusal_.ok()) return;
+  refusal_ = absl::PermissionDeniedError(absl::StrCat(
+      "the ensemble at ", options_.servers, " refuses this broker (", reason, "): ",
+      options_.credentials.empty()
+          ? "if it requires authentication, set synod.zookeeper.auth.file to a file that holds USER:PASSWORD"
+          : "check the credentials in synod.zookeeper.auth.file, and that the ensemble accepts the scheme digest"));
+  SLOG_ERROR("{}", std::string(refusal_.message()));
+}
+
 // ---- the session ----
 
 absl::Status Ensemble::Connect() {
@@ -85,6 +112,7 @@ absl::Status Ensemble::Connect() {
   options.session_timeout = options_.session_timeout;
   options.disconnect_grace = options_.disconnect_grace;
   options.seed = options_.seed;
+  options.credentials = options_.credentials;
   options.on_session = [this, loop = loop_, generation = ++generation_,
                         alive = std::weak_ptr<bool>(alive_)](client::SessionState state) {
     loop->Post([this, generation, alive, state] {
@@ -112,6 +140,7 @@ void Ensemble::OnState(uint64_t generation, client::SessionState state) {
     case client::SessionState::kConnecting:
       return;
     case client::SessionState::kConnected:
+      refusal_ = absl::OkStatus();
       return Tell(SessionState::kConnected);
     case client::SessionState::kSuspended:
       return Tell(SessionState::kSuspended);
@@ -121,7 +150,7 @@ void Ensemble::OnState(uint64_t generation, client::SessionState state) {
       Renew();
       return Tell(SessionState::kExpired);
     case client::SessionState::kClosed:
-      SLOG_ERROR("the ensemble refuses this broker; trying again");
+      OnRefused("it grants no session");
       loop_->PostAfter(kRefusedPause, [this, generation, alive = std::weak_ptr<bool>(alive_)] {
         if (alive.expired() || generation != generation_ || closing_) return;
         Renew();
@@ -154,20 +183,24 @@ void Ensemble::Commit(std::vector<cluster::Write> writes, absl::AnyInvocable<voi
   const size_t count = writes.size();
   Operations operations = OperationsOf(std::move(writes), chroot_);
   auto answer = OnLoop<cluster::WriteOutcome>(std::move(done));
-  client_->Multi(
-      std::move(operations.operations),
-      [answer = std::move(answer), write_of = std::move(operations.write_of), count](
-          const client::Result<client::MultiOutcome>& result) mutable { answer(OutcomeOf(result, write_of, count)); });
+  client_->Multi(std::move(operations.operations),
+                 [answer = std::move(answer), check = RefusalCheck(), write_of = std::move(operations.write_of),
+                  count](const client::Result<client::MultiOutcome>& result) mutable {
+                   check(result.ok() ? result->error : result.error());
+                   answer(OutcomeOf(result, write_of, count));
+                 });
 }
 
 void Ensemble::Read(std::vector<std::string> paths, absl::AnyInvocable<void(Values)> done) {
   std::vector<client::ReadOperation> operations;
   operations.reserve(paths.size());
   for (const std::string& path : paths) operations.push_back(client::ReadOperation::Get(chroot_.Add(path)));
-  ReadMany(client_.get(), std::move(operations), ReadStrength::kLinearizable,
-           [answer = OnLoop<Values>(std::move(done))](client::Result<ManyResults> read) mutable {
-             answer(ValuesOf(std::move(read)));
-           });
+  ReadMany(
+      client_.get(), std::move(operations), ReadStrength::kLinearizable,
+      [answer = OnLoop<Values>(std::move(done)), check = RefusalCheck()](client::Result<ManyResults> read) mutable {
+        check(read.ok() ? FirstDenial(read->results) : read.error());
+        answer(ValuesOf(std::move(read)));
+      });
 }
 
 void Ensemble::List(std::string path, bool with_data, absl::AnyInvocable<void(Children)> done) {
@@ -185,7 +218,9 @@ void Ensemble::List(std::string path, bool with_data, absl::AnyInvocable<void(Ch
         }
         return true;
       },
-      [children, answer = OnLoop<Children>(std::move(done))](const client::Result<int64_t>& end) mutable {
+      [children, answer = OnLoop<Children>(std::move(done)),
+       check = RefusalCheck()](const client::Result<int64_t>& end) mutable {
+        if (!end.ok()) check(end.error());
         // One that went between two pages has none any more either.
         if (!end.ok() && end.error().code == ErrorCode::kNoNode) return answer(Children(std::in_place));
         answer(end.ok() ? std::move(*children) : Children());

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/cluster/store.h"
@@ -27,7 +28,8 @@ struct EnsembleOptions {
   // When only the process dies its connection closes, and this long passes (S8). In it a broker whose server went away
   // must have found another one: some milliseconds.
   absl::Duration disconnect_grace = absl::Milliseconds(200);
-  uint64_t seed = 0;  // of jitter and server order; 0: drawn from the system
+  uint64_t seed = 0;                            // of jitter and server order; 0: drawn from the system
+  std::vector<client::Credential> credentials;  // presented at every connect
 };
 
 enum class SessionState : uint8_t {
@@ -60,6 +62,9 @@ class Ensemble final : public cluster::Store {
   void Close(Task done);
 
   SessionState state() const { return state_; }
+  // PermissionDenied, with what to do, if the ensemble refused this broker or one of its calls since the session was
+  // last connected.
+  const absl::Status& refusal() const { return refusal_; }
 
  private:
   Ensemble(EnsembleOptions options, Executor* loop, OnSession on_session);
@@ -69,6 +74,9 @@ class Ensemble final : public cluster::Store {
   void MakeChroot();
   void OnState(uint64_t generation, client::SessionState state);
   void Tell(SessionState state);
+  void OnRefused(const std::string& reason);
+  // A function for the client's thread that reports an error to OnRefused if it is about credentials.
+  auto RefusalCheck();
   // `done` as a callback of the client's thread, to run on the loop if this object still lives then.
   template <typename Result, typename Done>
   auto OnLoop(Done done);
@@ -78,6 +86,7 @@ class Ensemble final : public cluster::Store {
   Executor* const loop_;
   OnSession on_session_;
   SessionState state_ = SessionState::kSuspended;
+  absl::Status refusal_;
   bool closing_ = false;
   uint64_t generation_ = 0;  // counts clients
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
