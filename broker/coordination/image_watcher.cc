@@ -62,6 +62,7 @@ absl::Status ImageWatcher::Begin() {
   reader.servers = options_.servers + options_.chroot;
   reader.session = false;
   reader.seed = options_.seed;
+  reader.credentials = options_.credentials;
   SYNOD_ASSIGN_OR_RETURN(reader_, client::Client::Create(std::move(reader)));
   client::FollowOptions follow;
   follow.servers = options_.servers + options_.chroot;
@@ -71,6 +72,7 @@ absl::Status ImageWatcher::Begin() {
   follow.except = {std::string(cluster::kGroupsPath)};
   follow.progress = options_.progress;
   follow.seed = options_.seed;
+  follow.credentials = options_.credentials;
   SYNOD_ASSIGN_OR_RETURN(follow_, client::Follow::Start(std::move(follow), Callbacks()));
   return absl::OkStatus();
 }

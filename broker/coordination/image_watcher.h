@@ -26,7 +26,8 @@ struct ImageWatcherOptions {
   // While nothing happens in the image's part of the tree, this long may pass until its zxid moves on. A server that is
   // silent for three times as long is left for another one.
   absl::Duration progress = absl::Milliseconds(500);
-  uint64_t seed = 0;  // 0: drawn from the system
+  uint64_t seed = 0;                            // 0: drawn from the system
+  std::vector<client::Credential> credentials;  // as EnsembleOptions
 };
 
 // Loop only. The image is changed on the loop alone, and holds at least all that its zxid says. It needs no session,

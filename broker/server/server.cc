@@ -174,6 +174,7 @@ bool Server::Impl::Await(absl::Duration within, Ready ready) {
 }
 
 absl::Status Server::Impl::NoEnsemble(absl::string_view what) const {
+  SYNOD_RETURN_IF_ERROR(ensemble->refusal());
   return absl::UnavailableError(absl::StrCat("the ensemble at ", config.ensemble, " ", what, " within ",
                                              absl::FormatDuration(config.ensemble_within),
                                              ": does it run, and does zookeeper.connect name its client ports?"));
@@ -187,6 +188,7 @@ absl::StatusOr<T> Server::Impl::AskEnsemble(Ask ask) {
     ask([answer](absl::StatusOr<T> found) { *answer = std::move(found); });
     if (!Await(deadline - clock.Monotonic(), [&] { return answer->has_value(); })) return NoEnsemble("does not answer");
     if (!absl::IsUnavailable((*answer)->status())) return **answer;
+    SYNOD_RETURN_IF_ERROR(ensemble->refusal());
     Await(kAskAgain, [] { return false; });
   }
 }
@@ -197,6 +199,7 @@ absl::Status Server::Impl::FindCluster() {
   how.chroot = config.chroot;
   how.session_timeout = config.session_timeout;
   how.disconnect_grace = config.disconnect_grace;
+  if (!config.ensemble_digest.empty()) how.credentials = {{"digest", config.ensemble_digest}};
   SYNOD_ASSIGN_OR_RETURN(ensemble,
                          coordination::Ensemble::Start(how, &loop, [this](SessionState state) { OnSession(state); }));
   SYNOD_ASSIGN_OR_RETURN(std::string cluster_id, AskEnsemble<std::string>([&](auto done) {
@@ -242,6 +245,7 @@ absl::Status Server::Impl::FollowCluster() {
   coordination::ImageWatcherOptions how;
   how.servers = config.ensemble;
   how.chroot = config.chroot;
+  if (!config.ensemble_digest.empty()) how.credentials = {{"digest", config.ensemble_digest}};
   SYNOD_ASSIGN_OR_RETURN(
       watcher, coordination::ImageWatcher::Start(how, &image, &loop,
                                                  [this](const cluster::ImageDelta& delta) { OnImage(delta); }));

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/server/advertised.h"
+#include "coordinator/client/blocking.h"
 #include "tests/unit/coordinator/server/ensemble.h"
 
 namespace synod::broker::server {
@@ -162,6 +163,29 @@ TEST_F(ServerTest, ALogDirectoryBelongsToOneCluster) {
   elsewhere.chroot = "/other";
   RunningBroker broker(elsewhere);
   EXPECT_THAT(broker.status().message(), HasSubstr("the log directory belongs to cluster"));
+}
+
+// The session, the read of the tree and the watch each need the credentials to get past this ACL.
+TEST_F(ServerTest, CredentialsOpenAProtectedChrootAndARefusalNamesTheKey) {
+  client::ClientOptions owner;
+  owner.servers = absl::StrCat("127.0.0.1:", coordinator_.server().client_port());
+  owner.credentials = {{"digest", "kafka:hunter2"}};
+  auto connected = client::BlockingClient::Create(std::move(owner));
+  ASSERT_TRUE(connected.ok()) << connected.status();
+  client::CreateOptions protect;
+  protect.acl = client::CreatorAcl();
+  ASSERT_TRUE((*connected)->Create("/kafka", "", protect).ok());
+
+  BrokerConfig config = Config();
+  EXPECT_THAT(RunningBroker(config).status().message(), HasSubstr("set synod.zookeeper.auth.file"));
+  config.ensemble_digest = "kafka:hunter3";
+  EXPECT_THAT(
+      RunningBroker(config).status().message(),
+      AllOf(HasSubstr("check the credentials in synod.zookeeper.auth.file"), ::testing::Not(HasSubstr("hunter"))));
+  config.ensemble_digest = "kafka:hunter2";
+  RunningBroker broker(config);
+  ASSERT_TRUE(broker.status().ok()) << broker.status();
+  EXPECT_TRUE(Eventually([&] { return broker.Ready() == 200; }));
 }
 
 }  // namespace
