@@ -1,25 +1,30 @@
 #include "broker/log/client_batch.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/log/compression.h"
+#include "coordinator/base/absl_view.h"
 
 namespace synod::broker::log {
 namespace {
 
-Appended Refuse(ErrorCode error, std::string message, int32_t bad_record = -1) {
+// A larger buffer is freed after use, and more records than this are compressed at the default level: the high levels
+// would take minutes and gigabytes.
+constexpr size_t kUsualRecordsBytes = 16 << 20;
+
+Appended Refuse(ErrorCode error, std::string message) {
   Appended refused;
   refused.error = error;
   refused.message = std::move(message);
-  refused.bad_record = bad_record;
   return refused;
 }
 
 // Step 5.
-std::optional<Appended> RefuseSize(const BatchHeader& batch, const TopicSettings& settings) {
-  const auto bytes = static_cast<int64_t>(batch.size_bytes());
+std::optional<Appended> RefuseSize(size_t size, const TopicSettings& settings) {
+  const auto bytes = static_cast<int64_t>(size);
   if (bytes > settings.max_message_bytes) {
     return Refuse(ErrorCode::kMessageTooLarge,
                   absl::StrCat("a batch of ", bytes, " bytes; max.message.bytes is ", settings.max_message_bytes));
@@ -48,52 +53,13 @@ std::optional<Appended> RefuseHeader(const BatchHeader& batch) {
   if (batch.producer_id >= 0 && (batch.base_sequence < 0 || batch.producer_epoch < 0)) {
     return Refuse(ErrorCode::kInvalidRecord, "a batch with a producer id has an epoch and a sequence");
   }
+  if (const std::string_view fault = batch.Fault(); !fault.empty())
+    return Refuse(ErrorCode::kInvalidRecord, std::string(fault));
   return std::nullopt;
 }
 
-bool ChecksTimes(const TopicSettings& settings) {
-  return !settings.log_append_time && (settings.message_timestamp_before_max_ms != INT64_MAX ||
-                                       settings.message_timestamp_after_max_ms != INT64_MAX);
-}
-
-// Whether the timestamp is further from now than the topic allows. The difference of any two numbers fits into the
-// unsigned type.
-bool OutOfRange(int64_t timestamp, int64_t now_ms, const TopicSettings& settings) {
-  const bool past = timestamp < now_ms;
-  const uint64_t distance = past ? static_cast<uint64_t>(now_ms) - static_cast<uint64_t>(timestamp)
-                                 : static_cast<uint64_t>(timestamp) - static_cast<uint64_t>(now_ms);
-  return distance > static_cast<uint64_t>(past ? settings.message_timestamp_before_max_ms
-                                               : settings.message_timestamp_after_max_ms);
-}
-
-// Step 8.
-std::optional<Appended> RefuseRecords(std::string_view bytes, const BatchHeader& batch, const TopicSettings& settings,
-                                      int64_t now_ms) {
-  std::string unpacked;
-  std::string_view records;
-  if (absl::Status status = UnpackRecords(bytes, &unpacked, &records); !status.ok()) {
-    return Refuse(ErrorCode::kCorruptMessage, std::string(status.message()));
-  }
-  RecordReader reader(records);
-  Record record;
-  int32_t count = 0;
-  for (; reader.Next(&record); ++count) {
-    if (record.offset_delta != count) return Refuse(ErrorCode::kInvalidRecord, "records are numbered from 0 on", count);
-    if (settings.compact && !record.key)
-      return Refuse(ErrorCode::kInvalidRecord, "records of a compacted topic need a key", count);
-    if (ChecksTimes(settings) && OutOfRange(record.timestamp(batch), now_ms, settings)) {
-      return Refuse(ErrorCode::kInvalidTimestamp,
-                    absl::StrCat("timestamp ", record.timestamp(batch), " is out of the topic's range"), count);
-    }
-  }
-  if (!reader.ok() || count != batch.record_count)
-    return Refuse(ErrorCode::kInvalidRecord, "the records are malformed", count);
-  return std::nullopt;
-}
-
-}  // namespace
-
-std::optional<Appended> RefuseClientBatch(std::string_view bytes, const TopicSettings& settings, int64_t now_ms) {
+// Steps 3 and 5: `bytes` is exactly one batch, of a size that the topic allows.
+std::optional<Appended> RefuseFraming(std::string_view bytes, const TopicSettings& settings) {
   constexpr size_t kMagicAt = 16;
   if (bytes.size() > kMagicAt && bytes[kMagicAt] != 2)
     return Refuse(ErrorCode::kInvalidRecord, "only record batches of magic 2 are taken");
@@ -102,13 +68,189 @@ std::optional<Appended> RefuseClientBatch(std::string_view bytes, const TopicSet
   if (batch.batch_length < 0 || batch.size_bytes() > bytes.size())
     return Refuse(ErrorCode::kCorruptMessage, "the batch is cut short");
   if (batch.size_bytes() < bytes.size()) return Refuse(ErrorCode::kInvalidRecord, "one batch per partition is taken");
-  if (std::optional<Appended> refused = RefuseSize(batch, settings)) return refused;
-  if (!ChecksumMatches(bytes)) return Refuse(ErrorCode::kCorruptMessage, "the checksum is wrong");
-  if (std::optional<Appended> refused = RefuseHeader(batch)) return refused;
-  if (const std::string_view fault = batch.Fault(); !fault.empty())
-    return Refuse(ErrorCode::kInvalidRecord, std::string(fault));
-  if (!settings.compact && !ChecksTimes(settings)) return std::nullopt;
-  return RefuseRecords(bytes, batch, settings, now_ms);
+  return RefuseSize(bytes.size(), settings);
+}
+
+ValidatedBatch Invalid(ErrorCode error, std::string message) { return {.error = error, .message = std::move(message)}; }
+
+// One pass over the records of a batch. The messages about single records are those of Kafka's LogValidator.
+class RecordScan {
+ public:
+  RecordScan(const BatchHeader& batch, const TopicPartition& partition, const TopicSettings& settings, int64_t now_ms)
+      : batch_(batch), partition_(partition), settings_(settings) {
+    if (settings.log_append_time) return;
+    if (settings.message_timestamp_before_max_ms != INT64_MAX)
+      earliest_ = now_ms - settings.message_timestamp_before_max_ms;
+    if (settings.message_timestamp_after_max_ms < INT64_MAX - now_ms)
+      latest_ = now_ms + settings.message_timestamp_after_max_ms;
+  }
+
+  ValidatedBatch Run(std::string_view records) {
+    const bool compressed = batch_.codec() != Codec::kNone;
+    const size_t record_bytes_max =
+        compressed ? static_cast<size_t>(settings_.max_decompressed_message_bytes) : SIZE_MAX;
+    RecordReader reader(records);
+    Record record;
+    for (int32_t index = 0; index < batch_.record_count; ++index) {
+      if (!reader.Next(&record)) return Unreadable(reader, index);
+      const int64_t timestamp = record.timestamp(batch_);
+      max_timestamp_ = std::max(max_timestamp_, timestamp);
+      numbered_ = numbered_ && record.offset_delta == index;
+      if (settings_.compact && !record.key) {
+        Note(index, "Compacted topic cannot accept message without key in topic partition ", partition_.topic, "-",
+             partition_.partition);
+      } else if ((timestamp < earliest_ || timestamp > latest_) && timestamp != kNoTimestamp) {
+        bad_timestamp_ = true;
+        Note(index, "Timestamp ", timestamp, " of message with offset ", record.offset_delta,
+             " is out of range. The timestamp should be within [", earliest_, ", ", latest_, "]");
+      } else if (record.length > record_bytes_max) {
+        Note(index, "The record has ", record.length, " bytes after decompression; max.decompressed.message.bytes is ",
+             record_bytes_max);
+      } else if (record.offset_delta != index && !compressed) {
+        Note(index, "The record has the offset delta ", record.offset_delta, "; expected ", index);
+      }
+    }
+    if (reader.remaining() != 0) {
+      return Invalid(ErrorCode::kInvalidRecord, absl::StrCat("Incorrect declared batch size: ", reader.remaining(),
+                                                             " bytes remain after ", batch_.record_count, " records"));
+    }
+    return error_count_ == 0 ? ValidatedBatch{} : Rejected();
+  }
+
+  int64_t max_timestamp() const { return max_timestamp_; }
+  // Whether the offset deltas count from 0.
+  bool numbered() const { return numbered_; }
+
+ private:
+  static constexpr int64_t kNoTimestamp = -1;
+
+  template <typename... Pieces>
+  void Note(int32_t index, const Pieces&... pieces) {
+    if (++error_count_ <= ValidatedBatch::kRecordErrorsMax) errors_.push_back({index, absl::StrCat(pieces...)});
+  }
+
+  ValidatedBatch Unreadable(const RecordReader& reader, int32_t index) const {
+    if (reader.ok()) {
+      return Invalid(ErrorCode::kInvalidRecord, absl::StrCat("Incorrect declared batch size: the header counts ",
+                                                             batch_.record_count, " records, the batch has ", index));
+    }
+    ValidatedBatch result = Invalid(ErrorCode::kInvalidRecord, absl::StrCat("Found invalid record structure in record ",
+                                                                            index, ": ", Sv(reader.fault())));
+    result.record_errors.push_back({index, result.message});
+    return result;
+  }
+
+  ValidatedBatch Rejected() {
+    ValidatedBatch result =
+        bad_timestamp_
+            ? Invalid(ErrorCode::kInvalidTimestamp, "One or more records have been rejected due to invalid timestamp")
+            : Invalid(ErrorCode::kInvalidRecord,
+                      absl::StrCat("One or more records have been rejected due to ", error_count_,
+                                   " record errors in total; the first: ", errors_.front().message));
+    result.record_errors = std::move(errors_);
+    return result;
+  }
+
+  const BatchHeader& batch_;
+  const TopicPartition& partition_;
+  const TopicSettings& settings_;
+  int64_t earliest_ = INT64_MIN;
+  int64_t latest_ = INT64_MAX;
+  int64_t max_timestamp_ = kNoTimestamp;
+  bool numbered_ = true;
+  bool bad_timestamp_ = false;
+  size_t error_count_ = 0;
+  std::vector<RecordError> errors_;
+};
+
+// The same records with offset deltas that count from 0.
+BatchBuilder Renumbered(const BatchHeader& batch, std::string_view records) {
+  BatchHeader fields = batch;
+  fields.record_count = 0;
+  BatchBuilder builder(fields);
+  RecordReader reader(records);
+  for (Record record; reader.Next(&record);) builder.AddAt(builder.count(), record.timestamp(batch), record);
+  return builder;
+}
+
+std::optional<int> LevelOf(Codec codec, const TopicSettings& settings, size_t bytes) {
+  if (!settings.compression || bytes > kUsualRecordsBytes) return std::nullopt;
+  if (codec == Codec::kGzip) return settings.compression_gzip_level;
+  if (codec == Codec::kLz4) return settings.compression_lz4_level;
+  if (codec == Codec::kZstd) return settings.compression_zstd_level;
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Appended> RefuseClientBatch(std::string_view bytes, const TopicSettings& settings) {
+  if (std::optional<Appended> refused = RefuseFraming(bytes, settings)) return refused;
+  return RefuseHeader(BatchHeader::Decode(bytes));
+}
+
+ValidatedBatch BatchValidator::Validate(std::string_view bytes, const TopicPartition& partition,
+                                        const TopicSettings& settings, int64_t now_ms) {
+  if (auto refused = RefuseFraming(bytes, settings)) return Invalid(refused->error, std::move(refused->message));
+  if (!ChecksumMatches(bytes)) return Invalid(ErrorCode::kCorruptMessage, "the checksum is wrong");
+  const BatchHeader batch = BatchHeader::Decode(bytes);
+  if (auto refused = RefuseHeader(batch)) return Invalid(refused->error, std::move(refused->message));
+  const std::string_view body = bytes.substr(kBatchHeaderBytes);
+  if (batch.codec() == Codec::kNone) return ValidateRecords(bytes, body, partition, settings, now_ms);
+
+  // Not kCorruptMessage: the checksum is right, so a producer that retried would send the same bytes again.
+  if (const std::string_view why = UnportableFraming(batch.codec(), body); !why.empty())
+    return Invalid(ErrorCode::kInvalidRecord, absl::StrCat("Consumers could not read the batch: ", Sv(why)));
+  const absl::StatusOr<size_t> size = codecs_.Decompress(batch.codec(), body, kMaxUnpackedBytes, &buffer_);
+  ValidatedBatch result;
+  if (size.ok()) {
+    result = ValidateRecords(bytes, std::string_view(buffer_).substr(0, *size), partition, settings, now_ms);
+  } else {
+    const bool too_large = absl::IsResourceExhausted(size.status());
+    result = Invalid(too_large ? ErrorCode::kMessageTooLarge : ErrorCode::kInvalidRecord,
+                     std::string(size.status().message()));
+    result.bytes_read = buffer_.size();
+  }
+  if (buffer_.size() > kUsualRecordsBytes) std::string().swap(buffer_);
+  return result;
+}
+
+ValidatedBatch BatchValidator::ValidateRecords(std::string_view bytes, std::string_view records,
+                                               const TopicPartition& partition, const TopicSettings& settings,
+                                               int64_t now_ms) {
+  const BatchHeader batch = BatchHeader::Decode(bytes);
+  RecordScan scan(batch, partition, settings, now_ms);
+  ValidatedBatch result = scan.Run(records);
+  result.bytes_read = records.size();
+  if (result.error != ErrorCode::kNone) return result;
+
+  BatchHeader fields = batch;
+  // With LogAppendTime the log overwrites the field.
+  if (!settings.log_append_time) fields.max_timestamp = scan.max_timestamp();
+  const Codec codec = settings.compression.value_or(batch.codec());
+  if (codec == batch.codec() && scan.numbered()) {
+    if (fields.max_timestamp != batch.max_timestamp)
+      result.rewritten = EncodeBatch(fields, bytes.substr(kBatchHeaderBytes));
+    return result;
+  }
+  BatchBuilder renumbered;
+  if (!scan.numbered()) {
+    renumbered = Renumbered(batch, records);
+    records = renumbered.records();
+    fields.base_timestamp = renumbered.header().base_timestamp;
+  }
+  fields.attributes = static_cast<int16_t>((fields.attributes & ~BatchHeader::kCodecMask) | static_cast<int>(codec));
+  std::string compressed;
+  if (codec != Codec::kNone) {
+    compressed = codecs_.Compress(codec, records, LevelOf(codec, settings, records.size()));
+    records = compressed;
+  }
+  if (auto refused = RefuseSize(kBatchHeaderBytes + records.size(), settings)) {
+    result.error = refused->error;
+    result.message = absl::StrCat("after recompression as ", Sv(CodecName(codec)), ": ", refused->message);
+  } else {
+    result.rewritten = EncodeBatch(fields, records);
+  }
+  return result;
 }
 
 }  // namespace synod::broker::log

@@ -1,6 +1,7 @@
 #include "broker/log/compression.h"
 
 #include <lz4frame.h>
+#include <lz4hc.h>
 #include <snappy.h>
 #include <zlib.h>
 #include <zstd.h>
@@ -12,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/status_macros.h"
 #include "coordinator/storage/files/file.h"
 
 namespace synod::broker::log {
@@ -21,25 +23,26 @@ namespace {
 constexpr size_t kStep = 64 << 10;
 constexpr int kGzipWindow = 15 + 16;  // the largest window, with the header of gzip
 
+// A zstd context that an unusual batch has made larger than this is not kept.
+constexpr size_t kKeptContextBytes = 16 << 20;
+
 absl::Status Malformed(Codec codec) {
-  return absl::InvalidArgumentError(absl::StrCat("the records are no sound ", Sv(CodecName(codec)), " data"));
+  return absl::InvalidArgumentError(absl::StrCat("the records are not valid ", Sv(CodecName(codec)), " data"));
 }
 
 absl::Status TooLarge(size_t max_bytes) {
-  return absl::ResourceExhaustedError(absl::StrCat("the records unpack to more than ", max_bytes, " bytes"));
+  return absl::ResourceExhaustedError(absl::StrCat("the records decompress to more than ", max_bytes, " bytes"));
 }
 
 // Makes room for the next step, within the bound; false if there is none left.
 bool Grow(size_t used, size_t max_bytes, std::string* out) {
   if (used >= max_bytes) return false;
-  if (used == out->size()) out->resize(std::min(max_bytes, std::max(kStep, 2 * out->size())));
+  if (used == out->size()) out->resize(std::min(max_bytes, std::max(kStep, 2 * out->size() + 1)));
   return true;
 }
 
-absl::Status Gunzip(std::string_view in, size_t max_bytes, std::string* out) {
-  z_stream stream{};
-  SYNOD_CHECK_EQ(inflateInit2(&stream, kGzipWindow), Z_OK);
-  std::unique_ptr<z_stream, int (*)(z_stream*)> end(&stream, inflateEnd);
+absl::StatusOr<size_t> Gunzip(z_stream& stream, std::string_view in, size_t max_bytes, std::string* out) {
+  SYNOD_CHECK_EQ(inflateReset(&stream), Z_OK);
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(in.data()));
   stream.avail_in = static_cast<uInt>(in.size());
   size_t used = 0;
@@ -57,13 +60,12 @@ absl::Status Gunzip(std::string_view in, size_t max_bytes, std::string* out) {
     }
     if (result != Z_OK || (stream.avail_in == 0 && stream.avail_out != 0)) return Malformed(Codec::kGzip);
   }
-  out->resize(used);
-  return used > max_bytes ? TooLarge(max_bytes) : absl::OkStatus();
+  return used;
 }
 
-std::string Gzip(std::string_view in) {
+std::string Gzip(std::string_view in, int level) {
   z_stream stream{};
-  SYNOD_CHECK_EQ(deflateInit2(&stream, Z_DEFAULT_COMPRESSION, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY), Z_OK);
+  SYNOD_CHECK_EQ(deflateInit2(&stream, level, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY), Z_OK);
   std::string out(deflateBound(&stream, in.size()), '\0');
   stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(in.data()));
   stream.avail_in = static_cast<uInt>(in.size());
@@ -90,29 +92,35 @@ void PutBigEndian(uint32_t v, std::string* out) {
   for (int shift = 24; shift >= 0; shift -= 8) out->push_back(static_cast<char>(v >> shift));
 }
 
-absl::Status AddSnappyBlock(std::string_view block, size_t max_bytes, std::string* out) {
+absl::Status AddSnappyBlock(std::string_view block, size_t max_bytes, std::string* out, size_t* used) {
   size_t size = 0;
   if (!snappy::GetUncompressedLength(block.data(), block.size(), &size)) return Malformed(Codec::kSnappy);
-  if (size > max_bytes - out->size()) return TooLarge(max_bytes);
-  const size_t at = out->size();
-  // The length is the sender's word: it is not given memory before the block is known to be sound.
-  if (size > kStep && !snappy::IsValidCompressedBuffer(block.data(), block.size())) return Malformed(Codec::kSnappy);
-  out->resize(at + size);
-  if (!snappy::RawUncompress(block.data(), block.size(), out->data() + at)) return Malformed(Codec::kSnappy);
+  if (size > max_bytes - *used) return TooLarge(max_bytes);
+  if (*used + size > out->size()) {
+    // The length is the sender's word: it is not given memory before the block is known to be sound.
+    if (size > kStep && !snappy::IsValidCompressedBuffer(block.data(), block.size())) return Malformed(Codec::kSnappy);
+    out->resize(*used + size);
+  }
+  if (!snappy::RawUncompress(block.data(), block.size(), out->data() + *used)) return Malformed(Codec::kSnappy);
+  *used += size;
   return absl::OkStatus();
 }
 
-absl::Status Unsnappy(std::string_view in, size_t max_bytes, std::string* out) {
-  if (in.substr(0, kXerial.size()) != kXerial) return AddSnappyBlock(in, max_bytes, out);
+absl::StatusOr<size_t> Unsnappy(std::string_view in, size_t max_bytes, std::string* out) {
+  size_t used = 0;
+  if (!in.starts_with(kXerial)) {
+    SYNOD_RETURN_IF_ERROR(AddSnappyBlock(in, max_bytes, out, &used));
+    return used;
+  }
   if (in.size() < kXerialHeader) return Malformed(Codec::kSnappy);
   in.remove_prefix(kXerialHeader);
   while (!in.empty()) {
     if (in.size() < 4 || BigEndian(in) > in.size() - 4) return Malformed(Codec::kSnappy);
     const std::string_view block = in.substr(4, BigEndian(in));
-    if (absl::Status added = AddSnappyBlock(block, max_bytes, out); !added.ok()) return added;
+    SYNOD_RETURN_IF_ERROR(AddSnappyBlock(block, max_bytes, out, &used));
     in.remove_prefix(4 + block.size());
   }
-  return absl::OkStatus();
+  return used;
 }
 
 std::string Snappy(std::string_view in) {
@@ -130,10 +138,7 @@ std::string Snappy(std::string_view in) {
   return out;
 }
 
-absl::Status Unlz4(std::string_view in, size_t max_bytes, std::string* out) {
-  LZ4F_dctx* context = nullptr;
-  SYNOD_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION)));
-  std::unique_ptr<LZ4F_dctx, size_t (*)(LZ4F_dctx*)> end(context, LZ4F_freeDecompressionContext);
+absl::StatusOr<size_t> Unlz4(LZ4F_dctx* context, std::string_view in, size_t max_bytes, std::string* out) {
   size_t used = 0;
   size_t hint = 1;  // 0 once a frame is complete
   while (!in.empty() || hint != 0) {
@@ -145,12 +150,14 @@ absl::Status Unlz4(std::string_view in, size_t max_bytes, std::string* out) {
     used += room;
     in.remove_prefix(taken);
   }
-  out->resize(used);
-  return used > max_bytes ? TooLarge(max_bytes) : absl::OkStatus();
+  return used;
 }
 
-std::string Lz4(std::string_view in) {
+std::string Lz4(std::string_view in, std::optional<int> level) {
   LZ4F_preferences_t preferences{};
+  // In Kafka the default level selects the fast compressor, and every other level the high-compression one.
+  constexpr int kFastLevel = 9;
+  if (level && *level != kFastLevel) preferences.compressionLevel = std::max(*level, LZ4HC_CLEVEL_MIN);
   preferences.frameInfo.blockMode = LZ4F_blockIndependent;  // Java's reader knows no other
   preferences.frameInfo.blockSizeID = LZ4F_max64KB;
   std::string out(LZ4F_compressFrameBound(in.size(), &preferences), '\0');
@@ -160,8 +167,7 @@ std::string Lz4(std::string_view in) {
   return out;
 }
 
-absl::Status Unzstd(std::string_view in, size_t max_bytes, std::string* out) {
-  std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> context(ZSTD_createDCtx(), ZSTD_freeDCtx);
+absl::StatusOr<size_t> Unzstd(ZSTD_DCtx* context, std::string_view in, size_t max_bytes, std::string* out) {
   ZSTD_inBuffer from{in.data(), in.size(), 0};
   size_t used = 0;
   size_t hint = 1;
@@ -169,60 +175,166 @@ absl::Status Unzstd(std::string_view in, size_t max_bytes, std::string* out) {
     if (!Grow(used, max_bytes + 1, out)) return TooLarge(max_bytes);
     ZSTD_outBuffer to{out->data() + used, out->size() - used, 0};
     const size_t before = from.pos;
-    hint = ZSTD_decompressStream(context.get(), &to, &from);
+    hint = ZSTD_decompressStream(context, &to, &from);
     if (ZSTD_isError(hint) || (to.pos == 0 && from.pos == before && hint != 0)) return Malformed(Codec::kZstd);
     used += to.pos;
   }
-  out->resize(used);
-  return used > max_bytes ? TooLarge(max_bytes) : absl::OkStatus();
+  return used;
 }
 
-std::string Zstd(std::string_view in) {
-  constexpr int kLevel = 3;
+std::string Zstd(ZSTD_CCtx* context, std::string_view in, int level) {
   std::string out(ZSTD_compressBound(in.size()), '\0');
-  const size_t size = ZSTD_compress(out.data(), out.size(), in.data(), in.size(), kLevel);
+  const size_t size = ZSTD_compressCCtx(context, out.data(), out.size(), in.data(), in.size(), level);
   SYNOD_CHECK(!ZSTD_isError(size)) << ZSTD_getErrorName(size);
   out.resize(size);
   return out;
 }
 
-}  // namespace
-
-absl::Status Decompress(Codec codec, std::string_view in, size_t max_bytes, std::string* out) {
-  out->clear();
-  switch (codec) {
-    case Codec::kNone:
-      if (in.size() > max_bytes) return TooLarge(max_bytes);
-      out->assign(in);
-      return absl::OkStatus();
-    case Codec::kGzip:
-      return Gunzip(in, max_bytes, out);
-    case Codec::kSnappy:
-      return Unsnappy(in, max_bytes, out);
-    case Codec::kLz4:
-      return Unlz4(in, max_bytes, out);
-    case Codec::kZstd:
-      return Unzstd(in, max_bytes, out);
-  }
-  return Malformed(codec);
+uint32_t LittleEndian(std::string_view in) {
+  uint32_t v = 0;
+  for (size_t i = 4; i > 0; --i) v = (v << 8) | static_cast<uint8_t>(in[i - 1]);
+  return v;
 }
 
-std::string Compress(Codec codec, std::string_view in) {
+// Kafka's Lz4BlockInputStream reads one frame of independent blocks, and stops at the first empty block.
+std::string_view UnportableLz4(std::string_view in) {
+  constexpr uint32_t kMagic = 0x184d2204, kStored = 0x80000000;
+  constexpr uint8_t kIndependent = 0x20, kBlockChecksums = 0x10, kContentSize = 0x08, kContentChecksum = 0x04,
+                    kDictionary = 0x01;
+  if (in.size() < 7 || LittleEndian(in) != kMagic) return "the records do not begin with an LZ4 frame";
+  const auto flags = static_cast<uint8_t>(in[4]);
+  if ((flags & kIndependent) == 0) return "the LZ4 frame has linked blocks; compress with independent blocks";
+  if ((flags & kDictionary) != 0) return "the LZ4 frame names a dictionary";
+  bool after_empty = false;
+  for (size_t at = (flags & kContentSize) != 0 ? 15 : 7; at + 4 <= in.size();) {
+    const uint32_t word = LittleEndian(in.substr(at));
+    at += 4;
+    if (word == 0) {
+      at += (flags & kContentChecksum) != 0 ? 4 : 0;
+      if (at > in.size()) break;
+      return at == in.size() ? "" : "bytes follow the end of the LZ4 frame";
+    }
+    if (after_empty) return "the LZ4 frame continues after an empty block";
+    after_empty = word == kStored || word == 1;  // one compressed byte holds no data
+    at += size_t{word & ~kStored} + ((flags & kBlockChecksums) != 0 ? 4 : 0);
+  }
+  return "the LZ4 frame is truncated";
+}
+
+// Java decodes as a stream, with the library's default limit on the window. Decoding in one pass ignores that limit.
+std::string_view UnportableZstd(std::string_view in) {
+  constexpr uint64_t kWindowMax = uint64_t{1} << 27;
+  constexpr uint8_t kSingleSegment = 0x20;     // the window is the content
+  constexpr uint8_t kDescriptorMax = 17 << 3;  // exponent and mantissa of kWindowMax
+  while (!in.empty()) {
+    const size_t size = ZSTD_findFrameCompressedSize(in.data(), in.size());
+    if (ZSTD_isError(size) || size < 8) return "the records are not complete zstd frames";
+    if (const uint32_t magic = LittleEndian(in); magic == ZSTD_MAGICNUMBER) {
+      const bool too_wide = (static_cast<uint8_t>(in[4]) & kSingleSegment) != 0
+                                ? ZSTD_getFrameContentSize(in.data(), size) > kWindowMax
+                                : static_cast<uint8_t>(in[5]) > kDescriptorMax;
+      if (too_wide) return "the zstd frame needs a window of more than 128 MiB";
+    } else if ((magic & ZSTD_MAGIC_SKIPPABLE_MASK) != ZSTD_MAGIC_SKIPPABLE_START) {
+      return "the zstd frame has a format from before version 0.8";
+    }
+    in.remove_prefix(size);
+  }
+  return {};
+}
+
+std::string_view UnportableSnappy(std::string_view in) {
+  if (!in.starts_with(kXerial) || in.size() < kXerialHeader) return {};
+  const auto version = static_cast<int32_t>(BigEndian(in.substr(kXerial.size())));
+  return version < 1 ? "the snappy stream has a version below 1" : "";
+}
+
+}  // namespace
+
+// Each is created on first use.
+struct Codecs::Contexts {
+  Contexts() = default;
+  Contexts(const Contexts&) = delete;
+  ~Contexts() {
+    if (gzip.state != nullptr) inflateEnd(&gzip);
+  }
+
+  z_stream gzip{};
+  std::unique_ptr<LZ4F_dctx, size_t (*)(LZ4F_dctx*)> lz4{nullptr, LZ4F_freeDecompressionContext};
+  std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> zstd{nullptr, ZSTD_freeDCtx};
+  std::unique_ptr<ZSTD_CCtx, size_t (*)(ZSTD_CCtx*)> zstd_writer{nullptr, ZSTD_freeCCtx};
+};
+
+Codecs::Codecs() : contexts_(std::make_unique<Contexts>()) {}
+Codecs::~Codecs() = default;
+
+absl::StatusOr<size_t> Codecs::Decompress(Codec codec, std::string_view in, size_t max_bytes, std::string* buffer) {
+  Contexts& kept = *contexts_;
+  absl::StatusOr<size_t> size = 0;
+  if (codec == Codec::kNone) {
+    if (in.size() > max_bytes) return TooLarge(max_bytes);
+    buffer->replace(0, in.size(), in);
+    size = in.size();
+  } else if (codec == Codec::kGzip) {
+    if (kept.gzip.state == nullptr) SYNOD_CHECK_EQ(inflateInit2(&kept.gzip, kGzipWindow), Z_OK);
+    size = Gunzip(kept.gzip, in, max_bytes, buffer);
+  } else if (codec == Codec::kSnappy) {
+    size = Unsnappy(in, max_bytes, buffer);
+  } else if (codec == Codec::kLz4) {
+    if (kept.lz4 == nullptr) {
+      LZ4F_dctx* context = nullptr;
+      SYNOD_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION)));
+      kept.lz4.reset(context);
+    }
+    size = Unlz4(kept.lz4.get(), in, max_bytes, buffer);
+    if (!size.ok()) kept.lz4.reset();  // it stopped inside a frame
+  } else if (codec == Codec::kZstd) {
+    if (kept.zstd == nullptr) kept.zstd.reset(ZSTD_createDCtx());
+    size = Unzstd(kept.zstd.get(), in, max_bytes, buffer);
+    if (!size.ok() || ZSTD_sizeof_DCtx(kept.zstd.get()) > kKeptContextBytes) kept.zstd.reset();
+  } else {
+    return Malformed(codec);
+  }
+  if (size.ok() && *size > max_bytes) return TooLarge(max_bytes);
+  return size;
+}
+
+std::string Codecs::Compress(Codec codec, std::string_view in, std::optional<int> level) {
   switch (codec) {
     case Codec::kNone:
       return std::string(in);
     case Codec::kGzip:
-      return Gzip(in);
+      return Gzip(in, level.value_or(Z_DEFAULT_COMPRESSION));
     case Codec::kSnappy:
       return Snappy(in);
     case Codec::kLz4:
-      return Lz4(in);
-    case Codec::kZstd:
-      return Zstd(in);
+      return Lz4(in, level);
+    case Codec::kZstd: {
+      auto& context = contexts_->zstd_writer;
+      if (context == nullptr) context.reset(ZSTD_createCCtx());
+      std::string out = Zstd(context.get(), in, level.value_or(ZSTD_CLEVEL_DEFAULT));
+      if (ZSTD_sizeof_CCtx(context.get()) > kKeptContextBytes) context.reset();
+      return out;
+    }
   }
   SYNOD_CHECK(false) << "codec " << static_cast<int>(codec);
   return {};
 }
+
+std::string_view UnportableFraming(Codec codec, std::string_view in) {
+  if (codec == Codec::kLz4) return UnportableLz4(in);
+  if (codec == Codec::kZstd) return UnportableZstd(in);
+  if (codec == Codec::kSnappy) return UnportableSnappy(in);
+  return {};
+}
+
+absl::Status Decompress(Codec codec, std::string_view in, size_t max_bytes, std::string* out) {
+  out->clear();
+  SYNOD_ASSIGN_OR_RETURN(const size_t size, Codecs().Decompress(codec, in, max_bytes, out));
+  out->resize(size);
+  return absl::OkStatus();
+}
+
+std::string Compress(Codec codec, std::string_view in) { return Codecs().Compress(codec, in, std::nullopt); }
 
 absl::Status UnpackRecords(std::string_view batch, std::string* buffer, std::string_view* records) {
   const Codec codec = BatchHeader::Decode(batch).codec();

@@ -2,16 +2,39 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "broker/model/record_batch.h"
 
 namespace synod::broker::log {
 
 // The most that one batch may unpack to: a few kilobytes can be made to ask for gigabytes.
 inline constexpr size_t kMaxUnpackedBytes = 256u << 20;
+
+// Keeps the contexts of the compression libraries from one batch to the next. One thread at a time.
+class Codecs {
+ public:
+  Codecs();
+  ~Codecs();
+
+  // Writes to the start of `buffer`, which grows as needed and never shrinks, and returns the number of bytes. Errors
+  // as of the function Decompress.
+  absl::StatusOr<size_t> Decompress(Codec codec, std::string_view in, size_t max_bytes, std::string* buffer);
+  // `level` has the meaning of Kafka's compression.*.level; none: the default.
+  std::string Compress(Codec codec, std::string_view in, std::optional<int> level);
+
+ private:
+  struct Contexts;
+  std::unique_ptr<Contexts> contexts_;
+};
+
+// Why Java's consumer cannot read `in` although the C libraries may; empty: no such reason. Looks at the framing only.
+std::string_view UnportableFraming(Codec codec, std::string_view in);
 
 // Replaces `out`. ResourceExhausted: more than `max_bytes` would come out. InvalidArgument: `in` is not of this codec
 // or is cut short.

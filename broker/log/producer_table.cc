@@ -17,10 +17,10 @@ ProducerTable::Verdict OutOfOrder(const BatchHeader& batch, int32_t expected) {
 
 }  // namespace
 
-ProducerTable::Verdict ProducerTable::Check(const BatchHeader& batch, bool used) const {
+ProducerTable::Verdict ProducerTable::Check(const BatchHeader& batch) const {
   if (batch.producer_id < 0) return {};
   auto known = producers_.find(batch.producer_id);
-  if (known == producers_.end()) return used || batch.base_sequence == 0 ? Verdict{} : OutOfOrder(batch, 0);
+  if (known == producers_.end()) return {};
   const Producer& producer = known->second;
   if (batch.producer_epoch < producer.epoch) {
     return {ErrorCode::kInvalidProducerEpoch,

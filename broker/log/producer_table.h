@@ -40,10 +40,9 @@ class ProducerTable {
     const Batch* duplicate = nullptr;  // it is in the log already, as this; valid until the table changes
   };
 
-  // Whether a client's batch may be appended. `used`: the partition has ever held a record. Only then an unknown
-  // producer may begin anywhere (its state may have expired); on a fresh one its first batch may still be on the way,
-  // and would be lost (KAFKA-15591).
-  Verdict Check(const BatchHeader& batch, bool used) const;
+  // Whether a client's batch may be appended. An unknown producer may begin at any sequence: its state may have
+  // expired, or the topic was created again (handlers/produce_start.h guards an empty partition).
+  Verdict Check(const BatchHeader& batch) const;
   // `batch` has its offsets and is in the log now.
   void Append(const BatchHeader& batch, int64_t now_ms);
   // The log ends at `offset` now. A producer all of whose batches went is lost: which ones it sent before them is to be

@@ -41,30 +41,84 @@ void PutBytes(std::optional<std::string_view> bytes, std::string* out) {
   if (bytes) out->append(*bytes);
 }
 
-bool TakeVarint(std::string_view* in, int64_t* value) {
-  uint64_t v = 0;
-  for (size_t i = 0; i < in->size() && i < 10; ++i) {
-    const uint8_t byte = static_cast<uint8_t>((*in)[i]);
-    v |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
-    if (byte < 0x80) {
-      in->remove_prefix(i + 1);
-      *value = static_cast<int64_t>(v >> 1) ^ -static_cast<int64_t>(v & 1);
-      return true;
-    }
-  }
-  return false;
-}
+// Reads the fields of a record. As in Java's reader, an int takes at most 5 bytes and a long at most 10.
+class FieldCursor {
+ public:
+  explicit FieldCursor(std::string_view bytes) : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
 
-bool TakeBytes(std::string_view* in, std::optional<std::string_view>* bytes) {
-  int64_t size = 0;
-  if (!TakeVarint(in, &size) || size < -1 || size > static_cast<int64_t>(in->size())) return false;
-  if (size == -1) {
-    bytes->reset();
+  size_t left() const { return static_cast<size_t>(end_ - at_); }
+  std::string_view rest() const { return {at_, left()}; }
+
+  bool Long(int64_t* value) {
+    uint64_t raw = 0;
+    if (!Unsigned(10, &raw)) return false;
+    *value = static_cast<int64_t>(raw >> 1) ^ -static_cast<int64_t>(raw & 1);
     return true;
   }
-  *bytes = in->substr(0, static_cast<size_t>(size));
-  in->remove_prefix(static_cast<size_t>(size));
-  return true;
+  bool Int(int32_t* value) {
+    uint64_t raw = 0;
+    if (!Unsigned(5, &raw) || raw > UINT32_MAX) return false;
+    *value = static_cast<int32_t>(raw >> 1) ^ -static_cast<int32_t>(raw & 1);
+    return true;
+  }
+  // A length and that many bytes; -1 is null.
+  bool Bytes(std::optional<std::string_view>* bytes) {
+    int32_t size = 0;
+    if (!Int(&size)) return false;
+    if (size < 0) {
+      bytes->reset();
+      return size == -1;
+    }
+    if (static_cast<size_t>(size) > left()) return false;
+    *bytes = std::string_view(at_, static_cast<size_t>(size));
+    at_ += size;
+    return true;
+  }
+
+ private:
+  bool Unsigned(int max_bytes, uint64_t* value) {
+    for (int i = 0; i < max_bytes && at_ != end_; ++i) {
+      const auto byte = static_cast<uint8_t>(*at_++);
+      *value |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
+      if (byte < 0x80) return true;
+    }
+    return false;
+  }
+
+  const char* at_;
+  const char* end_;
+};
+
+// Calls `visit` with each header. Returns what is wrong with them; empty: nothing.
+template <typename Visit>
+std::string_view VisitHeaders(FieldCursor fields, Visit visit) {
+  int32_t count = 0;
+  if (!fields.Int(&count) || count < 0) return "its number of headers is missing or negative";
+  for (; count > 0; --count) {
+    std::optional<std::string_view> key;
+    std::optional<std::string_view> value;
+    if (!fields.Bytes(&key) || !key) return "a header key is null or does not fit into the record";
+    if (!fields.Bytes(&value)) return "a header value does not fit into the record";
+    visit(RecordHeader{*key, value});
+  }
+  if (fields.left() != 0) return "it is longer than its fields";
+  return {};
+}
+
+// Reads the first record of `rest` and removes it. Returns what is wrong with it; empty: nothing.
+std::string_view TakeRecord(std::string_view* rest, Record* record) {
+  FieldCursor outer(*rest);
+  std::optional<std::string_view> body;
+  if (!outer.Bytes(&body) || !body || body->empty()) return "its length is invalid or exceeds the batch";
+  FieldCursor fields(body->substr(1));  // the first byte holds attributes, of which none is defined
+  if (!fields.Long(&record->timestamp_delta)) return "its timestamp delta is not a varint";
+  if (!fields.Int(&record->offset_delta) || record->offset_delta < 0) return "its offset delta is invalid";
+  if (!fields.Bytes(&record->key)) return "its key does not fit into the record";
+  if (!fields.Bytes(&record->value)) return "its value does not fit into the record";
+  record->length = body->size();
+  record->headers = fields.rest();
+  *rest = outer.rest();
+  return VisitHeaders(fields, [](const RecordHeader&) {});
 }
 
 }  // namespace
@@ -159,38 +213,16 @@ std::array<char, kBatchHeaderBytes> StampedHeader(std::string_view batch, int64_
 }
 
 std::optional<std::vector<RecordHeader>> ReadRecordHeaders(std::string_view headers) {
-  int64_t count = 0;
-  // Each takes two bytes at least.
-  if (!TakeVarint(&headers, &count) || count < 0 || count > static_cast<int64_t>(headers.size() / 2))
-    return std::nullopt;
   std::vector<RecordHeader> out;
-  out.reserve(static_cast<size_t>(count));
-  for (int64_t i = 0; i < count; ++i) {
-    std::optional<std::string_view> key;
-    RecordHeader header;
-    if (!TakeBytes(&headers, &key) || !key || !TakeBytes(&headers, &header.value)) return std::nullopt;
-    header.key = *key;
-    out.push_back(header);
-  }
-  if (!headers.empty()) return std::nullopt;
+  const auto add = [&out](const RecordHeader& header) { out.push_back(header); };
+  if (!VisitHeaders(FieldCursor(headers), add).empty()) return std::nullopt;
   return out;
 }
 
 bool RecordReader::Next(Record* record) {
-  if (rest_.empty() || !ok_) return false;
-  int64_t length = 0;
-  int64_t offset_delta = 0;
-  ok_ = false;
-  if (!TakeVarint(&rest_, &length) || length < 1 || length > static_cast<int64_t>(rest_.size())) return false;
-  std::string_view body = rest_.substr(0, static_cast<size_t>(length));
-  rest_.remove_prefix(body.size());
-  body.remove_prefix(1);  // attributes, of which there are none
-  if (!TakeVarint(&body, &record->timestamp_delta) || !TakeVarint(&body, &offset_delta)) return false;
-  if (offset_delta < 0 || offset_delta > INT32_MAX) return false;
-  record->offset_delta = static_cast<int32_t>(offset_delta);
-  if (!TakeBytes(&body, &record->key) || !TakeBytes(&body, &record->value) || body.empty()) return false;
-  record->headers = body;
-  return ok_ = true;
+  if (rest_.empty() || !ok()) return false;
+  fault_ = TakeRecord(&rest_, record);
+  return ok();
 }
 
 std::string EncodeBatch(BatchHeader fields, std::string_view records) {

@@ -77,6 +77,7 @@ struct RecordHeader {
 
 // Views into the bytes read.
 struct Record {
+  size_t length = 0;  // of all its fields
   int64_t timestamp_delta = 0;
   int32_t offset_delta = 0;
   std::optional<std::string_view> key;
@@ -99,11 +100,15 @@ class RecordReader {
   explicit RecordReader(std::string_view records) : rest_(records) {}
   // False at the end and at the first malformed record: see ok().
   bool Next(Record* record);
-  bool ok() const { return ok_; }
+  bool ok() const { return fault_.empty(); }
+  // What is wrong with the malformed record, for error messages.
+  std::string_view fault() const { return fault_; }
+  // Bytes after the last record that was read.
+  size_t remaining() const { return rest_.size(); }
 
  private:
   std::string_view rest_;
-  bool ok_ = true;
+  std::string_view fault_;
 };
 
 // A header of `fields` over `records` (compressed as its attributes say) with length and checksum made right.

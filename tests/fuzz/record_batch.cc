@@ -2,6 +2,7 @@
 // found.
 #include "broker/model/record_batch.h"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string>
@@ -38,6 +39,12 @@ broker::TopicSettings Timely() {
   return settings;
 }
 
+broker::TopicSettings StoredAs(broker::Codec codec) {
+  broker::TopicSettings settings;
+  settings.compression = codec;
+  return settings;
+}
+
 // What a leader writes is sound, whatever the time and offset that it gives the batch.
 void CheckStamped(std::string_view batch) {
   const auto check = [batch](const std::array<char, kBatchHeaderBytes>& head) {
@@ -58,7 +65,7 @@ int32_t CheckRecords(const BatchHeader& header, std::string_view records) {
   Record record;
   while (reader.Next(&record)) {
     const auto headers = broker::ReadRecordHeaders(record.headers);
-    if (headers) SYNOD_CHECK_LE(headers->size(), record.headers.size() / 2);
+    SYNOD_CHECK(headers && headers->size() <= record.headers.size() / 2);
     builder.AddAt(record.offset_delta, record.timestamp(header), record);
   }
   RecordReader first(records), second(builder.records());
@@ -87,6 +94,27 @@ std::optional<std::string> Unpacked(std::string_view batch) {
   return records;
 }
 
+// What is stored has the records that were sent, numbered from 0, under a header that tells the truth about them.
+void CheckStored(const BatchHeader& sent, std::string_view sent_records, std::string_view stored) {
+  const BatchHeader header = BatchHeader::Decode(stored);
+  SYNOD_CHECK(header.producer_id == sent.producer_id && header.last_sequence() == sent.last_sequence());
+  std::string buffer;
+  std::string_view records;
+  SYNOD_CHECK(broker::log::UnpackRecords(stored, &buffer, &records).ok());
+  RecordReader first(sent_records), second(records);
+  Record record, again;
+  int64_t max_timestamp = -1;
+  for (int32_t i = 0; i < header.record_count; ++i) {
+    SYNOD_CHECK(first.Next(&record) && second.Next(&again) && again.offset_delta == i);
+    SYNOD_CHECK(record.key == again.key && record.value == again.value && record.headers == again.headers);
+    SYNOD_CHECK_EQ(record.timestamp(sent), again.timestamp(header));
+    max_timestamp = std::max(max_timestamp, again.timestamp(header));
+  }
+  SYNOD_CHECK(first.remaining() == 0 && second.remaining() == 0);
+  SYNOD_CHECK_EQ(header.max_timestamp, max_timestamp);
+  CheckStamped(stored);
+}
+
 std::string ExampleRecords() {
   broker::BatchBuilder builder;
   builder.Add("key", "value", kBatchTime)
@@ -103,20 +131,29 @@ std::string MendedBatch(std::string_view input) {
 }
 
 void RunRecordBatch(const Target&, std::string_view input) {
-  broker::log::RefuseClientBatch(testing::ExactBytes(input).view(), {}, kBatchTime);
+  broker::log::RefuseClientBatch(testing::ExactBytes(input).view(), {});
   const testing::ExactBytes mended(MendedBatch(input));
   const std::string_view batch = mended.view();
   if (batch.empty()) return;
   const BatchHeader header = BatchHeader::Decode(batch);
   const auto encoded = header.Encode();
   SYNOD_CHECK(batch.substr(0, kBatchHeaderBytes) == std::string_view(encoded.data(), encoded.size()));
+  broker::log::UnportableFraming(header.codec(), batch.substr(kBatchHeaderBytes));
   const std::optional<std::string> records = Unpacked(batch);
   if (!records) return;
   const int32_t count = CheckRecords(header, *records);
-  if (broker::log::RefuseClientBatch(batch, {}, kBatchTime)) return;
-  CheckStamped(batch);
-  for (const broker::TopicSettings& settings : {Compacted(), Timely()}) {
-    if (!broker::log::RefuseClientBatch(batch, settings, kBatchTime)) SYNOD_CHECK_EQ(count, header.record_count);
+  broker::log::BatchValidator validator;
+  const auto other_codec = static_cast<broker::Codec>(input.size() % 5);
+  for (const broker::TopicSettings& settings :
+       {broker::TopicSettings(), Compacted(), Timely(), StoredAs(other_codec)}) {
+    const broker::log::ValidatedBatch result = validator.Validate(batch, {"t", 0}, settings, kBatchTime);
+    if (result.error != broker::ErrorCode::kNone) continue;
+    SYNOD_CHECK_EQ(count, header.record_count);
+    const std::string_view stored = result.rewritten.empty() ? batch : std::string_view(result.rewritten);
+    SYNOD_CHECK(BatchHeader::Decode(stored).codec() == settings.compression.value_or(header.codec()));
+    CheckStored(header, *records, stored);
+    const broker::log::ValidatedBatch again = validator.Validate(stored, {"t", 0}, settings, kBatchTime);
+    SYNOD_CHECK(again.error == broker::ErrorCode::kNone && again.rewritten.empty()) << again.message;
   }
 }
 
