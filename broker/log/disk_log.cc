@@ -70,8 +70,7 @@ bool DiskLog::MustRoll(const BatchHeader& batch, uint64_t pending, int64_t now_m
            batch.last_offset() - last.base_offset > INT32_MAX;
   }
   // A compacted topic must not keep data from compaction for longer than it says.
-  const int64_t age_max =
-      settings_.compact ? std::min(settings_.segment_ms, settings_.max_compaction_lag_ms) : settings_.segment_ms;
+  const int64_t age_max = settings_.SegmentAgeMax(path_, last.base_offset);
   return last_closed_ || now_ms - last.created_ms >= age_max || batch.last_offset() - last.base_offset > INT32_MAX ||
          static_cast<int64_t>(last.bytes + batch.size_bytes()) > std::min(settings_.segment_bytes, kMaxSegmentBytes);
 }
@@ -100,9 +99,9 @@ absl::Status DiskLog::Roll(int64_t base_offset) {
 }
 
 absl::StatusOr<Appended> DiskLog::AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) {
-  if (std::optional<Appended> refused = RefuseClientBatch(batch, settings_, now_ms)) return *std::move(refused);
+  if (std::optional<Appended> refused = RefuseClientBatch(batch, settings_)) return *std::move(refused);
   Appended result;
-  ProducerTable::Verdict verdict = state_.producers.Check(BatchHeader::Decode(batch), state_.end_offset > 0);
+  ProducerTable::Verdict verdict = state_.producers.Check(BatchHeader::Decode(batch));
   result.error = verdict.error;
   result.message = std::move(verdict.message);
   if (result.error != ErrorCode::kNone) return result;

@@ -59,6 +59,7 @@ class DiskLog final : public PartitionLog {
   LeaderEpoch EpochAt(int64_t offset) const override { return state_.epochs.At(offset); }
 
   void SetSettings(const TopicSettings& settings) override { settings_ = settings; }
+  const TopicSettings& settings() const override { return settings_; }
   const TopicId& topic_id() const override { return state_.topic_id; }
   absl::Status Retain(int64_t high_watermark, int64_t now_ms) override;
   std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) override;

@@ -26,8 +26,7 @@ absl::Status DiskLog::Retain(int64_t high_watermark, int64_t now_ms) {
   DropIndex();
   if (state_.segments.empty()) return absl::OkStatus();
   const Segment& last = state_.segments.back();
-  const int64_t age_max =
-      settings_.compact ? std::min(settings_.segment_ms, settings_.max_compaction_lag_ms) : settings_.segment_ms;
+  const int64_t age_max = settings_.SegmentAgeMax(path_, last.base_offset);
   if (now_ms - last.created_ms >= age_max || TooOld(state_.segments.size() - 1, now_ms)) last_closed_ = true;
   const size_t closed = last_closed_ ? state_.segments.size() : state_.segments.size() - 1;
   int64_t excess =

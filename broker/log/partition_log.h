@@ -24,7 +24,6 @@ namespace synod::broker::log {
 struct Appended {
   ErrorCode error = ErrorCode::kNone;
   std::string message;       // with an error, for people
-  int32_t bad_record = -1;   // index of the record that is the reason, when one is
   int64_t base_offset = -1;  // of this batch; of the first one when it is a known duplicate
   int64_t last_offset = -1;
   int64_t append_time_ms = -1;  // with log_append_time
@@ -61,8 +60,8 @@ class PartitionLog {
   virtual ~PartitionLog() = default;
 
   // ---- writing ----
-  // One batch of a client, at the end, stamped with offset and `epoch`. Checks everything of specification sections 11
-  // (4-9) and 12.3 that concerns the batch itself; a refusal changes nothing. An error Status is fatal.
+  // One batch that has passed BatchValidator, at the end, stamped with offset and `epoch`. Checks its size, its header
+  // and the producer's sequence, not its records; a refusal changes nothing. An error Status is fatal.
   virtual absl::StatusOr<Appended> AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) = 0;
   // Whole batches as another replica's log has them, the first at end_offset(). All are checked (sizes, CRC, offsets in
   // order) before any is written. InvalidArgument: bad bytes, nothing was written; not fatal: fetch again.
@@ -131,6 +130,7 @@ class PartitionLog {
 
   // ---- upkeep ----
   virtual void SetSettings(const TopicSettings& settings) = 0;
+  virtual const TopicSettings& settings() const = 0;
   virtual const TopicId& topic_id() const = 0;
   // Closes the segment when its time has come and removes those past retention; only data below `high_watermark`. Cheap
   // when there is nothing to do. Unlinking large files happens on `worker`.
