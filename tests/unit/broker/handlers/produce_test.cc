@@ -1,7 +1,11 @@
 #include "broker/handlers/produce.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/log/compression.h"
 #include "broker/model/record_batch.h"
 #include "tests/unit/broker/handlers/replica_cluster.h"
 
@@ -22,8 +26,19 @@ class ProduceTest : public ::testing::Test {
     for (int i = 0; i < records; ++i) builder.Add("k", std::to_string(i), 1000);
     return builder.Build();
   }
-  Entry Ask(std::optional<std::string> records, const std::string& topic = "t", int16_t acks = 1, int16_t version = 9,
-            int32_t partition = 0) {
+  static std::string Compressed(std::string_view value, BatchHeader fields = {}) {
+    fields.attributes = static_cast<int16_t>(Codec::kLz4);
+    BatchBuilder builder(fields);
+    builder.Add("k", value, 1000);
+    return EncodeBatch(builder.header(), log::Compress(Codec::kLz4, builder.records()));
+  }
+  static BatchHeader Sequence(int32_t sequence, int64_t producer = 7) {
+    return {.producer_id = producer, .producer_epoch = 0, .base_sequence = sequence};
+  }
+  // The answer, once there is one.
+  using Pending = std::shared_ptr<std::optional<Entry>>;
+  Pending Send(std::optional<std::string> records, const std::string& topic = "t", int16_t acks = 1,
+               int16_t version = 9, int32_t partition = 0) {
     protocol::ProduceRequest request;
     request.acks = acks;
     request.timeout_ms = 1000;
@@ -31,14 +46,38 @@ class ProduceTest : public ::testing::Test {
     auto& data = request.topic_data[0].partition_data.emplace_back();
     data.index = partition;
     if (records.has_value()) data.records = *records;
-    std::optional<Entry> entry;
+    auto entry = std::make_shared<std::optional<Entry>>();
     cluster_.at(1).produce->Handle({.version = version, .listener = "PLAINTEXT"}, request,
-                                   [&](const protocol::ProduceResponse& response) {
-                                     entry = response.responses.at(0).partition_responses.at(0);
+                                   [this, entry](const protocol::ProduceResponse& response) {
+                                     *entry = response.responses.at(0).partition_responses.at(0);
                                      nodes_ = response.node_endpoints;
                                    });
-    EXPECT_TRUE(cluster_.RunUntil([&] { return entry.has_value(); }));
-    return *entry;
+    return entry;
+  }
+  Entry Await(const Pending& entry) {
+    EXPECT_TRUE(cluster_.RunUntil([&] { return entry->has_value(); }));
+    return entry->value_or(Entry{.error_code = -1});
+  }
+  Entry Ask(std::optional<std::string> records, const std::string& topic = "t", int16_t acks = 1, int16_t version = 9,
+            int32_t partition = 0) {
+    return Await(Send(std::move(records), topic, acks, version, partition));
+  }
+  void Configure(const cluster::ConfigText& config) {
+    cluster::Write write = cluster::Write::Put(cluster::TopicConfigPath("t"), cluster::EncodeConfig(config));
+    write.make_parents = true;
+    ASSERT_EQ(cluster_.ensemble.Commit({std::move(write)}).result, cluster::WriteResult::kDone);
+    cluster_.Run(absl::Milliseconds(20));
+  }
+  void Recreate(int32_t leader) {
+    cluster_.DeleteTopic("t");
+    cluster_.Run(absl::Milliseconds(50));
+    cluster_.CreateTopic("t", {leader});
+    cluster_.Run(absl::Milliseconds(50));
+  }
+  BatchHeader FirstStored() {
+    std::string bytes;
+    EXPECT_TRUE(cluster_.Replica(1)->log()->Read(0, INT64_MAX, 1, true, &bytes).ok());
+    return BatchHeader::Decode(bytes);
   }
   ErrorCode Error(const Entry& entry) { return static_cast<ErrorCode>(entry.error_code); }
 
@@ -108,12 +147,98 @@ TEST_F(ProduceTest, RepeatedBatchOfAnIdempotentProducerIsAnsweredWithItsFirstOff
 }
 
 // KAFKA-15591: the first of several pipelined batches fails, and the second must not be taken for the first.
-TEST_F(ProduceTest, PartitionThatNeverHeldARecordTakesOnlySequence0) {
-  BatchHeader second;
-  second.producer_id = 7;
-  second.producer_epoch = 0;
-  second.base_sequence = 1;
-  EXPECT_EQ(Error(Ask(Batch(second))), ErrorCode::kOutOfOrderSequenceNumber);
+TEST_F(ProduceTest, B10LaterBatchIsNeverTakenForTheFirst) {
+  EXPECT_EQ(Error(Ask(Batch(Sequence(1)))), ErrorCode::kNotEnoughReplicas);
+  EXPECT_EQ(Error(Ask(Batch(Sequence(2)))), ErrorCode::kNotEnoughReplicas);
+  EXPECT_EQ(Error(Ask(Batch(Sequence(2)))), ErrorCode::kNotEnoughReplicas) << "a lower one is outstanding";
+  for (int32_t sequence = 0; sequence < 3; ++sequence) EXPECT_EQ(Ask(Batch(Sequence(sequence))).base_offset, sequence);
+}
+
+TEST_F(ProduceTest, B10ProducerContinuesInATopicThatWasCreatedAgain) {
+  EXPECT_EQ(Ask(Batch(Sequence(0), 5)).base_offset, 0);
+  Recreate(1);
+  EXPECT_EQ(Error(Ask(Batch(Sequence(6)))), ErrorCode::kNotEnoughReplicas);
+  EXPECT_EQ(Error(Ask(Batch(Sequence(5)))), ErrorCode::kNotEnoughReplicas) << "one below it may be on its way too";
+  EXPECT_EQ(Ask(Batch(Sequence(0, 8))).base_offset, 0);
+  EXPECT_EQ(Error(Ask(Batch(Sequence(6)))), ErrorCode::kNotEnoughReplicas) << "although the partition has a record";
+  EXPECT_EQ(Ask(Batch(Sequence(5))).base_offset, 1);
+  EXPECT_EQ(Ask(Batch(Sequence(6))).base_offset, 2);
+  EXPECT_EQ(Error(Ask(Batch(Sequence(9)))), ErrorCode::kOutOfOrderSequenceNumber);
+}
+
+TEST_F(ProduceTest, B9MaxTimestampIsComputedBeforeTheBatchIsStored) {
+  const std::string batch = Batch();
+  BatchHeader unset = BatchHeader::Decode(batch);
+  unset.max_timestamp = -1;
+  EXPECT_EQ(Ask(EncodeBatch(unset, batch.substr(kBatchHeaderBytes))).base_offset, 0);
+  EXPECT_EQ(FirstStored().max_timestamp, 1000);
+  EXPECT_EQ(cluster_.Replica(1)->log()->FindTime(900, 1)->offset, 0);
+}
+
+TEST_F(ProduceTest, RefusedRecordsAreNamed) {
+  Configure({{"cleanup.policy", "compact"}});
+  const Entry entry = Ask(BatchBuilder().Add({}, "v", 1).Add("k", "v", 1).Add({}, "v", 1).Build());
+  EXPECT_EQ(Error(entry), ErrorCode::kInvalidRecord);
+  ASSERT_EQ(entry.record_errors.size(), 2u);
+  EXPECT_EQ(entry.record_errors[1].batch_index, 2);
+  EXPECT_THAT(entry.record_errors[1].batch_index_error_message.value_or(""), ::testing::EndsWith("partition t-0"));
+  EXPECT_TRUE(cluster_.Log(1).empty());
+}
+
+TEST_F(ProduceTest, BatchesAreStoredInTheCodecOfTheTopic) {
+  Configure({{"compression.type", "zstd"}});
+  EXPECT_EQ(Ask(Batch(Sequence(0), 2), "t", -1).base_offset, 0);
+  EXPECT_EQ(Ask(Batch(Sequence(0), 2), "t", -1).base_offset, 0) << "still recognized as a duplicate";
+  EXPECT_EQ(FirstStored().codec(), Codec::kZstd);
+  EXPECT_EQ(cluster_.Log(1), (std::map<int64_t, std::string>{{0, "0"}, {1, "1"}}));
+}
+
+TEST_F(ProduceTest, B9PlainBatchWaitsBehindCompressedOnesOfItsPartitionOnly) {
+  cluster_.CreateTopic("other", {1});
+  cluster_.Run(absl::Milliseconds(20));
+  cluster_.at(1).validation.Hold();
+  std::vector<Pending> sent;
+  for (int32_t i = 0; i < 5; ++i)
+    sent.push_back(Send(i % 2 == 0 ? Compressed("c", Sequence(i)) : Batch(Sequence(i)), "t", i == 1 ? 0 : -1));
+  EXPECT_EQ(Ask(Batch(), "other").base_offset, 0);
+  EXPECT_TRUE(cluster_.Log(1).empty());
+  cluster_.at(1).validation.Release();
+  for (size_t i = 0; i < sent.size(); ++i) EXPECT_EQ(Await(sent[i]).base_offset, static_cast<int64_t>(i));
+  EXPECT_TRUE(Send(Batch())->has_value()) << "with nothing queued a plain batch is appended at once";
+}
+
+TEST_F(ProduceTest, B9BatchOfManyRecordsIsValidatedOffTheLoop) {
+  const Pending sent = Send(Batch({}, 20'001));
+  EXPECT_FALSE(sent->has_value());
+  EXPECT_EQ(Await(sent).base_offset, 0);
+}
+
+TEST_F(ProduceTest, B9LeadershipAndTopicIdAreCheckedAgainAfterValidation) {
+  for (const auto& [leader, error] :
+       {std::pair(1, ErrorCode::kUnknownTopicOrPartition), std::pair(2, ErrorCode::kNotLeaderOrFollower)}) {
+    cluster_.at(1).validation.Hold();
+    const Pending sent = Send(Compressed("v"), "t", -1);
+    Recreate(leader);
+    cluster_.at(1).validation.Release();
+    EXPECT_EQ(Error(Await(sent)), error);
+    EXPECT_TRUE(cluster_.Log(leader).empty());
+  }
+}
+
+TEST_F(ProduceTest, B9FullQueueRefusesAtOnceAndRecovers) {
+  cluster_.queue_limits = {.backlog_bytes = 1000, .max_bytes = 2000};
+  cluster_.Crash(1);
+  cluster_.Start(1);
+  cluster_.Run(absl::Milliseconds(100));
+  Send(Compressed("a"));
+  EXPECT_TRUE(cluster_.at(1).produce->backlogged());
+  const Pending second = Send(Compressed("b"));
+  const Pending third = Send(Compressed("c"));
+  ASSERT_TRUE(third->has_value());
+  EXPECT_EQ(Error(Await(third)), ErrorCode::kRequestTimedOut);
+  EXPECT_EQ(Await(second).base_offset, 1);
+  EXPECT_FALSE(cluster_.at(1).produce->backlogged());
+  EXPECT_EQ(Ask(Compressed("c")).base_offset, 2);
 }
 
 }  // namespace

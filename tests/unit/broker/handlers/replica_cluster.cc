@@ -5,6 +5,7 @@
 
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/log/compression.h"
 #include "broker/model/record_batch.h"
 
 namespace synod::broker::handlers {
@@ -106,8 +107,10 @@ ReplicaCluster::Process::Process(ReplicaCluster* cluster, BrokerId id)
                         .files = &cluster->disks_[id],
                         .loop = &loop,
                         .disk_reads = &loop,
-                        .random = &random};
-  produce = std::make_unique<Produce>(parts);
+                        .random = &random,
+                        .clock = &cluster->clock,
+                        .validation = &validation};
+  produce = std::make_unique<Produce>(parts, cluster->queue_limits);
   fetch = std::make_unique<handlers::Fetch>(parts);
   offsets = std::make_unique<LogOffsets>(parts);
 }
@@ -279,7 +282,10 @@ std::map<int64_t, std::string> ReplicaCluster::Log(int32_t id, const std::string
   EXPECT_TRUE(read.ok()) << read.status();
   for (std::string_view rest = bytes; !rest.empty();) {
     const BatchHeader header = BatchHeader::Decode(rest);
-    RecordReader records(rest.substr(kBatchHeaderBytes, header.size_bytes() - kBatchHeaderBytes));
+    std::string buffer;
+    std::string_view unpacked;
+    EXPECT_TRUE(log::UnpackRecords(rest.substr(0, header.size_bytes()), &buffer, &unpacked).ok());
+    RecordReader records(unpacked);
     for (Record record; records.Next(&record);) {
       values[header.base_offset + record.offset_delta] = std::string(*record.value);
     }

@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/cluster/topic_config.h"
@@ -52,6 +53,24 @@ class SlowSyncs final : public storage::SyncRunner {
   bool held_ = false;
 };
 
+// A second thread, played by the loop. Its tasks wait while it is held.
+class HeldThread final : public Executor {
+ public:
+  explicit HeldThread(Executor* loop) : loop_(loop) {}
+  void Post(Task task) override { held_ ? waiting_.push_back(std::move(task)) : loop_->Post(std::move(task)); }
+  void PostAfter(absl::Duration delay, Task task) override { loop_->PostAfter(delay, std::move(task)); }
+  void Hold() { held_ = true; }
+  void Release() {
+    held_ = false;
+    for (Task& task : std::exchange(waiting_, {})) loop_->Post(std::move(task));
+  }
+
+ private:
+  Executor* const loop_;
+  bool held_ = false;
+  std::vector<Task> waiting_;
+};
+
 class ReplicaCluster {
  public:
   // `options`: of all brokers, but for id and directory.
@@ -71,6 +90,7 @@ class ReplicaCluster {
     Random random{7};
     ProcessLoop loop;
     SlowSyncs syncs;
+    HeldThread validation{&loop};
     cluster::ClusterImage image;
     std::unique_ptr<sim::MemoryEnsemble::Client> store;
     Registration registration;
@@ -126,6 +146,7 @@ class ReplicaCluster {
   sim::ExecutorClock clock{&loop};
   sim::MemoryEnsemble ensemble;
   BrokerOptions options;
+  ProduceQueueLimits queue_limits;  // of the brokers that start from now on
 
  private:
   struct Call;

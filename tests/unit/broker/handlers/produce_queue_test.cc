@@ -1,0 +1,77 @@
+// Order, fairness and bounds of the batches that are validated off the loop.
+#include "broker/handlers/produce_queue.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "absl/strings/str_cat.h"
+#include "broker/log/compression.h"
+#include "broker/model/record_batch.h"
+#include "tests/support/test_executor.h"
+
+namespace synod::broker::handlers {
+namespace {
+
+class ProduceQueueTest : public ::testing::Test {
+ protected:
+  // The first letter of `name` is the client.
+  void Add(const std::string& name, int32_t partition, size_t value_bytes) {
+    BatchBuilder builder({.attributes = static_cast<int16_t>(Codec::kZstd)});
+    builder.Add("k", std::string(value_bytes, 'v'), 1000);
+    queue_->Add(name.substr(0, 1), {"t", partition},
+                EncodeBatch(builder.header(), log::Compress(Codec::kZstd, builder.records())), settings_, 1000,
+                [this, name](std::string_view, const log::ValidatedBatch& result) {
+                  EXPECT_EQ(result.error, ErrorCode::kNone);
+                  done_.push_back(name);
+                });
+  }
+  // The thread runs as far ahead as it can.
+  void Turn() {
+    while (thread_.RunOne()) {
+    }
+    while (loop_.RunOne()) {
+    }
+  }
+
+  sim::TestExecutor loop_;
+  sim::TestExecutor thread_;
+  TopicSettings settings_;
+  std::unique_ptr<ProduceQueue> queue_ =
+      std::make_unique<ProduceQueue>(&loop_, &thread_, ProduceQueueLimits{.backlog_bytes = 150'000});
+  std::vector<std::string> done_;
+};
+
+TEST_F(ProduceQueueTest, B9ExpensiveBatchesOfOneClientDoNotHoldUpAnother) {
+  for (int i = 0; i < 4; ++i) Add(absl::StrCat("a", i), i, 100'000);
+  for (int i = 0; i < 3; ++i) Add(absl::StrCat("b", i), 9, 10);
+  Turn();
+  EXPECT_THAT(done_, ::testing::ElementsAre("a0", "a1", "b0", "b1", "b2", "a2", "a3"));
+}
+
+TEST_F(ProduceQueueTest, B9ResultsOfOnePartitionKeepTheirOrderAcrossClients) {
+  for (int i = 0; i < 4; ++i) Add(absl::StrCat("a", i), 0, 100'000);
+  Add("b0", 0, 10);
+  EXPECT_TRUE(queue_->Holds({"t", 0}));
+  Turn();
+  EXPECT_THAT(done_, ::testing::ElementsAre("a0", "a1", "a2", "a3", "b0"));
+  EXPECT_FALSE(queue_->Holds({"t", 0}));
+}
+
+TEST_F(ProduceQueueTest, ThreadWaitsForTheLoopWhenRecompressionInflatesBatches) {
+  settings_.compression = Codec::kNone;
+  for (int i = 0; i < 6; ++i) Add(absl::StrCat(i % 2 == 0 ? "a" : "b", i), 0, 100'000);
+  Turn();
+  EXPECT_EQ(done_.size(), 2u);
+  while (!thread_.Idle()) Turn();
+  EXPECT_THAT(done_, ::testing::ElementsAre("a0", "b1", "a2", "b3", "a4", "b5"));
+}
+
+TEST_F(ProduceQueueTest, ResultsAfterTheDestructorAreDropped) {
+  Add("a0", 0, 10);
+  queue_.reset();
+  Turn();
+  EXPECT_TRUE(done_.empty());
+}
+
+}  // namespace
+}  // namespace synod::broker::handlers
