@@ -74,6 +74,7 @@ bool Connection::MayBegin(std::string_view frame) const {
   if (unsent_bytes_ >= limits_->unsent_bytes_max) return false;
   if (pending_.empty()) return true;
   const int16_t api = protocol::ApiKeyOf(frame);
+  if (api == static_cast<int16_t>(protocol::ApiKey::kProduce) && dispatch_->produce_backlogged()) return false;
   return api == last_api_ && MayFollowItsLike(api) && unanswered_bytes_ < limits_->unanswered_bytes_max;
 }
 

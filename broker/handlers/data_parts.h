@@ -6,6 +6,7 @@
 #include "broker/cluster/topic_config.h"
 #include "broker/model/options.h"
 #include "broker/replication/replicas.h"
+#include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
 #include "coordinator/storage/files/file.h"
@@ -23,6 +24,8 @@ struct DataParts {
   Executor* loop = nullptr;
   Executor* disk_reads = nullptr;  // a thread that may wait for the disk
   Random* random = nullptr;
+  const Clock* clock = nullptr;
+  Executor* validation = nullptr;  // a thread that reads large and compressed batches
 };
 
 }  // namespace synod::broker::handlers

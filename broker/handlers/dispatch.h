@@ -102,6 +102,10 @@ class Dispatch {
   // Answers that wait for their clients, over all connections, grew by `bytes`; or shrank.
   void CountUnsent(ptrdiff_t bytes) { unsent_bytes_ += static_cast<size_t>(bytes); }
 
+  // While too many batches wait for validation, no connection begins a Produce before its earlier ones are answered.
+  void SetProduceBacklog(absl::AnyInvocable<bool() const> backlogged) { produce_backlogged_ = std::move(backlogged); }
+  bool produce_backlogged() const { return produce_backlogged_ != nullptr && produce_backlogged_(); }
+
   // By the API's name.
   const std::map<std::string_view, ApiFigures>& figures() const { return figures_; }
 
@@ -120,6 +124,7 @@ class Dispatch {
 
   const Clock* const clock_;
   size_t unsent_bytes_ = 0;
+  absl::AnyInvocable<bool() const> produce_backlogged_;
   std::map<std::string_view, ApiFigures> figures_;
   std::map<int16_t, Api> apis_;
   std::vector<protocol::ApiVersionsResponse::ApiKeys> announced_;  // by key

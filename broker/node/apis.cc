@@ -36,6 +36,7 @@ auto To(Object* object,
 void Apis::ServeRecords(handlers::Dispatch* dispatch) {
   using namespace protocol;
   dispatch->Serve<ProduceRequest>({3, 10}, {0, 10}, To(&produce_, &handlers::Produce::Handle));
+  dispatch->SetProduceBacklog([this] { return produce_.backlogged(); });
   dispatch->Serve<FetchRequest>({4, 16}, {4, 12}, To(&fetch_, &handlers::Fetch::Handle));
   dispatch->Serve<ListOffsetsRequest>({0, 8}, To(&log_offsets_, &handlers::LogOffsets::List));
   dispatch->Serve<OffsetForLeaderEpochRequest>({0, 4}, To(&log_offsets_, &handlers::LogOffsets::FindEpochEnds));

@@ -17,7 +17,7 @@ Node::Node(Parts parts)
       groups_(parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop, random_.Fork()),
       admin_(parts_.options, parts_.image, parts_.store, parts_.loop, random_.Fork()),
       apis_({parts_.options, parts_.image, &config_, parts_.store, &replicas_, parts_.files, parts_.loop,
-             parts_.disk_reads, &random_},
+             parts_.disk_reads, &random_, parts_.clock, parts_.validation},
             &admin_, &groups_, &dispatch_),
       waits_(parts_.loop) {}
 

@@ -43,6 +43,7 @@ class Node {
     Executor* loop = nullptr;
     Executor* worker = nullptr;      // one task at a time: removes directories, compacts
     Executor* disk_reads = nullptr;  // the same: waits for the disk when old records are read
+    Executor* validation = nullptr;  // the same: reads large and compressed batches of producers
     storage::FileSystem* files = nullptr;
     storage::SyncRunner* sync_runner = nullptr;
     cluster::Store* store = nullptr;

@@ -66,6 +66,7 @@ struct Server::Impl {
     // What runs there may use any part.
     worker.Stop();
     disk_reads.Stop();
+    validation.Stop();
   }
 
   // ---- starting ----
@@ -111,6 +112,7 @@ struct Server::Impl {
   storage::SyncPool syncs{&loop};
   process::WorkerThread worker;
   process::WorkerThread disk_reads;
+  process::WorkerThread validation;
   std::unique_ptr<LogDirectory> directory;
   cluster::ClusterImage image;
   std::unique_ptr<coordination::Ensemble> ensemble;
@@ -226,6 +228,7 @@ void Server::Impl::BuildNode() {
   parts.loop = &loop;
   parts.worker = &worker;
   parts.disk_reads = &disk_reads;
+  parts.validation = &validation;
   parts.files = &files;
   parts.sync_runner = &syncs;
   parts.store = ensemble.get();

@@ -123,6 +123,16 @@ class ConnectionTest : public ::testing::Test, public ConnectionHost {
       std::make_unique<Connection>(&limits_, &dispatch_, handlers::Client{"10.0.0.1", "PLAINTEXT"}, this);
 };
 
+TEST_F(ConnectionTest, B9ProducesBeginOneAtATimeWhileValidationIsBacklogged) {
+  dispatch_.SetProduceBacklog([] { return true; });
+  Receive(Request("p1") + Request("p2"));
+  EXPECT_THAT(begun_, ElementsAre("p1"));
+  EXPECT_FALSE(connection_->wants_input());
+  Answer("p1");
+  EXPECT_THAT(Sent(), ElementsAre("p1"));
+  EXPECT_THAT(begun_, ElementsAre("p1", "p2"));
+}
+
 TEST_F(ConnectionTest, ProducesBeginAtOnceAndAnswersKeepTheOrder) {
   Receive(Request("p1") + Request("p2") + Request("p3"));
   EXPECT_THAT(begun_, ElementsAre("p1", "p2", "p3"));
