@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <limits>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -9,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "broker/model/record_batch.h"
 
 namespace synod::broker::cluster {
 namespace {
@@ -32,12 +34,22 @@ std::string NumberRule(const TopicSetting& setting) {
   if (setting.type == ConfigType::kDouble || (setting.type == ConfigType::kInt && setting.max < 2147483647)) {
     return absl::StrCat(rule, " from ", setting.min, " to ", setting.max);
   }
+  if (setting.min == std::numeric_limits<double>::lowest()) return rule;
   return absl::StrCat(rule, " of at least ", setting.min);
 }
 
 // What `value` must be; nullopt: it is.
 std::optional<std::string> BrokenRule(const TopicSetting& setting, absl::string_view value) {
   const absl::string_view text = absl::StripAsciiWhitespace(value);
+  if (!setting.choices.empty()) {
+    const bool is_list = setting.type == ConfigType::kList;
+    const std::vector<std::string> items = is_list ? Items(value) : std::vector<std::string>{std::string(text)};
+    const bool known = std::all_of(items.begin(), items.end(), [&](const std::string& item) {
+      return std::find(setting.choices.begin(), setting.choices.end(), item) != setting.choices.end();
+    });
+    if (known) return std::nullopt;
+    return absl::StrCat(is_list ? "a list of " : "one of ", absl::StrJoin(setting.choices, ", "));
+  }
   switch (setting.type) {
     case ConfigType::kBoolean:
       if (absl::EqualsIgnoreCase(text, "true") || absl::EqualsIgnoreCase(text, "false")) return std::nullopt;
@@ -57,17 +69,17 @@ std::optional<std::string> BrokenRule(const TopicSetting& setting, absl::string_
       return NumberRule(setting);
     }
     case ConfigType::kString:
-    case ConfigType::kList: {
-      if (setting.choices.empty()) return std::nullopt;
-      const std::vector<std::string> items =
-          setting.type == ConfigType::kList ? Items(value) : std::vector<std::string>{std::string(text)};
-      const bool known = std::all_of(items.begin(), items.end(), [&](const std::string& item) {
-        return std::find(setting.choices.begin(), setting.choices.end(), item) != setting.choices.end();
-      });
-      if (known && !items.empty()) return std::nullopt;
-      return absl::StrCat(setting.type == ConfigType::kList ? "one or more of " : "one of ",
-                          absl::StrJoin(setting.choices, ", "));
-    }
+    case ConfigType::kList:
+      break;
+  }
+  return std::nullopt;
+}
+
+// None for "producer".
+std::optional<Codec> CodecOfTopic(absl::string_view type) {
+  if (type == "uncompressed") return Codec::kNone;
+  for (const Codec codec : {Codec::kGzip, Codec::kSnappy, Codec::kLz4, Codec::kZstd}) {
+    if (CodecName(codec) == std::string_view(type.data(), type.size())) return codec;
   }
   return std::nullopt;
 }
@@ -92,6 +104,8 @@ struct Draft {
       const std::vector<std::string> items = Items(value);
       settings.delete_old = std::count(items.begin(), items.end(), "delete") != 0;
       settings.compact = std::count(items.begin(), items.end(), "compact") != 0;
+    } else if (setting.name == "compression.type") {
+      settings.compression = CodecOfTopic(text);
     } else if (setting.name == "message.timestamp.type") {
       settings.log_append_time = text == "LogAppendTime";
     } else if (setting.name == "segment.index.bytes") {
@@ -124,7 +138,7 @@ std::optional<std::string> Contradiction(const TopicSettings& settings) {
 std::optional<std::string> ProblemOfValue(const TopicSetting& setting, absl::string_view name,
                                           absl::string_view value) {
   if (setting.effect == SettingEffect::kFixed) {
-    if (absl::StripAsciiWhitespace(value) == setting.default_value) return std::nullopt;
+    if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(value), setting.default_value)) return std::nullopt;
     return absl::StrCat(name, " can only be '", setting.default_value, "': ", setting.reason);
   }
   const std::optional<std::string> rule = BrokenRule(setting, value);
@@ -192,9 +206,9 @@ TopicDefaults ReadTopicDefaults(const ConfigText& server_properties) {
   for (const auto& [key, value] : server_properties) {
     // min.insync.replicas and unclean.leader.election.enable are options of their own.
     const TopicSetting* const setting = FindTopicSettingOfBroker(key);
-    if (setting == nullptr || (setting->broker_key == setting->name && setting->effect == SettingEffect::kActs))
-      continue;
+    if (setting == nullptr || key == "min.insync.replicas" || key == "unclean.leader.election.enable") continue;
     out.used.insert(key);
+    if (value.empty() && setting->type != ConfigType::kList) continue;  // a key without a value is not set
     if (auto problem = ProblemOfValue(*setting, key, value)) {
       out.problems.push_back(*std::move(problem));
     } else {

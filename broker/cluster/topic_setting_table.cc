@@ -16,6 +16,8 @@ constexpr absl::string_view kSynced =
     "records are synced to disk before they are acknowledged, unless the broker runs with synod.log.sync=false";
 constexpr absl::string_view kNoThrottle = "replication is not throttled here: move fewer partitions at a time";
 
+constexpr absl::string_view kNoTiers = "tiered storage is not offered";
+
 struct Range {
   double min = 0;
   double max = kAny;
@@ -49,7 +51,7 @@ std::vector<TopicSetting> Cleanup() {
   return {
       Choice("cleanup.policy", kList, "delete", "log.cleanup.policy", {"delete", "compact"},
              "delete: old segments go by retention.ms and retention.bytes. compact: each key's last record stays. Or "
-             "both."),
+             "both. Empty: everything is kept."),
       Number("delete.retention.ms", kLong, "86400000", "log.cleaner.delete.retention.ms",
              &TopicSettings::delete_retention_ms, {0, kAny},
              "How long a compacted topic keeps the mark of a deleted key (a record without a value)."),
@@ -62,7 +64,7 @@ std::vector<TopicSetting> Cleanup() {
       Number("min.compaction.lag.ms", kLong, "0", "log.cleaner.min.compaction.lag.ms",
              &TopicSettings::min_compaction_lag_ms, {0, kAny},
              "A record is not compacted before this time has passed."),
-      Number("retention.bytes", kLong, "-1", "log.retention.bytes", &TopicSettings::retention_bytes, {-1, kAny},
+      Number("retention.bytes", kLong, "-1", "log.retention.bytes", &TopicSettings::retention_bytes, {-kAny, kAny},
              "Size of a partition beyond which its oldest segments go; -1: no limit."),
       Number("retention.ms", kLong, "604800000", "log.retention.ms", &TopicSettings::retention_ms, {-1, kAny},
              "Age of a segment's newest record beyond which the segment goes; -1: no limit."),
@@ -81,9 +83,9 @@ std::vector<TopicSetting> Segments() {
              "A segment is closed before an index of it grows beyond this size."),
       Number("segment.ms", kLong, "604800000", "log.roll.ms", &TopicSettings::segment_ms, {1, kAny},
              "A segment is closed this long after its first record."),
-      Idle(kFixed, "segment.jitter.ms", kLong, "0", "log.roll.jitter.ms", "Only 0.",
-           "segments are closed at their time, without jitter"),
-      Idle(kFixed, "preallocate", kBoolean, "false", "log.preallocate", "Only false.",
+      Number("segment.jitter.ms", kLong, "0", "log.roll.jitter.ms", &TopicSettings::segment_jitter_ms, {0, kAny},
+             "A segment is closed up to this much earlier than segment.ms, so that not all are closed at once."),
+      Idle(kNone, "preallocate", kBoolean, "false", "log.preallocate", "No effect: files grow as they are written.",
            "segment files grow as they are written"),
       Idle(kNone, "flush.messages", kLong, kMaxLong, "log.flush.interval.messages",
            "No effect: every record is synced.", kSynced),
@@ -97,9 +99,9 @@ std::vector<TopicSetting> Records() {
                                   "How long a silent idempotent producer is remembered.");
   producers.effect = kBrokerOnly;
   return {
-      Idle(kFixed, "compression.type", kString, "producer", "compression.type",
-           "Only producer: batches are kept as the producer compressed them.",
-           "brokers keep batches as the producer compressed them: set compression.type at the producer"),
+      Number("max.decompressed.message.bytes", kInt, "2147483639", "max.decompressed.message.bytes",
+             &TopicSettings::max_decompressed_message_bytes, {1, kMaxInt},
+             "Largest record of a compressed batch, after decompression."),
       Number("max.message.bytes", kInt, "1048588", "message.max.bytes", &TopicSettings::max_message_bytes, {0, kMaxInt},
              "Largest batch of records, after compression."),
       Number("message.timestamp.after.max.ms", kLong, kMaxLong, "log.message.timestamp.after.max.ms",
@@ -112,6 +114,47 @@ std::vector<TopicSetting> Records() {
              {"CreateTime", "LogAppendTime"},
              "CreateTime: the producer's. LogAppendTime: that of the leader as it appends."),
       std::move(producers),
+  };
+}
+
+std::vector<TopicSetting> Compression() {
+  TopicSetting gzip =
+      Number("compression.gzip.level", kInt, "-1", "compression.gzip.level", &TopicSettings::compression_gzip_level,
+             {-1, 9}, "Level for compression.type=gzip: 1 to 9, or -1 for the default.");
+  gzip.choices = {"-1", "1", "2", "3", "4", "5", "6", "7", "8", "9"};
+  return {
+      Choice("compression.type", kString, "producer", "compression.type",
+             {"uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"},
+             "The codec in which batches are stored; the leader recompresses others. producer: as they were sent."),
+      std::move(gzip),
+      Number("compression.lz4.level", kInt, "9", "compression.lz4.level", &TopicSettings::compression_lz4_level,
+             {1, 17}, "Level for compression.type=lz4."),
+      Number("compression.zstd.level", kInt, "3", "compression.zstd.level", &TopicSettings::compression_zstd_level,
+             {-131072, 22}, "Level for compression.type=zstd."),
+  };
+}
+
+// Settings of features that are not offered, accepted as by a Kafka broker that has them switched off.
+std::vector<TopicSetting> AbsentFeatures() {
+  constexpr absl::string_view kUntiered = "No effect: tiered storage is not offered.";
+  const auto limit = [&](absl::string_view name, absl::string_view default_value, absl::string_view broker_key,
+                         double min) {
+    TopicSetting row = Idle(kNone, name, kLong, default_value, broker_key, kUntiered, kNoTiers);
+    row.min = min;
+    return row;
+  };
+  return {
+      Idle(kFixed, "remote.storage.enable", kBoolean, "false", "", "Only false.", kNoTiers),
+      Idle(kNone, "remote.log.copy.disable", kBoolean, "false", "", kUntiered, kNoTiers),
+      Idle(kNone, "remote.log.delete.on.disable", kBoolean, "false", "", kUntiered, kNoTiers),
+      limit("local.retention.bytes", "-2", "log.local.retention.bytes", -2),
+      limit("local.retention.ms", "-2", "log.local.retention.ms", -2),
+      limit("remote.copy.lag.bytes", "-1", "log.remote.copy.lag.bytes", -1),
+      limit("remote.copy.lag.ms", "0", "log.remote.copy.lag.ms", -1),
+      Idle(kNone, "errors.deadletterqueue.group.enable", kBoolean, "false", "",
+           "No effect: share groups are not offered.", "share groups are not offered"),
+      Idle(kNone, "message.downconversion.enable", kBoolean, "false", "", "No effect: batches are never converted.",
+           "batches are never converted to an older format"),
   };
 }
 
@@ -130,7 +173,8 @@ std::vector<TopicSetting> Replication() {
 
 std::vector<TopicSetting> MakeTable() {
   std::vector<TopicSetting> table;
-  for (const std::vector<TopicSetting>& part : {Cleanup(), Segments(), Records(), Replication()}) {
+  for (const std::vector<TopicSetting>& part :
+       {Cleanup(), Segments(), Records(), Compression(), AbsentFeatures(), Replication()}) {
     table.insert(table.end(), part.begin(), part.end());
   }
   std::sort(table.begin(), table.end(), [](const TopicSetting& a, const TopicSetting& b) { return a.name < b.name; });

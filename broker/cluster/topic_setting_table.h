@@ -44,7 +44,7 @@ struct TopicSetting {
   SettingField field;
   double min = 0;  // of numbers
   double max = std::numeric_limits<double>::max();
-  std::vector<absl::string_view> choices;  // of strings and lists; empty: any
+  std::vector<absl::string_view> choices;  // the values allowed; empty: any
   SettingEffect effect = SettingEffect::kActs;
   absl::string_view reason;  // with kNone and kFixed, for people
 };

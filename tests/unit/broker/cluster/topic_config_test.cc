@@ -95,6 +95,48 @@ TEST_F(TopicConfigTest, EverySettingReachesItsNumber) {
   EXPECT_FALSE(config_.SettingsWith({{"cleanup.policy", "compact"}}).delete_old);
 }
 
+TEST_F(TopicConfigTest, CompressionIsSetForTopicsAndBrokers) {
+  options_.topic_defaults = ReadTopicDefaults({{"compression.type", "lz4"}, {"compression.lz4.level", "12"}}).values;
+  EXPECT_EQ(config_.Settings("t").compression, Codec::kLz4);
+  EXPECT_EQ(config_.Settings("t").compression_lz4_level, 12);
+  Put(BrokerConfigPath("<default>"), {{"compression.type", "uncompressed"}, {"compression.zstd.level", "-5"}});
+  EXPECT_EQ(config_.Settings("t").compression, Codec::kNone);
+  EXPECT_EQ(config_.Settings("t").compression_zstd_level, -5);
+  EXPECT_EQ(config_.SettingsWith({{"compression.type", "producer"}}).compression, std::nullopt);
+  EXPECT_EQ(config_.SettingsWith({{"compression.gzip.level", "9"}}).compression_gzip_level, 9);
+}
+
+TEST_F(TopicConfigTest, SettingsOfKafka4AreAccepted) {
+  const ConfigText config = {{"cleanup.policy", ""},
+                             {"errors.deadletterqueue.group.enable", "true"},
+                             {"local.retention.bytes", "-1"},
+                             {"local.retention.ms", "1000"},
+                             {"max.decompressed.message.bytes", "5000"},
+                             {"preallocate", "true"},
+                             {"remote.copy.lag.bytes", "10"},
+                             {"remote.copy.lag.ms", "-1"},
+                             {"remote.log.copy.disable", "true"},
+                             {"remote.log.delete.on.disable", "true"},
+                             {"remote.storage.enable", "False"},
+                             {"retention.bytes", "-2"},
+                             {"segment.jitter.ms", "60"}};
+  EXPECT_EQ(ProblemOfTopicConfig(config), std::nullopt);
+  const TopicSettings settings = config_.SettingsWith(config);
+  EXPECT_FALSE(settings.delete_old || settings.compact);
+  EXPECT_EQ(settings.max_decompressed_message_bytes, 5000);
+  EXPECT_EQ(settings.segment_jitter_ms, 60);
+}
+
+TEST_F(TopicConfigTest, JitterSpreadsTheAgeAtWhichSegmentsAreClosed) {
+  const TopicSettings settings = config_.SettingsWith({{"segment.ms", "1000"}, {"segment.jitter.ms", "100"}});
+  std::set<int64_t> ages;
+  for (int i = 0; i < 50; ++i) ages.insert(settings.SegmentAgeMax("t-" + std::to_string(i), 0));
+  EXPECT_GT(ages.size(), 20u);
+  EXPECT_GT(*ages.begin(), 900);
+  EXPECT_LE(*ages.rbegin(), 1000);
+  EXPECT_EQ(config_.SettingsWith({{"segment.ms", "1000"}}).SegmentAgeMax("t-0", 0), 1000);
+}
+
 TEST_F(TopicConfigTest, AFullIndexClosesTheSegment) {
   // 10 entries of 12 bytes, each for 4096 bytes of log.
   EXPECT_EQ(config_.SettingsWith({{"segment.index.bytes", "120"}}).segment_bytes, 10 * 4096);
@@ -118,18 +160,18 @@ TEST_F(TopicConfigTest, ProblemsAreSaidInWords) {
   EXPECT_EQ(problem("retention.ms", "a week"), "retention.ms must be a whole number of at least -1, not 'a week'");
   EXPECT_EQ(problem("min.cleanable.dirty.ratio", "2"),
             "min.cleanable.dirty.ratio must be a number from 0 to 1, not '2'");
-  EXPECT_EQ(problem("cleanup.policy", "archive"),
-            "cleanup.policy must be one or more of delete, compact, not 'archive'");
+  EXPECT_EQ(problem("cleanup.policy", "archive"), "cleanup.policy must be a list of delete, compact, not 'archive'");
   EXPECT_THAT(problem("retention.ms", "-2"), HasSubstr("at least -1"));
   EXPECT_THAT(problem("segment.bytes", "3000000000"), HasSubstr("whole number"));
   EXPECT_THAT(problem("min.insync.replicas", "0"), HasSubstr("at least 1"));
   EXPECT_THAT(problem("unclean.leader.election.enable", "yes"), HasSubstr("true or false"));
-  EXPECT_THAT(problem("cleanup.policy", ""), HasSubstr("one or more"));
   EXPECT_THAT(problem("no.such", "1"), HasSubstr("no topic setting 'no.such'"));
   EXPECT_THAT(problem("producer.id.expiration.ms", "1"), HasSubstr("of brokers"));
-  EXPECT_THAT(problem("compression.type", "gzip"), HasSubstr("at the producer"));
+  EXPECT_THAT(problem("compression.type", "none"), HasSubstr("one of uncompressed, zstd"));
   EXPECT_EQ(problem("compression.type", "producer"), "none");
-  EXPECT_THAT(problem("preallocate", "true"), HasSubstr("can only be 'false'"));
+  EXPECT_THAT(problem("compression.gzip.level", "0"), HasSubstr("one of -1, 1"));
+  EXPECT_THAT(problem("compression.zstd.level", "23"), HasSubstr("to 22"));
+  EXPECT_THAT(problem("remote.storage.enable", "true"), HasSubstr("tiered storage is not offered"));
   EXPECT_THAT(ProblemOfTopicConfig({{"min.compaction.lag.ms", "2"}, {"max.compaction.lag.ms", "1"}}).value_or(""),
               HasSubstr("above"));
   EXPECT_THAT(ProblemOfBrokerConfig({{"num.partitions", "2"}}).value_or(""), HasSubstr("while brokers run"));
@@ -156,7 +198,7 @@ TEST(ReadTopicDefaults, TheFinestUnitCounts) {
 
 TEST(ReadTopicDefaults, ProblemsNameTheKeyOfTheFile) {
   const TopicDefaults defaults =
-      ReadTopicDefaults({{"log.retention.hours", "x"}, {"log.segment.bytes", "1"}, {"compression.type", "gzip"}});
+      ReadTopicDefaults({{"log.retention.hours", "x"}, {"log.segment.bytes", "1"}, {"compression.type", "zip"}});
   EXPECT_TRUE(defaults.values.empty());
   EXPECT_THAT(defaults.problems,
               ::testing::UnorderedElementsAre(HasSubstr("log.retention.hours"), HasSubstr("log.segment.bytes"),

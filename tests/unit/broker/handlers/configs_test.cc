@@ -97,8 +97,8 @@ TEST_F(ConfigsTest, ListsAreEditedByTheirItems) {
   ASSERT_EQ(ChangeIt(kTopic, "t", {{"cleanup.policy", kSubtract, "delete"}}), 0);
   EXPECT_TRUE(Settings("t").compact);
   EXPECT_FALSE(Settings("t").delete_old);
-  EXPECT_EQ(ChangeIt(kTopic, "t", {{"cleanup.policy", kSubtract, "compact"}}), Code(ErrorCode::kInvalidConfig))
-      << "nothing left";
+  EXPECT_EQ(ChangeIt(kTopic, "t", {{"cleanup.policy", kSubtract, "compact"}}), 0);
+  EXPECT_FALSE(Settings("t").compact || Settings("t").delete_old) << "an empty list keeps everything";
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"retention.ms", kAppend, "1"}}), Code(ErrorCode::kInvalidConfig));
 }
 
@@ -110,7 +110,7 @@ TEST_F(ConfigsTest, ErrorsOfChanges) {
   EXPECT_EQ(ChangeIt(kBroker, "9", {}), Code(ErrorCode::kInvalidRequest));
   EXPECT_EQ(ChangeIt(kBroker, "one", {}), Code(ErrorCode::kInvalidRequest));
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"no.such", kSet, "1"}}), Code(ErrorCode::kInvalidConfig));
-  EXPECT_EQ(ChangeIt(kTopic, "t", {{"compression.type", kSet, "zstd"}}), Code(ErrorCode::kInvalidConfig));
+  EXPECT_EQ(ChangeIt(kTopic, "t", {{"compression.type", kSet, "brotli"}}), Code(ErrorCode::kInvalidConfig));
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"retention.ms", kSet, std::nullopt}}), Code(ErrorCode::kInvalidRequest));
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"retention.ms", 7, "1"}}), Code(ErrorCode::kInvalidRequest)) << "no such operation";
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"retention.ms", kSet, "1"}, {"retention.ms", kDelete, "1"}}),
@@ -165,7 +165,7 @@ TEST_F(ConfigsTest, ChangesOfTwoBrokersAtOnceAreBothKept) {
 // From a cluster of Kafka's, whose brokers took it.
 TEST_F(ConfigsTest, WhatOthersWroteDoesNotStandInTheWay) {
   MustCreate("t");
-  Put(cluster::TopicConfigPath("t"), cluster::EncodeConfig({{"compression.type", "gzip"}, {"retention.ms", "x"}}));
+  Put(cluster::TopicConfigPath("t"), cluster::EncodeConfig({{"remote.storage.enable", "true"}, {"retention.ms", "x"}}));
   Settle();
   EXPECT_EQ(Settings("t").retention_ms, 604800000) << "no number, so it counts for nothing";
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"segment.ms", kSet, "5"}}), 0);
