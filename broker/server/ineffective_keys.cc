@@ -53,7 +53,6 @@ constexpr std::string_view kPeers = "brokers keep a connection to each other, an
 constexpr std::string_view kSynced = "records are synced before they are acknowledged, unless synod.log.sync=false";
 constexpr std::string_view kFormat = "records are kept in version 2 of the format; older ones are refused";
 constexpr std::string_view kPasswords = "no passwords are stored in the cluster";
-constexpr std::string_view kCodec = "batches stay compressed as the producer made them";
 constexpr std::string_view kRemoved = "Kafka 3 has it no more: listeners and advertised.listeners name hosts and ports";
 
 constexpr Row kTable[] = {
@@ -120,14 +119,10 @@ constexpr Row kTable[] = {
     {"log.cleaner.*", "", kCompaction},
     {"log.message.format.version", "", kFormat},
     {"log.message.downconversion.enable", "false", kFormat},
-    {"log.local.retention.*", "-2", kTieredRest},
     {"remote.log.storage.system.enable", "false", kTiered, kRefused},
     {"remote.*", "", kTieredRest},
     {"rlmm.config.*", "", kTieredRest},
     {"rsm.config.*", "", kTieredRest},
-    {"compression.gzip.level", "", kCodec},
-    {"compression.lz4.level", "", kCodec},
-    {"compression.zstd.level", "", kCodec},
 
     // requests
     {"num.network.threads", "", kOneLoop},

@@ -225,8 +225,8 @@ TEST(BrokerConfig, DefaultsOfTopicsAreCheckedToo) {
   // Kafka's files have them, and nothing is lost without.
   absl::StatusOr<BrokerConfig> config = Parse("compression.type=lz4\nlog.flush.interval.messages=1\n");
   ASSERT_TRUE(config.ok()) << config.status();
-  EXPECT_THAT(config->options.topic_defaults, IsEmpty());
-  EXPECT_EQ(config->warnings.size(), 2u);
+  EXPECT_THAT(config->options.topic_defaults, ::testing::ElementsAre(::testing::Pair("compression.type", "lz4")));
+  EXPECT_EQ(config->warnings.size(), 1u);
 }
 
 // ---- identity, data, ensemble ----
