@@ -8,7 +8,9 @@
 #include "absl/strings/str_split.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/log/compression.h"
 #include "broker/model/record_batch.h"
+#include "coordinator/base/check.h"
 
 namespace synod::sim {
 
@@ -23,8 +25,10 @@ RecordLog LogOf(std::string_view bytes) {
   RecordLog log;
   while (bytes.size() >= broker::kBatchHeaderBytes) {
     const broker::BatchHeader header = broker::BatchHeader::Decode(bytes);
-    broker::RecordReader records(
-        bytes.substr(broker::kBatchHeaderBytes, header.size_bytes() - broker::kBatchHeaderBytes));
+    std::string buffer;
+    std::string_view unpacked;
+    SYNOD_CHECK(broker::log::UnpackRecords(bytes.substr(0, header.size_bytes()), &buffer, &unpacked).ok());
+    broker::RecordReader records(unpacked);
     for (broker::Record record; records.Next(&record);) log[header.base_offset + record.offset_delta] = *record.value;
     bytes.remove_prefix(header.size_bytes());
   }

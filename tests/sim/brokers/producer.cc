@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/compression.h"
 #include "broker/model/record_batch.h"
 
 namespace synod::sim {
@@ -49,7 +50,11 @@ void SimProducer::MakeBatch() {
   broker::BatchBuilder builder;
   for (int i = 0; i < batch.count; ++i)
     builder.Add("key", truth_->NextValue(stream_, client_.random().Below(400)), 1'700'000'000'000);
-  batch.records = builder.Build();
+  // Compressed batches are validated on another thread, and plain ones must not overtake them (B9).
+  broker::BatchHeader header = builder.header();
+  if (batch.index % 3 == 1) header.attributes = static_cast<int16_t>(broker::Codec::kSnappy);
+  if (batch.index % 2 == 1) header.max_timestamp = -1;
+  batch.records = broker::EncodeBatch(header, broker::log::Compress(header.codec(), builder.records()));
   batch.sequence = next_sequence_;
   next_sequence_ = broker::AdvanceSequence(next_sequence_, batch.count);
   batches_.push_back(std::move(batch));

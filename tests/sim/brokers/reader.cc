@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/compression.h"
 #include "broker/model/record_batch.h"
+#include "coordinator/base/check.h"
 
 namespace synod::sim {
 
@@ -69,14 +71,18 @@ void PartitionReader::Take(std::string_view bytes) {
     if (!broker::ChecksumMatches(bytes.substr(0, header.size_bytes())))
       return truth_->Violated(
           absl::StrCat(partition_.ToString(), " gave a consumer a damaged batch at ", header.base_offset));
-    broker::RecordReader records(
-        bytes.substr(broker::kBatchHeaderBytes, header.size_bytes() - broker::kBatchHeaderBytes));
+    std::string buffer;
+    std::string_view unpacked;
+    SYNOD_CHECK(broker::log::UnpackRecords(bytes.substr(0, header.size_bytes()), &buffer, &unpacked).ok());
+    broker::RecordReader records(unpacked);
     for (broker::Record record; records.Next(&record);) {
       const int64_t offset = header.base_offset + record.offset_delta;
       if (offset < offset_) continue;
       if (offset > offset_)
         return truth_->Violated(
             absl::StrCat("a consumer of ", partition_.ToString(), " was led from ", offset_, " to ", offset));
+      if (record.timestamp(header) > header.max_timestamp)
+        return truth_->Violated(absl::StrCat(partition_.ToString(), " has a wrong max_timestamp at ", offset));
       truth_->OnRead(partition_, offset, *record.value);
       ++offset_;
     }

@@ -103,6 +103,7 @@ void SimBroker::Build() {
   process.loop = std::make_unique<SimExecutor>(world_, &pace_);
   process.worker = std::make_unique<SimWorker>(world_, &pace_, random_.Fork());
   process.disk_reads = std::make_unique<SimExecutor>(world_, &pace_);
+  process.validation = std::make_unique<SimExecutor>(world_, &pace_);
   process.clock = std::make_unique<SimClock>(world_, absl::Seconds(100 * id_));
   process.syncs = std::make_unique<Syncs>(process.loop.get(), random_.Fork(), &slow_);
   process.session = below_->Connect(process.loop.get());
@@ -114,6 +115,7 @@ void SimBroker::Build() {
   parts.loop = process.loop.get();
   parts.worker = process.worker.get();
   parts.disk_reads = process.disk_reads.get();
+  parts.validation = process.validation.get();
   parts.files = disk_.get();
   parts.sync_runner = process.syncs.get();
   parts.store = process.session->store();

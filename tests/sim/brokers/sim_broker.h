@@ -82,6 +82,7 @@ class SimBroker {
     std::unique_ptr<SimExecutor> loop;
     std::unique_ptr<SimWorker> worker;
     std::unique_ptr<SimExecutor> disk_reads;
+    std::unique_ptr<SimExecutor> validation;
     std::unique_ptr<SimClock> clock;
     std::unique_ptr<storage::SyncRunner> syncs;
     std::unique_ptr<EnsembleSession> session;
