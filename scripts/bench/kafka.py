@@ -111,7 +111,19 @@ class Bench:
         if "commits" in rows:
             result = self.load("commits", "--seconds", o.seconds)
             self.row("OffsetCommit of one partition each", f"{result['per_second']:,.0f}/s", "20,000/s", result["per_second"] >= 20_000)
+        if "produce" in rows:
+            for codec in filter(None, o.codecs.split(",")):
+                self.compressed(codec)
         self.cluster.stop()
+
+    def compressed(self, codec):
+        """Megabytes are counted before compression."""
+        self.cluster.start_fresh()
+        machine.settle()
+        self.load("topic", "--partitions", self.options.partitions)
+        runs = [self.load("produce", "--codec", codec, "--seconds", self.options.seconds) for _ in range(self.options.rounds)]
+        self.row(f"produce, compressed with {codec}", f"{machine.median([run['megabytes_per_second'] for run in runs]):,.0f} MB/s")
+        self.row("  processor time of brokers and coordinators", f"{machine.median([run['server_ms_per_megabyte'] for run in runs]):.1f} ms/MB")
 
     def latency(self, rate):
         """Each round on a fresh cluster and a machine that is done with the gigabytes of the round before."""
@@ -202,6 +214,7 @@ def parse(arguments):
     parser.add_argument("--quick", action="store_true", help="short, for a look; figures are rougher")
     parser.add_argument("--rows", default=",".join(ROWS), help="which, separated by commas (%(default)s)")
     parser.add_argument("--rounds", type=int, help="of produce and latency; the median counts (3; --quick: 1)")
+    parser.add_argument("--codecs", default="lz4,zstd", help="that produce measures beside plain batches (%(default)s)")
     parser.add_argument("--trials", type=int, help="kills of the leader (10; --quick: 2)")
     parser.add_argument("--seconds", type=float, help="measured of each load (10; --quick: 4)")
     parser.add_argument("--partitions", type=int, default=6, help="of the topic that is loaded (%(default)s)")

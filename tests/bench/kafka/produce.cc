@@ -1,6 +1,8 @@
 // Throughput of a producer.
 #include <algorithm>
 #include <atomic>
+#include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "tests/bench/kafka/client.h"
@@ -32,6 +34,22 @@ int64_t Nanoseconds(double seconds) {
   return static_cast<int64_t>(seconds * static_cast<double>(kNanosecondsPerSecond));
 }
 
+// Messages are cut from this much text, so that none repeats within a batch.
+constexpr size_t kTextBytes = 8 << 20;
+
+// Words of a small vocabulary in random order: codecs shrink it to a half or a third, as they do logs and JSON.
+std::string CompressibleText(size_t bytes) {
+  uint64_t state = 1;
+  const auto next = [&state] { return (state = state * 6364136223846793005u + 1442695040888963407u) >> 33; };
+  std::vector<std::string> words(512);
+  for (std::string& word : words) {
+    for (uint64_t n = 3 + next() % 10; n > 0; --n) word.push_back(static_cast<char>('a' + next() % 26));
+  }
+  std::string text;
+  while (text.size() < bytes) absl::StrAppend(&text, words[next() % words.size()], " ");
+  return text;
+}
+
 }  // namespace
 
 void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
@@ -44,9 +62,7 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
                                     {"queue.buffering.max.messages", "100000"}},
                                    OnDelivered, &acknowledged);
   const KafkaPtr<rd_kafka_topic_t> topic(rd_kafka_topic_new(producer.get(), options.topic.c_str(), nullptr));
-  std::string payload(options.message_bytes, '\0');
-  // Neither all equal, nor costly: a codec shall have something to do.
-  for (size_t i = 0; i < payload.size(); ++i) payload[i] = static_cast<char>('a' + i * i % 23);
+  const std::string text = CompressibleText(kTextBytes + options.message_bytes);
 
   const int64_t begun = NowNanoseconds();
   acknowledged.count_from = begun + Nanoseconds(options.warm_up);
@@ -68,7 +84,8 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
          now = NowNanoseconds()) {
       rd_kafka_poll(producer.get(), 1);
     }
-    while (rd_kafka_produce(topic.get(), RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, payload.data(), payload.size(),
+    char* const payload = const_cast<char*>(text.data()) + sent * options.message_bytes % kTextBytes;
+    while (rd_kafka_produce(topic.get(), RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, payload, options.message_bytes,
                             nullptr, 0, reinterpret_cast<void*>(now)) != 0) {
       if (rd_kafka_last_error() != RD_KAFKA_RESP_ERR__QUEUE_FULL) Fail(rd_kafka_err2str(rd_kafka_last_error()));
       rd_kafka_poll(producer.get(), 10);
@@ -83,6 +100,7 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
   const double megabytes = static_cast<double>(acknowledged.messages * options.message_bytes) / 1e6;
   JsonLine()
       .Add("mode", "produce")
+      .Add("codec", options.codec)
       .Add("megabytes_per_second", megabytes / options.seconds)
       .Add("p50_ms", acknowledged.latencies.Microseconds(0.5) / 1e3)
       .Add("p99_ms", acknowledged.latencies.Microseconds(0.99) / 1e3)
