@@ -15,7 +15,7 @@
 namespace synod::broker::handlers {
 
 // Loop thread only. Small uncompressed batches are validated and appended within the call, others after the validation
-// thread has read them; the batches of one partition are appended in the order in which they came (B9). With acks=all
+// thread has read them; the batches of one partition are appended in the order in which they came (B15). With acks=all
 // the answer waits until every replica in sync has them on its disk (B6).
 class Produce {
  public:

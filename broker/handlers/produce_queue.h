@@ -1,4 +1,4 @@
-// Batches that are validated on another thread because that would take too long on the loop (B9).
+// Batches that are validated on another thread because that would take too long on the loop (B15).
 #pragma once
 
 #include <cstddef>

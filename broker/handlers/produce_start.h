@@ -1,4 +1,4 @@
-// Decides at which sequence an idempotent producer may begin in a partition that has never held a record (B10).
+// Decides at which sequence an idempotent producer may begin in a partition that has never held a record (B16).
 //
 // A first batch with a sequence above 0 has two explanations. An earlier batch of a pipelining producer failed and will
 // be sent again: accepting this one would lose it (KAFKA-15591). Or the topic was deleted and created again under the

@@ -1,4 +1,4 @@
-// What a leader checks before it appends a producer's batch (B9). Nothing that the producer wrote is trusted.
+// What a leader checks before it appends a producer's batch (B15). Nothing that the producer wrote is trusted.
 #pragma once
 
 #include <cstddef>

@@ -50,7 +50,7 @@ void SimProducer::MakeBatch() {
   broker::BatchBuilder builder;
   for (int i = 0; i < batch.count; ++i)
     builder.Add("key", truth_->NextValue(stream_, client_.random().Below(400)), 1'700'000'000'000);
-  // Compressed batches are validated on another thread, and plain ones must not overtake them (B9).
+  // Compressed batches are validated on another thread, and plain ones must not overtake them (B15).
   broker::BatchHeader header = builder.header();
   if (batch.index % 3 == 1) header.attributes = static_cast<int16_t>(broker::Codec::kSnappy);
   if (batch.index % 2 == 1) header.max_timestamp = -1;

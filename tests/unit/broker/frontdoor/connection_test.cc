@@ -123,7 +123,7 @@ class ConnectionTest : public ::testing::Test, public ConnectionHost {
       std::make_unique<Connection>(&limits_, &dispatch_, handlers::Client{"10.0.0.1", "PLAINTEXT"}, this);
 };
 
-TEST_F(ConnectionTest, B9ProducesBeginOneAtATimeWhileValidationIsBacklogged) {
+TEST_F(ConnectionTest, B15ProducesBeginOneAtATimeWhileValidationIsBacklogged) {
   dispatch_.SetProduceBacklog([] { return true; });
   Receive(Request("p1") + Request("p2"));
   EXPECT_THAT(begun_, ElementsAre("p1"));

@@ -41,14 +41,14 @@ class ProduceQueueTest : public ::testing::Test {
   std::vector<std::string> done_;
 };
 
-TEST_F(ProduceQueueTest, B9ExpensiveBatchesOfOneClientDoNotHoldUpAnother) {
+TEST_F(ProduceQueueTest, B15ExpensiveBatchesOfOneClientDoNotHoldUpAnother) {
   for (int i = 0; i < 4; ++i) Add(absl::StrCat("a", i), i, 100'000);
   for (int i = 0; i < 3; ++i) Add(absl::StrCat("b", i), 9, 10);
   Turn();
   EXPECT_THAT(done_, ::testing::ElementsAre("a0", "a1", "b0", "b1", "b2", "a2", "a3"));
 }
 
-TEST_F(ProduceQueueTest, B9ResultsOfOnePartitionKeepTheirOrderAcrossClients) {
+TEST_F(ProduceQueueTest, B15ResultsOfOnePartitionKeepTheirOrderAcrossClients) {
   for (int i = 0; i < 4; ++i) Add(absl::StrCat("a", i), 0, 100'000);
   Add("b0", 0, 10);
   EXPECT_TRUE(queue_->Holds({"t", 0}));

@@ -146,15 +146,15 @@ TEST_F(ProduceTest, RepeatedBatchOfAnIdempotentProducerIsAnsweredWithItsFirstOff
   EXPECT_EQ(cluster_.Log(1).size(), 2u);
 }
 
-// KAFKA-15591: the first of several pipelined batches fails, and the second must not be taken for the first.
-TEST_F(ProduceTest, B10LaterBatchIsNeverTakenForTheFirst) {
+// B16, KAFKA-15591: the first of several pipelined batches fails, and the second must not be taken for the first.
+TEST_F(ProduceTest, B16LaterBatchIsNeverTakenForTheFirst) {
   EXPECT_EQ(Error(Ask(Batch(Sequence(1)))), ErrorCode::kNotEnoughReplicas);
   EXPECT_EQ(Error(Ask(Batch(Sequence(2)))), ErrorCode::kNotEnoughReplicas);
   EXPECT_EQ(Error(Ask(Batch(Sequence(2)))), ErrorCode::kNotEnoughReplicas) << "a lower one is outstanding";
   for (int32_t sequence = 0; sequence < 3; ++sequence) EXPECT_EQ(Ask(Batch(Sequence(sequence))).base_offset, sequence);
 }
 
-TEST_F(ProduceTest, B10ProducerContinuesInATopicThatWasCreatedAgain) {
+TEST_F(ProduceTest, B16ProducerContinuesInATopicThatWasCreatedAgain) {
   EXPECT_EQ(Ask(Batch(Sequence(0), 5)).base_offset, 0);
   Recreate(1);
   EXPECT_EQ(Error(Ask(Batch(Sequence(6)))), ErrorCode::kNotEnoughReplicas);
@@ -166,7 +166,7 @@ TEST_F(ProduceTest, B10ProducerContinuesInATopicThatWasCreatedAgain) {
   EXPECT_EQ(Error(Ask(Batch(Sequence(9)))), ErrorCode::kOutOfOrderSequenceNumber);
 }
 
-TEST_F(ProduceTest, B9MaxTimestampIsComputedBeforeTheBatchIsStored) {
+TEST_F(ProduceTest, B15MaxTimestampIsComputedBeforeTheBatchIsStored) {
   const std::string batch = Batch();
   BatchHeader unset = BatchHeader::Decode(batch);
   unset.max_timestamp = -1;
@@ -193,7 +193,7 @@ TEST_F(ProduceTest, BatchesAreStoredInTheCodecOfTheTopic) {
   EXPECT_EQ(cluster_.Log(1), (std::map<int64_t, std::string>{{0, "0"}, {1, "1"}}));
 }
 
-TEST_F(ProduceTest, B9PlainBatchWaitsBehindCompressedOnesOfItsPartitionOnly) {
+TEST_F(ProduceTest, B15PlainBatchWaitsBehindCompressedOnesOfItsPartitionOnly) {
   cluster_.CreateTopic("other", {1});
   cluster_.Run(absl::Milliseconds(20));
   cluster_.at(1).validation.Hold();
@@ -207,13 +207,13 @@ TEST_F(ProduceTest, B9PlainBatchWaitsBehindCompressedOnesOfItsPartitionOnly) {
   EXPECT_TRUE(Send(Batch())->has_value()) << "with nothing queued a plain batch is appended at once";
 }
 
-TEST_F(ProduceTest, B9BatchOfManyRecordsIsValidatedOffTheLoop) {
+TEST_F(ProduceTest, B15BatchOfManyRecordsIsValidatedOffTheLoop) {
   const Pending sent = Send(Batch({}, 20'001));
   EXPECT_FALSE(sent->has_value());
   EXPECT_EQ(Await(sent).base_offset, 0);
 }
 
-TEST_F(ProduceTest, B9LeadershipAndTopicIdAreCheckedAgainAfterValidation) {
+TEST_F(ProduceTest, B15LeadershipAndTopicIdAreCheckedAgainAfterValidation) {
   for (const auto& [leader, error] :
        {std::pair(1, ErrorCode::kUnknownTopicOrPartition), std::pair(2, ErrorCode::kNotLeaderOrFollower)}) {
     cluster_.at(1).validation.Hold();
@@ -225,7 +225,7 @@ TEST_F(ProduceTest, B9LeadershipAndTopicIdAreCheckedAgainAfterValidation) {
   }
 }
 
-TEST_F(ProduceTest, B9FullQueueRefusesAtOnceAndRecovers) {
+TEST_F(ProduceTest, B15FullQueueRefusesAtOnceAndRecovers) {
   cluster_.queue_limits = {.backlog_bytes = 1000, .max_bytes = 2000};
   cluster_.Crash(1);
   cluster_.Start(1);

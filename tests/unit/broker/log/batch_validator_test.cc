@@ -1,4 +1,4 @@
-// B9: every record of a produced batch is read, and the batch is refused or corrected.
+// B15: every record of a produced batch is read, and the batch is refused or corrected.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <lz4frame.h>
@@ -53,7 +53,7 @@ class BatchValidatorTest : public ::testing::Test {
   BatchValidator validator_;
 };
 
-TEST_F(BatchValidatorTest, B9MalformedRecordsAreRefusedInEveryCodec) {
+TEST_F(BatchValidatorTest, B15MalformedRecordsAreRefusedInEveryCodec) {
   // Length, attributes, timestamp delta, offset delta, key, value, headers; varints are zigzag-encoded.
   const std::string good = "0c000000010100";
   const std::tuple<std::string, int32_t, std::string> cases[] = {
@@ -85,7 +85,7 @@ TEST_F(BatchValidatorTest, B9MalformedRecordsAreRefusedInEveryCodec) {
   }
 }
 
-TEST_F(BatchValidatorTest, B9MaxTimestampIsTheLargestOfTheRecords) {
+TEST_F(BatchValidatorTest, B15MaxTimestampIsTheLargestOfTheRecords) {
   const std::string records = BatchBuilder().Add("a", "v", kNow).Add("b", "v", kNow + 9).Add("c", "v", 5).records();
   for (const Codec codec : kAll) {
     for (const int64_t claimed : {int64_t{-1}, kNow, INT64_MAX})
@@ -111,7 +111,7 @@ TEST_F(BatchValidatorTest, DamagedCompressionIsRefusedAndDoesNotAffectTheNextBat
   }
 }
 
-TEST_F(BatchValidatorTest, B9Lz4FramesThatJavaCannotReadAreRefused) {
+TEST_F(BatchValidatorTest, B15Lz4FramesThatJavaCannotReadAreRefused) {
   const std::string records = OneRecord(std::string(100'000, 'v'));
   ExpectRefused(Framed(Codec::kLz4, Lz4Frame(records, {.blockMode = LZ4F_blockLinked})), "linked blocks");
   ExpectRefused(Framed(Codec::kLz4, Lz4Frame(records, {.blockMode = LZ4F_blockIndependent, .dictID = 7})),
@@ -144,7 +144,7 @@ TEST_F(BatchValidatorTest, SnappyAndZstdFramingThatJavaCannotReadIsRefused) {
   ExpectRefused(zstd("89"), "window");
 }
 
-TEST_F(BatchValidatorTest, B9DecompressionIsBounded) {
+TEST_F(BatchValidatorTest, B15DecompressionIsBounded) {
   // A zstd frame of run-length blocks, each 4 bytes for 128 KiB.
   std::string bomb = absl::HexStringToBytes("28b52ffd0058");
   for (size_t size = 0; size < kMaxUnpackedBytes; size += 128 << 10) bomb += absl::HexStringToBytes("02001000");
