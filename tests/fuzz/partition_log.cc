@@ -229,7 +229,7 @@ std::vector<Seed> PartitionLogSeeds() {
     odd.max_timestamp = i % 2 == 0 ? INT64_MAX : INT64_MIN;
     broker::BatchBuilder records(odd);
     for (const std::string& key : {std::string("a"), "b" + std::to_string(i), "c" + std::to_string(i)})
-      records.AddAt(0, i == 0 ? INT64_MIN : i, {0, 0, key, "value", {"\0", 1}});
+      records.AddAt(0, i == 0 ? INT64_MIN : i, {.key = key, .value = "value", .headers = {"\0", 1}});
     step(Step::kLead, 1, &strange);
     strange.Blob(broker::EncodeBatch(odd, records.records()));
   }
