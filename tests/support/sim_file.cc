@@ -20,6 +20,7 @@ struct SimDisk::Inode {
   std::set<uint64_t> broken;  // sectors that cannot be read
   std::set<uint64_t> cold;    // sectors that are not in memory
   bool sync_failed = false;   // so that clean sectors may show what never reached the disk
+  int64_t modified_ms = 0;
 
   std::string Sector(uint64_t sector) const {
     std::string out = data.substr(std::min<uint64_t>(sector * kSectorBytes, data.size()), kSectorBytes);
@@ -44,7 +45,7 @@ struct SimDisk::Inode {
 class SimFile : public storage::File {
  public:
   SimFile(SimDisk* disk, std::shared_ptr<SimDisk::Inode> inode, std::string path)
-      : disk_(disk), inode_(std::move(inode)), path_(std::move(path)), epoch_(disk->epoch_) {}
+      : disk_(disk), inode_(std::move(inode)), path_(std::move(path)), epoch_(disk->epoch_), handle_(disk->handles_) {}
 
   absl::Status Write(uint64_t offset, absl::Span<const std::string_view> parts) override {
     SYNOD_RETURN_IF_ERROR(Alive());
@@ -59,12 +60,14 @@ class SimFile : public storage::File {
     uint64_t end = offset + bytes.size();
     if (end > inode_->data.size()) SYNOD_RETURN_IF_ERROR(disk_->Reserve(end - inode_->data.size(), path_));
     inode_->Put(offset, bytes);
+    inode_->modified_ms = disk_->now_ms_;
     return absl::OkStatus();
   }
 
   absl::StatusOr<size_t> Read(uint64_t offset, size_t n, char* out) override {
     SYNOD_RETURN_IF_ERROR(Alive());
     SYNOD_RETURN_IF_ERROR(disk_->Hit(&disk_->read_fault_, path_));
+    if (disk_->unreadable_.contains(path_)) return absl::InternalError(absl::StrCat(path_, ": Stale file handle"));
     if (offset >= inode_->data.size()) return size_t{0};
     n = std::min<uint64_t>(n, inode_->data.size() - offset);
     for (uint64_t sector : inode_->broken) {
@@ -154,6 +157,7 @@ class SimFile : public storage::File {
   const std::shared_ptr<SimDisk::Inode> inode_;
   const std::string path_;
   const uint64_t epoch_;
+  const std::shared_ptr<bool> handle_;
 };
 
 class SimLock : public storage::FileLock {
@@ -196,11 +200,23 @@ void SimDisk::StopAfterWrites(uint64_t n) { write_fault_ = {n, Fault::kIo, true}
 void SimDisk::KillProcess() {
   locks_.clear();
   ++epoch_;
+  handles_ = std::make_shared<bool>();
   stopped_ = false;
   ClearFaults();
 }
 
-void SimDisk::ClearFaults() { read_fault_ = write_fault_ = sync_fault_ = {}; }
+void SimDisk::ClearFaults() {
+  read_fault_ = write_fault_ = sync_fault_ = {};
+  max_open_files_ = kUnlimited;
+  forbidden_.clear();
+  unreadable_.clear();
+}
+
+absl::Status SimDisk::MayOpen(const std::string& path) const {
+  if (forbidden_.contains(path)) return absl::PermissionDeniedError(absl::StrCat("open ", path, ": Permission denied"));
+  if (open_files() < max_open_files_) return absl::OkStatus();
+  return storage::OutOfDescriptorsError(absl::StrCat("open ", path, ": Too many open files"));
+}
 
 uint64_t SimDisk::used_bytes() const {
   uint64_t used = 0;
@@ -307,6 +323,7 @@ std::vector<std::string> SimDisk::Files(const std::string& prefix) const {
 
 absl::StatusOr<std::unique_ptr<storage::File>> SimDisk::Open(const std::string& path, OpenMode mode) {
   if (stopped_) return absl::FailedPreconditionError(absl::StrCat(path, ": the process is gone"));
+  SYNOD_RETURN_IF_ERROR(MayOpen(path));
   auto it = names_.find(path);
   if (mode == OpenMode::kCreate) {
     ++writes_;
@@ -360,6 +377,7 @@ absl::Status SimDisk::Remove(const std::string& path) {
 }
 
 absl::StatusOr<std::vector<std::string>> SimDisk::List(const std::string& directory) {
+  SYNOD_RETURN_IF_ERROR(MayOpen(directory));
   if (!directories_.contains(directory))
     return absl::NotFoundError(absl::StrCat("list ", directory, ": No such directory"));
   std::set<std::string> found;
@@ -395,6 +413,7 @@ absl::Status SimDisk::RemoveDirectory(const std::string& path) {
 
 absl::Status SimDisk::SyncDirectory(const std::string& path) {
   if (stopped_) return absl::FailedPreconditionError(absl::StrCat(path, ": the process is gone"));
+  SYNOD_RETURN_IF_ERROR(MayOpen(path));
   ++syncs_;
   SYNOD_RETURN_IF_ERROR(Hit(&sync_fault_, path));
   if (!directories_.contains(path))
@@ -408,6 +427,12 @@ absl::StatusOr<uint64_t> SimDisk::FreeSpace(const std::string&) {
   if (capacity_ == kUnlimited) return kUnlimited;
   uint64_t used = used_bytes();
   return used < capacity_ ? capacity_ - used : 0;
+}
+
+absl::StatusOr<int64_t> SimDisk::ModifiedMillis(const std::string& path) {
+  const auto it = names_.find(path);
+  if (it == names_.end()) return absl::NotFoundError(absl::StrCat("stat ", path, ": No such file or directory"));
+  return it->second->modified_ms;
 }
 
 absl::StatusOr<std::unique_ptr<storage::FileLock>> SimDisk::Lock(const std::string& path) {

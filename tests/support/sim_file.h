@@ -66,6 +66,16 @@ class SimDisk : public storage::FileSystem {
   // Bytes that all files together may take; growth beyond fails with ResourceExhausted. kUnlimited to begin with.
   void SetCapacity(uint64_t bytes) { capacity_ = bytes; }
   uint64_t used_bytes() const;
+  // Open, List and SyncDirectory fail with EMFILE while so many files are open. A fault like the others: ClearFaults
+  // and the end of the process lift it.
+  void SetMaxOpenFiles(uint64_t files) { max_open_files_ = files; }
+  uint64_t open_files() const { return static_cast<uint64_t>(handles_.use_count()) - 1; }
+  // Opening `path` fails with PermissionDenied until ClearFaults.
+  void Forbid(const std::string& path) { forbidden_.insert(path); }
+  // Reading `path` fails with Internal, as for ESTALE or ENOMEM, until ClearFaults.
+  void FailReadsOf(const std::string& path) { unreadable_.insert(path); }
+  // The modification time of files that are written from now on.
+  void SetWallMillis(int64_t now_ms) { now_ms_ = now_ms; }
 
   // Rot: the bit changes on the disk and in the cache. The file must exist and be that long.
   void FlipBit(const std::string& path, uint64_t byte, int bit);
@@ -95,6 +105,9 @@ class SimDisk : public storage::FileSystem {
   absl::Status RemoveDirectory(const std::string& path) override;
   absl::Status SyncDirectory(const std::string& path) override;
   absl::StatusOr<uint64_t> FreeSpace(const std::string& path) override;
+  absl::StatusOr<uint64_t> Capacity(const std::string&) override { return capacity_ == kUnlimited ? 0 : capacity_; }
+  absl::StatusOr<int64_t> ModifiedMillis(const std::string& path) override;
+  uint64_t MaxOpenFiles() override { return max_open_files_; }
   absl::StatusOr<std::unique_ptr<storage::FileLock>> Lock(const std::string& path) override;
 
  private:
@@ -117,6 +130,7 @@ class SimDisk : public storage::FileSystem {
   // Counts one call down; the error it is to fail with, if any.
   absl::Status Hit(Countdown* countdown, const std::string& path);
   absl::Status Reserve(uint64_t bytes, const std::string& path) const;
+  absl::Status MayOpen(const std::string& path) const;
   void CrashInode(Inode* inode, Random* random, CrashKind kind);
   static void Apply(const NameChange& change, Names* names);
 
@@ -131,6 +145,11 @@ class SimDisk : public storage::FileSystem {
   Countdown write_fault_;
   Countdown sync_fault_;
   uint64_t capacity_ = kUnlimited;
+  uint64_t max_open_files_ = kUnlimited;
+  std::shared_ptr<bool> handles_ = std::make_shared<bool>();  // every open file of this process holds a copy
+  std::set<std::string> forbidden_;
+  std::set<std::string> unreadable_;
+  int64_t now_ms_ = 0;
   uint64_t syncs_ = 0;
   uint64_t writes_ = 0;
   uint64_t misses_ = 0;

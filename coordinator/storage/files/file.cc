@@ -2,9 +2,23 @@
 
 #include <algorithm>
 
+#include "absl/strings/cord.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::storage {
+namespace {
+
+constexpr char kOutOfDescriptors[] = "synod/out-of-descriptors";
+
+}  // namespace
+
+absl::Status OutOfDescriptorsError(const std::string& message) {
+  absl::Status status = absl::InternalError(message);
+  status.SetPayload(kOutOfDescriptors, absl::Cord());
+  return status;
+}
+
+bool IsOutOfDescriptors(const absl::Status& status) { return status.GetPayload(kOutOfDescriptors).has_value(); }
 
 absl::Status ReadWhole(File* file, std::string* out) {
   SYNOD_ASSIGN_OR_RETURN(uint64_t size, file->Size());

@@ -3,7 +3,7 @@
 //
 // Errors, everywhere, with the path in the message: NotFound (no such file or directory), AlreadyExists,
 // ResourceExhausted (no space or quota left), DataLoss (the device reported an I/O error), PermissionDenied,
-// FailedPrecondition (a lock is held elsewhere), Internal (anything else).
+// FailedPrecondition (a lock is held elsewhere), Internal (anything else, see IsOutOfDescriptors).
 #pragma once
 
 #include <cstdint>
@@ -87,9 +87,20 @@ class FileSystem {
   virtual absl::Status SyncDirectory(const std::string& path) = 0;
   // Bytes that this process may still allocate on the file system of `path`.
   virtual absl::StatusOr<uint64_t> FreeSpace(const std::string& path) = 0;
+  // Size of the file system of `path` in bytes. 0: it reports none, and FreeSpace means nothing either.
+  virtual absl::StatusOr<uint64_t> Capacity(const std::string& path) = 0;
+  // When the file was last written, in milliseconds since the epoch.
+  virtual absl::StatusOr<int64_t> ModifiedMillis(const std::string& path) = 0;
+  // How many descriptors this process may have open, sockets included.
+  virtual uint64_t MaxOpenFiles() = 0;
   // Takes the exclusive lock file at `path`, created if missing. FailedPrecondition if another holder has it.
   virtual absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) = 0;
 };
+
+// EMFILE or ENFILE from Open, List, SyncDirectory or Lock: the call had no effect and can be repeated. The code is
+// Internal.
+absl::Status OutOfDescriptorsError(const std::string& message);
+bool IsOutOfDescriptors(const absl::Status& status);
 
 // Everything in the file. A block the device cannot read (DataLoss) comes back as zeros: whoever parses the bytes finds
 // the damage.

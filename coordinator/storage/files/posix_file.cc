@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <sys/file.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -31,6 +32,9 @@ absl::Status ErrnoStatus(int error, std::string_view what, const std::string& pa
     case ENOSPC:
     case EDQUOT:
       return absl::ResourceExhaustedError(text);
+    case EMFILE:
+    case ENFILE:
+      return OutOfDescriptorsError(text);
     case EIO:
       return absl::DataLossError(text);
     case EACCES:
@@ -85,10 +89,19 @@ class PosixFile : public File {
 
   absl::StatusOr<size_t> Read(uint64_t offset, size_t n, char* out) override {
     size_t got = 0;
+    bool stalled = false;
     while (got < n) {
       ssize_t r = Retry([&] { return pread(fd_, out + got, n - got, static_cast<off_t>(offset + got)); });
       if (r < 0) return ErrnoStatus(errno, "read", path_);
-      if (r == 0) break;
+      if (r == 0) {
+        // Callers take a short file for damage, so the size must confirm the end. The file may just have grown.
+        SYNOD_ASSIGN_OR_RETURN(const uint64_t size, Size());
+        if (offset + got >= size) break;
+        if (stalled) {
+          return absl::InternalError(absl::StrCat("read ", path_, ": no data at byte ", offset + got, " of ", size));
+        }
+      }
+      stalled = r == 0;
       got += static_cast<size_t>(r);
     }
     return got;
@@ -100,10 +113,12 @@ class PosixFile : public File {
       iovec vector = {out + got, n - got};
       ssize_t r = Retry([&] { return preadv2(fd_, &vector, 1, static_cast<off_t>(offset + got), RWF_NOWAIT); });
       if (r < 0 && errno == EAGAIN) return absl::UnavailableError(absl::StrCat(path_, " is not all in memory"));
-      // Not every file system can tell.
-      if (r < 0 && errno == EOPNOTSUPP) return Read(offset, n, out);
-      if (r < 0) return ErrnoStatus(errno, "read", path_);
-      if (r == 0) break;
+      // A plain read decides: not every file system or sandbox allows the flag, and Linux 5.9 and 5.10 may return 0
+      // before the end of the file (readv(2), BUGS).
+      if (r <= 0) {
+        SYNOD_ASSIGN_OR_RETURN(const size_t rest, Read(offset + got, n - got, out + got));
+        return got + rest;
+      }
       got += static_cast<size_t>(r);
     }
     return got;
@@ -234,6 +249,23 @@ absl::StatusOr<uint64_t> PosixFileSystem::FreeSpace(const std::string& path) {
   struct statvfs s;
   if (Retry([&] { return statvfs(path.c_str(), &s); }) != 0) return ErrnoStatus(errno, "free space of", path);
   return static_cast<uint64_t>(s.f_bavail) * s.f_frsize;
+}
+
+absl::StatusOr<uint64_t> PosixFileSystem::Capacity(const std::string& path) {
+  struct statvfs s;
+  if (Retry([&] { return statvfs(path.c_str(), &s); }) != 0) return ErrnoStatus(errno, "capacity of", path);
+  return static_cast<uint64_t>(s.f_blocks) * s.f_frsize;
+}
+
+absl::StatusOr<int64_t> PosixFileSystem::ModifiedMillis(const std::string& path) {
+  struct stat s;
+  if (stat(path.c_str(), &s) != 0) return ErrnoStatus(errno, "stat", path);
+  return int64_t{s.st_mtim.tv_sec} * 1000 + s.st_mtim.tv_nsec / 1'000'000;
+}
+
+uint64_t PosixFileSystem::MaxOpenFiles() {
+  rlimit limit{};
+  return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
 }
 
 absl::StatusOr<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& path) {

@@ -20,6 +20,9 @@ class PosixFileSystem : public FileSystem {
   absl::Status RemoveDirectory(const std::string& path) override;
   absl::Status SyncDirectory(const std::string& path) override;
   absl::StatusOr<uint64_t> FreeSpace(const std::string& path) override;
+  absl::StatusOr<uint64_t> Capacity(const std::string& path) override;
+  absl::StatusOr<int64_t> ModifiedMillis(const std::string& path) override;
+  uint64_t MaxOpenFiles() override;
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
 };
 
