@@ -13,6 +13,7 @@
 #include "broker/log/compression.h"
 #include "broker/log/key_hash.h"
 #include "broker/log/recovery.h"
+#include "broker/log/shortage.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 
@@ -106,7 +107,9 @@ class Pass {
     while (!plan_.groups.empty() && plan_.groups.back().from() >= known_to_) plan_.groups.pop_back();
     for (CompactionGroup& group : plan_.groups) SYNOD_RETURN_IF_ERROR(Rewrite(&group));
     plan_.cleaned_offset = known_to_;
-    return plan_.file_system->SyncDirectory(plan_.path);
+    absl::Status synced = AsDirectorySyncResult(plan_.file_system->SyncDirectory(plan_.path));
+    plan_.directory_sync_failed = !synced.ok() && !IsShortage(synced);
+    return synced;
   }
 
  private:
@@ -165,7 +168,10 @@ class Pass {
     for (const Segment& segment : group->segments) {
       SYNOD_RETURN_IF_ERROR(ForEachBatch(segment, [&](const BatchScanner& scanner) {
         std::string rebuilt;
-        switch (Clean(scanner, &rebuilt)) {
+        const bool ends_log = group->keeps_last_batch && segment.base_offset == group->segments.back().base_offset &&
+                              scanner.next_position() == segment.bytes;
+        const Fate fate = Clean(scanner, &rebuilt);
+        switch (fate == Fate::kGoes && ends_log ? Fate::kStays : fate) {
           case Fate::kStays:
             return merged.Add(scanner.batch());
           case Fate::kGoes:

@@ -2,8 +2,8 @@
 // cleanup.policy=compact).
 //
 // A batch from which all records went goes as a whole: offsets have gaps, and a read in a gap gives the batch behind
-// it. So no client ever sees an empty batch, which some do not survive. What is behind the cleaned range always has a
-// committed record, so that nobody waits in a gap.
+// it. So no client ever sees an empty batch, which some do not survive. A committed batch always follows a gap, so that
+// nobody waits in one.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,8 @@ namespace synod::broker::log {
 // Neighbouring segments that become one.
 struct CompactionGroup {
   std::vector<Segment> segments;
-  int64_t to = 0;  // where the range of the last one ends
+  int64_t to = 0;                 // where the range of the last one ends
+  bool keeps_last_batch = false;  // the log ends here, and must keep a batch that says so
 
   // What Run made, in the file CleanedName(from, to) + kCleanedSuffix, synced.
   Segment merged;
@@ -42,6 +43,7 @@ struct CompactionPlan {
   int64_t delete_retention_ms = 0;
   int64_t index_interval_bytes = 4096;
   size_t max_keys = kMaxKeys;
+  bool directory_sync_failed = false;  // set by Run: its error is fatal (D12)
 
   // Any thread; touches nothing but files of its own. DataLoss: a batch is damaged.
   absl::Status Run();

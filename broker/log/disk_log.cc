@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/log/client_batch.h"
+#include "broker/log/shortage.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
@@ -23,11 +24,12 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
                  Recovered recovered)
     : own_files_(std::move(own)),
       files_(files),
-      file_system_(files->file_system()),
+      file_system_(files->loop_file_system()),
       path_(std::move(path)),
       settings_(settings),
       state_(std::move(recovered.state)),
       trusted_from_(state_.end_offset),
+      index_file_id_(files->NewId()),
       synced_offset_(recovered.synced_offset),
       checkpoint_offset_(recovered.checkpoint_offset) {
   // What was found behind the checkpoint is a change that no checkpoint has.
@@ -45,6 +47,7 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
 
 DiskLog::~DiskLog() {
   for (const Segment& segment : state_.segments) files_->Drop(segment.file_id);
+  files_->Drop(index_file_id_);
 }
 
 std::string DiskLog::PathOf(std::string_view name) const { return absl::StrCat(path_, "/", Sv(name)); }
@@ -54,7 +57,8 @@ DiskLog::FileOr DiskLog::Open(const Segment& segment) {
 }
 
 void DiskLog::Added(const BatchHeader& batch, int64_t now_ms) {
-  const Segment& segment = state_.segments.back();
+  Segment& segment = state_.segments.back();
+  if (batch.max_timestamp < 0) segment.untimed_write_ms = now_ms;
   written_.Note({segment.base_offset, batch.base_offset, segment.bytes});
   state_.Add(batch, now_ms, settings_.index_interval_bytes);
   checkpoint_bytes_ += batch.size_bytes();
@@ -76,24 +80,52 @@ bool DiskLog::MustRoll(const BatchHeader& batch, uint64_t pending, int64_t now_m
          static_cast<int64_t>(last.bytes + batch.size_bytes()) > std::min(settings_.segment_bytes, kMaxSegmentBytes);
 }
 
-absl::Status DiskLog::Roll(int64_t base_offset) {
+absl::Status DiskLog::WriteAtEnd(std::optional<int64_t> roll_at, absl::Span<const std::string_view> parts) {
+  uint64_t bytes = 0;
+  for (const std::string_view part : parts) bytes += part.size();
+  SYNOD_RETURN_IF_ERROR(files_->space()->Admit(bytes));
+  absl::Status status = roll_at ? Roll(*roll_at, parts) : Extend(parts);
+  if (absl::IsResourceExhausted(status)) files_->space()->OnAppendFailed(status);
+  return status;
+}
+
+absl::Status DiskLog::Extend(absl::Span<const std::string_view> parts) {
+  const Segment& last = state_.segments.back();
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(last));
+  absl::Status status = file->Write(last.bytes, parts);
+  if (!IsShortage(status)) return status;
+  SYNOD_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  if (size == last.bytes) return status;
+  // Recovery ends the log at a partial batch, and would drop every segment that is written after this one.
+  SYNOD_RETURN_IF_ERROR(AsFatal(file->Truncate(last.bytes)));
+  SYNOD_RETURN_IF_ERROR(AsFatal(file->Sync()));
+  return status;
+}
+
+absl::Status DiskLog::Roll(int64_t base_offset, absl::Span<const std::string_view> parts) {
+  std::string index_path;
   if (!state_.segments.empty()) {
     const Segment& last = state_.segments.back();
-    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> index,
-                           file_system_->Open(PathOf(last.IndexName()), storage::OpenMode::kCreate));
-    SYNOD_RETURN_IF_ERROR(index->WriteAt(0, state_.index.Encode(last.bytes)));
-    unsynced_.push_back(std::move(index));
-    state_.index.Clear();
-    checkpoint_wanted_ = true;
+    index_path = PathOf(last.IndexName());
+    SYNOD_RETURN_IF_ERROR(WriteFile(file_system_, index_path, state_.index.Encode(last.bytes)));
   }
   Segment next;
   next.base_offset = base_offset;
   next.file_id = files_->NewId();
+  next.untimed_write_ms = -1;
   SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> file,
                          file_system_->Open(PathOf(next.LogName()), storage::OpenMode::kCreate));
+  names_unsynced_ = true;
+  absl::Status status = file->Write(0, parts);
+  if (IsShortage(status)) SYNOD_RETURN_IF_ERROR(AsFatal(file_system_->Remove(PathOf(next.LogName()))));
+  SYNOD_RETURN_IF_ERROR(status);
+  if (!index_path.empty()) {
+    unsynced_indexes_.push_back(std::move(index_path));
+    state_.index.Clear();
+    checkpoint_wanted_ = true;
+  }
   files_->Put(next.file_id, std::move(file));
   state_.segments.push_back(next);
-  names_unsynced_ = true;
   last_closed_ = false;
   trusted_from_ = std::max(trusted_from_, base_offset);
   return absl::OkStatus();
@@ -105,6 +137,8 @@ absl::StatusOr<Appended> DiskLog::AppendAsLeader(std::string_view batch, LeaderE
   ProducerTable::Verdict verdict = state_.producers.Check(BatchHeader::Decode(batch), state_.end_offset > 0);
   result.error = verdict.error;
   result.message = std::move(verdict.message);
+  // If the batch before this one was refused for a full disk, the producer should hear that reason again.
+  if (result.error == ErrorCode::kOutOfOrderSequenceNumber) SYNOD_RETURN_IF_ERROR(files_->space()->Admit(0));
   if (result.error != ErrorCode::kNone) return result;
   if (verdict.duplicate != nullptr) {
     result.duplicate = true;
@@ -119,9 +153,9 @@ absl::StatusOr<Appended> DiskLog::AppendAsLeader(std::string_view batch, LeaderE
                                                           : StampedHeader(batch, state_.end_offset, epoch);
   const std::string_view head(stamped.data(), stamped.size());
   const BatchHeader header = BatchHeader::Decode(head);
-  if (MustRoll(header, 0, now_ms)) SYNOD_RETURN_IF_ERROR(Roll(state_.end_offset));
-  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(state_.segments.back()));
-  SYNOD_RETURN_IF_ERROR(file->Write(state_.segments.back().bytes, {head, batch.substr(head.size())}));
+  std::optional<int64_t> roll_at;
+  if (MustRoll(header, 0, now_ms)) roll_at = state_.end_offset;
+  SYNOD_RETURN_IF_ERROR(WriteAtEnd(roll_at, {head, batch.substr(head.size())}));
   Added(header, now_ms);
   result.base_offset = header.base_offset;
   result.last_offset = header.last_offset();
@@ -157,15 +191,15 @@ absl::Status DiskLog::AppendAsFollower(std::string_view batches, int64_t now_ms)
   SYNOD_RETURN_IF_ERROR(CheckFollowerBatches(batches));
   SYNOD_RETURN_IF_ERROR(NeedIndex());
   while (!batches.empty()) {
-    // As many as the segment takes go in one write.
+    // As many as the segment takes go in one write; a new segment begins with one.
     BatchHeader batch = BatchHeader::Decode(batches);
-    if (MustRoll(batch, 0, now_ms)) SYNOD_RETURN_IF_ERROR(Roll(std::min(state_.end_offset, batch.base_offset)));
+    std::optional<int64_t> roll_at;
+    if (MustRoll(batch, 0, now_ms)) roll_at = std::min(state_.end_offset, batch.base_offset);
     size_t run = batch.size_bytes();
-    while (run < batches.size() && !MustRoll(BatchHeader::Decode(batches.substr(run)), run, now_ms)) {
+    while (!roll_at && run < batches.size() && !MustRoll(BatchHeader::Decode(batches.substr(run)), run, now_ms)) {
       run += BatchHeader::Decode(batches.substr(run)).size_bytes();
     }
-    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(state_.segments.back()));
-    SYNOD_RETURN_IF_ERROR(file->WriteAt(state_.segments.back().bytes, batches.substr(0, run)));
+    SYNOD_RETURN_IF_ERROR(WriteAtEnd(roll_at, {batches.substr(0, run)}));
     for (size_t at = 0; at < run; at += batch.size_bytes()) {
       batch = BatchHeader::Decode(batches.substr(at));
       Added(batch, now_ms);
@@ -177,62 +211,87 @@ absl::Status DiskLog::AppendAsFollower(std::string_view batches, int64_t now_ms)
 
 // ---- syncing ----
 
-absl::Status DiskLog::CollectUnsynced(SyncWork* work) {
+void DiskLog::CollectFiles(SyncWork* work) const {
   for (size_t i = state_.segments.size(); i > 0 && state_.EndOf(i - 1) > synced_offset_; --i) {
-    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(state_.segments[i - 1]));
-    work->files.push_back(std::move(file));
+    const Segment& segment = state_.segments[i - 1];
+    // A sync holds at most one descriptor for each log.
+    std::shared_ptr<storage::File> file = i == state_.segments.size() ? files_->Find(segment.file_id) : nullptr;
+    if (file != nullptr) {
+      work->files.push_back(std::move(file));
+    } else {
+      work->paths.push_back(PathOf(segment.LogName()));
+    }
   }
-  for (std::shared_ptr<storage::File>& file : unsynced_) work->files.push_back(std::move(file));
-  unsynced_.clear();
-  return work->files.empty() ? absl::OkStatus() : CollectNames(work);
+  work->paths.insert(work->paths.end(), unsynced_indexes_.begin(), unsynced_indexes_.end());
 }
 
 absl::Status DiskLog::CollectNames(SyncWork* work) {
   if (directory_unsynced_) {
-    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> metadata,
-                           file_system_->Open(PathOf(kMetadataName), storage::OpenMode::kWrite));
     // Without a checkpoint it alone says whose data this is. A process before may have failed to sync it, and then only
     // what is written again gets to the disk.
-    if (checkpoint_offset_ < 0) SYNOD_RETURN_IF_ERROR(metadata->WriteAt(0, EncodeMetadata(state_.topic_id)));
-    work->files.push_back(std::move(metadata));
+    if (checkpoint_offset_ < 0) {
+      SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> metadata,
+                             file_system_->Open(PathOf(kMetadataName), storage::OpenMode::kWrite));
+      SYNOD_RETURN_IF_ERROR(metadata->WriteAt(0, EncodeMetadata(state_.topic_id)));
+    }
+    work->paths.push_back(PathOf(kMetadataName));
     work->directories.push_back(storage::DirectoryOf(path_));
   }
   if (names_unsynced_) work->directories.push_back(path_);
-  directory_unsynced_ = names_unsynced_ = false;
   return absl::OkStatus();
+}
+
+void DiskLog::MarkCollected() {
+  unsynced_indexes_.clear();
+  directory_unsynced_ = names_unsynced_ = false;
 }
 
 bool DiskLog::CheckpointDue() const {
   return checkpoint_bytes_ >= kCheckpointBytes || (checkpoint_wanted_ && !CheckpointIsCurrent());
 }
 
+absl::Status DiskLog::BeginCheckpoint(SyncWork* work) {
+  SYNOD_RETURN_IF_ERROR(NeedIndex());
+  std::string path = PathOf(kCheckpointName) + ".new";
+  SYNOD_RETURN_IF_ERROR(WriteFile(file_system_, path, state_.Encode()));
+  work->paths.push_back(std::move(path));
+  work->checkpoint = checkpoint_pending_ = true;
+  pending_tail_ = state_.segments.empty() ? -1 : state_.segments.back().base_offset;
+  pending_changes_ = changes_;
+  checkpoint_wanted_ = false;
+  checkpoint_bytes_ = 0;
+  return absl::OkStatus();
+}
+
 absl::StatusOr<PartitionLog::SyncWork> DiskLog::BeginSync() {
   SyncWork work;
-  work.file_system = file_system_;
+  work.file_system = files_->file_system();
   work.end_offset = state_.end_offset;
   work.cut = cut_;
+  CollectFiles(&work);
+  if (work.empty() && !CheckpointDue()) return work;
+  SYNOD_RETURN_IF_ERROR(CollectNames(&work));
   if (CheckpointDue()) {
-    SYNOD_RETURN_IF_ERROR(NeedIndex());
-    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file,
-                           file_system_->Open(PathOf(kCheckpointName) + ".new", storage::OpenMode::kCreate));
-    SYNOD_RETURN_IF_ERROR(file->WriteAt(0, state_.Encode()));
-    unsynced_.push_back(std::move(file));
-    work.checkpoint = true;
-    pending_tail_ = state_.segments.empty() ? -1 : state_.segments.back().base_offset;
-    pending_changes_ = changes_;
-    checkpoint_wanted_ = false;
-    checkpoint_bytes_ = 0;
+    // Records do not wait for a checkpoint that does not fit: it stays due.
+    const absl::Status status = BeginCheckpoint(&work);
+    if (!IsShortage(status)) SYNOD_RETURN_IF_ERROR(status);
   }
-  SYNOD_RETURN_IF_ERROR(CollectUnsynced(&work));
+  MarkCollected();
   return work;
 }
 
 absl::Status DiskLog::FinishSync(const SyncWork& work) {
+  const bool checkpoint = std::exchange(checkpoint_pending_, false) && work.checkpoint;
   if (work.cut != cut_) return absl::OkStatus();
   synced_offset_ = std::max(synced_offset_, work.end_offset);
-  if (!work.checkpoint) return absl::OkStatus();
+  if (!checkpoint) return absl::OkStatus();
   // If this name is lost in a crash, the checkpoint before it still holds.
-  SYNOD_RETURN_IF_ERROR(file_system_->Rename(PathOf(kCheckpointName) + ".new", PathOf(kCheckpointName)));
+  const absl::Status renamed = file_system_->Rename(PathOf(kCheckpointName) + ".new", PathOf(kCheckpointName));
+  if (IsShortage(renamed)) {
+    checkpoint_wanted_ = true;
+    return absl::OkStatus();
+  }
+  SYNOD_RETURN_IF_ERROR(renamed);
   checkpoint_offset_ = work.end_offset;
   checkpoint_tail_ = pending_tail_;
   checkpoint_changes_ = pending_changes_;
@@ -241,20 +300,30 @@ absl::Status DiskLog::FinishSync(const SyncWork& work) {
 }
 
 absl::Status DiskLog::SyncHere() {
-  // A sync in flight does not count any more; what it was to make durable is synced here again.
-  ++cut_;
   directory_unsynced_ = names_unsynced_ = true;
   SyncWork work;
-  SYNOD_RETURN_IF_ERROR(CollectUnsynced(&work));
+  CollectFiles(&work);
   SYNOD_RETURN_IF_ERROR(CollectNames(&work));
-  for (const std::shared_ptr<storage::File>& file : work.files) SYNOD_RETURN_IF_ERROR(file->Sync());
+  for (const std::shared_ptr<storage::File>& file : work.files) SYNOD_RETURN_IF_ERROR(AsFatal(file->Sync()));
+  work.files.clear();
+  for (const std::string& path : work.paths) SYNOD_RETURN_IF_ERROR(SyncPath(file_system_, path));
   for (const std::string& directory : work.directories) SYNOD_RETURN_IF_ERROR(file_system_->SyncDirectory(directory));
+  MarkCollected();
+  // A sync in flight does not count any more; what it was to make durable has been synced here again.
+  ++cut_;
   synced_offset_ = state_.end_offset;
   return absl::OkStatus();
 }
 
 absl::Status DiskLog::WriteCheckpoint(const LogState& state) {
-  SYNOD_RETURN_IF_ERROR(ReplaceFile(file_system_, PathOf(kCheckpointName), state.Encode(), true));
+  // This overwrites the file of a checkpoint that is being synced.
+  if (std::exchange(checkpoint_pending_, false)) checkpoint_wanted_ = true;
+  const std::string bytes = state.Encode();
+  absl::Status status = ReplaceFile(file_system_, PathOf(kCheckpointName), bytes, true);
+  if (absl::IsResourceExhausted(status) && files_->space()->ReleaseBallast()) {
+    status = ReplaceFile(file_system_, PathOf(kCheckpointName), bytes, true);
+  }
+  SYNOD_RETURN_IF_ERROR(status);
   checkpoint_offset_ = state.end_offset;
   checkpoint_tail_ = state.segments.empty() ? -1 : state.segments.back().base_offset;
   checkpoint_changes_ = changes_;

@@ -73,16 +73,23 @@ class DiskLog final : public PartitionLog {
   // ---- writing ----
   // Whether a batch must begin a new segment, with `pending` bytes about to be written to the last one.
   bool MustRoll(const BatchHeader& batch, uint64_t pending, int64_t now_ms) const;
+  // Writes batches behind the last one; with `roll_at` into a new segment with that base offset. Added must follow for
+  // each. After a shortage the log is as it was.
+  absl::Status WriteAtEnd(std::optional<int64_t> roll_at, absl::Span<const std::string_view> parts);
+  absl::Status Extend(absl::Span<const std::string_view> parts);
   // Closes the last segment, if there is one, and creates the next.
-  absl::Status Roll(int64_t base_offset);
+  absl::Status Roll(int64_t base_offset, absl::Span<const std::string_view> parts);
   void Added(const BatchHeader& batch, int64_t now_ms);
   // All of `batches` may follow what is there: InvalidArgument if not.
   absl::Status CheckFollowerBatches(std::string_view batches) const;
 
   // ---- syncing ----
-  // Files that hold what the disk may not have yet; if there are any, directories with new names as well.
-  absl::Status CollectUnsynced(SyncWork* work);
+  // Files that hold what the disk may not have yet, and directories with new names. They count as unsynced until
+  // MarkCollected.
+  void CollectFiles(SyncWork* work) const;
   absl::Status CollectNames(SyncWork* work);
+  void MarkCollected();
+  absl::Status BeginCheckpoint(SyncWork* work);
   bool CheckpointDue() const;
   bool CheckpointIsCurrent() const { return checkpoint_changes_ == changes_; }
   // The log is on the disk up to its end; on the calling thread.
@@ -90,10 +97,17 @@ class DiskLog final : public PartitionLog {
   absl::Status WriteCheckpoint(const LogState& state);
 
   // ---- shortening ----
+  // Before a change that cannot stop halfway: fails if the descriptors that it needs are not free.
+  absl::Status CheckDescriptors();
+  // The part of a truncation that a shortage may stop: it leaves the segments as they are. Returns the state to apply.
+  absl::StatusOr<std::optional<LogState>> PrepareCut(int64_t offset, bool repairs);
+  absl::Status ApplyCut(LogState next);
   // What the state is once everything from `offset` on is gone.
   absl::StatusOr<LogState> StateCutAt(int64_t offset);
   void RemoveFiles(const Segment& segment);
+  // During a shortage fewer may be removed; Retain removes the rest later.
   absl::Status RemoveFirstSegments(size_t n);
+  absl::Status CheckpointWithoutFirst(size_t n);
   // Whether there was any.
   bool ForgetDamageFrom(int64_t offset);
 
@@ -142,10 +156,17 @@ class DiskLog final : public PartitionLog {
   absl::StatusOr<int64_t> LargestTimeIn(size_t i, int64_t limit_offset);
 
   // ---- upkeep ----
-  bool TooOld(size_t i, int64_t now_ms) const;
+  // Whether every record of segments[i] is more than `age_ms` old. One without a timestamp is as old as its write.
+  bool OlderThan(size_t i, int64_t age_ms, int64_t now_ms);
+  // Whether a batch without a timestamp follows the one with the largest in segments[i].
+  absl::StatusOr<bool> EndsUntimed(size_t i);
+  bool TooOld(size_t i, int64_t now_ms);
   // How many segments, from the first on, may be compacted.
-  size_t Compactable(int64_t high_watermark, int64_t now_ms) const;
-  absl::Status FinishCompaction(const CompactionPlan& plan, const absl::Status& status);
+  size_t Compactable(int64_t high_watermark, int64_t now_ms);
+  absl::Status FinishCompaction(const CompactionPlan& plan, const absl::Status& ran);
+  // Whether there are space and descriptors for InstallCompaction, which cannot stop halfway.
+  absl::Status CheckCanInstall();
+  absl::Status InstallCompaction(const CompactionPlan& plan);
   // Puts what compaction made in the place of the segments it was made of, as FROM-TO.swap. False: they are not there
   // any more.
   absl::StatusOr<bool> Swap(const CompactionGroup& group);
@@ -164,13 +185,15 @@ class DiskLog final : public PartitionLog {
   PositionCache written_;
   PositionCache read_;
   MissingBytes missing_;
+  const uint64_t index_file_id_;  // in LogFiles: the index file that missing_ refers to
 
   int64_t synced_offset_;
   uint64_t cut_ = 0;
-  std::vector<std::shared_ptr<storage::File>> unsynced_;  // written since the last BeginSync, besides segments
-  bool names_unsynced_ = true;                            // in the directory
-  bool directory_unsynced_ = true;                        // its own name in its parent, and partition.metadata
+  std::vector<std::string> unsynced_indexes_;  // paths, written since the last BeginSync
+  bool names_unsynced_ = true;                 // in the directory
+  bool directory_unsynced_ = true;             // its own name in its parent, and partition.metadata
   bool checkpoint_wanted_ = false;
+  bool checkpoint_pending_ = false;  // checkpoint.new is being synced
   // Counts changes of state_. A checkpoint has those up to its number: the one on the disk, and the one being synced.
   uint64_t changes_ = 0;
   uint64_t checkpoint_changes_ = 0;

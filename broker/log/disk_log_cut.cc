@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
 #include "broker/log/disk_log.h"
+#include "broker/log/shortage.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 
@@ -18,7 +19,7 @@ constexpr uint64_t kProducersWithin = 64 << 20;
 }  // namespace
 
 void DiskLog::RemoveFiles(const Segment& segment) {
-  missing_.Forget();
+  files_->Drop(index_file_id_);
   files_->Drop(segment.file_id);
   for (const std::string& name : {segment.LogName(), segment.IndexName()}) {
     const std::string gone = absl::StrCat(PathOf(name), Sv(kDeletedSuffix));
@@ -109,27 +110,51 @@ absl::Status DiskLog::RestoreProducers() {
   return absl::OkStatus();
 }
 
+absl::Status DiskLog::CheckDescriptors() {
+  // Such a change holds at most two files open at a time, besides those that can be evicted.
+  const auto first = file_system_->Open(PathOf(kMetadataName), storage::OpenMode::kRead);
+  const auto second = file_system_->Open(PathOf(kMetadataName), storage::OpenMode::kRead);
+  return IsShortage(second.status()) ? second.status() : absl::OkStatus();
+}
+
 absl::Status DiskLog::TruncateTo(int64_t offset) {
   offset = std::max(offset, state_.start_offset);
-  const bool repairs = ForgetDamageFrom(offset);
+  std::vector<Damage> damage = state_.damage;
+  absl::StatusOr<std::optional<LogState>> next = PrepareCut(offset, ForgetDamageFrom(offset));
+  if (!next.ok()) {
+    state_.damage = std::move(damage);
+    return next.status();
+  }
+  std::optional<LogState> cut = *std::move(next);
+  return cut ? AsFatal(ApplyCut(*std::move(cut))) : absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<LogState>> DiskLog::PrepareCut(int64_t offset, bool repairs) {
   if (repairs) {
     ++changes_;
     SYNOD_RETURN_IF_ERROR(SyncHere());
   }
   if (offset >= state_.end_offset || state_.segments.empty()) {
     state_.epochs.CutFrom(state_.end_offset);  // epochs in which this replica led and got no record
-    if (!repairs) return absl::OkStatus();
-    SYNOD_RETURN_IF_ERROR(NeedIndex());
-    return WriteCheckpoint(state_);
+    if (repairs) {
+      SYNOD_RETURN_IF_ERROR(NeedIndex());
+      SYNOD_RETURN_IF_ERROR(WriteCheckpoint(state_));
+    }
+    return std::optional<LogState>();
   }
+  SYNOD_RETURN_IF_ERROR(CheckDescriptors());
   SYNOD_ASSIGN_OR_RETURN(LogState next, StateCutAt(offset));
   // The checkpoint must not promise what goes. A crash on the way finds parts of that behind it, which is as if nothing
   // had been cut yet.
   // And where no segment is left, it alone tells at which offset the log goes on.
   const bool needed = repairs || checkpoint_offset_ > next.end_offset || next.segments.empty();
-  const bool removes = next.segments.size() < state_.segments.size();
   ++changes_;
   if (needed) SYNOD_RETURN_IF_ERROR(WriteCheckpoint(next));
+  return std::optional<LogState>(std::move(next));
+}
+
+absl::Status DiskLog::ApplyCut(LogState next) {
+  const bool removes = next.segments.size() < state_.segments.size();
   for (size_t i = state_.segments.size(); i > next.segments.size(); --i) RemoveFiles(state_.segments[i - 1]);
   state_ = std::move(next);
   index_dropped_ = false;
@@ -155,6 +180,7 @@ absl::Status DiskLog::StartAnewAt(int64_t offset) {
   LogState next;
   next.topic_id = state_.topic_id;
   next.start_offset = next.end_offset = next.cleaned_offset = offset;
+  SYNOD_RETURN_IF_ERROR(CheckDescriptors());
   // Old segments without a checkpoint that names them are removed by the next start, if this one does not get to it.
   SYNOD_RETURN_IF_ERROR(WriteCheckpoint(next));
   const LogState old = std::exchange(state_, std::move(next));
@@ -164,25 +190,38 @@ absl::Status DiskLog::StartAnewAt(int64_t offset) {
   read_.Clear();
   last_closed_ = false;
   trusted_from_ = offset;
-  unsynced_.clear();
-  return SyncHere();
+  unsynced_indexes_.clear();
+  return AsFatal(SyncHere());
+}
+
+absl::Status DiskLog::CheckpointWithoutFirst(size_t n) {
+  SYNOD_RETURN_IF_ERROR(NeedIndex());
+  SYNOD_RETURN_IF_ERROR(SyncHere());
+  LogState next = state_;
+  next.segments.erase(next.segments.begin(), next.segments.begin() + static_cast<ptrdiff_t>(n));
+  if (next.segments.empty()) next.index.Clear();
+  return WriteCheckpoint(next);
 }
 
 absl::Status DiskLog::RemoveFirstSegments(size_t n) {
   if (n == 0) return absl::OkStatus();
-  SYNOD_RETURN_IF_ERROR(NeedIndex());
-  const std::vector<Segment> gone(state_.segments.begin(), state_.segments.begin() + static_cast<ptrdiff_t>(n));
-  state_.segments.erase(state_.segments.begin(), state_.segments.begin() + static_cast<ptrdiff_t>(n));
-  if (state_.segments.empty()) state_.index.Clear();
   checkpoint_wanted_ = true;
   ++changes_;
-  if (state_.segments.empty() || (checkpoint_offset_ >= 0 && gone.back().base_offset >= checkpoint_tail_)) {
-    // A start would look for the segment in which the checkpoint ends, or find nothing that tells where the log goes
-    // on.
-    SYNOD_RETURN_IF_ERROR(SyncHere());
-    SYNOD_RETURN_IF_ERROR(WriteCheckpoint(state_));
+  // A start would look for the segment in which the checkpoint ends, or find nothing that tells where the log goes on.
+  int64_t tail = checkpoint_pending_ ? pending_tail_ : INT64_MAX;
+  if (checkpoint_offset_ >= 0) tail = checkpoint_tail_;
+  const auto needs_checkpoint = [&] {
+    return n == state_.segments.size() || state_.segments[n - 1].base_offset >= tail;
+  };
+  if (needs_checkpoint()) {
+    const absl::Status status = CheckpointWithoutFirst(n);
+    if (!IsShortage(status)) SYNOD_RETURN_IF_ERROR(status);
+    // Removing the others makes room for the next attempt.
+    while (!status.ok() && n > 0 && needs_checkpoint()) --n;
   }
-  for (const Segment& segment : gone) RemoveFiles(segment);
+  for (size_t i = 0; i < n; ++i) RemoveFiles(state_.segments[i]);
+  state_.segments.erase(state_.segments.begin(), state_.segments.begin() + static_cast<ptrdiff_t>(n));
+  if (state_.segments.empty()) state_.index.Clear();
   return absl::OkStatus();
 }
 

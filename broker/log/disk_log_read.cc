@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
 #include "broker/log/disk_log.h"
+#include "broker/log/shortage.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -23,19 +24,23 @@ void DiskLog::DropIndex() {
 }
 
 absl::Status DiskLog::NeedIndex() {
-  if (!std::exchange(index_dropped_, false) || state_.segments.empty()) return absl::OkStatus();
+  if (state_.segments.empty()) index_dropped_ = false;
+  if (!index_dropped_) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> file,
                          file_system_->Open(PathOf(kCheckpointName), storage::OpenMode::kRead));
   SYNOD_ASSIGN_OR_RETURN(const std::string bytes, storage::ReadWhole(file.get()));
   absl::StatusOr<LogState> checkpoint = LogState::Decode(bytes);
   if (checkpoint.ok()) {
     state_.index = std::move(checkpoint->index);
-    return absl::OkStatus();
+  } else {
+    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> segment, Open(state_.segments.back()));
+    Segment described = state_.segments.back();
+    int64_t end = 0;
+    SYNOD_RETURN_IF_ERROR(
+        Describe(segment.get(), described.bytes, settings_.index_interval_bytes, &described, &state_.index, &end));
   }
-  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> segment, Open(state_.segments.back()));
-  Segment described = state_.segments.back();
-  int64_t end = 0;
-  return Describe(segment.get(), described.bytes, settings_.index_interval_bytes, &described, &state_.index, &end);
+  index_dropped_ = false;
+  return absl::OkStatus();
 }
 
 absl::StatusOr<SegmentIndex> DiskLog::IndexOf(size_t i, bool wait) {
@@ -48,9 +53,12 @@ absl::StatusOr<SegmentIndex> DiskLog::IndexOf(size_t i, bool wait) {
       file_system_->Open(PathOf(segment.IndexName()), storage::OpenMode::kRead);
   if (stored.ok()) {
     absl::StatusOr<std::string> bytes = wait ? storage::ReadWhole(stored->get()) : ReadWholeFromMemory(*stored);
-    if (absl::IsUnavailable(bytes.status())) return bytes.status();
+    if (absl::IsUnavailable(bytes.status())) files_->Put(index_file_id_, *stored);
+    if (!bytes.ok() && !absl::IsDataLoss(bytes.status())) return bytes.status();
     absl::StatusOr<SegmentIndex> index = bytes.ok() ? SegmentIndex::Decode(*bytes, segment.bytes) : bytes.status();
     if (index.ok()) return index;
+  } else if (!absl::IsNotFound(stored.status()) && !absl::IsDataLoss(stored.status())) {
+    return stored.status();
   }
   SLOG_INFO("{}: the index is missing or not of this segment, and is made again", PathOf(segment.IndexName()));
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(segment));
@@ -58,9 +66,9 @@ absl::StatusOr<SegmentIndex> DiskLog::IndexOf(size_t i, bool wait) {
   SegmentIndex index;
   int64_t end = 0;
   SYNOD_RETURN_IF_ERROR(Describe(file.get(), segment.bytes, settings_.index_interval_bytes, &described, &index, &end));
-  SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> fresh,
-                         file_system_->Open(PathOf(segment.IndexName()), storage::OpenMode::kCreate));
-  SYNOD_RETURN_IF_ERROR(fresh->WriteAt(0, index.Encode(segment.bytes)));
+  // Reads work on a full disk too.
+  const absl::Status written = WriteFile(file_system_, PathOf(segment.IndexName()), index.Encode(segment.bytes));
+  if (!IsShortage(written)) SYNOD_RETURN_IF_ERROR(written);
   return index;
 }
 
@@ -173,6 +181,7 @@ absl::Status DiskLog::NoteDamage(const Place& place) {
       damage.to = scanner.header().base_offset;
     }
   }
+  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
   SLOG_ERROR("{}: offsets {} to {} are damaged", PathOf(state_.segments[i].LogName()), damage.from, damage.to - 1);
   state_.AddDamage(damage);
   ++changes_;

@@ -5,20 +5,55 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/compaction.h"
 #include "broker/log/disk_log.h"
+#include "broker/log/shortage.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
+namespace {
 
-bool DiskLog::TooOld(size_t i, int64_t now_ms) const {
-  if (!settings_.delete_old || settings_.retention_ms < 0) return false;
+// How far behind the largest timestamp of a segment the loop looks for batches without one.
+constexpr uint64_t kUntimedSearchBytes = 16 << 20;
+
+}  // namespace
+
+absl::StatusOr<bool> DiskLog::EndsUntimed(size_t i) {
   const Segment& segment = state_.segments[i];
+  if (segment.largest_timestamp < 0) return true;
+  SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, IndexOf(i, true));
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(segment));
+  const uint64_t from = index.ForTime(segment.largest_timestamp).position;
+  BatchScanner scanner(file.get(), from, std::min(segment.bytes, from + kUntimedSearchBytes),
+                       BatchScanner::Depth::kHeaders);
+  while (scanner.Next()) {
+    if (scanner.header().max_timestamp < 0) return true;
+  }
+  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
+  return false;
+}
+
+bool DiskLog::OlderThan(size_t i, int64_t age_ms, int64_t now_ms) {
+  Segment& segment = state_.segments[i];
+  const auto old = [&](int64_t time_ms) { return now_ms - time_ms > age_ms; };
   // No record is younger than the segment behind it: a clock that was ahead at some producer's keeps nothing for ever.
-  const int64_t bound = i + 1 < state_.segments.size() ? state_.segments[i + 1].created_ms : now_ms;
-  const int64_t newest =
-      segment.largest_timestamp < 0 ? segment.created_ms : std::min(segment.largest_timestamp, bound);
-  return now_ms - newest > settings_.retention_ms;
+  if (i + 1 < state_.segments.size() && old(state_.segments[i + 1].created_ms)) return true;
+  if (segment.largest_timestamp >= 0 && !old(segment.largest_timestamp)) return false;
+  if (segment.untimed_write_ms == Segment::kUnknown) {
+    // An earlier process or compaction wrote the file. While it cannot be examined, it is kept.
+    const absl::StatusOr<int64_t> modified_ms = file_system_->ModifiedMillis(PathOf(segment.LogName()));
+    if (!modified_ms.ok()) return false;
+    const int64_t written_ms = std::max(*modified_ms, segment.created_ms);
+    if (old(written_ms)) return true;
+    const absl::StatusOr<bool> untimed = EndsUntimed(i);
+    if (!untimed.ok()) return false;
+    segment.untimed_write_ms = *untimed ? written_ms : -1;
+  }
+  return segment.untimed_write_ms < 0 || old(segment.untimed_write_ms);
+}
+
+bool DiskLog::TooOld(size_t i, int64_t now_ms) {
+  return settings_.delete_old && settings_.retention_ms >= 0 && OlderThan(i, settings_.retention_ms, now_ms);
 }
 
 absl::Status DiskLog::Retain(int64_t high_watermark, int64_t now_ms) {
@@ -36,7 +71,9 @@ absl::Status DiskLog::Retain(int64_t high_watermark, int64_t now_ms) {
   for (; gone < closed && state_.EndOf(gone) <= high_watermark; ++gone) {
     const auto bytes = static_cast<int64_t>(state_.segments[gone].bytes);
     const bool unread = state_.EndOf(gone) <= state_.start_offset;
-    if (!unread && !TooOld(gone, now_ms) && excess < bytes) break;
+    // A segment that compaction has emptied stays: compaction never moves the start of the log.
+    const bool too_large = excess > 0 && excess >= bytes;
+    if (!unread && !too_large && !TooOld(gone, now_ms)) break;
     excess -= bytes;
   }
   if (gone == 0) return absl::OkStatus();
@@ -48,7 +85,7 @@ absl::Status DiskLog::Retain(int64_t high_watermark, int64_t now_ms) {
 }
 
 absl::Status DiskLog::CloseCleanly() {
-  if (synced_offset_ < state_.end_offset || !unsynced_.empty()) SYNOD_RETURN_IF_ERROR(SyncHere());
+  if (synced_offset_ < state_.end_offset || !unsynced_indexes_.empty()) SYNOD_RETURN_IF_ERROR(SyncHere());
   if (CheckpointIsCurrent()) return absl::OkStatus();
   SYNOD_RETURN_IF_ERROR(NeedIndex());
   return WriteCheckpoint(state_);
@@ -59,16 +96,21 @@ absl::Status DiskLog::Delete() {
   return files_->Discard(path_);
 }
 
-size_t DiskLog::Compactable(int64_t high_watermark, int64_t now_ms) const {
+size_t DiskLog::Compactable(int64_t high_watermark, int64_t now_ms) {
   size_t n = 0;
-  for (; n + 1 < state_.segments.size(); ++n) {
+  for (; n < state_.segments.size(); ++n) {
     const int64_t end = state_.EndOf(n);
-    // Behind them a committed record must follow; and a start must find the segment in which the checkpoint ends as it
-    // was.
-    if (end >= high_watermark || end > synced_offset_ || end > checkpoint_tail_) break;
-    if (!state_.damage.empty() && state_.damage.front().from < end) break;
-    const int64_t newest = std::min(state_.segments[n].largest_timestamp, state_.segments[n + 1].created_ms);
-    if (now_ms - newest < settings_.min_compaction_lag_ms) break;
+    if (n + 1 < state_.segments.size()) {
+      // Behind them a committed record must follow; and a start must find the segment in which the checkpoint ends as
+      // it was.
+      if (end >= high_watermark || end > checkpoint_tail_) break;
+    } else {
+      // No write may come to end the last segment, and max.compaction.lag.ms holds all the same. Its last batch stays.
+      const bool overdue = last_closed_ && now_ms - state_.segments[n].created_ms >= settings_.max_compaction_lag_ms;
+      if (!overdue || end > high_watermark || end != checkpoint_offset_) break;
+    }
+    if (end > synced_offset_ || (!state_.damage.empty() && state_.damage.front().from < end)) break;
+    if (settings_.min_compaction_lag_ms > 0 && !OlderThan(n, settings_.min_compaction_lag_ms - 1, now_ms)) break;
   }
   return n;
 }
@@ -99,7 +141,8 @@ std::optional<PartitionLog::Compaction> DiskLog::BeginCompaction(int64_t high_wa
     plan->groups.back().to = state_.EndOf(i);
   }
   if (dirty < settings_.min_cleanable_dirty_ratio * all && !overdue) return std::nullopt;
-  plan->file_system = file_system_;
+  plan->file_system = files_->file_system();
+  plan->groups.back().keeps_last_batch = n == state_.segments.size();
   plan->path = path_;
   plan->topic_id = state_.topic_id;
   plan->cleaned_offset = state_.cleaned_offset;
@@ -116,8 +159,11 @@ absl::StatusOr<bool> DiskLog::Swap(const CompactionGroup& group) {
   auto first = std::find_if(state_.segments.begin(), state_.segments.end(),
                             [&group](const Segment& segment) { return segment.file_id == group.segments[0].file_id; });
   const auto n = static_cast<ptrdiff_t>(group.segments.size());
+  const auto last = static_cast<size_t>(first - state_.segments.begin() + n - 1);
+  const bool ends_log = last + 1 == state_.segments.size();
   const bool same =
-      state_.segments.end() - first > n && (first + n)->base_offset == group.to &&
+      last < state_.segments.size() && state_.EndOf(last) == group.to &&
+      (!ends_log || (group.keeps_last_batch && checkpoint_offset_ == group.to)) &&
       std::equal(group.segments.begin(), group.segments.end(), first,
                  [](const Segment& a, const Segment& b) { return a.file_id == b.file_id && a.bytes == b.bytes; });
   if (!same) {
@@ -130,20 +176,40 @@ absl::StatusOr<bool> DiskLog::Swap(const CompactionGroup& group) {
   first->file_id = files_->NewId();
   state_.segments.erase(first + 1, first + n);
   state_.gaps = true;
+  if (ends_log) {
+    state_.index = group.index;
+    index_dropped_ = false;
+    trusted_from_ = state_.end_offset;
+  }
   return true;
 }
 
-absl::Status DiskLog::FinishCompaction(const CompactionPlan& plan, const absl::Status& status) {
-  if (!status.ok()) {
-    // Nothing was changed. It may go better when there is room, or when the replica is repaired.
-    for (const CompactionGroup& group : plan.groups) {
-      file_system_->Remove(absl::StrCat(PathOf(CleanedName(group.from(), group.to)), Sv(kCleanedSuffix))).IgnoreError();
-    }
-    constexpr int64_t kPauseMs = 3600 * 1000;
-    SLOG_WARN("{}: compaction failed, and is tried again in an hour: {}", path_, std::string(status.message()));
-    compact_after_ms_ = plan.now_ms + kPauseMs;
+absl::Status DiskLog::CheckCanInstall() {
+  SYNOD_RETURN_IF_ERROR(CheckDescriptors());
+  SYNOD_RETURN_IF_ERROR(NeedIndex());
+  // The index in the checkpoint may become that of a compacted segment.
+  if (files_->space()->MakeRoom(state_.Encode().size() + SegmentIndex::kMaxEntries * sizeof(SegmentIndex::Entry))) {
     return absl::OkStatus();
   }
+  return absl::ResourceExhaustedError("the disk has no room for a checkpoint");
+}
+
+absl::Status DiskLog::FinishCompaction(const CompactionPlan& plan, const absl::Status& ran) {
+  if (plan.directory_sync_failed) return ran;
+  const absl::Status status = ran.ok() ? CheckCanInstall() : ran;
+  if (status.ok()) return AsFatal(InstallCompaction(plan));
+  // Nothing was changed. It may go better when there is room, or when the replica is repaired.
+  for (const CompactionGroup& group : plan.groups) {
+    file_system_->Remove(absl::StrCat(PathOf(CleanedName(group.from(), group.to)), Sv(kCleanedSuffix))).IgnoreError();
+  }
+  const int64_t pause_minutes = absl::IsDataLoss(status) ? 60 : 1;
+  SLOG_WARN("{}: compaction failed, and is tried again in {} min: {}", path_, pause_minutes,
+            std::string(status.message()));
+  compact_after_ms_ = plan.now_ms + pause_minutes * 60'000;
+  return absl::OkStatus();
+}
+
+absl::Status DiskLog::InstallCompaction(const CompactionPlan& plan) {
   std::vector<const CompactionGroup*> swapped;
   int64_t cleaned = plan.cleaned_offset;
   for (const CompactionGroup& group : plan.groups) {
@@ -164,9 +230,9 @@ absl::Status DiskLog::FinishCompaction(const CompactionPlan& plan, const absl::S
   for (const CompactionGroup* group : swapped) {
     const std::string name = PathOf(CleanedName(group->from(), group->to));
     SYNOD_RETURN_IF_ERROR(file_system_->Rename(absl::StrCat(name, Sv(kSwapSuffix)), PathOf(group->merged.LogName())));
-    SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> index,
-                           file_system_->Open(PathOf(group->merged.IndexName()), storage::OpenMode::kCreate));
-    SYNOD_RETURN_IF_ERROR(index->WriteAt(0, group->index.Encode(group->merged.bytes)));
+    const absl::Status indexed =
+        WriteFile(file_system_, PathOf(group->merged.IndexName()), group->index.Encode(group->merged.bytes));
+    if (!IsShortage(indexed)) SYNOD_RETURN_IF_ERROR(indexed);
   }
   return absl::OkStatus();
 }

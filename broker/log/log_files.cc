@@ -1,18 +1,57 @@
 #include "broker/log/log_files.h"
 
+#include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/shortage.h"
+#include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
+
+LogFiles::LogFiles(storage::FileSystem* file_system, Executor* worker, size_t max_open)
+    : file_system_(file_system),
+      loop_file_system_(file_system, [this] { OnOutOfDescriptors(); }),
+      space_(&loop_file_system_),
+      worker_(worker),
+      max_open_(std::min<uint64_t>(max_open, std::max<uint64_t>(file_system->MaxOpenFiles() / 8, 1))) {}
+
+void LogFiles::Poll() {
+  space_.Poll();
+  std::erase_if(removals_, [](const auto& removal) { return removal->state == Removal::State::kDone; });
+  for (const std::shared_ptr<Removal>& removal : removals_) {
+    if (removal->state != Removal::State::kToRepeat) continue;
+    OnOutOfDescriptors();
+    StartRemoval(removal);
+  }
+}
+
+std::shared_ptr<storage::File> LogFiles::Find(uint64_t id) const {
+  const auto known = by_id_.find(id);
+  return known == by_id_.end() ? nullptr : known->second->file;
+}
+
+void LogFiles::DropAll() {
+  by_id_.clear();
+  recent_.clear();
+}
+
+void LogFiles::OnOutOfDescriptors() {
+  DropAll();
+  if (!std::has_single_bit(++descriptor_shortages_)) return;
+  SLOG_WARN("out of file descriptors ({} times so far): requests may be refused. Raise the limit of {} (ulimit -n)",
+            descriptor_shortages_, file_system_->MaxOpenFiles());
+}
 
 absl::StatusOr<std::shared_ptr<storage::File>> LogFiles::Get(uint64_t id, absl::FunctionRef<std::string()> path) {
   if (auto known = by_id_.find(id); known != by_id_.end()) {
     recent_.splice(recent_.begin(), recent_, known->second);
     return known->second->file;
   }
-  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, file_system_->Open(path(), storage::OpenMode::kWrite));
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file,
+                         loop_file_system_.Open(path(), storage::OpenMode::kWrite));
   Put(id, file);
   return file;
 }
@@ -37,15 +76,27 @@ absl::Status LogFiles::Discard(const std::string& directory) {
   do {
     discarded = absl::StrCat(storage::DirectoryOf(directory), "/~", NewId());
   } while (file_system_->Exists(discarded));
-  SYNOD_RETURN_IF_ERROR(file_system_->Rename(directory, discarded));
+  const absl::Status renamed = file_system_->Rename(directory, discarded);
+  // A full disk may have no room for the new name.
+  if (absl::IsResourceExhausted(renamed)) return RemoveTree(&loop_file_system_, directory);
+  SYNOD_RETURN_IF_ERROR(renamed);
   RemoveLater(std::move(discarded));
   return absl::OkStatus();
 }
 
 void LogFiles::RemoveLater(std::string path) {
-  auto remove = [file_system = file_system_, path = std::move(path)] { RemoveTree(file_system, path).IgnoreError(); };
-  if (worker_ == nullptr) return remove();
-  worker_->Post(std::move(remove));
+  if (worker_ == nullptr) return RemoveTree(&loop_file_system_, path).IgnoreError();
+  removals_.push_back(std::make_shared<Removal>());
+  removals_.back()->path = std::move(path);
+  StartRemoval(removals_.back());
+}
+
+void LogFiles::StartRemoval(const std::shared_ptr<Removal>& removal) {
+  removal->state = Removal::State::kRunning;
+  worker_->Post([file_system = file_system_, removal] {
+    const bool repeat = storage::IsOutOfDescriptors(RemoveTree(file_system, removal->path));
+    removal->state = repeat ? Removal::State::kToRepeat : Removal::State::kDone;
+  });
 }
 
 absl::Status RemoveTree(storage::FileSystem* file_system, const std::string& path) {
@@ -58,14 +109,29 @@ absl::Status RemoveTree(storage::FileSystem* file_system, const std::string& pat
   return file_system->RemoveDirectory(path);
 }
 
+absl::Status WriteFile(storage::FileSystem* file_system, const std::string& path, std::string_view bytes) {
+  const absl::StatusOr<std::unique_ptr<storage::File>> file = file_system->Open(path, storage::OpenMode::kCreate);
+  absl::Status status = file.ok() ? (*file)->WriteAt(0, bytes) : file.status();
+  if (IsShortage(status)) file_system->Remove(path).IgnoreError();
+  return status;
+}
+
+absl::Status SyncPath(storage::FileSystem* file_system, const std::string& path) {
+  const absl::StatusOr<std::unique_ptr<storage::File>> file = file_system->Open(path, storage::OpenMode::kWrite);
+  if (absl::IsNotFound(file.status())) return absl::OkStatus();
+  if (storage::IsOutOfDescriptors(file.status())) return file.status();
+  return AsFatal(file.ok() ? (*file)->Sync() : file.status());
+}
+
 absl::Status ReplaceFile(storage::FileSystem* file_system, const std::string& path, std::string_view bytes,
                          bool durable) {
   const std::string fresh = path + ".new";
   SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> file, file_system->Open(fresh, storage::OpenMode::kCreate));
   SYNOD_RETURN_IF_ERROR(file->WriteAt(0, bytes));
-  SYNOD_RETURN_IF_ERROR(file->Sync());
+  SYNOD_RETURN_IF_ERROR(AsFatal(file->Sync()));
+  file.reset();  // the directory needs the descriptor
   SYNOD_RETURN_IF_ERROR(file_system->Rename(fresh, path));
-  return durable ? file_system->SyncDirectory(storage::DirectoryOf(path)) : absl::OkStatus();
+  return durable ? AsFatal(file_system->SyncDirectory(storage::DirectoryOf(path))) : absl::OkStatus();
 }
 
 }  // namespace synod::broker::log

@@ -1,7 +1,8 @@
-// What the partition logs of a broker share: the bound on open files, and the thread that removes what is no longer
-// needed.
+// What the partition logs of a broker share: the bound on open files, the free space, and the thread that removes what
+// is no longer needed.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <list>
 #include <memory>
@@ -11,6 +12,8 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "broker/log/disk_space.h"
+#include "broker/log/evicting_file_system.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/storage/files/file.h"
 
@@ -19,26 +22,41 @@ namespace synod::broker::log {
 // Loop thread only. Outlives the logs that use it.
 class LogFiles {
  public:
-  // Ten thousand partitions must not need ten thousand descriptors; files that wait for a sync are held open beyond the
-  // bound.
+  // Ten thousand partitions must not need ten thousand descriptors. The cache of open files holds an eighth of the
+  // process's limit, and at most this many.
   static constexpr size_t kMaxOpen = 1000;
 
   // `worker` removes files, which takes long when they are large; null: the caller's thread does. Both must outlive
   // this object.
-  explicit LogFiles(storage::FileSystem* file_system, Executor* worker = nullptr, size_t max_open = kMaxOpen)
-      : file_system_(file_system), worker_(worker), max_open_(max_open) {}
+  explicit LogFiles(storage::FileSystem* file_system, Executor* worker = nullptr, size_t max_open = kMaxOpen);
   LogFiles(const LogFiles&) = delete;
 
+  // For any thread.
   storage::FileSystem* file_system() const { return file_system_; }
+  // For the loop: closes cached files when descriptors run out.
+  storage::FileSystem* loop_file_system() { return &loop_file_system_; }
+  DiskSpace* space() { return &space_; }
+  const DiskSpace& space() const { return space_; }
+  size_t max_open() const { return max_open_; }
+  // How often descriptors ran out.
+  uint64_t descriptor_shortages() const { return descriptor_shortages_; }
+  // Measures the free space, and repeats removals that found no free descriptor. Call about once a second.
+  void Poll();
   // A number that no other call in this process returned: names a file here, or a directory on its way out.
   uint64_t NewId() { return ++last_id_; }
 
   // The file known as `id`, opened for reading and writing at `path()` if it is not open.
   absl::StatusOr<std::shared_ptr<storage::File>> Get(uint64_t id, absl::FunctionRef<std::string()> path);
+  // Null: it is not open.
+  std::shared_ptr<storage::File> Find(uint64_t id) const;
   // A file just created.
   void Put(uint64_t id, std::shared_ptr<storage::File> file);
   // Closes it, unless somebody still holds it.
   void Drop(uint64_t id);
+  // Closes every cached file that nobody else holds.
+  void DropAll();
+  // Descriptors have run out: counts and logs that, and calls DropAll.
+  void OnOutOfDescriptors();
 
   // A partition directory goes; its name is free when this returns. What a stop left of it has a name that IsDiscarded
   // knows, which is no topic's.
@@ -52,11 +70,21 @@ class LogFiles {
     uint64_t id;
     std::shared_ptr<storage::File> file;
   };
+  struct Removal {
+    enum class State : uint8_t { kRunning, kDone, kToRepeat };
+    std::string path;
+    std::atomic<State> state = State::kRunning;  // set by the worker
+  };
+  void StartRemoval(const std::shared_ptr<Removal>& removal);
 
   storage::FileSystem* const file_system_;
+  EvictingFileSystem loop_file_system_;
+  DiskSpace space_;
   Executor* const worker_;
   const size_t max_open_;
   uint64_t last_id_ = 0;
+  uint64_t descriptor_shortages_ = 0;
+  std::list<std::shared_ptr<Removal>> removals_;
   std::list<Open> recent_;  // the last used first
   absl::flat_hash_map<uint64_t, std::list<Open>::iterator> by_id_;
 };
@@ -64,8 +92,15 @@ class LogFiles {
 // Removes a file, or a directory with all that it holds. OK if there is none.
 absl::Status RemoveTree(storage::FileSystem* file_system, const std::string& path);
 
+// Creates or overwrites a file, without a sync. After a shortage the file is absent.
+absl::Status WriteFile(storage::FileSystem* file_system, const std::string& path, std::string_view bytes);
+
+// Opens, syncs and closes a file; any thread. OK if it has been removed. The only shortage is that of a descriptor,
+// before the sync.
+absl::Status SyncPath(storage::FileSystem* file_system, const std::string& path);
+
 // Replaces the file `path` by one that holds `bytes`: it is either the old or the new one whenever the power fails.
-// `durable`: the new one from the return on.
+// `durable`: the new one from the return on. After a shortage it is the old one.
 absl::Status ReplaceFile(storage::FileSystem* file_system, const std::string& path, std::string_view bytes,
                          bool durable);
 

@@ -21,6 +21,9 @@ struct Segment {
   int64_t largest_timestamp = -1;
   int64_t largest_timestamp_offset = -1;  // base offset of the first batch that has it; -1: look for it
   uint64_t file_id = 0;                   // in LogFiles; not kept
+  // When a batch without a timestamp was last written; -1: never. Not kept: kUnknown until the file has been examined.
+  static constexpr int64_t kUnknown = -2;
+  int64_t untimed_write_ms = kUnknown;
 
   // "%020d.log" and "%020d.index".
   std::string LogName() const;

@@ -24,15 +24,15 @@ absl::StatusOr<size_t> MissingBytes::Read(const std::shared_ptr<storage::File>& 
 }
 
 absl::AnyInvocable<void()> MissingBytes::Load(size_t ahead) {
-  return
-      [file = std::exchange(file_, nullptr), from = offset_, end = offset_ + bytes_ + ahead, unreadable = unreadable_] {
-        std::vector<char> read(kLoadedAtOnce);
-        for (uint64_t at = from; file != nullptr && at < end; at += read.size()) {
-          const absl::StatusOr<size_t> got = file->Read(at, std::min<uint64_t>(read.size(), end - at), read.data());
-          if (!got.ok()) unreadable->store(true);
-          if (!got.ok() || *got < read.size()) return;
-        }
-      };
+  return [file = std::exchange(file_, {}).lock(), from = offset_, end = offset_ + bytes_ + ahead,
+          unreadable = unreadable_] {
+    std::vector<char> read(kLoadedAtOnce);
+    for (uint64_t at = from; file != nullptr && at < end; at += read.size()) {
+      const absl::StatusOr<size_t> got = file->Read(at, std::min<uint64_t>(read.size(), end - at), read.data());
+      if (!got.ok()) unreadable->store(true);
+      if (!got.ok() || *got < read.size()) return;
+    }
+  };
 }
 
 }  // namespace synod::broker::log

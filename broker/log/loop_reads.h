@@ -21,11 +21,10 @@ class MissingBytes {
   absl::StatusOr<size_t> Read(const std::shared_ptr<storage::File>& file, uint64_t offset, size_t n, char* out);
   // Loads it, and `ahead` bytes behind it; for any thread but the loop's. Once.
   absl::AnyInvocable<void()> Load(size_t ahead);
-  // A file that is removed must not be held open for it: its blocks would stay taken.
-  void Forget() { file_ = nullptr; }
 
  private:
-  std::shared_ptr<storage::File> file_;  // null: nothing is missing
+  // Not held open: a fetch may miss in thousands of logs and load for one. Expired: nothing is missing.
+  std::weak_ptr<storage::File> file_;
   uint64_t offset_ = 0;
   size_t bytes_ = 0;
   // The device gave an error, which memory will never show: the next question is put to the device itself.

@@ -8,6 +8,7 @@
 #include "broker/log/disk_log.h"
 #include "broker/log/log_files.h"
 #include "broker/log/recovery.h"
+#include "broker/log/shortage.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -15,32 +16,54 @@
 namespace synod::broker::log {
 namespace {
 
-std::string ReadSmallFile(storage::FileSystem* file_system, const std::string& path, std::string_view name) {
+// Empty if there is no such file. Unlike ReadWhole it reports an unreadable block.
+absl::StatusOr<std::string> ReadSmallFile(storage::FileSystem* file_system, const std::string& path,
+                                          std::string_view name) {
   absl::StatusOr<std::unique_ptr<storage::File>> file =
       file_system->Open(absl::StrCat(path, "/", Sv(name)), storage::OpenMode::kRead);
-  absl::StatusOr<std::string> bytes = file.ok() ? storage::ReadWhole(file->get()) : file.status();
-  return bytes.ok() ? *std::move(bytes) : std::string();
+  if (absl::IsNotFound(file.status())) return std::string();
+  SYNOD_RETURN_IF_ERROR(file.status());
+  SYNOD_ASSIGN_OR_RETURN(const uint64_t size, (*file)->Size());
+  std::string bytes(size, '\0');
+  SYNOD_ASSIGN_OR_RETURN(const size_t got, (*file)->Read(0, bytes.size(), bytes.data()));
+  bytes.resize(got);
+  return bytes;
 }
 
-TopicId MetadataTopic(storage::FileSystem* file_system, const std::string& path) {
+absl::StatusOr<TopicId> MetadataTopic(storage::FileSystem* file_system, const std::string& path) {
+  SYNOD_ASSIGN_OR_RETURN(const std::string text, ReadSmallFile(file_system, path, kMetadataName));
   TopicId id;
-  for (absl::string_view line : absl::StrSplit(ReadSmallFile(file_system, path, kMetadataName), '\n')) {
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
     if (absl::ConsumePrefix(&line, "topic_id: ") && TopicId::Parse({line.data(), line.size()}, &id)) return id;
   }
   return id;
 }
 
+// Empty only if both files are absent, or were read and name no topic.
+absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std::string& path) {
+  const absl::StatusOr<std::string> bytes = ReadSmallFile(file_system, path, kCheckpointName);
+  if (!bytes.ok() && !absl::IsDataLoss(bytes.status())) return bytes.status();
+  // No checksum covers the metadata, and a replica goes for belonging to another topic.
+  const absl::StatusOr<LogState> checkpoint = LogState::Decode(bytes.value_or(""));
+  if (checkpoint.ok()) return checkpoint->topic_id;
+  SYNOD_ASSIGN_OR_RETURN(const TopicId id, MetadataTopic(file_system, path));
+  if (id.empty()) SYNOD_RETURN_IF_ERROR(bytes.status());
+  return id;
+}
+
 // Makes the directory, unless it is there and belongs to the topic.
 absl::Status PrepareDirectory(LogFiles* files, const std::string& path, const TopicId& topic_id) {
-  storage::FileSystem* file_system = files->file_system();
+  storage::FileSystem* file_system = files->loop_file_system();
+  const std::string metadata = absl::StrCat(path, "/", Sv(kMetadataName));
   if (file_system->IsDirectory(path)) {
-    if (MetadataTopic(file_system, path) == topic_id) return absl::OkStatus();
-    const TopicId found = ReadTopicId(file_system, path);
+    const absl::StatusOr<TopicId> named = MetadataTopic(file_system, path);
+    if (!named.ok() && !absl::IsDataLoss(named.status())) return named.status();
+    if (named.ok() && *named == topic_id) return absl::OkStatus();
+    SYNOD_ASSIGN_OR_RETURN(const TopicId found, StoredTopic(file_system, path));
     if (found == topic_id) {
       SLOG_WARN("{}: {} is mended from the checkpoint", path, std::string(kMetadataName));
       // A full disk may not take it. Then the checkpoint tells again.
-      ReplaceFile(file_system, absl::StrCat(path, "/", Sv(kMetadataName)), EncodeMetadata(topic_id), true)
-          .IgnoreError();
+      ReplaceFile(file_system, metadata, EncodeMetadata(topic_id), true).IgnoreError();
       return absl::OkStatus();
     }
     if (!found.empty()) {
@@ -51,20 +74,24 @@ absl::Status PrepareDirectory(LogFiles* files, const std::string& path, const To
     SLOG_INFO("{}: its making was cut short: it begins anew", path);
     SYNOD_RETURN_IF_ERROR(RemoveTree(file_system, path));
   }
-  absl::Status created = file_system->CreateDirectory(path);
-  if (absl::IsNotFound(created)) created = file_system->CreateDirectories(path);
-  SYNOD_RETURN_IF_ERROR(created);
-  SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> metadata,
-                         file_system->Open(absl::StrCat(path, "/", Sv(kMetadataName)), storage::OpenMode::kCreate));
-  return metadata->WriteAt(0, EncodeMetadata(topic_id));
+  absl::Status status = file_system->CreateDirectory(path);
+  if (absl::IsNotFound(status)) status = file_system->CreateDirectories(path);
+  SYNOD_RETURN_IF_ERROR(status);
+  status = WriteFile(file_system, metadata, EncodeMetadata(topic_id));
+  if (IsShortage(status)) file_system->RemoveDirectory(path).IgnoreError();
+  return status;
 }
 
 absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string path,
                                                       const TopicId& topic_id, const TopicSettings& settings,
                                                       bool clean, int64_t now_ms) {
   SYNOD_RETURN_IF_ERROR(PrepareDirectory(files, path, topic_id));
-  SYNOD_ASSIGN_OR_RETURN(Recovered recovered, Recover(files, path, topic_id, settings, clean, now_ms));
-  auto log = std::make_unique<DiskLog>(std::move(own), files, std::move(path), settings, std::move(recovered));
+  absl::StatusOr<Recovered> recovered = Recover(files, path, topic_id, settings, clean, now_ms);
+  if (absl::IsResourceExhausted(recovered.status()) && files->space()->ReleaseBallast()) {
+    recovered = Recover(files, path, topic_id, settings, clean, now_ms);
+  }
+  SYNOD_RETURN_IF_ERROR(recovered.status());
+  auto log = std::make_unique<DiskLog>(std::move(own), files, std::move(path), settings, *std::move(recovered));
   SYNOD_RETURN_IF_ERROR(log->RestoreProducers());
   return log;
 }
@@ -86,9 +113,7 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> PartitionLog::Open(storage::FileSy
 }
 
 TopicId ReadTopicId(storage::FileSystem* file_system, const std::string& path) {
-  // No checksum covers the metadata, and a replica goes for belonging to another topic.
-  const absl::StatusOr<LogState> checkpoint = LogState::Decode(ReadSmallFile(file_system, path, kCheckpointName));
-  return checkpoint.ok() ? checkpoint->topic_id : MetadataTopic(file_system, path);
+  return StoredTopic(file_system, path).value_or(TopicId());
 }
 
 absl::Status RemoveLogDirectory(storage::FileSystem* file_system, const std::string& path) {

@@ -46,6 +46,7 @@ class LogFiles;
 
 // Loop thread only, except where said. After an error of a write or sync the object is dead and the broker ends (D12):
 // every absl::Status returned here is such an error unless a method says otherwise; each names the path.
+// The exception is a shortage (shortage.h): the log is intact, and the call can be repeated later (B12).
 class PartitionLog {
  public:
   // Opens or creates the directory `path`. `clean`: the broker ended in order, so files are trusted as they are and
@@ -62,10 +63,11 @@ class PartitionLog {
 
   // ---- writing ----
   // One batch of a client, at the end, stamped with offset and `epoch`. Checks everything of specification sections 11
-  // (4-9) and 12.3 that concerns the batch itself; a refusal changes nothing. An error Status is fatal.
+  // (4-9) and 12.3 that concerns the batch itself; a refusal changes nothing.
   virtual absl::StatusOr<Appended> AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) = 0;
   // Whole batches as another replica's log has them, the first at end_offset(). All are checked (sizes, CRC, offsets in
   // order) before any is written. InvalidArgument: bad bytes, nothing was written; not fatal: fetch again.
+  // After a shortage some of the first batches may have been appended.
   virtual absl::Status AppendAsFollower(std::string_view batches, int64_t now_ms) = 0;
   // Everything from `offset` on goes (a batch that contains it too), durably, before this returns; what stays need
   // not be synced. The log is no shorter than start_offset(). Damage from there on is forgotten.
@@ -80,12 +82,13 @@ class PartitionLog {
   // What one sync covers.
   struct SyncWork {
     std::vector<std::shared_ptr<storage::File>> files;  // to be synced, in any order, on any thread
+    std::vector<std::string> paths;                     // as well, by SyncPath: files that are not held open meanwhile
     std::vector<std::string> directories;               // as well, by file_system->SyncDirectory
     storage::FileSystem* file_system = nullptr;
     int64_t end_offset = 0;
     uint64_t cut = 0;         // how often the log had been truncated: a sync covers nothing written after a later cut
     bool checkpoint = false;  // a new checkpoint is among the files
-    bool empty() const { return files.empty() && directories.empty(); }
+    bool empty() const { return files.empty() && paths.empty() && directories.empty(); }
   };
   // At most one at a time; then FinishSync on the loop once all of it is synced.
   virtual absl::StatusOr<SyncWork> BeginSync() = 0;
@@ -148,7 +151,8 @@ class PartitionLog {
   virtual absl::Status Delete() = 0;
 };
 
-// The topic that a partition directory belongs to; empty: the directory, or its making, never got as far as to say so.
+// The topic that a partition directory belongs to; empty: the directory, or its making, never got as far as to say so,
+// or it cannot be read now.
 TopicId ReadTopicId(storage::FileSystem* file_system, const std::string& path);
 
 // A partition directory goes with all it holds, whatever topic it is of. OK if there is none.

@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
 #include "broker/log/batch_scanner.h"
+#include "broker/log/shortage.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -40,14 +41,14 @@ class Recovery {
   Recovery(LogFiles* files, const std::string& path, const TopicId& topic_id, const TopicSettings& settings,
            int64_t now_ms)
       : files_(files),
-        file_system_(files->file_system()),
+        file_system_(files->loop_file_system()),
         path_(path),
         topic_id_(topic_id),
         settings_(settings),
         now_ms_(now_ms) {}
 
   absl::StatusOr<Recovered> Run(bool clean) {
-    LoadCheckpoint();
+    SYNOD_RETURN_IF_ERROR(LoadCheckpoint());
     out_.state.topic_id = topic_id_;
     SYNOD_ASSIGN_OR_RETURN(names_, file_system_->List(path_));
     SYNOD_RETURN_IF_ERROR(FinishSwaps());
@@ -69,18 +70,20 @@ class Recovery {
  private:
   std::string PathOf(const std::string& name) const { return absl::StrCat(path_, "/", name); }
 
-  void LoadCheckpoint() {
+  absl::Status LoadCheckpoint() {
     absl::StatusOr<std::unique_ptr<storage::File>> file =
         file_system_->Open(absl::StrCat(path_, "/", Sv(kCheckpointName)), storage::OpenMode::kRead);
-    if (!file.ok()) return;
-    absl::StatusOr<std::string> bytes = storage::ReadWhole(file->get());
+    if (absl::IsNotFound(file.status())) return absl::OkStatus();
+    absl::StatusOr<std::string> bytes = file.ok() ? storage::ReadWhole(file->get()) : file.status();
+    if (!bytes.ok() && !absl::IsDataLoss(bytes.status())) return bytes.status();
     absl::StatusOr<LogState> state = bytes.ok() ? LogState::Decode(*bytes) : bytes.status();
     if (!state.ok()) {
       SLOG_WARN("{}: {}: all of the log is read instead", path_, std::string(state.status().message()));
-      return;
+      return absl::OkStatus();
     }
     out_.state = *std::move(state);
     out_.checkpoint_offset = out_.synced_offset = out_.state.end_offset;
+    return absl::OkStatus();
   }
 
   // Of a directory entry FROM-TO.swap.
@@ -140,6 +143,7 @@ class Recovery {
     int64_t end = 0;
     SYNOD_RETURN_IF_ERROR(Describe(file.get(), bytes, settings_.index_interval_bytes, &merged, &index, &end));
     *first = merged;
+    if (behind == segments.end()) out_.state.index = std::move(index);
     segments.erase(first + 1, behind);
     return absl::OkStatus();
   }
@@ -182,7 +186,7 @@ class Recovery {
       const Segment& segment = state.segments[i - 1];
       SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file,
                              files_->Get(segment.file_id, [&] { return PathOf(segment.LogName()); }));
-      SYNOD_RETURN_IF_ERROR(file->Sync());
+      SYNOD_RETURN_IF_ERROR(AsFatal(file->Sync()));
     }
     SYNOD_RETURN_IF_ERROR(file_system_->SyncDirectory(path_));
     SYNOD_RETURN_IF_ERROR(WriteCheckpoint());
@@ -312,12 +316,13 @@ class Recovery {
       state.Add(scanner.header(), now_ms_, settings_.index_interval_bytes);
       good = scanner.next_position();
     }
+    if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
     if (good == bytes) return absl::OkStatus();
     SLOG_INFO("{}: cut behind offset {}: the last {} bytes had not been synced", path_, state.end_offset - 1,
               bytes - good);
     cut_ = true;
     SYNOD_RETURN_IF_ERROR(file->Truncate(good));
-    return file->Sync();
+    return AsFatal(file->Sync());
   }
 
   bool Continues(const BatchHeader& batch) const {
@@ -333,11 +338,10 @@ class Recovery {
     LogState& state = out_.state;
     if (state.segments.empty()) return absl::OkStatus();
     const Segment& last = state.segments.back();
-    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file,
-                           file_system_->Open(PathOf(last.IndexName()), storage::OpenMode::kCreate));
-    SYNOD_RETURN_IF_ERROR(file->WriteAt(0, state.index.Encode(last.bytes)));
+    const absl::Status status = WriteFile(file_system_, PathOf(last.IndexName()), state.index.Encode(last.bytes));
     state.index.Clear();
-    return absl::OkStatus();
+    // A full disk must not prevent the start: a missing index is rebuilt when it is needed.
+    return absl::IsResourceExhausted(status) ? absl::OkStatus() : status;
   }
 
   // Segments behind the end.
@@ -423,7 +427,10 @@ absl::Status Describe(storage::File* file, uint64_t file_bytes, int64_t index_in
 
 absl::StatusOr<Recovered> Recover(LogFiles* files, const std::string& path, const TopicId& topic_id,
                                   const TopicSettings& settings, bool clean, int64_t now_ms) {
-  return Recovery(files, path, topic_id, settings, now_ms).Run(clean);
+  absl::StatusOr<Recovered> recovered = Recovery(files, path, topic_id, settings, now_ms).Run(clean);
+  // No log owns the segments that were opened.
+  if (!recovered.ok()) files->DropAll();
+  return recovered;
 }
 
 }  // namespace synod::broker::log

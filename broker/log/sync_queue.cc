@@ -6,11 +6,19 @@
 #include <utility>
 
 #include "absl/container/btree_map.h"
+#include "absl/time/time.h"
+#include "broker/log/shortage.h"
 
 namespace synod::broker::log {
+namespace {
 
-SyncQueue::SyncQueue(storage::SyncRunner* runner, absl::AnyInvocable<void(absl::Status)> on_fatal)
-    : runner_(runner), on_fatal_(std::move(on_fatal)) {}
+constexpr absl::Duration kShortagePause = absl::Milliseconds(50);
+
+}  // namespace
+
+SyncQueue::SyncQueue(storage::SyncRunner* runner, LogFiles* files, Executor* loop,
+                     absl::AnyInvocable<void(absl::Status)> on_fatal)
+    : runner_(runner), log_files_(files), loop_(loop), on_fatal_(std::move(on_fatal)) {}
 
 void SyncQueue::Sync(PartitionLog* log, absl::AnyInvocable<void()> done) {
   const auto [place, fresh] = place_.emplace(log, waiting_.size());
@@ -42,11 +50,13 @@ void SyncQueue::BeginRounds() {
   }
 }
 
-// Of those that can begin, so many that all fit into as many rounds as run at once.
+// Of those that can begin, so many that all fit into as many rounds as run at once. Each log may hold a
+// descriptor: all rounds together hold at most half as many as the cache of open files.
 SyncQueue::Round SyncQueue::TakeShare() {
   const auto can_begin = [this](const Entry& entry) { return entry.log != nullptr && !syncing_.contains(entry.log); };
   const auto ready = static_cast<size_t>(std::count_if(waiting_.begin(), waiting_.end(), can_begin));
-  const size_t share = (ready + kRoundsAtOnce - 1) / kRoundsAtOnce;
+  const size_t most = std::max<size_t>(log_files_->max_open() / (2 * kRoundsAtOnce), 1);
+  const size_t share = std::min((ready + kRoundsAtOnce - 1) / kRoundsAtOnce, most);
   Round round;
   if (share == 0) return round;
   std::vector<Entry> later;
@@ -69,30 +79,56 @@ void SyncQueue::Run(std::list<Round>::iterator round) {
   std::vector<absl::AnyInvocable<absl::Status()>> works;
   // Many partitions share their parent.
   absl::btree_map<std::string, std::shared_ptr<std::atomic<bool>>> directories;
-  storage::FileSystem* file_system = nullptr;
+  storage::FileSystem* const file_system = log_files_->file_system();
+  // The runner reports only the first error, so a missing descriptor must not count as one: it could hide a failed
+  // sync.
+  const auto no_descriptor = std::make_shared<std::atomic<bool>>(false);
+  const auto unless_deferred = [no_descriptor](const absl::Status& status) {
+    if (!storage::IsOutOfDescriptors(status)) return status;
+    no_descriptor->store(true);
+    return absl::OkStatus();
+  };
+  bool all_begun = true;
   for (Entry& entry : *round) {
-    absl::StatusOr<PartitionLog::SyncWork> work = entry.log->BeginSync();
-    if (!work.ok()) return Fail(work.status());
-    entry.work = *std::move(work);
-    file_system = entry.work.file_system;
+    if (entry.log == nullptr) continue;
+    if (!entry.begun) {
+      absl::StatusOr<PartitionLog::SyncWork> work = entry.log->BeginSync();
+      if (!work.ok() && !IsShortage(work.status())) return Fail(work.status());
+      entry.begun = work.ok();
+      all_begun = all_begun && work.ok();
+      if (work.ok()) entry.work = *std::move(work);
+    }
     for (const std::string& directory : entry.work.directories) directories.emplace(directory, entry.forgotten);
-    for (const std::shared_ptr<storage::File>& file : entry.work.files)
+    // These are synced by the first attempt, and their descriptors are free for the second.
+    for (const std::shared_ptr<storage::File>& file : std::exchange(entry.work.files, {})) {
       works.push_back([file] { return file->Sync(); });
+    }
+    for (const std::string& path : entry.work.paths) {
+      works.push_back([file_system, path, unless_deferred] { return unless_deferred(SyncPath(file_system, path)); });
+    }
   }
   files_ += works.size();
   if (!works.empty()) ++rounds_;
   for (const auto& [directory, forgotten] : directories) {
-    works.push_back([file_system, directory = directory, forgotten = forgotten] {
-      absl::Status status = file_system->SyncDirectory(directory);
+    works.push_back([file_system, directory = directory, forgotten = forgotten, unless_deferred] {
+      absl::Status status = unless_deferred(file_system->SyncDirectory(directory));
       return absl::IsNotFound(status) && forgotten->load() ? absl::OkStatus() : status;
     });
   }
-  runner_->RunAll(std::move(works), [this, round](absl::Status status) { Finish(round, std::move(status)); });
+  runner_->RunAll(std::move(works), [this, round, all_begun, no_descriptor](absl::Status status) {
+    if (no_descriptor->load()) log_files_->OnOutOfDescriptors();
+    Finish(round, std::move(status), !all_begun || no_descriptor->load());
+  });
 }
 
-void SyncQueue::Finish(std::list<Round>::iterator round, absl::Status status) {
+void SyncQueue::Finish(std::list<Round>::iterator round, absl::Status status, bool incomplete) {
   if (failed_) return;
   if (!status.ok()) return Fail(std::move(status));
+  if (incomplete) {
+    return loop_->PostAfter(kShortagePause, [this, round, alive = std::weak_ptr<bool>(alive_)] {
+      if (!alive.expired() && !failed_) Run(round);
+    });
+  }
   for (Entry& entry : *round) {
     if (entry.log == nullptr) continue;
     syncing_.erase(entry.log);

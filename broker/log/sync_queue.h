@@ -13,7 +13,9 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
+#include "coordinator/base/executor.h"
 #include "coordinator/storage/files/sync_runner.h"
 
 namespace synod::broker::log {
@@ -25,8 +27,10 @@ class SyncQueue {
   static constexpr size_t kRoundsAtOnce = 2;
 
   // `on_fatal` is told of a failed sync, once; nothing is counted as synced after it (D12). The runner is given several
-  // rounds at once (as storage::SyncPool takes them).
-  SyncQueue(storage::SyncRunner* runner, absl::AnyInvocable<void(absl::Status)> on_fatal);
+  // rounds at once (as storage::SyncPool takes them). A round that meets a shortage before it syncs something goes on a
+  // little later, on `loop`. `files` bounds how many descriptors a round holds. All must outlive this object.
+  SyncQueue(storage::SyncRunner* runner, LogFiles* files, Executor* loop,
+            absl::AnyInvocable<void(absl::Status)> on_fatal);
   // Syncs what `log` holds now; `done` runs on the loop, never inside this call, when log->synced_offset() covers it,
   // or as much of it as was not truncated meanwhile. Several calls for one log before its turn cost one sync; one with
   // nothing to sync costs none.
@@ -42,6 +46,7 @@ class SyncQueue {
     PartitionLog* log = nullptr;  // null: forgotten
     std::vector<absl::AnyInvocable<void()>> done;
     PartitionLog::SyncWork work;
+    bool begun = false;  // BeginSync has given `work`
     // Seen by the threads that sync: a log that was forgotten may have been deleted, and its directory be gone.
     std::shared_ptr<std::atomic<bool>> forgotten = std::make_shared<std::atomic<bool>>(false);
   };
@@ -51,10 +56,13 @@ class SyncQueue {
   void BeginRounds();
   Round TakeShare();
   void Run(std::list<Round>::iterator round);
-  void Finish(std::list<Round>::iterator round, absl::Status status);
+  // `incomplete`: something was left out for a shortage.
+  void Finish(std::list<Round>::iterator round, absl::Status status, bool incomplete);
   void Fail(absl::Status status);
 
   storage::SyncRunner* const runner_;
+  LogFiles* const log_files_;
+  Executor* const loop_;
   absl::AnyInvocable<void(absl::Status)> on_fatal_;
   std::vector<Entry> waiting_;                        // in the order of asking
   absl::flat_hash_map<PartitionLog*, size_t> place_;  // in waiting_
@@ -63,6 +71,7 @@ class SyncQueue {
   bool failed_ = false;
   uint64_t rounds_ = 0;
   uint64_t files_ = 0;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace synod::broker::log

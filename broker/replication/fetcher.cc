@@ -12,6 +12,8 @@ constexpr absl::Duration kFirstBackOff = absl::Milliseconds(20);
 constexpr absl::Duration kLastBackOff = absl::Seconds(1);
 // Before a refused partition is asked for again.
 constexpr absl::Duration kPause = absl::Milliseconds(100);
+// The same when the records could not be stored: each attempt transfers them again.
+constexpr absl::Duration kNoRoomPause = absl::Seconds(1);
 // Two requests go over two connections. The first is surely there when the second comes so much later.
 constexpr absl::Duration kOvertakingGap = absl::Milliseconds(10);
 constexpr absl::Duration kAnswerTimeout = absl::Seconds(5);  // beyond the time that the leader may wait
@@ -168,7 +170,9 @@ void Fetcher::TakeAll(uint64_t number, const protocol::FetchResponse& answer) {
       if (found == followed_.end()) continue;
       Followed& followed = found->second;
       if (followed.phase != Phase::kTold || followed.told_in > number) continue;
-      switch (followed.partition->Take(partition)) {
+      const Partition::Taken taken = followed.partition->Take(partition);
+      const absl::Duration pause = taken == Partition::Taken::kNoRoom ? kNoRoomPause : kPause;
+      switch (taken) {
         case Partition::Taken::kNothing:
           break;
         case Partition::Taken::kAppended:
@@ -176,8 +180,9 @@ void Fetcher::TakeAll(uint64_t number, const protocol::FetchResponse& answer) {
           TellWhenSynced(key, &followed);
           break;
         case Partition::Taken::kRefused:
+        case Partition::Taken::kNoRoom:
           Enter(key, &followed, Phase::kPaused);
-          parts_.deadlines->After(kPause, [this, key, turn = followed.turn, alive = std::weak_ptr<bool>(alive_)] {
+          parts_.deadlines->After(pause, [this, key, turn = followed.turn, alive = std::weak_ptr<bool>(alive_)] {
             if (alive.expired()) return;
             auto paused = followed_.find(key);
             if (paused != followed_.end() && paused->second.turn == turn) TellWhenSynced(key, &paused->second);

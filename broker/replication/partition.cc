@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/shortage.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/check.h"
 
@@ -35,7 +36,8 @@ int64_t Partition::own_offset() const {
   return surroundings_->options->sync_before_ack ? log_->synced_offset() : log_->end_offset();
 }
 
-void Partition::Fatal(absl::Status status) {
+void Partition::FatalUnlessShortage(absl::Status status) {
+  if (log::IsShortage(status)) return;
   surroundings_->on_fatal(absl::Status(status.code(), absl::StrCat(name_.ToString(), ": ", status.message())));
 }
 
@@ -106,7 +108,7 @@ log::Appended Partition::Append(std::string_view batch) {
   const int64_t end_before = log_->end_offset();
   absl::StatusOr<log::Appended> appended = log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis());
   if (!appended.ok()) {
-    Fatal(appended.status());
+    FatalUnlessShortage(appended.status());
     return {.error = ErrorCode::kKafkaStorageError, .message = std::string(appended.status().message())};
   }
   if (appended->error != ErrorCode::kNone || appended->duplicate) return *std::move(appended);
@@ -139,7 +141,7 @@ ErrorCode Partition::DeleteBelow(int64_t offset) {
   if (offset > high_watermark_) return ErrorCode::kOffsetOutOfRange;
   if (offset <= log_->start_offset()) return ErrorCode::kNone;
   if (absl::Status status = log_->RaiseStart(offset); !status.ok()) {
-    Fatal(std::move(status));
+    FatalUnlessShortage(std::move(status));
     return ErrorCode::kKafkaStorageError;
   }
   Notify(PartitionObserver::Change::kStart);
@@ -160,7 +162,7 @@ int64_t Partition::low_watermark() const {
 void Partition::Retain() {
   const int64_t start = log_->start_offset();
   absl::Status status = log_->Retain(high_watermark_, surroundings_->clock->WallMillis());
-  if (!status.ok()) return Fatal(std::move(status));
+  if (!status.ok()) return FatalUnlessShortage(std::move(status));
   if (log_->start_offset() != start) Notify(PartitionObserver::Change::kStart);
   if (std::exchange(checkpointed_end_, log_->end_offset()) == log_->end_offset()) return;
   log_->WantCheckpoint();
@@ -248,13 +250,13 @@ void Partition::MaybeWantChange() {
 std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
   if (!leadership_.has_value()) return std::nullopt;
   const absl::Duration now = surroundings_->clock->Monotonic();
-  if (leadership_->WantsToStandAlone(log_->end_offset(), now)) ProveOldRecords();
+  if (leadership_->WantsToStandAlone(log_->end_offset(), now) && !ProveOldRecords()) return std::nullopt;
   return leadership_->BeginChange(log_->end_offset(), now);
 }
 
 // Once it stands alone all of its log counts as replicated, and nobody could go on behind records that its disk has
 // lost. They are few, and mostly in memory: the disk is waited for.
-void Partition::ProveOldRecords() {
+bool Partition::ProveOldRecords() {
   std::string records;
   for (int64_t next = high_watermark_; next < unproven_end_;) {
     records.clear();
@@ -263,6 +265,7 @@ void Partition::ProveOldRecords() {
       log_->LoadMissing(kProvenAtOnce)();
       continue;
     }
+    if (log::IsShortage(read.status())) return false;
     if (!read.ok() || *read == 0) break;
     for (std::string_view rest = records; !rest.empty();) {
       const BatchHeader header = BatchHeader::Decode(rest);
@@ -272,6 +275,7 @@ void Partition::ProveOldRecords() {
   }
   unproven_end_ = 0;
   leadership_->OnDamage(log_->damaged_from() >= 0);
+  return true;
 }
 
 void Partition::OnInSyncChangeDone(int32_t expected_version, int32_t version) {

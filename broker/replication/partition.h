@@ -143,7 +143,8 @@ class Partition {
     kNothing,   // nothing new
     kAppended,  // sync, then tell the new end
     kMoved,     // the log was cut or begun anew: ask again from there
-    kRefused    // an error, or bad data: ask again later
+    kRefused,   // an error, or bad data: ask again later
+    kNoRoom     // no space or descriptor for the records: ask again much later
   };
   // What the leader answered to NextFetch(). Bytes of `answer` are used during the call only.
   Taken Take(const protocol::FetchResponse::Responses::Partitions& answer);
@@ -166,9 +167,11 @@ class Partition {
   void StopLeading();
   void OnSynced();
   void MaybeWantChange();
-  void Fatal(absl::Status status);
-  // Reads what the log had at the start and nobody else may have, so that damage there is known.
-  void ProveOldRecords();
+  // After a shortage the log is intact, and whoever asked tries again (B12).
+  void FatalUnlessShortage(absl::Status status);
+  // Reads what the log had at the start and nobody else may have, so that damage there is known. False: a
+  // shortage prevented it.
+  bool ProveOldRecords();
   Taken TakeRecords(std::string_view records);
   Taken TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start);
   Taken StartAnewAt(int64_t offset);

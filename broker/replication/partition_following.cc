@@ -1,6 +1,7 @@
 // What a replica does as a follower: where it asks to go on, and what it makes of the answer (specification 15.1).
 #include <algorithm>
 
+#include "broker/log/shortage.h"
 #include "broker/replication/partition.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
@@ -16,7 +17,7 @@ void Partition::CutDamage() {
   const int64_t damaged = log_->damaged_from();
   if (damaged < 0 || listed_in_sync_) return;
   SLOG_WARN("{}: what stands from {} on is damaged and will be fetched again", name_.ToString(), damaged);
-  if (absl::Status status = log_->TruncateTo(damaged); !status.ok()) return Fatal(std::move(status));
+  if (absl::Status status = log_->TruncateTo(damaged); !status.ok()) return FatalUnlessShortage(std::move(status));
   high_watermark_ = std::min(high_watermark_, log_->end_offset());
 }
 
@@ -53,11 +54,13 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   Taken taken = Taken::kNothing;
   if (answer.records.has_value() && !answer.records->empty()) {
     taken = TakeRecords(*answer.records);
+    // With kNoRoom it goes on: following the leader's start is what frees space.
     if (taken == Taken::kRefused) return taken;
   }
   const int64_t start = std::min(answer.log_start_offset, log_->end_offset());
   if (start > log_->start_offset()) {
-    if (absl::Status status = log_->RaiseStart(start); !status.ok()) return Fatal(status), Taken::kRefused;
+    if (absl::Status status = log_->RaiseStart(start); !status.ok())
+      return FatalUnlessShortage(status), Taken::kRefused;
     if (taken == Taken::kNothing) taken = Taken::kMoved;
   }
   high_watermark_ = std::max(high_watermark_, std::min(answer.high_watermark, log_->end_offset()));
@@ -66,7 +69,8 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
 
 Partition::Taken Partition::StartAnewAt(int64_t offset) {
   SLOG_INFO("{}: begins anew at {}, where the leader's log starts", name_.ToString(), offset);
-  if (absl::Status status = log_->StartAnewAt(offset); !status.ok()) return Fatal(std::move(status)), Taken::kRefused;
+  if (absl::Status status = log_->StartAnewAt(offset); !status.ok())
+    return FatalUnlessShortage(std::move(status)), Taken::kRefused;
   high_watermark_ = offset;
   return Taken::kMoved;
 }
@@ -77,7 +81,8 @@ Partition::Taken Partition::TakeRecords(std::string_view records) {
     SLOG_WARN("{}: what the leader sent is refused: {}", name_.ToString(), std::string(status.message()));
     return Taken::kRefused;
   }
-  if (!status.ok()) return Fatal(std::move(status)), Taken::kRefused;
+  if (log::IsShortage(status)) return Taken::kNoRoom;
+  if (!status.ok()) return FatalUnlessShortage(std::move(status)), Taken::kRefused;
   surroundings_->counts.replicated_bytes += records.size();
   return Taken::kAppended;
 }
@@ -92,7 +97,8 @@ Partition::Taken Partition::TakeDivergence(LeaderEpoch epoch, int64_t end_offset
   to = std::clamp(to, log_->start_offset(), log_->end_offset());
   SLOG_INFO("{}: cut from {} to {}: the leader's log is another from there on", name_.ToString(), log_->end_offset(),
             to);
-  if (absl::Status status = log_->TruncateTo(to); !status.ok()) return Fatal(std::move(status)), Taken::kRefused;
+  if (absl::Status status = log_->TruncateTo(to); !status.ok())
+    return FatalUnlessShortage(std::move(status)), Taken::kRefused;
   high_watermark_ = std::min(high_watermark_, log_->end_offset());
   return Taken::kMoved;
 }

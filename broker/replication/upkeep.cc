@@ -2,11 +2,14 @@
 
 #include <utility>
 
+#include "broker/log/shortage.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::replication {
 
 void Upkeep::Start() {
+  parts_.log_files->space()->Watch(parts_.options->log_dir);
+  Every(absl::Seconds(1), &Upkeep::CheckDisk);
   Every(parts_.options->replica_lag_time_max / 2, &Upkeep::CheckInSync);
   Every(parts_.options->high_watermark_checkpoint_interval, &Upkeep::CheckpointHighWatermarks);
   Every(parts_.options->retention_check_interval, &Upkeep::Retain);
@@ -31,6 +34,7 @@ void Upkeep::CheckpointHighWatermarks() {
   });
   if (marks == written_) return;
   absl::Status status = WriteHighWatermarks(parts_.files, parts_.options->log_dir, marks);
+  if (log::IsShortage(status)) return;  // the old ones stay valid
   if (!status.ok()) return parts_.on_fatal(std::move(status));
   written_ = std::move(marks);
 }
@@ -38,6 +42,19 @@ void Upkeep::CheckpointHighWatermarks() {
 void Upkeep::Retain() {
   parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->Retain(); });
   Compact();
+}
+
+void Upkeep::CheckDisk() {
+  const bool was_full = parts_.log_files->space()->full();
+  parts_.log_files->Poll();
+  if (parts_.log_files->space()->full()) {
+    // Whoever lowers retention to free the disk does not wait for the next regular check.
+    parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->Retain(); });
+  } else if (was_full) {
+    // Writes the checkpoints that did not fit.
+    parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->Sync(nullptr); });
+  }
+  parts_.open_postponed();
 }
 
 void Upkeep::Compact() {

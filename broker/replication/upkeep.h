@@ -1,5 +1,5 @@
 // What is done for replicas from time to time: followers that stay behind, high watermarks to the disk, retention,
-// compaction.
+// compaction, free space.
 #pragma once
 
 #include <functional>
@@ -9,6 +9,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
+#include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
 #include "broker/model/options.h"
 #include "broker/replication/high_watermarks.h"
@@ -31,6 +32,8 @@ class Upkeep {
     storage::FileSystem* files = nullptr;
     std::function<void(const Visit&)> for_each;  // calls it with every replica
     std::function<void(absl::Status)> on_fatal;
+    log::LogFiles* log_files = nullptr;
+    std::function<void()> open_postponed;  // opens the replicas that met a shortage
   };
   explicit Upkeep(Parts parts) : parts_(std::move(parts)) {}
   Upkeep(const Upkeep&) = delete;
@@ -44,6 +47,7 @@ class Upkeep {
   void Every(absl::Duration interval, void (Upkeep::*work)());
   void CheckInSync();
   void Retain();
+  void CheckDisk();
   // Begins the compaction that comes next, if none runs.
   void Compact();
   void Compacted(absl::Status status);

@@ -48,7 +48,7 @@ void Append(const std::string& directory, const std::string& batch, int partitio
   LogFiles files(&file_system);
   sim::TestExecutor loop;
   storage::SyncPool runner(&loop);
-  SyncQueue queue(&runner, [](absl::Status status) { SYNOD_CHECK(status.ok()) << status; });
+  SyncQueue queue(&runner, &files, &loop, [](absl::Status status) { SYNOD_CHECK(status.ok()) << status; });
   std::vector<std::unique_ptr<PartitionLog>> logs = OpenLogs(&files, directory, partitions);
   const double begun = Now();
   uint64_t batches = 0;

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/log/log_files.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/check.h"
@@ -127,6 +128,7 @@ class Partition {
     auto work = log_->BeginSync();
     SYNOD_CHECK(work.ok()) << work.status().ToString();
     for (const auto& file : work->files) SYNOD_CHECK(file->Sync().ok());
+    for (const std::string& path : work->paths) SYNOD_CHECK(broker::log::SyncPath(&disk_, path).ok());
     for (const std::string& directory : work->directories) SYNOD_CHECK(disk_.SyncDirectory(directory).ok());
     SYNOD_CHECK(log_->FinishSync(*work).ok());
   }

@@ -156,6 +156,79 @@ TEST_F(CompactionTest, OnlyCommittedAndOldEnoughSegmentsAreTouched) {
   EXPECT_TRUE(Compact());
 }
 
+TEST_F(CompactionTest, NeverMovesTheStartOfTheLog) {
+  harness_->Open();
+  for (int i = 0; i < 200; ++i) Put("key", "v");
+  ASSERT_TRUE(Compact());
+  ASSERT_EQ(harness_->disk.Contents("/logs/t-0/00000000000000000000.log"), "");
+  const auto before = Latest();
+  for (const bool restart : {false, true}) {
+    if (restart) harness_->Crash();
+    if (restart) harness_->Open();
+    ASSERT_TRUE(harness_->log->Retain(200, harness_->now).ok());
+    EXPECT_EQ(harness_->log->start_offset(), 0);
+    EXPECT_EQ(Latest(), before);
+  }
+}
+
+TEST_F(CompactionTest, MaxCompactionLagHoldsForAnIdleLog) {
+  harness_->settings.max_compaction_lag_ms = 1000;
+  harness_->settings.delete_retention_ms = 0;
+  harness_->Open();
+  Put("kept", "v");
+  Put("erased", "secret");
+  Put("erased", std::nullopt);
+  harness_->now += 999;
+  ASSERT_TRUE(harness_->log->Retain(3, harness_->now).ok());
+  EXPECT_FALSE(Compact());
+  harness_->now += 1;
+  ASSERT_TRUE(harness_->log->Retain(3, harness_->now).ok());
+  EXPECT_FALSE(Compact(2));  // not all of it is committed
+  ASSERT_TRUE(Compact());
+  EXPECT_THAT(harness_->Ranges(0), ElementsAre("0-0", "2-2"));
+  EXPECT_FALSE(Compact());
+  Put("next", "v");
+  harness_->Sync();
+  harness_->Crash();
+  harness_->Open();
+  EXPECT_THAT(harness_->Ranges(0), ElementsAre("0-0", "2-2", "3-3"));
+}
+
+TEST_F(CompactionTest, TheLastBatchOfALogStaysEvenIfItIsAnExpiredTombstone) {
+  harness_->settings.max_compaction_lag_ms = 1000;
+  harness_->Open();
+  BatchHeader fields;
+  fields.attributes = BatchHeader::kDeleteHorizon;
+  const std::string tombstone = BatchBuilder(fields).Add("key", std::nullopt, kNow).Build();
+  ASSERT_TRUE(harness_->log->AppendAsFollower(Stamped(tombstone, 0, 1) + Stamped(tombstone, 1, 1), kNow).ok());
+  harness_->now += 1000;
+  ASSERT_TRUE(harness_->log->Retain(2, harness_->now).ok());
+  ASSERT_TRUE(Compact());
+  EXPECT_THAT(harness_->Ranges(0), ElementsAre("1-1"));
+}
+
+TEST_F(CompactionTest, B12WithoutDescriptorsOrSpaceItChangesNothingAndIsRepeatedSoon) {
+  harness_->Open();
+  for (int i = 0; i < 100; ++i) Put("key", "v");
+  harness_->log->WantCheckpoint();
+  harness_->Sync();
+  auto compaction = harness_->log->BeginCompaction(100, harness_->now);
+  ASSERT_TRUE(compaction.has_value());
+  const absl::Status ran = compaction->run();
+  harness_->disk.SetMaxOpenFiles(0);
+  ASSERT_TRUE(compaction->finish(ran).ok());
+  harness_->disk.ClearFaults();
+  EXPECT_EQ(harness_->Ranges(0).size(), 100u);
+  harness_->now += 60'000;
+  harness_->disk.SetCapacity(harness_->disk.used_bytes());
+  ASSERT_TRUE(Compact());
+  EXPECT_EQ(harness_->Ranges(0).size(), 100u);
+  harness_->now += 60'000;
+  harness_->disk.SetCapacity(sim::SimDisk::kUnlimited);
+  ASSERT_TRUE(Compact());
+  EXPECT_LT(harness_->Ranges(0).size(), 50u);
+}
+
 TEST_F(CompactionTest, SmallSegmentsAreMerged) {
   harness_->Open();
   for (int i = 0; i < 2000; ++i) Put(absl::StrCat("key", i % 50), absl::StrCat(i));
@@ -210,11 +283,16 @@ TEST_F(CompactionTest, D4CrashAtEveryStepLosesNoKey) {
   int cut_short = 0;
   for (uint64_t seed = 1; seed <= 400; ++seed) {
     NewDisk();
+    // Every other time the last segment is compacted too.
+    harness_->settings.max_compaction_lag_ms = seed % 2 == 0 ? 1000 : INT64_MAX;
+    harness_->settings.segment_bytes = seed % 4 == 0 ? 20000 : 2000;
     harness_->Open();
     Random random(seed);
     for (int i = 0; i < 120; ++i) Put(absl::StrCat("key", random.Below(7)), absl::StrCat(i));
     harness_->log->WantCheckpoint();
     harness_->Sync();
+    harness_->now += 1000;
+    ASSERT_TRUE(harness_->log->Retain(120, harness_->now).ok());
     const auto before = Latest();
     auto compaction = harness_->log->BeginCompaction(120, harness_->now);
     ASSERT_TRUE(compaction.has_value());
@@ -236,6 +314,7 @@ TEST_F(CompactionTest, D4CrashAtEveryStepLosesNoKey) {
     ASSERT_EQ(harness_->log->damaged_from(), -1) << "seed " << seed;
     ASSERT_EQ(harness_->log->end_offset(), 120) << "seed " << seed;
     ASSERT_EQ(Latest(), before) << "seed " << seed;
+    ASSERT_THAT(harness_->Ranges(119), ElementsAre("119-119")) << "seed " << seed;
     for (const std::string& file : harness_->disk.Files("/logs")) {
       EXPECT_FALSE(file.ends_with(".cleaned") || file.ends_with(".swap") || file.ends_with(".deleted")) << file;
     }

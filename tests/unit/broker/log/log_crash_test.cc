@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "broker/log/shortage.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/random.h"
 #include "tests/support/search_share.h"
@@ -37,6 +38,18 @@ class Model {
     }
   }
 
+  // Space or descriptors run out at random. Returns how many calls were refused.
+  int RunWithShortages() {
+    shortages_ = true;
+    for (int life = 0; life < 4 && !testing::Test::HasFailure(); ++life) {
+      Live(static_cast<int>(random_.Between(1, 100)));
+      h_.log.reset();
+      h_.disk.Crash(&random_);
+      if (!testing::Test::HasFailure()) Reopen();
+    }
+    return refused_;
+  }
+
   // The parts of Run, for who decides what happens when. Of one seed the steps are the same each time.
   void Live(int steps) {
     for (int step = 0; step < steps && alive_; ++step) Step();
@@ -55,6 +68,24 @@ class Model {
 
   int64_t end() const { return batches_.empty() ? start_ : batches_.rbegin()->second.last_offset + 1; }
   void Expect(const absl::Status& status) { alive_ = alive_ && status.ok(); }
+
+  // A call that a shortage refuses is repeated without it, or the power goes first.
+  template <typename Call>
+  absl::Status Attempt(Call call, bool may_lack_descriptors = true) {
+    if (!shortages_ || random_.OneIn(2)) return call();
+    if (may_lack_descriptors && random_.OneIn(2)) {
+      h_.disk.SetMaxOpenFiles(random_.Below(4));
+    } else {
+      h_.disk.SetCapacity(h_.disk.used_bytes() + random_.Below(300));
+    }
+    absl::Status status = call();
+    h_.disk.ClearFaults();
+    h_.disk.SetCapacity(sim::SimDisk::kUnlimited);
+    if (status.ok()) return status;
+    EXPECT_TRUE(IsShortage(status)) << "seed " << seed_ << ": " << status;
+    ++refused_;
+    return random_.OneIn(10) ? status : call();
+  }
 
   void Step() {
     switch (random_.Below(16)) {
@@ -83,13 +114,13 @@ class Model {
     // Whether it gets to the disk or not, it may be there after a crash.
     const int64_t last = BatchHeader::Decode(batch).last_offset();
     pending_[base] = {last, batch};
-    const absl::Status status = h_.log->AppendAsFollower(batch, kNow);
+    const absl::Status status = Attempt([&] { return h_.log->AppendAsFollower(batch, kNow); });
     Expect(status);
     if (status.ok()) batches_[base] = {last, batch};
   }
 
   void Sync() {
-    const absl::Status status = h_.TrySync();
+    const absl::Status status = Attempt([&] { return h_.TrySync(); }, /*may_lack_descriptors=*/false);
     Expect(status);
     if (!status.ok()) return;
     ASSERT_EQ(h_.log->synced_offset(), end()) << "seed " << seed_;
@@ -103,7 +134,7 @@ class Model {
     const bool all = cut == batches_.end();
     batches_.erase(cut, batches_.end());
     synced_ = std::min(synced_, end());
-    const absl::Status status = h_.log->TruncateTo(offset);
+    const absl::Status status = Attempt([&] { return h_.log->TruncateTo(offset); });
     Expect(status);
     if (!status.ok()) {
       for (const auto& [base, batch] : old) pending_[base] = batch;  // the cut may not have happened
@@ -118,7 +149,7 @@ class Model {
 
   void RaiseStart() {
     const int64_t offset = random_.Between(start_, end());
-    Expect(h_.log->RaiseStart(offset));
+    Expect(Attempt([&] { return h_.log->RaiseStart(offset); }));
     start_ = offset;
     if (!alive_) return;
     while (!batches_.empty() && batches_.begin()->second.last_offset < start_) {
@@ -129,7 +160,7 @@ class Model {
 
   void StartAnew() {
     const int64_t offset = end() + static_cast<int64_t>(random_.Below(50));
-    const absl::Status status = h_.log->StartAnewAt(offset);
+    const absl::Status status = Attempt([&] { return h_.log->StartAnewAt(offset); });
     Expect(status);
     for (const auto& [base, batch] : batches_) pending_[base] = batch;
     batches_.clear();
@@ -152,6 +183,8 @@ class Model {
   Random random_;
   const uint64_t seed_;
   bool alive_ = true;
+  bool shortages_ = false;
+  int refused_ = 0;
   bool anew_ = false;  // StartAnewAt was cut short
   int epoch_ = 1;
   int64_t stamp_ = 0;
@@ -205,6 +238,15 @@ TEST(LogCrash, D3D4D5SyncedBatchesSurviveCutOnesDoNotAndNoCrashIsDamage) {
     Model(seed).Run();
     ASSERT_FALSE(HasFailure()) << "seed " << seed;
   }
+}
+
+TEST(LogCrash, B12AShortageAtAnyCallLeavesTheLogIntact) {
+  int refused = 0;
+  for (uint64_t seed = 1; seed <= SearchShare(1000u); ++seed) {
+    refused += Model(seed).RunWithShortages();
+    ASSERT_FALSE(HasFailure()) << "seed " << seed;
+  }
+  EXPECT_GT(refused, 0);
 }
 
 // Every write and every sync of some histories, one after the other, fails or is the last. Then the power goes, at once

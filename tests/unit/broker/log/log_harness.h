@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
 #include "broker/model/record_batch.h"
 #include "tests/support/sim_file.h"
@@ -68,6 +69,7 @@ struct LogHarness {
   }
   // Appends as leader; the result must be an outcome.
   Appended Append(const std::string& batch, int epoch = 1) {
+    disk.SetWallMillis(now);
     absl::StatusOr<Appended> appended = log->AppendAsLeader(batch, LeaderEpoch(epoch), now);
     EXPECT_TRUE(appended.ok()) << appended.status();
     return appended.ok() ? *appended : Appended{};
@@ -77,6 +79,9 @@ struct LogHarness {
     if (!work.ok()) return work.status();
     for (const auto& file : work->files) {
       if (absl::Status synced = file->Sync(); !synced.ok()) return synced;
+    }
+    for (const std::string& file : work->paths) {
+      if (absl::Status synced = SyncPath(&disk, file); !synced.ok()) return synced;
     }
     for (const std::string& directory : work->directories) {
       if (absl::Status synced = disk.SyncDirectory(directory); !synced.ok()) return synced;

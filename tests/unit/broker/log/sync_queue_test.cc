@@ -39,9 +39,9 @@ class HeldRunner : public storage::SyncRunner {
 
 class SyncQueueTest : public testing::Test {
  protected:
-  SyncQueueTest() : queue_(&runner_, [this](absl::Status status) { fatal_ = std::move(status); }) {
+  SyncQueueTest() : queue_(&runner_, &files_, &loop_, [this](absl::Status status) { fatal_ = std::move(status); }) {
     for (int i = 0; i < 8; ++i) {
-      auto log = PartitionLog::Open(&disk_, absl::StrCat("/logs/t-", i), TestTopicId(), {}, false, kNow);
+      auto log = PartitionLog::Open(&files_, absl::StrCat("/logs/t-", i), TestTopicId(), {}, false, kNow);
       EXPECT_TRUE(log.ok()) << log.status();
       logs_.push_back(*std::move(log));
     }
@@ -54,6 +54,8 @@ class SyncQueueTest : public testing::Test {
   }
 
   sim::SimDisk disk_;
+  LogFiles files_{&disk_, nullptr, 16};
+  sim::TestExecutor loop_;
   HeldRunner runner_;
   absl::Status fatal_;
   std::vector<int> told_;
@@ -195,6 +197,47 @@ TEST_F(SyncQueueTest, D12AfterAFailedSyncNothingCounts) {
   Append(1);
   Sync(1);
   EXPECT_EQ(runner_.running(), 0u);
+}
+
+TEST_F(SyncQueueTest, B12ASyncWaitsForDescriptors) {
+  Append(0);
+  Append(1);
+  Sync(0);
+  disk_.SetMaxOpenFiles(0);
+  Sync(1);  // cannot even begin
+  for (int round = 0; round < 2; ++round) {
+    ASSERT_TRUE(runner_.Work().ok());
+    runner_.Done();
+  }
+  EXPECT_THAT(told_, testing::IsEmpty());
+  EXPECT_EQ(logs_[0]->synced_offset(), 0);
+  disk_.ClearFaults();
+  ASSERT_TRUE(loop_.RunUntil([this] { return runner_.running() == 2; }));
+  for (int round = 0; round < 2; ++round) {
+    ASSERT_TRUE(runner_.Work().ok());
+    runner_.Done();
+  }
+  EXPECT_THAT(told_, testing::ElementsAre(0, 1));
+  EXPECT_TRUE(fatal_.ok()) << fatal_;
+  Random random(1);
+  disk_.Crash(&random, sim::CrashKind::kLoseAll);
+  EXPECT_EQ((*PartitionLog::Open(&disk_, "/logs/t-1", TestTopicId(), {}, false, kNow))->end_offset(), 1);
+}
+
+TEST_F(SyncQueueTest, RoundsHoldAtMostHalfAsManyDescriptorsAsTheCache) {
+  for (int i = 8; i < 200; ++i) {
+    logs_.push_back(*PartitionLog::Open(&files_, absl::StrCat("/logs/t-", i), TestTopicId(), {}, false, kNow));
+  }
+  for (int log = 0; log < 200; ++log) {
+    Append(log);
+    Sync(log);
+  }
+  while (runner_.running() > 0) {
+    EXPECT_LE(disk_.open_files(), 24u);
+    ASSERT_TRUE(runner_.Work().ok());
+    runner_.Done();
+  }
+  EXPECT_EQ(told_.size(), 200u);
 }
 
 TEST(SyncPool, RunsManyAtOnceAndTellsTheFirstError) {
