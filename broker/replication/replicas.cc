@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/log/recovery.h"
+#include "broker/log/shortage.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -43,7 +44,7 @@ Replicas::Replicas(Parts parts)
     : parts_(std::move(parts)),
       config_(parts_.options, parts_.image),
       log_files_(parts_.files, parts_.worker),
-      syncs_(parts_.sync_runner, parts_.on_fatal),
+      syncs_(parts_.sync_runner, &log_files_, parts_.loop, parts_.on_fatal),
       deadlines_(parts_.clock, parts_.loop),
       surroundings_{.options = parts_.options,
                     .clock = parts_.clock,
@@ -66,7 +67,9 @@ Replicas::Replicas(Parts parts)
                        }
                      }
                    },
-               .on_fatal = parts_.on_fatal}) {}
+               .on_fatal = parts_.on_fatal,
+               .log_files = &log_files_,
+               .open_postponed = [this] { OpenPostponed(); }}) {}
 
 Replicas::~Replicas() {
   closed_ = true;
@@ -113,6 +116,7 @@ absl::Status Replicas::CloseLogs() {
     if (status.ok()) status = partition->log()->CloseCleanly();
   });
   SYNOD_RETURN_IF_ERROR(status);
+  if (!postponed_.empty()) return absl::OkStatus();  // no mark: those logs may still need recovery
   const std::string mark = absl::StrCat(parts_.options->log_dir, "/", kCleanMark);
   SYNOD_RETURN_IF_ERROR(parts_.files->Open(mark, storage::OpenMode::kCreate).status());
   return parts_.files->SyncDirectory(parts_.options->log_dir);
@@ -305,7 +309,14 @@ Partition* Replicas::Create(const TopicPartition& name, const TopicId& topic_id)
     RemoveDirectory(path);
     log = open_log();
   }
+  if (log::IsShortage(log.status())) {
+    if (postponed_.insert(name).second) {
+      SLOG_WARN("{} cannot be opened yet: {}", name.ToString(), std::string(log.status().message()));
+    }
+    return nullptr;
+  }
   if (!log.ok()) return parts_.on_fatal(log.status()), nullptr;
+  postponed_.erase(name);
   auto mark = last_high_watermarks_.find({topic_id, name.partition});
   const int64_t high_watermark = mark == last_high_watermarks_.end() ? 0 : mark->second;
   auto partition = std::make_shared<Partition>(&surroundings_, name, *std::move(log), high_watermark);
@@ -315,6 +326,16 @@ Partition* Replicas::Create(const TopicPartition& name, const TopicId& topic_id)
   partitions[index] = partition;
   by_id_[{topic_id, name.partition}] = partition.get();
   return partition.get();
+}
+
+void Replicas::OpenPostponed() {
+  if (!ImageIsComplete()) return;
+  const size_t unwanted = std::erase_if(postponed_, [this](const TopicPartition& name) {
+    const cluster::PartitionInfo* info = parts_.image->partition(name);
+    return info == nullptr || !Names(*info, parts_.options->id);
+  });
+  if (unwanted > 0) RemoveStrayDirectories();
+  for (const TopicPartition& name : std::set<TopicPartition>(postponed_)) Update(name);
 }
 
 void Replicas::Drop(const TopicPartition& name) {
@@ -335,10 +356,12 @@ void Replicas::RemoveDirectory(const std::string& path) {
 
 void Replicas::RemoveStrayDirectories() {
   const std::string& log_dir = parts_.options->log_dir;
-  absl::StatusOr<std::vector<std::string>> names = parts_.files->List(log_dir);
+  absl::StatusOr<std::vector<std::string>> names = log_files_.loop_file_system()->List(log_dir);
+  if (log::IsShortage(names.status())) return;  // left to the next start
   if (!names.ok()) return parts_.on_fatal(names.status());
   std::set<std::string> hosted;
   ForEach([&hosted](Partition* partition) { hosted.insert(partition->name().ToString()); });
+  for (const TopicPartition& name : postponed_) hosted.insert(name.ToString());
   for (const std::string& name : *names) {
     const std::string path = absl::StrCat(log_dir, "/", name);
     if (hosted.contains(name) || !parts_.files->IsDirectory(path)) continue;

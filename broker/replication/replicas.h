@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -76,6 +77,7 @@ class Replicas {
   const Registration& registration() const { return registration_; }  // czxid 0: none yet
   Deadlines* deadlines() { return &deadlines_; }
   const log::SyncQueue& syncs() const { return syncs_; }
+  const log::LogFiles& log_files() const { return log_files_; }
   const Surroundings::Counts& counts() const { return surroundings_.counts; }
 
  private:
@@ -93,6 +95,7 @@ class Replicas {
   void Update(const TopicPartition& name);
   // Null: the image is too old to tell whose data is there.
   Partition* Create(const TopicPartition& name, const TopicId& topic_id);
+  void OpenPostponed();
   void Drop(const TopicPartition& name);
   void SetRole(Partition* partition, const cluster::PartitionInfo& info);
   // Follows whom it should, or nobody.
@@ -121,6 +124,7 @@ class Replicas {
   absl::flat_hash_map<std::pair<TopicId, int32_t>, Partition*> by_id_;
   std::map<BrokerId, std::unique_ptr<Fetcher>> fetchers_;
   absl::flat_hash_map<Partition*, BrokerId> fetched_from_;
+  std::set<TopicPartition> postponed_;  // assigned here, but a shortage kept the log from opening (B12)
   bool session_held_ = true;
   bool closed_ = false;
   Upkeep upkeep_;
