@@ -20,14 +20,20 @@ InSyncChanges::InSyncChanges(cluster::Store* store, const cluster::ClusterImage*
 
 void InSyncChanges::Add(const TopicPartition& partition) {
   wanted_.insert(partition);
-  Schedule(interval_);
+  const Partition* const replica = find_(partition);
+  const bool unused = replica != nullptr && replica->leadership() != nullptr && replica->leadership()->state().unused;
+  const bool sooner = unused && !std::exchange(urgent_, true) && !failing_;
+  if (!writing_ && (!scheduled_ || sooner)) ScheduleNext();
+}
+
+void InSyncChanges::ScheduleNext() {
+  if (!wanted_.empty()) Schedule(urgent_ ? absl::ZeroDuration() : interval_);
 }
 
 void InSyncChanges::Schedule(absl::Duration delay) {
-  if (scheduled_ || writing_) return;
   scheduled_ = true;
-  loop_->PostAfter(delay, [this, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  loop_->PostAfter(delay, [this, number = ++schedules_, alive = std::weak_ptr<bool>(alive_)] {
+    if (alive.expired() || number != schedules_) return;
     scheduled_ = false;
     Begin();
   });
@@ -46,16 +52,17 @@ void InSyncChanges::Begin() {
         cluster::Write::Set(cluster::PartitionStatePath(name), cluster::EncodePartitionState(*state), state->version);
     changes.push_back({std::move(name), partition->topic_id(), partition->epoch(), state->version, std::move(write)});
   }
+  urgent_ = urgent_ && !wanted_.empty();
   if (!changes.empty()) Send(std::move(changes));
 }
 
 void InSyncChanges::Send(std::vector<Change> changes) {
   std::erase_if(changes, [this](const Change& change) { return Find(change) == nullptr; });
   writing_ = !changes.empty();
-  if (!writing_) {
-    if (!wanted_.empty()) Schedule(interval_);
-    return;
-  }
+  if (!writing_) return ScheduleNext();
+  // What was asked for meanwhile is scheduled when this write is over.
+  scheduled_ = false;
+  ++schedules_;
   std::vector<cluster::Write> writes;
   writes.reserve(changes.size() + 1);
   // Without it a topic that was deleted and created again would be taken for the one before: versions begin anew.
@@ -107,7 +114,9 @@ void InSyncChanges::OnOutcome(std::vector<Change> changes, size_t checks, const 
       break;
   }
   writing_ = false;
-  if (!wanted_.empty()) Schedule(outcome.result == WriteResult::kDone ? interval_ : kRetryInterval);
+  failing_ = outcome.result != WriteResult::kDone;
+  if (!failing_) return ScheduleNext();
+  if (!wanted_.empty()) Schedule(kRetryInterval);
 }
 
 Partition* InSyncChanges::Find(const Change& change) const {

@@ -24,7 +24,8 @@ class InSyncChanges {
                 std::function<Partition*(const TopicPartition&)> find);
   InSyncChanges(const InSyncChanges&) = delete;
 
-  // What the partition wants is asked when its turn comes.
+  // What the partition wants is asked when its turn comes. That is at once for a partition that is marked unused:
+  // its first records are not acknowledged until the mark is cleared.
   void Add(const TopicPartition& partition);
 
  private:
@@ -36,7 +37,9 @@ class InSyncChanges {
     cluster::Write write;
     bool maybe_done = false;  // an earlier attempt had no known outcome
   };
+  // Replaces what was scheduled before.
   void Schedule(absl::Duration delay);
+  void ScheduleNext();
   void Begin();
   void Send(std::vector<Change> changes);
   void SendLater(std::vector<Change> changes, absl::Duration delay);
@@ -52,6 +55,9 @@ class InSyncChanges {
   const std::function<Partition*(const TopicPartition&)> find_;
   absl::btree_set<TopicPartition> wanted_;
   bool scheduled_ = false;
+  uint64_t schedules_ = 0;
+  bool urgent_ = false;   // a producer waits for one of wanted_
+  bool failing_ = false;  // the last write was not done
   bool writing_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -62,6 +62,19 @@ TEST_F(ReplicationTest, AnswerTakesRoundTripsAndSyncsButNoPolling) {
   EXPECT_LE(cluster_.loop.now() - begin, absl::Milliseconds(10));
 }
 
+TEST_F(ReplicationTest, FirstRecordOfAnUnusedPartitionDoesNotWaitForTheBatchingOfInSyncChanges) {
+  MakeTopic({1});
+  cluster::PartitionState state = *cluster_.State();
+  state.unused = true;
+  cluster_.ensemble.Commit({cluster::Write::Set(cluster::PartitionStatePath({"t", 0}),
+                                                cluster::EncodePartitionState(state), state.version)});
+  cluster_.Run(absl::Milliseconds(20));
+  const absl::Duration begin = cluster_.loop.now();
+  MustSend("a");
+  EXPECT_FALSE(cluster_.State()->unused);
+  EXPECT_LT(cluster_.loop.now() - begin, cluster_.options.isr_change_interval / 2);
+}
+
 TEST_F(ReplicationTest, Counterexample12PowerCutOfAllLosesNothingAcknowledged) {
   MakeTopic();
   MustSend("a");
