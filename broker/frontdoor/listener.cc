@@ -57,17 +57,19 @@ std::string HostOf(const asio::ip::address& address) {
   return asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).to_string();
 }
 
-size_t ConnectionsMax(uint32_t wanted) {
+// So many eighths of the descriptors that the process may have.
+size_t ShareOfDescriptors(size_t eighths) {
   rlimit files;
-  if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == RLIM_INFINITY) return wanted;
-  return static_cast<size_t>(std::min<rlim_t>(wanted, files.rlim_cur / 2));
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == RLIM_INFINITY) return SIZE_MAX;
+  return static_cast<size_t>(files.rlim_cur * eighths / 8);
 }
 
 class ListenersImpl final : public Listeners, public SocketOwner {
  public:
   ListenersImpl(const ListenersConfig& config, process::Loop* loop, handlers::Dispatch* dispatch, const Clock* clock)
       : config_(config),
-        connections_max_(ConnectionsMax(config.connections_max)),
+        connections_max_(std::min<size_t>(config.connections_max, ShareOfDescriptors(4))),
+        broker_connections_max_(ShareOfDescriptors(5)),
         loop_(loop),
         dispatch_(dispatch),
         clock_(clock),
@@ -105,6 +107,7 @@ class ListenersImpl final : public Listeners, public SocketOwner {
 
   const ListenersConfig config_;
   const size_t connections_max_;
+  const size_t broker_connections_max_;  // for the brokers' own listener; the logs need the other descriptors
   process::Loop* const loop_;
   handlers::Dispatch* const dispatch_;
   const Clock* const clock_;
@@ -173,9 +176,10 @@ void ListenersImpl::Adopt(const Listener& listener, tcp::socket socket, const tc
   const std::string host = HostOf(peer.address());
   // Clients that leak connections must not lock out the brokers that replicate, if those have a listener of their own.
   const bool of_brokers = listeners_.size() > 1 && &listener == listeners_.front().get();
-  if (sockets_.size() >= connections_max_ && !of_brokers) {
+  if (sockets_.size() >= (of_brokers ? broker_connections_max_ : connections_max_)) {
     if (MayTell())
-      SLOG_WARN("a connection from {} is refused: there are {} already (max.connections)", host, sockets_.size());
+      SLOG_WARN("a connection from {} is refused: there are {} already (max.connections, ulimit -n)", host,
+                sockets_.size());
     return;
   }
   asio::error_code error;
