@@ -71,6 +71,11 @@ Figures Node::GetFigures() const {
   figures.leader_changes = counts.leaderships;
   figures.sync_rounds = replicas_.syncs().rounds();
   figures.synced_files = replicas_.syncs().files();
+  const log::LogFiles& log_files = replicas_.log_files();
+  figures.disk_full = log_files.space().full();
+  figures.disk_free_bytes = log_files.space().free_bytes();
+  figures.disk_full_refusals = log_files.space().refused_appends();
+  figures.descriptor_shortages = log_files.descriptor_shortages();
   figures.fetch_sessions = static_cast<int32_t>(apis_.fetch_sessions());
   figures.problems = image.problems();
   return figures;

@@ -90,6 +90,10 @@ struct Figures {
   uint64_t replicated_records_bytes = 0;  // appended as follower
   uint64_t sync_rounds = 0;               // log/sync_queue.h
   uint64_t synced_files = 0;
+  bool disk_full = false;  // log/disk_space.h
+  uint64_t disk_free_bytes = 0;
+  uint64_t disk_full_refusals = 0;
+  uint64_t descriptor_shortages = 0;
   uint64_t isr_shrinks = 0;
   uint64_t isr_expands = 0;
   uint64_t leader_changes = 0;  // partitions that this broker began to lead

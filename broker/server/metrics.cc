@@ -101,6 +101,12 @@ void Records(const node::Figures& f, PrometheusText* out) {
       .Add(f.replicated_records_bytes);
   out->Counter("synod_broker_syncs_total", "Rounds of syncs to disk").Add(f.sync_rounds);
   out->Counter("synod_broker_synced_files_total", "Files synced in them").Add(f.synced_files);
+  out->Gauge("synod_broker_disk_full", "1 while writes are refused for lack of disk space").Add(f.disk_full ? 1 : 0);
+  out->Gauge("synod_broker_disk_free_bytes", "Free space on the disk of the log directory").Add(f.disk_free_bytes);
+  out->Counter("synod_broker_disk_full_refusals_total", "Appends refused for lack of disk space")
+      .Add(f.disk_full_refusals);
+  out->Counter("synod_broker_descriptor_shortages_total", "Times the logs found no free file descriptor")
+      .Add(f.descriptor_shortages);
   out->Gauge("synod_broker_fetch_sessions", "Fetch sessions open").Add(f.fetch_sessions);
 }
 
