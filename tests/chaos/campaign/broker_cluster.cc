@@ -151,11 +151,7 @@ absl::Status BrokerCluster::Mend() {
   if (disk_ != nullptr) disk_->Clear();
   std::vector<std::pair<std::string, int64_t>> starting;  // log, and what it says before
   for (size_t i = 0; i < brokers_.size(); ++i) {
-    // One that cannot write ends in its own way (D12), which is no crash; it may be on its way out just now.
-    const bool full = full_ && i == bad_;
-    if (full && brokers_[i]->Running()) End(i, SIGKILL);
-    const bool gave_up = full && brokers_[i]->HowItEnded() == "exit code 1";
-    if (!brokers_[i]->Running() && !ended_.contains(i) && !gave_up) {
+    if (!brokers_[i]->Running() && !ended_.contains(i)) {
       trouble_.Update(absl::InternalError(absl::StrCat("broker ", i + 1, " ended by itself with ",
                                                        brokers_[i]->HowItEnded(), "; see ", brokers_[i]->log())));
     }
@@ -172,7 +168,6 @@ absl::Status BrokerCluster::Mend() {
     }
   }
   ended_.clear();
-  full_ = false;
   return trouble_;
 }
 
@@ -257,7 +252,6 @@ std::string BrokerCluster::FlipBits(size_t broker) {
 }
 std::string BrokerCluster::FillDisk(size_t) {
   disk_->Fill();
-  full_ = true;
   return "";
 }
 

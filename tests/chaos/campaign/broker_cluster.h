@@ -73,7 +73,6 @@ class BrokerCluster {
   std::vector<std::unique_ptr<ServerProcess>> brokers_;
   std::vector<int> ports_;
   std::set<size_t> ended_;  // by us
-  bool full_ = false;       // the disk, since the last Mend
   absl::Status trouble_;
 };
 

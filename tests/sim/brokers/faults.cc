@@ -35,7 +35,7 @@ void BrokerFaults::Next(int number) {
 void BrokerFaults::Strike() {
   SimBroker& broker = Any();
   if (random_.OneIn(2)) Any().ForgetCache();
-  switch (random_.Below(16)) {
+  switch (random_.Below(18)) {
     case 0:
     case 1:
       return CrashOne(broker, CrashKind::kAny);
@@ -70,6 +70,10 @@ void BrokerFaults::Strike() {
       return;
     case 14:
       return below_->Disturb(&random_);
+    case 15:
+      return FillDisk(broker);
+    case 16:
+      return TakeDescriptors(broker);
     default:
       if (broker.session() == nullptr || broker.paused()) return;
       ++Count("session faults");
@@ -150,6 +154,23 @@ void BrokerFaults::Partition() {
   world_->At(absl::Milliseconds(random_.Between(50, 4000)), [this] { network_->HealAll(); });
 }
 
+// B12: neither of these two may end a broker.
+void BrokerFaults::FillDisk(SimBroker& broker) {
+  ++Count("full disks");
+  say_(absl::StrCat("the disk of broker ", broker.id(), " fills up"));
+  broker.FillDisk(random_.OneIn(2) ? 0 : random_.Below(30000));
+  world_->At(absl::Milliseconds(random_.Between(100, 4000)), [&broker] { broker.FreeDisk(); });
+}
+
+void BrokerFaults::TakeDescriptors(SimBroker& broker) {
+  if (!broker.up()) return;
+  ++Count("descriptor shortages");
+  say_(absl::StrCat("broker ", broker.id(), " runs out of descriptors"));
+  broker.LimitDescriptors(random_.Below(6));
+  world_->At(absl::Milliseconds(random_.Between(100, 3000)),
+             [&broker] { broker.LimitDescriptors(SimDisk::kUnlimited); });
+}
+
 // One broker at a time loses what it had on its disk, all of it or a bit: what the cluster promises to survive. It is
 // down first, so that nothing it had on its way can change the in-sync sets any more.
 void BrokerFaults::SpoilDisk() {
@@ -186,6 +207,8 @@ void BrokerFaults::End() {
   below_->Heal();
   for (const auto& broker : *brokers_) {
     broker->SetSlow(1);
+    broker->FreeDisk();
+    broker->LimitDescriptors(SimDisk::kUnlimited);
     broker->SetPaused(false);
     if (broker->session() != nullptr) broker->session()->Heal();
     broker->Start();

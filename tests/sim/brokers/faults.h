@@ -1,5 +1,5 @@
-// What strikes the brokers of a simulation: crashes, pauses, partitions, slow, damaged and lost disks, and whatever the
-// ensemble below has in store.
+// What strikes the brokers of a simulation: crashes, pauses, partitions, slow, full, damaged and lost disks, a lack of
+// descriptors, and whatever the ensemble below has in store.
 #pragma once
 
 #include <functional>
@@ -35,6 +35,8 @@ class BrokerFaults {
   void CrashController();
   void PauseOne(SimBroker& broker);
   void Partition();
+  void FillDisk(SimBroker& broker);
+  void TakeDescriptors(SimBroker& broker);
   void SpoilDisk();
   void Spoil(SimBroker& broker);
   void StartLater(SimBroker& broker, uint64_t most_ms);

@@ -128,7 +128,9 @@ void SimProducer::OnRefused(ErrorCode error) {
     case ErrorCode::kRequestTimedOut:
     case ErrorCode::kNotEnoughReplicas:
     case ErrorCode::kNotEnoughReplicasAfterAppend:
-    case ErrorCode::kKafkaStorageError:  // by one that is about to end
+      return Recover();
+    case ErrorCode::kKafkaStorageError:  // it lacks space or descriptors, or is about to end
+      out_of_order_ = 0;                 // which explains why the batches behind this one are out of order
       return Recover();
     case ErrorCode::kOutOfOrderSequenceNumber:
       ++out_of_order_;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/log_state.h"
 #include "broker/log/recovery.h"
+#include "broker/log/shortage.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/absl_view.h"
 
@@ -183,7 +184,8 @@ void SimBroker::Leave() {
     network_->End(id_, /*silently=*/false);
     process_->served.clear();
     process_->node->CloseCleanly([this](const absl::Status& status) {
-      if (!status.ok()) return Fail(status);
+      // After a shortage the next start recovers the logs.
+      if (!status.ok() && !broker::log::IsShortage(status)) return Fail(status);
       RememberHeld();
       left_ = true;
     });

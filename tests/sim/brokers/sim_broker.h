@@ -49,6 +49,11 @@ class SimBroker {
   // Rot in one batch of the partition that its checkpoint knows. (Behind that a start after a crash takes it for a torn
   // tail.) REQUIRES crashed. False: there is none.
   bool Damage(const broker::TopicPartition& partition);
+  // Another program takes all but `left` bytes of the disk, and gives them back.
+  void FillDisk(uint64_t left) { disk_->SetCapacity(disk_->used_bytes() + left); }
+  void FreeDisk() { disk_->SetCapacity(SimDisk::kUnlimited); }
+  // Connections take all but `left` descriptors, until the next call or the end of the process.
+  void LimitDescriptors(uint64_t left) { disk_->SetMaxOpenFiles(left); }
   void SetPaused(bool paused);
   void SetSlow(int factor) { slow_ = factor; }
   // The machine needed its memory for something else: old records must be read from the disk.
