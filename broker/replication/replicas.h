@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -78,6 +79,7 @@ class Replicas {
   Deadlines* deadlines() { return &deadlines_; }
   Throttle* leader_throttle() { return &leader_throttle_; }
   const log::SyncQueue& syncs() const { return syncs_; }
+  const log::LogFiles& log_files() const { return log_files_; }
   const Surroundings::Counts& counts() const { return surroundings_.counts; }
 
  private:
@@ -95,6 +97,7 @@ class Replicas {
   void Update(const TopicPartition& name);
   // Null: the image is too old to tell whose data is there.
   Partition* Create(const TopicPartition& name, const TopicId& topic_id);
+  void OpenPostponed();
   void Drop(const TopicPartition& name);
   void SetRole(Partition* partition, const cluster::PartitionInfo& info);
   // Follows whom it should, or nobody.
@@ -125,6 +128,7 @@ class Replicas {
   absl::flat_hash_map<std::pair<TopicId, int32_t>, Partition*> by_id_;
   std::map<BrokerId, std::unique_ptr<Fetcher>> fetchers_;
   absl::flat_hash_map<Partition*, BrokerId> fetched_from_;
+  std::set<TopicPartition> postponed_;  // assigned here, but a shortage kept the log from opening (B12)
   bool session_held_ = true;
   bool closed_ = false;
   Upkeep upkeep_;
