@@ -16,7 +16,7 @@ using consensus::Role;
 // has read what its peers said meanwhile.
 constexpr int kTicksAtOnce = 3;
 constexpr absl::Duration kMarkAfter = absl::Milliseconds(10);     // D3
-constexpr absl::Duration kSnapshotAgainAfter = absl::Seconds(5);  // one that found the disk full
+constexpr absl::Duration kSnapshotAgainAfter = absl::Seconds(5);  // one that failed for a cause that may pass
 
 char RoleLetter(Role role) {
   switch (role) {
@@ -312,6 +312,10 @@ void Node::BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done
                          RetrySnapshot();
                          return done(result.status());
                        }
+                       if (absl::IsAborted(result.status())) {
+                         PostponeSnapshot(result.status());
+                         return done(absl::UnavailableError(result.status().message()));
+                       }
                        if (!Durable(result.status())) return done(result.status());
                        OnSnapshotDurable(result->meta.index);
                        SLOG_INFO("snapshot of index {} written, {} records", snapshot_index_.value(), result->records);
@@ -336,6 +340,14 @@ void Node::RetrySnapshot() {
   next_snapshot_ = Now() + kSnapshotAgainAfter;
   SLOG_WARN("the disk is full: no snapshot can be written");
   if (!awaiting_snapshot_.empty()) TransferLeadership(ServerId(0));  // another one may have the record, or the room
+}
+
+// D14: the store is unchanged and the log still has everything.
+void Node::PostponeSnapshot(const absl::Status& why) {
+  bytes_since_snapshot_ = config_.snapshot_every_bytes;
+  next_snapshot_ = Now() + kSnapshotAgainAfter;
+  SLOG_WARN("cannot write a snapshot, trying again in {}: {}", absl::FormatDuration(kSnapshotAgainAfter),
+            std::string(why.message()));
 }
 
 void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {

@@ -195,6 +195,7 @@ class Node final : public interfaces::TransportListener {
   void BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done);
   void OnSnapshotDurable(LogIndex index);  // an own one, or one that was received
   void RetrySnapshot();
+  void PostponeSnapshot(const absl::Status& why);
   bool DiskLow() const { return disk_low_ || snapshot_lacks_room_; }
   void TellDiskLow();
   void CompactLog(const interfaces::SnapshotMeta& snapshot);

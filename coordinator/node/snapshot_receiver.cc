@@ -12,6 +12,9 @@ namespace {
 
 using State = interfaces::SnapshotProgress::State;
 
+// A full disk (L11) or a shortage of descriptors (D14): the store is unchanged, and a later attempt may succeed.
+bool MayPass(const absl::Status& status) { return absl::IsResourceExhausted(status) || absl::IsAborted(status); }
+
 absl::Status AddRecords(const std::string& records, interfaces::SnapshotInstaller& installer,
                         interfaces::StateLoader& loader) {
   ByteReader in(records);
@@ -52,8 +55,8 @@ void SnapshotReceiver::OnOffer(const consensus::Identity& from, const interfaces
     build_.reset();
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotInstaller>> installer = deps_.store->BeginInstall(offer.meta);
-  if (absl::IsResourceExhausted(installer.status())) {
-    SLOG_WARN("no room for the snapshot from server {}: {}", from.server.value(), installer.status().ToString());
+  if (MayPass(installer.status())) {
+    SLOG_WARN("cannot receive the snapshot from server {} yet: {}", from.server.value(), installer.status().ToString());
     return;
   }
   if (!installer.ok()) return deps_.failed(installer.status());
@@ -127,7 +130,7 @@ void SnapshotReceiver::GoLive(std::shared_ptr<Build> build) {
   OnWorker(
       build, [](Build& b) { return b.installer->Finish(); },
       [this, build](absl::Status status) {
-        if (absl::IsResourceExhausted(status)) return Drop(build, status);
+        if (MayPass(status)) return Drop(build, status);
         if (!status.ok()) return deps_.failed(std::move(status));
         deps_.installed(build->offer.meta, std::move(build->loader));
         Report(build->from, build->offer.id, build->next, State::kInstalled);
@@ -138,7 +141,7 @@ void SnapshotReceiver::GoLive(std::shared_ptr<Build> build) {
 void SnapshotReceiver::Drop(const std::shared_ptr<Build>& build, const absl::Status& why) {
   SLOG_WARN("the snapshot from server {} is not usable: {}", build->from.server.value(), why.ToString());
   // Without room for it silence is the better answer: the sender offers it again after a while.
-  if (!absl::IsResourceExhausted(why)) Report(build->from, build->offer.id, 0, State::kRefused);
+  if (!MayPass(why)) Report(build->from, build->offer.id, 0, State::kRefused);
   build_.reset();
 }
 

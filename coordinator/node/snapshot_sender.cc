@@ -87,7 +87,11 @@ void SnapshotSender::Pump(ServerId peer, Transfer& transfer) {
       Transfer& transfer = it->second;
       transfer.reading = false;
       if (!chunk->ok()) {
-        deps_.failed(chunk->status());
+        if (absl::IsAborted(chunk->status())) {  // D14
+          SLOG_WARN("cannot read the snapshot for server {}: {}", peer.value(), chunk->status().ToString());
+        } else {
+          deps_.failed(chunk->status());
+        }
         End(peer, false);
         return;
       }

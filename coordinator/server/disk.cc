@@ -10,6 +10,7 @@
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/server/server_list.h"
+#include "coordinator/storage/checked_read.h"
 
 namespace synod::server {
 namespace {
@@ -42,6 +43,7 @@ class Opener {
       // Reading the log waits for the disk, loading the snapshot for the processor.
       StartLogScan();
       loaded = LoadSnapshot();
+      if (absl::IsDataLoss(loaded)) loaded = LoadSnapshotAgain();
     }
     for (const std::string& note : disk_.directory->notes()) SLOG_WARN("data directory: {}", note);
     if (!loaded.ok() && !absl::IsDataLoss(loaded)) return loaded;
@@ -91,6 +93,14 @@ class Opener {
     disk_.state_machine->Install(std::move(loader), *meta);
     SLOG_INFO("snapshot of index {} loaded, {} znodes", meta->index.value(), disk_.state_machine->tree().node_count());
     return absl::OkStatus();
+  }
+
+  // D14: RocksDB reports a short read as corruption. Damage counts only if the files can be read and it shows twice.
+  absl::Status LoadSnapshotAgain() {
+    disk_.snapshots.reset();
+    SYNOD_RETURN_IF_ERROR(storage::CheckReadable(deps_.fs, disk_.directory->snapshot_directory()));
+    SYNOD_RETURN_IF_ERROR(OpenSnapshots());
+    return disk_.snapshots == nullptr ? absl::OkStatus() : LoadSnapshot();
   }
 
   // Then nobody can lead, and give this server what it lost.
@@ -167,7 +177,7 @@ class Opener {
     if (disk_.directory->ensemble().value() != 0) {
       const consensus::RecoveredLog& log = disk_.log->recovered();
       KnownServers known;
-      known.recorded = ReadServers(deps_.fs, config_.data_dir);
+      SYNOD_ASSIGN_OR_RETURN(known.recorded, ReadServers(deps_.fs, config_.data_dir));
       known.earlier = {disk_.directory->founding(), log.snapshot_configuration};
       for (const auto& [index, configuration] : log.configurations) known.earlier.push_back(configuration);
       known.latest = known.earlier.back();

@@ -40,6 +40,8 @@ struct DiskDependencies {
 // again while the log stays (D6), but the log alone cannot tell what the server acknowledged below it, and starting
 // over needs no second way through recovery.
 //
+// An error of the environment ends the start and leaves the data where it is (D14).
+//
 // Errors, each with a text for people: those of DataDirectory::Open and LogFiles::Open; FailedPrecondition: lost or
 // damaged, and there is no other voter to get it from; or the server lines name others than the ensemble does (D11);
 // Unimplemented: written by a newer version.

@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/storage/checked_read.h"
 
 namespace synod::server {
 namespace {
@@ -93,7 +94,7 @@ std::optional<std::vector<node::Seed>> DecodeServers(const std::string& text) {
 }
 
 absl::Status WriteServers(storage::FileSystem* fs, const std::string& data_dir, const std::vector<node::Seed>& lines) {
-  std::optional<std::vector<node::Seed>> present = ReadServers(fs, data_dir);
+  SYNOD_ASSIGN_OR_RETURN(const auto present, ReadServers(fs, data_dir));
   if (present && RolesOf(*present) == RolesOf(lines)) return absl::OkStatus();
   const std::string fresh = PathOf(data_dir) + ".new";
   SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> file, fs->Open(fresh, storage::OpenMode::kCreate));
@@ -103,11 +104,11 @@ absl::Status WriteServers(storage::FileSystem* fs, const std::string& data_dir, 
   return fs->SyncDirectory(data_dir);
 }
 
-std::optional<std::vector<node::Seed>> ReadServers(storage::FileSystem* fs, const std::string& data_dir) {
-  absl::StatusOr<std::unique_ptr<storage::File>> file = fs->Open(PathOf(data_dir), storage::OpenMode::kRead);
-  if (!file.ok()) return std::nullopt;
-  absl::StatusOr<std::string> text = storage::ReadWhole(file->get());
-  return text.ok() ? DecodeServers(*text) : std::nullopt;
+absl::StatusOr<std::optional<std::vector<node::Seed>>> ReadServers(storage::FileSystem* fs,
+                                                                   const std::string& data_dir) {
+  const absl::StatusOr<std::string> text = storage::ReadChecked(fs, PathOf(data_dir));
+  if (!text.ok() && !absl::IsNotFound(text.status())) return text.status();
+  return DecodeServers(text.value_or(""));
 }
 
 }  // namespace synod::server

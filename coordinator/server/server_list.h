@@ -38,7 +38,8 @@ std::string EncodeServers(const std::vector<node::Seed>& lines);
 std::optional<std::vector<node::Seed>> DecodeServers(const std::string& text);
 // Durable on return; nothing is written if the file says so already.
 absl::Status WriteServers(storage::FileSystem* fs, const std::string& data_dir, const std::vector<node::Seed>& lines);
-// nullopt: missing or damaged.
-std::optional<std::vector<node::Seed>> ReadServers(storage::FileSystem* fs, const std::string& data_dir);
+// nullopt: missing or damaged. An error if it cannot be read.
+absl::StatusOr<std::optional<std::vector<node::Seed>>> ReadServers(storage::FileSystem* fs,
+                                                                   const std::string& data_dir);
 
 }  // namespace synod::server

@@ -12,6 +12,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/process/worker_thread.h"
 #include "coordinator/statemachine/state_machine.h"
+#include "coordinator/storage/checked_read.h"
 #include "coordinator/storage/files/posix_file.h"
 #include "coordinator/storage/hard_state.h"
 #include "coordinator/storage/rocksdb_snapshot.h"
@@ -51,13 +52,14 @@ class Copy {
     for (files::recursive_directory_iterator it(from_, error), end; !error && it != end; it.increment(error)) {
       files::path target = to_ / files::relative(it->path(), from_, error);
       if (error) break;
-      if (it->is_directory()) {
+      if (it->is_directory(error)) {
         files::create_directory(target, error);
-      } else if (it->path().extension() == ".sst") {
-        files::create_hard_link(it->path(), target, error);
       } else {
-        files::copy_file(it->path(), target, error);
+        const bool table = it->path().extension() == ".sst";
+        if (table) files::create_hard_link(it->path(), target, error);
+        if (!table || error) files::copy_file(it->path(), target, error);
       }
+      if (error) break;  // the increment would clear it
     }
     if (error)
       return absl::UnavailableError(
@@ -76,7 +78,9 @@ struct SnapshotFinding {
 
 absl::StatusOr<SnapshotFinding> CheckSnapshot(const storage::StoredState& state, const std::string& home) {
   SnapshotFinding finding;
-  if (!files::exists(home + "/snapshot/CURRENT")) {
+  storage::PosixFileSystem fs;
+  SYNOD_RETURN_IF_ERROR(storage::CheckReadable(&fs, home + "/snapshot"));
+  if (absl::IsNotFound(fs.Open(home + "/snapshot/CURRENT", storage::OpenMode::kRead).status())) {
     if (state.snapshot_created) return absl::DataLossError("the store is missing");
     finding.line = "none yet";
     finding.point = storage::SnapshotPoint{LogIndex(0), Term(0), state.founding};
@@ -112,19 +116,23 @@ absl::StatusOr<SnapshotFinding> CheckSnapshot(const storage::StoredState& state,
 VerifyResult VerifyData(const std::string& data_dir, const std::string& data_log_dir) {
   storage::PosixFileSystem fs;
   const std::string home = data_dir + "/synod";
-  if (!fs.IsDirectory(home))
+  const absl::Status listed = fs.List(home).status();
+  if (!listed.ok() && !absl::IsNotFound(listed)) return {false, absl::StrCat(listed.message(), "\n")};
+  if (!listed.ok())
     return {false, absl::StrCat(data_dir, " is not a data directory of Synod's: it holds no directory synod\n")};
   absl::StatusOr<std::unique_ptr<storage::FileLock>> lock = fs.Lock(data_dir + "/synod.lock");
   if (absl::IsFailedPrecondition(lock.status()))
     return {false, absl::StrCat("a server runs on ", data_dir, ": stop it first\n")};
   if (!lock.ok()) return {false, absl::StrCat(lock.status().message(), "\n")};
   VerifyResult result{true, ""};
+  bool snapshot_damaged = false;
   std::optional<storage::SnapshotPoint> point;
   absl::StatusOr<std::unique_ptr<storage::HardStateStore>> state =
       storage::HardStateStore::Load(&fs, home, /*mend=*/false);
   if (state.ok()) {
     absl::StatusOr<SnapshotFinding> snapshot = CheckSnapshot((*state)->state(), home);
     result.ok = snapshot.ok();
+    snapshot_damaged = storage::MeansDamage(snapshot.status());
     absl::StrAppend(&result.text,
                     "snapshot: ", snapshot.ok() ? absl::string_view(snapshot->line) : snapshot.status().message(),
                     "\n");
@@ -134,7 +142,11 @@ VerifyResult VerifyData(const std::string& data_dir, const std::string& data_log
       storage::VerifyDataDirectory(&fs, data_dir, data_log_dir.empty() ? data_dir : data_log_dir, point);
   result.text += report.text;
   // The report's last line speaks for hard state and log only.
-  if (!result.ok && report.ok) result.text += "DAMAGED: the snapshot\n";
+  if (snapshot_damaged && !report.damaged) {
+    result.text += "DAMAGED: the snapshot\n";
+  } else if (!result.ok && report.ok) {
+    result.text += "NOT CHECKED: the snapshot; fix the error above and run the check again\n";
+  }
   result.ok = result.ok && report.ok;
   return result;
 }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/storage/checked_read.h"
 #include "coordinator/storage/log_directory.h"
 
 namespace synod::storage {
@@ -119,11 +120,11 @@ void DataDirectory::Wiped(std::string why) {
 // D10: hard state, log and snapshot each name the storage id; one missing or different means wiped.
 absl::Status DataDirectory::Inspect(Random* random) {
   std::optional<Format> format;
-  bool formatted = fs_->Exists(FormatPath());
+  const absl::StatusOr<std::string> text = ReadChecked(fs_, FormatPath());
+  if (!text.ok() && !absl::IsNotFound(text.status())) return text.status();
+  const bool formatted = text.ok();
   if (formatted) {
-    SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<File> file, fs_->Open(FormatPath(), OpenMode::kRead));
-    SYNOD_ASSIGN_OR_RETURN(std::string text, ReadWhole(file.get()));
-    format = ParseFormat(text);
+    format = ParseFormat(*text);
     if (format && format->version > kFormatVersion) {
       return absl::UnimplementedError(absl::StrCat(FormatPath(), " names format ", format->version,
                                                    ", newer than this version of Synod knows (", kFormatVersion, ")"));
@@ -141,9 +142,10 @@ absl::Status DataDirectory::Inspect(Random* random) {
   }
   bool used = stored.ok() && ((*stored)->state().ensemble.value() != 0 || (*stored)->state().vote.term.value() != 0);
   bool agree = stored.ok() && log && log->storage == (*stored)->state().identity.storage;
-  if (fs_->IsDirectory(log_directory())) {
-    SYNOD_ASSIGN_OR_RETURN(std::vector<std::string> names, fs_->List(log_directory()));
-    used = used || std::any_of(names.begin(), names.end(),
+  const absl::StatusOr<std::vector<std::string>> names = ListChecked(fs_, log_directory());
+  if (!names.ok() && !absl::IsNotFound(names.status())) return names.status();
+  if (names.ok()) {
+    used = used || std::any_of(names->begin(), names->end(),
                                [](const std::string& name) { return ParseSegmentName(name).has_value(); });
   }
   // FORMAT is written last: without it, and without any use, an earlier start was cut short before it told anybody

@@ -4,6 +4,7 @@
 #include "absl/strings/str_format.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/storage/checked_read.h"
 
 namespace synod::storage {
 namespace {
@@ -14,12 +15,12 @@ absl::Status ScanSegmentFile(FileSystem* fs, const std::string& path, uint64_t n
                              bool writable, std::string* buffer, ScannedLog* out) {
   ScannedSegment segment;
   segment.number = number;
-  SYNOD_ASSIGN_OR_RETURN(segment.file, fs->Open(path, writable ? OpenMode::kWrite : OpenMode::kRead));
+  SYNOD_ASSIGN_OR_RETURN(segment.file, OpenChecked(fs, path, writable ? OpenMode::kWrite : OpenMode::kRead));
   if (writable) {
-    SYNOD_RETURN_IF_ERROR(segment.file->Sync());
+    SYNOD_RETURN_IF_ERROR(NotDamage(segment.file->Sync()));
     segment.file->DropCache();
   }
-  SYNOD_RETURN_IF_ERROR(ReadWhole(segment.file.get(), buffer));
+  SYNOD_RETURN_IF_ERROR(ReadChecked(segment.file.get(), path, buffer));
   const std::string& bytes = *buffer;
   segment.size = bytes.size();
   segment.header = CheckSegmentHeader(bytes, stored.identity.storage, number);
@@ -34,13 +35,15 @@ absl::Status ScanSegmentFile(FileSystem* fs, const std::string& path, uint64_t n
 absl::Status ScanRepairs(FileSystem* fs, const std::string& directory, const StoredState& stored, bool writable,
                          ScannedLog* out) {
   std::string path = absl::StrCat(directory, "/", kRepairName);
-  if (!fs->Exists(path)) return absl::OkStatus();
-  SYNOD_ASSIGN_OR_RETURN(out->repair, fs->Open(path, writable ? OpenMode::kWrite : OpenMode::kRead));
+  absl::StatusOr<std::unique_ptr<File>> file = OpenChecked(fs, path, writable ? OpenMode::kWrite : OpenMode::kRead);
+  if (absl::IsNotFound(file.status())) return absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(out->repair, std::move(file));
   if (writable) {
-    SYNOD_RETURN_IF_ERROR(out->repair->Sync());
+    SYNOD_RETURN_IF_ERROR(NotDamage(out->repair->Sync()));
     out->repair->DropCache();
   }
-  SYNOD_ASSIGN_OR_RETURN(std::string bytes, ReadWhole(out->repair.get()));
+  std::string bytes;
+  SYNOD_RETURN_IF_ERROR(ReadChecked(out->repair.get(), path, &bytes));
   ScanRecords(bytes, 0, kRepairSegment, stored.identity.storage, &out->records);
   return absl::OkStatus();
 }
@@ -89,7 +92,7 @@ absl::StatusOr<ScannedLog> ScanLogDirectory(FileSystem* fs, const std::string& d
                         out.identity.storage.value(), stored.identity.storage.value()));
   }
   SYNOD_RETURN_IF_ERROR(ScanRepairs(fs, directory, stored, writable, &out));
-  SYNOD_ASSIGN_OR_RETURN(std::vector<std::string> names, fs->List(directory));
+  SYNOD_ASSIGN_OR_RETURN(std::vector<std::string> names, ListChecked(fs, directory));
   std::string buffer;
   for (const std::string& name : names) {
     std::string path = absl::StrCat(directory, "/", name);

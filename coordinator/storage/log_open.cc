@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/storage/checked_read.h"
 #include "coordinator/storage/log_files.h"
 
 namespace synod::storage {
@@ -19,7 +20,7 @@ absl::StatusOr<std::unique_ptr<LogFiles>> LogFiles::Open(FileSystem* fs, LogOpti
                                                          ScannedLog scan) {
   SYNOD_ASSIGN_OR_RETURN(Recovery recovery, RecoverLog(scan.records, state->state(), snapshot));
   auto log = std::unique_ptr<LogFiles>(new LogFiles(fs, std::move(options), state, runner));
-  SYNOD_RETURN_IF_ERROR(log->TakeOver(std::move(scan), std::move(recovery)));
+  SYNOD_RETURN_IF_ERROR(NotDamage(log->TakeOver(std::move(scan), std::move(recovery))));
   return log;
 }
 

@@ -1,8 +1,14 @@
 #include "coordinator/storage/rocksdb_database.h"
 
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/table.h>
 
+#include <cerrno>
+#include <mutex>
+#include <system_error>
+
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/check.h"
@@ -14,14 +20,69 @@ namespace {
 
 constexpr uint64_t kFileBytes = 64 << 20;
 
+// RocksDB keeps errno only as text, and wraps some I/O errors in a Corruption.
+bool Mentions(const rocksdb::Status& status, absl::string_view text) {
+  return absl::StrContains(status.ToString(), text);
+}
+bool HasErrno(const rocksdb::Status& status, int error) {
+  return Mentions(status, absl::StrCat(": ", std::generic_category().message(error)));
+}
+bool IsIoError(const rocksdb::Status& status) { return status.IsIOError() || Mentions(status, "IO error: "); }
+
+bool IsShortage(const rocksdb::Status& status) {
+  // We never ask for direct I/O. DB::Open says this when opening a file fails once and succeeds the second time.
+  if (Mentions(status, "Direct I/O is not supported")) return true;
+  return HasErrno(status, EMFILE) || HasErrno(status, ENFILE) || HasErrno(status, ENOMEM);
+}
+
+bool IsDamage(const rocksdb::Status& status) {
+  if (IsShortage(status)) return false;
+  if (!IsIoError(status)) {
+    // The last two come from a manifest that is missing or names an impossible option.
+    return status.IsCorruption() || status.IsNotFound() || status.IsInvalidArgument() || status.IsNotSupported();
+  }
+  const bool reading = Mentions(status, "While pread") || Mentions(status, "While reading");
+  return HasErrno(status, ENOENT) || (reading && HasErrno(status, EIO));
+}
+
 }  // namespace
+
+// Remembers the first error that RocksDB reports outside the return value of a call. Any thread.
+class BackgroundErrors final : public rocksdb::EventListener {
+ public:
+  struct Error {
+    absl::Status status;
+    bool in_compaction = false;
+  };
+
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override {
+    const std::lock_guard lock(mutex_);
+    if (!first_.status.ok()) return;
+    first_ = {FromRocksRead(*status, "snapshot database"), reason == rocksdb::BackgroundErrorReason::kCompaction};
+  }
+  Error first() const {
+    const std::lock_guard lock(mutex_);
+    return first_;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  Error first_;
+};
 
 absl::Status FromRocks(const rocksdb::Status& status, std::string_view what) {
   if (status.ok()) return absl::OkStatus();
   std::string message = absl::StrCat(Sv(what), ": ", status.ToString());
   if (status.IsNoSpace()) return absl::ResourceExhaustedError(message);
-  if (status.IsCorruption()) return absl::DataLossError(message);
+  if (IsShortage(status)) return absl::AbortedError(message);
+  if (status.IsCorruption() && !IsIoError(status)) return absl::DataLossError(message);
   return absl::UnavailableError(message);
+}
+
+absl::Status FromRocksRead(const rocksdb::Status& status, std::string_view what) {
+  absl::Status error = FromRocks(status, what);
+  if (!error.ok() && IsDamage(status)) return absl::DataLossError(error.message());
+  return error;
 }
 
 DatabaseOptions::DatabaseOptions(rocksdb::Env* env, const DatabaseBudget& budget) {
@@ -73,14 +134,13 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const DatabaseOptions& 
   o.create_if_missing = create;
   o.error_if_exists = create;
   std::shared_ptr<Database> database(new Database(options.env(), path));
+  database->errors_ = std::make_shared<BackgroundErrors>();
+  o.listeners.push_back(database->errors_);
   rocksdb::DB* db = nullptr;
   rocksdb::Status status = rocksdb::DB::Open(o, path, &db);
   if (!status.ok()) {
-    absl::Status error = FromRocks(status, absl::StrCat("snapshot database ", path));
-    // A missing file, a sector that can't be read or a manifest that names an impossible option is damage as much as a
-    // bad checksum is: peers can mend it (D6). A full disk or another process at work they can't.
-    bool damaged = !create && !status.IsNoSpace() && error.message().find("/LOCK") == absl::string_view::npos;
-    return damaged ? absl::DataLossError(error.message()) : error;
+    const std::string what = absl::StrCat("snapshot database ", path);
+    return create ? FromRocks(status, what) : FromRocksRead(status, what);
   }
   database->db_.reset(db);
   return database;
@@ -100,8 +160,20 @@ absl::Status Database::Ingest(const std::vector<std::string>& files) {
   options.verify_checksums_before_ingest = true;  // what we hand over was read back once
   options.snapshot_consistency = true;            // pinned readers do not see it
   rocksdb::Status status = db_->IngestExternalFile(files, options);
-  return FromRocks(status, "snapshot ingest");
+  // RocksDB's own fallback misses EPERM, which is what link(2) returns on most file systems without hard links.
+  if (status.IsNotSupported() || Mentions(status, "while link file")) {
+    options.move_files = false;
+    status = db_->IngestExternalFile(files, options);
+  }
+  absl::Status error = FromRocks(status, "snapshot ingest");
+  const BackgroundErrors::Error background = errors_->first();
+  if (error.ok() || absl::IsAborted(error) || background.status.ok()) return error;
+  // A database that a compaction has stopped refuses the files. Any other background error is a failed manifest write.
+  if (background.in_compaction) return absl::AbortedError(error.message());
+  return absl::UnavailableError(error.message());
 }
+
+absl::Status Database::background_error() const { return errors_->first().status; }
 
 absl::StatusOr<std::string> Database::Get(std::string_view key) {
   rocksdb::ReadOptions options;
@@ -109,7 +181,7 @@ absl::StatusOr<std::string> Database::Get(std::string_view key) {
   std::string value;
   rocksdb::Status status = db_->Get(options, ToSlice(key), &value);
   if (status.IsNotFound()) return absl::NotFoundError("snapshot record");
-  if (!status.ok()) return absl::DataLossError(FromRocks(status, "snapshot read").message());
+  if (!status.ok()) return FromRocksRead(status, "snapshot read");
   return value;
 }
 

@@ -25,9 +25,11 @@
 
 namespace synod::storage {
 
-// Corruption and read failures are DataLoss (the bytes are not to be had), a full disk is ResourceExhausted, the rest
-// Unavailable.
+// Corruption is DataLoss, a full disk ResourceExhausted, a shortage of descriptors or memory Aborted (try again later),
+// the rest Unavailable.
 absl::Status FromRocks(const rocksdb::Status& status, std::string_view what);
+// The same for opening or reading stored data, where a missing file and an unreadable sector are DataLoss too (D14).
+absl::Status FromRocksRead(const rocksdb::Status& status, std::string_view what);
 inline rocksdb::Slice ToSlice(std::string_view v) { return rocksdb::Slice(v.data(), v.size()); }
 inline std::string_view ToView(const rocksdb::Slice& v) { return std::string_view(v.data(), v.size()); }
 
@@ -45,20 +47,25 @@ class DatabaseOptions {
 // Removes a database's folder with everything in it. Best effort: what stays is garbage that the next start removes.
 void RemoveDatabase(rocksdb::Env* env, const std::string& path);
 
+class BackgroundErrors;
+
 // Thread-safe once open. Shared by the store and by readers that pin it; the last owner closes it, and removes its
 // folder if it is obsolete by then.
 class Database {
  public:
-  // DataLoss if it is damaged or missing; Unavailable for another reason it can't be opened.
+  // DataLoss if it is damaged or missing; otherwise the errors of FromRocks.
   static absl::StatusOr<std::shared_ptr<Database>> Open(const DatabaseOptions& options, const std::string& path,
                                                         bool create);
   ~Database();
   Database(const Database&) = delete;
 
-  // Takes in files built by SortedFiles, all or nothing, durably. On success the files are gone from where they were.
+  // Takes in files built by SortedFiles, all or nothing, durably. Without hard links they are copied.
+  // After Aborted or ResourceExhausted the database is unchanged; after any other error its content is unknown.
   absl::Status Ingest(const std::vector<std::string>& files);
   // NotFound if there is no such key; DataLoss if it can't be read.
   absl::StatusOr<std::string> Get(std::string_view key);
+  // OK, or the error after which RocksDB refuses writes until the database is opened again. DataLoss: it found damage.
+  absl::Status background_error() const;
   // Another database has taken this one's place: its folder goes when the last owner does.
   void MarkObsolete() { obsolete_ = true; }
   rocksdb::DB* db() { return db_.get(); }
@@ -69,6 +76,7 @@ class Database {
 
   rocksdb::Env* const env_;
   const std::string path_;
+  std::shared_ptr<BackgroundErrors> errors_;
   std::unique_ptr<rocksdb::DB> db_;
   std::atomic<bool> obsolete_ = false;
 };

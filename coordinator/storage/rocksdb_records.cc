@@ -78,10 +78,7 @@ rocksdb::ReadOptions ScanOptions() {
   return options;
 }
 
-absl::Status ScanEnd(const rocksdb::Iterator& it) {
-  if (it.status().ok()) return absl::OkStatus();
-  return absl::DataLossError(FromRocks(it.status(), "snapshot read").message());
-}
+absl::Status ScanEnd(const rocksdb::Iterator& it) { return FromRocksRead(it.status(), "snapshot read"); }
 
 absl::Status DeliverRecords(rocksdb::DB* db, interfaces::RecordSink* sink) {
   RecordFeed feed;

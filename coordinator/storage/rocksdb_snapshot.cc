@@ -16,6 +16,13 @@ namespace synod::storage {
 using interfaces::SnapshotMeta;
 using interfaces::SnapshotRecord;
 
+namespace {
+
+// The errors after which the caller of a write may try again.
+bool MayPass(const absl::Status& status) { return absl::IsResourceExhausted(status) || absl::IsAborted(status); }
+
+}  // namespace
+
 RocksDbSnapshotStore::RocksDbSnapshotStore(SnapshotStoreOptions options, Executor* loop)
     : options_(std::move(options)),
       database_options_(std::make_unique<DatabaseOptions>(
@@ -59,22 +66,28 @@ absl::Status RocksDbSnapshotStore::SyncDirectory(const std::string& path) {
 absl::Status RocksDbSnapshotStore::WriteCurrent(const CurrentFile& current, bool new_database) {
   rocksdb::Env* env = database_options_->env();
   const std::string temporary = PathOf(kCurrentTemporaryName);
+  // Opened first: a shortage of descriptors must not strike between the rename and its sync.
+  std::unique_ptr<rocksdb::Directory> directory;
+  rocksdb::Status status = env->NewDirectory(options_.directory, &directory);
   std::unique_ptr<rocksdb::WritableFile> file;
-  rocksdb::Status status = env->NewWritableFile(temporary, &file, rocksdb::EnvOptions());
+  if (status.ok()) status = env->NewWritableFile(temporary, &file, rocksdb::EnvOptions());
   if (status.ok()) status = file->Append(ToSlice(EncodeCurrent(current)));
   if (status.ok()) status = file->Sync();
   if (status.ok()) status = file->Close();
+  if (status.ok() && new_database) status = directory->Fsync();
+  if (status.ok()) status = env->RenameFile(temporary, PathOf(kCurrentName));
   SYNOD_RETURN_IF_ERROR(FromRocks(status, "snapshot CURRENT"));
-  if (new_database) SYNOD_RETURN_IF_ERROR(SyncDirectory(options_.directory));
-  SYNOD_RETURN_IF_ERROR(FromRocks(env->RenameFile(temporary, PathOf(kCurrentName)), "snapshot CURRENT"));
-  return SyncDirectory(options_.directory);
+  status = directory->Fsync();
+  if (status.ok()) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat("sync of directory ", options_.directory, ": ", status.ToString()));
 }
 
 absl::Status RocksDbSnapshotStore::CreateIfMissing() {
   rocksdb::Env* env = database_options_->env();
-  rocksdb::Status exists = env->FileExists(PathOf(kCurrentName));
-  if (exists.ok()) return absl::OkStatus();
-  if (!exists.IsNotFound()) return FromRocks(exists, "snapshot CURRENT");
+  // Not FileExists, which reports a missing permission as a missing file.
+  std::unique_ptr<rocksdb::SequentialFile> file;
+  rocksdb::Status exists = env->NewSequentialFile(PathOf(kCurrentName), &file, rocksdb::EnvOptions());
+  if (!exists.IsPathNotFound()) return FromRocks(exists, "snapshot CURRENT");
   if (!options_.create) return absl::NotFoundError(absl::StrCat("no snapshot store in ", options_.directory));
   SYNOD_RETURN_IF_ERROR(FromRocks(env->CreateDirIfMissing(options_.directory), options_.directory));
   size_t slash = options_.directory.rfind('/');
@@ -91,7 +104,10 @@ absl::Status RocksDbSnapshotStore::ReadCurrent() {
   std::string bytes;
   rocksdb::Status read = rocksdb::ReadFileToString(database_options_->env(), PathOf(kCurrentName), &bytes);
   absl::StatusOr<CurrentFile> current = DecodeCurrent(bytes);
-  if (!read.ok()) current = absl::DataLossError(FromRocks(read, "snapshot CURRENT").message());
+  if (!read.ok()) {
+    current = FromRocksRead(read, "snapshot CURRENT");
+    if (!absl::IsDataLoss(current.status())) return current.status();
+  }
   if (!current.ok()) {
     damage_ = current.status();
     current_.identity = options_.identity;
@@ -153,8 +169,10 @@ absl::Status RocksDbSnapshotStore::OpenLive() {
     } else {
       damage_ = meta.status();
     }
-  } else if (!absl::IsNotFound(record.status())) {
+  } else if (absl::IsDataLoss(record.status())) {
     damage_ = record.status();
+  } else if (!absl::IsNotFound(record.status())) {
+    return record.status();
   }
   if (damage_.ok() && current_.floor && (!meta_ || meta_->index < *current_.floor)) {
     damage_ = absl::DataLossError(absl::StrCat("snapshot: the database holds ", meta_ ? meta_->index.value() : 0,
@@ -179,6 +197,11 @@ std::shared_ptr<Database> RocksDbSnapshotStore::live() const {
   return damage_.ok() ? live_ : nullptr;
 }
 
+absl::Status RocksDbSnapshotStore::NotLive() const {
+  absl::Status why = damage();
+  return why.ok() ? absl::AbortedError("snapshot: the database is being reopened") : why;
+}
+
 uint64_t RocksDbSnapshotStore::bytes_on_disk() const {
   std::shared_ptr<Database> database = live();
   return database == nullptr ? 0 : database->bytes_on_disk();
@@ -186,7 +209,7 @@ uint64_t RocksDbSnapshotStore::bytes_on_disk() const {
 
 absl::Status RocksDbSnapshotStore::Load(interfaces::RecordSink* sink) {
   std::shared_ptr<Database> database = live();
-  if (database == nullptr) return damage();
+  if (database == nullptr) return NotLive();
   absl::Status status = DeliverRecords(database->db(), sink);
   if (absl::IsDataLoss(status)) {
     // Whoever could not load it must not hand it to others either.
@@ -224,8 +247,33 @@ void RocksDbSnapshotStore::RunWrites() {
   }
 }
 
+absl::Status RocksDbSnapshotStore::ReopenIfStopped() {
+  std::shared_ptr<Database> stopped;
+  {
+    std::lock_guard lock(mutex_);
+    if (!failed_.ok() || !damage_.ok()) return absl::OkStatus();  // the caller reports these
+    if (live_ != nullptr) {
+      const absl::Status error = live_->background_error();
+      if (error.ok()) return absl::OkStatus();
+      if (absl::IsDataLoss(error)) return Fail(error);
+      if (live_.use_count() > 1)
+        return absl::AbortedError(absl::StrCat(error.message(), "; a transfer still reads it"));
+      SLOG_WARN("reopening after a background error: {}", std::string(error.message()));
+      stopped = std::move(live_);
+    }
+  }
+  stopped.reset();
+  absl::StatusOr<std::shared_ptr<Database>> database =
+      Database::Open(*database_options_, PathOf(DatabaseName(current_.database)), /*create=*/false);
+  std::lock_guard lock(mutex_);
+  if (!database.ok()) return MayPass(database.status()) ? database.status() : Fail(database.status());
+  live_ = *std::move(database);
+  return absl::OkStatus();
+}
+
 absl::Status RocksDbSnapshotStore::WriteOne(Job* job) {
   std::lock_guard step(step_mutex_);
+  SYNOD_RETURN_IF_ERROR(ReopenIfStopped());
   std::shared_ptr<Database> database;
   CurrentFile current;
   uint64_t batch = 0;
@@ -242,7 +290,7 @@ absl::Status RocksDbSnapshotStore::WriteOne(Job* job) {
   // A record changed twice in one cut keeps its last change.
   std::stable_sort(job->changes.begin(), job->changes.end(),
                    [](const SnapshotRecord& a, const SnapshotRecord& b) { return a.key < b.key; });
-  bool begun = false;  // to change the database
+  bool ingested = false;
   auto write = [&]() -> absl::Status {
     SortedFiles files(*database_options_, options_.directory, batch);
     SYNOD_RETURN_IF_ERROR(files.Put(kMetaKey, EncodeMetaRecord(current.identity.storage, job->meta)));
@@ -253,14 +301,19 @@ absl::Status RocksDbSnapshotStore::WriteOne(Job* job) {
       SYNOD_RETURN_IF_ERROR(record.value ? files.Put(key, *record.value) : files.Delete(key));
     }
     SYNOD_RETURN_IF_ERROR(files.Finish());
-    begun = true;
     SYNOD_RETURN_IF_ERROR(database->Ingest(files.files()));
+    ingested = true;
     current.floor = job->meta.index;
     return WriteCurrent(current, /*new_database=*/false);
   };
   absl::Status status = write();
   std::lock_guard lock(mutex_);
-  if (!status.ok()) return begun || !absl::IsResourceExhausted(status) ? Fail(status) : status;
+  if (ingested && absl::IsAborted(status)) {
+    // The snapshot is durable. The floor is only a check on it, and the next write raises it.
+    SLOG_WARN("the snapshot is written, but its index could not be recorded: {}", std::string(status.message()));
+  } else if (!status.ok()) {
+    return ingested || !MayPass(status) ? Fail(status) : status;
+  }
   current_ = current;
   meta_ = std::move(job->meta);
   return absl::OkStatus();
@@ -268,7 +321,7 @@ absl::Status RocksDbSnapshotStore::WriteOne(Job* job) {
 
 // What a step that began has left is not known, be it for want of room.
 absl::Status RocksDbSnapshotStore::Fail(const absl::Status& status) {
-  failed_ = absl::IsResourceExhausted(status) ? absl::UnavailableError(status.message()) : status;
+  failed_ = MayPass(status) ? absl::UnavailableError(status.message()) : status;
   return failed_;
 }
 
@@ -295,7 +348,7 @@ absl::Status RocksDbSnapshotStore::SetEnsemble(EnsembleId ensemble) {
 
 absl::StatusOr<std::unique_ptr<interfaces::SnapshotReader>> RocksDbSnapshotStore::OpenReader() {
   std::shared_ptr<Database> database = live();
-  if (database == nullptr) return damage();
+  if (database == nullptr) return NotLive();
   StorageId storage;
   {
     std::lock_guard lock(mutex_);
@@ -341,7 +394,7 @@ absl::Status RocksDbSnapshotStore::SwitchTo(uint64_t number, std::shared_ptr<Dat
   uint64_t old_number = 0;
   {
     std::lock_guard lock(mutex_);
-    if (!status.ok()) return Fail(status);
+    if (!status.ok()) return absl::IsAborted(status) ? status : Fail(status);
     old = std::move(live_);
     old_number = current_.database;
     live_ = std::move(database);

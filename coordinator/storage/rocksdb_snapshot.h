@@ -55,8 +55,8 @@ class RocksDbSnapshotStore : public interfaces::SnapshotStore {
   std::optional<interfaces::SnapshotMeta> meta() const override;
   absl::Status Load(interfaces::RecordSink* sink) override;
   // Besides errors of the file system (fatal, D12), without anything written: Aborted if an install took the place of
-  // the snapshot that this change belongs to; InvalidArgument if meta.index is below the live one; DataLoss if the
-  // store is damaged.
+  // the snapshot that this change belongs to, or for a cause that may pass (D14); InvalidArgument if meta.index is
+  // below the live one; DataLoss if the store is damaged.
   void Write(std::vector<interfaces::SnapshotRecord> changes, interfaces::SnapshotMeta meta,
              absl::AnyInvocable<void(absl::Status)> done) override;
   // NotFound: there is no snapshot yet. DataLoss: damaged.
@@ -90,13 +90,17 @@ class RocksDbSnapshotStore : public interfaces::SnapshotStore {
   std::string PathOf(std::string_view name) const;
   absl::Status SyncDirectory(const std::string& path);
   // Replaces CURRENT: temporary file, sync, rename, sync of the directory (R19). `new_database`: its folder's entry is
-  // synced first.
+  // synced first. Aborted: out of descriptors, and CURRENT is unchanged.
   absl::Status WriteCurrent(const CurrentFile& current, bool new_database);
   // Nothing more is written after it. REQUIRES mutex_ is held.
   absl::Status Fail(const absl::Status& status);
 
   void RunWrites();  // the thread
   absl::Status WriteOne(Job* job);
+  // Opens the live database again if a background error has stopped it. REQUIRES step_mutex_ is held.
+  absl::Status ReopenIfStopped();
+  // Why live() is null.
+  absl::Status NotLive() const;
   // Makes a complete, verified database the live one.
   absl::Status SwitchTo(uint64_t number, std::shared_ptr<Database> database, const interfaces::SnapshotMeta& meta);
   std::shared_ptr<Database> live() const;
@@ -109,7 +113,7 @@ class RocksDbSnapshotStore : public interfaces::SnapshotStore {
   std::mutex step_mutex_;
   // Guarded by step_mutex_ for writing, by mutex_ for both; never held during I/O.
   mutable std::mutex mutex_;
-  std::shared_ptr<Database> live_;  // null: damaged beyond opening
+  std::shared_ptr<Database> live_;  // null: damaged beyond opening, or closed by ReopenIfStopped
   std::optional<interfaces::SnapshotMeta> meta_;
   CurrentFile current_;
   absl::Status damage_;

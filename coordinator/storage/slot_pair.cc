@@ -7,6 +7,7 @@
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/storage/checked_read.h"
 
 namespace synod::storage {
 namespace {
@@ -92,12 +93,14 @@ absl::StatusOr<std::unique_ptr<SlotPair>> SlotPair::Load(FileSystem* fs, Name na
   std::optional<Slot> slots[2];
   bool any_file = false;
   for (int i : {0, 1}) {
-    absl::StatusOr<std::unique_ptr<File>> file = fs->Open(pair->Path(i), mend ? OpenMode::kWrite : OpenMode::kRead);
+    absl::StatusOr<std::unique_ptr<File>> file =
+        OpenChecked(fs, pair->Path(i), mend ? OpenMode::kWrite : OpenMode::kRead);
     if (absl::IsNotFound(file.status())) continue;
     SYNOD_RETURN_IF_ERROR(file.status());
     any_file = true;
     pair->files_[i] = *std::move(file);
-    SYNOD_ASSIGN_OR_RETURN(std::string bytes, ReadWhole(pair->files_[i].get()));
+    std::string bytes;
+    SYNOD_RETURN_IF_ERROR(ReadChecked(pair->files_[i].get(), pair->Path(i), &bytes));
     slots[i] = Decode(bytes, pair->name_.magic);
     if (slots[i] && slots[i]->newer_format) {
       return absl::UnimplementedError(absl::StrCat(pair->Path(i), " was written by a newer version of Synod"));
@@ -113,10 +116,7 @@ absl::StatusOr<std::unique_ptr<SlotPair>> SlotPair::Load(FileSystem* fs, Name na
   pair->one_copy_was_bad_ = !slots[other] || slots[other]->generation != pair->generation_;
   pair->one_copy_was_behind_ = slots[other] && slots[other]->generation + 1 == pair->generation_;
   if (!mend) return pair;
-  absl::Status mended = pair->Mend(best);
-  // A disk that fails now has not lost what was just read from it.
-  if (absl::IsDataLoss(mended)) return absl::UnavailableError(mended.message());
-  SYNOD_RETURN_IF_ERROR(mended);
+  SYNOD_RETURN_IF_ERROR(NotDamage(pair->Mend(best)));
   return pair;
 }
 

@@ -67,9 +67,10 @@ absl::Status RocksDbSnapshotInstaller::Finish() {
   finished_ = true;
   SYNOD_RETURN_IF_ERROR(Build());
   SYNOD_RETURN_IF_ERROR(Verify());
-  // From here on CURRENT may name the folder even if the switch reports an error.
-  keep_folder_ = true;
-  return store_->SwitchTo(number_, std::move(database_), meta_);
+  absl::Status switched = store_->SwitchTo(number_, std::move(database_), meta_);
+  // After any other error CURRENT may name the folder.
+  keep_folder_ = !absl::IsAborted(switched);
+  return switched;
 }
 
 absl::Status RocksDbSnapshotInstaller::Build() {

@@ -20,7 +20,7 @@ absl::StatusOr<std::unique_ptr<RocksDbSnapshotReader>> RocksDbSnapshotReader::Op
   options.snapshot = snapshot;
   std::string record;
   rocksdb::Status status = db->Get(options, ToSlice(kMetaKey), &record);
-  if (!status.ok()) return absl::DataLossError(FromRocks(status, "snapshot meta").message());
+  if (!status.ok()) return FromRocksRead(status, "snapshot meta");
   SYNOD_ASSIGN_OR_RETURN(reader->meta_, DecodeMetaRecord(storage, record));
   reader->starts_.push_back(std::string(kRecordsBegin));
   return reader;

@@ -16,7 +16,7 @@ class Verifier {
   VerifyReport Run() {
     absl::StatusOr<std::unique_ptr<HardStateStore>> state = HardStateStore::Load(fs_, home_, false);
     if (!state.ok()) {
-      Bad(absl::StrCat("hard state: ", state.status().message()));
+      Failed("hard state: ", state.status());
     } else {
       const StoredState& s = (*state)->state();
       report_.storage = s.identity.storage;
@@ -33,7 +33,7 @@ class Verifier {
       }
       CheckLog(s);
     }
-    Line(report_.ok ? "ok" : "DAMAGED");
+    Line(report_.ok ? "ok" : report_.damaged ? "DAMAGED" : "NOT CHECKED: fix the error above and run the check again");
     return std::move(report_);
   }
 
@@ -41,7 +41,13 @@ class Verifier {
   void Line(const std::string& text) { absl::StrAppend(&report_.text, text, "\n"); }
   void Bad(const std::string& text) {
     report_.ok = false;
+    report_.damaged = true;
     Line(text);
+  }
+  void Failed(absl::string_view part, const absl::Status& status) {
+    report_.ok = false;
+    report_.damaged |= MeansDamage(status);
+    Line(absl::StrCat(part, status.message()));
   }
 
   SnapshotPoint StartOf(const ScannedLog& log, const StoredState& stored) const {
@@ -60,7 +66,7 @@ class Verifier {
 
   void CheckLog(const StoredState& stored) {
     absl::StatusOr<ScannedLog> log = ScanLogDirectory(fs_, log_, stored, false);
-    if (!log.ok()) return Bad(absl::StrCat("log: ", log.status().message()));
+    if (!log.ok()) return Failed("log: ", log.status());
     if (log->identity_slots->one_copy_was_bad() && !log->identity_slots->one_copy_was_behind())
       Bad("log: one of the two copies of its identity is damaged; the other is good");
     for (const ScannedSegment& segment : log->segments) {
@@ -98,6 +104,10 @@ class Verifier {
 };
 
 }  // namespace
+
+bool MeansDamage(const absl::Status& status) {
+  return absl::IsDataLoss(status) || absl::IsNotFound(status) || absl::IsFailedPrecondition(status);
+}
 
 VerifyReport VerifyDataDirectory(FileSystem* fs, const std::string& data_dir, const std::string& data_log_dir,
                                  const std::optional<SnapshotPoint>& snapshot) {

@@ -10,10 +10,14 @@
 namespace synod::storage {
 
 struct VerifyReport {
-  bool ok = true;     // false: something synced is damaged or missing, or cannot be read
-  std::string text;   // a line per finding and a summary, for people
-  StorageId storage;  // of the hard state; 0 if that is lost
+  bool ok = true;        // false: something synced is damaged or missing, or cannot be read
+  bool damaged = false;  // false with !ok: an error of the environment kept something from being checked
+  std::string text;      // a line per finding and a summary, for people
+  StorageId storage;     // of the hard state; 0 if that is lost
 };
+
+// Whether an error met while checking means damaged or missing data, and not a failure to read it (D14).
+bool MeansDamage(const absl::Status& status);
 
 // `snapshot`: where the directory's snapshot stands, if the caller could read it; without it the log counts as
 // beginning where its first good record says, and damage before that goes unseen. Only the caller sees to it that no

@@ -21,6 +21,7 @@ using rocksdb::Slice;
 namespace {
 
 IOStatus Dead() { return IOStatus::IOError("power is off"); }
+IOStatus BadSector() { return IOStatus::IOError("While pread", "Input/output error"); }  // as RocksDB words it
 IOStatus Missing(const std::string& path) { return IOStatus::PathNotFound(path); }
 
 // RocksDB asks for folders with and without a slash behind.
@@ -57,7 +58,7 @@ class FaultFile : public FSSequentialFile, public FSRandomAccessFile, public FSW
   IOStatus Read(size_t n, const IOOptions&, Slice* result, char* scratch, IODebugContext*) override {
     std::lock_guard lock(owner_->mutex_);
     if (IOStatus alive = Alive(); !alive.ok()) return alive;
-    if (inode_->unreadable) return IOStatus::IOError("bad sector");
+    if (inode_->unreadable) return BadSector();
     *result = Copy(position_, n, scratch);
     position_ += result->size();
     return IOStatus::OK();
@@ -70,7 +71,7 @@ class FaultFile : public FSSequentialFile, public FSRandomAccessFile, public FSW
                 IODebugContext*) const override {
     std::lock_guard lock(owner_->mutex_);
     if (IOStatus alive = Alive(); !alive.ok()) return alive;
-    if (inode_->unreadable) return IOStatus::IOError("bad sector");
+    if (inode_->unreadable) return BadSector();
     *result = Copy(offset, n, scratch);
     return IOStatus::OK();
   }

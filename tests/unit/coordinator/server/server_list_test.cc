@@ -102,12 +102,15 @@ TEST(ServerListTest, WritingTwiceKeepsOneFile) {
   std::string directory = (std::filesystem::temp_directory_path() / absl::StrCat("synod-servers-", getpid())).string();
   std::filesystem::create_directories(directory);
   storage::PosixFileSystem fs;
-  EXPECT_FALSE(ReadServers(&fs, directory).has_value());
+  EXPECT_FALSE(ReadServers(&fs, directory).value().has_value());
   ASSERT_TRUE(WriteServers(&fs, directory, Lines({{1, kV}})).ok());
   ASSERT_TRUE(WriteServers(&fs, directory, Lines({{1, kV}, {2, kV}})).ok());
-  std::optional<std::vector<node::Seed>> read = ReadServers(&fs, directory);
+  std::optional<std::vector<node::Seed>> read = ReadServers(&fs, directory).value();
   ASSERT_TRUE(read.has_value());
   EXPECT_EQ(read->size(), 2u);
+  std::filesystem::remove(directory + "/synod.servers");
+  std::filesystem::create_directory(directory + "/synod.servers");
+  EXPECT_FALSE(ReadServers(&fs, directory).ok()) << "unreadable is not missing (D14)";
   std::filesystem::remove_all(directory);
 }
 

@@ -196,5 +196,33 @@ TEST_F(OneServer, VerifyLeavesTheDirectoryAsItWas) {
   EXPECT_THAT(VerifyData("/nowhere", "").text, HasSubstr("/nowhere is not a data directory of Synod's"));
 }
 
+// A link to itself cannot be opened, even by root, and access(2) fails on it as it does without permission.
+TEST_F(OneServer, ASnapshotThatCannotBeOpenedEndsTheStartAndIsKept) {  // D14
+  ServerConfig config = Config();
+  config.form_without_peers = true;  // would give up damaged data
+  {
+    Running server(config);
+    ASSERT_TRUE(Eventually([&] { return server.Status().ready(); }));
+    ASSERT_TRUE(server.Call(CreateRequest("/a", "1")).ok());
+    TakeSnapshot(server);
+  }
+  const std::string aside = directory_.path() + "/aside";
+  for (const char* name : {"", "/CURRENT", "/db-1/CURRENT"}) {
+    const std::string path = directory_.path() + "/synod/snapshot" + name;
+    std::filesystem::rename(path, aside);
+    std::filesystem::create_symlink(path, path);
+    EXPECT_THAT(std::string(Server::Start(config).status().message()), HasSubstr("symbolic links")) << name;
+    const VerifyResult verified = VerifyData(directory_.path(), "");
+    EXPECT_FALSE(verified.ok);
+    EXPECT_THAT(verified.text, ::testing::AllOf(HasSubstr("NOT CHECKED"), ::testing::Not(HasSubstr("DAMAGED"))));
+    std::filesystem::remove(path);
+    std::filesystem::rename(aside, path);
+  }
+  Running server(config);
+  ASSERT_TRUE(server.status().ok()) << server.status();
+  ASSERT_TRUE(Eventually([&] { return server.Status().ready(); }));
+  EXPECT_TRUE(server.Call(GetRequest("/a")).ok());
+}
+
 }  // namespace
 }  // namespace synod::server
