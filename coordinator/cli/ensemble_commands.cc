@@ -56,6 +56,23 @@ std::string StatusJson(const std::string& address, const absl::StatusOr<v1::Stat
   return o.Text("grpc_address", s.grpc_address()).Take();
 }
 
+// An error if the servers that answered belong to more than one ensemble.
+absl::Status CheckOneEnsemble(const std::vector<std::string>& addresses,
+                              const std::vector<absl::StatusOr<v1::StatusReply>>& answers) {
+  std::map<std::string, std::vector<std::string>> servers_by_ensemble;
+  for (size_t i = 0; i < answers.size(); ++i) {
+    // All zeros: the server has not joined an ensemble yet.
+    if (!answers[i].ok() || answers[i]->ensemble_id().find_first_not_of('0') == std::string::npos) continue;
+    servers_by_ensemble[answers[i]->ensemble_id()].push_back(addresses[i]);
+  }
+  if (servers_by_ensemble.size() <= 1) return absl::OkStatus();
+  std::string text = absl::StrCat("the servers belong to ", servers_by_ensemble.size(), " different ensembles:");
+  for (const auto& [ensemble, servers] : servers_by_ensemble)
+    absl::StrAppend(&text, " ", ensemble, " (", absl::StrJoin(servers, ", "), ");");
+  return absl::FailedPreconditionError(text +
+                                       " clients see different data. Check the server list and the server.N lines");
+}
+
 int Status(Environment& env) {
   const auto addresses = env.Addresses();
   if (addresses.empty()) return kExitUsage;
@@ -84,11 +101,9 @@ int Status(Environment& env) {
                     absl::StrCat(s.znodes()), absl::StrCat(s.sessions()), absl::StrCat(s.watches()),
                     HumanBytes(s.resident_bytes()), absl::FormatDuration(absl::Seconds(s.uptime_ms() / 1000))});
   }
-  if (env.settings.json) {
-    env.io.out << absl::StrJoin(json, "\n") << std::endl;
-    return ready > 0 ? kExitOk : kExitUnavailable;
-  }
-  env.io.out << AlignedTable(rows) << notes;
+  env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows) + notes) << std::flush;
+  if (const absl::Status one = CheckOneEnsemble(addresses, answers); !one.ok()) return env.Fail(one);
+  if (env.settings.json) return ready > 0 ? kExitOk : kExitUnavailable;
   if (damaged > 0) env.io.out << damaged << " damaged log records wait for repair from other servers.\n";
   if (ready > 0) {
     env.io.out << "The ensemble serves";
@@ -148,6 +163,7 @@ int Transfer(Environment& env, uint32_t target) {
   if (addresses.empty()) return kExitUsage;
   client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(5)));
   const auto statuses = ensemble.StatusOfAll();
+  if (const absl::Status one = CheckOneEnsemble(addresses, statuses); !one.ok()) return env.Fail(one);
   for (size_t i = 0; i < statuses.size(); ++i) {
     if (!statuses[i].ok() || statuses[i]->role() != "leader") continue;
     if (target != 0 && target == statuses[i]->server_id()) {

@@ -7,6 +7,10 @@
 namespace synod::node {
 namespace {
 
+constexpr absl::Duration kListenAtLeast = absl::Seconds(2);
+constexpr absl::Duration kListenPerLowerId = absl::Seconds(1);
+constexpr absl::Duration kNoticeBeforeForming = absl::Milliseconds(500);
+
 // FNV-1a over 64-bit words with a final mix: stable over builds and machines, as it goes into names of ensembles.
 class StableHash {
  public:
@@ -61,9 +65,37 @@ Formation::Formation(consensus::Identity self, std::string address, std::vector<
       wiped_(wiped),
       seed_hash_(SeedHash(seeds_)) {}
 
-void Formation::Heard(const interfaces::PeerHello& hello) { heard_[hello.identity.server] = hello; }
+void Formation::Heard(const interfaces::PeerHello& hello) {
+  heard_[hello.identity.server] = hello;
+  for (const Seed& seed : seeds_) {
+    if (seed.server == hello.identity.server && IsLowerVoter(seed)) listened_ = absl::ZeroDuration();
+  }
+}
 
 void Formation::Lost(ServerId peer) { heard_.erase(peer); }
+
+bool Formation::IsLowerVoter(const Seed& seed) const {
+  return seed.role == consensus::MemberRole::kVoter && ServerNumber(seed.server) < ServerNumber(self_.server);
+}
+
+absl::Duration Formation::TimeToListen() const {
+  return kListenAtLeast + kListenPerLowerId * std::count_if(seeds_.begin(), seeds_.end(),
+                                                            [this](const Seed& seed) { return IsLowerVoter(seed); });
+}
+
+bool Formation::AboutToFormAlone() const {
+  return without_peers_ && listened_ >= TimeToListen() - kNoticeBeforeForming;
+}
+
+std::string Formation::Obstacle(const Seed& seed) const {
+  if (seed.server == self_.server) return "";
+  const std::string server = absl::StrCat("server ", ServerNumber(seed.server));
+  const auto heard = heard_.find(seed.server);
+  if (heard == heard_.end()) return server + " has not answered yet";
+  if (!heard->second.empty) return server + " is not empty but belongs to no ensemble";
+  if (heard->second.seed_hash != seed_hash_) return server + " was started with different server.N lines";
+  return "";
+}
 
 FormationDecision Formation::Decide() const {
   FormationDecision decision;
@@ -97,30 +129,13 @@ FormationDecision Formation::Decide() const {
   consensus::Configuration founding;
   for (const Seed& seed : seeds_) {
     if (seed.role != consensus::MemberRole::kVoter) continue;  // observers are added once there is a leader
-    consensus::Member member;
-    member.role = seed.role;
-    member.address = seed.address;
-    member.identity.server = seed.server;
-    if (seed.server == self_.server) {
-      member.identity = self_;
-    } else {
-      auto heard = heard_.find(seed.server);
-      if (heard == heard_.end()) {
-        if (without_peers_) continue;
-        decision.reason = absl::StrCat("server ", seed.server.value(), " has not answered yet");
-        return decision;
-      }
-      if (!heard->second.empty) {
-        decision.reason = absl::StrCat("server ", seed.server.value(), " is not empty but belongs to no ensemble");
-        return decision;
-      }
-      if (heard->second.seed_hash != seed_hash_) {
-        decision.reason = absl::StrCat("server ", seed.server.value(), " was started with different server.N lines");
-        return decision;
-      }
-      member.identity = heard->second.identity;
+    if (std::string obstacle = Obstacle(seed); !obstacle.empty()) {
+      if (without_peers_ && listened_ >= TimeToListen()) continue;
+      decision.reason = std::move(obstacle);
+      return decision;
     }
-    founding.members.push_back(member);
+    const consensus::Identity identity = seed.server == self_.server ? self_ : heard_.at(seed.server).identity;
+    founding.members.push_back({identity, seed.role, seed.address});
   }
   if (!founding.IsVoter(self_)) {
     decision.reason = "an observer waits for its ensemble";

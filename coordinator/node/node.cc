@@ -107,6 +107,7 @@ void Node::OnTick() {
   absl::Duration now = Now();
   if (!core_) {
     last_tick_ = now;
+    formation_.Advance(config_.tick);  // not the clock: a process that was stopped has not listened
     TryForm();
     return;
   }

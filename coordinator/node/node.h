@@ -274,8 +274,9 @@ class Node final : public interfaces::TransportListener {
   bool stall_told_ = false;
   uint32_t raise_proposed_ = 0;
   bool full_told_ = false;
-  bool mark_written_ = false;  // for what was found at the start, too
-  std::string waiting_for_;    // why no ensemble exists yet, as last logged
+  bool forming_alone_told_ = false;  // what the hello says
+  bool mark_written_ = false;        // for what was found at the start, too
+  std::string waiting_for_;          // why no ensemble exists yet, as last logged
   // Which leader and connection the service was last told to submit to.
   std::tuple<Term, ServerId, uint64_t> resubmitted_to_;
   // L5: while leading, the log clock is base + (monotonic now - since).

@@ -23,10 +23,16 @@ void Node::TryForm() {
         waiting_for_ = decision.reason;
         SLOG_INFO("no ensemble yet: {}", waiting_for_);
       }
+      if (forming_alone_told_ != formation_.AboutToFormAlone()) {
+        forming_alone_told_ = !forming_alone_told_;
+        UpdateHello();
+      }
       return;
     case FormationDecision::Kind::kForm:
       SLOG_INFO("forming ensemble {:016x} of {} voters", decision.ensemble.value(),
                 decision.configuration.VoterCount());
+      if (config_.form_without_peers)
+        SLOG_WARN("remove formWithoutPeers from the configuration: after a lost disk it can form a second ensemble");
       break;
     case FormationDecision::Kind::kMember:
       SLOG_INFO("taking the own place in ensemble {:016x}", decision.ensemble.value());
@@ -58,7 +64,7 @@ void Node::UpdateHello() {
   interfaces::PeerHello hello;
   hello.identity = config_.core.self;
   hello.ensemble = ensemble_;
-  hello.empty = start_.empty && !start_.wiped;
+  hello.empty = start_.empty && !start_.wiped && !forming_alone_told_;
   hello.seed_hash = SeedHash(config_.seeds);
   hello.address = config_.address;
   if (core_) hello.configuration = core_->configuration();

@@ -358,13 +358,17 @@ void PeerTransport::SetHello(const PeerHello& hello) {
   });
 }
 
-void PeerTransport::Reconnect() {
-  // Handshakes under way said what no longer holds.
+// They said what no longer holds.
+void PeerTransport::AbortHandshakes() {
   std::vector<ConnectionPtr> unfinished;
   for (const auto& [raw, session] : sessions_) {
     if (session.phase != Session::Phase::kEstablished) unfinished.push_back(session.connection);
   }
   for (const ConnectionPtr& connection : unfinished) CloseQuietly(connection);
+}
+
+void PeerTransport::Reconnect() {
+  AbortHandshakes();
   for (ServerId id : Ids()) {
     Drop(id);
     auto found = peers_.find(id);
@@ -375,6 +379,10 @@ void PeerTransport::Reconnect() {
 }
 
 void PeerTransport::Resay() {
+  if (hello_.ensemble == EnsembleId(0)) {
+    AbortHandshakes();
+    for (ServerId id : Ids()) ScheduleDial(id, absl::ZeroDuration());
+  }
   for (const auto& [id, peer] : peers_) {
     // Only formation and guests look at the rest of a hello.
     if (peer.live == nullptr || (hello_.ensemble != EnsembleId(0) && peer.hello.ensemble != EnsembleId(0))) continue;

@@ -102,6 +102,7 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   void CloseQuietly(ConnectionPtr connection);
   // Closes the peer's live connection, if any, and tells the listener.
   void Drop(ServerId id);
+  void AbortHandshakes();
   void Reconnect();     // after identity or ensemble changed
   void Resay();         // after anything else of the hello changed
   void DropUnwanted();  // after the list of peers changed

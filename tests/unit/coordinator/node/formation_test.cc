@@ -121,9 +121,51 @@ TEST(Formation, RefusesPeersStartedWithOtherServerLines) {
 TEST(Formation, TheOperatorsFlagFormsWithWhoAnswered) {
   Formation formation = Make(Id(1, 11), true);
   formation.Heard(Hello(Id(2, 22)));
+  formation.Advance(absl::Seconds(2));
   FormationDecision decision = formation.Decide();
   EXPECT_EQ(decision.kind, FormationDecision::Kind::kForm);
   EXPECT_EQ(decision.configuration.VoterCount(), 2u);
+}
+
+// D10
+TEST(Formation, WithTheFlagAServerListensOneSecondLongerForEachLowerId) {
+  for (const uint32_t server : {1u, 2u, 3u}) {
+    Formation formation = Make(Id(server, 11), true);
+    EXPECT_FALSE(formation.AboutToFormAlone());
+    formation.Advance(absl::Seconds(1 + server) - absl::Milliseconds(1));
+    EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kWait) << server;
+    EXPECT_TRUE(formation.AboutToFormAlone());
+    formation.Advance(absl::Milliseconds(1));
+    EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kForm) << server;
+  }
+}
+
+// D10
+TEST(Formation, AHelloOfALowerIdRestartsTheWait) {
+  Formation formation = Make(Id(2, 22), true);
+  formation.Advance(absl::Milliseconds(2900));
+  formation.Heard(Hello(Id(1, 11)));
+  EXPECT_FALSE(formation.AboutToFormAlone());
+  formation.Advance(absl::Milliseconds(2900));
+  EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kWait);
+}
+
+// D10
+TEST(Formation, WithTheFlagAllVotersFormAtOnceWhenAllAnswer) {
+  Formation formation = Make(Id(3, 33), true);
+  formation.Heard(Hello(Id(1, 11)));
+  formation.Heard(Hello(Id(2, 22)));
+  EXPECT_EQ(formation.Decide().configuration.VoterCount(), 3u);
+}
+
+// D10
+TEST(Formation, TheFlagFormsWithoutPeersThatLostTheirDataToo) {
+  Formation formation(Id(1, 11), "a", ThreeSeeds(), true, /*wiped=*/true);
+  formation.Heard(Hello(Id(2, 22), EnsembleId(0), /*empty=*/false));
+  formation.Heard(Hello(Id(3, 33), EnsembleId(0), /*empty=*/false));
+  EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kWait);
+  formation.Advance(absl::Seconds(2));
+  EXPECT_EQ(formation.Decide().configuration.VoterCount(), 1u);
 }
 
 }  // namespace
