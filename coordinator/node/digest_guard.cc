@@ -21,8 +21,9 @@ void DigestGuard::Forget() {
   while (at_.size() > kIndexesKept) at_.erase(at_.begin());
 }
 
-DigestVerdict DigestGuard::Judge(const consensus::Identity& self, const consensus::Configuration& configuration) const {
+DigestVerdict DigestGuard::Judge(const consensus::Identity& self, const consensus::Configuration& configuration) {
   size_t voters = configuration.VoterCount();
+  std::optional<LogIndex> resolved_at;
   for (const auto& [index, at] : at_) {
     if (!at.own) continue;
     std::map<uint64_t, size_t> votes;
@@ -44,9 +45,20 @@ DigestVerdict DigestGuard::Judge(const consensus::Identity& self, const consensu
       majority = true;
       if (digest != at.own->digest) return DigestVerdict::kOddOneOut;
     }
-    if (!majority && reported == voters && voters > 1) return DigestVerdict::kNoMajority;
+    if (split_at_ && index < *split_at_) continue;
+    if (!majority && reported == voters && voters > 1) split_at_ = index;
+    if (majority && split_at_) {
+      split_at_.reset();
+      resolved_at = index;
+    }
   }
-  return DigestVerdict::kNothing;
+  if (resolved_at) at_.erase(at_.begin(), at_.find(*resolved_at));
+  return split_at_ ? DigestVerdict::kNoMajority : DigestVerdict::kNothing;
+}
+
+bool DigestGuard::Awaited(LogIndex index) const {
+  const auto at = at_.find(index);
+  return at != at_.end() && !at->second.own;
 }
 
 std::optional<interfaces::DigestReport> DigestGuard::latest() const {

@@ -175,6 +175,7 @@ class Node final : public interfaces::TransportListener {
   void MeetPeer(const interfaces::PeerHello& hello);
   void KeepMembership();
   void ReportDigest(ServerId to);
+  void CompareDigest();
   void JudgeDigests();
   void RaiseVersion();
 

@@ -24,11 +24,8 @@ void Node::Apply(const consensus::Entry& entry) {
       break;
   }
   if (leading() && !own_term_applied_ && entry.term == core_->term()) OnOwnTermApplied();
-  if (entry.index.value() % config_.digest_every == 0) {
-    digests_.Record(entry.index, state_machine.digest(), state_machine.digest_version());
-    for (const auto& [peer, hello] : peers_) ReportDigest(peer);
-    JudgeDigests();
-  }
+  if (entry.index.value() % config_.digest_every == 0 || writes_stopped_ || digests_.Awaited(entry.index))
+    CompareDigest();
 }
 
 // From here on the log holds everything that earlier leaders acknowledged, applied: the clock can go on from it, and

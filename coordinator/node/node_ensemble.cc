@@ -135,14 +135,27 @@ void Node::ReportDigest(ServerId to) {
   deps_.transport->Send(to, report);
 }
 
+// At the applied index. While writes are stopped the log does not reach the next fixed index, so a stopped server
+// compares at every entry, and its peers answer at the same index (D13).
+void Node::CompareDigest() {
+  const interfaces::StateMachine& state_machine = *deps_.state_machine;
+  digests_.Record(state_machine.applied_index(), state_machine.digest(), state_machine.digest_version());
+  for (const auto& [peer, hello] : peers_) ReportDigest(peer);
+  JudgeDigests();
+}
+
 void Node::JudgeDigests() {
   if (stopping_for_digest_ || !core_) return;
   switch (digests_.Judge(config_.core.self, core_->configuration())) {
     case DigestVerdict::kNothing:
+      if (!std::exchange(writes_stopped_, false)) return;
+      SLOG_INFO("a majority of servers agrees on the state again: writes resume");
+      ScheduleDrain();
       return;
     case DigestVerdict::kNoMajority:
-      if (!writes_stopped_) SLOG_ERROR("no majority of servers agrees on the state: writes stop");
-      writes_stopped_ = true;
+      if (std::exchange(writes_stopped_, true)) return;
+      SLOG_ERROR("no majority of servers agrees on the state: writes stop until one does");
+      CompareDigest();
       return;
     case DigestVerdict::kOddOneOut:
       // A leader steps down first, so that clients hardly feel it; then the process ends (OnTick).

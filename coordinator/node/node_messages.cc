@@ -161,6 +161,7 @@ void Node::Handle(const consensus::Identity& from, interfaces::DigestReport repo
     low_disks_.erase(from.server);
   }
   digests_.Report(from, report);
+  if (digests_.Awaited(deps_.state_machine->applied_index())) return CompareDigest();
   JudgeDigests();
 }
 
@@ -180,6 +181,7 @@ void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<int
   bytes_since_snapshot_ = 0;
   OnSnapshotDurable(meta.index);
   deps_.state_machine->Install(std::move(state), meta);
+  if (digests_.Awaited(meta.index)) CompareDigest();
   if (keep_tail) CompactLog(meta);
   repairer_.Mended();
   ApplyHeld();

@@ -295,5 +295,81 @@ TEST_F(NodeTest, TheVersionWaitsForAServerThatLostItsDisk) {
   EXPECT_TRUE(state_.commands.empty());
 }
 
+// D14
+TEST_F(NodeTest, ASnapshotThatFailsForAPassingCauseIsWrittenLaterAndRefusesNoWrites) {
+  Up(2);
+  Up(3);
+  Lead();
+  absl::Status said;
+  node_->TakeSnapshot([&](absl::StatusOr<uint64_t> records) { said = records.status(); });
+  snapshots_.writes.at(0)(absl::AbortedError("Too many open files"));
+  EXPECT_TRUE(absl::IsUnavailable(said)) << said;
+  EXPECT_EQ(reserves_released_, 0);
+  EXPECT_FALSE(node_->SnapshotLacksRoom());
+  Run(absl::Seconds(1));
+  EXPECT_EQ(snapshots_.writes.size(), 1u);
+  Run(absl::Seconds(5));
+  EXPECT_EQ(snapshots_.writes.size(), 2u);
+}
+
+// D14
+TEST_F(NodeTest, AnInstallThatFailsForAPassingCauseIsDropped) {
+  Up(2);
+  Follow(Term(1));
+  snapshots_.while_finishing = [] { return absl::AbortedError("Too many open files"); };
+  SaySnapshot(LogIndex(5));
+  EXPECT_EQ(state_.applied, LogIndex(0));
+  snapshots_.while_finishing = nullptr;
+  SaySnapshot(LogIndex(5));
+  EXPECT_EQ(state_.applied, LogIndex(5));
+}
+
+interfaces::DigestReport DigestAt(LogIndex index, uint64_t digest) {
+  return {.index = index, .digest = digest, .digest_version = 1};
+}
+
+// D13
+TEST_F(NodeTest, WritesResumeWhenAMajorityAgreesAgain) {
+  Up(2);
+  Up(3);
+  Lead();
+  Say(2, DigestAt(state_.applied, 2));
+  Say(3, DigestAt(state_.applied, 3));
+  ASSERT_TRUE(node_->Status().writes_stopped);
+  const LogIndex last = log_.last_index();
+  node_->Submit("held");
+  log_.FinishSync();
+  Run(absl::Milliseconds(20));
+  EXPECT_EQ(log_.last_index(), last);
+  Say(2, DigestAt(state_.applied, state_.digest()));
+  EXPECT_FALSE(node_->Status().writes_stopped);
+  EXPECT_EQ(log_.last_index(), last + 1);
+}
+
+// D13: a repaired server has no digest of the index at which writes stopped.
+TEST_F(NodeTest, DigestsAreComparedAtEveryEntryWhileWritesAreStopped) {
+  const auto commit_noop = [this](uint64_t index) {
+    consensus::Message append = From(2, MessageType::kAppend, Term(1));
+    append.log_end = {Term(index == 1 ? 0 : 1), LogIndex(index - 1)};
+    append.entries.push_back({Term(1), LogIndex(index), consensus::EntryType::kNoop, MakeSharedBytes("")});
+    append.commit = LogIndex(index);
+    transport_.Take<interfaces::DigestReport>();
+    Say(2, append);
+    log_.FinishSync();
+    Run(absl::Milliseconds(20));
+    return transport_.Take<interfaces::DigestReport>().size();
+  };
+  Up(2);
+  Up(3);
+  Say(2, DigestAt(LogIndex(1), 2));
+  Say(3, DigestAt(LogIndex(1), 3));
+  EXPECT_GT(commit_noop(1), 0u) << "its peers wait for the digest of this index";
+  EXPECT_EQ(commit_noop(2), 2u);
+  EXPECT_TRUE(node_->Status().writes_stopped);
+  Say(3, DigestAt(LogIndex(2), state_.digest()));
+  EXPECT_FALSE(node_->Status().writes_stopped);
+  EXPECT_EQ(commit_noop(3), 0u);
+}
+
 }  // namespace
 }  // namespace synod::node

@@ -123,6 +123,23 @@ TEST(DigestGuard, WithoutAMajorityWritesStop) {
 }
 
 // D13
+TEST(DigestGuard, OnlyALaterAgreementEndsASplit) {
+  DigestGuard guard;
+  const Identity self = IdentityOf(1, 11);
+  for (const uint64_t index : {5, 10, 11}) guard.Record(LogIndex(index), 1, 1);
+  guard.Report(IdentityOf(2, 22), Report(5, 1));
+  guard.Report(IdentityOf(2, 22), Report(10, 2));
+  guard.Report(IdentityOf(3, 33), Report(10, 3));
+  EXPECT_EQ(guard.Judge(self, Voters(3)), DigestVerdict::kNoMajority);
+  consensus::Configuration replaced = Voters(3);
+  replaced.members[2].identity = IdentityOf(3, 99);
+  EXPECT_EQ(guard.Judge(self, replaced), DigestVerdict::kNoMajority) << "a new disk alone proves nothing";
+  guard.Report(IdentityOf(3, 99), Report(11, 1));
+  EXPECT_EQ(guard.Judge(self, replaced), DigestVerdict::kNothing);
+  EXPECT_EQ(guard.Judge(self, Voters(3)), DigestVerdict::kNothing) << "the old split is forgotten";
+}
+
+// D13
 TEST(DigestGuard, ReportsOfNonVotersAndOtherVersionsSayNothing) {
   DigestGuard guard;
   guard.Record(LogIndex(10), 1, 1);
