@@ -6,9 +6,7 @@
 #include <asio/write.hpp>
 #include <cstring>
 #include <utility>
-#include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "broker/protocol/headers.h"
 
 namespace synod::broker::peers {
@@ -27,9 +25,9 @@ absl::Status Unavailable(const asio::error_code& error) { return absl::Unavailab
 
 }  // namespace
 
-Link::Link(asio::io_context* context, PeerFetches::Address address)
+Link::Link(asio::io_context* context, process::NameResolver* resolver, PeerFetches::Address address)
     : socket_(*context),
-      resolver_(*context),
+      resolver_(resolver),
       deadline_(*context),
       address_(std::move(address)),
       in_(new char[kFirstBufferBytes]),
@@ -41,12 +39,14 @@ void Link::Begin(absl::Duration timeout, Take take) {
   deadline_.async_wait([self = shared_from_this(), turn = ++turn_](const asio::error_code& error) {
     if (!error && turn == self->turn_) self->Fail(absl::DeadlineExceededError("no answer in time"));
   });
-  connected_ ? Send() : Connect();
+  connected_ ? Send() : Connect(timeout);
 }
 
-void Link::Connect() {
-  auto connect = [self = shared_from_this()](const auto& endpoints) {
-    asio::async_connect(self->socket_, endpoints, [self](const asio::error_code& error, const auto&) {
+void Link::Connect(absl::Duration timeout) {
+  auto connect = [self = shared_from_this()](absl::StatusOr<process::NameResolver::Endpoints> endpoints) {
+    if (self->closed_) return;
+    if (!endpoints.ok()) return self->Fail(absl::UnavailableError(endpoints.status().message()));
+    asio::async_connect(self->socket_, *endpoints, [self](const asio::error_code& error, const auto&) {
       if (self->closed_) return;
       if (error) return self->Fail(Unavailable(error));
       asio::error_code ignored;
@@ -55,15 +55,7 @@ void Link::Connect() {
       self->Send();
     });
   };
-  asio::error_code not_numeric;
-  const asio::ip::address numeric = asio::ip::make_address(address_.host, not_numeric);
-  if (!not_numeric) return connect(std::vector<asio::ip::tcp::endpoint>{{numeric, address_.port}});
-  resolver_.async_resolve(address_.host, absl::StrCat(address_.port),
-                          [self = shared_from_this(), connect](const asio::error_code& error, const auto& endpoints) {
-                            if (self->closed_) return;
-                            if (error) return self->Fail(Unavailable(error));
-                            connect(endpoints);
-                          });
+  resolver_->Resolve(address_.host, address_.port, timeout, std::move(connect));
 }
 
 void Link::Send() {
@@ -139,7 +131,6 @@ void Link::Close() {
   take_ = nullptr;
   asio::error_code ignored;
   socket_.close(ignored);
-  resolver_.cancel();
   deadline_.cancel();
 }
 

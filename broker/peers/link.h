@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "broker/peers/peer_fetches.h"
 #include "broker/protocol/headers.h"
+#include "coordinator/process/name_resolver.h"
 
 namespace synod::broker::peers {
 
@@ -22,7 +23,8 @@ namespace synod::broker::peers {
 // closed.
 class Link : public std::enable_shared_from_this<Link> {
  public:
-  Link(asio::io_context* context, PeerFetches::Address address);
+  // `resolver` outlives every call of Ask.
+  Link(asio::io_context* context, process::NameResolver* resolver, PeerFetches::Address address);
 
   const PeerFetches::Address& address() const { return address_; }
   bool idle() const { return !closed_ && !take_; }
@@ -49,7 +51,7 @@ class Link : public std::enable_shared_from_this<Link> {
   // Takes the frame of an answer, or an error. False: it is no such answer, and nobody was told.
   using Take = absl::AnyInvocable<bool(absl::StatusOr<std::string_view>)>;
   void Begin(absl::Duration timeout, Take take);
-  void Connect();
+  void Connect(absl::Duration timeout);
   void Send();
   void ReadBegin();
   void ReadRest(size_t have);
@@ -57,7 +59,7 @@ class Link : public std::enable_shared_from_this<Link> {
   void Fail(absl::Status status);
 
   asio::ip::tcp::socket socket_;
-  asio::ip::tcp::resolver resolver_;
+  process::NameResolver* const resolver_;
   asio::steady_timer deadline_;
   const PeerFetches::Address address_;
   bool connected_ = false;

@@ -6,8 +6,9 @@
 
 namespace synod::broker::peers {
 
-PeerFetches::PeerFetches(process::Loop* loop, std::function<std::optional<Address>(BrokerId)> address_of)
-    : loop_(loop), address_of_(std::move(address_of)) {}
+PeerFetches::PeerFetches(process::Loop* loop, std::function<std::optional<Address>(BrokerId)> address_of,
+                         process::NameLookUp look_up)
+    : loop_(loop), address_of_(std::move(address_of)), resolver_(&loop->context(), std::move(look_up)) {}
 
 PeerFetches::~PeerFetches() {
   for (const auto& [broker, links] : links_) {
@@ -40,7 +41,8 @@ std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {
     return link->closed();
   });
   const auto idle = std::find_if(links.begin(), links.end(), [&](const auto& link) { return link->idle(); });
-  return idle != links.end() ? *idle : links.emplace_back(std::make_shared<Link>(&loop_->context(), *address));
+  return idle != links.end() ? *idle
+                             : links.emplace_back(std::make_shared<Link>(&loop_->context(), &resolver_, *address));
 }
 
 }  // namespace synod::broker::peers

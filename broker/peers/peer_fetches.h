@@ -12,6 +12,7 @@
 
 #include "broker/replication/fetch_source.h"
 #include "coordinator/process/loop.h"
+#include "coordinator/process/name_resolver.h"
 
 namespace synod::broker::peers {
 
@@ -27,7 +28,8 @@ class PeerFetches final : public replication::FetchSource {
     bool operator==(const Address&) const = default;
   };
   // `address_of` tells where a broker is now; nullopt: it is not registered. The loop outlives the object.
-  PeerFetches(process::Loop* loop, std::function<std::optional<Address>(BrokerId)> address_of);
+  PeerFetches(process::Loop* loop, std::function<std::optional<Address>(BrokerId)> address_of,
+              process::NameLookUp look_up = process::SystemLookUp);
   ~PeerFetches() override;
   PeerFetches(const PeerFetches&) = delete;
 
@@ -44,6 +46,7 @@ class PeerFetches final : public replication::FetchSource {
 
   process::Loop* const loop_;
   const std::function<std::optional<Address>(BrokerId)> address_of_;
+  process::NameResolver resolver_;
   std::map<BrokerId, std::vector<std::shared_ptr<Link>>> links_;
 };
 

@@ -4,11 +4,9 @@
 #include <asio/post.hpp>
 #include <asio/steady_timer.hpp>
 #include <memory>
-#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "coordinator/base/status_macros.h"
 
 namespace synod::transport {
 namespace {
@@ -16,9 +14,8 @@ namespace {
 using asio::ip::tcp;
 
 struct Attempt {
-  explicit Attempt(asio::io_context* context) : socket(*context), resolver(*context), timer(*context) {}
+  explicit Attempt(asio::io_context* context) : socket(*context), timer(*context) {}
   tcp::socket socket;
-  tcp::resolver resolver;
   asio::steady_timer timer;
   absl::AnyInvocable<void(absl::StatusOr<tcp::socket>)> done;
   bool ended = false;
@@ -33,8 +30,15 @@ struct Attempt {
 
 absl::Status Failed(const asio::error_code& error) { return absl::UnavailableError(error.message()); }
 
-template <typename Endpoints>
-void Connect(const std::shared_ptr<Attempt>& attempt, const Endpoints& endpoints) {
+void Connect(const std::shared_ptr<Attempt>& attempt, const process::NameResolver::Endpoints& endpoints,
+             absl::Duration timeout) {
+  attempt->timer.expires_after(absl::ToChronoNanoseconds(timeout));
+  attempt->timer.async_wait([attempt](const asio::error_code& error) {
+    if (error || attempt->ended) return;
+    asio::error_code ignored;
+    attempt->socket.close(ignored);
+    attempt->End(absl::DeadlineExceededError("no connection in time"));
+  });
   asio::async_connect(attempt->socket, endpoints, [attempt](const asio::error_code& error, const tcp::endpoint&) {
     if (attempt->ended) return;
     if (error) return attempt->End(Failed(error));
@@ -42,71 +46,45 @@ void Connect(const std::shared_ptr<Attempt>& attempt, const Endpoints& endpoints
   });
 }
 
-absl::StatusOr<tcp::endpoint> Numeric(const std::string& host, const std::string& port) {
-  asio::error_code error;
-  asio::ip::address address = asio::ip::make_address(host, error);
-  if (error) return absl::NotFoundError("a name");
-  uint32_t number = 0;
-  if (!absl::SimpleAtoi(port, &number) || number > 65535)
-    return absl::InvalidArgumentError(absl::StrCat("bad port ", port));
-  return tcp::endpoint(address, static_cast<uint16_t>(number));
-}
-
 }  // namespace
 
-absl::StatusOr<std::pair<std::string, std::string>> SplitAddress(const std::string& address) {
+absl::StatusOr<std::pair<std::string, uint16_t>> SplitAddress(const std::string& address) {
   size_t colon = address.rfind(':');
   std::string host = address.substr(0, colon == std::string::npos ? 0 : colon);
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
   if (host.empty() || colon + 1 >= address.size()) {
     return absl::InvalidArgumentError(absl::StrCat("'", address, "' is not host:port"));
   }
-  return std::pair(host, address.substr(colon + 1));
+  const std::string port = address.substr(colon + 1);
+  uint32_t number = 0;
+  if (!absl::SimpleAtoi(port, &number) || number > 65535)
+    return absl::InvalidArgumentError(absl::StrCat("bad port ", port));
+  return std::pair(host, static_cast<uint16_t>(number));
 }
 
-void Dial(asio::io_context* context, const std::string& address, absl::Duration timeout,
-          absl::AnyInvocable<void(absl::StatusOr<tcp::socket>)> done) {
+void Dial(asio::io_context* context, process::NameResolver* resolver, const std::string& address,
+          absl::Duration timeout, absl::AnyInvocable<void(absl::StatusOr<tcp::socket>)> done) {
   auto attempt = std::make_shared<Attempt>(context);
   attempt->done = std::move(done);
-  auto parts = SplitAddress(address);
-  absl::StatusOr<tcp::endpoint> numeric = parts.ok() ? Numeric(parts->first, parts->second) : parts.status();
-  if (!numeric.ok() && !absl::IsNotFound(numeric.status())) {
-    asio::post(*context, [attempt, status = numeric.status()] { attempt->End(status); });
+  const auto parts = SplitAddress(address);
+  if (!parts.ok()) {
+    asio::post(*context, [attempt, status = parts.status()] { attempt->End(status); });
     return;
   }
-  attempt->timer.expires_after(absl::ToChronoNanoseconds(timeout));
-  attempt->timer.async_wait([attempt](const asio::error_code& error) {
-    if (error || attempt->ended) return;
-    asio::error_code ignored;
-    attempt->resolver.cancel();
-    attempt->socket.close(ignored);
-    attempt->End(absl::DeadlineExceededError("no connection in time"));
-  });
-  if (numeric.ok()) return Connect(attempt, std::vector<tcp::endpoint>{*numeric});
-  attempt->resolver.async_resolve(parts->first, parts->second,
-                                  [attempt](const asio::error_code& error, const tcp::resolver::results_type& results) {
-                                    if (attempt->ended) return;
-                                    if (error) return attempt->End(Failed(error));
-                                    Connect(attempt, results);
-                                  });
+  resolver->Resolve(parts->first, parts->second, timeout,
+                    [attempt, timeout](absl::StatusOr<process::NameResolver::Endpoints> endpoints) {
+                      if (!endpoints.ok()) return attempt->End(endpoints.status());
+                      Connect(attempt, *endpoints, timeout);
+                    });
 }
 
-absl::StatusOr<tcp::acceptor> Listen(asio::io_context* context, const std::string& address) {
-  SYNOD_ASSIGN_OR_RETURN(auto parts, SplitAddress(address));
-  absl::StatusOr<tcp::endpoint> endpoint = Numeric(parts.first, parts.second);
+absl::StatusOr<tcp::acceptor> Listen(asio::io_context* context, const tcp::endpoint& endpoint,
+                                     const std::string& address) {
   asio::error_code error;
-  if (absl::IsNotFound(endpoint.status())) {
-    tcp::resolver resolver(*context);
-    auto results = resolver.resolve(parts.first, parts.second, tcp::resolver::passive, error);
-    if (error || results.empty())
-      return absl::UnavailableError(absl::StrCat("cannot resolve ", address, ": ", error.message()));
-    endpoint = results.begin()->endpoint();
-  }
-  SYNOD_RETURN_IF_ERROR(endpoint.status());
   tcp::acceptor acceptor(*context);
-  acceptor.open(endpoint->protocol(), error);
+  acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor.bind(*endpoint, error);
+  if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(64, error);
   if (error) return absl::UnavailableError(absl::StrCat("cannot listen at ", address, ": ", error.message()));
   return acceptor;

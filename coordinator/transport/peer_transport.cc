@@ -17,6 +17,8 @@ using interfaces::PeerMessage;
 
 constexpr absl::Duration kRefusalLogInterval = absl::Seconds(10);
 constexpr absl::Duration kHeldForAWhile = absl::Seconds(1);  // then the next dialling starts with the shortest backoff
+constexpr absl::Duration kOwnNameTimeout = absl::Seconds(10);
+constexpr uint64_t kLogEveryListenAttempts = 10;
 constexpr absl::Duration kAcceptRetry = absl::Milliseconds(100);
 
 }  // namespace
@@ -28,7 +30,8 @@ PeerTransport::PeerTransport(process::Loop* loop, const Clock* clock, Random ran
       random_(random),
       options_(std::move(options)),
       incarnation_(random_.Next()),
-      hello_(hello) {}
+      hello_(hello),
+      resolver_(&loop->context(), options_.look_up) {}
 
 PeerTransport::~PeerTransport() {
   alive_.reset();
@@ -43,17 +46,52 @@ void PeerTransport::PostAlive(Function function) {
 }
 
 absl::Status PeerTransport::Start(interfaces::TransportListener* listener) {
-  SYNOD_ASSIGN_OR_RETURN(asio::ip::tcp::acceptor acceptor, Listen(&loop_->context(), options_.listen_address));
-  acceptor_ = std::make_unique<asio::ip::tcp::acceptor>(std::move(acceptor));
+  SYNOD_ASSIGN_OR_RETURN(const auto own, SplitAddress(options_.listen_address));
+  listen_port_ = own.second;
+  asio::error_code not_numeric;
+  const asio::ip::address numeric = asio::ip::make_address(own.first, not_numeric);
+  if (not_numeric) {
+    ListenAtName(own.first, 0);
+  } else {
+    SYNOD_RETURN_IF_ERROR(ListenAt({numeric, listen_port_}));
+  }
   listener_ = listener;
-  Accept();
   for (auto& [id, peer] : peers_) ScheduleDial(id, absl::ZeroDuration());
   return absl::OkStatus();
 }
 
+absl::Status PeerTransport::ListenAt(const asio::ip::tcp::endpoint& endpoint) {
+  SYNOD_ASSIGN_OR_RETURN(asio::ip::tcp::acceptor acceptor,
+                         Listen(&loop_->context(), endpoint, options_.listen_address));
+  acceptor_ = std::make_unique<asio::ip::tcp::acceptor>(std::move(acceptor));
+  Accept();
+  return absl::OkStatus();
+}
+
+// The name of a Kubernetes pod is published some time after the pod starts, or only once it is ready.
+void PeerTransport::ListenAtName(const std::string& host, uint64_t attempt) {
+  auto listen = [this, host, attempt](absl::StatusOr<process::NameResolver::Endpoints> endpoints) {
+    const absl::Status status = endpoints.ok() ? ListenAt(endpoints->front()) : endpoints.status();
+    if (status.ok()) {
+      if (attempt > 0) SLOG_INFO("listening for peers at {}", options_.listen_address);
+      return;
+    }
+    if (attempt % kLogEveryListenAttempts == 0) {
+      SLOG_WARN(
+          "peer port: {}; retrying. If this lasts, correct this server's server.N line or set "
+          "quorumListenOnAllIPs=true",
+          std::string(status.message()));
+    }
+    loop_->PostAfter(options_.listen_retry, [this, host, attempt, alive = std::weak_ptr<bool>(alive_)] {
+      if (!alive.expired()) ListenAtName(host, attempt + 1);
+    });
+  };
+  resolver_.Resolve(host, listen_port_, kOwnNameTimeout, std::move(listen));
+}
+
 uint16_t PeerTransport::port() const {
   asio::error_code ignored;
-  return acceptor_ == nullptr ? 0 : acceptor_->local_endpoint(ignored).port();
+  return acceptor_ == nullptr ? listen_port_ : acceptor_->local_endpoint(ignored).port();
 }
 
 void PeerTransport::Accept() {
@@ -126,7 +164,7 @@ void PeerTransport::DialNow(ServerId id) {
     return;
   }
   uint64_t dial = peer.dial;
-  Dial(&loop_->context(), peer.address, options_.connect_timeout,
+  Dial(&loop_->context(), &resolver_, peer.address, options_.connect_timeout,
        [this, alive = std::weak_ptr<bool>(alive_), id, dial](absl::StatusOr<asio::ip::tcp::socket> socket) {
          if (alive.expired()) return;
          auto found = peers_.find(id);
@@ -135,7 +173,8 @@ void PeerTransport::DialNow(ServerId id) {
          peer.dial_pending = false;
          if (peer.live != nullptr) return;
          if (socket.ok()) return Adopt(*std::move(socket), /*dialled=*/true, id);
-         if (absl::IsInvalidArgument(socket.status())) LogRefusal(id, std::string(socket.status().message()));
+         if (absl::IsInvalidArgument(socket.status()) || absl::IsNotFound(socket.status()))
+           LogRefusal(id, std::string(socket.status().message()));
          ScheduleDial(id, Backoff(id, &peer));
        });
 }

@@ -16,6 +16,7 @@
 #include "coordinator/base/random.h"
 #include "coordinator/interfaces/transport.h"
 #include "coordinator/process/loop.h"
+#include "coordinator/process/name_resolver.h"
 #include "coordinator/transport/handshake.h"
 #include "coordinator/transport/peer_connection.h"
 
@@ -28,7 +29,9 @@ struct PeerTransportOptions {
   absl::Duration backoff_min = absl::Milliseconds(10);
   absl::Duration backoff_max = absl::Milliseconds(200);
   absl::Duration lower_id_delay = absl::Milliseconds(20);
-  size_t max_strangers = 64;  // accepted connections that have not said who they are
+  size_t max_strangers = 64;                       // accepted connections that have not said who they are
+  absl::Duration listen_retry = absl::Seconds(1);  // while the own host name does not resolve
+  process::NameLookUp look_up = process::SystemLookUp;
 };
 
 // Loop thread only. The listener is never called from within a call to this class, only from the loop.
@@ -40,7 +43,8 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   ~PeerTransport() override;
 
   // Begins to listen and to dial. `listener` outlives this. Unavailable if the address can't be listened at,
-  // InvalidArgument if malformed.
+  // InvalidArgument if malformed. A host name is resolved in the background, and retried until it can be listened at;
+  // meanwhile the server reaches its peers by dialling them.
   absl::Status Start(interfaces::TransportListener* listener);
   uint16_t port() const;
 
@@ -82,6 +86,8 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   void OnFrame(PeerConnection* connection, const Frame& frame) override;
   void OnClosed(PeerConnection* connection, const absl::Status& why) override;
 
+  absl::Status ListenAt(const asio::ip::tcp::endpoint& endpoint);
+  void ListenAtName(const std::string& host, uint64_t attempt);
   void Accept();
   void Adopt(asio::ip::tcp::socket socket, bool dialled, ServerId peer);
   size_t Strangers() const;
@@ -119,6 +125,8 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   const uint64_t incarnation_;
   interfaces::TransportListener* listener_ = nullptr;
   interfaces::PeerHello hello_;
+  process::NameResolver resolver_;
+  uint16_t listen_port_ = 0;  // as configured
   std::unique_ptr<asio::ip::tcp::acceptor> acceptor_;
   std::map<ServerId, Peer> peers_;
   std::set<ServerId> wanted_;                                   // the latest list; peers not in it go at the next task

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/protocol/headers.h"
+#include "tests/support/fake_name_server.h"
 
 namespace synod::broker::peers {
 namespace {
@@ -180,6 +181,21 @@ TEST_F(PeerFetchesTest, UnknownBrokerIsUnavailable) {
   EXPECT_FALSE(result->done) << "never inside the call";
   RunUntil([&] { return result->done; });
   EXPECT_TRUE(absl::IsUnavailable(result->status));
+}
+
+TEST_F(PeerFetchesTest, ANameThatHangsKeepsNoOtherLeaderAway) {
+  synod::testing::FakeNameServer names;
+  names.Hold("broker1");
+  const auto address_of = [this](BrokerId id) {
+    return std::optional(PeerFetches::Address{"broker" + std::to_string(id.value()), door_.port()});
+  };
+  PeerFetches fetches(&loop_, address_of, names.look_up());
+  for (const int32_t id : {1, 2})
+    fetches.Fetch(BrokerId(id), protocol::FetchRequest(), absl::Hours(1), [](replication::FetchSource::Answer) {});
+  RunUntil([&] { return Asked(0); });
+  EXPECT_EQ(door_.visits.size(), 1u);
+  names.Release("broker1");
+  RunUntil([&] { return Asked(1); });
 }
 
 }  // namespace

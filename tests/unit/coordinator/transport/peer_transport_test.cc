@@ -1,6 +1,7 @@
 // Connections: who is up, who is gone, what goes first, what is bounded.
 #include <gtest/gtest.h>
 
+#include "tests/support/fake_name_server.h"
 #include "tests/unit/coordinator/transport/peer_transport_fixture.h"
 
 namespace synod::transport {
@@ -197,6 +198,36 @@ TEST_F(PeerTransportTest, PeersAreFoundByNameToo) {
   transport(1).SetPeers({{ServerId(2), "127.0.0.1:1"}});
   transport(2).SetPeers({{ServerId(1), "localhost:" + port}});
   EXPECT_TRUE(RunUntilUp(1, 2));
+}
+
+TEST_F(PeerTransportTest, ANameThatHangsKeepsNoOtherPeerAway) {
+  synod::testing::FakeNameServer names;
+  options_.look_up = names.look_up();
+  names.Hold("dead.test");
+  Start(2);
+  Start(3);
+  transport(2).SetPeers({{ServerId(3), "127.0.0.1:1"}});
+  transport(3).SetPeers({{ServerId(1), "dead.test:1"}, {ServerId(2), "two.test:" + std::to_string(servers_[2].port)}});
+  EXPECT_TRUE(RunUntilUp(2, 3));
+  Stop(3);  // does not wait for the look-up
+}
+
+TEST_F(PeerTransportTest, AnOwnNameIsListenedAtOnceItResolves) {
+  synod::testing::FakeNameServer names;
+  names.SetError("pod.test", absl::NotFoundError("no such host"));
+  PeerTransportOptions options;
+  options.look_up = names.look_up();
+  options.listen_address = "pod.test:0";
+  options.listen_retry = absl::Milliseconds(1);
+  servers_[1].transport = std::make_unique<PeerTransport>(&loop_, &clock_, Random(9), options, MakeHello(1, 5));
+  ASSERT_EQ(transport(1).Start(&recorder(1)), absl::OkStatus());
+  ASSERT_TRUE(RunUntil([&] { return names.asked("pod.test") >= 2; }));
+  EXPECT_EQ(transport(1).port(), 0);
+  names.SetError("pod.test", absl::OkStatus());
+  ASSERT_TRUE(RunUntil([&] { return transport(1).port() != 0; }));
+  servers_[1].port = transport(1).port();
+  transport(1).SetPeers({{ServerId(2), "127.0.0.1:1"}});
+  RawPeer(this).Meet();
 }
 
 }  // namespace
