@@ -20,6 +20,7 @@
 #include "coordinator/process/worker_thread.h"
 #include "coordinator/server/disk.h"
 #include "coordinator/server/doors.h"
+#include "coordinator/server/own_name.h"
 #include "coordinator/server/ports.h"
 #include "coordinator/server/server_facts.h"
 #include "coordinator/service/node_adapter.h"
@@ -197,6 +198,7 @@ struct Server::Impl {
 
 absl::Status Server::Impl::Build() {
   SYNOD_RETURN_IF_ERROR(CheckDirectories(config));
+  AwaitOwnName(config);
   // Long before they are listened at: to form a data directory takes a while, and must not be done for nothing.
   SYNOD_RETURN_IF_ERROR(CheckPorts(config));
   DiskDependencies deps;
