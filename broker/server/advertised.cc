@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/protocol/headers.h"
 #include "broker/server/listeners.h"
+#include "coordinator/process/name_resolver.h"
 
 namespace synod::broker::server {
 namespace {
@@ -26,10 +27,14 @@ class Call {
 
   // The frame of the answer, or why there is none.
   absl::StatusOr<std::string> Run(absl::Duration within) {
-    resolver_.async_resolve(
-        endpoint_.host, absl::StrCat(endpoint_.port), [this](const asio::error_code& error, const auto& found) {
-          if (error) return Fail("its name is not known here", error);
-          asio::async_connect(socket_, found, [this](const asio::error_code& e, const tcp::endpoint&) {
+    resolver_.Resolve(
+        endpoint_.host, endpoint_.port, within, [this](absl::StatusOr<process::NameResolver::Endpoints> found) {
+          if (!found.ok()) {
+            status_ =
+                absl::UnavailableError(absl::StrCat("its name is not known here (", found.status().message(), ")"));
+            return;
+          }
+          asio::async_connect(socket_, *found, [this](const asio::error_code& e, const tcp::endpoint&) {
             e ? Fail("nothing can be reached there", e) : Send();
           });
         });
@@ -72,7 +77,7 @@ class Call {
   bool done_ = false;
   absl::Status status_;
   asio::io_context context_;
-  tcp::resolver resolver_{context_};
+  process::NameResolver resolver_{&context_};
   tcp::socket socket_{context_};
 };
 
