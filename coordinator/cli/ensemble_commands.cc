@@ -3,12 +3,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <ostream>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 
@@ -33,6 +35,7 @@ std::string StatusJson(const std::string& address, const absl::StatusOr<v1::Stat
   o.Text("role", s.role());
   number("term", s.term());
   number("leader_id", s.leader_id());
+  o.Bool("leader_known", s.leader_known() || s.leader_id() != 0);  // older servers do not set the field
   o.Bool("ready", s.ready());
   number("commit_index", s.commit_index());
   number("applied_index", s.applied_index());
@@ -139,7 +142,9 @@ int Members(Environment& env) {
   }
   Rows rows = {{"ID", "ROLE", "PEER ADDRESS", "LEADER", "CONNECTED", "MATCH", "STORAGE"}};
   std::vector<std::string> json;
-  for (const v1::MemberInfo& m : best->members()) {
+  std::vector<v1::MemberInfo> members(best->members().begin(), best->members().end());
+  std::stable_partition(members.begin(), members.end(), [](const v1::MemberInfo& m) { return m.server_id() == 0; });
+  for (const v1::MemberInfo& m : members) {
     rows.push_back({absl::StrCat(m.server_id()), m.role(), m.address(), m.leader() ? "yes" : "",
                     m.connected() ? "yes" : "no", from_leader ? absl::StrCat(m.match_index()) : "-", m.storage_id()});
     JsonObject o;
@@ -158,7 +163,19 @@ int Members(Environment& env) {
   return kExitOk;
 }
 
-int Transfer(Environment& env, uint32_t target) {
+// TransferRequest.target. An ID of 0 names server.0 if the ensemble has one, and otherwise leaves the choice open.
+uint32_t TransferTarget(client::EnsembleClient& ensemble, std::optional<uint32_t> target) {
+  if (target != 0u) return target.value_or(0);
+  for (const auto& answer : ensemble.MembersOfAll()) {
+    if (!answer.ok()) continue;
+    for (const v1::MemberInfo& member : answer->members()) {
+      if (member.server_id() == 0) return kServerZero.value();
+    }
+  }
+  return 0;
+}
+
+int Transfer(Environment& env, std::optional<uint32_t> target) {
   const auto addresses = env.Addresses();
   if (addresses.empty()) return kExitUsage;
   client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(5)));
@@ -166,13 +183,13 @@ int Transfer(Environment& env, uint32_t target) {
   if (const absl::Status one = CheckOneEnsemble(addresses, statuses); !one.ok()) return env.Fail(one);
   for (size_t i = 0; i < statuses.size(); ++i) {
     if (!statuses[i].ok() || statuses[i]->role() != "leader") continue;
-    if (target != 0 && target == statuses[i]->server_id()) {
-      env.io.out << (env.settings.json ? JsonObject().Number("leader_id", target).Take()
-                                       : absl::StrCat("Server ", target, " leads already."))
+    if (target == statuses[i]->server_id()) {
+      env.io.out << (env.settings.json ? JsonObject().Number("leader_id", *target).Take()
+                                       : absl::StrCat("Server ", *target, " leads already."))
                  << std::endl;
       return kExitOk;
     }
-    auto done = ensemble.Transfer(i, target);
+    auto done = ensemble.Transfer(i, TransferTarget(ensemble, target));
     if (!done.ok()) {
       return env.Fail(absl::Status(
           done.status().code(), absl::StrCat(done.status().message(), "; `synod ensemble members` lists the voters")));
@@ -282,7 +299,7 @@ void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
   };
   add("status", "A line about each server of the list", &Status);
   add("members", "The configuration in force", &Members);
-  auto target = std::make_shared<uint32_t>(0);
+  auto target = std::make_shared<std::optional<uint32_t>>();
   CLI::App* transfer = group->add_subcommand("transfer", "Hand leadership to another voter");
   transfer->add_option("ID", *target, "Its server id (default: the most up-to-date voter)");
   transfer->callback([target, &env, &run] { run = [target, &env] { return Transfer(env, *target); }; });

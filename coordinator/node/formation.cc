@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/server_number.h"
 
 namespace synod::node {
 namespace {

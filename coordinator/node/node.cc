@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 
 namespace synod::node {
 namespace {
@@ -64,7 +65,7 @@ Node::~Node() { Stop(); }
 
 void Node::Start() {
   last_tick_ = last_append_ = leader_heard_ = Now();
-  SetLogPrefix(absl::StrCat(self().value(), "- t0"));
+  SetLogPrefix(absl::StrCat(ServerNumber(self()), "- t0"));
   if (ensemble_.value() != 0) MakeCore();
   UpdateHello();
   std::vector<std::pair<ServerId, std::string>> addresses;
@@ -235,12 +236,12 @@ void Node::SendSnapshot(ServerId peer) {
 }
 
 void Node::OnRoleChange(const consensus::RoleChange& change) {
-  SetLogPrefix(absl::StrCat(self().value(), std::string(1, RoleLetter(change.role)), " t", change.term.value()));
+  SetLogPrefix(absl::StrCat(ServerNumber(self()), std::string(1, RoleLetter(change.role)), " t", change.term.value()));
   if (change.role == Role::kLeader) {
     SLOG_INFO("leading in term {}", change.term.value());
   } else if (change.leader != role_.leader || change.role != role_.role) {
     SLOG_INFO("{}, leader is {}", change.role == Role::kFollower ? "following" : "not leading",
-              change.leader.value() == 0 ? "unknown" : absl::StrCat("server ", change.leader.value()));
+              change.leader.value() == 0 ? "unknown" : absl::StrCat("server ", ServerNumber(change.leader)));
   }
   bool was_leader = role_.role == Role::kLeader;
   role_ = change;

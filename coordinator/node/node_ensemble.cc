@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/node/node.h"
 
 namespace synod::node {
@@ -124,7 +125,7 @@ void Node::KeepMembership() {
   if (core_->ProposeMembership(*change) == consensus::ProposeResult::kAccepted) {
     SLOG_INFO("membership: {} server {} storage {:016x}",
               change->kind == consensus::MembershipChange::Kind::kRemove ? "removing" : "adding",
-              change->member.identity.server.value(), change->member.identity.storage.value());
+              ServerNumber(change->member.identity.server), change->member.identity.storage.value());
   }
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/node/node.h"
 
 namespace synod::node {
@@ -127,7 +128,7 @@ void Node::Handle(const consensus::Identity& from, interfaces::RepairReply reply
       return;
     }
     if (!Durable(status)) return;
-    SLOG_INFO("record {} repaired from server {}", reply.index.value(), from.server.value());
+    SLOG_INFO("record {} repaired from server {}", reply.index.value(), ServerNumber(from.server));
     core_->EntryRepaired(reply.entry, reply.previous_term);
     repairer_.Mended();
     ScheduleDrain();

@@ -5,6 +5,7 @@
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::node {
@@ -56,11 +57,12 @@ void SnapshotReceiver::OnOffer(const consensus::Identity& from, const interfaces
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotInstaller>> installer = deps_.store->BeginInstall(offer.meta);
   if (MayPass(installer.status())) {
-    SLOG_WARN("cannot receive the snapshot from server {} yet: {}", from.server.value(), installer.status().ToString());
+    SLOG_WARN("cannot receive the snapshot from server {} yet: {}", ServerNumber(from.server),
+              installer.status().ToString());
     return;
   }
   if (!installer.ok()) return deps_.failed(installer.status());
-  SLOG_INFO("receiving the snapshot of index {} from server {}", offer.meta.index.value(), from.server.value());
+  SLOG_INFO("receiving the snapshot of index {} from server {}", offer.meta.index.value(), ServerNumber(from.server));
   build_ = std::make_shared<Build>();
   build_->from = from;
   build_->offer = offer;
@@ -139,7 +141,7 @@ void SnapshotReceiver::GoLive(std::shared_ptr<Build> build) {
 }
 
 void SnapshotReceiver::Drop(const std::shared_ptr<Build>& build, const absl::Status& why) {
-  SLOG_WARN("the snapshot from server {} is not usable: {}", build->from.server.value(), why.ToString());
+  SLOG_WARN("the snapshot from server {} is not usable: {}", ServerNumber(build->from.server), why.ToString());
   // Without room for it silence is the better answer: the sender offers it again after a while.
   if (!MayPass(why)) Report(build->from, build->offer.id, 0, State::kRefused);
   build_.reset();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 
 namespace synod::node {
 
@@ -23,7 +24,7 @@ void SnapshotSender::Begin(ServerId peer, LogIndex at_least, bool for_core, absl
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotReader>> reader = deps_.store->OpenReader();
   if (!reader.ok() || (*reader)->meta().index < at_least) {
-    if (!reader.ok()) SLOG_WARN("no snapshot to send to server {}: {}", peer.value(), reader.status().ToString());
+    if (!reader.ok()) SLOG_WARN("no snapshot to send to server {}: {}", ServerNumber(peer), reader.status().ToString());
     if (for_core) deps_.ended(peer, false);
     return;
   }
@@ -32,7 +33,7 @@ void SnapshotSender::Begin(ServerId peer, LogIndex at_least, bool for_core, absl
   transfer.id = deps_.own_storage.value() * 0x9e3779b97f4a7c15u ^ transfer.reader->meta().index.value();
   transfer.for_core = for_core;
   transfer.heard = now;
-  SLOG_INFO("sending the snapshot of index {} to server {}", transfer.reader->meta().index.value(), peer.value());
+  SLOG_INFO("sending the snapshot of index {} to server {}", transfer.reader->meta().index.value(), ServerNumber(peer));
   Offer(peer, transfers_[peer] = std::move(transfer), now);
 }
 
@@ -88,7 +89,7 @@ void SnapshotSender::Pump(ServerId peer, Transfer& transfer) {
       transfer.reading = false;
       if (!chunk->ok()) {
         if (absl::IsAborted(chunk->status())) {  // D14
-          SLOG_WARN("cannot read the snapshot for server {}: {}", peer.value(), chunk->status().ToString());
+          SLOG_WARN("cannot read the snapshot for server {}: {}", ServerNumber(peer), chunk->status().ToString());
         } else {
           deps_.failed(chunk->status());
         }
@@ -136,7 +137,7 @@ void SnapshotSender::Tick(absl::Duration now) {
 void SnapshotSender::End(ServerId peer, bool ok) {
   auto it = transfers_.find(peer);
   bool for_core = it->second.for_core;
-  SLOG_INFO("sending the snapshot to server {} {}", peer.value(), ok ? "is done" : "was given up");
+  SLOG_INFO("sending the snapshot to server {} {}", ServerNumber(peer), ok ? "is done" : "was given up");
   transfers_.erase(it);
   if (for_core) deps_.ended(peer, ok);
 }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/storage/checked_read.h"
 
@@ -36,7 +37,7 @@ Roles RolesOf(const consensus::Configuration& configuration) {
 
 std::string Print(const Roles& roles) {
   return absl::StrJoin(roles, ", ", [](std::string* out, const auto& item) {
-    absl::StrAppend(out, item.first.value(), " (", RoleName(item.second), ")");
+    absl::StrAppend(out, ServerNumber(item.first), " (", RoleName(item.second), ")");
   });
 }
 

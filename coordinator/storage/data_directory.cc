@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/storage/checked_read.h"
 #include "coordinator/storage/log_directory.h"
@@ -107,8 +108,8 @@ absl::Status DataDirectory::RefuseForeign() const {
 
 absl::Status DataDirectory::CheckServer(ServerId found, const std::string& where) const {
   if (found == options_.server) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(home(), " belongs to server ", found.value(),
-                                                    ", but this is server ", options_.server.value(),
+  return absl::FailedPreconditionError(absl::StrCat(home(), " belongs to server ", ServerNumber(found),
+                                                    ", but this is server ", ServerNumber(options_.server),
                                                     ": check dataDir and myid (", where, " says so)"));
 }
 

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/storage/log_directory.h"
 
 namespace synod::storage {
@@ -20,9 +21,10 @@ class Verifier {
     } else {
       const StoredState& s = (*state)->state();
       report_.storage = s.identity.storage;
-      Line(absl::StrFormat("hard state: server %d, storage %016x, ensemble %016x, term %d, vote %d, generation %d",
-                           s.identity.server.value(), s.identity.storage.value(), s.ensemble.value(),
-                           s.vote.term.value(), s.vote.voted_for.value(), (*state)->generation()));
+      const std::string vote = s.vote.voted_for == ServerId(0) ? "none" : absl::StrCat(ServerNumber(s.vote.voted_for));
+      Line(absl::StrFormat("hard state: server %d, storage %016x, ensemble %016x, term %d, vote %s, generation %d",
+                           ServerNumber(s.identity.server), s.identity.storage.value(), s.ensemble.value(),
+                           s.vote.term.value(), vote, (*state)->generation()));
       if ((*state)->one_copy_was_behind()) {
         Line("hard state: one of the two copies is a generation behind, as a kill between their writes leaves it");
       } else if ((*state)->one_copy_was_bad()) {

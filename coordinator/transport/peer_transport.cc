@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/transport/dialer.h"
 
@@ -196,7 +197,7 @@ void PeerTransport::OnFrame(PeerConnection* connection, const Frame& frame) {
   const consensus::Identity from = session->handshake.hello.identity;
   absl::StatusOr<PeerMessage> message = DecodeMessage(frame.kind, frame.payload, from, hello_.identity.server);
   if (!message.ok()) {
-    SLOG_WARN("server {} sent a malformed message, its connection is closed: {}", from.server.value(),
+    SLOG_WARN("server {} sent a malformed message, its connection is closed: {}", ServerNumber(from.server),
               message.status().ToString());
     ConnectionPtr keep = session->connection;
     keep->Close();
@@ -273,7 +274,7 @@ void PeerTransport::Established(Session* session) {
   }
   connection->Establish();
   refusals_.erase(id);
-  SLOG_INFO("server {} is connected", id.value());
+  SLOG_INFO("server {} is connected", ServerNumber(id));
   const PeerHello hello = peer.hello;
   if (peer_restarted) listener_->OnPeerDown(id);
   listener_->OnPeerUp(hello);
@@ -316,7 +317,7 @@ void PeerTransport::OnClosed(PeerConnection* connection, const absl::Status& why
   auto peer = peers_.find(id);
   if (peer == peers_.end() || (!was_live && !was_dialled)) return;
   if (was_live) {
-    SLOG_INFO("server {} is disconnected: {}", id.value(), std::string(why.message()));
+    SLOG_INFO("server {} is disconnected: {}", ServerNumber(id), std::string(why.message()));
     if (clock_->Monotonic() - peer->second.since >= kHeldForAWhile) peer->second.attempts = 0;
   }
   ScheduleDial(id, Backoff(id, &peer->second));
@@ -338,7 +339,7 @@ void PeerTransport::LogRefusal(ServerId peer, const std::string& reason) {
   if (!first && same && now - last->second.at < kRefusalLogInterval) return;
   last->second = {reason, now};
   SLOG_WARN("no connection with {}: {}",
-            peer == ServerId(0) ? std::string("a stranger") : absl::StrCat("server ", peer.value()), reason);
+            peer == ServerId(0) ? std::string("a stranger") : absl::StrCat("server ", ServerNumber(peer)), reason);
 }
 
 // ---- Transport ----
@@ -359,7 +360,7 @@ void PeerTransport::Send(ServerId to, PeerMessage message) {
   const ConnectionPtr& connection = peer->second.live;
   Lane lane = LaneOf(message);
   if (!EncodeMessage(std::move(message), connection->lane(lane))) {
-    SLOG_ERROR("a message to server {} is larger than {} bytes and was dropped", to.value(), kMaxFrameBytes);
+    SLOG_ERROR("a message to server {} is larger than {} bytes and was dropped", ServerNumber(to), kMaxFrameBytes);
     return;
   }
   if (connection->QueueTooLong()) {
