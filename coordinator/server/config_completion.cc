@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/access/schemes.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::server {
@@ -54,11 +55,11 @@ class Completion {
         return absl::InvalidArgumentError(absl::StrCat(c_.data_dir, "/myid is missing: it holds this server's N"));
       }
       id = raw_.servers.empty() ? 1 : raw_.servers.begin()->first;
-    } else if (!absl::SimpleAtoi(text, &id) || id < 1 || id > 255) {
+    } else if (!absl::SimpleAtoi(text, &id) || id > kMaxServerNumber) {
       return absl::InvalidArgumentError(
-          absl::StrCat(c_.data_dir, "/myid must hold one number, 1..255, not \"", text, "\""));
+          absl::StrCat(c_.data_dir, "/myid must hold one number, 0..", kMaxServerNumber, ", not \"", text, "\""));
     }
-    c_.id = ServerId(id);
+    c_.id = ServerWithNumber(id);
     return absl::OkStatus();
   }
 
@@ -67,10 +68,10 @@ class Completion {
       c_.seeds.push_back({c_.id, consensus::MemberRole::kVoter, ""});
       return absl::OkStatus();
     }
-    auto self = raw_.servers.find(c_.id.value());
+    auto self = raw_.servers.find(ServerNumber(c_.id));
     if (self == raw_.servers.end()) {
       return absl::InvalidArgumentError(
-          absl::StrCat("there is no line server.", c_.id.value(), " for this server's myid"));
+          absl::StrCat("there is no line server.", ServerNumber(c_.id), " for this server's myid"));
     }
     SYNOD_RETURN_IF_ERROR(CompleteSeeds());
     c_.observer = self->second.observer;
@@ -91,7 +92,7 @@ class Completion {
     std::set<std::string> addresses;
     for (const auto& [id, line] : raw_.servers) {
       node::Seed seed;
-      seed.server = ServerId(id);
+      seed.server = ServerWithNumber(id);
       seed.role = line.observer ? consensus::MemberRole::kLearner : consensus::MemberRole::kVoter;
       seed.address = absl::StrCat(line.host, ":", line.peer_port);
       if (!addresses.insert(seed.address).second) {
@@ -128,7 +129,7 @@ class Completion {
   }
 
   absl::Status CompleteClientPort() {
-    auto self = raw_.servers.find(c_.id.value());
+    auto self = raw_.servers.find(ServerNumber(c_.id));
     const ServerLine line = self == raw_.servers.end() ? ServerLine() : self->second;
     c_.client_address = WithoutBrackets(c_.client_address);
     if (line.client_port != 0) {

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/frontdoor/commands/words.h"
 
@@ -299,8 +300,8 @@ std::map<std::string, Setter> Setters(RawConfig* raw) {
 
 absl::Status TakeServerLine(const Property& property, RawConfig* raw) {
   uint32_t id = 0;
-  if (!absl::SimpleAtoi(absl::StripPrefix(property.key, "server."), &id) || id < 1 || id > 255)
-    return Wrong(property, "N of server.N must be 1..255");
+  if (!absl::SimpleAtoi(absl::StripPrefix(property.key, "server."), &id) || id > kMaxServerNumber)
+    return Wrong(property, absl::StrCat("N of server.N must be 0..", kMaxServerNumber));
   absl::StatusOr<ServerLine> line = ParseServerLine(property.value);
   if (!line.ok()) return Wrong(property, line.status().message());
   if (line->more_addresses)

@@ -11,6 +11,7 @@
 
 #include "coordinator/base/build_version.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/process/process_info.h"
 #include "coordinator/process/service_manager.h"
 #include "coordinator/process/signals.h"
@@ -93,7 +94,7 @@ int Serve(const ServerConfig& config, Announced announced) {
     running->server->Stop();
   });
   synod::InitLogging(config.log_level, config.log_file);
-  synod::SetLogPrefix(std::to_string(config.id.value()) + "- t0");
+  synod::SetLogPrefix(std::to_string(ServerNumber(config.id)) + "- t0");
   for (const std::string& warning : config.warnings) SLOG_WARN("{}", warning);
   synod::process::RaiseFileLimit();
 

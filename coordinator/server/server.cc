@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_clock.h"
 #include "coordinator/base/system_random.h"
@@ -416,9 +417,9 @@ void Server::Stop() {
 
 std::string Server::Summary() const {
   const ServerConfig& config = impl_->config;
-  std::string text =
-      absl::StrCat("server ", config.id.value(), " serves clients on ", HostPort(config.client_address, grpc_port()),
-                   " (gRPC) and ", HostPort(config.client_address, client_port()), " (ZooKeeper)");
+  std::string text = absl::StrCat("server ", ServerNumber(config.id), " serves clients on ",
+                                  HostPort(config.client_address, grpc_port()), " (gRPC) and ",
+                                  HostPort(config.client_address, client_port()), " (ZooKeeper)");
   if (impl_->transport != nullptr)
     absl::StrAppend(&text, ", peers on ", HostPort(config.peer_listen_address, impl_->transport->port()));
   if (admin_port() != 0) absl::StrAppend(&text, ", admin http://", HostPort(config.admin_address, admin_port()));

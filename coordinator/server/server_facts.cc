@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/process/process_info.h"
 #include "coordinator/server/config_keys.h"
 
@@ -127,7 +128,7 @@ std::string VersionText() {
 frontdoor::commands::ServerFacts ServerFactsOf(const ServerConfig& config, uint16_t client_port) {
   frontdoor::commands::ServerFacts facts;
   facts.version = VersionText();
-  facts.server_id = config.id.value();
+  facts.server_id = ServerNumber(config.id);
   facts.standalone = config.standalone;
   facts.observer = config.observer;
   facts.client_port = client_port;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/service/service_impl.h"
 #include "coordinator/statemachine/command_codec.h"
 
@@ -150,7 +151,7 @@ void Service::Impl::OnServiceMessage(ServerId from, const std::string& bytes) {
   if (stopping || node == nullptr) return;
   absl::StatusOr<LivenessKind> kind = PeekLivenessKind(bytes);
   if (!kind.ok()) {
-    SLOG_WARN("message of server {}: {}", from.value(), kind.status().ToString());
+    SLOG_WARN("message of server {}: {}", ServerNumber(from), kind.status().ToString());
     return;
   }
   absl::Status status;
@@ -163,7 +164,7 @@ void Service::Impl::OnServiceMessage(ServerId from, const std::string& bytes) {
     status = ack.status();
     if (ack.ok()) OnAck(from, *ack);
   }
-  if (!status.ok()) SLOG_WARN("message of server {}: {}", from.value(), status.ToString());
+  if (!status.ok()) SLOG_WARN("message of server {}: {}", ServerNumber(from), status.ToString());
 }
 
 // Acknowledged only by a leader of whom a quorum confirmed, after the report came, that it still is (S6, counterexample

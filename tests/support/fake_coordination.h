@@ -160,6 +160,7 @@ class FakeServer : public v1::Coordination::Service, public v1::Ensemble::Servic
     reply->set_role(id_ == 1 ? "leader" : "follower");
     reply->set_leader_id(1);
     reply->set_term(3);
+    reply->set_ensemble_id(ensemble_id);
     reply->set_ready(refuse_.ok());
     reply->set_zxid(state_->zxid);
     reply->set_applied_index(static_cast<uint64_t>(state_->zxid));
@@ -194,6 +195,7 @@ class FakeServer : public v1::Coordination::Service, public v1::Ensemble::Servic
   }
 
   std::string digest = "abcd";
+  std::string ensemble_id = "00000000000000aa";
   int events_per_message = 1'000;  // of Watch streams
   int watch_streams = 0;           // begun; both guarded by the state's mutex
 

@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/synchronization/mutex.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/frontdoor/admin/metrics.h"
 #include "coordinator/frontdoor/admin/recent_latency.h"
 #include "coordinator/frontdoor/commands/commands.h"
@@ -155,7 +156,7 @@ class AdminServerImpl final : public AdminServer {
     std::optional<View> view = Look();
     if (!view) return Answer(out, 503, Json{{"ready", false}, {"reason", "the loop does not answer"}});
     const service::ServerStatus& status = view->status;
-    if (status.ready) return Answer(out, 200, Json{{"ready", true}, {"leader_id", status.leader.value()}});
+    if (status.ready) return Answer(out, 200, Json{{"ready", true}, {"leader_id", ServerNumber(status.leader)}});
     Answer(out, 503,
            Json{{"ready", false},
                 {"reason",
@@ -169,7 +170,7 @@ class AdminServerImpl final : public AdminServer {
     AdminProcess process = process_();
     Json members = Json::array();
     for (const service::MemberStatus& member : view->members) {
-      members.push_back(Json{{"server_id", member.server.value()},
+      members.push_back(Json{{"server_id", ServerNumber(member.server)},
                              {"storage", absl::StrFormat("%016x", member.storage.value())},
                              {"role", member.role},
                              {"address", member.address},
@@ -177,10 +178,11 @@ class AdminServerImpl final : public AdminServer {
                              {"connected", member.connected}});
     }
     Answer(out, 200,
-           Json{{"server_id", s.server.value()},
+           Json{{"server_id", ServerNumber(s.server)},
                 {"role", s.role},
                 {"term", s.term.value()},
-                {"leader_id", s.leader.value()},
+                {"leader_id", ServerNumber(s.leader)},
+                {"leader_known", s.leader != ServerId(0)},
                 {"ready", s.ready},
                 {"commit_index", s.commit.value()},
                 {"applied_index", s.applied.value()},

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "coordinator/base/server_number.h"
+
 namespace synod::frontdoor {
 namespace {
 
@@ -96,7 +98,8 @@ void DoorNames(const commands::DoorCounters& door, Builder* out) {
 void OwnNames(const service::ServerStatus& status, const service::ServiceStats& stats, Builder* out) {
   out->Labelled("synod_role", "1 for the server's role", "role", status.role, 1);
   out->Gauge("synod_ready", "1 if ready", status.ready ? 1 : 0);
-  out->Gauge("synod_leader_id", "Id of the leader, 0 if unknown", static_cast<double>(status.leader.value()));
+  out->Gauge("synod_leader_id", "Id of the leader, 0 if unknown", static_cast<double>(ServerNumber(status.leader)));
+  out->Gauge("synod_leader_known", "1 if a leader is known", status.leader != ServerId(0) ? 1 : 0);
   out->Gauge("synod_term", "Raft term", static_cast<double>(status.term.value()));
   out->Gauge("synod_commit_index", "Committed log index", static_cast<double>(status.commit.value()));
   out->Gauge("synod_applied_index", "Applied log index", static_cast<double>(status.applied.value()));

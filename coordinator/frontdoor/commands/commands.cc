@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/frontdoor/commands/json_text.h"
 #include "coordinator/frontdoor/commands/membership.h"
 #include "coordinator/frontdoor/commands/monitor.h"
@@ -132,7 +133,8 @@ Json Leader(const CommandContext& context) {
   for (const service::MemberStatus& member : context.service->Members()) {
     if (member.leader) ip = std::string(HostOf(member.address));
   }
-  return {{"is_leader", status.role == "leader"}, {"leader_id", status.leader.value()}, {"leader_ip", std::move(ip)}};
+  return {
+      {"is_leader", status.role == "leader"}, {"leader_id", ServerNumber(status.leader)}, {"leader_ip", std::move(ip)}};
 }
 
 Json Monitor(const CommandContext& context) {
@@ -149,7 +151,7 @@ Json Observers(const CommandContext& context) {
   if (status.role == "leader") {
     for (const service::MemberStatus& member : context.service->Members()) {
       if (member.role == "voter" || !Synced(member, status)) continue;
-      observers.push_back({{"sid", member.server.value()}, {"remote_socket_address", member.address}});
+      observers.push_back({{"sid", ServerNumber(member.server)}, {"remote_socket_address", member.address}});
     }
   }
   return {{"synced_observers", observers.size()}, {"observers", observers}};

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_format.h"
+#include "coordinator/base/server_number.h"
 
 namespace synod::frontdoor {
 
@@ -82,7 +83,7 @@ void ToProto(const service::ConnectResult& result, v1::Connected* out) {
   out->set_generation(result.generation.value());
   out->set_last_applied_sequence(result.last_applied.value());
   out->set_zxid(result.zxid.value());
-  out->set_server_id(result.server.value());
+  out->set_server_id(ServerNumber(result.server));
   out->set_max_data_bytes(result.max_data_bytes);
   out->set_max_outstanding(result.max_outstanding);
 }
@@ -90,10 +91,11 @@ void ToProto(const service::ConnectResult& result, v1::Connected* out) {
 std::string Hex(uint64_t value) { return absl::StrFormat("%016x", value); }
 
 void ToProto(const service::ServerStatus& status, v1::StatusReply* out) {
-  out->set_server_id(status.server.value());
+  out->set_server_id(ServerNumber(status.server));
   out->set_role(status.role);
   out->set_term(status.term.value());
-  out->set_leader_id(status.leader.value());
+  out->set_leader_id(ServerNumber(status.leader));
+  out->set_leader_known(status.leader != ServerId(0));
   out->set_ready(status.ready);
   out->set_commit_index(status.commit.value());
   out->set_applied_index(status.applied.value());
@@ -114,7 +116,7 @@ void ToProto(const service::ServerStatus& status, v1::StatusReply* out) {
 }
 
 void ToProto(const service::MemberStatus& member, v1::MemberInfo* out) {
-  out->set_server_id(member.server.value());
+  out->set_server_id(ServerNumber(member.server));
   out->set_storage_id(Hex(member.storage.value()));
   out->set_role(member.role);
   out->set_address(member.address);

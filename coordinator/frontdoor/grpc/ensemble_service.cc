@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "coordinator/base/server_number.h"
 #include "coordinator/frontdoor/grpc/convert.h"
 #include "coordinator/frontdoor/grpc/status_map.h"
 
@@ -34,7 +35,7 @@ grpc::ServerUnaryReactor* EnsembleService::Members(grpc::CallbackServerContext* 
   loop_->Post([this, reactor, reply] {
     for (const service::MemberStatus& member : service_->Members()) {
       ToProto(member, reply->add_members());
-      if (member.leader) reply->set_leader_id(member.server.value());
+      if (member.leader) reply->set_leader_id(ServerNumber(member.server));
     }
     reactor->Finish(grpc::Status::OK);
   });
@@ -46,7 +47,7 @@ grpc::ServerUnaryReactor* EnsembleService::Transfer(grpc::CallbackServerContext*
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   loop_->Post([this, reactor, reply, target = ServerId(request->target())] {
     service_->TransferLeadership(target, [reactor, reply](absl::StatusOr<ServerId> leader) {
-      if (leader.ok()) reply->set_leader_id(leader->value());
+      if (leader.ok()) reply->set_leader_id(ServerNumber(*leader));
       reactor->Finish(ToStatus(leader.status()));
     });
   });

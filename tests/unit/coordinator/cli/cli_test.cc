@@ -221,6 +221,22 @@ TEST_F(CliTest, EnsembleCommandsPrintTables) {
   EXPECT_THAT(out_, StartsWith("{")) << "an object per line";
 }
 
+TEST_F(CliTest, ServersOfDifferentEnsemblesAreAnError) {  // D10
+  servers_[1]->ensemble_id = "0000000000000000";
+  EXPECT_EQ(Synod({"ensemble", "status"}), 0) << "it has not joined yet";
+  servers_[2]->ensemble_id = "00000000000000bb";
+  EXPECT_EQ(Synod({"ensemble", "status"}), 1);
+  EXPECT_THAT(out_, HasSubstr("ROLE"));
+  EXPECT_THAT(err_, AllOf(HasSubstr("2 different ensembles"), HasSubstr("00bb (" + servers_[2]->address() + ")")));
+  EXPECT_EQ(Synod({"--json", "ensemble", "status"}), 1);
+  EXPECT_EQ(Synod({"ensemble", "transfer", "2"}), 1);
+}
+
+TEST_F(CliTest, WithoutAServerZeroATransferToZeroLeavesTheChoiceOpen) {
+  EXPECT_EQ(Synod({"ensemble", "transfer", "0"}), 0);
+  EXPECT_THAT(out_, HasSubstr("Server 2 leads now"));
+}
+
 TEST_F(CliTest, DigestsThatDifferAreAnError) {
   EXPECT_EQ(Synod({"ensemble", "digest"}), 0);
   EXPECT_THAT(out_, HasSubstr("The digests agree"));

@@ -194,9 +194,9 @@ TEST(ServerConfigTest, TheClientPartOfTheOwnServerLineIsTheClientPort) {
 TEST(ServerConfigTest, MyIdNamesTheServer) {
   EXPECT_THAT(Error(kThree, ""), HasSubstr("/d/myid is missing"));
   EXPECT_THAT(Error(kThree, "4"), HasSubstr("no line server.4"));
-  EXPECT_THAT(Error(kThree, "two"), HasSubstr("must hold one number, 1..255, not \"two\""));
-  EXPECT_THAT(Error(kThree, "0"), HasSubstr("1..255"));
-  EXPECT_THAT(Error(kThree, "256"), HasSubstr("1..255"));
+  EXPECT_THAT(Error(kThree, "two"), HasSubstr("must hold one number, 0..4294967294, not \"two\""));
+  EXPECT_THAT(Error(kThree, "-1"), HasSubstr("0..4294967294"));
+  EXPECT_THAT(Error(kThree, "4294967295"), HasSubstr("0..4294967294"));
   EXPECT_EQ(Parsed("dataDir=/d\n", "").id, ServerId(1));
   EXPECT_EQ(Parsed("dataDir=/d\n", "7").id, ServerId(7));
   EXPECT_EQ(Parsed("dataDir=/d\nserver.5=a:1:2\n", "").id, ServerId(5));
@@ -256,8 +256,8 @@ INSTANTIATE_TEST_SUITE_P(
         Impossible{"electionTimeoutMax=999999", "must be between"}, Impossible{"memoryLimitMb=-5", "must be between"},
         Impossible{"diskReserveMb=-1", "must be between"}, Impossible{"logRetainMb=0", "must be between"},
         Impossible{"slowOperationMs=-1", "must be between"}, Impossible{"formWithoutPeers=1", "true or false"},
-        Impossible{"quorumListenOnAllIPs=2", "true or false"}, Impossible{"server.0=a:1:2", "1..255"},
-        Impossible{"server.256=a:1:2", "1..255"}, Impossible{"server.x=a:1:2", "1..255"},
+        Impossible{"quorumListenOnAllIPs=2", "true or false"}, Impossible{"server.-1=a:1:2", "0..4294967294"},
+        Impossible{"server.4294967295=a:1:2", "0..4294967294"}, Impossible{"server.x=a:1:2", "0..4294967294"},
         Impossible{"server.1=a", "must be host:peerPort"}, Impossible{"server.1=a:99999:2", "not a port"}));
 
 TEST(ServerConfigTest, ContradictionsAreRefused) {
