@@ -23,6 +23,7 @@ void SimTransport::SetHello(const interfaces::PeerHello& hello) {
   bool anew = hello.identity != hello_.identity || hello.ensemble != hello_.ensemble;
   hello_ = hello;
   if (anew && listener_ != nullptr) network_->HelloChanged(this);
+  if (!anew && listener_ != nullptr && hello.ensemble == EnsembleId(0)) network_->RepeatHello(this);
 }
 
 void SimNetwork::Attach(SimTransport* transport) {
@@ -44,6 +45,20 @@ void SimNetwork::HelloChanged(SimTransport* transport) {
     if (server == self) continue;
     Drop(self, server);
     TryConnect(self, server);
+  }
+}
+
+// Within the open connections, as PeerTransport does for a server without an ensemble.
+void SimNetwork::RepeatHello(SimTransport* transport) {
+  const ServerId from = transport->hello_.identity.server;
+  for (const auto& [server, other] : servers_) {
+    if (server == from || !LinkOf(from, server).up) continue;
+    Link& link = LinkOf(from, server);
+    world_->At(Delay(link), [this, from, to = server, epoch = link.epoch, hello = transport->hello_] {
+      if (LinkOf(from, to).epoch != epoch || Blocked(from, to)) return;
+      SimTransport* const receiver = servers_.at(to);
+      receiver->loop_->Post([receiver, hello] { receiver->listener_->OnPeerUp(hello); });
+    });
   }
 }
 

@@ -66,6 +66,7 @@ class SimNetwork {
   void Attach(SimTransport* transport);
   void Detach(SimTransport* transport);
   void HelloChanged(SimTransport* transport);
+  void RepeatHello(SimTransport* transport);
   void TryConnect(ServerId a, ServerId b);
   void Connect(ServerId a, ServerId b);
   void Drop(ServerId a, ServerId b);

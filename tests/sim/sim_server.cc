@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/statemachine/command_codec.h"
 #include "tests/sim/grpc_door.h"
@@ -195,7 +196,7 @@ void SimServer::Build() {
   parts.loop = std::make_unique<SimExecutor>(world_, &pace_);
   parts.worker = std::make_unique<SimWorker>(world_, &pace_, random_.Fork());
   disks_.snapshots()->full_for_next_install = random_.OneIn(3);
-  parts.clock = std::make_unique<SimClock>(world_, absl::Seconds(1000 * id_.value()), &pace_);
+  parts.clock = std::make_unique<SimClock>(world_, absl::Seconds(1000 * ServerNumber(id_)), &pace_);
   parts.clock->wall_jump_ms = wall_jump_ms_;
   parts.syncs = std::make_unique<Syncs>(parts.loop.get(), random_.Fork(), options_.sync_delay_max, &slow_syncs_);
   statemachine::StateMachineOptions state_machine;
