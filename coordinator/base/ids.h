@@ -34,7 +34,7 @@ class StrongInt {
   Rep value_ = 0;
 };
 
-// N of `server.N` in zoo.cfg, 1..255. 0 is no server.
+// Stands for the N of `server.N` in zoo.cfg; server_number.h converts. 0 is no server.
 using ServerId = StrongInt<struct ServerIdTag, uint32_t>;
 // Random name of one data directory (D10). 0 is none.
 using StorageId = StrongInt<struct StorageIdTag, uint64_t>;

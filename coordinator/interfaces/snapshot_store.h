@@ -79,8 +79,8 @@ class SnapshotStore {
   // Delivers all records in key order. DataLoss: the store is damaged (the caller fetches a snapshot from a peer, D6).
   virtual absl::Status Load(RecordSink* sink) = 0;
   // Applies changed records and the meta in one atomic, synced step on the store's thread; `done` runs on the loop. One
-  // at a time. ResourceExhausted: the disk is full, the store is as it was, and a later write may find room. After any
-  // other error it takes no more.
+  // at a time. ResourceExhausted: the disk is full. Aborted: another cause that may pass (D14). After these two the
+  // store is as it was and a later write may succeed; after any other error it takes no more.
   virtual void Write(std::vector<SnapshotRecord> changes, SnapshotMeta meta,
                      absl::AnyInvocable<void(absl::Status)> done) = 0;
   virtual absl::StatusOr<std::unique_ptr<SnapshotReader>> OpenReader() = 0;

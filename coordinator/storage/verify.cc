@@ -21,10 +21,9 @@ class Verifier {
     } else {
       const StoredState& s = (*state)->state();
       report_.storage = s.identity.storage;
-      const std::string vote = s.vote.voted_for == ServerId(0) ? "none" : absl::StrCat(ServerNumber(s.vote.voted_for));
-      Line(absl::StrFormat("hard state: server %d, storage %016x, ensemble %016x, term %d, vote %s, generation %d",
+      Line(absl::StrFormat("hard state: server %d, storage %016x, ensemble %016x, term %d, vote %d, generation %d",
                            ServerNumber(s.identity.server), s.identity.storage.value(), s.ensemble.value(),
-                           s.vote.term.value(), vote, (*state)->generation()));
+                           s.vote.term.value(), ServerNumber(s.vote.voted_for), (*state)->generation()));
       if ((*state)->one_copy_was_behind()) {
         Line("hard state: one of the two copies is a generation behind, as a kill between their writes leaves it");
       } else if ((*state)->one_copy_was_bad()) {
