@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 
 namespace synod::node {
 namespace {
@@ -16,7 +17,7 @@ using consensus::Role;
 // has read what its peers said meanwhile.
 constexpr int kTicksAtOnce = 3;
 constexpr absl::Duration kMarkAfter = absl::Milliseconds(10);     // D3
-constexpr absl::Duration kSnapshotAgainAfter = absl::Seconds(5);  // one that found the disk full
+constexpr absl::Duration kSnapshotAgainAfter = absl::Seconds(5);  // one that failed for a cause that may pass
 
 char RoleLetter(Role role) {
   switch (role) {
@@ -64,7 +65,7 @@ Node::~Node() { Stop(); }
 
 void Node::Start() {
   last_tick_ = last_append_ = leader_heard_ = Now();
-  SetLogPrefix(absl::StrCat(self().value(), "- t0"));
+  SetLogPrefix(absl::StrCat(ServerNumber(self()), "- t0"));
   if (ensemble_.value() != 0) MakeCore();
   UpdateHello();
   std::vector<std::pair<ServerId, std::string>> addresses;
@@ -107,6 +108,7 @@ void Node::OnTick() {
   absl::Duration now = Now();
   if (!core_) {
     last_tick_ = now;
+    formation_.Advance(config_.tick);  // not the clock: a process that was stopped has not listened
     TryForm();
     return;
   }
@@ -234,12 +236,12 @@ void Node::SendSnapshot(ServerId peer) {
 }
 
 void Node::OnRoleChange(const consensus::RoleChange& change) {
-  SetLogPrefix(absl::StrCat(self().value(), std::string(1, RoleLetter(change.role)), " t", change.term.value()));
+  SetLogPrefix(absl::StrCat(ServerNumber(self()), std::string(1, RoleLetter(change.role)), " t", change.term.value()));
   if (change.role == Role::kLeader) {
     SLOG_INFO("leading in term {}", change.term.value());
   } else if (change.leader != role_.leader || change.role != role_.role) {
     SLOG_INFO("{}, leader is {}", change.role == Role::kFollower ? "following" : "not leading",
-              change.leader.value() == 0 ? "unknown" : absl::StrCat("server ", change.leader.value()));
+              change.leader.value() == 0 ? "unknown" : absl::StrCat("server ", ServerNumber(change.leader)));
   }
   bool was_leader = role_.role == Role::kLeader;
   role_ = change;
@@ -312,6 +314,10 @@ void Node::BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done
                          RetrySnapshot();
                          return done(result.status());
                        }
+                       if (absl::IsAborted(result.status())) {
+                         PostponeSnapshot(result.status());
+                         return done(absl::UnavailableError(result.status().message()));
+                       }
                        if (!Durable(result.status())) return done(result.status());
                        OnSnapshotDurable(result->meta.index);
                        SLOG_INFO("snapshot of index {} written, {} records", snapshot_index_.value(), result->records);
@@ -336,6 +342,14 @@ void Node::RetrySnapshot() {
   next_snapshot_ = Now() + kSnapshotAgainAfter;
   SLOG_WARN("the disk is full: no snapshot can be written");
   if (!awaiting_snapshot_.empty()) TransferLeadership(ServerId(0));  // another one may have the record, or the room
+}
+
+// D14: the store is unchanged and the log still has everything.
+void Node::PostponeSnapshot(const absl::Status& why) {
+  bytes_since_snapshot_ = config_.snapshot_every_bytes;
+  next_snapshot_ = Now() + kSnapshotAgainAfter;
+  SLOG_WARN("cannot write a snapshot, trying again in {}: {}", absl::FormatDuration(kSnapshotAgainAfter),
+            std::string(why.message()));
 }
 
 void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {

@@ -175,6 +175,7 @@ class Node final : public interfaces::TransportListener {
   void MeetPeer(const interfaces::PeerHello& hello);
   void KeepMembership();
   void ReportDigest(ServerId to);
+  void CompareDigest();
   void JudgeDigests();
   // Whether a command of `version` may be proposed next; proposes the raise if that is needed and allowed (L6).
   bool RaiseVersion(uint32_t version);
@@ -196,6 +197,7 @@ class Node final : public interfaces::TransportListener {
   void BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done);
   void OnSnapshotDurable(LogIndex index);  // an own one, or one that was received
   void RetrySnapshot();
+  void PostponeSnapshot(const absl::Status& why);
   bool DiskLow() const { return disk_low_ || snapshot_lacks_room_; }
   void TellDiskLow();
   void CompactLog(const interfaces::SnapshotMeta& snapshot);
@@ -276,8 +278,9 @@ class Node final : public interfaces::TransportListener {
   bool stall_told_ = false;
   uint32_t raise_proposed_ = 0;
   bool full_told_ = false;
-  bool mark_written_ = false;  // for what was found at the start, too
-  std::string waiting_for_;    // why no ensemble exists yet, as last logged
+  bool forming_alone_told_ = false;  // what the hello says
+  bool mark_written_ = false;        // for what was found at the start, too
+  std::string waiting_for_;          // why no ensemble exists yet, as last logged
   // Which leader and connection the service was last told to submit to.
   std::tuple<Term, ServerId, uint64_t> resubmitted_to_;
   // L5: while leading, the log clock is base + (monotonic now - since).

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/node/node.h"
 
 namespace synod::node {
@@ -23,10 +24,16 @@ void Node::TryForm() {
         waiting_for_ = decision.reason;
         SLOG_INFO("no ensemble yet: {}", waiting_for_);
       }
+      if (forming_alone_told_ != formation_.AboutToFormAlone()) {
+        forming_alone_told_ = !forming_alone_told_;
+        UpdateHello();
+      }
       return;
     case FormationDecision::Kind::kForm:
       SLOG_INFO("forming ensemble {:016x} of {} voters", decision.ensemble.value(),
                 decision.configuration.VoterCount());
+      if (config_.form_without_peers)
+        SLOG_WARN("remove formWithoutPeers from the configuration: after a lost disk it can form a second ensemble");
       break;
     case FormationDecision::Kind::kMember:
       SLOG_INFO("taking the own place in ensemble {:016x}", decision.ensemble.value());
@@ -58,7 +65,7 @@ void Node::UpdateHello() {
   interfaces::PeerHello hello;
   hello.identity = config_.core.self;
   hello.ensemble = ensemble_;
-  hello.empty = start_.empty && !start_.wiped;
+  hello.empty = start_.empty && !start_.wiped && !forming_alone_told_;
   hello.seed_hash = SeedHash(config_.seeds);
   hello.address = config_.address;
   if (core_) hello.configuration = core_->configuration();
@@ -117,7 +124,7 @@ void Node::KeepMembership() {
   if (core_->ProposeMembership(*change) == consensus::ProposeResult::kAccepted) {
     SLOG_INFO("membership: {} server {} storage {:016x}",
               change->kind == consensus::MembershipChange::Kind::kRemove ? "removing" : "adding",
-              change->member.identity.server.value(), change->member.identity.storage.value());
+              ServerNumber(change->member.identity.server), change->member.identity.storage.value());
   }
 }
 
@@ -128,14 +135,27 @@ void Node::ReportDigest(ServerId to) {
   deps_.transport->Send(to, report);
 }
 
+// At the applied index. While writes are stopped the log does not reach the next fixed index, so a stopped server
+// compares at every entry, and its peers answer at the same index (D13).
+void Node::CompareDigest() {
+  const interfaces::StateMachine& state_machine = *deps_.state_machine;
+  digests_.Record(state_machine.applied_index(), state_machine.digest(), state_machine.digest_version());
+  for (const auto& [peer, hello] : peers_) ReportDigest(peer);
+  JudgeDigests();
+}
+
 void Node::JudgeDigests() {
   if (stopping_for_digest_ || !core_) return;
   switch (digests_.Judge(config_.core.self, core_->configuration())) {
     case DigestVerdict::kNothing:
+      if (!std::exchange(writes_stopped_, false)) return;
+      SLOG_INFO("a majority of servers agrees on the state again: writes resume");
+      ScheduleDrain();
       return;
     case DigestVerdict::kNoMajority:
-      if (!writes_stopped_) SLOG_ERROR("no majority of servers agrees on the state: writes stop");
-      writes_stopped_ = true;
+      if (std::exchange(writes_stopped_, true)) return;
+      SLOG_ERROR("no majority of servers agrees on the state: writes stop until one does");
+      CompareDigest();
       return;
     case DigestVerdict::kOddOneOut:
       // A leader steps down first, so that clients hardly feel it; then the process ends (OnTick).

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/node/node.h"
 
 namespace synod::node {
@@ -134,7 +135,7 @@ void Node::Handle(const consensus::Identity& from, interfaces::RepairReply reply
       return;
     }
     if (!Durable(status)) return;
-    SLOG_INFO("record {} repaired from server {}", reply.index.value(), from.server.value());
+    SLOG_INFO("record {} repaired from server {}", reply.index.value(), ServerNumber(from.server));
     core_->EntryRepaired(reply.entry, reply.previous_term);
     repairer_.Mended();
     ScheduleDrain();
@@ -168,6 +169,7 @@ void Node::Handle(const consensus::Identity& from, interfaces::DigestReport repo
     low_disks_.erase(from.server);
   }
   digests_.Report(from, report);
+  if (digests_.Awaited(deps_.state_machine->applied_index())) return CompareDigest();
   JudgeDigests();
 }
 
@@ -187,6 +189,7 @@ void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<int
   bytes_since_snapshot_ = 0;
   OnSnapshotDurable(meta.index);
   deps_.state_machine->Install(std::move(state), meta);
+  if (digests_.Awaited(meta.index)) CompareDigest();
   if (keep_tail) CompactLog(meta);
   repairer_.Mended();
   ApplyHeld();

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/storage/log_directory.h"
 
 namespace synod::storage {
@@ -16,13 +17,13 @@ class Verifier {
   VerifyReport Run() {
     absl::StatusOr<std::unique_ptr<HardStateStore>> state = HardStateStore::Load(fs_, home_, false);
     if (!state.ok()) {
-      Bad(absl::StrCat("hard state: ", state.status().message()));
+      Failed("hard state: ", state.status());
     } else {
       const StoredState& s = (*state)->state();
       report_.storage = s.identity.storage;
       Line(absl::StrFormat("hard state: server %d, storage %016x, ensemble %016x, term %d, vote %d, generation %d",
-                           s.identity.server.value(), s.identity.storage.value(), s.ensemble.value(),
-                           s.vote.term.value(), s.vote.voted_for.value(), (*state)->generation()));
+                           ServerNumber(s.identity.server), s.identity.storage.value(), s.ensemble.value(),
+                           s.vote.term.value(), ServerNumber(s.vote.voted_for), (*state)->generation()));
       if ((*state)->one_copy_was_behind()) {
         Line("hard state: one of the two copies is a generation behind, as a kill between their writes leaves it");
       } else if ((*state)->one_copy_was_bad()) {
@@ -33,7 +34,7 @@ class Verifier {
       }
       CheckLog(s);
     }
-    Line(report_.ok ? "ok" : "DAMAGED");
+    Line(report_.ok ? "ok" : report_.damaged ? "DAMAGED" : "NOT CHECKED: fix the error above and run the check again");
     return std::move(report_);
   }
 
@@ -41,7 +42,13 @@ class Verifier {
   void Line(const std::string& text) { absl::StrAppend(&report_.text, text, "\n"); }
   void Bad(const std::string& text) {
     report_.ok = false;
+    report_.damaged = true;
     Line(text);
+  }
+  void Failed(absl::string_view part, const absl::Status& status) {
+    report_.ok = false;
+    report_.damaged |= MeansDamage(status);
+    Line(absl::StrCat(part, status.message()));
   }
 
   SnapshotPoint StartOf(const ScannedLog& log, const StoredState& stored) const {
@@ -60,7 +67,7 @@ class Verifier {
 
   void CheckLog(const StoredState& stored) {
     absl::StatusOr<ScannedLog> log = ScanLogDirectory(fs_, log_, stored, false);
-    if (!log.ok()) return Bad(absl::StrCat("log: ", log.status().message()));
+    if (!log.ok()) return Failed("log: ", log.status());
     if (log->identity_slots->one_copy_was_bad() && !log->identity_slots->one_copy_was_behind())
       Bad("log: one of the two copies of its identity is damaged; the other is good");
     for (const ScannedSegment& segment : log->segments) {
@@ -98,6 +105,10 @@ class Verifier {
 };
 
 }  // namespace
+
+bool MeansDamage(const absl::Status& status) {
+  return absl::IsDataLoss(status) || absl::IsNotFound(status) || absl::IsFailedPrecondition(status);
+}
 
 VerifyReport VerifyDataDirectory(FileSystem* fs, const std::string& data_dir, const std::string& data_log_dir,
                                  const std::optional<SnapshotPoint>& snapshot) {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/transport/dialer.h"
 
@@ -17,6 +18,8 @@ using interfaces::PeerMessage;
 
 constexpr absl::Duration kRefusalLogInterval = absl::Seconds(10);
 constexpr absl::Duration kHeldForAWhile = absl::Seconds(1);  // then the next dialling starts with the shortest backoff
+constexpr absl::Duration kOwnNameTimeout = absl::Seconds(10);
+constexpr uint64_t kLogEveryListenAttempts = 10;
 constexpr absl::Duration kAcceptRetry = absl::Milliseconds(100);
 
 }  // namespace
@@ -28,7 +31,8 @@ PeerTransport::PeerTransport(process::Loop* loop, const Clock* clock, Random ran
       random_(random),
       options_(std::move(options)),
       incarnation_(random_.Next()),
-      hello_(hello) {}
+      hello_(hello),
+      resolver_(&loop->context(), options_.look_up) {}
 
 PeerTransport::~PeerTransport() {
   alive_.reset();
@@ -43,17 +47,52 @@ void PeerTransport::PostAlive(Function function) {
 }
 
 absl::Status PeerTransport::Start(interfaces::TransportListener* listener) {
-  SYNOD_ASSIGN_OR_RETURN(asio::ip::tcp::acceptor acceptor, Listen(&loop_->context(), options_.listen_address));
-  acceptor_ = std::make_unique<asio::ip::tcp::acceptor>(std::move(acceptor));
+  SYNOD_ASSIGN_OR_RETURN(const auto own, SplitAddress(options_.listen_address));
+  listen_port_ = own.second;
+  asio::error_code not_numeric;
+  const asio::ip::address numeric = asio::ip::make_address(own.first, not_numeric);
+  if (not_numeric) {
+    ListenAtName(own.first, 0);
+  } else {
+    SYNOD_RETURN_IF_ERROR(ListenAt({numeric, listen_port_}));
+  }
   listener_ = listener;
-  Accept();
   for (auto& [id, peer] : peers_) ScheduleDial(id, absl::ZeroDuration());
   return absl::OkStatus();
 }
 
+absl::Status PeerTransport::ListenAt(const asio::ip::tcp::endpoint& endpoint) {
+  SYNOD_ASSIGN_OR_RETURN(asio::ip::tcp::acceptor acceptor,
+                         Listen(&loop_->context(), endpoint, options_.listen_address));
+  acceptor_ = std::make_unique<asio::ip::tcp::acceptor>(std::move(acceptor));
+  Accept();
+  return absl::OkStatus();
+}
+
+// The name of a Kubernetes pod is published some time after the pod starts, or only once it is ready.
+void PeerTransport::ListenAtName(const std::string& host, uint64_t attempt) {
+  auto listen = [this, host, attempt](absl::StatusOr<process::NameResolver::Endpoints> endpoints) {
+    const absl::Status status = endpoints.ok() ? ListenAt(endpoints->front()) : endpoints.status();
+    if (status.ok()) {
+      if (attempt > 0) SLOG_INFO("listening for peers at {}", options_.listen_address);
+      return;
+    }
+    if (attempt % kLogEveryListenAttempts == 0) {
+      SLOG_WARN(
+          "peer port: {}; retrying. If this lasts, correct this server's server.N line or set "
+          "quorumListenOnAllIPs=true",
+          std::string(status.message()));
+    }
+    loop_->PostAfter(options_.listen_retry, [this, host, attempt, alive = std::weak_ptr<bool>(alive_)] {
+      if (!alive.expired()) ListenAtName(host, attempt + 1);
+    });
+  };
+  resolver_.Resolve(host, listen_port_, kOwnNameTimeout, std::move(listen));
+}
+
 uint16_t PeerTransport::port() const {
   asio::error_code ignored;
-  return acceptor_ == nullptr ? 0 : acceptor_->local_endpoint(ignored).port();
+  return acceptor_ == nullptr ? listen_port_ : acceptor_->local_endpoint(ignored).port();
 }
 
 void PeerTransport::Accept() {
@@ -126,7 +165,7 @@ void PeerTransport::DialNow(ServerId id) {
     return;
   }
   uint64_t dial = peer.dial;
-  Dial(&loop_->context(), peer.address, options_.connect_timeout,
+  Dial(&loop_->context(), &resolver_, peer.address, options_.connect_timeout,
        [this, alive = std::weak_ptr<bool>(alive_), id, dial](absl::StatusOr<asio::ip::tcp::socket> socket) {
          if (alive.expired()) return;
          auto found = peers_.find(id);
@@ -135,7 +174,8 @@ void PeerTransport::DialNow(ServerId id) {
          peer.dial_pending = false;
          if (peer.live != nullptr) return;
          if (socket.ok()) return Adopt(*std::move(socket), /*dialled=*/true, id);
-         if (absl::IsInvalidArgument(socket.status())) LogRefusal(id, std::string(socket.status().message()));
+         if (absl::IsInvalidArgument(socket.status()) || absl::IsNotFound(socket.status()))
+           LogRefusal(id, std::string(socket.status().message()));
          ScheduleDial(id, Backoff(id, &peer));
        });
 }
@@ -157,7 +197,7 @@ void PeerTransport::OnFrame(PeerConnection* connection, const Frame& frame) {
   const consensus::Identity from = session->handshake.hello.identity;
   absl::StatusOr<PeerMessage> message = DecodeMessage(frame.kind, frame.payload, from, hello_.identity.server);
   if (!message.ok()) {
-    SLOG_WARN("server {} sent a malformed message, its connection is closed: {}", from.server.value(),
+    SLOG_WARN("server {} sent a malformed message, its connection is closed: {}", ServerNumber(from.server),
               message.status().ToString());
     ConnectionPtr keep = session->connection;
     keep->Close();
@@ -234,7 +274,7 @@ void PeerTransport::Established(Session* session) {
   }
   connection->Establish();
   refusals_.erase(id);
-  SLOG_INFO("server {} is connected", id.value());
+  SLOG_INFO("server {} is connected", ServerNumber(id));
   const PeerHello hello = peer.hello;
   if (peer_restarted) listener_->OnPeerDown(id);
   listener_->OnPeerUp(hello);
@@ -277,7 +317,7 @@ void PeerTransport::OnClosed(PeerConnection* connection, const absl::Status& why
   auto peer = peers_.find(id);
   if (peer == peers_.end() || (!was_live && !was_dialled)) return;
   if (was_live) {
-    SLOG_INFO("server {} is disconnected: {}", id.value(), std::string(why.message()));
+    SLOG_INFO("server {} is disconnected: {}", ServerNumber(id), std::string(why.message()));
     if (clock_->Monotonic() - peer->second.since >= kHeldForAWhile) peer->second.attempts = 0;
   }
   ScheduleDial(id, Backoff(id, &peer->second));
@@ -299,7 +339,7 @@ void PeerTransport::LogRefusal(ServerId peer, const std::string& reason) {
   if (!first && same && now - last->second.at < kRefusalLogInterval) return;
   last->second = {reason, now};
   SLOG_WARN("no connection with {}: {}",
-            peer == ServerId(0) ? std::string("a stranger") : absl::StrCat("server ", peer.value()), reason);
+            peer == ServerId(0) ? std::string("a stranger") : absl::StrCat("server ", ServerNumber(peer)), reason);
 }
 
 // ---- Transport ----
@@ -320,7 +360,7 @@ void PeerTransport::Send(ServerId to, PeerMessage message) {
   const ConnectionPtr& connection = peer->second.live;
   Lane lane = LaneOf(message);
   if (!EncodeMessage(std::move(message), connection->lane(lane))) {
-    SLOG_ERROR("a message to server {} is larger than {} bytes and was dropped", to.value(), kMaxFrameBytes);
+    SLOG_ERROR("a message to server {} is larger than {} bytes and was dropped", ServerNumber(to), kMaxFrameBytes);
     return;
   }
   if (connection->QueueTooLong()) {
@@ -358,13 +398,17 @@ void PeerTransport::SetHello(const PeerHello& hello) {
   });
 }
 
-void PeerTransport::Reconnect() {
-  // Handshakes under way said what no longer holds.
+// They said what no longer holds.
+void PeerTransport::AbortHandshakes() {
   std::vector<ConnectionPtr> unfinished;
   for (const auto& [raw, session] : sessions_) {
     if (session.phase != Session::Phase::kEstablished) unfinished.push_back(session.connection);
   }
   for (const ConnectionPtr& connection : unfinished) CloseQuietly(connection);
+}
+
+void PeerTransport::Reconnect() {
+  AbortHandshakes();
   for (ServerId id : Ids()) {
     Drop(id);
     auto found = peers_.find(id);
@@ -375,6 +419,10 @@ void PeerTransport::Reconnect() {
 }
 
 void PeerTransport::Resay() {
+  if (hello_.ensemble == EnsembleId(0)) {
+    AbortHandshakes();
+    for (ServerId id : Ids()) ScheduleDial(id, absl::ZeroDuration());
+  }
   for (const auto& [id, peer] : peers_) {
     // Only formation and guests look at the rest of a hello.
     if (peer.live == nullptr || (hello_.ensemble != EnsembleId(0) && peer.hello.ensemble != EnsembleId(0))) continue;
