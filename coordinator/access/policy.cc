@@ -1,0 +1,86 @@
+#include "coordinator/access/policy.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_split.h"
+#include "coordinator/access/schemes.h"
+#include "coordinator/base/absl_view.h"
+
+namespace synod::access {
+namespace {
+
+struct OperationGroup {
+  Channel channel;
+  Requirement requirement;
+  std::string_view operations;  // separated by spaces
+};
+
+constexpr OperationGroup kOperationTable[] = {
+    // createSession, closeSession, ping, auth, sasl
+    {Channel::kZooKeeperOpcode, Requirement::kNone, "-10 -11 11 100 102"},
+    {Channel::kZooKeeperOpcode, Requirement::kIdentity,
+     "1 2 3 4 5 6 7 8 9 12 13 14 15 16 17 18 19 20 21 22 101 103 104 105 106 107"},
+
+    // A Session stream can authenticate after it has connected, so its requests are checked instead. gRPC's own health
+    // and reflection services are open.
+    {Channel::kGrpcMethod, Requirement::kNone, "synod.v1.Coordination.Session"},
+    {Channel::kGrpcMethod, Requirement::kIdentity,
+     "synod.v1.Coordination.Call synod.v1.Coordination.Watch synod.v1.Ensemble.Status synod.v1.Ensemble.Members "
+     "synod.v1.Ensemble.Transfer synod.v1.Ensemble.Snapshot synod.v1.Ensemble.Digest"},
+
+    {Channel::kGrpcRequest, Requirement::kNone, "authenticate close_session"},
+    {Channel::kGrpcRequest, Requirement::kIdentity,
+     "create delete set_data check multi set_acl delete_tree txn exists get_data get_children get_acl list multi_read "
+     "get_ephemerals count_descendants sync add_watch remove_watch check_watch who_am_i"},
+
+    {Channel::kHttpRoute, Requirement::kNone, "/live /ready /metrics /status"},
+    {Channel::kHttpRoute, Requirement::kIdentity, "/slow"},
+
+    // What is open shows no znode path, session or client address, and changes nothing.
+    {Channel::kAdminCommand, Requirement::kNone,
+     "configuration dirs environment is_read_only last_snapshot leader monitor observers ruok server_stats stats "
+     "voting_view watch_summary zabstate"},
+    {Channel::kAdminCommand, Requirement::kIdentity,
+     "connection_stat_reset connections dump initial_configuration stat_reset system_properties watches "
+     "watches_by_path"},
+
+    {Channel::kFourLetterWord, Requirement::kNone, "conf dirs envi isro mntr ruok srvr stat wchs"},
+    {Channel::kFourLetterWord, Requirement::kIdentity, "cons crst dump srst wchc wchp"},
+};
+
+bool IsAllowedIdentity(const Policy& policy, const Identity& identity) {
+  if (std::find(policy.schemes.begin(), policy.schemes.end(), identity.scheme) == policy.schemes.end()) return false;
+  if (policy.allowed.empty() || IsSuper({identity}, policy.super_digest)) return true;
+  const Scheme* scheme = FindScheme(identity.scheme);
+  return scheme != nullptr && std::any_of(policy.allowed.begin(), policy.allowed.end(), [&](const Identity& entry) {
+           return entry.scheme == identity.scheme && scheme->matches(identity.id, entry.id);
+         });
+}
+
+}  // namespace
+
+std::optional<Requirement> RequirementOf(Channel channel, std::string_view operation) {
+  for (const OperationGroup& group : kOperationTable) {
+    if (group.channel != channel) continue;
+    for (const absl::string_view name : absl::StrSplit(Sv(group.operations), ' ')) {
+      if (name == Sv(operation)) return group.requirement;
+    }
+  }
+  return std::nullopt;
+}
+
+bool Policy::Accepts(const IdentitySet& identities) const {
+  return !enforced() || std::any_of(identities.begin(), identities.end(),
+                                    [this](const Identity& identity) { return IsAllowedIdentity(*this, identity); });
+}
+
+Decision Policy::Decide(Channel channel, std::string_view operation, const IdentitySet& identities) const {
+  if (!enforced()) return Decision::kAllow;
+  const std::optional<Requirement> requirement = RequirementOf(channel, operation);
+  if (!requirement) return Decision::kDeny;
+  if (*requirement == Requirement::kNone || Accepts(identities)) return Decision::kAllow;
+  const bool grpc = channel == Channel::kGrpcMethod || channel == Channel::kGrpcRequest;
+  return grpc && grpc_warns_only ? Decision::kAllowAndWarn : Decision::kDeny;
+}
+
+}  // namespace synod::access
