@@ -8,6 +8,7 @@
 #include "coordinator/frontdoor/commands/words.h"
 #include "coordinator/frontdoor/zookeeper/big_endian.h"
 #include "coordinator/frontdoor/zookeeper/encode.h"
+#include "coordinator/service/credentials.h"
 
 namespace synod::frontdoor::zookeeper {
 namespace {
@@ -23,11 +24,6 @@ constexpr uint16_t kBatchMax = 16;
 
 // Not by assignment, which keeps the capacity.
 void GiveBack(std::string* buffer) { std::string().swap(*buffer); }
-
-template <typename List>
-bool Contains(const List& list, std::string_view value) {
-  return std::find(list.begin(), list.end(), value) != list.end();
-}
 
 // Whether the answer shows the tree, so that linearizableReads concerns it.
 bool ReadsTree(const service::Operation& operation) {
@@ -59,8 +55,9 @@ ClientSession::ClientSession(const ClientSessionOptions* options, service::Servi
       address_(std::move(address)),
       opened_(clock->Monotonic()),
       opened_wall_ms_(clock->WallMillis()) {
-  const std::vector<std::string>& schemes = options->enforced_schemes;
-  authenticated_ = schemes.empty() || (!address_.empty() && Contains(schemes, "ip"));
+  const access::Policy& policy = options->policy;
+  authenticated_ =
+      !policy.enforced() || policy.Accepts(service::IdentitiesOf({}, address_).value_or(access::IdentitySet()));
 }
 
 ClientSession::~ClientSession() { SocketClosed(false); }
@@ -206,13 +203,14 @@ bool ClientSession::TakeRequest(std::string_view payload) {
 // 7.4. A credential that may prove enough is waited for: clients send their requests right behind it.
 void ClientSession::EnforceAuthentication(DecodedRequest* request) {
   if (const auto* auth = std::get_if<service::Authenticate>(&request->operation)) {
-    if (!Contains(options_->enforced_schemes, auth->credential.scheme)) return;
+    const std::optional<access::IdentitySet> proved = service::Prove(auth->credential);
+    if (!proved || !options_->policy.Accepts(*proved)) return;
     authenticating_ = true;
     proof_position_ = shapes_.end_position();
     return;
   }
-  OpCode op = request->shape.op;
-  if (op == OpCode::kAuth || op == OpCode::kSasl || op == OpCode::kCloseSession) return;
+  const std::string opcode = std::to_string(static_cast<int32_t>(request->shape.op));
+  if (options_->policy.Decide(access::Channel::kZooKeeperOpcode, opcode, {}) == access::Decision::kAllow) return;
   request->shape.more = std::make_unique<Shape::More>();
   request->shape.more->answer = ErrorNumber::kSessionClosedRequireSaslAuth;
   request->shape.more->close_after = true;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "coordinator/access/policy.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/frontdoor/commands/connection_facts.h"
 #include "coordinator/frontdoor/zookeeper/decode.h"
@@ -23,9 +24,8 @@ struct ClientSessionOptions {
   size_t unsent_bytes_max = 64 << 20;
   size_t unsent_bytes_pause = 1 << 20;    // beyond it nothing more is taken from the client, until half of it is left
   bool local_reads_linearizable = false;  // linearizableReads: every read is a barrier (section 15)
-  // enforce.auth.enabled and .schemes: without an identity of one of these every request but auth is answered -124 and
-  // the connection closed. Empty: off.
-  std::vector<std::string> enforced_schemes;
+  // A request that it denies is answered with -124, and the connection is closed.
+  access::Policy policy;
 };
 
 // What the sessions of one door share, one at a time: loop only, outlives them.

@@ -29,7 +29,7 @@ constexpr size_t kSpareBytesMax = 256 << 10;
 constexpr int kAcceptsPerTurn = 64;
 constexpr absl::Duration kAcceptRetry = absl::Milliseconds(100);
 constexpr absl::Duration kLogInterval = absl::Seconds(10);
-constexpr rlim_t kOwnFiles = 256;  // of the server itself: log, snapshots, peers, gRPC
+constexpr rlim_t kOwnFiles = 256;  // of the server itself: log, snapshots, peers, admin HTTP
 
 absl::StatusOr<tcp::endpoint> Resolve(const DoorConfig& config, asio::io_context* context) {
   asio::error_code error;
@@ -70,18 +70,10 @@ asio::ip::address AddressOf(const asio::ip::address& address) {
   return v6;
 }
 
-size_t SocketsMax(uint32_t wanted) {
-  rlimit files;
-  if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == RLIM_INFINITY) return wanted;
-  rlim_t own = std::min(kOwnFiles, files.rlim_cur / 2);
-  return static_cast<size_t>(std::min<rlim_t>(wanted, files.rlim_cur - own));
-}
-
 class DoorImpl final : public Door, public SocketOwner {
  public:
   DoorImpl(const DoorConfig& config, tcp::acceptor acceptor, process::Loop* loop, service::Service* service,
-           const Clock* clock, std::function<std::string(std::string_view)> answer_word,
-           std::function<void(int, std::string_view)> take_http2)
+           const Clock* clock, WordHandler answer_word, std::function<void(int, std::string_view)> take_http2)
       : config_(config),
         sockets_max_(SocketsMax(config.sockets_max)),
         acceptor_(std::move(acceptor)),
@@ -114,7 +106,9 @@ class DoorImpl final : public Door, public SocketOwner {
   void TakeBuffer(std::string* output) override;
   absl::Duration Now() const override { return clock_->Monotonic(); }
   bool AdmitConnect() override;
-  std::string AnswerWord(std::string_view word) override { return answer_word_(word); }
+  std::string AnswerWord(std::string_view word, const std::string& address) override {
+    return answer_word_(word, address);
+  }
   bool WantsHttp2() const override { return take_http2_ != nullptr; }
   void TakeHttp2(int socket, std::string_view read) override { take_http2_(socket, read); }
 
@@ -140,7 +134,7 @@ class DoorImpl final : public Door, public SocketOwner {
   process::Loop* const loop_;
   service::Service* const service_;
   const Clock* const clock_;
-  const std::function<std::string(std::string_view)> answer_word_;
+  const WordHandler answer_word_;
   const std::function<void(int, std::string_view)> take_http2_;
   bool stopped_ = false;
 
@@ -202,7 +196,9 @@ void DoorImpl::AcceptSome() {
 
 void DoorImpl::Adopt(tcp::socket socket, const tcp::endpoint& peer) {
   asio::ip::address address = AddressOf(peer.address());
-  if (sockets_.size() >= sockets_max_) return Refuse(address, "this server has too many connections");
+  if (sockets_.size() >= sockets_max_ || (config_.has_room && !config_.has_room(sockets_.size()))) {
+    return Refuse(address, "this server has too many connections");
+  }
   uint32_t& from_there = per_address_[address];
   if (config_.connections_per_address_max != 0 && from_there >= config_.connections_per_address_max) {
     return Refuse(address, "it has too many connections (maxClientCnxns)");
@@ -353,9 +349,16 @@ void DoorImpl::Stop() {
 
 }  // namespace
 
+size_t SocketsMax(uint32_t wanted) {
+  rlimit files;
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur == RLIM_INFINITY) return wanted;
+  rlim_t own = std::min(kOwnFiles, files.rlim_cur / 2);
+  return static_cast<size_t>(std::min<rlim_t>(wanted, files.rlim_cur - own));
+}
+
 absl::StatusOr<std::unique_ptr<Door>> Door::Start(const DoorConfig& config, process::Loop* loop,
                                                   service::Service* service, const Clock* clock,
-                                                  std::function<std::string(std::string_view)> answer_word,
+                                                  WordHandler answer_word,
                                                   std::function<void(int, std::string_view)> take_http2) {
   SYNOD_ASSIGN_OR_RETURN(tcp::acceptor acceptor, Listen(config, &loop->context()));
   auto door = std::make_unique<DoorImpl>(config, std::move(acceptor), loop, service, clock, std::move(answer_word),

@@ -19,6 +19,9 @@
 
 namespace synod::frontdoor::zookeeper {
 
+// Answers a four-letter word that came from this client address.
+using WordHandler = std::function<std::string(std::string_view word, const std::string& address)>;
+
 struct DoorConfig {
   std::string address = "127.0.0.1";          // clientPortAddress: a name or a number; "0.0.0.0" or "::" for all
   uint16_t port = 2181;                       // 0: any free one
@@ -27,6 +30,8 @@ struct DoorConfig {
   // Of all sockets of this door, with a session or without (those with one: ServiceConfig::max_connections). The door
   // keeps it below what the process may open, so that the server's own files are not refused.
   uint32_t sockets_max = 24'000;
+  // Optional: whether a further client socket fits beside this many, where another listener shares the limit.
+  std::function<bool(size_t open)> has_room;
   // Throttle of new sessions by tokens (connectionMaxTokens, connectionTokenFillTime, connectionTokenFillCount): each
   // connect request takes one, `token_fill_count` come back every `token_fill_time`, at most `tokens_max` wait. 0: off.
   uint32_t tokens_max = 0;
@@ -39,6 +44,9 @@ struct DoorConfig {
   ClientSessionOptions session;
 };
 
+// `wanted`, or fewer if the limit on open files would otherwise leave too few for the server itself.
+size_t SocketsMax(uint32_t wanted);
+
 // Loop only, but for Start, which may run before the loop does. Owned by the server; outlived by the loop and the
 // service. Its connections are read one after another into one buffer; a connection that is idle holds none.
 class Door : public commands::ConnectionSource {
@@ -49,7 +57,7 @@ class Door : public commands::ConnectionSource {
   // taker's to close, and the bytes that were read from it. Null: they are closed, as whoever speaks no known protocol.
   static absl::StatusOr<std::unique_ptr<Door>> Start(const DoorConfig& config, process::Loop* loop,
                                                      service::Service* service, const Clock* clock,
-                                                     std::function<std::string(std::string_view)> answer_word,
+                                                     WordHandler answer_word,
                                                      std::function<void(int, std::string_view)> take_http2 = nullptr);
   virtual uint16_t port() const = 0;
   // Accepts nobody any more and closes what is open; what was answered is written as far as the kernel takes it at

@@ -33,7 +33,7 @@ class SocketOwner {
   virtual void TakeBuffer(std::string* output) = 0;
   virtual absl::Duration Now() const = 0;
   virtual bool AdmitConnect() = 0;
-  virtual std::string AnswerWord(std::string_view word) = 0;
+  virtual std::string AnswerWord(std::string_view word, const std::string& address) = 0;
   // Whether connections that speak HTTP/2 are wanted elsewhere: then TakeHttp2 gets them, with what was read.
   virtual bool WantsHttp2() const = 0;
   virtual void TakeHttp2(int socket, std::string_view read) = 0;
@@ -71,7 +71,7 @@ class Socket final : public ClientSessionHost, public std::enable_shared_from_th
   void OutputReady() override;
   void InputWanted() override;
   bool AdmitConnect() override { return owner_->AdmitConnect(); }
-  std::string AnswerWord(std::string_view word) override { return owner_->AnswerWord(word); }
+  std::string AnswerWord(std::string_view word) override { return owner_->AnswerWord(word, address_.to_string()); }
 
  private:
   void Touch();

@@ -176,7 +176,7 @@ TEST(ClientSessionFlow, AClientIsWhoItsAddressSays) {
 
 TEST(ClientSessionFlow, WhereAuthenticationIsEnforcedNothingElseIsDoneBeforeIt) {
   World world;
-  world.options.enforced_schemes = {"digest"};
+  world.options.policy.schemes = {"digest"};
   auto client = world.NewClient();
   client->Connect();
   client->Send(Create(1, "/a") + GetData(2, "/a"));
@@ -187,7 +187,7 @@ TEST(ClientSessionFlow, WhereAuthenticationIsEnforcedNothingElseIsDoneBeforeIt) 
 
 TEST(ClientSessionFlow, WhatIsSentRightBehindTheCredentialWaitsForIt) {
   World world;
-  world.options.enforced_schemes = {"digest"};
+  world.options.policy.schemes = {"digest"};
   auto client = world.NewClient();
   client->Connect();
   world.server.holding = true;
@@ -205,7 +205,7 @@ TEST(ClientSessionFlow, WhatIsSentRightBehindTheCredentialWaitsForIt) {
 
 TEST(ClientSessionFlow, WhereTheAddressProvesEnoughNobodyIsAskedForMore) {
   World world;
-  world.options.enforced_schemes = {"digest", "ip"};
+  world.options.policy.schemes = {"digest", "ip"};
   auto client = world.NewClient();
   client->Connect();
   client->Send(Create(1, "/a"));
@@ -214,7 +214,7 @@ TEST(ClientSessionFlow, WhereTheAddressProvesEnoughNobodyIsAskedForMore) {
 
 TEST(ClientSessionFlow, ASessionMayBeClosedWithoutAuthentication) {
   World world;
-  world.options.enforced_schemes = {"digest"};
+  world.options.policy.schemes = {"digest"};
   auto client = world.NewClient();
   client->Connect();
   client->Send(Close(1));

@@ -75,7 +75,8 @@ TEST(Door, WhoSpeaksHttp2IsGivenAwayAndNotCounted) {
   std::string taken;
   int socket = -1;
   auto door = Door::Start(
-      config, &world.loop, world.server.service(), &world.clock, [](std::string_view) { return "word"; },
+      config, &world.loop, world.server.service(), &world.clock,
+      [](std::string_view, const std::string&) { return "word"; },
       [&](int given, std::string_view read) {
         socket = given;
         taken = read;
