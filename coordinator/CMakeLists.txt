@@ -27,10 +27,10 @@ synod_library(storage DEPS storage/files interfaces consensus base LIBS RocksDB:
 synod_library(transport DEPS process interfaces consensus base)
 synod_library(service DEPS node statemachine watches sessions tree access base)
 synod_library(frontdoor/grpc DEPS service tree access base LIBS synod_proto gRPC::grpc++ gRPC::grpc++_reflection)
-synod_library(frontdoor/commands PROFILE light DEPS service tree base LIBS nlohmann_json::nlohmann_json)
+synod_library(frontdoor/commands PROFILE light DEPS service tree access base LIBS nlohmann_json::nlohmann_json)
 synod_library(frontdoor/zookeeper DEPS frontdoor/commands service statemachine watches tree access process base)
 synod_library(frontdoor/admin PROFILE light
-  DEPS frontdoor/commands service tree base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
+  DEPS frontdoor/commands service tree access base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
 synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
   DEPS client recipes base LIBS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka)
 synod_library(server DEPS frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage node statemachine base)
