@@ -40,6 +40,12 @@ void ToProto(const service::MemberStatus& member, v1::MemberInfo* out);
 size_t RoughSize(const service::Reply& reply);
 size_t RoughSize(const service::WatchStreamEvent& event);
 
+// The largest message that the client library accepts.
+inline constexpr size_t kReplyBytesMax = 64 << 20;
+// Replaces the reply to a read with a TOO_LARGE error if its message would be over `bytes_max`, and says whether it
+// did. `rough_size` is its RoughSize.
+bool RefuseIfTooLarge(size_t rough_size, size_t bytes_max, service::Reply* reply);
+
 // Sixteen hex digits.
 std::string Hex(uint64_t value);
 

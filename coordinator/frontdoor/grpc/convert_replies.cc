@@ -1,6 +1,7 @@
 // Outcomes on their way out.
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "coordinator/frontdoor/grpc/convert.h"
 
 namespace synod::frontdoor {
@@ -125,6 +126,24 @@ size_t RoughSize(const service::Reply& reply) {
   }
   for (const service::Reply& read : reply.reads) bytes += RoughSize(read);
   return bytes;
+}
+
+bool RefuseIfTooLarge(size_t rough_size, size_t bytes_max, service::Reply* reply) {
+  // The encoded size is less than twice the estimate, so only a reply near the limit is encoded to measure it.
+  if (rough_size <= bytes_max / 2) return false;
+  v1::ServerMessage message;
+  ToProto(*reply, message.add_items()->mutable_reply());
+  const size_t bytes = message.ByteSizeLong();
+  if (bytes <= bytes_max) return false;
+  service::Reply refusal;
+  refusal.id = reply->id;
+  refusal.zxid = reply->zxid;
+  refusal.operation = reply->operation;
+  refusal.error = service::ToErrorCode(tree::Error::kTooLarge);
+  refusal.message = absl::StrCat("the reply of ", bytes, " bytes is over the limit of ", bytes_max,
+                                 "; read less at a time, or list children in pages");
+  *reply = std::move(refusal);
+  return true;
 }
 
 size_t RoughSize(const service::WatchStreamEvent& event) {

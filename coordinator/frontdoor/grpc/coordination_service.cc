@@ -8,6 +8,16 @@
 #include "coordinator/frontdoor/grpc/watch_reactor.h"
 
 namespace synod::frontdoor {
+namespace {
+
+// Deletes itself.
+class DeniedWatch final : public grpc::ServerWriteReactor<v1::WatchResponse> {
+ public:
+  explicit DeniedWatch(grpc::Status status) { Finish(std::move(status)); }
+  void OnDone() override { delete this; }
+};
+
+}  // namespace
 
 grpc::ServerBidiReactor<v1::ClientMessage, v1::ServerMessage>* CoordinationService::Session(
     grpc::CallbackServerContext* context) {
@@ -19,8 +29,19 @@ grpc::ServerUnaryReactor* CoordinationService::Call(grpc::CallbackServerContext*
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   v1::CallRequest copy = *request;
   service::CallRequest call = FromProto(&copy, AddressOfPeer(context->peer()));
+  const grpc::Status allowed =
+      env_->authorizer->CheckMethod("synod.v1.Coordination.Call", call.credentials, call.address);
+  if (!allowed.ok()) {
+    service::Reply denial;
+    denial.error = service::ToErrorCode(tree::Error::kAuthFailed);
+    denial.message = allowed.error_message();
+    reactor->Finish({allowed.error_code(), allowed.error_message(), ToStatus(denial).error_details()});
+    return reactor;
+  }
   env_->loop->Post([env = env_, reactor, reply, call = std::move(call)]() mutable {
-    env->service->Call(std::move(call), [reactor, reply](service::Reply answer) {
+    const bool read = !service::IsWrite(call.request.operation);
+    env->service->Call(std::move(call), [reactor, reply, read](service::Reply answer) {
+      if (read) RefuseIfTooLarge(RoughSize(answer), kReplyBytesMax, &answer);
       if (answer.error != service::ErrorCode::kOk) {
         reactor->Finish(ToStatus(answer));
         return;
@@ -35,7 +56,10 @@ grpc::ServerUnaryReactor* CoordinationService::Call(grpc::CallbackServerContext*
 grpc::ServerWriteReactor<v1::WatchResponse>* CoordinationService::Watch(grpc::CallbackServerContext* context,
                                                                         const v1::WatchRequest* request) {
   v1::WatchRequest copy = *request;
-  return new WatchReactor(env_, FromProto(&copy, AddressOfPeer(context->peer())));  // deletes itself
+  service::WatchStreamRequest watch = FromProto(&copy, AddressOfPeer(context->peer()));
+  grpc::Status allowed = env_->authorizer->CheckMethod("synod.v1.Coordination.Watch", watch.credentials, watch.address);
+  if (!allowed.ok()) return new DeniedWatch(std::move(allowed));
+  return new WatchReactor(env_, std::move(watch), context->peer());  // deletes itself
 }
 
 }  // namespace synod::frontdoor

@@ -1,19 +1,37 @@
 #include "coordinator/frontdoor/grpc/ensemble_service.h"
 
 #include <utility>
+#include <vector>
 
 #include "coordinator/frontdoor/grpc/convert.h"
+#include "coordinator/frontdoor/grpc/peer_address.h"
 #include "coordinator/frontdoor/grpc/status_map.h"
 
 namespace synod::frontdoor {
 
 EnsembleService::EnsembleService(Executor* loop, service::Service* service, std::function<ProcessInfo()> process,
-                                 std::string address)
-    : loop_(loop), service_(service), process_(std::move(process)), address_(std::move(address)) {}
+                                 std::string address, Authorizer* authorizer)
+    : loop_(loop),
+      service_(service),
+      process_(std::move(process)),
+      address_(std::move(address)),
+      authorizer_(authorizer) {}
 
-grpc::ServerUnaryReactor* EnsembleService::Status(grpc::CallbackServerContext* context, const v1::StatusRequest*,
-                                                  v1::StatusReply* reply) {
+bool EnsembleService::Denied(const std::string& method,
+                             const google::protobuf::RepeatedPtrField<v1::OperatorCredential>& presented,
+                             const grpc::CallbackServerContext& context, grpc::ServerUnaryReactor* reactor) {
+  std::vector<service::Credential> credentials;
+  for (const v1::OperatorCredential& one : presented) credentials.push_back({one.scheme(), one.credential()});
+  const grpc::Status status =
+      authorizer_->CheckMethod("synod.v1.Ensemble." + method, credentials, AddressOfPeer(context.peer()));
+  if (!status.ok()) reactor->Finish(status);
+  return !status.ok();
+}
+
+grpc::ServerUnaryReactor* EnsembleService::Status(grpc::CallbackServerContext* context,
+                                                  const v1::StatusRequest* request, v1::StatusReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+  if (Denied("Status", request->credentials(), *context, reactor)) return reactor;
   ProcessInfo process = process_();
   reply->set_version(process.version);
   reply->set_storage_id(Hex(process.storage.value()));
@@ -28,9 +46,10 @@ grpc::ServerUnaryReactor* EnsembleService::Status(grpc::CallbackServerContext* c
   return reactor;
 }
 
-grpc::ServerUnaryReactor* EnsembleService::Members(grpc::CallbackServerContext* context, const v1::MembersRequest*,
-                                                   v1::MembersReply* reply) {
+grpc::ServerUnaryReactor* EnsembleService::Members(grpc::CallbackServerContext* context,
+                                                   const v1::MembersRequest* request, v1::MembersReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+  if (Denied("Members", request->credentials(), *context, reactor)) return reactor;
   loop_->Post([this, reactor, reply] {
     for (const service::MemberStatus& member : service_->Members()) {
       ToProto(member, reply->add_members());
@@ -44,6 +63,7 @@ grpc::ServerUnaryReactor* EnsembleService::Members(grpc::CallbackServerContext* 
 grpc::ServerUnaryReactor* EnsembleService::Transfer(grpc::CallbackServerContext* context,
                                                     const v1::TransferRequest* request, v1::TransferReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+  if (Denied("Transfer", request->credentials(), *context, reactor)) return reactor;
   loop_->Post([this, reactor, reply, target = ServerId(request->target())] {
     service_->TransferLeadership(target, [reactor, reply](absl::StatusOr<ServerId> leader) {
       if (leader.ok()) reply->set_leader_id(leader->value());
@@ -53,9 +73,10 @@ grpc::ServerUnaryReactor* EnsembleService::Transfer(grpc::CallbackServerContext*
   return reactor;
 }
 
-grpc::ServerUnaryReactor* EnsembleService::Snapshot(grpc::CallbackServerContext* context, const v1::SnapshotRequest*,
-                                                    v1::SnapshotReply* reply) {
+grpc::ServerUnaryReactor* EnsembleService::Snapshot(grpc::CallbackServerContext* context,
+                                                    const v1::SnapshotRequest* request, v1::SnapshotReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+  if (Denied("Snapshot", request->credentials(), *context, reactor)) return reactor;
   loop_->Post([this, reactor, reply] {
     service_->TakeSnapshot([reactor, reply](absl::StatusOr<service::Service::SnapshotDone> done) {
       if (done.ok()) {
@@ -69,9 +90,10 @@ grpc::ServerUnaryReactor* EnsembleService::Snapshot(grpc::CallbackServerContext*
   return reactor;
 }
 
-grpc::ServerUnaryReactor* EnsembleService::Digest(grpc::CallbackServerContext* context, const v1::DigestRequest*,
-                                                  v1::DigestReply* reply) {
+grpc::ServerUnaryReactor* EnsembleService::Digest(grpc::CallbackServerContext* context,
+                                                  const v1::DigestRequest* request, v1::DigestReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+  if (Denied("Digest", request->credentials(), *context, reactor)) return reactor;
   loop_->Post([this, reactor, reply] {
     service::DigestStatus digest = service_->Digest();
     reply->set_applied_index(digest.applied.value());

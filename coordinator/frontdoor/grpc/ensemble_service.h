@@ -4,7 +4,9 @@
 #include <grpcpp/grpcpp.h>
 
 #include <functional>
+#include <string>
 
+#include "coordinator/frontdoor/grpc/authorizer.h"
 #include "coordinator/frontdoor/grpc/grpc_server.h"
 #include "synod/v1/ensemble.grpc.pb.h"
 
@@ -12,7 +14,8 @@ namespace synod::frontdoor {
 
 class EnsembleService final : public v1::Ensemble::CallbackService {
  public:
-  EnsembleService(Executor* loop, service::Service* service, std::function<ProcessInfo()> process, std::string address);
+  EnsembleService(Executor* loop, service::Service* service, std::function<ProcessInfo()> process, std::string address,
+                  Authorizer* authorizer);
 
   grpc::ServerUnaryReactor* Status(grpc::CallbackServerContext* context, const v1::StatusRequest* request,
                                    v1::StatusReply* reply) override;
@@ -26,10 +29,15 @@ class EnsembleService final : public v1::Ensemble::CallbackService {
                                    v1::DigestReply* reply) override;
 
  private:
+  // True: the policy denies the call, and `reactor` was finished.
+  bool Denied(const std::string& method, const google::protobuf::RepeatedPtrField<v1::OperatorCredential>& presented,
+              const grpc::CallbackServerContext& context, grpc::ServerUnaryReactor* reactor);
+
   Executor* const loop_;
   service::Service* const service_;  // on the loop
   const std::function<ProcessInfo()> process_;
   const std::string address_;
+  Authorizer* const authorizer_;
 };
 
 }  // namespace synod::frontdoor

@@ -27,24 +27,27 @@ class GrpcServerImpl final : public GrpcServer {
  public:
   GrpcServerImpl(const GrpcServerConfig& config, Executor* loop, service::Service* service,
                  std::function<ProcessInfo()> process)
-      : environment_{loop,
+      : authorizer_(config.policy),
+        environment_{loop,
                      service,
                      config.unsent_bytes_max,
                      config.streams_per_address_max,
                      &streams_,
-                     config.watch_unsent_bytes_max},
+                     config.watch_unsent_bytes_max,
+                     config.message_bytes_max,
+                     &authorizer_},
         coordination_(&environment_),
-        ensemble_(loop, service, std::move(process), config.address) {}
+        ensemble_(loop, service, std::move(process), config.address, &authorizer_) {}
 
   absl::Status Bind(const GrpcServerConfig& config) {
     QuietLibraries();
     grpc::EnableDefaultHealthCheckService(true);
     grpc::reflection::InitProtoReflectionServerBuilderPlugin();
     grpc::ServerBuilder builder;
-    builder.AddListeningPort(config.address, grpc::InsecureServerCredentials(), &port_);
+    if (config.listen) builder.AddListeningPort(config.address, grpc::InsecureServerCredentials(), &port_);
     acceptor_ = builder.experimental().AddExternalConnectionAcceptor(
         grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD, grpc::InsecureServerCredentials());
-    builder.SetMaxReceiveMessageSize(static_cast<int>(config.message_bytes_max));
+    builder.SetMaxReceiveMessageSize(static_cast<int>(2 * config.message_bytes_max));
     grpc::ResourceQuota quota("synod");
     quota.Resize(config.memory_bytes_max);
     builder.SetResourceQuota(quota);
@@ -53,10 +56,12 @@ class GrpcServerImpl final : public GrpcServer {
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 1000);
     builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
     builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);
+    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
+                               static_cast<int>(absl::ToInt64Milliseconds(config.handshake_timeout)));
     builder.RegisterService(&coordination_);
     builder.RegisterService(&ensemble_);
     server_ = builder.BuildAndStart();
-    if (server_ == nullptr || port_ == 0)
+    if (server_ == nullptr || (config.listen && port_ == 0))
       return absl::UnavailableError(absl::StrCat("gRPC: cannot listen on ", config.address,
                                                  ": the port is taken, or the address is not one of this machine"));
     server_->GetHealthCheckService()->SetServingStatus("live", true);
@@ -70,13 +75,20 @@ class GrpcServerImpl final : public GrpcServer {
 
   size_t open_streams() const override { return streams_.count; }
 
+  size_t StreamingConnections(const std::string& address) const override {
+    auto connections = streams_.by_connection.find(address);
+    return connections == streams_.by_connection.end() ? 0 : connections->second.size();
+  }
+
   void SetReady(bool ready) override { server_->GetHealthCheckService()->SetServingStatus("", ready); }
 
   void TakeConnection(int socket, std::string_view read) override {
     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
     connection.fd = socket;
-    grpc::Slice bytes(read.data(), read.size());
-    connection.read_buffer = grpc::ByteBuffer(&bytes, 1);
+    if (!read.empty()) {
+      grpc::Slice bytes(read.data(), read.size());
+      connection.read_buffer = grpc::ByteBuffer(&bytes, 1);
+    }
     acceptor_->HandleNewConnection(&connection);
   }
 
@@ -89,6 +101,7 @@ class GrpcServerImpl final : public GrpcServer {
   }
 
  private:
+  Authorizer authorizer_;
   OpenStreams streams_;
   StreamEnvironment environment_;
   CoordinationService coordination_;

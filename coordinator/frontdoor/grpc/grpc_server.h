@@ -9,20 +9,31 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "coordinator/access/policy.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/service/service.h"
 
 namespace synod::frontdoor {
 
 struct GrpcServerConfig {
-  std::string address;                 // host:port; port 0: any
-  size_t message_bytes_max = 8 << 20;  // a larger message ends its stream with RESOURCE_EXHAUSTED
-  size_t unsent_bytes_max = 16 << 20;  // per Session stream: a slower reader is cut off
+  std::string address;  // host:port; port 0: any
+  // False: `address` is only reported, and all connections come through TakeConnection. gRPC's own listener has no
+  // limit on connections, and stops for good when the process runs out of file descriptors.
+  bool listen = true;
+  // A larger message ends its Session stream with INVALID_ARGUMENT. Beyond twice this size gRPC ends any call with
+  // RESOURCE_EXHAUSTED before we see the message.
+  size_t message_bytes_max = 8 << 20;
+  // Per Session stream. Beyond a quarter of it no more requests are executed until the client reads. Beyond all of it,
+  // which events can cause, the stream ends.
+  size_t unsent_bytes_max = 16 << 20;
   // Per Watch stream: the service is told to wait, and goes on from its window of past events.
   size_t watch_unsent_bytes_max = 1 << 20;
   size_t memory_bytes_max = 512 << 20;  // of all connections, gRPC's buffers
   // Session streams of one client address, loopback too; 0: no limit. One more ends with RESOURCE_EXHAUSTED.
   uint32_t streams_per_address_max = 0;
+  absl::Duration handshake_timeout = absl::Seconds(10);  // a connection that has not begun HTTP/2 by then is closed
+  access::Policy policy;
 };
 
 // What the process knows of itself, for the Ensemble service.
@@ -44,6 +55,8 @@ class GrpcServer {
   virtual int port() const = 0;
   // Session and Watch streams that still exist. The loop only; 0 some time after Stop.
   virtual size_t open_streams() const = 0;
+  // Connections from this client address that carry a Session or Watch stream. The loop only.
+  virtual size_t StreamingConnections(const std::string& address) const = 0;
   // The health service's answer for "": ready. "live" is always serving. Any thread.
   virtual void SetReady(bool ready) = 0;
   // Serves a connection that somebody else accepted, like one of the own port: `socket`, non-blocking, is closed here;

@@ -1,5 +1,7 @@
 #include "coordinator/frontdoor/grpc/session_stream.h"
 
+#include <algorithm>
+#include <limits>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -9,21 +11,46 @@
 #include "coordinator/frontdoor/grpc/convert.h"
 #include "coordinator/frontdoor/grpc/peer_address.h"
 #include "coordinator/frontdoor/grpc/status_map.h"
+#include "coordinator/service/credentials.h"
 
 namespace synod::frontdoor {
 namespace {
 
 constexpr size_t kItemOverhead = 96;  // an item's fixed parts on the heap, near enough
+// Well below the 4 MiB that gRPC clients accept by default.
+constexpr size_t kServerMessageBytes = 1 << 20;
+constexpr size_t kBacklogBytesMax = 4 << 20;
+// gRPC reports the end of the client's messages and a message that does not parse in the same way. Only parsing clears
+// the target message, so this value, put there before each read, tells them apart.
+constexpr uint64_t kNotParsedMark = std::numeric_limits<uint64_t>::max();
+
+grpc::Status TooSlowStatus() { return ToStatus(service::CloseReason::kOverloaded, "the client reads too slowly"); }
+
+grpc::Status ProtocolError(const std::string& message) {
+  return ToStatus(service::CloseReason::kProtocolError, message);
+}
 
 }  // namespace
 
+void OpenStreams::Add(const std::string& peer) {
+  ++count;
+  ++by_connection[AddressOfPeer(peer)][peer];
+}
+
+void OpenStreams::Remove(const std::string& peer) {
+  --count;
+  auto connections = by_connection.find(AddressOfPeer(peer));
+  if (--connections->second[peer] == 0) connections->second.erase(peer);
+  if (connections->second.empty()) by_connection.erase(connections);
+}
+
 SessionStream::SessionStream(const StreamEnvironment* environment, const std::string& peer)
-    : env_(environment), address_(AddressOfPeer(peer)) {
+    : env_(environment), peer_(peer), address_(AddressOfPeer(peer)), backlog_(environment->unsent_bytes_max / 4) {
   env_->loop->Post([this] { Open(); });
 }
 
 bool SessionStream::CountIn() {
-  ++env_->streams->count;
+  env_->streams->Add(peer_);
   uint32_t& same_address = env_->streams->by_address[address_];
   if (env_->streams_per_address_max != 0 && same_address >= env_->streams_per_address_max) return false;
   ++same_address;
@@ -32,7 +59,7 @@ bool SessionStream::CountIn() {
 }
 
 void SessionStream::CountOut() {
-  --env_->streams->count;
+  env_->streams->Remove(peer_);
   if (!counted_) return;
   auto same_address = env_->streams->by_address.find(address_);
   if (--same_address->second == 0) env_->streams->by_address.erase(same_address);
@@ -58,84 +85,143 @@ void SessionStream::Open() {
 
 // ---- reading ----
 
-void SessionStream::ReadNext() { StartRead(&incoming_); }
+void SessionStream::ReadNext() {
+  reading_ = true;
+  incoming_.set_ping(kNotParsedMark);
+  StartRead(&incoming_);
+}
 
 void SessionStream::OnReadDone(bool ok) {
-  env_->loop->Post([this, ok] {
+  const size_t bytes = ok ? incoming_.ByteSizeLong() : 0;
+  env_->loop->Post([this, ok, bytes] {
+    reading_ = false;
+    if (!open_) return;  // closed by the service meanwhile
     if (ok) {
-      TakeMessage();
+      TakeMessage(bytes);
+    } else if (incoming_.ping() == kNotParsedMark) {
+      half_closed_ = true;  // if the client is gone, OnCancel follows
     } else {
-      PeerClosed();
+      Close(ProtocolError("a message is not a valid ClientMessage; paths and other strings must be UTF-8"),
+            /*by_peer=*/false);
     }
+    Advance();
   });
 }
 
-void SessionStream::TakeMessage() {
-  if (!open_) return;  // closed by the service meanwhile
-  if (!connect_seen_) {
-    connect_seen_ = true;
+void SessionStream::TakeMessage(size_t bytes) {
+  if (bytes > env_->message_bytes_max) {
+    Close(ProtocolError(absl::StrCat("a message of ", bytes, " bytes is over the limit of ", env_->message_bytes_max,
+                                     "; send fewer or smaller requests per message")),
+          /*by_peer=*/false);
+  } else if (!std::exchange(connect_seen_, true)) {
     TakeConnect();
   } else {
-    std::vector<service::Request> requests;
-    requests.reserve(incoming_.requests_size());
-    for (v1::Request& request : *incoming_.mutable_requests()) requests.push_back(FromProto(&request));
-    uint64_t ping = incoming_.ping();
-    if (!requests.empty() || incoming_.confirmed_below() != 0) {
-      env_->service->Submit(id_, absl::MakeSpan(requests), Sequence(incoming_.confirmed_below()));
-    }
-    if (open_ && ping != 0) env_->service->Ping(id_, ping);
-  }
-  if (!open_) return;
-  if (paused_) {
-    read_wanted_ = true;
-  } else {
-    ReadNext();
+    TakeRequests(bytes);
   }
 }
 
 void SessionStream::TakeConnect() {
-  std::string_view wrong = "the first message must hold connect and nothing else";
-  if (incoming_.has_connect() && incoming_.requests_size() == 0) {
-    std::optional<service::ConnectRequest> connect = FromProto(incoming_.mutable_connect());
-    if (connect) return env_->service->Connect(id_, *std::move(connect));
-    wrong = "a watch to set again is of a kind that this server does not know";
+  if (!incoming_.has_connect() || incoming_.requests_size() != 0) {
+    return Close(ProtocolError("the first message must hold connect and nothing else"), /*by_peer=*/false);
   }
-  open_ = false;
-  env_->service->ConnectionClosed(id_, /*by_peer=*/false);
-  End(ToStatus(service::CloseReason::kProtocolError, std::string(wrong)));
+  if (const size_t wanted = incoming_.connect().max_reply_bytes(); wanted != 0) {
+    reply_bytes_max_ = std::min(wanted, kReplyBytesMax);
+  }
+  std::optional<service::ConnectRequest> connect = FromProto(incoming_.mutable_connect());
+  if (!connect) {
+    return Close(ProtocolError("a watch to set again is of a kind that this server does not know"), /*by_peer=*/false);
+  }
+  if (env_->authorizer != nullptr && env_->authorizer->policy().enforced()) {
+    identities_ = service::IdentitiesOf(connect->credentials, address_).value_or(access::IdentitySet());
+    admitted_ = env_->authorizer->policy().Accepts(identities_);
+    if (!admitted_ && !connect->rearm.empty() && !Authorize("add_watch")) return;
+  }
+  env_->service->Connect(id_, *std::move(connect));
 }
 
-void SessionStream::PeerClosed() {
-  if (open_) {
-    open_ = false;
-    env_->service->ConnectionClosed(id_, /*by_peer=*/true);
+// Confirmations and pings do not wait in the backlog: writes in the service may be waiting for a confirmation (S3).
+void SessionStream::TakeRequests(size_t bytes) {
+  for (v1::Request& request : *incoming_.mutable_requests()) {
+    if (!admitted_ && !Admit(request)) return;
+    backlog_.Add(FromProto(&request));
   }
-  End(grpc::Status::OK);
+  backlog_bytes_ += bytes;
+  if (incoming_.requests_size() != 0 || incoming_.confirmed_below() != 0) {
+    env_->service->Submit(id_, {}, Sequence(incoming_.confirmed_below()));
+  }
+  if (open_ && incoming_.ping() != 0) env_->service->Ping(id_, incoming_.ping());
+}
+
+// Checks a request of a client that is not admitted yet. False: the stream was closed.
+bool SessionStream::Admit(const v1::Request& request) {
+  const auto* field = v1::Request::descriptor()->FindFieldByNumber(request.operation_case());
+  if (!Authorize(field == nullptr ? std::string() : field->name())) return false;
+  if (request.has_authenticate()) {
+    const v1::Credential& credential = request.authenticate().credential();
+    const std::optional<access::IdentitySet> proved = service::Prove({credential.scheme(), credential.credential()});
+    admitted_ = proved && env_->authorizer->policy().Accepts(*proved);
+  } else if (!request.has_close_session()) {
+    admitted_ = true;  // by enforce.auth.grpc=warn, and logged
+  }
+  return true;
+}
+
+bool SessionStream::Authorize(std::string_view operation) {
+  grpc::Status status = env_->authorizer->Check(access::Channel::kGrpcRequest, operation, identities_, address_);
+  if (status.ok()) return true;
+  Close(std::move(status), /*by_peer=*/false);
+  return false;
+}
+
+// Submits what the client has room for, then reads on or ends the stream. Not from inside a callback of the service.
+void SessionStream::Advance() {
+  while (open_ && !too_slow_ && backlog_.size() > 0 && HasRoomForReplies() && backlog_.TakeSlice(&slice_)) {
+    env_->service->Submit(id_, absl::MakeSpan(slice_));
+  }
+  slice_.clear();
+  if (!open_ || too_slow_) return;
+  if (backlog_.size() == 0) backlog_bytes_ = 0;
+  if (half_closed_) {
+    if (backlog_.idle() && (connected_ || !connect_seen_)) Close(grpc::Status::OK, /*by_peer=*/true);
+  } else if (!reading_ && !paused_ && backlog_.size() <= backlog_size_max_ && backlog_bytes_ <= kBacklogBytesMax) {
+    ReadNext();
+  }
+}
+
+bool SessionStream::HasRoomForReplies() {
+  absl::MutexLock lock(&mutex_);
+  backlog_waits_ = gathered_bytes_ > env_->unsent_bytes_max / 4;
+  return !backlog_waits_;
 }
 
 void SessionStream::OnFlowPause() { paused_ = true; }
 
 void SessionStream::OnFlowResume() {
   paused_ = false;
-  if (std::exchange(read_wanted_, false)) ReadNext();
+  FlushAtEndOfTurn();
 }
 
 // ---- writing ----
 
 void SessionStream::OnConnected(const service::ConnectResult& result) {
+  connected_ = true;
+  backlog_size_max_ = result.max_outstanding;
   {
     absl::MutexLock lock(&mutex_);
-    ToProto(result, gathering_->message->mutable_connected());
-    Added(kItemOverhead);
+    if (v1::ServerMessage* message = MessageFor(kItemOverhead)) ToProto(result, message->mutable_connected());
   }
-  Flush();
+  FlushAtEndOfTurn();
 }
 
 void SessionStream::OnReply(service::Reply reply) {
+  const bool read = reply.sequence == Sequence(0);
+  size_t bytes = RoughSize(reply);
+  backlog_.OnReply(read, bytes);
+  if (read && RefuseIfTooLarge(bytes, reply_bytes_max_, &reply)) bytes = RoughSize(reply);
   {
     absl::MutexLock lock(&mutex_);
-    Added(RoughSize(reply));
-    ToProto(std::move(reply), gathering_->message->add_items()->mutable_reply());
+    if (v1::ServerMessage* message = MessageFor(bytes))
+      ToProto(std::move(reply), message->add_items()->mutable_reply());
   }
   FlushAtEndOfTurn();
 }
@@ -143,8 +229,9 @@ void SessionStream::OnReply(service::Reply reply) {
 void SessionStream::OnNotification(const service::Notification& notification) {
   {
     absl::MutexLock lock(&mutex_);
-    ToProto(notification, gathering_->message->add_items()->mutable_event());
-    Added(kItemOverhead + notification.path.size());
+    if (v1::ServerMessage* message = MessageFor(kItemOverhead + notification.path.size())) {
+      ToProto(notification, message->add_items()->mutable_event());
+    }
   }
   FlushAtEndOfTurn();
 }
@@ -152,17 +239,27 @@ void SessionStream::OnNotification(const service::Notification& notification) {
 void SessionStream::OnPong(uint64_t ping, Zxid zxid) {
   {
     absl::MutexLock lock(&mutex_);
-    v1::Pong* pong = gathering_->message->add_items()->mutable_pong();
-    pong->set_ping(ping);
-    pong->set_zxid(zxid.value());
-    Added(kItemOverhead);
+    if (v1::ServerMessage* message = MessageFor(kItemOverhead)) {
+      v1::Pong* pong = message->add_items()->mutable_pong();
+      pong->set_ping(ping);
+      pong->set_zxid(zxid.value());
+    }
   }
   FlushAtEndOfTurn();
 }
 
-void SessionStream::Added(size_t bytes) {
-  gathering_->bytes += bytes;
-  too_slow_ = gathering_->bytes > env_->unsent_bytes_max;
+// The message to which an item of this size is added. Null: too much is unsent, so this item and all later ones are
+// dropped. One item may be of any size.
+v1::ServerMessage* SessionStream::MessageFor(size_t bytes) {
+  largest_item_ = std::max(gathered_.empty() ? 0 : largest_item_, bytes);
+  too_slow_ = too_slow_ || gathered_bytes_ + bytes > env_->unsent_bytes_max + largest_item_;
+  if (too_slow_) return nullptr;
+  if (gathered_.empty() || gathered_.back()->bytes + bytes > std::min(kServerMessageBytes, reply_bytes_max_ / 2)) {
+    gathered_.push_back(std::make_unique<Outgoing>());
+  }
+  gathered_.back()->bytes += bytes;
+  gathered_bytes_ += bytes;
+  return gathered_.back()->message;
 }
 
 void SessionStream::FlushAtEndOfTurn() {
@@ -171,6 +268,7 @@ void SessionStream::FlushAtEndOfTurn() {
   // Posted behind what is ready now, so that all that one turn brings leaves in one write. The stream lives until
   // OnDone's own task, posted later.
   env_->loop->Post([this] {
+    Advance();
     flush_posted_ = false;
     Flush();
   });
@@ -178,29 +276,35 @@ void SessionStream::FlushAtEndOfTurn() {
 
 void SessionStream::Flush() {
   if (too_slow_ && open_) {
-    open_ = false;
-    env_->service->ConnectionClosed(id_, /*by_peer=*/false);
-    absl::MutexLock lock(&mutex_);
-    gathering_ =
-        std::make_unique<Outgoing>();  // nothing unacknowledged is lost: the client re-sends under the same numbers
-    if (!finished_) {
-      finished_ = ending_ = true;
-      Finish(ToStatus(service::CloseReason::kOverloaded, "the client reads too slowly"));
+    {
+      // Nothing unacknowledged is lost: the client re-sends under the same numbers. A client that has read everything
+      // so far still gets what fits, so that asking again makes progress.
+      absl::MutexLock lock(&mutex_);
+      if (writing_ != nullptr) DropGathered();
     }
-    return;
+    return Close(TooSlowStatus(), /*by_peer=*/false);
   }
   absl::MutexLock lock(&mutex_);
   flush_due_ = true;
   if (writing_ == nullptr) SendGathered();
 }
 
+void SessionStream::DropGathered() {
+  gathered_.clear();
+  gathered_bytes_ = 0;
+}
+
 void SessionStream::SendGathered() {
-  flush_due_ = false;
-  if (!broken_ && gathering_->bytes > 0) {
-    writing_ = std::exchange(gathering_, std::make_unique<Outgoing>());
+  if (broken_) DropGathered();
+  if (!gathered_.empty()) {
+    writing_ = std::move(gathered_.front());
+    gathered_.pop_front();
+    gathered_bytes_ -= writing_->bytes;
+    if (gathered_.empty()) flush_due_ = false;
     StartWrite(writing_->message);
     return;
   }
+  flush_due_ = false;
   if (ending_ && !finished_) {
     finished_ = true;
     Finish(final_status_);
@@ -216,11 +320,13 @@ bool SessionStream::HasRoomForReplay() {
 void SessionStream::OnWriteDone(bool ok) {
   absl::MutexLock lock(&mutex_);
   writing_.reset();
-  if (std::exchange(replay_waits_, false)) {
+  if (gathered_.size() <= 1 && std::exchange(replay_waits_, false)) {
     env_->loop->Post([this] {
       if (open_) env_->service->ContinueReplay(id_);
     });
   }
+  // Posted before the stream can finish, so it runs before the stream is deleted.
+  if (std::exchange(backlog_waits_, false)) env_->loop->Post([this] { Advance(); });
   if (!ok) broken_ = true;
   if (flush_due_ || ending_) SendGathered();
 }
@@ -229,7 +335,27 @@ void SessionStream::OnWriteDone(bool ok) {
 
 void SessionStream::OnClose(service::CloseReason reason, std::string_view message) {
   open_ = false;
-  End(ToStatus(reason, std::string(message)));
+  if (reason != service::CloseReason::kSessionClosed) return End(ToStatus(reason, std::string(message)));
+  // OK promises that every request was answered.
+  if (too_slow_) return End(TooSlowStatus());
+  End(backlog_.idle() ? grpc::Status::OK
+                      : ToStatus(service::CloseReason::kSessionExpired,
+                                 "the session was closed before all requests were answered"));
+}
+
+void SessionStream::OnCancel() {
+  env_->loop->Post([this] {
+    {
+      absl::MutexLock lock(&mutex_);
+      broken_ = true;
+    }
+    Close(grpc::Status::CANCELLED, /*by_peer=*/true);
+  });
+}
+
+void SessionStream::Close(grpc::Status status, bool by_peer) {
+  if (std::exchange(open_, false)) env_->service->ConnectionClosed(id_, by_peer);
+  End(std::move(status));
 }
 
 void SessionStream::End(grpc::Status status) {

@@ -1,21 +1,28 @@
 // One client's Session stream: a service::Connection over gRPC's callback API.
 //
 // Two kinds of threads meet here. The service calls on the loop; gRPC calls on threads of its own. What the loop gives
-// is gathered in one ServerMessage, handed to gRPC once per turn of the loop; when gRPC has finished writing it takes
-// what gathered meanwhile without waking the loop. A message read is handed to the loop whole. The object deletes
-// itself on the loop once gRPC is done with it.
+// is gathered in ServerMessages of about 1 MB, handed to gRPC once per turn of the loop; when gRPC has finished writing
+// it takes what gathered meanwhile without waking the loop. A message read is handed to the loop whole, and its
+// requests are submitted as fast as the client reads the replies (request_backlog.h). The object deletes itself on the
+// loop once gRPC is done with it.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/frontdoor/grpc/authorizer.h"
+#include "coordinator/frontdoor/grpc/convert.h"
+#include "coordinator/frontdoor/grpc/request_backlog.h"
 #include "coordinator/service/connection.h"
 #include "coordinator/service/service.h"
 #include "synod/v1/coordination.grpc.pb.h"
@@ -26,16 +33,23 @@ namespace synod::frontdoor {
 struct OpenStreams {
   size_t count = 0;                            // Session and Watch
   std::map<std::string, uint32_t> by_address;  // Session
+  // Session and Watch, by client address and then by connection (`peer`, as grpc::ServerContext::peer() gives it).
+  std::map<std::string, std::map<std::string, uint32_t>> by_connection;
+
+  void Add(const std::string& peer);
+  void Remove(const std::string& peer);
 };
 
 // What all streams of a server share. Outlives them.
 struct StreamEnvironment {
   Executor* loop = nullptr;
   service::Service* service = nullptr;   // touched on the loop only
-  size_t unsent_bytes_max = 16 << 20;    // per stream: a reader slower than this is cut off
+  size_t unsent_bytes_max = 16 << 20;    // per stream: see GrpcServerConfig
   uint32_t streams_per_address_max = 0;  // of one client address, loopback too (maxClientCnxns); 0: no limit
   OpenStreams* streams = nullptr;
   size_t watch_unsent_bytes_max = 1 << 20;  // per Watch stream: beyond it the service is told to wait
+  size_t message_bytes_max = 8 << 20;       // from the client
+  Authorizer* authorizer = nullptr;         // null: nothing is enforced
 };
 
 class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1::ServerMessage>,
@@ -47,6 +61,7 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   // gRPC's threads
   void OnReadDone(bool ok) override;
   void OnWriteDone(bool ok) override;
+  void OnCancel() override;
   void OnDone() override;
 
   // The loop
@@ -69,18 +84,25 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   void Open();
   bool CountIn();
   void CountOut();
-  void TakeMessage();
+  void TakeMessage(size_t bytes);
   void TakeConnect();
-  void PeerClosed();
-  void Added(size_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void TakeRequests(size_t bytes);
+  bool Admit(const v1::Request& request);
+  bool Authorize(std::string_view operation);
+  void Advance();
+  bool HasRoomForReplies();
+  void Close(grpc::Status status, bool by_peer);
+  v1::ServerMessage* MessageFor(size_t bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void FlushAtEndOfTurn();
   void Flush();
+  void DropGathered() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SendGathered() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void End(grpc::Status status);
   void ReadNext();
 
   const StreamEnvironment* const env_;
 
+  const std::string peer_;
   const std::string address_;  // of the client (peer_address.h)
 
   // Loop only.
@@ -89,15 +111,27 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   bool open_ = false;     // the service knows this connection
   bool connect_seen_ = false;
   bool paused_ = false;
-  bool read_wanted_ = false;  // a message was taken while paused: the next read is still to be asked for
+  bool connected_ = false;
+  bool reading_ = false;      // gRPC has incoming_
+  bool half_closed_ = false;  // the client sends no more
   bool flush_posted_ = false;
   bool too_slow_ = false;
+  bool admitted_ = true;            // the policy accepts this client, or enforces nothing
+  access::IdentitySet identities_;  // while not admitted
+  size_t reply_bytes_max_ = kReplyBytesMax;
+  RequestBacklog backlog_;
+  size_t backlog_bytes_ = 0;     // of the messages read since the backlog was last empty
+  size_t backlog_size_max_ = 0;  // beyond it the client is not read
+  std::vector<service::Request> slice_;
 
   // The reader's: gRPC fills it, then the loop has it until it asks for the next one.
   v1::ClientMessage incoming_;
 
   absl::Mutex mutex_;
-  std::unique_ptr<Outgoing> gathering_ ABSL_GUARDED_BY(mutex_) = std::make_unique<Outgoing>();
+  std::deque<std::unique_ptr<Outgoing>> gathered_ ABSL_GUARDED_BY(mutex_);  // not yet given to gRPC
+  size_t gathered_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  size_t largest_item_ ABSL_GUARDED_BY(mutex_) = 0;     // since gathered_ was last empty
+  bool backlog_waits_ ABSL_GUARDED_BY(mutex_) = false;  // for a write to end
   std::unique_ptr<Outgoing> writing_ ABSL_GUARDED_BY(mutex_);
   bool flush_due_ ABSL_GUARDED_BY(mutex_) = false;     // the turn ended while a write was under way
   bool replay_waits_ ABSL_GUARDED_BY(mutex_) = false;  // for the write that is under way

@@ -14,13 +14,13 @@ constexpr size_t kCursorBytes = 32;
 
 }  // namespace
 
-WatchReactor::WatchReactor(const StreamEnvironment* environment, service::WatchStreamRequest request)
-    : env_(environment) {
+WatchReactor::WatchReactor(const StreamEnvironment* environment, service::WatchStreamRequest request, std::string peer)
+    : env_(environment), peer_(std::move(peer)) {
   env_->loop->Post([this, request = std::move(request)]() mutable { Open(std::move(request)); });
 }
 
 void WatchReactor::Open(service::WatchStreamRequest request) {
-  ++env_->streams->count;
+  env_->streams->Add(peer_);
   open_ = true;
   service::WatchStreamId id = env_->service->OpenWatch(this, std::move(request));
   if (open_) id_ = id;
@@ -131,7 +131,7 @@ void WatchReactor::OnCancel() {
 void WatchReactor::OnDone() {
   env_->loop->Post([this] {
     if (open_) env_->service->CloseWatch(id_);
-    --env_->streams->count;
+    env_->streams->Remove(peer_);
     delete this;
   });
 }

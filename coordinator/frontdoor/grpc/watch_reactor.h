@@ -24,8 +24,8 @@ namespace synod::frontdoor {
 
 class WatchReactor final : public grpc::ServerWriteReactor<v1::WatchResponse>, public service::WatchStream {
  public:
-  // Asks the service for the stream on the loop.
-  WatchReactor(const StreamEnvironment* environment, service::WatchStreamRequest request);
+  // Asks the service for the stream on the loop. `peer` as grpc::ServerContext::peer() gives it.
+  WatchReactor(const StreamEnvironment* environment, service::WatchStreamRequest request, std::string peer = "");
 
   // gRPC's threads
   void OnWriteDone(bool ok) override;
@@ -50,6 +50,7 @@ class WatchReactor final : public grpc::ServerWriteReactor<v1::WatchResponse>, p
   void SendNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const StreamEnvironment* const env_;
+  const std::string peer_;
 
   // Loop only.
   service::WatchStreamId id_;

@@ -3,6 +3,8 @@
 
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "tests/unit/coordinator/frontdoor/grpc/door.h"
@@ -32,15 +34,24 @@ class SessionStreamTest : public testing::DoorTest {
     client->stream = stub_->Session(&client->context);
     return client;
   }
-  std::unique_ptr<Client> Connect() {
+  std::unique_ptr<Client> Connect(uint32_t max_reply_bytes = 0) {
     auto client = Open();
     v1::ClientMessage message;
     message.mutable_connect()->set_timeout_ms(30000);
+    message.mutable_connect()->set_max_reply_bytes(max_reply_bytes);
     v1::ServerMessage answer;
     EXPECT_TRUE(client->stream->Write(message));
     EXPECT_TRUE(client->stream->Read(&answer));
     EXPECT_TRUE(answer.has_connected());
     return client;
+  }
+  // Fewer than `count` if the stream ends first.
+  static std::vector<v1::Reply> ReadReplies(Client& client, size_t count) {
+    std::vector<v1::Reply> replies;
+    for (v1::ServerMessage message; replies.size() < count && client.stream->Read(&message);) {
+      for (v1::Item& item : *message.mutable_items()) replies.push_back(std::move(*item.mutable_reply()));
+    }
+    return replies;
   }
 };
 
@@ -106,9 +117,13 @@ TEST_F(SessionStreamTest, AMessageThatIsTooLargeEndsItsStreamOnly) {
   auto other = Connect();
   auto client = Connect();
   v1::ClientMessage message;
-  message.add_requests()->mutable_create()->mutable_data()->set_value(std::string(20000, 'x'));
+  message.add_requests()->mutable_create()->mutable_data()->set_value(std::string(15000, 'x'));
   client->stream->Write(message);
-  EXPECT_EQ(client->End().error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
+  EXPECT_EQ(client->End().error_code(), grpc::StatusCode::INVALID_ARGUMENT);
+  client = Connect();
+  message.mutable_requests(0)->mutable_create()->mutable_data()->set_value(std::string(20000, 'x'));
+  client->stream->Write(message);
+  EXPECT_THAT(client->End().error_message(), HasSubstr("Received message larger than max"));
   v1::ClientMessage ping;
   ping.set_ping(1);
   v1::ServerMessage answer;
@@ -117,25 +132,91 @@ TEST_F(SessionStreamTest, AMessageThatIsTooLargeEndsItsStreamOnly) {
   EXPECT_EQ(answer.items(0).pong().ping(), 1u);
 }
 
-TEST_F(SessionStreamTest, AReaderThatIsTooSlowIsCutOff) {
-  GrpcServerConfig config;
-  config.unsent_bytes_max = 1 << 20;
-  Serve(config);
-  auto client = Connect();
-  v1::ClientMessage create;
-  create.add_requests()->set_sequence(1);
-  create.mutable_requests(0)->mutable_create()->set_path("/big");
-  create.mutable_requests(0)->mutable_create()->mutable_data()->set_value(std::string(500000, 'x'));
-  ASSERT_TRUE(client->stream->Write(create));
-  // Reads whose answers nobody takes: beyond what the kernel and gRPC hold for it, the server keeps no more than its
-  // bound.
-  v1::ClientMessage reads;
-  for (int i = 0; i < 40; ++i) reads.add_requests()->mutable_get_data()->set_path("/big");
-  for (int i = 0; i < 10; ++i) {
-    if (!client->stream->Write(reads)) break;
+// The client keeps gRPC's default limit of 4 MiB per message.
+TEST_F(SessionStreamTest, ManyLargeRepliesAreSplitAndFlowControlled) {
+  Serve();
+  ASSERT_TRUE(Create("/big", std::string(1'000'000, 'x')).ok());
+  for (const v1::ReadStrength strength : {v1::SESSION, v1::LINEARIZABLE}) {
+    auto client = Connect();
+    v1::ClientMessage reads;
+    for (uint64_t id = 0; id < 40; ++id) {
+      v1::Request* read = reads.add_requests();
+      read->set_id(id);
+      read->set_strength(strength);
+      read->mutable_get_data()->set_path("/big");
+    }
+    client->stream->WriteLast(reads, {});
+    const std::vector<v1::Reply> replies = ReadReplies(*client, 40);
+    ASSERT_EQ(replies.size(), 40u);
+    for (uint64_t id = 0; id < 40; ++id) {
+      EXPECT_EQ(replies[id].id(), id);
+      EXPECT_EQ(replies[id].data().value().size(), 1'000'000u);
+    }
+    EXPECT_TRUE(client->End().ok());
   }
-  EXPECT_TRUE(WaitStreams(1));
+}
+
+TEST_F(SessionStreamTest, AReplyOverTheClientsLimitFailsAlone) {
+  Serve();
+  ASSERT_TRUE(Create("/fits", std::string(9'000, 'x')).ok());
+  ASSERT_TRUE(Create("/large", std::string(10'000, 'x')).ok());
+  auto client = Connect(/*max_reply_bytes=*/10'000);
+  v1::ClientMessage reads;
+  for (const char* path : {"/large", "/fits"}) reads.add_requests()->mutable_get_data()->set_path(path);
+  ASSERT_TRUE(client->stream->Write(reads));
+  const std::vector<v1::Reply> replies = ReadReplies(*client, 2);
+  ASSERT_EQ(replies.size(), 2u);
+  EXPECT_EQ(replies[0].error(), v1::TOO_LARGE);
+  EXPECT_THAT(replies[0].message(), HasSubstr("over the limit of 10000"));
+  EXPECT_EQ(replies[1].data().value().size(), 9'000u);
+}
+
+TEST_F(SessionStreamTest, BeyondTheBoundTheStreamEndsAfterTheRepliesThatFit) {
+  GrpcServerConfig config;
+  config.unsent_bytes_max = 100'000;
+  Serve(config);
+  ASSERT_TRUE(Create("/big", std::string(200'000, 'x')).ok());
+  auto client = Connect();
+  v1::ClientMessage reads;
+  for (int i = 0; i < 4; ++i) reads.add_requests()->mutable_get_data()->set_path("/big");
+  ASSERT_TRUE(client->stream->Write(reads));
+  EXPECT_EQ(ReadReplies(*client, 4).size(), 1u);
   EXPECT_EQ(client->End().error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
+}
+
+TEST_F(SessionStreamTest, AWriteBeforeAHalfCloseIsAnswered) {
+  Serve();
+  auto client = Connect();
+  v1::ClientMessage message;
+  message.add_requests()->set_sequence(1);
+  message.mutable_requests(0)->mutable_create()->set_path("/a");
+  client->stream->WriteLast(message, {});
+  const std::vector<v1::Reply> replies = ReadReplies(*client, 1);
+  ASSERT_EQ(replies.size(), 1u);
+  EXPECT_EQ(replies[0].result().path(), "/a");
+  EXPECT_TRUE(client->End().ok());
+}
+
+TEST_F(SessionStreamTest, AMessageThatDoesNotParseIsAProtocolError) {
+  Serve();
+  auto client = Connect();
+  v1::ClientMessage message;
+  message.add_requests()->mutable_exists()->set_path("/\xe9");
+  client->stream->Write(message);
+  const grpc::Status status = client->End();
+  EXPECT_EQ(status.error_code(), grpc::StatusCode::INVALID_ARGUMENT);
+  EXPECT_THAT(status.error_message(), HasSubstr("UTF-8"));
+}
+
+TEST_F(SessionStreamTest, RequestsBehindACloseDoNotEndWithOk) {
+  Serve();
+  auto client = Connect();
+  v1::ClientMessage message;
+  message.add_requests()->set_sequence(1);
+  message.mutable_requests(0)->mutable_close_session();
+  message.add_requests()->mutable_exists()->set_path("/");
+  ASSERT_TRUE(client->stream->Write(message));
+  EXPECT_EQ(client->End().error_code(), grpc::StatusCode::UNAUTHENTICATED);
 }
 
 TEST_F(SessionStreamTest, StreamsOfOneAddressAreCounted) {  // maxClientCnxns

@@ -1,0 +1,40 @@
+#include "coordinator/frontdoor/grpc/authorizer.h"
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "coordinator/base/log.h"
+#include "coordinator/service/credentials.h"
+
+namespace synod::frontdoor {
+namespace {
+
+constexpr size_t kLoggedAddressesMax = 10'000;
+
+}  // namespace
+
+grpc::Status Authorizer::Check(access::Channel channel, std::string_view operation,
+                               const access::IdentitySet& identities, const std::string& address) {
+  const access::Decision decision = policy_.Decide(channel, operation, identities);
+  if (decision == access::Decision::kDeny) {
+    return {grpc::StatusCode::UNAUTHENTICATED,
+            absl::StrCat(access::kAuthenticationRequired, ": the caller has no identity that this server accepts (",
+                         absl::StrJoin(policy_.schemes, " or "), "); present credentials, for example with --auth")};
+  }
+  if (decision == access::Decision::kAllowAndWarn) {
+    const absl::MutexLock lock(&mutex_);
+    if (logged_addresses_.size() < kLoggedAddressesMax && logged_addresses_.insert(address).second) {
+      SLOG_WARN("gRPC client {} has no accepted identity; {} is allowed only because of enforce.auth.grpc=warn",
+                address, operation);
+    }
+  }
+  return grpc::Status::OK;
+}
+
+grpc::Status Authorizer::CheckMethod(std::string_view method, const std::vector<service::Credential>& credentials,
+                                     const std::string& address) {
+  if (!policy_.enforced()) return grpc::Status::OK;
+  return Check(access::Channel::kGrpcMethod, method,
+               service::IdentitiesOf(credentials, address).value_or(access::IdentitySet()), address);
+}
+
+}  // namespace synod::frontdoor

@@ -1,0 +1,39 @@
+// Applies the access policy (access/policy.h) to gRPC calls.
+#pragma once
+
+#include <grpcpp/support/status.h>
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "coordinator/access/policy.h"
+#include "coordinator/service/request.h"
+
+namespace synod::frontdoor {
+
+// One per gRPC server. Any thread.
+class Authorizer {
+ public:
+  explicit Authorizer(access::Policy policy) : policy_(std::move(policy)) {}
+
+  const access::Policy& policy() const { return policy_; }
+  // OK, or UNAUTHENTICATED with a message that begins with access::kAuthenticationRequired. A caller that is admitted
+  // only because of enforce.auth.grpc=warn is logged, once per address.
+  grpc::Status Check(access::Channel channel, std::string_view operation, const access::IdentitySet& identities,
+                     const std::string& address);
+  // The same for a method whose request carries the credentials.
+  grpc::Status CheckMethod(std::string_view method, const std::vector<service::Credential>& credentials,
+                           const std::string& address);
+
+ private:
+  const access::Policy policy_;
+  absl::Mutex mutex_;
+  std::set<std::string> logged_addresses_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace synod::frontdoor
