@@ -44,6 +44,11 @@ void SessionWire::EndReading() {
   if (std::exchange(read_into_, nullptr) != nullptr) reactor_->OnReadDone(/*ok=*/false);
 }
 
+void SessionWire::PeerGone() {
+  if (!gone_ && !done_) reactor_->OnCancel();
+  EnsembleWire::PeerGone();
+}
+
 void SessionWire::WriteAndFinish(const v1::ServerMessage*, grpc::WriteOptions, grpc::Status) {
   SYNOD_CHECK(false) << "our door does not use it";
 }

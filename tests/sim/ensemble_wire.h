@@ -164,6 +164,7 @@ class SessionWire final : public EnsembleWire<frontdoor::SessionStream, v1::Serv
   grpc::internal::ServerReactor* reactor() override { return reactor_.get(); }
   void CallOnDone() override {}
   void EndReading() override;
+  void PeerGone() override;
   void GoOnReading();
 
   std::deque<std::string> unread_;  // came, and waits
