@@ -3,23 +3,28 @@
 #include <httplib.h>
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <future>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "absl/synchronization/mutex.h"
+#include "coordinator/frontdoor/admin/http_listener.h"
 #include "coordinator/frontdoor/admin/metrics.h"
 #include "coordinator/frontdoor/admin/recent_latency.h"
 #include "coordinator/frontdoor/commands/commands.h"
+#include "coordinator/frontdoor/commands/escape.h"
 #include "coordinator/frontdoor/commands/monitor.h"
+#include "coordinator/service/credentials.h"
 
 namespace synod::frontdoor {
 namespace {
@@ -27,34 +32,66 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr std::chrono::seconds kLoopMustAnswerWithin{2};
-constexpr std::chrono::milliseconds kLook{1};
 constexpr absl::Duration kIdleMax = absl::Seconds(1);
+
+// The socket's address, and "Authorization: Basic BASE64" or, as ZooKeeper has it, "Authorization: digest
+// user:password".
+access::IdentitySet HttpCaller(const httplib::Request& request) {
+  const std::string header = request.get_header_value("Authorization");
+  const std::pair<std::string, std::string> parts = absl::StrSplit(header, absl::MaxSplits(' ', 1));
+  std::string secret;
+  if (absl::EqualsIgnoreCase(parts.first, "digest")) secret = parts.second;
+  if (absl::EqualsIgnoreCase(parts.first, "Basic") && !absl::Base64Unescape(parts.second, &secret)) secret.clear();
+  std::vector<service::Credential> credentials;
+  if (!secret.empty()) credentials.push_back({"digest", std::move(secret)});
+  return service::IdentitiesOf(credentials, request.remote_addr).value_or(access::IdentitySet());
+}
+
+// httplib compresses with Brotli at its slowest level for any client that accepts it, and has no option for this. It
+// chooses the encoding by the request's header, after the handler has run; the request itself is not a const object.
+void OfferGzipOnly(const httplib::Request& request) {
+  const bool gzip = absl::StrContains(request.get_header_value("Accept-Encoding"), "gzip");
+  auto& headers = const_cast<httplib::Headers&>(request.headers);
+  headers.erase("Accept-Encoding");
+  if (gzip) headers.emplace("Accept-Encoding", "gzip");
+}
 
 class AdminServerImpl final : public AdminServer {
  public:
+  using Route = std::pair<std::string, void (AdminServerImpl::*)(httplib::Response&)>;
+  static std::vector<Route> Routes() {
+    return {{"/metrics", &AdminServerImpl::Metrics},
+            {"/live", &AdminServerImpl::Live},
+            {"/ready", &AdminServerImpl::Ready},
+            {"/status", &AdminServerImpl::Status},
+            {"/slow", &AdminServerImpl::Slow}};
+  }
+
   AdminServerImpl(const AdminConfig& config, Executor* loop, const commands::CommandContext* context,
                   const SlowLog* slow, std::function<AdminProcess()> process)
       : loop_(loop), context_(context), slow_(slow), process_(std::move(process)), command_url_(config.command_url) {
     while (command_url_.ends_with('/')) command_url_.pop_back();
     // A connection holds a thread until it has sent its request: silent ones are given up soon, and none is kept alive.
-    server_.new_task_queue = [] { return new httplib::ThreadPool(8); };
     absl::Duration idle = std::clamp(config.idle_timeout, absl::Milliseconds(1), kIdleMax);
     server_.set_read_timeout(absl::ToInt64Microseconds(idle) / 1'000'000, absl::ToInt64Microseconds(idle) % 1'000'000);
     server_.set_keep_alive_max_count(1);
     server_.set_keep_alive_timeout(absl::ToInt64Seconds(kIdleMax));  // until the first byte
     server_.set_write_timeout(5);
     server_.set_payload_max_length(64 << 10);
-    server_.Get("/metrics", [this](const httplib::Request&, httplib::Response& out) { Metrics(out); });
-    if (config.metrics_only) return;
-    server_.Get("/live", [this](const httplib::Request&, httplib::Response& out) { Live(out); });
-    server_.Get("/ready", [this](const httplib::Request&, httplib::Response& out) { Ready(out); });
-    server_.Get("/status", [this](const httplib::Request&, httplib::Response& out) { Status(out); });
-    server_.Get("/slow", [this](const httplib::Request&, httplib::Response& out) { Slow(out); });
+    server_.set_default_headers({{"X-Content-Type-Options", "nosniff"}});
+    for (const Route& route : Routes()) {
+      if (config.metrics_only && route.first != "/metrics") continue;
+      server_.Get(route.first, [this, route](const httplib::Request& request, httplib::Response& out) {
+        Serve(route, request, out);
+      });
+    }
     // Not by a pattern: the URL is the operator's, and httplib would take it as a regular expression.
-    server_.set_pre_routing_handler([this](const httplib::Request& request, httplib::Response& out) {
-      return Commands(request, out) ? httplib::Server::HandlerResponse::Handled
-                                    : httplib::Server::HandlerResponse::Unhandled;
-    });
+    server_.set_pre_routing_handler(
+        [this, metrics_only = config.metrics_only](const httplib::Request& request, httplib::Response& out) {
+          OfferGzipOnly(request);
+          return !metrics_only && Commands(request, out) ? httplib::Server::HandlerResponse::Handled
+                                                         : httplib::Server::HandlerResponse::Unhandled;
+        });
   }
   ~AdminServerImpl() override { Stop(); }
 
@@ -69,22 +106,13 @@ class AdminServerImpl final : public AdminServer {
     if (config.port == 0 ? port_ == 0 : !server_.bind_to_port(config.address, config.port)) {
       return absl::UnavailableError(absl::StrCat("admin HTTP: cannot listen on ", config.address, ":", config.port));
     }
-    thread_ = std::thread([this] {
-      server_.listen_after_bind();
-      ended_ = true;
-    });
+    server_.StartAccepting();
     return absl::OkStatus();
   }
 
   uint16_t port() const override { return port_; }
 
-  void Stop() override {
-    if (!thread_.joinable()) return;
-    // A stop before the thread has begun to serve is lost on httplib, and the thread would serve for ever.
-    while (!server_.is_running() && !ended_) std::this_thread::sleep_for(kLook);
-    server_.stop();
-    thread_.join();
-  }
+  void Stop() override { server_.StopAccepting(); }
 
  private:
   struct View {
@@ -110,6 +138,17 @@ class AdminServerImpl final : public AdminServer {
     });
   }
 
+  static void AskForCredentials(httplib::Response& out) { out.set_header("WWW-Authenticate", "Basic realm=\"Synod\""); }
+
+  void Serve(const Route& route, const httplib::Request& request, httplib::Response& out) {
+    const access::Policy& policy = context_->facts->policy;  // constant, so readable on any thread
+    if (policy.Decide(access::Channel::kHttpRoute, route.first, HttpCaller(request)) == access::Decision::kAllow) {
+      return (this->*route.second)(out);
+    }
+    AskForCredentials(out);
+    Answer(out, 401, Json{{"error", commands::kCredentialsNeeded}});
+  }
+
   // False: the request is for another page.
   bool Commands(const httplib::Request& request, httplib::Response& out) {
     std::string_view rest = request.path;
@@ -117,9 +156,11 @@ class AdminServerImpl final : public AdminServer {
     rest.remove_prefix(command_url_.size());
     if (rest.empty() || rest == "/") {
       if (command_url_.empty() && rest.empty()) return false;
+      const std::string url =
+          absl::StrReplaceAll(command_url_, {{"&", "&amp;"}, {"\"", "&quot;"}, {"<", "&lt;"}, {">", "&gt;"}});
       std::string links;
       for (const std::string& name : commands::CommandNames()) {
-        absl::StrAppend(&links, "<a href=\"", command_url_, "/", name, "\">", name, "</a>\n<br/>\n");
+        absl::StrAppend(&links, "<a href=\"", url, "/", name, "\">", name, "</a>\n<br/>\n");
       }
       out.set_content(links, "text/html");
       return true;
@@ -131,11 +172,15 @@ class AdminServerImpl final : public AdminServer {
       return true;
     }
     std::optional<commands::CommandAnswer> answer =
-        Ask([name](const commands::CommandContext& context) { return commands::RunCommand(name, context); });
+        Ask([name, caller = HttpCaller(request)](commands::CommandContext context) {
+          context.caller = caller;
+          return commands::RunCommand(name, context);
+        });
     // At the root of the server the other pages are no commands.
     if (answer && answer->status == 404 && command_url_.empty()) return false;
     if (!answer) answer = commands::CommandWithoutLoop(name);
     out.status = answer->status;
+    if (out.status == 401) AskForCredentials(out);
     out.set_content(answer->body, "application/json");
     return true;
   }
@@ -143,7 +188,12 @@ class AdminServerImpl final : public AdminServer {
   static void Answer(httplib::Response& out, int code, const Json& body) {
     out.status = code;
     // Bytes that are no UTF-8 are an exception otherwise.
-    out.set_content(body.dump(2, ' ', false, Json::error_handler_t::replace) + "\n", "application/json");
+    const std::string text = body.dump(2, ' ', false, Json::error_handler_t::replace);
+    std::string escaped;
+    for (const absl::string_view line : absl::StrSplit(text, '\n')) {
+      absl::StrAppend(&escaped, commands::EscapeControls({line.data(), line.size()}), "\n");
+    }
+    out.set_content(escaped, "application/json");
   }
 
   void Live(httplib::Response& out) {
@@ -241,13 +291,17 @@ class AdminServerImpl final : public AdminServer {
   absl::Mutex recent_mutex_;
   RecentLatency recent_reads_ ABSL_GUARDED_BY(recent_mutex_);
   RecentLatency recent_writes_ ABSL_GUARDED_BY(recent_mutex_);
-  httplib::Server server_;
+  HttpListener server_;
   uint16_t port_ = 0;
-  std::atomic<bool> ended_ = false;  // the thread serves no more
-  std::thread thread_;
 };
 
 }  // namespace
+
+std::vector<std::string> AdminRoutes() {
+  std::vector<std::string> paths;
+  for (const AdminServerImpl::Route& route : AdminServerImpl::Routes()) paths.push_back(route.first);
+  return paths;
+}
 
 absl::StatusOr<std::unique_ptr<AdminServer>> AdminServer::Start(const AdminConfig& config, Executor* loop,
                                                                 const commands::CommandContext* context,

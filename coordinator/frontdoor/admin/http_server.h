@@ -6,12 +6,15 @@
 //   /metrics  Prometheus text; ZooKeeper's names where they mean the same
 //   /slow     the latest slow operations, JSON, newest first
 //   /commands and /commands/NAME  ZooKeeper's AdminServer commands, JSON (docs/operations.md)
+//
+// The access policy of the context's facts applies. A caller is known by its address and its Authorization header.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -32,6 +35,9 @@ struct AdminConfig {
   // Only /metrics: for the port of metricsProvider.httpPort, which is a second AdminServer beside the first.
   bool metrics_only = false;
 };
+
+// The paths that are served besides the commands.
+std::vector<std::string> AdminRoutes();
 
 // What the process knows of itself.
 struct AdminProcess {

@@ -199,7 +199,8 @@ Json StatReset(const CommandContext& context) {
 
 Json Stats(const CommandContext& context) {
   Json out = ServerStats(context);
-  out["connections"] = ConnectionList(context, /*brief=*/true);
+  const bool may_list = context.Allows(access::Channel::kAdminCommand, "connections");
+  out["connections"] = may_list ? ConnectionList(context, /*brief=*/true) : Json::array();
   out["secure_connections"] = Json::array();
   return out;
 }
@@ -373,6 +374,8 @@ CommandAnswer RunCommand(std::string_view name, const CommandContext& context) {
   if (command->run == nullptr) {
     return Error(501, command->name, absl::StrCat("Not offered by Synod: ", std::string(command->name)));
   }
+  if (!context.Allows(access::Channel::kAdminCommand, command->name))
+    return Error(401, command->name, kCredentialsNeeded);
   if (command->needs_service && !Serving(context.service->Status())) {
     return Error(200, command->name, std::string(kNotServing));
   }

@@ -4,9 +4,11 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "coordinator/access/policy.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/frontdoor/commands/connection_facts.h"
 #include "coordinator/service/service.h"
@@ -47,6 +49,7 @@ struct ServerFacts {
   std::vector<std::pair<std::string, std::string>> initial_configuration;
   // Those of its keys that ZooKeeper takes as system properties, by their full name ("zookeeper.KEY"); any order.
   std::vector<std::pair<std::string, std::string>> system_properties;
+  access::Policy policy;
 };
 
 // Changes. Read on the loop, so it is to be gathered elsewhere if that takes long (sizes of directories).
@@ -74,6 +77,11 @@ struct CommandContext {
   ConnectionSource* connections = nullptr;
   const Clock* clock = nullptr;
   std::function<ProcessFacts()> process;
+  access::IdentitySet caller = {};  // who asks; a listener sets it in a copy for each request
+
+  bool Allows(access::Channel channel, std::string_view operation) const {
+    return facts->policy.Decide(channel, operation, caller) == access::Decision::kAllow;
+  }
 };
 
 }  // namespace synod::frontdoor::commands

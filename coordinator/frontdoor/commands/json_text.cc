@@ -1,6 +1,7 @@
 #include "coordinator/frontdoor/commands/json_text.h"
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/frontdoor/commands/escape.h"
 #include "coordinator/frontdoor/commands/monitor.h"
 
 namespace synod::frontdoor::commands {
@@ -9,7 +10,9 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 // Bytes that are no UTF-8 must not end the process.
-std::string DumpValue(const Json& value) { return value.dump(-1, ' ', false, Json::error_handler_t::replace); }
+std::string DumpValue(const Json& value) {
+  return EscapeControls(value.dump(-1, ' ', false, Json::error_handler_t::replace));
+}
 
 void Append(const Json& value, size_t depth, std::string* out) {
   if (value.is_object() && !value.empty()) {

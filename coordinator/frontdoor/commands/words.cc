@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "coordinator/base/check.h"
+#include "coordinator/frontdoor/commands/escape.h"
 #include "coordinator/frontdoor/commands/membership.h"
 #include "coordinator/frontdoor/commands/monitor.h"
 #include "coordinator/frontdoor/commands/view.h"
@@ -49,9 +50,9 @@ std::string Conf(const CommandContext& context) {
   std::string text = absl::StrFormat(
       "clientPort=%d\nsecureClientPort=-1\ndataDir=%s\ndataDirSize=%d\ndataLogDir=%s\ndataLogSize=%d\ntickTime=%d\n"
       "maxClientCnxns=%d\nminSessionTimeout=%d\nmaxSessionTimeout=%d\nclientPortListenBacklog=%d\nserverId=%d\n",
-      facts.client_port, facts.data_dir, process.data_dir_bytes, facts.data_log_dir, process.data_log_dir_bytes,
-      facts.tick_time_ms, facts.max_client_cnxns, facts.session_timeout_min_ms, facts.session_timeout_max_ms,
-      facts.listen_backlog, facts.server_id);
+      facts.client_port, EscapeControls(facts.data_dir), process.data_dir_bytes, EscapeControls(facts.data_log_dir),
+      process.data_log_dir_bytes, facts.tick_time_ms, facts.max_client_cnxns, facts.session_timeout_min_ms,
+      facts.session_timeout_max_ms, facts.listen_backlog, facts.server_id);
   if (facts.standalone) return text;
   absl::StrAppendFormat(&text,
                         "initLimit=%d\nsyncLimit=%d\nelectionAlg=3\nelectionPort=%d\nquorumPort=%d\npeerType=%d\n"
@@ -102,7 +103,7 @@ std::string DumpText(const CommandContext& context) {
   absl::StrAppendFormat(&text, "ephemeral nodes dump:\nSessions with Ephemerals (%d):\n", ephemerals.size());
   for (const service::EphemeralsOfSession& owner : ephemerals) {
     absl::StrAppend(&text, Hex(owner.session), ":\n");
-    for (const std::string& path : owner.paths) absl::StrAppend(&text, "\t", path, "\n");
+    for (const std::string& path : owner.paths) absl::StrAppend(&text, "\t", EscapeControls(path), "\n");
   }
   std::vector<ExpirySet<ConnectionFacts>> sets = ConnectionsByExpiry(context);
   size_t connections = 0;
@@ -119,7 +120,7 @@ std::string DumpText(const CommandContext& context) {
 
 std::string Envi(const CommandContext& context) {
   std::string text = "Environment:\n";
-  for (const auto& [key, value] : EnvironmentOf(context)) absl::StrAppend(&text, key, "=", value, "\n");
+  for (const auto& [key, value] : EnvironmentOf(context)) absl::StrAppend(&text, key, "=", EscapeControls(value), "\n");
   return text;
 }
 
@@ -151,8 +152,10 @@ std::string Server(const CommandContext& context, bool with_clients) {
   if (status.read_only) text += "READ-ONLY mode; serving only read-only clients\n";
   if (with_clients) {
     text += "Clients:\n";
-    for (const ConnectionFacts& connection : ConnectionsOf(context)) {
-      absl::StrAppend(&text, BriefConnection(connection), ")\n");
+    if (context.Allows(access::Channel::kFourLetterWord, "cons")) {
+      for (const ConnectionFacts& connection : ConnectionsOf(context)) {
+        absl::StrAppend(&text, BriefConnection(connection), ")\n");
+      }
     }
     text += "\n";
   }
@@ -181,7 +184,7 @@ std::string Wchc(const CommandContext& context) {
   std::string text;
   for (const service::WatchesOfSession& watches : context.service->Watches()) {
     absl::StrAppend(&text, Hex(watches.session), "\n");
-    for (const std::string& path : watches.paths) absl::StrAppend(&text, "\t", path, "\n");
+    for (const std::string& path : watches.paths) absl::StrAppend(&text, "\t", EscapeControls(path), "\n");
   }
   return text + "\n";
 }
@@ -193,7 +196,7 @@ std::string Wchp(const CommandContext& context) {
   }
   std::string text;
   for (const auto& [path, sessions] : by_path) {
-    absl::StrAppend(&text, path, "\n");
+    absl::StrAppend(&text, EscapeControls(path), "\n");
     for (SessionId session : sessions) absl::StrAppend(&text, "\t", Hex(session), "\n");
   }
   return text + "\n";
@@ -252,12 +255,25 @@ bool InWhitelist(std::string_view word, const ServerFacts& facts) {
 
 bool IsWord(std::string_view four_bytes) { return four_bytes == kInterrupt || FindWord(four_bytes) != nullptr; }
 
+std::vector<std::string> WordNames() {
+  std::vector<std::string> names;
+  for (const Word& word : kWords) {
+    if (word.answer != nullptr) names.emplace_back(word.name);
+  }
+  return names;
+}
+
 std::string AnswerWord(std::string_view word, const CommandContext& context) {
   if (word == kInterrupt) return "";
   const Word* found = FindWord(word);
   SYNOD_CHECK(found != nullptr);
   if (found->answer == nullptr || !InWhitelist(word, *context.facts)) {
     return absl::StrCat(std::string(word), " is not executed because it is not in the whitelist.\n");
+  }
+  if (!context.Allows(access::Channel::kFourLetterWord, word)) {
+    return absl::StrCat(std::string(word),
+                        " is not executed because authentication is required. Send credentials to the "
+                        "admin HTTP command of the same name.\n");
   }
   if (found->needs_service && !Serving(context.service->Status())) {
     return absl::StrCat(std::string(kNotServing), "\n");

@@ -242,6 +242,23 @@ TEST_F(AdminTest, AConnectionThatStopsInItsRequestIsClosed) {
   close(fd);
 }
 
+TEST_F(AdminTest, PagesAreNeverCompressedWithBrotli) {
+  for (const auto& [accepted, used] : {std::pair("gzip, deflate, br", "gzip"), std::pair("br", "")}) {
+    const httplib::Result answer = client_->Get("/metrics", {{"Accept-Encoding", accepted}});
+    ASSERT_TRUE(answer);
+    EXPECT_EQ(answer->get_header_value("Content-Encoding"), used);
+  }
+}
+
+TEST_F(AdminTest, TextFromUsersIsEscaped) {
+  slow_.Add(1, {"get", "/a\xc2\x9b", absl::Seconds(1), SessionId(1)});
+  EXPECT_THAT(Page("/slow"), HasSubstr("/a\\u009b"));
+  AdminConfig config;
+  config.command_url = "/<b>";
+  Restart(config);
+  EXPECT_THAT(Page("/%3Cb%3E"), HasSubstr("href=\"/&lt;b&gt;/ruok\""));
+}
+
 TEST_F(AdminTest, ATakenPortIsUnavailable) {
   absl::Status taken = AdminServer::Start({"127.0.0.1", admin_->port()}, &lone_.loop(), &context_, &slow_, [] {
                          return AdminProcess();

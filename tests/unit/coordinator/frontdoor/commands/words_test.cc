@@ -180,6 +180,13 @@ TEST_F(WordsTest, WatchesBySessionAndByPath) {
   EXPECT_EQ(Ask("wchp"), absl::StrCat("/a\n\t", Hex(a), "\n\t", Hex(b), "\n/b\n\t", Hex(a), "\n\n"));
 }
 
+TEST_F(WordsTest, PathsInListingsAreEscaped) {
+  c_.Lead();
+  const std::string path = "/a\xe2\x80\xa8z";  // a line separator, which a path may hold
+  c_.world.Submit(c_.ConnectAndCreate(path, /*ephemeral=*/true), {Read(7, GetData{path, true})});
+  for (const char* word : {"wchc", "wchp", "dump"}) EXPECT_THAT(Ask(word), HasSubstr("/a\\u2028z\n")) << word;
+}
+
 TEST_F(WordsTest, DirsTellsSizes) {
   c_.Lead();
   EXPECT_EQ(Ask("dirs"), "datadir_size: 1111\nlogdir_size: 2222\n");
