@@ -34,7 +34,8 @@
 // HoldsSession() answers the same question at any moment and needs no callback to have run.
 //
 // Whom it acts for. Credentials of the options are shown at every connect and with every call; Authenticate adds one.
-// What an ACL denies is kNoAuth.
+// What an ACL denies is kNoAuth. A server that enforces authentication and accepts none of the credentials answers
+// kAuthFailed, which closes a client with a session.
 //
 // Watches. One-shot watches fire once; at a reconnect they are set again, and fire at once if something changed
 // meanwhile (W2). Persistent ones stay, and lose nothing (W3): the client knows the last event and the last answer it

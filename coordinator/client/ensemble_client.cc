@@ -9,11 +9,16 @@
 namespace synod::client {
 
 struct EnsembleClient::Impl {
-  explicit Impl(absl::Duration timeout) : timeout(timeout), loop([] { return absl::InfiniteDuration(); }) {}
+  Impl(absl::Duration timeout, std::vector<Credential> credentials)
+      : timeout(timeout), credentials(std::move(credentials)), loop([] { return absl::InfiniteDuration(); }) {}
 
   template <typename Reply, typename Request>
-  std::future<absl::StatusOr<Reply>> Start(const std::string& address, const std::string& method,
-                                           const Request& request) {
+  std::future<absl::StatusOr<Reply>> Start(const std::string& address, const std::string& method, Request request) {
+    for (const Credential& credential : credentials) {
+      v1::OperatorCredential* added = request.add_credentials();
+      added->set_scheme(credential.scheme);
+      added->set_credential(credential.credential);
+    }
     auto promise = std::make_shared<std::promise<absl::StatusOr<Reply>>>();
     auto future = promise->get_future();
     loop.Post([this, address, method, bytes = request.SerializeAsString(), promise] {
@@ -40,11 +45,15 @@ struct EnsembleClient::Impl {
   }
 
   const absl::Duration timeout;
+  const std::vector<Credential> credentials;
   StreamLoop loop;
 };
 
 EnsembleClient::EnsembleClient(std::vector<std::string> addresses, absl::Duration timeout)
-    : addresses_(std::move(addresses)), impl_(std::make_unique<Impl>(timeout)) {}
+    : EnsembleClient(std::move(addresses), timeout, {}) {}
+EnsembleClient::EnsembleClient(std::vector<std::string> addresses, absl::Duration timeout,
+                               std::vector<Credential> credentials)
+    : addresses_(std::move(addresses)), impl_(std::make_unique<Impl>(timeout, std::move(credentials))) {}
 EnsembleClient::~EnsembleClient() = default;
 
 std::vector<absl::StatusOr<v1::StatusReply>> EnsembleClient::StatusOfAll() {

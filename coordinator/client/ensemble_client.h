@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "coordinator/client/types.h"
 #include "synod/v1/ensemble.pb.h"
 
 namespace synod::client {
@@ -17,6 +18,8 @@ namespace synod::client {
 class EnsembleClient {
  public:
   EnsembleClient(std::vector<std::string> addresses, absl::Duration timeout);
+  // `credentials` are sent with every call. Unauthenticated: the server enforces authentication and accepts none.
+  EnsembleClient(std::vector<std::string> addresses, absl::Duration timeout, std::vector<Credential> credentials);
   ~EnsembleClient();
 
   const std::vector<std::string>& addresses() const { return addresses_; }

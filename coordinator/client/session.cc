@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/access/policy.h"
 #include "coordinator/access/schemes.h"
 #include "coordinator/base/check.h"
 #include "coordinator/client/requests.h"
@@ -214,6 +215,12 @@ void Session::OnEnded(uint64_t attempt, const absl::Status& status, absl::Durati
       const Error refused{ErrorCode::kAuthFailed, Effect::kNotDone, text};
       return Finish(SessionState::kClosed, refused, refused);
     }
+    if (text.starts_with(access::kAuthenticationRequired)) {
+      // This server executed nothing, but the server of an earlier connection may have.
+      const Effect sent = attempt_ == creating_attempt_ ? Effect::kNotDone : Effect::kMayHaveBeenDone;
+      return Finish(SessionState::kClosed, {ErrorCode::kAuthFailed, Effect::kNotDone, text},
+                    {ErrorCode::kAuthFailed, sent, text});
+    }
     if (closing_) {
       return Finish(SessionState::kClosed, {ErrorCode::kClosed, Effect::kNotDone, "the session was closed"},
                     {ErrorCode::kClosed, Effect::kMayHaveBeenDone, "the session was closed"});
@@ -221,7 +228,10 @@ void Session::OnEnded(uint64_t attempt, const absl::Status& status, absl::Durati
     return Finish(SessionState::kExpired, {ErrorCode::kSessionExpired, Effect::kNotDone, text},
                   {ErrorCode::kSessionExpired, Effect::kMayHaveBeenDone, text});
   }
-  if (status.code() == absl::StatusCode::kInvalidArgument) {
+  // gRPC's own refusal of an oversized message would be repeated on every connection.
+  const bool oversized =
+      status.code() == absl::StatusCode::kResourceExhausted && text.starts_with("Received message larger than max");
+  if (status.code() == absl::StatusCode::kInvalidArgument || oversized) {
     return Finish(SessionState::kClosed, {ErrorCode::kMalformed, Effect::kNotDone, text},
                   {ErrorCode::kMalformed, Effect::kMayHaveBeenDone, text});
   }

@@ -175,6 +175,7 @@ class Session {
   // The connection.
   Phase phase_ = Phase::kWaiting;
   uint64_t attempt_ = 0;
+  uint64_t creating_attempt_ = 0;  // the attempt that created the session
   size_t server_ = 0;
   absl::Duration retry_at_;
   absl::Duration attempt_deadline_ = absl::InfiniteDuration();

@@ -55,6 +55,7 @@ void Session::OnConnected(const v1::Connected& connected, absl::Duration now) {
   // Events of watches set again come after this message: connected.zxid says nothing of them, but for a session without
   // any.
   if (created) {
+    creating_attempt_ = attempt_;
     watches_.ShownUpTo(connected.zxid());
     answered_ping_sent_at_ = connect_sent_at_;
   } else {
