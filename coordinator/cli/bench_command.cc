@@ -243,7 +243,8 @@ int Bench(Environment& env, BenchOptions o) {
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
   if (const int code = Prepare(env, *client, o.plan); code != kExitOk) return code;
-  client::EnsembleClient ensemble(o.plan.addresses, absl::Seconds(2));
+  if (!env.FillCredentials(&o.plan.credentials)) return kExitUsage;
+  client::EnsembleClient ensemble(o.plan.addresses, absl::Seconds(2), o.plan.credentials);
   Interrupts interrupts;
   const Measured measured = RunLoad(o, ensemble, interrupts);
   if (env.settings.json) {

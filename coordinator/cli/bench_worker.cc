@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/cli/wire.h"
+#include "coordinator/client/requests.h"
 #include "synod/v1/coordination.pb.h"
 
 namespace synod::cli {
@@ -82,6 +83,9 @@ class BenchWorker::Stream : public client::StreamHandler {
   void OnStarted() override {
     v1::ClientMessage message;
     message.mutable_connect()->set_timeout_ms(kBenchSessionTimeoutMs);
+    for (const client::Credential& credential : worker_->plan_.credentials) {
+      client::FillCredential(credential, message.mutable_connect()->add_credentials());
+    }
     stream_->Write(message.SerializeAsString());
   }
   void OnWritten() override { writable_ = true; }

@@ -11,6 +11,7 @@
 #include "coordinator/base/random.h"
 #include "coordinator/cli/histogram.h"
 #include "coordinator/client/stream_loop.h"
+#include "coordinator/client/types.h"
 
 namespace synod::cli {
 
@@ -19,6 +20,7 @@ enum class BenchOperation { kSet, kGet, kCreate, kMixed };
 struct BenchPlan {
   BenchOperation operation = BenchOperation::kSet;
   std::vector<std::string> addresses;
+  std::vector<client::Credential> credentials;
   std::string root;  // node under which each session has a node of its own, with `nodes` children
   size_t sessions = 12;
   size_t outstanding = 64;  // per session

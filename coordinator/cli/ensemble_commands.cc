@@ -58,8 +58,9 @@ std::string StatusJson(const std::string& address, const absl::StatusOr<v1::Stat
 
 int Status(Environment& env) {
   const auto addresses = env.Addresses();
-  if (addresses.empty()) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)));
+  std::vector<client::Credential> credentials;
+  if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
+  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials);
   const auto answers = ensemble.StatusOfAll();
   Rows rows = {{"ID", "SERVER", "ROLE", "TERM", "READY", "APPLIED", "ZXID", "ZNODES", "SESSIONS", "WATCHES", "MEMORY",
                 "UPTIME"}};
@@ -105,8 +106,9 @@ int Status(Environment& env) {
 // The answer of the server that knows most: the leader's, else the first.
 int Members(Environment& env) {
   const auto addresses = env.Addresses();
-  if (addresses.empty()) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)));
+  std::vector<client::Credential> credentials;
+  if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
+  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials);
   const auto answers = ensemble.MembersOfAll();
   const v1::MembersReply* best = nullptr;
   bool from_leader = false;
@@ -145,8 +147,9 @@ int Members(Environment& env) {
 
 int Transfer(Environment& env, uint32_t target) {
   const auto addresses = env.Addresses();
-  if (addresses.empty()) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(5)));
+  std::vector<client::Credential> credentials;
+  if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
+  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(5)), credentials);
   const auto statuses = ensemble.StatusOfAll();
   for (size_t i = 0; i < statuses.size(); ++i) {
     if (!statuses[i].ok() || statuses[i]->role() != "leader") continue;
@@ -169,13 +172,17 @@ int Transfer(Environment& env, uint32_t target) {
     }
     return kExitOk;
   }
+  for (const auto& status : statuses) {
+    if (absl::IsUnauthenticated(status.status())) return env.Fail(status.status());
+  }
   return env.Fail(absl::UnavailableError("none of the servers in the list leads; see `synod ensemble status`"));
 }
 
 int Snapshot(Environment& env) {
   const auto addresses = env.Addresses();
-  if (addresses.empty()) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, std::max(env.settings.timeout, absl::Seconds(60)));
+  std::vector<client::Credential> credentials;
+  if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
+  client::EnsembleClient ensemble(addresses, std::max(env.settings.timeout, absl::Seconds(60)), credentials);
   Rows rows = {{"SERVER", "INDEX", "RECORDS", "MILLISECONDS"}};
   std::vector<std::string> json;
   size_t done = 0;
@@ -202,8 +209,9 @@ int Snapshot(Environment& env) {
 
 int Digest(Environment& env) {
   const auto addresses = env.Addresses();
-  if (addresses.empty()) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, env.settings.timeout);
+  std::vector<client::Credential> credentials;
+  if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
+  client::EnsembleClient ensemble(addresses, env.settings.timeout, credentials);
   // Servers that still apply are asked again: digests compare at one index only.
   std::vector<absl::StatusOr<v1::DigestReply>> answers;
   std::map<uint64_t, std::set<std::string>> by_index;
