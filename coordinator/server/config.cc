@@ -37,6 +37,8 @@ std::vector<Property> InForce(std::vector<Property> all, RawConfig* raw) {
 
 class Parser {
  public:
+  explicit Parser(std::vector<std::string>* refused) : refused_(refused) {}
+
   absl::Status TakeFile(std::string_view text) {
     SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties, process::ParseProperties(text));
     for (const Property& property : InForce(std::move(properties), &raw_)) {
@@ -95,11 +97,20 @@ class Parser {
       return absl::OkStatus();
     }
     const absl::string_view reason(why->data(), why->size());
-    if (MustNotBeIgnored(key, property.value)) return Wrong(property, reason);
+    if (MustNotBeIgnored(key, property.value)) return Refuse(property, reason);
     if (!reason.empty()) Warn(property, absl::StrCat("has no effect: ", reason), &raw_);
     return absl::OkStatus();
   }
 
+  absl::Status Refuse(const Property& property, absl::string_view reason) {
+    absl::Status refusal = Wrong(
+        property, absl::StrCat(reason, ". The server does not start with this setting: remove it to run without"));
+    if (refused_ == nullptr) return refusal;
+    refused_->emplace_back(refusal.message());
+    return absl::OkStatus();
+  }
+
+  std::vector<std::string>* const refused_;
   RawConfig raw_;
   const std::map<std::string, Setter> setters_ = Setters(&raw_);
 };
@@ -121,7 +132,7 @@ std::string ValueOf(const std::vector<Property>& properties, const std::string& 
   return value;
 }
 
-absl::StatusOr<ServerConfig> Load(const std::string& text) {
+absl::StatusOr<ServerConfig> Load(const std::string& text, std::vector<std::string>* refused) {
   SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties, process::ParseProperties(text));
   const std::string data_dir = ValueOf(properties, "dataDir"), dynamic_path = ValueOf(properties, kDynamicFile);
   if (data_dir.empty()) return absl::InvalidArgumentError("dataDir is missing");
@@ -130,22 +141,23 @@ absl::StatusOr<ServerConfig> Load(const std::string& text) {
     SYNOD_ASSIGN_OR_RETURN(dynamic, ReadFile(dynamic_path));
   }
   const absl::StatusOr<std::string> my_id = ReadFile(data_dir + "/myid");
-  return ParseConfig(text, my_id.value_or(""), dynamic ? std::optional<std::string_view>(*dynamic) : std::nullopt);
+  return ParseConfig(text, my_id.value_or(""), dynamic ? std::optional<std::string_view>(*dynamic) : std::nullopt,
+                     refused);
 }
 
 }  // namespace
 
 absl::StatusOr<ServerConfig> ParseConfig(std::string_view text, std::string_view my_id,
-                                         std::optional<std::string_view> dynamic) {
-  Parser parser;
+                                         std::optional<std::string_view> dynamic, std::vector<std::string>* refused) {
+  Parser parser(refused);
   SYNOD_RETURN_IF_ERROR(parser.TakeFile(text));
   SYNOD_RETURN_IF_ERROR(parser.TakeDynamicFile(dynamic));
   return parser.Complete(my_id);
 }
 
-absl::StatusOr<ServerConfig> LoadConfig(const std::string& path) {
+absl::StatusOr<ServerConfig> LoadConfig(const std::string& path, std::vector<std::string>* refused) {
   SYNOD_ASSIGN_OR_RETURN(std::string text, ReadFile(path));
-  absl::StatusOr<ServerConfig> config = Load(text);
+  absl::StatusOr<ServerConfig> config = Load(text, refused);
   if (!config.ok()) return absl::Status(config.status().code(), absl::StrCat(path, ": ", config.status().message()));
   return config;
 }

@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "coordinator/access/policy.h"
 #include "coordinator/node/formation.h"
 
 namespace synod::server {
@@ -35,6 +36,8 @@ struct ServerConfig {
   uint16_t client_port = 2181;                  // ZooKeeper's protocol
   int32_t listen_backlog = -1;                  // clientPortListenBacklog; -1: the system's
   uint16_t grpc_port = 0;                       // grpcPort; default clientPort + 100
+  bool grpc_port_named = true;                  // false: it is the default, and optional
+  bool grpc_listener = true;                    // false: gRPC is served on clientPort only
   bool admin_enabled = true;                    // admin.enableServer
   std::string admin_address = "127.0.0.1";      // admin.serverAddress
   uint16_t admin_port = 8080;                   // admin.serverPort
@@ -59,7 +62,7 @@ struct ServerConfig {
   bool client_keep_alive = false;                                     // clientTcpKeepAlive
   bool read_only_mode = false;                                        // readonlymode.enabled
   bool linearizable_reads = false;                                    // linearizableReads
-  std::vector<std::string> enforced_schemes;                          // enforce.auth.schemes, if .enabled; empty: off
+  access::Policy policy;                                              // enforce.auth.*
   uint32_t max_data_bytes = 1048575;                                  // jute.maxbuffer; 32 MB at most
   absl::Duration election_timeout_min = absl::Milliseconds(300);      // electionTimeoutMin
   absl::Duration election_timeout_max = absl::Milliseconds(600);      // electionTimeoutMax
@@ -92,10 +95,12 @@ struct ServerConfig {
 
 // `text` is the file, `my_id` the content of dataDir/myid (empty if there is none), `dynamic` that of
 // dynamicConfigFile. InvalidArgument with line number and reason for a value that is impossible, contradicts another,
-// or would open what the file means to close.
+// or would open what the file means to close. With `refused`, keys that ask for something that is not offered are
+// listed there instead of being an error.
 absl::StatusOr<ServerConfig> ParseConfig(std::string_view text, std::string_view my_id,
-                                         std::optional<std::string_view> dynamic = std::nullopt);
+                                         std::optional<std::string_view> dynamic = std::nullopt,
+                                         std::vector<std::string>* refused = nullptr);
 // Reads file, dynamicConfigFile and myid. NotFound naming the missing one.
-absl::StatusOr<ServerConfig> LoadConfig(const std::string& path);
+absl::StatusOr<ServerConfig> LoadConfig(const std::string& path, std::vector<std::string>* refused = nullptr);
 
 }  // namespace synod::server

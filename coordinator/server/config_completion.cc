@@ -10,9 +10,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
-#include "coordinator/access/schemes.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/server/config_access.h"
 
 namespace synod::server {
 namespace {
@@ -28,8 +27,9 @@ class Completion {
     SYNOD_RETURN_IF_ERROR(CompleteServers());
     SYNOD_RETURN_IF_ERROR(CompleteClientPort());
     SYNOD_RETURN_IF_ERROR(CompleteTimeouts());
-    SYNOD_RETURN_IF_ERROR(CompleteAuthentication());
+    SYNOD_RETURN_IF_ERROR(CompleteAccessPolicy(&raw_));
     CompleteMetrics();
+    CompleteGrpcPort();
     CompleteWords();
     SYNOD_RETURN_IF_ERROR(CheckPorts());
     static const std::set<std::string> kLevels = {"trace", "debug", "info", "warn", "error"};
@@ -143,18 +143,10 @@ class Completion {
       c_.client_address = host;
     }
     const bool port_named = Given("clientPort") || line.client_port != 0;
-    if (Given("secureClientPort") && !port_named) {
-      return absl::InvalidArgumentError(
-          "secureClientPort is the only client port, and TLS is not offered in this version: name a clientPort");
-    }
     if (port_named && !Given("clientPortAddress") && line.client_host.empty()) {
       WarnOf("clientPortAddress",
              absl::StrCat("is not named: clients are served on 127.0.0.1:", c_.client_port,
                           " alone, where ZooKeeper would serve them on all addresses; clientPortAddress=0.0.0.0 does"));
-    }
-    if (c_.grpc_port == 0) {
-      if (c_.client_port > 65535 - 100) return absl::InvalidArgumentError("clientPort + 100 is no port: set grpcPort");
-      c_.grpc_port = static_cast<uint16_t>(c_.client_port + 100);
     }
     c_.admin_address = WithoutBrackets(c_.admin_address);
     c_.metrics_address = WithoutBrackets(c_.metrics_address);
@@ -171,28 +163,19 @@ class Completion {
     return absl::OkStatus();
   }
 
-  // A scheme that nobody can prove would lock everybody out; one that is ignored would let everybody in.
-  absl::Status CompleteAuthentication() {
-    std::vector<std::string> schemes;
-    for (absl::string_view scheme : absl::StrSplit(raw_.enforced_schemes, ',')) {
-      scheme = absl::StripAsciiWhitespace(scheme);
-      if (!scheme.empty()) schemes.emplace_back(scheme);
+  // The default gRPC port is a convenience, since clientPort serves gRPC too. It gives way to every other port.
+  void CompleteGrpcPort() {
+    c_.grpc_port_named = Given("grpcPort");
+    if (c_.grpc_port_named) return;
+    const int port = c_.client_port + 100;
+    c_.grpc_listener = port <= 65535 && port != c_.peer_port && !(c_.admin_enabled && port == c_.admin_port) &&
+                       !(c_.metrics_door && port == c_.metrics_port);
+    if (c_.grpc_listener) {
+      c_.grpc_port = static_cast<uint16_t>(port);
+    } else {
+      WarnOf("grpcPort", absl::StrCat("is not set and its default, ", port, ", is out of range or is another port of ",
+                                      "this server: gRPC is served on the client port only"));
     }
-    if (!raw_.enforce_auth) {
-      if (Given("enforce.auth.schemes"))
-        WarnOf("enforce.auth.schemes", "has no effect: enforce.auth.enabled is not true");
-      return absl::OkStatus();
-    }
-    if (schemes.empty()) return absl::InvalidArgumentError("enforce.auth.enabled needs enforce.auth.schemes");
-    for (const std::string& scheme : schemes) {
-      if (scheme == "world" || access::FindScheme(scheme) == nullptr) {
-        return absl::InvalidArgumentError(absl::StrCat("enforce.auth.schemes: \"", scheme,
-                                                       "\" is no scheme that a client can prove here: there are digest "
-                                                       "and ip"));
-      }
-    }
-    c_.enforced_schemes = std::move(schemes);
-    return absl::OkStatus();
   }
 
   void CompleteMetrics() {

@@ -210,6 +210,8 @@ void AddDoors(RawConfig* raw, std::map<std::string, Setter>* setters) {
       {"linearizableReads", Flag(&c.linearizable_reads)},
       {"enforce.auth.enabled", Flag(&raw->enforce_auth)},
       {"enforce.auth.schemes", Text(&raw->enforced_schemes)},
+      {"enforce.auth.identities", Text(&raw->allowed_identities)},
+      {"enforce.auth.grpc", Text(&raw->grpc_enforcement)},
       {"4lw.commands.whitelist", Whitelist(raw)},
       {"admin.enableServer", Flag(&c.admin_enabled)},
       {"admin.serverAddress", Address(&c.admin_address)},
@@ -305,7 +307,8 @@ absl::Status TakeServerLine(const Property& property, RawConfig* raw) {
   if (!line.ok()) return Wrong(property, line.status().message());
   if (line->more_addresses)
     Warn(property, "has several addresses: the first one is used, peers do not try the others", raw);
-  if (line->secure_client) Warn(property, "has a client part for TLS, which is not offered: nobody listens there", raw);
+  if (line->secure_client)
+    return Wrong(property, "has a secure client port, and TLS is not offered in this version: remove that part");
   if (!raw->servers.emplace(id, *std::move(line)).second) return Wrong(property, "the server stands twice");
   return absl::OkStatus();
 }

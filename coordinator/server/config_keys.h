@@ -27,6 +27,8 @@ struct RawConfig {
   std::string metrics_class;
   bool enforce_auth = false;
   std::string enforced_schemes;
+  std::string allowed_identities;
+  std::string grpc_enforcement = "enforce";
 };
 
 // "skipACL" of "zookeeper.skipACL": ZooKeeper makes a system property zookeeper.X of a key X it does not know, and

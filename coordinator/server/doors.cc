@@ -1,5 +1,7 @@
 #include "coordinator/server/doors.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <limits>
 #include <string_view>
@@ -11,6 +13,7 @@
 #include "coordinator/frontdoor/commands/words.h"
 #include "coordinator/server/ports.h"
 #include "coordinator/server/server_facts.h"
+#include "coordinator/service/credentials.h"
 
 namespace synod::server {
 namespace {
@@ -34,7 +37,7 @@ frontdoor::zookeeper::DoorConfig DoorConfigOf(const ServerConfig& config) {
   door.tcp_keep_alive = config.client_keep_alive;
   door.session.frame_bytes_max = config.max_data_bytes;
   door.session.local_reads_linearizable = config.linearizable_reads;
-  door.session.enforced_schemes = config.enforced_schemes;
+  door.session.policy = config.policy;
   return door;
 }
 
@@ -46,14 +49,15 @@ Doors::Doors(DoorsDependencies dependencies) : deps_(std::move(dependencies)) {}
 Doors::~Doors() {
   metrics_.reset();
   admin_.reset();
+  grpc_listener_.reset();
   grpc_.reset();
   zookeeper_.reset();
 }
 
 absl::StatusOr<std::unique_ptr<Doors>> Doors::Open(const ServerConfig& config, DoorsDependencies dependencies) {
   std::unique_ptr<Doors> doors(new Doors(std::move(dependencies)));
-  SYNOD_RETURN_IF_ERROR(doors->OpenGrpc(config));
   SYNOD_RETURN_IF_ERROR(doors->OpenZooKeeper(config));
+  SYNOD_RETURN_IF_ERROR(doors->OpenGrpc(config));
   frontdoor::AdminConfig admin;
   admin.address = config.admin_address;
   admin.port = config.admin_port;
@@ -68,8 +72,28 @@ absl::StatusOr<std::unique_ptr<Doors>> Doors::Open(const ServerConfig& config, D
 }
 
 absl::Status Doors::OpenGrpc(const ServerConfig& config) {
+  if (config.grpc_listener) {
+    auto listener = GrpcListener::Start(config.client_address, config.grpc_port, deps_.loop, [this](int socket) {
+      TakeGrpcConnection(socket, {}, /*from_client_port=*/false);
+    });
+    if (listener.ok()) {
+      grpc_listener_ = *std::move(listener);
+    } else if (config.grpc_port_named) {
+      return listener.status();
+    } else {
+      SLOG_WARN("{}; gRPC is served on the client port only. Set grpcPort to a free port to give it one of its own",
+                std::string(listener.status().message()));
+    }
+  }
+  grpc_connections_ = std::make_unique<GrpcConnections>(
+      config.max_connections_per_address, frontdoor::zookeeper::SocketsMax(DoorConfigOf(config).sockets_max),
+      [this](const std::string& address) { return grpc_->StreamingConnections(address); });
   frontdoor::GrpcServerConfig door;
-  door.address = HostPort(config.client_address, config.grpc_port);
+  door.address = HostPort(config.client_address, grpc_port());
+  door.listen = false;
+  door.policy = config.policy;
+  door.handshake_timeout = config.sessionless_timeout;
+  door.unsent_bytes_max = std::max<size_t>(door.unsent_bytes_max, 16 * size_t{config.max_data_bytes});
   // A request that is too large by a little gets its own answer; only what no request can be ends the stream.
   door.message_bytes_max = std::max<size_t>(door.message_bytes_max, 2 * size_t{config.max_data_bytes} + (1 << 20));
   door.streams_per_address_max = config.max_connections_per_address;
@@ -77,14 +101,33 @@ absl::Status Doors::OpenGrpc(const ServerConfig& config) {
   return absl::OkStatus();
 }
 
+void Doors::TakeGrpcConnection(int socket, std::string_view read, bool from_client_port) {
+  // The client port still counts a connection while it hands it over.
+  const size_t others = zookeeper_->open_connections() - (from_client_port ? 1 : 0);
+  const absl::Status admitted = grpc_connections_->Admit(socket, others);
+  if (admitted.ok()) return grpc_->TakeConnection(socket, read);
+  close(socket);
+  const absl::Duration now = deps_.clock->Monotonic();
+  if (!absl::IsResourceExhausted(admitted) || now - refusal_logged_at_ < absl::Seconds(10)) return;
+  refusal_logged_at_ = now;
+  SLOG_WARN("{}", std::string(admitted.message()));
+}
+
 absl::Status Doors::OpenZooKeeper(const ServerConfig& config) {
+  frontdoor::zookeeper::DoorConfig listener = DoorConfigOf(config);
+  listener.has_room = [this](size_t open) { return grpc_connections_->HasRoom(open); };
   auto door = frontdoor::zookeeper::Door::Start(
-      DoorConfigOf(config), deps_.loop, deps_.service, deps_.clock,
-      [this](std::string_view word) { return frontdoor::commands::AnswerWord(word, context_); },
-      [this](int socket, std::string_view read) { grpc_->TakeConnection(socket, read); });
+      listener, deps_.loop, deps_.service, deps_.clock,
+      [this](std::string_view word, const std::string& address) {
+        frontdoor::commands::CommandContext context = context_;
+        context.caller = service::IdentitiesOf({}, address).value_or(access::IdentitySet());
+        return frontdoor::commands::AnswerWord(word, context);
+      },
+      [this](int socket, std::string_view read) { TakeGrpcConnection(socket, read, /*from_client_port=*/true); });
   if (!door.ok()) return absl::Status(door.status().code(), absl::StrCat("clientPort: ", door.status().message()));
   zookeeper_ = *std::move(door);
   facts_ = ServerFactsOf(config, zookeeper_->port());
+  facts_.policy = config.policy;
   context_ = {.facts = &facts_,
               .service = deps_.service,
               .connections = zookeeper_.get(),
@@ -100,7 +143,10 @@ std::unique_ptr<frontdoor::AdminServer> Doors::OpenAdmin(const frontdoor::AdminC
   return nullptr;
 }
 
-void Doors::CloseClients() { zookeeper_->Stop(); }
+void Doors::CloseClients() {
+  if (grpc_listener_ != nullptr) grpc_listener_->Stop();
+  zookeeper_->Stop();
+}
 
 void Doors::Leave() {
   grpc_->Stop();

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "coordinator/base/clock.h"
@@ -16,6 +17,8 @@
 #include "coordinator/frontdoor/zookeeper/door.h"
 #include "coordinator/process/loop.h"
 #include "coordinator/server/config.h"
+#include "coordinator/server/grpc_connections.h"
+#include "coordinator/server/grpc_listener.h"
 #include "coordinator/service/service.h"
 
 namespace synod::server {
@@ -34,22 +37,23 @@ struct DoorsDependencies {
 // Loop only, but for Open, which may run before the loop does, and Leave.
 class Doors {
  public:
-  // Unavailable, with a text for people: the gRPC port or the clientPort cannot be listened at. An admin port that
-  // cannot is a warning in the log, and the door is not there.
+  // Unavailable, with a text for people: the clientPort, or a gRPC port that was named, cannot be listened at. For an
+  // admin port or the default gRPC port that is a warning in the log, and the server runs without it.
   static absl::StatusOr<std::unique_ptr<Doors>> Open(const ServerConfig& config, DoorsDependencies dependencies);
   ~Doors();
   Doors(const Doors&) = delete;
 
   // What gRPC's health service answers.
   void SetReady(bool ready) { grpc_->SetReady(ready); }
-  // Closes ZooKeeper's door. After Service::Stop, before Leave.
+  // Closes the client port and stops accepting on the gRPC port. After Service::Stop, before Leave.
   void CloseClients();
   // Ends what has threads of its own. Not on the loop, which must still run.
   void Leave();
   // gRPC streams that still exist after Leave.
   size_t open_streams() const { return grpc_->open_streams(); }
 
-  uint16_t grpc_port() const { return static_cast<uint16_t>(grpc_->port()); }
+  // The client port, if gRPC has no port of its own.
+  uint16_t grpc_port() const { return grpc_listener_ == nullptr ? client_port() : grpc_listener_->port(); }
   uint16_t client_port() const { return zookeeper_->port(); }
   uint16_t admin_port() const { return admin_ == nullptr ? 0 : admin_->port(); }        // 0: no such door
   uint16_t metrics_port() const { return metrics_ == nullptr ? 0 : metrics_->port(); }  // 0: no such door
@@ -58,12 +62,16 @@ class Doors {
   explicit Doors(DoorsDependencies dependencies);
   absl::Status OpenGrpc(const ServerConfig& config);
   absl::Status OpenZooKeeper(const ServerConfig& config);
+  void TakeGrpcConnection(int socket, std::string_view read, bool from_client_port);
   std::unique_ptr<frontdoor::AdminServer> OpenAdmin(const frontdoor::AdminConfig& config);
 
   const DoorsDependencies deps_;
   frontdoor::commands::ServerFacts facts_;
   frontdoor::commands::CommandContext context_;
   std::unique_ptr<frontdoor::GrpcServer> grpc_;
+  std::unique_ptr<GrpcConnections> grpc_connections_;
+  std::unique_ptr<GrpcListener> grpc_listener_;
+  absl::Duration refusal_logged_at_ = -absl::InfiniteDuration();
   std::unique_ptr<frontdoor::zookeeper::Door> zookeeper_;
   std::unique_ptr<frontdoor::AdminServer> admin_;
   std::unique_ptr<frontdoor::AdminServer> metrics_;

@@ -12,11 +12,18 @@ struct Ineffective {
   std::string_view key;    // one that ends with '*' stands for all that begin so
   std::string_view as_is;  // the value that asks for what is done anyway, in small letters; "*": any
   std::string_view why;
+  bool fatal = false;  // any other value stops the start: it asks for a protection, or for other quorums
 };
+
+constexpr bool kFatal = true;
 
 constexpr std::string_view kOneSnapshot = "there is one snapshot, kept up in place; nothing piles up";
 constexpr std::string_view kTls = "TLS is not offered in this version: clients and peers talk in plain text";
 constexpr std::string_view kSasl = "SASL is not offered in this version: identities are digest and ip";
+constexpr std::string_view kPeerSasl = "peers do not prove who they are: keep their ports on a network of their own";
+constexpr std::string_view kBuiltInProviders =
+    "org.apache.zookeeper.server.auth.DigestAuthenticationProvider|"
+    "org.apache.zookeeper.server.auth.IPAuthenticationProvider";
 constexpr std::string_view kX509 = "x509 identities come with TLS, which is not offered in this version";
 constexpr std::string_view kPeerSockets =
     "servers keep one connection for each pair, and reconnect within milliseconds";
@@ -60,8 +67,8 @@ constexpr Ineffective kTable[] = {
     {"oraclePath", "", "there is no oracle: of two servers both are needed"},
     {"multiAddress.enabled", "false|no", kAddresses},
     {"multiAddress.*", "", kAddresses},
-    {"group.*", "", kHierarchy},
-    {"weight.*", "", kHierarchy},
+    {"group.*", "", kHierarchy, kFatal},
+    {"weight.*", "", kHierarchy, kFatal},
     {"cnxTimeout", "", kPeerSockets},
     {"quorumCnxnTimeoutMs", "", kPeerSockets},
     {"quorumCnxnThreadsSize", "", kPeerSockets},
@@ -102,27 +109,29 @@ constexpr Ineffective kTable[] = {
     {"intBufferStartingSizeBytes", "", kNoCache},
 
     // clients
-    {"secureClientPort", "", kTls},
-    {"secureClientPortAddress", "", kTls},
+    {"secureClientPort", "0|-1", kTls, kFatal},
+    {"secureClientPortAddress", "", kTls, kFatal},
     {"ssl.*", "", kTls},
-    {"sslQuorum", "false|no", kTls},
+    {"sslQuorum", "false|no", kTls, kFatal},
     {"sslQuorumReloadCertFiles", "false|no", kTls},
-    {"portUnification", "false|no", kTls},
-    {"client.portUnification", "false|no", kTls},
+    {"portUnification", "false|no", kTls, kFatal},
+    {"client.portUnification", "false|no", kTls, kFatal},
     {"client.certReload", "false|no", kTls},
     {"fips-mode", "*", ""},
-    {"authProvider*", "", "identities are digest and ip; classes of Java are not loaded"},
-    {"DigestAuthenticationProvider.enabled", "true|yes", "digest identities cannot be turned off"},
+    {"authProvider*", kBuiltInProviders, "identities are digest and ip; classes of Java are not loaded", kFatal},
+    {"enforce.auth*", "", "the keys under enforce.auth are enabled, schemes, identities and grpc", kFatal},
+    {"DigestAuthenticationProvider.enabled", "true|yes", "digest identities cannot be turned off", kFatal},
     {"DigestAuthenticationProvider.digestAlg", "sha1|sha-1",
-     "digests are SHA-1: ids made with another algorithm match nobody"},
+     "digests are SHA-1: ids made with another algorithm match nobody", kFatal},
     {"IPAuthenticationProvider.usexforwardedfor", "false|no",
      "an address is that of the connection: no header is believed"},
     {"X509AuthenticationProvider.superUser", "", kX509},
     {"superUser", "", "a super user is a digest (DigestAuthenticationProvider.superDigest)"},
     {"SASLAuthenticationProvider.superPassword", "", kSasl},
-    {"sessionRequireClientSASLAuth", "false|no", "SASL is not offered in this version, so nobody could be served"},
+    {"sessionRequireClientSASLAuth", "false|no", "SASL is not offered in this version, so nobody could be served",
+     kFatal},
     {"allowSaslFailedClients", "", kSasl},
-    {"requireClientAuthScheme", "", kSasl},
+    {"requireClientAuthScheme", "", kSasl, kFatal},
     {"letAnySaslUserDoX", "", kSasl},
     {"requireKerberosConfig", "", kSasl},
     {"security.auth_to_local", "", kSasl},
@@ -130,7 +139,10 @@ constexpr Ineffective kTable[] = {
     {"server.realm", "", kSasl},
     {"kerberos.*", "", kSasl},
     {"sasl.*", "", kSasl},
-    {"quorum.auth.*", "", "peers do not prove who they are: keep their ports on a network of their own"},
+    {"quorum.auth.enableSasl", "false|no", kPeerSasl, kFatal},
+    {"quorum.auth.learnerRequireSasl", "false|no", kPeerSasl, kFatal},
+    {"quorum.auth.serverRequireSasl", "false|no", kPeerSasl, kFatal},
+    {"quorum.auth.*", "", kPeerSasl},
     {"enableEagerACLCheck", "false|no", "an ACL is looked at where the write is applied"},
     {"watchManagerName", "", kWatches},
     {"watcherClean*", "", kWatches},
@@ -171,13 +183,14 @@ constexpr Ineffective kTable[] = {
     {"admin.rateLimiterIntervalInMS", "", kAdminSnapshot},
     {"admin.snapshot.enabled", "false|no", kAdminSnapshot},
     {"admin.restore.enabled", "false|no", kAdminSnapshot},
-    {"admin.forceHttps", "false|no", kAdminPlain},
-    {"admin.needClientAuth", "false|no", kAdminPlain},
-    {"admin.portUnification", "false|no", kAdminPlain},
+    {"admin.forceHttps", "false|no", kAdminPlain, kFatal},
+    {"admin.needClientAuth", "false|no", kAdminPlain, kFatal},
+    {"admin.portUnification", "false|no", kAdminPlain, kFatal},
     {"admin.httpVersion", "", "the admin door speaks HTTP/1.1"},
     {"audit.enable", "false|no", kNoAudit},
     {"audit.*", "", kNoAudit},
     {"metricsProvider.exportJvmInfo", "false|no", kNoJvm},
+    {"metricsProvider.httpsPort", "-1", "metrics are served over plain HTTP; put a proxy before them for TLS", kFatal},
     {"metricsProvider.*", "", kMetrics},
     {"jvm.pause.*", "", kNoJvm},
     {"jmx.*", "", kNoJvm},
@@ -219,15 +232,15 @@ std::optional<std::string_view> WhyIneffective(std::string_view key, std::string
 }
 
 bool MustNotBeIgnored(std::string_view key, std::string_view value) {
-  if (Matches("group.*", key) || Matches("weight.*", key)) return true;
-  return key == "sessionRequireClientSASLAuth" && !IsOneOf(value, Find(key)->as_is);
+  const Ineffective* entry = Find(key);
+  return entry != nullptr && entry->fatal && !IsOneOf(value, entry->as_is);
 }
 
 bool IsSecret(std::string_view key) {
   std::string small(key);
   std::transform(small.begin(), small.end(), small.begin(), [](char c) { return c >= 'A' && c <= 'Z' ? c + 32 : c; });
   return small.find("password") != std::string::npos || small.find("superdigest") != std::string::npos ||
-         small.find("ensembleauthname") != std::string::npos;
+         small.find("ensembleauthname") != std::string::npos || small.starts_with("enforce.auth.identit");
 }
 
 }  // namespace synod::server

@@ -15,6 +15,7 @@
 #include "coordinator/process/service_manager.h"
 #include "coordinator/process/signals.h"
 #include "coordinator/server/config.h"
+#include "coordinator/server/config_check.h"
 #include "coordinator/server/server.h"
 #include "coordinator/server/standalone.h"
 #include "coordinator/server/verify.h"
@@ -34,12 +35,13 @@ constexpr char kHelp[] = R"(synod-coordinator: one server of a Synod ensemble.
                                            one server on loopback without a configuration, for development and tests
                                            of applications; DIR is made if it is not there, port 0 is any free one
   synod-coordinator --verify DIR [LOGDIR]  check a data directory offline (LOGDIR: dataLogDir, if it is another)
+  synod-coordinator --check-config FILE    say whether a server would start with FILE, and what to change first
   synod-coordinator --version
   synod-coordinator --help
 
 SIGTERM or SIGINT: hand leadership over, close the clients' connections, end. A second one: end at once.
 SIGHUP: reopen the log file (logFile), for log rotation.
-Exit codes: 0 ended in order, or the directory is whole; 1 refused to start, failed, or damage found; 2 wrong usage.
+Exit codes: 0 ended in order, or the check passed; 1 refused to start, failed, or damage found; 2 wrong usage.
 
 A configuration for a single server:
   dataDir=/var/lib/synod
@@ -71,6 +73,16 @@ int Verify(const std::vector<std::string>& words) {
   synod::server::VerifyResult result = synod::server::VerifyData(words[1], words.size() > 2 ? words[2] : "");
   std::fputs(result.text.c_str(), stdout);
   return result.ok ? 0 : kRefused;
+}
+
+int CheckConfig(const std::vector<std::string>& words) {
+  if (words.size() != 2) {
+    std::fputs("usage: synod-coordinator --check-config FILE\n", stderr);
+    return kUsage;
+  }
+  const synod::server::ConfigReport report = synod::server::CheckConfigFile(words[1]);
+  std::fputs(report.text.c_str(), stdout);
+  return report.accepted ? 0 : kRefused;
 }
 
 // One line, on standard output, that a program can wait for.
@@ -170,6 +182,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (!words.empty() && words[0] == "--verify") return Verify(words);
+  if (!words.empty() && words[0] == "--check-config") return CheckConfig(words);
   // Any word of it, so that a wrong combination is told as such.
   for (const std::string& word : words) {
     for (const char* option : {"--standalone", "--data", "--client-port", "--grpc-port", "--admin-port"}) {

@@ -58,6 +58,7 @@ absl::Status CheckPorts(const ServerConfig& config) {
     SYNOD_RETURN_IF_ERROR(CheckPort("peer port: cannot listen at ", config.peer_listen_address, config.peer_port));
   }
   SYNOD_RETURN_IF_ERROR(CheckPort("clientPort: cannot listen on ", config.client_address, config.client_port));
+  if (!config.grpc_port_named) return absl::OkStatus();
   return CheckPort("gRPC: cannot listen on ", config.client_address, config.grpc_port);
 }
 

@@ -68,6 +68,7 @@ absl::StatusOr<ServerConfig> StandaloneConfig(const std::vector<std::string>& wo
   config.data_dir = config.data_log_dir = options["--data"];
   if (options.contains("--grpc-port")) {
     SYNOD_ASSIGN_OR_RETURN(config.grpc_port, Port("--grpc-port", options["--grpc-port"]));
+    config.grpc_port_named = true;
   }
   // Who asks for a free port asks to be in nobody's way.
   if (config.grpc_port == 0) config.client_port = 0;
@@ -76,6 +77,10 @@ absl::StatusOr<ServerConfig> StandaloneConfig(const std::vector<std::string>& wo
   }
   if (options.contains("--admin-port")) {
     SYNOD_ASSIGN_OR_RETURN(config.admin_port, Port("--admin-port", options["--admin-port"]));
+  }
+  if (!config.grpc_port_named && (config.grpc_port == config.client_port || config.grpc_port == config.admin_port)) {
+    config.grpc_listener = false;
+    config.grpc_port = 0;
   }
   const std::pair<absl::string_view, uint16_t> ports[] = {
       {"client port", config.client_port}, {"gRPC port", config.grpc_port}, {"admin port", config.admin_port}};

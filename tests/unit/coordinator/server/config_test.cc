@@ -262,7 +262,6 @@ INSTANTIATE_TEST_SUITE_P(
 
 TEST(ServerConfigTest, ContradictionsAreRefused) {
   EXPECT_THAT(Error(""), HasSubstr("dataDir is missing"));
-  EXPECT_THAT(Error("dataDir=/d\nclientPort=65500\n"), HasSubstr("clientPort + 100 is no port"));
   EXPECT_THAT(Error("dataDir=/d\nminSessionTimeout=9000\nmaxSessionTimeout=8000\n"),
               HasSubstr("above maxSessionTimeout"));
   EXPECT_THAT(Error("dataDir=/d\nelectionTimeoutMin=600\n"), HasSubstr("must be below electionTimeoutMax"));

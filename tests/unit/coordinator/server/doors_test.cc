@@ -102,9 +102,10 @@ TEST_F(Doors, MoreConnectionsOfOneAddressThanAllowedAreClosed) {  // maxClientCn
 
 TEST_F(Doors, AnEnforcedSchemeKeepsOthersOut) {  // enforce.auth.enabled, enforce.auth.schemes
   ServerConfig config = Config();
-  config.enforced_schemes = {"digest"};
+  config.policy.schemes = {"digest"};
   Running server(config);
-  ASSERT_TRUE(Ready(server)) << server.status();
+  ASSERT_TRUE(server.status().ok()) << server.status();
+  ASSERT_TRUE(Eventually([&] { return HttpGet(server.server().admin_port(), "/ready").code == 200; }));
   RawClient client(server.server().client_port());
   ASSERT_EQ(Connect(client).size(), 41u);
   const std::string exists = Int(1, 4) + Int(3, 4) + Int(1, 4) + "/" + std::string(1, '\0');

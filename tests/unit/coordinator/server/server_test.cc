@@ -221,7 +221,7 @@ TEST_F(ThreeServers, DataThatIsTooLargeIsRefusedAndTheServerGoesOn) {
   grpc::Status status = follower().Call(CreateRequest("/large", std::string((1 << 20) + 1, 'x')));
   EXPECT_EQ(status.error_code(), grpc::StatusCode::INVALID_ARGUMENT) << status.error_message();
   // No request at all is as large as this.
-  status = follower().Call(CreateRequest("/larger", std::string(9 << 20, 'x')));
+  status = follower().Call(CreateRequest("/larger", std::string(17 << 20, 'x')));
   EXPECT_EQ(status.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED) << status.error_message();
   EXPECT_EQ(follower().Call(GetRequest("/large")).error_code(), grpc::StatusCode::NOT_FOUND);
 }

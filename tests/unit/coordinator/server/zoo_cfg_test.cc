@@ -191,12 +191,6 @@ TEST(ZooCfgTest, WhatWouldCountVotesOrLetClientsInAnotherWayIsAnError) {
               HasSubstr("\"sasl\" is no scheme"));
 }
 
-TEST(ZooCfgTest, ATlsPortBesideAPlainOneIsAWarningAndAloneAnError) {
-  EXPECT_THAT(Parsed("dataDir=/d\nclientPort=2181\nclientPortAddress=::1\nsecureClientPort=2281\n").warnings,
-              ElementsAre(HasSubstr("line 4: secureClientPort has no effect: TLS is not offered")));
-  EXPECT_THAT(Error("dataDir=/d\nsecureClientPort=2281\n"), HasSubstr("secureClientPort is the only client port"));
-}
-
 TEST(ZooCfgTest, DynamicConfigFileHoldsTheServerLines) {
   absl::StatusOr<ServerConfig> config = ParseConfig(
       "dataDir=/d\ndynamicConfigFile=/c/zoo.cfg.dynamic.100000000\n", "2",
@@ -280,7 +274,7 @@ TEST(ZooCfgTest, KeysOfTheClientsDoorAreTakenInBothSpellings) {
     EXPECT_EQ(c.sessionless_timeout, absl::Milliseconds(13));
     EXPECT_TRUE(c.client_keep_alive);
     EXPECT_TRUE(c.linearizable_reads);
-    EXPECT_THAT(c.enforced_schemes, ElementsAre("digest", "ip"));
+    EXPECT_THAT(c.policy.schemes, ElementsAre("digest", "ip"));
     EXPECT_EQ(c.admin_command_url, "/c");
     EXPECT_EQ(c.admin_idle_timeout, absl::Milliseconds(14));
     EXPECT_EQ(c.max_data_bytes, 0x9fffffu);

@@ -1,0 +1,48 @@
+#include "coordinator/server/config_check.h"
+
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "coordinator/server/config.h"
+
+namespace synod::server {
+namespace {
+
+constexpr char kRefusalSteps[] =
+    "step: provide the protection in another way, such as a private network, a firewall or a TLS proxy\n"
+    "step: then remove the refused keys; an earlier release that started with them ignored them\n";
+
+constexpr char kGrpcSteps[] =
+    "step: authentication is enforced for gRPC too, so give every broker, `synod --auth` and gRPC client credentials "
+    "before this server starts\n"
+    "step: if that is not possible yet, set enforce.auth.grpc=warn, which admits those clients and logs their "
+    "addresses\n";
+
+constexpr char kAdminSteps[] =
+    "step: /slow and the admin commands that list clients, sessions, watches or the configuration file, or reset "
+    "statistics, need an accepted identity, so give scripts that use them an Authorization header\n"
+    "step: the four-letter words cons, dump, wchc, wchp, crst and srst need an accepted ip identity; otherwise use the "
+    "admin commands\n";
+
+}  // namespace
+
+ConfigReport CheckConfigFile(const std::string& path) {
+  std::vector<std::string> refused;
+  const absl::StatusOr<ServerConfig> config = LoadConfig(path, &refused);
+  ConfigReport report;
+  report.accepted = config.ok() && refused.empty();
+  for (const std::string& refusal : refused) absl::StrAppend(&report.text, "error: ", path, ": ", refusal, "\n");
+  if (config.ok()) {
+    for (const std::string& warning : config->warnings) absl::StrAppend(&report.text, "warning: ", warning, "\n");
+  } else {
+    absl::StrAppend(&report.text, "error: ", config.status().message(), "\n");
+  }
+  if (!refused.empty()) report.text += kRefusalSteps;
+  if (config.ok() && config->policy.enforced()) {
+    absl::StrAppend(&report.text, config->policy.grpc_warns_only ? "" : kGrpcSteps, kAdminSteps);
+  }
+  absl::StrAppend(&report.text, path, report.accepted ? ": accepted\n" : ": the server would refuse to start\n");
+  return report;
+}
+
+}  // namespace synod::server

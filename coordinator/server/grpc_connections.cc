@@ -1,0 +1,95 @@
+#include "coordinator/server/grpc_connections.h"
+
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <asio/ip/tcp.hpp>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "coordinator/access/schemes.h"
+
+namespace synod::server {
+namespace {
+
+// Bounds what one refused connection costs the loop at the overall limit.
+constexpr size_t kChecksPerAccept = 512;
+
+// 0: the descriptor is closed. gRPC's threads may close it at any time, which is harmless here.
+uint64_t InodeOfSocket(int socket) {
+  struct statx facts = {};
+  if (statx(socket, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &facts) != 0) return 0;
+  return S_ISSOCK(facts.stx_mode) ? facts.stx_ino : 0;
+}
+
+// In the form that gRPC's streams report it. Empty: not connected.
+std::string RemoteAddressOf(int socket) {
+  asio::ip::tcp::endpoint peer;
+  auto size = static_cast<socklen_t>(peer.capacity());
+  if (getpeername(socket, peer.data(), &size) != 0) return "";
+  return access::IpIdentity(peer.address().to_string()).value_or(access::Identity()).id;
+}
+
+// Keep-alive frees the connections of a host that has vanished after about 90 s.
+void SetGrpcSocketOptions(int socket) {
+  auto set = [socket](int level, int option, int value) { setsockopt(socket, level, option, &value, sizeof value); };
+  set(IPPROTO_TCP, TCP_NODELAY, 1);
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 10);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
+}
+
+}  // namespace
+
+bool GrpcConnections::HasRoom(size_t others) {
+  auto full = [&] { return others + entries_.size() >= sockets_max_; };
+  for (size_t checks = std::min(kChecksPerAccept, entries_.size()); checks > 0 && full(); --checks) {
+    auto next = entries_.upper_bound(last_checked_);
+    last_checked_ = (next == entries_.end() ? entries_.begin() : next)->first;
+    ForgetIfClosed(last_checked_);
+  }
+  return !full();
+}
+
+bool GrpcConnections::AddressHasRoom(const std::string& address) {
+  if (per_address_max_ == 0) return true;
+  const size_t limit = per_address_max_ + streaming_(address);
+  auto known = by_address_.find(address);
+  if (known == by_address_.end() || known->second.size() < limit) return true;
+  for (const int socket : std::vector<int>(known->second.begin(), known->second.end())) ForgetIfClosed(socket);
+  known = by_address_.find(address);
+  return known == by_address_.end() || known->second.size() < limit;
+}
+
+absl::Status GrpcConnections::Admit(int socket, size_t others) {
+  ForgetIfClosed(socket);  // an earlier connection may have had this descriptor
+  const std::string address = RemoteAddressOf(socket);
+  if (address.empty()) return absl::UnavailableError("the client has closed the connection");
+  auto refusal = [&](const char* why) {
+    return absl::ResourceExhaustedError(absl::StrCat("a gRPC connection from ", address, " is refused: ", why));
+  };
+  if (!HasRoom(others)) return refusal("this server has too many connections (maxCnxns, or the limit on open files)");
+  if (!AddressHasRoom(address)) return refusal("it has too many connections without a stream (maxClientCnxns)");
+  SetGrpcSocketOptions(socket);
+  entries_[socket] = {InodeOfSocket(socket), address};
+  by_address_[address].insert(socket);
+  return absl::OkStatus();
+}
+
+void GrpcConnections::ForgetIfClosed(int socket) {
+  const auto entry = entries_.find(socket);
+  if (entry == entries_.end()) return;
+  const uint64_t inode = InodeOfSocket(socket);
+  if (inode != 0 && inode == entry->second.inode) return;
+  const auto same_address = by_address_.find(entry->second.address);
+  same_address->second.erase(socket);
+  if (same_address->second.empty()) by_address_.erase(same_address);
+  entries_.erase(entry);
+}
+
+}  // namespace synod::server
