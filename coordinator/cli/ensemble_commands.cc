@@ -62,6 +62,9 @@ int Status(Environment& env) {
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
   client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials);
   const auto answers = ensemble.StatusOfAll();
+  for (const auto& answer : answers) {
+    if (absl::IsUnauthenticated(answer.status())) return env.Fail(answer.status());
+  }
   Rows rows = {{"ID", "SERVER", "ROLE", "TERM", "READY", "APPLIED", "ZXID", "ZNODES", "SESSIONS", "WATCHES", "MEMORY",
                 "UPTIME"}};
   std::vector<std::string> json;

@@ -233,7 +233,7 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
               "--auth digest:USER:PASSWORD adds an identity";
       break;
     case ErrorCode::kAuthFailed:
-      text += ": a credential was refused; digest takes USER:PASSWORD, and other schemes prove themselves elsewhere";
+      text += ": credentials are missing or were refused; pass --auth digest:USER:PASSWORD";
       break;
     case ErrorCode::kInvalidAcl:
       text += ": the ACL for " + path +
