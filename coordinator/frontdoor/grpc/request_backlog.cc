@@ -1,6 +1,7 @@
 #include "coordinator/frontdoor/grpc/request_backlog.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 #include <variant>
 
@@ -17,21 +18,31 @@ bool MayHaveHugeReply(const service::Operation& operation) {
 
 }  // namespace
 
-void RequestBacklog::Add(service::Request request) { waiting_.push_back(std::move(request)); }
-
-bool RequestBacklog::TakeSlice(std::vector<service::Request>* slice) {
-  slice->clear();
-  for (size_t reads = 0; !waiting_.empty() && reads < kReadsPerSlice; waiting_.pop_front()) {
-    service::Request& request = waiting_.front();
-    if (request.sequence == Sequence(0)) {
-      if (unanswered_reads_ >= read_window_) break;
-      ++unanswered_reads_;
-      reads += MayHaveHugeReply(request.operation) ? kReadsPerSlice : 1;
-    }
-    ++unanswered_;
-    slice->push_back(std::move(request));
+void RequestBacklog::Add(std::vector<service::Request> requests) {
+  if (requests_.empty()) {
+    requests_ = std::move(requests);
+  } else {
+    std::move(requests.begin(), requests.end(), std::back_inserter(requests_));
   }
-  return !slice->empty();
+}
+
+absl::Span<service::Request> RequestBacklog::TakeSlice() {
+  const size_t first = taken_;
+  for (size_t reads = 0; taken_ < requests_.size() && reads < kReadsPerSlice; ++taken_) {
+    const service::Request& request = requests_[taken_];
+    if (request.sequence != Sequence(0)) continue;
+    if (unanswered_reads_ >= read_window_) break;
+    ++unanswered_reads_;
+    reads += MayHaveHugeReply(request.operation) ? kReadsPerSlice : 1;
+  }
+  unanswered_ += taken_ - first;
+  return absl::MakeSpan(requests_).subspan(first, taken_ - first);
+}
+
+void RequestBacklog::ReleaseTaken() {
+  if (taken_ < size()) return;  // not yet worth moving the rest
+  const auto rest = requests_.begin() + static_cast<std::ptrdiff_t>(std::exchange(taken_, 0));
+  requests_ = std::vector<service::Request>(std::make_move_iterator(rest), std::make_move_iterator(requests_.end()));
 }
 
 void RequestBacklog::OnReply(bool read, size_t bytes) {

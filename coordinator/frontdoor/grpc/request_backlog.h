@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <vector>
 
+#include "absl/types/span.h"
 #include "coordinator/service/request.h"
 
 namespace synod::frontdoor {
@@ -17,19 +17,22 @@ class RequestBacklog {
   // The window aims to keep the replies to all unanswered reads within `reply_budget_bytes`.
   explicit RequestBacklog(size_t reply_budget_bytes) : reply_budget_bytes_(reply_budget_bytes) {}
 
-  void Add(service::Request request);
-  // Replaces `slice` with the next requests, in order. False: there are none, or the window is full.
-  bool TakeSlice(std::vector<service::Request>* slice);
+  void Add(std::vector<service::Request> requests);
+  // The next requests, in order; valid until Add or ReleaseTaken. Empty: there are none, or the window is full.
+  absl::Span<service::Request> TakeSlice();
+  // Frees the memory of requests that were taken.
+  void ReleaseTaken();
   // A request that was taken has been answered.
   void OnReply(bool read, size_t bytes);
 
-  size_t size() const { return waiting_.size(); }
+  size_t size() const { return requests_.size() - taken_; }
   // Every request that was added has been answered.
-  bool idle() const { return waiting_.empty() && unanswered_ == 0; }
+  bool idle() const { return size() == 0 && unanswered_ == 0; }
 
  private:
   const size_t reply_budget_bytes_;
-  std::deque<service::Request> waiting_;
+  std::vector<service::Request> requests_;
+  size_t taken_ = 0;  // of requests_
   size_t unanswered_ = 0;
   size_t unanswered_reads_ = 0;
   size_t read_window_ = 8;

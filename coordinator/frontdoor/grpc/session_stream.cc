@@ -141,10 +141,13 @@ void SessionStream::TakeConnect() {
 
 // Confirmations and pings do not wait in the backlog: writes in the service may be waiting for a confirmation (S3).
 void SessionStream::TakeRequests(size_t bytes) {
+  std::vector<service::Request> requests;
+  requests.reserve(incoming_.requests_size());
   for (v1::Request& request : *incoming_.mutable_requests()) {
     if (!admitted_ && !Admit(request)) return;
-    backlog_.Add(FromProto(&request));
+    requests.push_back(FromProto(&request));
   }
+  backlog_.Add(std::move(requests));
   backlog_bytes_ += bytes;
   if (incoming_.requests_size() != 0 || incoming_.confirmed_below() != 0) {
     env_->service->Submit(id_, {}, Sequence(incoming_.confirmed_below()));
@@ -175,10 +178,12 @@ bool SessionStream::Authorize(std::string_view operation) {
 
 // Submits what the client has room for, then reads on or ends the stream. Not from inside a callback of the service.
 void SessionStream::Advance() {
-  while (open_ && !too_slow_ && backlog_.size() > 0 && HasRoomForReplies() && backlog_.TakeSlice(&slice_)) {
-    env_->service->Submit(id_, absl::MakeSpan(slice_));
+  while (open_ && !too_slow_ && backlog_.size() > 0 && HasRoomForReplies()) {
+    const absl::Span<service::Request> slice = backlog_.TakeSlice();
+    if (slice.empty()) break;
+    env_->service->Submit(id_, slice);
   }
-  slice_.clear();
+  backlog_.ReleaseTaken();
   if (!open_ || too_slow_) return;
   if (backlog_.size() == 0) backlog_bytes_ = 0;
   if (half_closed_) {

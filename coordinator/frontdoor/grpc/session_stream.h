@@ -15,7 +15,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -122,7 +121,6 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   RequestBacklog backlog_;
   size_t backlog_bytes_ = 0;     // of the messages read since the backlog was last empty
   size_t backlog_size_max_ = 0;  // beyond it the client is not read
-  std::vector<service::Request> slice_;
 
   // The reader's: gRPC fills it, then the loop has it until it asks for the next one.
   v1::ClientMessage incoming_;

@@ -8,17 +8,16 @@ namespace synod::frontdoor {
 namespace {
 
 void AddReads(RequestBacklog* backlog, int count, const service::Operation& operation = service::GetData{"/a"}) {
-  for (int i = 0; i < count; ++i) {
-    service::Request request;
-    request.operation = operation;
-    backlog->Add(request);
-  }
+  service::Request request;
+  request.operation = operation;
+  backlog->Add(std::vector<service::Request>(count, request));
 }
 
 // Takes all that the window allows, then answers it with replies of `bytes`. Returns how many that were.
 size_t OneRoundTrip(RequestBacklog* backlog, size_t bytes) {
   size_t taken = 0;
-  for (std::vector<service::Request> slice; backlog->TakeSlice(&slice);) taken += slice.size();
+  while (const size_t count = backlog->TakeSlice().size()) taken += count;
+  backlog->ReleaseTaken();
   for (size_t i = 0; i < taken; ++i) backlog->OnReply(/*read=*/true, bytes);
   return taken;
 }
@@ -39,12 +38,11 @@ TEST(RequestBacklogTest, WritesPassTogetherAndAListingEndsItsSlice) {
   for (uint64_t number = 1; number <= 100; ++number) {
     service::Request write;
     write.sequence = Sequence(number);
-    backlog.Add(write);
+    backlog.Add({write});
   }
   AddReads(&backlog, 2, service::GetChildren{"/a"});
-  std::vector<service::Request> slice;
-  ASSERT_TRUE(backlog.TakeSlice(&slice));
-  EXPECT_EQ(slice.size(), 101u);
+  EXPECT_EQ(backlog.TakeSlice().size(), 101u);
+  backlog.ReleaseTaken();
   EXPECT_EQ(backlog.size(), 1u);
 }
 
