@@ -258,6 +258,15 @@ TEST_F(SessionTest, AProtocolErrorIsFinal) {
   EXPECT_THAT(TakeLog(), ElementsAre("connected", "closed", "a: Malformed?"));
 }
 
+TEST_F(SessionTest, AnOversizedMessageIsNotSentAgain) {
+  Make();
+  Open();
+  Submit(Set("/a"), "a");
+  Sent();
+  End(absl::ResourceExhaustedError("Received message larger than max (20000000 vs. 16777216)"));
+  EXPECT_THAT(TakeLog(), ElementsAre("connected", "closed", "a: Malformed?"));
+}
+
 TEST_F(SessionTest, AttachedElsewhereAndOverloadWaitBeforeTheNextAttempt) {
   for (const absl::Status& status : {absl::AbortedError("moved"), absl::ResourceExhaustedError("too slow")}) {
     Make();

@@ -72,7 +72,8 @@ TEST(StandaloneConfigTest, WrongCombinationsSayWhatIsWrong) {
   EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "--admin-port", "x"}),
               HasSubstr("--admin-port must be a port"));
   EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "--grpc-port", "8080"}), HasSubstr("are both 8080"));
-  EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "--client-port", "2281"}), HasSubstr("are both 2281"));
+  EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "--client-port", "2281", "--grpc-port", "2281"}),
+              HasSubstr("are both 2281"));
 }
 
 class StandaloneTest : public ::testing::Test {

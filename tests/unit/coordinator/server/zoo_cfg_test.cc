@@ -258,11 +258,12 @@ TEST(ZooCfgTest, FourLetterWordsAreThoseOfTheListAndTheTwoThatScriptsNeed) {
 TEST(ZooCfgTest, KeysOfTheClientsDoorAreTakenInBothSpellings) {
   for (const char* prefix : {"", "zookeeper."}) {
     std::string text = "dataDir=/d\n";
-    for (const char* line : {"clientPortListenBacklog=7", "globalOutstandingLimit=9", "connectionMaxTokens=10",
-                             "connectionTokenFillTime=11", "connectionTokenFillCount=12", "sessionlessCnxnTimeout=13",
-                             "clientTcpKeepAlive=true", "linearizableReads=true", "enforce.auth.enabled=true",
-                             "enforce.auth.schemes=digest, ip", "admin.commandURL=/c/", "admin.idleTimeout=14",
-                             "jute.maxbuffer=0x9fffff", "datadir.autocreate=false"}) {
+    for (const char* line :
+         {"clientPortListenBacklog=7", "globalOutstandingLimit=9", "connectionMaxTokens=10",
+          "connectionTokenFillTime=11", "connectionTokenFillCount=12", "sessionlessCnxnTimeout=13",
+          "clientTcpKeepAlive=true", "linearizableReads=true", "enforce.auth.enabled=true",
+          "enforce.auth.schemes=digest, ip", "enforce.auth.identities=ip:10.0.0.0/8", "admin.commandURL=/c/",
+          "admin.idleTimeout=14", "jute.maxbuffer=0x9fffff", "datadir.autocreate=false"}) {
       absl::StrAppend(&text, prefix, line, "\n");
     }
     ServerConfig c = Parsed(text);
