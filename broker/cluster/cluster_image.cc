@@ -22,6 +22,15 @@ const typename Map::mapped_type* Find(const Map& map, const Key& key) {
   return found == map.end() ? nullptr : &found->second;
 }
 
+template <typename Map>
+void SetOrErase(Map* map, const typename Map::key_type& key, std::optional<typename Map::mapped_type> value) {
+  if (value.has_value()) {
+    (*map)[key] = *std::move(value);
+  } else {
+    map->erase(key);
+  }
+}
+
 // -1: the znode is gone. Of one that can't be understood the version is kept, so that it can be written anew.
 int32_t VersionOf(const ZnodeChange& change) { return change.data.has_value() ? change.version : -1; }
 
@@ -29,7 +38,7 @@ int32_t VersionOf(const ZnodeChange& change) { return change.data.has_value() ? 
 
 bool ImageDelta::empty() const {
   return brokers.empty() && topics.empty() && partitions.empty() && topic_configs.empty() && group_slots.empty() &&
-         !broker_configs && !controller && !admin;
+         !broker_configs && !controller && !admin && !quarantine;
 }
 
 // A partition's state is where its topic has a partition of that number. States without one (the topic's own znode
@@ -38,7 +47,12 @@ struct ClusterImage::Parts {
   int64_t zxid = 0;
   absl::btree_map<std::string, int64_t> mzxids;  // of every znode that is there, by path
   std::string cluster_id;
+  std::string expected_cluster_id;
   std::map<BrokerId, BrokerInfo> brokers;
+  std::map<BrokerId, std::string> known_brokers;
+  std::map<TopicId, Tombstone> tombstones;
+  QuarantineReports reports;
+  std::map<std::string, TopicId> vanished;  // topics that left the image and have no tombstone
   std::map<std::string, TopicInfo> topics;
   std::map<TopicId, std::string> names;
   std::set<std::string> unreadable;  // topics
@@ -69,6 +83,8 @@ struct ClusterImage::Parts {
   void TakeDeletion(const ZnodeChange& change, const std::string& name, ImageDelta* delta);
   void TakeSlot(const ZnodeChange& change, int32_t slot, ImageDelta* delta);
   void TakeEpochFloor(const ZnodeChange& change);
+  void TakeTombstone(const ZnodeChange& change, const std::string& id_text, ImageDelta* delta);
+  void TakeReport(const ZnodeChange& change, const ImagePath& path, ImageDelta* delta);
   void RemoveTopic(const std::string& name, ImageDelta* delta);
 };
 
@@ -104,6 +120,7 @@ void ClusterImage::Parts::RemoveTopic(const std::string& name, ImageDelta* delta
     if (state.has_value()) homeless[partition] = *std::move(state);
     delta->partitions.insert(std::move(partition));
   }
+  if (!tombstones.contains(known->second.id)) vanished[name] = known->second.id;
   names.erase(known->second.id);
   topics.erase(known);
 }
@@ -139,6 +156,7 @@ void ClusterImage::Parts::TakeTopic(const ZnodeChange& change, const std::string
   }
   if (known != nullptr && *known == *topic) return;
   delta->topics.insert(name);
+  vanished.erase(name);
   names[topic->id] = name;
   topics[name] = *std::move(topic);
 }
@@ -222,6 +240,21 @@ void ClusterImage::Parts::TakeEpochFloor(const ZnodeChange& change) {
   epoch_floor_version = VersionOf(change);
 }
 
+void ClusterImage::Parts::TakeTombstone(const ZnodeChange& change, const std::string& id_text, ImageDelta* delta) {
+  TopicId id;
+  if (!TopicId::Parse(id_text, &id)) return;
+  SetOrErase(&tombstones, id, ValueOf(change, DecodeTombstone(change.data.value_or(""))));
+  if (tombstones.contains(id)) std::erase_if(vanished, [&id](const auto& topic) { return topic.second == id; });
+  delta->quarantine = true;
+}
+
+void ClusterImage::Parts::TakeReport(const ZnodeChange& change, const ImagePath& path, ImageDelta* delta) {
+  TopicId id;
+  if (!TopicId::Parse(path.name, &id)) return;
+  SetOrErase(&reports, {BrokerId(path.number), id}, ValueOf(change, DecodeQuarantineReport(change.data.value_or(""))));
+  delta->quarantine = true;
+}
+
 void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
   const ImagePath path = ParseImagePath(change.path);
   if (path.kind == Kind::kOther) return;
@@ -240,6 +273,16 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       break;
     case Kind::kClusterId:
       cluster_id = ValueOf(change, DecodeClusterId(change.data.value_or(""))).value_or("");
+      if (expected_cluster_id.empty()) expected_cluster_id = cluster_id;
+      break;
+    case Kind::kKnownBroker:
+      SetOrErase(&known_brokers, BrokerId(path.number), ValueOf(change, DecodeKnownBroker(change.data.value_or(""))));
+      break;
+    case Kind::kTombstone:
+      TakeTombstone(change, path.name, delta);
+      break;
+    case Kind::kQuarantineReport:
+      TakeReport(change, path, delta);
       break;
     case Kind::kBroker:
       TakeBroker(change, BrokerId(path.number), delta);
@@ -305,6 +348,10 @@ ImageDelta ClusterImage::Replace(const std::vector<ZnodeChange>& nodes, int64_t 
 
 int64_t ClusterImage::zxid() const { return parts_->zxid; }
 const std::string& ClusterImage::cluster_id() const { return parts_->cluster_id; }
+void ClusterImage::ExpectClusterId(std::string id) { parts_->expected_cluster_id = std::move(id); }
+const std::string& ClusterImage::expected_cluster_id() const { return parts_->expected_cluster_id; }
+bool ClusterImage::cluster_id_lost() const { return zxid() > 0 && cluster_id() != expected_cluster_id(); }
+const std::map<BrokerId, std::string>& ClusterImage::known_brokers() const { return parts_->known_brokers; }
 const std::map<BrokerId, BrokerInfo>& ClusterImage::brokers() const { return parts_->brokers; }
 const BrokerInfo* ClusterImage::broker(BrokerId id) const { return Find(parts_->brokers, id); }
 const std::map<std::string, TopicInfo>& ClusterImage::topics() const { return parts_->topics; }
@@ -345,6 +392,21 @@ const Config& ClusterImage::broker_config(const std::string& entity) const {
   return config == nullptr ? *kNone : *config;
 }
 
+bool ClusterImage::has_topic_config(const std::string& topic) const { return parts_->topic_configs.contains(topic); }
+const std::map<TopicId, Tombstone>& ClusterImage::tombstones() const { return parts_->tombstones; }
+const QuarantineReports& ClusterImage::quarantine_reports() const { return parts_->reports; }
+
+bool ClusterImage::deleted(const TopicId& id) const {
+  return parts_->tombstones.contains(id) && !parts_->names.contains(id);
+}
+
+bool ClusterImage::quarantined(const std::string& topic) const {
+  return parts_->vanished.contains(topic) ||
+         std::any_of(parts_->reports.begin(), parts_->reports.end(), [&](const auto& report) {
+           return report.second.topic == topic && !parts_->tombstones.contains(report.first.second);
+         });
+}
+
 LeaderEpoch ClusterImage::epoch_floor() const { return parts_->epoch_floor; }
 int32_t ClusterImage::epoch_floor_version() const { return parts_->epoch_floor_version; }
 const std::set<std::string>& ClusterImage::deletions() const { return parts_->deletions; }
@@ -352,6 +414,7 @@ const ClusterImage::Elections& ClusterImage::elections() const { return parts_->
 
 std::vector<std::string> ClusterImage::problems() const {
   std::vector<std::string> lines;
+  if (cluster_id_lost()) lines.push_back(absl::StrCat("/cluster/id: it does not hold the id ", expected_cluster_id()));
   for (const auto& [path, what] : parts_->problems) lines.push_back(absl::StrCat(path, ": ", what));
   return lines;
 }

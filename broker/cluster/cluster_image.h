@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/model/ids.h"
@@ -81,6 +82,28 @@ struct ControllerInfo {
   bool operator==(const ControllerInfo&) const = default;
 };
 
+// /synod/deleted_topics/TOPIC_ID: the topic was deleted on purpose, so brokers may erase its records (B9).
+struct Tombstone {
+  std::string topic;
+  int64_t deleted_ms = 0;
+  bool operator==(const Tombstone&) const = default;
+};
+
+// /synod/quarantine/BROKER/TOPIC_ID: the replicas of one topic that a broker keeps in quarantine (B9).
+struct QuarantineReport {
+  struct Log {
+    LeaderEpoch last_epoch = kNoEpoch;  // of its last batch
+    int64_t end_offset = -1;            // -1: the log could not be read
+    int64_t bytes = 0;
+    bool operator==(const Log&) const = default;
+  };
+  std::string topic;
+  std::string log_dir_id;
+  std::map<int32_t, Log> partitions;
+  bool operator==(const QuarantineReport&) const = default;
+};
+using QuarantineReports = std::map<std::pair<BrokerId, TopicId>, QuarantineReport>;
+
 // One znode as it is now; `data` nullopt: it is gone.
 struct ZnodeChange {
   std::string path;  // within the cluster's chroot
@@ -99,7 +122,8 @@ struct ImageDelta {
   std::set<int32_t> group_slots;
   bool broker_configs = false;
   bool controller = false;
-  bool admin = false;  // something was asked of the controller below /admin
+  bool admin = false;       // something was asked of the controller below /admin
+  bool quarantine = false;  // a tombstone or a quarantine report
   bool empty() const;
 };
 
@@ -119,7 +143,14 @@ class ClusterImage {
   // Every change up to here is in the image. 0: nothing was read yet.
   int64_t zxid() const;
   const std::string& cluster_id() const;  // /cluster/id; empty: none yet
+  // The cluster that this broker belongs to: as given here, or else the first id that the image shows.
+  void ExpectClusterId(std::string id);
+  const std::string& expected_cluster_id() const;
+  // /cluster/id is missing or names another cluster, so the image proves nothing about this broker's data (B9).
+  bool cluster_id_lost() const;
   const std::map<BrokerId, BrokerInfo>& brokers() const;
+  // The racks of all brokers that have ever registered, running or not (/synod/known_brokers).
+  const std::map<BrokerId, std::string>& known_brokers() const;
   const BrokerInfo* broker(BrokerId id) const;  // null: not registered now
   const std::map<std::string, TopicInfo>& topics() const;
   const TopicInfo* topic(const std::string& name) const;
@@ -132,6 +163,14 @@ class ClusterImage {
   // Overrides as text. Of a topic; of a broker ("1") or all of them ("<default>").
   const std::map<std::string, std::string>& topic_config(const std::string& topic) const;
   const std::map<std::string, std::string>& broker_config(const std::string& entity) const;
+  // Every topic is created with a settings znode. False: somebody removed it.
+  bool has_topic_config(const std::string& topic) const;
+  const std::map<TopicId, Tombstone>& tombstones() const;
+  // The topic id has a tombstone and is not in use.
+  bool deleted(const TopicId& id) const;
+  const QuarantineReports& quarantine_reports() const;
+  // A topic of this name disappeared without a tombstone, as this image saw or a broker reports.
+  bool quarantined(const std::string& topic) const;
   // Leader epochs of a new topic begin here, above those of every topic that was deleted (/synod/epoch_floor).
   LeaderEpoch epoch_floor() const;
   // Data version of that znode, which changes whenever a topic is deleted; -1: none yet. A change of an in-sync set

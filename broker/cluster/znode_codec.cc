@@ -349,6 +349,58 @@ absl::StatusOr<GroupSlot> DecodeGroupSlot(std::string_view data, int32_t version
   return slot;
 }
 
+std::string EncodeKnownBroker(const std::string& rack) { return Text({{"version", 1}, {"rack", rack}}); }
+
+absl::StatusOr<std::string> DecodeKnownBroker(std::string_view data) {
+  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
+  std::string rack;
+  SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &rack));
+  return rack;
+}
+
+std::string EncodeTombstone(const Tombstone& tombstone) {
+  return Text({{"version", 1}, {"topic", tombstone.topic}, {"deleted_ms", tombstone.deleted_ms}});
+}
+
+absl::StatusOr<Tombstone> DecodeTombstone(std::string_view data) {
+  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
+  Tombstone tombstone;
+  SYNOD_RETURN_IF_ERROR(ReadText(json, "topic", &tombstone.topic));
+  SYNOD_RETURN_IF_ERROR(ReadNumber(json, "deleted_ms", &tombstone.deleted_ms));
+  return tombstone;
+}
+
+std::string EncodeQuarantineReport(const QuarantineReport& report) {
+  Json partitions = Json::array();
+  for (const auto& [index, log] : report.partitions)
+    partitions.push_back(Json::array({index, log.last_epoch.value(), log.end_offset, log.bytes}));
+  return Text({{"version", 1},
+               {"topic", report.topic},
+               {"log_dir_id", report.log_dir_id},
+               {"partitions", std::move(partitions)}});
+}
+
+absl::StatusOr<QuarantineReport> DecodeQuarantineReport(std::string_view data) {
+  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
+  QuarantineReport report;
+  SYNOD_RETURN_IF_ERROR(ReadText(json, "topic", &report.topic));
+  SYNOD_RETURN_IF_ERROR(ReadText(json, "log_dir_id", &report.log_dir_id));
+  const Parsed* partitions = Member(json, "partitions");
+  if (partitions == nullptr || !partitions->is_array()) return Wrong("no \"partitions\"");
+  for (const Parsed& item : *partitions) {
+    int32_t index = 0;
+    int32_t epoch = 0;
+    QuarantineReport::Log log;
+    if (!item.is_array() || item.size() < 4 || !ToInt32(item[0], &index) || !ToInt32(item[1], &epoch) ||
+        !ToInteger(item[2], &log.end_offset) || !ToInteger(item[3], &log.bytes)) {
+      return Wrong("a partition is not [number, leader epoch, end offset, bytes]");
+    }
+    log.last_epoch = LeaderEpoch(epoch);
+    report.partitions[index] = log;
+  }
+  return report;
+}
+
 std::string EncodeConfig(const std::map<std::string, std::string>& config) {
   Json values = Json::object();
   for (const auto& [name, value] : config) values[name] = value;

@@ -42,6 +42,18 @@ absl::StatusOr<int64_t> DecodeNumber(std::string_view data);
 std::string EncodeGroupSlot(const GroupSlot& slot);
 absl::StatusOr<GroupSlot> DecodeGroupSlot(std::string_view data, int32_t version);
 
+// /synod/known_brokers/N: its rack, empty if it has none.
+std::string EncodeKnownBroker(const std::string& rack);
+absl::StatusOr<std::string> DecodeKnownBroker(std::string_view data);
+
+// /synod/deleted_topics/TOPIC_ID
+std::string EncodeTombstone(const Tombstone& tombstone);
+absl::StatusOr<Tombstone> DecodeTombstone(std::string_view data);
+
+// /synod/quarantine/N/TOPIC_ID
+std::string EncodeQuarantineReport(const QuarantineReport& report);
+absl::StatusOr<QuarantineReport> DecodeQuarantineReport(std::string_view data);
+
 // /config/topics/T, /config/brokers/N
 std::string EncodeConfig(const std::map<std::string, std::string>& config);
 absl::StatusOr<std::map<std::string, std::string>> DecodeConfig(std::string_view data);

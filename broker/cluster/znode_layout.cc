@@ -73,6 +73,14 @@ std::string DeleteTopicPath(std::string_view topic) { return absl::StrCat(Sv(kDe
 
 std::string GroupSlotPath(int32_t slot) { return absl::StrCat(Sv(kGroupSlotsPath), "/", slot); }
 
+std::string KnownBrokerPath(BrokerId id) { return absl::StrCat("/synod/known_brokers/", id.value()); }
+
+std::string TombstonePath(const TopicId& id) { return absl::StrCat("/synod/deleted_topics/", id.ToString()); }
+
+std::string QuarantineReportPath(BrokerId broker, const TopicId& id) {
+  return absl::StrCat("/synod/quarantine/", broker.value(), "/", id.ToString());
+}
+
 std::string GroupPath(std::string_view group) { return absl::StrCat(Sv(kGroupsPath), "/", EscapeName(group)); }
 
 std::string GroupStatePath(std::string_view group) { return GroupPath(group) + "/state"; }
@@ -131,6 +139,11 @@ ImagePath ParseImagePath(std::string_view path) {
     if (state.kind != Kind::kOther) state.name = parts[2];
     return state;
   }
+  if (parts.size() == 4 && parts[0] == "synod" && parts[1] == "quarantine") {
+    ImagePath report = Numbered(Kind::kQuarantineReport, parts[2]);
+    if (report.kind != Kind::kOther) report.name = parts[3];
+    return report;
+  }
   if (parts.size() != 3 || parts[2].empty()) return {};
   const auto below = [&](std::string_view first, std::string_view second) {
     return parts[0] == first && parts[1] == second;
@@ -141,6 +154,8 @@ ImagePath ParseImagePath(std::string_view path) {
   if (below("config", "brokers")) return Named(Kind::kBrokerConfig, parts[2]);
   if (below("admin", "delete_topics")) return Named(Kind::kDeleteTopic, parts[2]);
   if (below("synod", "group_slots")) return Numbered(Kind::kGroupSlot, parts[2]);
+  if (below("synod", "known_brokers")) return Numbered(Kind::kKnownBroker, parts[2]);
+  if (below("synod", "deleted_topics")) return Named(Kind::kTombstone, parts[2]);
   return {};
 }
 

@@ -1,0 +1,17 @@
+#include "broker/cluster/guarded_store.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace synod::broker::cluster {
+
+void GuardedStore::Commit(std::vector<Write> writes, absl::AnyInvocable<void(WriteOutcome)> done) {
+  if (!image_->cluster_id_lost()) return store_->Commit(std::move(writes), std::move(done));
+  WriteOutcome refused;
+  refused.result = WriteResult::kNotDone;
+  refused.message = absl::StrCat("/cluster/id does not hold this broker's cluster id ", image_->expected_cluster_id());
+  loop_->Post([alive = std::weak_ptr<bool>(alive_), refused = std::move(refused), done = std::move(done)]() mutable {
+    if (!alive.expired()) done(std::move(refused));
+  });
+}
+
+}  // namespace synod::broker::cluster
