@@ -89,4 +89,36 @@ std::vector<Replicas> AssignReplicas(const std::map<BrokerId, cluster::BrokerInf
   return places;
 }
 
+std::map<BrokerId, std::string> OfflineBrokers(const cluster::ClusterImage& image) {
+  std::map<BrokerId, std::string> offline = image.known_brokers();
+  for (const auto& [name, topic] : image.topics()) {
+    for (const cluster::PartitionInfo& partition : topic.partitions) {
+      for (const BrokerId id : partition.replicas) offline.try_emplace(id);
+    }
+  }
+  for (const auto& [id, broker] : image.brokers()) offline.erase(id);
+  return offline;
+}
+
+void AddOfflineReplicas(const std::map<BrokerId, cluster::BrokerInfo>& brokers,
+                        const std::map<BrokerId, std::string>& offline, size_t replication_factor,
+                        std::vector<Replicas>* places) {
+  std::map<BrokerId, size_t> load;
+  for (Replicas& replicas : *places) {
+    std::set<std::string> racks;
+    for (const BrokerId id : replicas) racks.insert(brokers.at(id).rack);
+    while (replicas.size() < replication_factor) {
+      std::set<std::tuple<bool, size_t, BrokerId>> by_cost;
+      for (const auto& [id, rack] : offline) {
+        if (!Contains(replicas, id)) by_cost.emplace(racks.contains(rack), load[id], id);
+      }
+      SYNOD_CHECK(!by_cost.empty()) << replication_factor << " replicas need more brokers";
+      const BrokerId best = std::get<BrokerId>(*by_cost.begin());
+      replicas.push_back(best);
+      racks.insert(offline.at(best));
+      ++load[best];
+    }
+  }
+}
+
 }  // namespace synod::broker::controller

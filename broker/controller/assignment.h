@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "broker/cluster/cluster_image.h"
@@ -20,5 +21,16 @@ using Replicas = std::vector<BrokerId>;
 // (none for a new one): the round goes on behind them.
 std::vector<Replicas> AssignReplicas(const std::map<BrokerId, cluster::BrokerInfo>& brokers, int32_t count,
                                      int32_t replication_factor, const std::vector<Replicas>& existing, Random* random);
+
+// The racks of the brokers that belong to the cluster and are not registered now. A broker belongs to the cluster if it
+// has a znode below /synod/known_brokers or, since older releases write none, holds a replica.
+std::map<BrokerId, std::string> OfflineBrokers(const cluster::ClusterImage& image);
+
+// Fills every partition up to `replication_factor` replicas with `offline` brokers, of which there are enough. They
+// come last in the order of preference, in racks that the partition does not use yet if possible, and are spread
+// evenly.
+void AddOfflineReplicas(const std::map<BrokerId, cluster::BrokerInfo>& brokers,
+                        const std::map<BrokerId, std::string>& offline, size_t replication_factor,
+                        std::vector<Replicas>* places);
 
 }  // namespace synod::broker::controller

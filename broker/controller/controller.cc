@@ -20,7 +20,7 @@ struct Controller::Term {
       : mandate(parts.store, parts.executor, appointment, std::move(fenced)),
         index(parts.image),
         states(&mandate, parts.image, &index, parts.options),
-        deletion(&mandate, parts.image, parts.options),
+        deletion(&mandate, parts.image, parts.options, parts.clock),
         reassignments(&mandate, parts.image),
         elections(&mandate, parts.image, &states),
         slots(&mandate, parts.image),

@@ -1,6 +1,7 @@
 #include "broker/controller/topic_deletion.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "broker/cluster/znode_codec.h"
@@ -17,6 +18,7 @@ namespace {
 // The ensemble deletes at most 5,000 nodes in one transaction (client::DeleteTreeOptions).
 constexpr size_t kMaxNodes = 4500;
 constexpr size_t kMaxWrites = 600;  // a delete-tree is up to six operations of the 5,000 that a multi may have
+constexpr absl::Duration kTombstoneCheckInterval = absl::Hours(1);
 
 size_t NodesOf(const cluster::TopicInfo& topic) { return 2 * topic.partitions.size() + 3; }  // with its settings
 
@@ -32,9 +34,11 @@ LeaderEpoch FloorAbove(const cluster::TopicInfo& topic, LeaderEpoch floor) {
 
 }  // namespace
 
-TopicDeletion::TopicDeletion(Mandate* mandate, const cluster::ClusterImage* image, const BrokerOptions* options)
-    : mandate_(mandate), image_(image), options_(options) {
+TopicDeletion::TopicDeletion(Mandate* mandate, const cluster::ClusterImage* image, const BrokerOptions* options,
+                             const Clock* clock)
+    : mandate_(mandate), image_(image), options_(options), clock_(clock) {
   OnImage();
+  ExpireTombstones();
 }
 
 void TopicDeletion::OnImage() {
@@ -58,12 +62,10 @@ void TopicDeletion::OnImage() {
 }
 
 bool TopicDeletion::Add(const std::string& name, Batch* batch) const {
-  if (batch->writes.size() + 3 > kMaxWrites) return false;
+  if (batch->writes.size() + 4 > kMaxWrites) return false;
   const cluster::TopicInfo* topic = image_->topic(name);
-  // It fails if the mark is gone, so that a topic created again meanwhile is safe.
-  const Write unmark = Write::Delete(cluster::DeleteTopicPath(name));
   if (topic == nullptr || !options_->delete_topics) {
-    batch->writes.push_back(unmark);
+    batch->writes.push_back(Write::Delete(cluster::DeleteTopicPath(name)));
     return true;
   }
   if (batch->nodes + NodesOf(*topic) > kMaxNodes) {
@@ -72,9 +74,7 @@ bool TopicDeletion::Add(const std::string& name, Batch* batch) const {
   }
   batch->nodes += NodesOf(*topic);
   batch->floor = std::max(batch->floor, FloorAbove(*topic, image_->epoch_floor()));
-  batch->writes.push_back(unmark);
-  batch->writes.push_back(Write::DeleteTree(cluster::TopicPath(name)));
-  batch->writes.push_back(Write::DeleteTree(cluster::TopicConfigPath(name)));
+  AddRemoval(name, *topic, batch);
   return true;
 }
 
@@ -90,10 +90,33 @@ void TopicDeletion::AddPart(const std::string& name, const cluster::TopicInfo& t
       ++left;
     }
   }
-  if (left > 0) return;
+  if (left == 0) AddRemoval(name, topic, batch);
+}
+
+void TopicDeletion::AddRemoval(const std::string& name, const cluster::TopicInfo& topic, Batch* batch) const {
+  // It fails if the mark is gone, so that a topic created again meanwhile is safe.
   batch->writes.push_back(Write::Delete(cluster::DeleteTopicPath(name)));
+  batch->writes.push_back(
+      Write::Put(cluster::TombstonePath(topic.id), cluster::EncodeTombstone({name, clock_->WallMillis()})));
+  batch->writes.back().make_parents = true;
   batch->writes.push_back(Write::DeleteTree(cluster::TopicPath(name)));
   batch->writes.push_back(Write::DeleteTree(cluster::TopicConfigPath(name)));
+}
+
+// A tombstone stays while a broker, which must be down then, still reports replicas of the topic in quarantine.
+void TopicDeletion::ExpireTombstones() {
+  std::set<TopicId> reported;
+  for (const auto& [key, report] : image_->quarantine_reports()) reported.insert(key.second);
+  const int64_t expired_ms = clock_->WallMillis() - absl::ToInt64Milliseconds(kTombstoneLifetime);
+  std::vector<Write> writes;
+  for (const auto& [id, tombstone] : image_->tombstones()) {
+    if (writes.size() == kMaxWrites) break;
+    if (tombstone.deleted_ms < expired_ms && !reported.contains(id))
+      writes.push_back(Write::DeleteTree(cluster::TombstonePath(id)));
+  }
+  const absl::Duration next = writes.size() == kMaxWrites ? absl::Seconds(1) : kTombstoneCheckInterval;
+  if (!writes.empty()) mandate_->Commit(std::move(writes), [](const WriteOutcome&) {});
+  mandate_->After(next, [this] { ExpireTombstones(); });
 }
 
 void TopicDeletion::OnOutcome(const WriteOutcome& outcome) {

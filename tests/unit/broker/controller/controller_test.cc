@@ -5,6 +5,7 @@
 #include "broker/cluster/znode_layout.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/tombstone.h"
 #include "tests/unit/broker/controller/small_cluster.h"
 
 namespace synod::broker::controller {
@@ -411,6 +412,58 @@ TEST(Controller, PartitionWithoutLiveReplicaWaitsForOne) {
   cluster.Start(2);
   cluster.RunFor(absl::Seconds(1));
   EXPECT_EQ(cluster.StateText(kT0), "2/0[2]");
+}
+
+TEST(Controller, B3PartitionCreatedOnAStaleRegistrationGetsALeader) {
+  for (const int returns : {2, 3}) {
+    SmallCluster cluster(1, {.disconnect_grace = absl::Seconds(2)});
+    cluster.Start(1);
+    cluster.RunFor(absl::Seconds(1));
+    cluster.Start(2);
+    cluster.RunFor(absl::Seconds(1));
+    cluster.Kill(2);
+    cluster.CreateTopic("t", {{2, 3}});
+    cluster.RunFor(absl::Seconds(1));
+    ASSERT_EQ(cluster.StateText(kT0), "2/0[2]") << "its registration still stands";
+    cluster.RunFor(absl::Seconds(2));
+    cluster.Start(returns, "new disk");
+    cluster.RunFor(absl::Seconds(1));
+    EXPECT_EQ(cluster.State(kT0)->leader, BrokerId(returns));
+  }
+}
+
+TEST(Controller, B9TransactionThatRemovesATopicWritesItsTombstone) {
+  for (const size_t partitions : {1, 2300}) {
+    SmallCluster cluster;
+    cluster.Start(1);
+    cluster.CreateTopic("t", Many(partitions, 1));
+    cluster.RunFor(absl::Seconds(1));
+    const std::string tombstone = cluster::TombstonePath(cluster.broker(1).image.topic("t")->id);
+    cluster.ensemble.Observe([&cluster, tombstone](const auto&, int64_t) {
+      EXPECT_NE(cluster.ensemble.Get(tombstone).has_value(), cluster.ensemble.Get(cluster::TopicPath("t")).has_value());
+    });
+    cluster.DeleteTopic("t");
+    ASSERT_TRUE(cluster.RunUntil([&] { return cluster.ensemble.Get(tombstone).has_value(); }));
+    EXPECT_EQ(cluster::DecodeTombstone(cluster.ensemble.Get(tombstone)->data)->topic, "t");
+  }
+}
+
+TEST(Controller, B9TombstoneIsKeptForThirtyDaysAndWhileABrokerReportsItsTopic) {
+  SmallCluster cluster;
+  const TopicId young{{1}}, old{{2}}, reported{{3}};
+  const int64_t limit_ms = cluster.clock.WallMillis() - absl::ToInt64Milliseconds(absl::Hours(30 * 24));
+  Write report = Write::Put(cluster::QuarantineReportPath(BrokerId(2), reported), cluster::EncodeQuarantineReport({}));
+  report.make_parents = true;
+  cluster.ensemble.Commit({sim::PutTombstone(young, limit_ms + 60'000), sim::PutTombstone(old, limit_ms - 1),
+                           sim::PutTombstone(reported, limit_ms - 1), report});
+  const auto kept = [&](const TopicId& id) { return cluster.ensemble.Get(cluster::TombstonePath(id)).has_value(); };
+  cluster.Start(1);
+  cluster.RunFor(absl::Seconds(1));
+  EXPECT_TRUE(kept(young));
+  EXPECT_FALSE(kept(old));
+  cluster.RunFor(absl::Minutes(61));
+  EXPECT_FALSE(kept(young));
+  EXPECT_TRUE(kept(reported));
 }
 
 }  // namespace
