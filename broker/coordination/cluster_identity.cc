@@ -36,7 +36,8 @@ void FindClusterId(cluster::Store* store, std::string known, std::string fresh,
       return done(absl::FailedPreconditionError(
           absl::StrCat("the log directory belongs to cluster ", known,
                        " (cluster.id in its meta.properties), and the ensemble knows of no cluster: check "
-                       "zookeeper.connect, with its chroot")));
+                       "zookeeper.connect, with its chroot. ",
+                       HowToRestoreClusterId(known))));
     }
     Write create = Write::Create(path, cluster::EncodeClusterId(fresh));
     create.make_parents = true;
@@ -49,6 +50,11 @@ void FindClusterId(cluster::Store* store, std::string known, std::string fresh,
                     done(absl::UnavailableError(outcome.message));
                   });
   });
+}
+
+std::string HowToRestoreClusterId(const std::string& id) {
+  return absl::StrCat("If the cluster's znodes were lost, restore them, or follow \"Quarantine\" in docs/topics.md ",
+                      "to create /cluster/id again with ", cluster::EncodeClusterId(id));
 }
 
 void DrawBrokerId(cluster::Store* store, int32_t reserved_max,

@@ -20,6 +20,9 @@ namespace synod::broker::coordination {
 void FindClusterId(cluster::Store* store, std::string known, std::string fresh,
                    absl::AnyInvocable<void(absl::StatusOr<std::string>)> done);
 
+// For an operator: what to do about a /cluster/id that is gone.
+std::string HowToRestoreClusterId(const std::string& id);
+
 // An id that no broker has: above `reserved_max` (reserved.broker.max.id), for one without broker.id. Never given
 // twice. Unavailable: ask again.
 void DrawBrokerId(cluster::Store* store, int32_t reserved_max, absl::AnyInvocable<void(absl::StatusOr<BrokerId>)> done);

@@ -96,12 +96,13 @@ absl::Status Ensemble::Connect() {
   return absl::OkStatus();
 }
 
-// First of all, so that whatever is called finds it.
+// First of all, so that whatever is called finds it. Only once: a chroot that somebody removed stays removed (B9).
 void Ensemble::MakeChroot() {
-  if (chroot_.root().empty()) return;
+  if (chroot_.root().empty() || chroot_made_) return;
   client_->Multi(MakeNode(chroot_.root()),
                  OnLoop<client::Result<client::MultiOutcome>>([this](client::Result<client::MultiOutcome> result) {
                    const client::Error error = result.ok() ? result->error : result.error();
+                   chroot_made_ = error.ok();
                    if (!error.ok()) SLOG_WARN("cannot make the chroot {}: {}", chroot_.root(), error.ToString());
                  }));
 }

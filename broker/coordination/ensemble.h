@@ -79,6 +79,7 @@ class Ensemble final : public cluster::Store {
   OnSession on_session_;
   SessionState state_ = SessionState::kSuspended;
   bool closing_ = false;
+  bool chroot_made_ = false;
   uint64_t generation_ = 0;  // counts clients
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   std::unique_ptr<client::Client> client_;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/coordination/cluster_identity.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::coordination {
@@ -99,6 +100,7 @@ void Registrar::FoundStranger(const cluster::BrokerInfo& other, const cluster::V
 
 // With its own stale node it is one transaction: nobody sees the broker gone, everybody sees it born anew.
 void Registrar::Create(std::optional<int32_t> stale_version) {
+  if (suspended_) return After(kStrangerInterval, &Registrar::Look);
   told_leaving_ = options_.broker.leaving;
   std::vector<Write> writes;
   if (stale_version.has_value()) writes.push_back(Write::Delete(path_, *stale_version));
@@ -106,6 +108,9 @@ void Registrar::Create(std::optional<int32_t> stale_version) {
   create.ephemeral = true;
   create.make_parents = true;
   writes.push_back(std::move(create));
+  writes.push_back(
+      Write::Put(cluster::KnownBrokerPath(options_.broker.id), cluster::EncodeKnownBroker(options_.broker.rack)));
+  writes.back().make_parents = true;
   store_->Commit(std::move(writes),
                  IfCurrent<cluster::WriteOutcome>([this](const cluster::WriteOutcome& outcome) { Created(outcome); }));
 }
@@ -125,6 +130,15 @@ void Registrar::Created(const cluster::WriteOutcome& outcome) {
 }
 
 void Registrar::OnImage(const cluster::ClusterImage& image) {
+  if (std::exchange(suspended_, image.cluster_id_lost()) != image.cluster_id_lost()) {
+    if (suspended_) {
+      SLOG_ERROR(
+          "/cluster/id was deleted or changed: this broker keeps its records and writes nothing to the ensemble. {}",
+          HowToRestoreClusterId(image.expected_cluster_id()));
+    } else {
+      SLOG_INFO("/cluster/id is back");
+    }
+  }
   if (!registration_.has_value() || image.zxid() < registration_->czxid) return;
   const cluster::BrokerInfo* seen = image.broker(options_.broker.id);
   if (seen != nullptr && seen->registration == *registration_) return;
@@ -140,6 +154,7 @@ void Registrar::Leave() {
 }
 
 void Registrar::WriteLeaving() {
+  if (suspended_) return After(kRetry, &Registrar::WriteLeaving);
   store_->Commit({Write::Set(path_, Content(), version_)},
                  IfCurrent<cluster::WriteOutcome>([this](const cluster::WriteOutcome& outcome) {
                    switch (outcome.result) {

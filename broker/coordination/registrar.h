@@ -44,7 +44,8 @@ class Registrar {
   void Start();
   // The session ended, and the registration with it; the store has another session.
   void OnSessionEnded();
-  // After each change of the image: somebody may have deleted the node, though the session lives.
+  // After each change of the image: somebody may have deleted the node, though the session lives. While
+  // /cluster/id is lost, nothing is written (B9).
   void OnImage(const cluster::ClusterImage& image);
   // Asks the controller to take this broker's leaderships (controlled shutdown). Holds for later registrations too.
   void Leave();
@@ -83,6 +84,7 @@ class Registrar {
   std::optional<Stranger> stranger_;
   int32_t version_ = 0;        // of the node, while registered
   bool told_leaving_ = false;  // the node was made with `leaving`
+  bool suspended_ = false;     // /cluster/id is lost
   uint64_t attempt_ = 0;       // answers to earlier ones are void
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/cluster/guarded_store.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "tests/support/memory_ensemble.h"
@@ -190,6 +191,48 @@ TEST_F(RegistrarTest, WhoLeavesWhileItRegistersIsLeaving) {
     life->registrar->Leave();
     ASSERT_TRUE(loop_.RunUntil([&] { return Holds(*life) && Registered()->leaving; })) << turns;
   }
+}
+
+TEST_F(RegistrarTest, BrokerStaysKnownWhenItsSessionEnds) {
+  auto life = Begin("a");
+  ASSERT_TRUE(loop_.RunUntil([&] { return Holds(*life); }));
+  life.reset();
+  ASSERT_TRUE(loop_.RunUntil([&] { return !Registered().has_value(); }));
+  EXPECT_TRUE(ensemble_.Get(cluster::KnownBrokerPath(BrokerId(1))).has_value());
+}
+
+TEST_F(RegistrarTest, B9NothingIsWrittenUntilTheClusterIdIsBack) {
+  const auto set_id = [&](const std::string& id) {
+    cluster::Write write = cluster::Write::Put("/cluster/id", cluster::EncodeClusterId(id));
+    write.make_parents = true;
+    ensemble_.Commit({write});
+  };
+  const auto wait = [&] {
+    const absl::Duration end = loop_.now() + absl::Seconds(2);
+    loop_.RunUntil([&] { return loop_.now() >= end; });
+  };
+  set_id("ours");
+  auto life = Begin("a");
+  cluster::GuardedStore store(life->client.get(), &life->image, &loop_);
+  const auto write = [&] {
+    std::optional<cluster::WriteResult> result;
+    store.Commit({cluster::Write::Put("/x", "")},
+                 [&](const cluster::WriteOutcome& outcome) { result = outcome.result; });
+    loop_.RunUntil([&] { return result.has_value(); });
+    return result;
+  };
+  ASSERT_TRUE(loop_.RunUntil([&] { return Holds(*life); }));
+  ensemble_.Commit({cluster::Write::DeleteTree("/cluster"), cluster::Write::DeleteTree("/brokers")});
+  wait();
+  EXPECT_FALSE(Registered().has_value());
+  EXPECT_EQ(write(), cluster::WriteResult::kNotDone);
+  EXPECT_THAT(life->image.problems(), ElementsAre(HasSubstr("ours")));
+  set_id("another");
+  wait();
+  EXPECT_FALSE(Registered().has_value());
+  set_id("ours");
+  EXPECT_TRUE(loop_.RunUntil([&] { return Holds(*life); }));
+  EXPECT_EQ(write(), cluster::WriteResult::kDone);
 }
 
 }  // namespace
