@@ -4,9 +4,9 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/log/recovery.h"
+#include "broker/replication/replica_directory.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -15,14 +15,6 @@ namespace synod::broker::replication {
 namespace {
 
 constexpr char kCleanMark[] = "clean-shutdown";  // there only while no broker uses the directory
-
-// The topic of "orders-3", as TopicPartition::ToString makes it; empty: it is no replica's name.
-std::string TopicOf(const std::string& name) {
-  const size_t dash = name.rfind('-');
-  int32_t partition = 0;
-  const bool is_replica = dash != std::string::npos && absl::SimpleAtoi(name.substr(dash + 1), &partition);
-  return is_replica ? name.substr(0, dash) : "";
-}
 
 // Whether the cluster may need what this broker has of the partition.
 bool Names(const cluster::PartitionInfo& info, BrokerId id) {
@@ -53,6 +45,11 @@ Replicas::Replicas(Parts parts)
                     .on_fatal = parts_.on_fatal},
       in_sync_changes_(parts_.store, parts_.image, parts_.loop, parts_.options->isr_change_interval,
                        [this](const TopicPartition& name) { return Find(name.topic, name.partition); }),
+      quarantine_({parts_.options, parts_.clock, parts_.loop, &log_files_, parts_.store, parts_.image}),
+      lost_(parts_.options, parts_.store, parts_.image, parts_.loop,
+            [this](const TopicPartition& name) {
+              if (!closed_) Update(name);
+            }),
       upkeep_({.options = parts_.options,
                .clock = parts_.clock,
                .loop = parts_.loop,
@@ -82,6 +79,7 @@ absl::Status Replicas::Start() {
     SYNOD_RETURN_IF_ERROR(parts_.files->SyncDirectory(parts_.options->log_dir));
   }
   last_high_watermarks_ = ReadHighWatermarks(parts_.files, parts_.options->log_dir);
+  SYNOD_RETURN_IF_ERROR(quarantine_.Load());
   upkeep_.Start();
   return absl::OkStatus();
 }
@@ -113,6 +111,8 @@ absl::Status Replicas::CloseLogs() {
     if (status.ok()) status = partition->log()->CloseCleanly();
   });
   SYNOD_RETURN_IF_ERROR(status);
+  // After a crash, a log that was not opened since has records behind its checkpoint, which a clean start would ignore.
+  if (!clean_ && !all_opened_) return absl::OkStatus();
   const std::string mark = absl::StrCat(parts_.options->log_dir, "/", kCleanMark);
   SYNOD_RETURN_IF_ERROR(parts_.files->Open(mark, storage::OpenMode::kCreate).status());
   return parts_.files->SyncDirectory(parts_.options->log_dir);
@@ -142,21 +142,32 @@ void Replicas::ForEach(const std::function<void(Partition*)>& visit) const {
 // ---- following the cluster ----
 
 bool Replicas::ImageIsComplete() const {
-  return registration_.czxid > 0 && parts_.image->zxid() >= std::max(registration_.czxid, newest_zxid_);
+  return registration_.czxid > 0 && parts_.image->zxid() >= std::max(registration_.czxid, newest_zxid_) &&
+         !parts_.image->cluster_id_lost();
 }
 
 void Replicas::OnRegistered(const Registration& registration) {
   registration_ = registration;
   fetchers_.clear();
   fetched_from_.clear();
-  UpdateAll();
-  if (!complete_ && ImageIsComplete()) OnImageComplete();
+  lost_.OnRegistered(registration);
+  complete_ = false;
+  ImageIsComplete() ? OnImageComplete() : UpdateAll();
 }
 
 void Replicas::OnImage(const cluster::ImageDelta& delta) {
   if (closed_) return;
   newest_zxid_ = std::max(newest_zxid_, parts_.image->zxid());
-  if (!complete_ && ImageIsComplete()) return OnImageComplete();
+  if (!ImageIsComplete()) {
+    complete_ = false;
+  } else if (!complete_) {
+    OnImageComplete();
+  }
+  UpdateChanged(delta);
+  if (complete_) UpdateQuarantine(delta.quarantine || !delta.topics.empty());
+}
+
+void Replicas::UpdateChanged(const cluster::ImageDelta& delta) {
   if (delta.broker_configs) return UpdateAll();
   std::set<std::string> topics = delta.topics;
   topics.insert(delta.topic_configs.begin(), delta.topic_configs.end());
@@ -185,6 +196,7 @@ void Replicas::OnImageComplete() {
   complete_ = true;
   UpdateAll();
   RemoveStrayDirectories();
+  UpdateQuarantine(/*image_changed=*/true);
   last_high_watermarks_.clear();
 }
 
@@ -199,7 +211,7 @@ void Replicas::UpdateTopic(const std::string& name) {
   const cluster::TopicInfo* info = parts_.image->topic(name);
   size_t partitions = info == nullptr ? 0 : info->partitions.size();
   if (auto hosted = topics_.find(name); hosted != topics_.end()) {
-    hosted->second.settings = config_.Settings(name);
+    hosted->second.settings = SettingsOf(name);
     for (const auto& partition : hosted->second.partitions) {
       if (partition != nullptr) partition->log()->SetSettings(hosted->second.settings);
     }
@@ -219,9 +231,13 @@ void Replicas::Update(const TopicPartition& name) {
     Drop(name);
     hosted = nullptr;
   }
-  if (!wanted) return;
+  if (!wanted) return lost_.Forget(name);
   if (hosted == nullptr) hosted = Create(name, topic->id);
-  if (hosted != nullptr) SetRole(hosted, *info);
+  if (hosted == nullptr) return;
+  // A delayed write of the leader may bring an earlier life of this broker into the in-sync set.
+  if (lost_.MustWait(name, topic->id)) return hosted->Rest(), StopFetching(hosted);
+  SetRole(hosted, *info);
+  if (hosted->log()->end_offset() == 0) lost_.OnEmpty(name);
 }
 
 void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info) {
@@ -290,21 +306,52 @@ std::string Replicas::PathOf(const TopicPartition& name) const {
   return absl::StrCat(parts_.options->log_dir, "/", name.ToString());
 }
 
-Partition* Replicas::Create(const TopicPartition& name, const TopicId& topic_id) {
-  auto [topic, is_new] = topics_.try_emplace(name.topic);
-  if (is_new) topic->second.settings = config_.Settings(name.topic);
+TopicSettings Replicas::SettingsOf(const std::string& topic) const {
+  TopicSettings settings = config_.Settings(topic);
+  // The defaults must not delete what the topic's own settings, which are lost, may have kept (B9).
+  if (!parts_.image->has_topic_config(topic) || parts_.image->cluster_id_lost())
+    settings.retention_ms = settings.retention_bytes = -1;
+  return settings;
+}
+
+absl::StatusOr<bool> Replicas::WasEmptied(const TopicPartition& name, const TopicId& topic_id) const {
+  const auto mark = last_high_watermarks_.find({topic_id, name.partition});
+  if (mark == last_high_watermarks_.end() || mark->second == 0) return false;
+  if (parts_.files->Exists(absl::StrCat(PathOf(name), "/", Sv(log::kCheckpointName)))) return false;
+  SYNOD_ASSIGN_OR_RETURN(const bool has_records, HoldsRecords(parts_.files, PathOf(name)));
+  return !has_records;
+}
+
+absl::StatusOr<Replicas::Found> Replicas::FindDirectory(const TopicPartition& name, const TopicId& topic_id) {
   const std::string path = PathOf(name);
-  auto open_log = [&] {
-    return log::PartitionLog::Open(&log_files_, path, topic_id, topic->second.settings, clean_,
-                                   parts_.clock->WallMillis());
-  };
-  absl::StatusOr<std::unique_ptr<log::PartitionLog>> log = open_log();
-  if (absl::IsFailedPrecondition(log.status())) {
-    // Data of another topic of that name. Which of the two is gone only a complete image can tell.
-    if (!ImageIsComplete()) return nullptr;
-    RemoveDirectory(path);
-    log = open_log();
+  SYNOD_ASSIGN_OR_RETURN(const TopicId found, ReadReplicaTopicId(parts_.files, path));
+  if (found == topic_id) {
+    SYNOD_ASSIGN_OR_RETURN(const bool emptied, WasEmptied(name, topic_id));
+    if (!emptied) return Found::kUsable;
+    SYNOD_RETURN_IF_ERROR(log_files_.Discard(path));
   }
+  const bool quarantined = quarantine_.Has(name, topic_id);
+  const bool must_wait = !quarantined && lost_.OnMissing(name, topic_id);
+  // Whether another topic's data stands in the way, or the cluster counts on this replica, only a complete image tells.
+  if (must_wait || !ImageIsComplete()) return Found::kNotYet;
+  SYNOD_RETURN_IF_ERROR(EraseOrQuarantine(name, found, std::nullopt));
+  if (!quarantined) return Found::kUsable;
+  if (parts_.files->IsDirectory(path)) SYNOD_RETURN_IF_ERROR(log_files_.Discard(path));  // it has no records
+  SYNOD_RETURN_IF_ERROR(quarantine_.Restore(name, topic_id));
+  SYNOD_RETURN_IF_ERROR(parts_.files->SyncDirectory(parts_.options->log_dir));
+  return Found::kRestored;
+}
+
+Partition* Replicas::Create(const TopicPartition& name, const TopicId& topic_id) {
+  const absl::StatusOr<Found> found = FindDirectory(name, topic_id);
+  if (!found.ok()) return parts_.on_fatal(found.status()), nullptr;
+  if (*found == Found::kNotYet) return nullptr;
+  auto [topic, is_new] = topics_.try_emplace(name.topic);
+  if (is_new) topic->second.settings = SettingsOf(name.topic);
+  // A log that moves to quarantine is not closed cleanly.
+  const bool clean = clean_ && *found != Found::kRestored;
+  absl::StatusOr<std::unique_ptr<log::PartitionLog>> log = log::PartitionLog::Open(
+      &log_files_, PathOf(name), topic_id, topic->second.settings, clean, parts_.clock->WallMillis());
   if (!log.ok()) return parts_.on_fatal(log.status()), nullptr;
   auto mark = last_high_watermarks_.find({topic_id, name.partition});
   const int64_t high_watermark = mark == last_high_watermarks_.end() ? 0 : mark->second;
@@ -324,32 +371,67 @@ void Replicas::Drop(const TopicPartition& name) {
   StopFetching(partition.get());
   by_id_.erase({partition->topic_id(), name.partition});
   partition->Retire();
-  RemoveDirectory(PathOf(name));
+  absl::Status status = EraseOrQuarantine(name, partition->topic_id(), Quarantine::Summarize(*partition->log()));
+  if (!status.ok()) OnNotRemoved(std::move(status));
   const auto& rest = topic->second.partitions;
   if (std::all_of(rest.begin(), rest.end(), [](const auto& other) { return other == nullptr; })) topics_.erase(topic);
 }
 
-void Replicas::RemoveDirectory(const std::string& path) {
-  if (absl::Status status = log_files_.Discard(path); !status.ok()) parts_.on_fatal(std::move(status));
+absl::Status Replicas::EraseOrQuarantine(const TopicPartition& name, const TopicId& topic_id,
+                                         std::optional<Quarantine::Log> summary) {
+  const std::string path = PathOf(name);
+  if (!parts_.files->IsDirectory(path)) return absl::OkStatus();
+  const cluster::ClusterImage& image = *parts_.image;
+  if (topic_id.empty()) {
+    SYNOD_ASSIGN_OR_RETURN(const bool has_records, HoldsRecords(parts_.files, path));
+    if (!has_records) return absl::OkStatus();  // not ours, or its creation was cut short
+    return quarantine_.Add(name, topic_id, summary);
+  }
+  const cluster::PartitionInfo* info = image.partition(name);
+  const bool moved_away = info != nullptr && image.topic(name.topic)->id == topic_id && !image.unreadable(name.topic) &&
+                          info->state.has_value() && !Names(*info, parts_.options->id);
+  if (moved_away || image.deleted(topic_id)) return log_files_.Discard(path);
+  return quarantine_.Add(name, topic_id, summary);
+}
+
+void Replicas::OnNotRemoved(absl::Status status) {
+  clean_ = all_opened_ = false;
+  if (!absl::IsResourceExhausted(status) && !absl::IsPermissionDenied(status))
+    return parts_.on_fatal(std::move(status));
+  SLOG_ERROR("a replica that the cluster does not list stays in the log directory: {}", std::string(status.message()));
 }
 
 void Replicas::RemoveStrayDirectories() {
   const std::string& log_dir = parts_.options->log_dir;
-  absl::StatusOr<std::vector<std::string>> names = parts_.files->List(log_dir);
-  if (!names.ok()) return parts_.on_fatal(names.status());
-  std::set<std::string> hosted;
-  ForEach([&hosted](Partition* partition) { hosted.insert(partition->name().ToString()); });
-  for (const std::string& name : *names) {
-    const std::string path = absl::StrCat(log_dir, "/", name);
-    if (hosted.contains(name) || !parts_.files->IsDirectory(path)) continue;
-    if (log::LogFiles::IsDiscarded(name)) {
+  absl::StatusOr<std::vector<std::string>> entries = parts_.files->List(log_dir);
+  if (!entries.ok()) return OnNotRemoved(entries.status());
+  all_opened_ = true;
+  for (const std::string& entry : *entries) {
+    const std::string path = absl::StrCat(log_dir, "/", entry);
+    if (log::LogFiles::IsDiscarded(entry) && parts_.files->IsDirectory(path)) {
       log_files_.RemoveLater(path);
-    } else if (const std::string topic = TopicOf(name);
-               !topic.empty() && !parts_.image->unreadable(topic) &&
-               parts_.files->Exists(absl::StrCat(path, "/", Sv(log::kMetadataName)))) {
-      RemoveDirectory(path);
+      continue;
     }
+    const std::optional<TopicPartition> name = ParseReplicaName(entry);
+    if (!name.has_value() || Find(name->topic, name->partition) != nullptr) continue;
+    const absl::StatusOr<TopicId> topic_id = ReadReplicaTopicId(parts_.files, path);
+    // An assigned replica that could not be opened is no stray.
+    const cluster::PartitionInfo* info = parts_.image->partition(*name);
+    if (topic_id.ok() && info != nullptr && Names(*info, parts_.options->id) &&
+        parts_.image->topic(name->topic)->id == *topic_id) {
+      all_opened_ = false;
+      continue;
+    }
+    absl::Status status = topic_id.ok() ? EraseOrQuarantine(*name, *topic_id, std::nullopt) : topic_id.status();
+    if (!status.ok()) OnNotRemoved(std::move(status));
   }
+}
+
+void Replicas::UpdateQuarantine(bool image_changed) {
+  if (image_changed) {
+    if (absl::Status status = quarantine_.EraseDeleted(); !status.ok()) OnNotRemoved(std::move(status));
+  }
+  quarantine_.Report(registration_.log_dir_id, image_changed);
 }
 
 }  // namespace synod::broker::replication

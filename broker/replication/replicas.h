@@ -1,11 +1,12 @@
 // All replicas that this broker hosts. Follows the cluster image: creates them, makes them lead, follow or rest, and
-// removes them with their topic.
+// erases them or moves them to quarantine when the cluster does not list them (B9).
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "broker/cluster/topic_config.h"
@@ -25,7 +27,9 @@
 #include "broker/replication/fetcher.h"
 #include "broker/replication/high_watermarks.h"
 #include "broker/replication/in_sync_changes.h"
+#include "broker/replication/lost_replicas.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/quarantine.h"
 #include "broker/replication/upkeep.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
@@ -76,6 +80,7 @@ class Replicas {
   const Registration& registration() const { return registration_; }  // czxid 0: none yet
   Deadlines* deadlines() { return &deadlines_; }
   const log::SyncQueue& syncs() const { return syncs_; }
+  const Quarantine::Contents& quarantined() const { return quarantine_.contents(); }
   const Surroundings::Counts& counts() const { return surroundings_.counts; }
 
  private:
@@ -84,15 +89,22 @@ class Replicas {
     std::vector<std::shared_ptr<Partition>> partitions;  // null: not hosted here
   };
 
-  // The image has all that this broker ever knew, so that what it does not show is gone.
+  // The image has all that this broker ever knew, and is that of its own cluster.
   bool ImageIsComplete() const;
   // What was put off until then.
   void OnImageComplete();
+  void UpdateChanged(const cluster::ImageDelta& delta);
   void UpdateAll();
   void UpdateTopic(const std::string& topic);
   void Update(const TopicPartition& name);
-  // Null: the image is too old to tell whose data is there.
+  // Null: not yet, because the image is too old to tell whose data is there, or counts on records that are lost.
   Partition* Create(const TopicPartition& name, const TopicId& topic_id);
+  enum class Found : uint8_t { kUsable, kRestored, kNotYet };
+  // Makes sure that the replica's directory is its own or absent.
+  absl::StatusOr<Found> FindDirectory(const TopicPartition& name, const TopicId& topic_id);
+  // Whether the replica had records, and its directory has neither them nor a checkpoint that would show the loss.
+  absl::StatusOr<bool> WasEmptied(const TopicPartition& name, const TopicId& topic_id) const;
+  TopicSettings SettingsOf(const std::string& topic) const;
   void Drop(const TopicPartition& name);
   void SetRole(Partition* partition, const cluster::PartitionInfo& info);
   // Follows whom it should, or nobody.
@@ -101,8 +113,12 @@ class Replicas {
   Assignment AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const;
   void RemoveStrayDirectories();
   absl::Status CloseLogs();
-  // Out of the way at once, and gone when the worker comes to it.
-  void RemoveDirectory(const std::string& path);
+  // Erases the directory of a replica that is not hosted, given positive evidence; else moves it to quarantine (B9).
+  absl::Status EraseOrQuarantine(const TopicPartition& name, const TopicId& topic_id,
+                                 std::optional<Quarantine::Log> summary);
+  // EraseOrQuarantine failed. On a full disk the directory stays where it is.
+  void OnNotRemoved(absl::Status status);
+  void UpdateQuarantine(bool image_changed);
   std::string PathOf(const TopicPartition& name) const;
 
   Parts parts_;
@@ -112,9 +128,12 @@ class Replicas {
   Deadlines deadlines_;
   Surroundings surroundings_;
   InSyncChanges in_sync_changes_;
+  Quarantine quarantine_;
+  LostReplicas lost_;
   Registration registration_;
-  bool clean_ = false;     // the last run ended in order
-  bool complete_ = false;  // ImageIsComplete, and all was looked at since
+  bool all_opened_ = false;  // no replica is left in the log directory that this run has not opened
+  bool clean_ = false;       // the last run ended in order
+  bool complete_ = false;    // ImageIsComplete, and all was looked at since
   int64_t newest_zxid_ = 0;
   HighWatermarks last_high_watermarks_;
   std::map<std::string, Topic, std::less<>> topics_;

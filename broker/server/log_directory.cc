@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/log/log_files.h"
+#include "broker/replication/quarantine.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/process/properties.h"
 
@@ -62,6 +63,7 @@ absl::Status LogDirectory::Save(BrokerId broker, std::string cluster_id) {
   identity_.broker = broker;
   identity_.cluster_id = std::move(cluster_id);
   if (identity_ == saved_) return absl::OkStatus();
+  if (saved_.broker == kNoBroker) SYNOD_RETURN_IF_ERROR(replication::QuarantineAllReplicas(files_, path_));
   const std::string text = absl::StrCat("version=0\nbroker.id=", broker.value(), "\ncluster.id=", identity_.cluster_id,
                                         "\ndirectory.id=", identity_.directory_id, "\n");
   SYNOD_RETURN_IF_ERROR(log::ReplaceFile(files_, path_ + kMeta, text, true));

@@ -30,6 +30,7 @@ class LogDirectory {
 
   const DirectoryIdentity& identity() const { return identity_; }
   // Durable when it returns. Before the broker registers: what was registered once must be known after a restart.
+  // If the directory did not say whose it is, its replicas move to quarantine first (B9).
   absl::Status Save(BrokerId broker, std::string cluster_id);
 
  private:

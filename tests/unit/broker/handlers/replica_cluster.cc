@@ -5,7 +5,9 @@
 
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/controller/election.h"
 #include "broker/model/record_batch.h"
+#include "tests/support/tombstone.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -153,6 +155,12 @@ void ReplicaCluster::SetControllerAway(bool away) {
   Control();
 }
 
+void ReplicaCluster::UseRealElections(bool unclean) {
+  real_elections_ = true;
+  unclean_ = unclean;
+  Control();
+}
+
 void ReplicaCluster::Control() {
   if (controller_away_) return;
   for (const auto& [name, topic] : truth_.topics()) {
@@ -171,6 +179,10 @@ void ReplicaCluster::Elect(const TopicPartition& name, const cluster::PartitionI
   };
   const auto alive = [&](BrokerId id) { return truth_.broker(id) != nullptr; };
   cluster::PartitionState next;
+  if (real_elections_ && info.state.has_value()) {
+    if (const auto state = controller::NextState(info, truth_.brokers(), {.unclean = unclean_})) write(*state);
+    return;
+  }
   if (!info.state.has_value()) {
     for (BrokerId id : info.replicas) {
       if (!alive(id)) continue;
@@ -224,6 +236,9 @@ void ReplicaCluster::CreateTopic(const std::string& name, const std::vector<int3
   }
   cluster::Write write = cluster::Write::Create(cluster::TopicPath(name), cluster::EncodeTopic(topic));
   write.make_parents = true;
+  cluster::Write config = cluster::Write::Create(cluster::TopicConfigPath(name), cluster::EncodeConfig({}));
+  config.make_parents = true;
+  ensemble.Commit({std::move(config)});  // a conflict: the test gave it settings
   ASSERT_EQ(ensemble.Commit({std::move(write)}).result, cluster::WriteResult::kDone);
 }
 
@@ -232,7 +247,10 @@ void ReplicaCluster::DeleteTopic(const std::string& name) {
   cluster::Write write =
       cluster::Write::Put(std::string(cluster::kEpochFloorPath), cluster::EncodeNumber(floor.value()));
   write.make_parents = true;
-  ASSERT_EQ(ensemble.Commit({cluster::Write::DeleteTree(cluster::TopicPath(name)), std::move(write)}).result,
+  ASSERT_EQ(ensemble
+                .Commit({sim::PutTombstone(truth_.topic(name)->id),
+                         cluster::Write::DeleteTree(cluster::TopicPath(name)), std::move(write)})
+                .result,
             cluster::WriteResult::kDone);
 }
 

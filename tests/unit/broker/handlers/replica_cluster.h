@@ -95,6 +95,8 @@ class ReplicaCluster {
   std::optional<cluster::PartitionState> State(const std::string& topic = "t", int32_t partition = 0) const;
   // While the controller is away nobody is elected, and nobody is taken out.
   void SetControllerAway(bool away);
+  // States after the first are those of controller/election.h.
+  void UseRealElections(bool unclean = false);
 
   // ---- clients ----
   struct Sent {
@@ -139,6 +141,8 @@ class ReplicaCluster {
   cluster::ClusterImage truth_;
   std::unique_ptr<sim::MemoryEnsemble::Client> controller_;
   bool controller_away_ = false;
+  bool real_elections_ = false;
+  bool unclean_ = false;
 };
 
 }  // namespace synod::broker::handlers

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/log/log_files.h"
+#include "broker/log/recovery.h"
 #include "tests/support/sim_file.h"
 
 namespace synod::broker::server {
@@ -59,6 +60,18 @@ TEST_F(LogDirectoryTest, NonsenseIsNotTakenForANewDirectory) {
   ASSERT_TRUE(disk_.CreateDirectories("/data/broker").ok());
   ASSERT_TRUE(log::ReplaceFile(&disk_, "/data/broker/meta.properties", "broker.id=one\n", true).ok());
   EXPECT_THAT(ErrorOf(1), HasSubstr("line 1: broker.id=one: is no broker's number"));
+}
+
+TEST_F(LogDirectoryTest, B9ReplicasOfADirectoryWithoutMetaPropertiesMoveToQuarantine) {
+  const TopicId id{{7}};
+  ASSERT_TRUE((*Open(1))->Save(BrokerId(1), "cluster").ok());
+  ASSERT_TRUE(disk_.CreateDirectories("/data/broker/t-0").ok());
+  disk_.Put("/data/broker/t-0/partition.metadata", log::EncodeMetadata(id));
+  ASSERT_TRUE((*Open(1))->Save(BrokerId(1), "cluster").ok());
+  EXPECT_TRUE(disk_.IsDirectory("/data/broker/t-0"));
+  ASSERT_TRUE(disk_.Remove("/data/broker/meta.properties").ok());
+  ASSERT_TRUE((*Open(2))->Save(BrokerId(2), "cluster").ok());
+  EXPECT_TRUE(disk_.Exists("/data/broker/quarantine/" + id.ToString() + "/t-0/partition.metadata"));
 }
 
 }  // namespace

@@ -1,0 +1,221 @@
+#include "broker/replication/quarantine.h"
+
+#include <set>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/log/recovery.h"
+#include "broker/model/topic_settings.h"
+#include "broker/replication/replica_directory.h"
+#include "coordinator/base/absl_view.h"
+#include "coordinator/base/crc32c.h"
+#include "coordinator/base/log.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::broker::replication {
+namespace {
+
+constexpr absl::Duration kReportRetry = absl::Seconds(1);
+constexpr size_t kMaxReportsPerWrite = 200;
+
+std::string QuarantineRoot(const std::string& log_dir) { return absl::StrCat(log_dir, "/quarantine"); }
+
+// A crash leaves the directory in one place or the other, and a start finds it in both.
+absl::Status MoveToQuarantine(storage::FileSystem* files, const std::string& log_dir, const TopicPartition& name,
+                              const TopicId& id) {
+  const std::string folder = absl::StrCat(QuarantineRoot(log_dir), "/", id.ToString());
+  const std::string target = absl::StrCat(folder, "/", name.ToString());
+  SYNOD_RETURN_IF_ERROR(files->CreateDirectories(folder));
+  // Somebody copied the replica out of quarantine by hand. Both copies are kept.
+  for (int n = 1; files->IsDirectory(target); ++n) {
+    const std::string older = absl::StrCat(folder, "/older.", n);
+    if (!files->IsDirectory(older)) SYNOD_RETURN_IF_ERROR(files->Rename(target, older));
+  }
+  return files->Rename(absl::StrCat(log_dir, "/", name.ToString()), target);
+}
+
+}  // namespace
+
+absl::Status QuarantineAllReplicas(storage::FileSystem* files, const std::string& log_dir) {
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> entries, files->List(log_dir));
+  size_t moved = 0;
+  for (const std::string& entry : entries) {
+    const std::optional<TopicPartition> name = ParseReplicaName(entry);
+    if (!name.has_value()) continue;
+    SYNOD_ASSIGN_OR_RETURN(const TopicId id, ReadReplicaTopicId(files, absl::StrCat(log_dir, "/", entry)));
+    if (id.empty()) continue;
+    SYNOD_RETURN_IF_ERROR(MoveToQuarantine(files, log_dir, *name, id));
+    ++moved;
+  }
+  if (moved == 0) return absl::OkStatus();
+  SLOG_WARN(
+      "{} has no meta.properties: its {} replicas are in quarantine until the cluster assigns them to this broker",
+      log_dir, moved);
+  return files->SyncDirectory(log_dir);
+}
+
+// ---- the directory ----
+
+Quarantine::Log Quarantine::Summarize(const log::PartitionLog& log) {
+  return {log.last_epoch(), log.end_offset(), log.size_bytes()};
+}
+
+std::string Quarantine::FolderOf(const TopicId& id) const {
+  return absl::StrCat(QuarantineRoot(parts_.options->log_dir), "/", id.ToString());
+}
+
+Quarantine::Log Quarantine::ReadSummary(const TopicPartition& name, const TopicId& id) const {
+  const std::string path = absl::StrCat(FolderOf(id), "/", name.ToString());
+  // Opening a directory that does not name its topic would start it anew.
+  const absl::StatusOr<TopicId> found = ReadReplicaTopicId(files_, path);
+  absl::Status status = found.status();
+  if (found.ok() && *found != id) status = absl::DataLossError("it does not name the topic id of its folder");
+  if (status.ok()) {
+    TopicSettings settings;
+    settings.compact = true;  // the real settings are unknown, and with these a gap between segments cuts nothing
+    const auto log = log::PartitionLog::Open(files_, path, id, settings, /*clean=*/false, parts_.clock->WallMillis());
+    if (log.ok()) return Summarize(**log);
+    status = log.status();
+  }
+  SLOG_ERROR("cannot read {}: {}", path, std::string(status.message()));
+  return {};
+}
+
+absl::Status Quarantine::Load() {
+  loaded_ms_ = parts_.clock->WallMillis();
+  const std::string root = QuarantineRoot(parts_.options->log_dir);
+  if (!files_->IsDirectory(root)) return absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> folders, files_->List(root));
+  for (const std::string& folder : folders) {
+    if (log::LogFiles::IsDiscarded(folder)) parts_.log_files->RemoveLater(absl::StrCat(root, "/", folder));
+    TopicId id;
+    if (!TopicId::Parse(folder, &id) || !files_->IsDirectory(FolderOf(id))) continue;
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> entries, files_->List(FolderOf(id)));
+    for (const std::string& entry : entries) {
+      const std::optional<TopicPartition> name = ParseReplicaName(entry);
+      if (name.has_value()) contents_[{id, *name}] = ReadSummary(*name, id);
+    }
+  }
+  if (!contents_.empty()) SLOG_WARN("{} replicas are in {}: see `synod topic quarantine`", contents_.size(), root);
+  return absl::OkStatus();
+}
+
+// The same for all partitions of a topic within one run, and different for every run and broker.
+TopicId Quarantine::MakeUpId(const std::string& topic) const {
+  const uint64_t halves[] = {static_cast<uint64_t>(loaded_ms_),
+                             uint64_t{Crc32c(topic)} << 32 | static_cast<uint32_t>(parts_.options->id.value())};
+  TopicId id;
+  for (size_t i = 0; i < id.bytes.size(); ++i) id.bytes[i] = static_cast<uint8_t>(halves[i / 8] >> (56 - 8 * (i % 8)));
+  return id;
+}
+
+absl::Status Quarantine::Add(const TopicPartition& name, TopicId id, std::optional<Log> summary) {
+  const std::string& log_dir = parts_.options->log_dir;
+  if (id.empty()) {
+    id = MakeUpId(name.topic);
+    const std::string metadata = absl::StrCat(log_dir, "/", name.ToString(), "/", Sv(log::kMetadataName));
+    SYNOD_RETURN_IF_ERROR(log::ReplaceFile(files_, metadata, log::EncodeMetadata(id), /*durable=*/true));
+  }
+  SYNOD_RETURN_IF_ERROR(MoveToQuarantine(files_, log_dir, name, id));
+  contents_[{id, name}] = summary.has_value() ? *summary : ReadSummary(name, id);
+  report_due_ = true;
+  SLOG_WARN("{}: the cluster neither lists nor deleted this replica; it is kept in {}: see `synod topic quarantine`",
+            name.ToString(), FolderOf(id));
+  return absl::OkStatus();
+}
+
+bool Quarantine::Has(const TopicPartition& name, const TopicId& id) const {
+  if (!contents_.contains({id, name})) return false;
+  // Somebody may have removed its files by hand. An error is left for Restore's caller to meet.
+  const absl::StatusOr<TopicId> found = ReadReplicaTopicId(files_, absl::StrCat(FolderOf(id), "/", name.ToString()));
+  return !found.ok() || *found == id;
+}
+
+absl::Status Quarantine::Restore(const TopicPartition& name, const TopicId& id) {
+  const std::string& log_dir = parts_.options->log_dir;
+  const std::string source = absl::StrCat(FolderOf(id), "/", name.ToString());
+  SYNOD_RETURN_IF_ERROR(ReadReplicaTopicId(files_, source).status());
+  SYNOD_RETURN_IF_ERROR(files_->Rename(source, absl::StrCat(log_dir, "/", name.ToString())));
+  contents_.erase({id, name});
+  report_due_ = true;
+  files_->RemoveDirectory(FolderOf(id)).IgnoreError();  // it stays while it holds anything
+  SLOG_INFO("{}: back from quarantine", name.ToString());
+  return absl::OkStatus();
+}
+
+absl::Status Quarantine::EraseDeleted() {
+  std::set<TopicId> deleted;
+  for (auto entry = contents_.begin(); entry != contents_.end();) {
+    const auto& [id, name] = entry->first;
+    if (!parts_.image->deleted(id)) {
+      ++entry;
+      continue;
+    }
+    SLOG_INFO("{}: erased from quarantine, because the topic id {} was deleted", name.ToString(), id.ToString());
+    deleted.insert(id);
+    entry = contents_.erase(entry);
+    report_due_ = true;
+  }
+  for (const TopicId& id : deleted) {
+    if (files_->IsDirectory(FolderOf(id))) SYNOD_RETURN_IF_ERROR(parts_.log_files->Discard(FolderOf(id)));
+  }
+  return absl::OkStatus();
+}
+
+// ---- reports ----
+
+void Quarantine::Report(const std::string& log_dir_id, bool image_changed) {
+  log_dir_id_ = log_dir_id;
+  report_due_ = report_due_ || image_changed;
+  WriteReports();
+}
+
+cluster::QuarantineReports Quarantine::WantedReports() const {
+  cluster::QuarantineReports wanted;
+  for (const auto& [key, log] : contents_) {
+    const auto& [id, name] = key;
+    cluster::QuarantineReport& report = wanted[{parts_.options->id, id}];
+    if (report.partitions.empty()) report = {name.topic, log_dir_id_, {}};
+    if (report.topic == name.topic) report.partitions[name.partition] = log;
+  }
+  return wanted;
+}
+
+void Quarantine::WriteReports() {
+  if (!report_due_ || reporting_ || parts_.image->zxid() < reported_zxid_) return;
+  const cluster::QuarantineReports wanted = WantedReports();
+  const cluster::QuarantineReports& reported = parts_.image->quarantine_reports();
+  std::vector<cluster::Write> writes;
+  for (const auto& [key, report] : reported) {
+    if (key.first == parts_.options->id && !wanted.contains(key) && writes.size() < kMaxReportsPerWrite)
+      writes.push_back(cluster::Write::DeleteTree(cluster::QuarantineReportPath(key.first, key.second)));
+  }
+  size_t bytes = 0;
+  for (const auto& [key, report] : wanted) {
+    if (const auto known = reported.find(key); known != reported.end() && known->second == report) continue;
+    std::string data = cluster::EncodeQuarantineReport(report);
+    bytes += data.size();
+    if (!writes.empty() && (writes.size() >= kMaxReportsPerWrite || bytes > cluster::Store::kMaxBytes)) break;
+    writes.push_back(cluster::Write::Put(cluster::QuarantineReportPath(key.first, key.second), std::move(data)));
+    writes.back().make_parents = true;
+  }
+  // It stays due until the image shows no difference.
+  report_due_ = reporting_ = !writes.empty();
+  if (!reporting_) return;
+  parts_.store->Commit(std::move(writes),
+                       [this, alive = std::weak_ptr<bool>(alive_)](const cluster::WriteOutcome& outcome) {
+                         if (alive.expired()) return;
+                         const bool done = outcome.result == cluster::WriteResult::kDone;
+                         if (done) reported_zxid_ = outcome.zxid;
+                         parts_.loop->PostAfter(done ? absl::ZeroDuration() : kReportRetry, [this, alive] {
+                           if (alive.expired()) return;
+                           reporting_ = false;
+                           WriteReports();
+                         });
+                       });
+}
+
+}  // namespace synod::broker::replication
