@@ -85,6 +85,13 @@ void Metadata::CreateIfMissing(const std::string& name, Question* question) {
   if (!question->may_create || IsInternalTopic(name) || parts_.image->topic(name) != nullptr ||
       creating_.contains(name))
     return;
+  // An empty topic under this name would hide the loss, and stand in the way of the records' return (B9).
+  if (parts_.image->quarantined(name)) {
+    question->refusals[name] = ErrorCode::kUnknownTopicOrPartition;
+    if (std::exchange(last_refused_, name) != name)
+      SLOG_WARN("topic {} is in quarantine and is not created automatically: see `synod topic quarantine`", name);
+    return;
+  }
   if (!question->budget) question->budget.emplace(parts_);
   const TopicPlan plan = PlanTopic(parts_, {.name = name}, &*question->budget);
   if (plan.outcome.error == ErrorCode::kTopicAlreadyExists) return;  // the one before it is still being deleted

@@ -52,13 +52,26 @@ EntryResult CheckCounts(const AdminParts& parts, int32_t partitions, int32_t rep
     return {ErrorCode::kInvalidReplicationFactor,
             absl::StrCat("the replication factor is 1 or more, not ", replication_factor)};
   }
-  const size_t brokers = parts.image->brokers().size();
-  if (static_cast<size_t>(replication_factor) > brokers) {
+  const size_t running = parts.image->brokers().size();
+  if (static_cast<size_t>(replication_factor) <= running) return {};
+  const size_t offline = controller::OfflineBrokers(*parts.image).size();
+  if (running == 0 || static_cast<size_t>(replication_factor) > running + offline) {
     return {ErrorCode::kInvalidReplicationFactor,
-            absl::StrCat("replication factor ", replication_factor, " needs as many brokers, and ", brokers,
-                         " are there now")};
+            absl::StrCat("replication factor ", replication_factor, " needs as many brokers, and ", running,
+                         " are there now", offline == 0 ? "" : absl::StrCat(", and ", offline, " offline"))};
   }
   return {};
+}
+
+// As in Kafka, offline brokers get replicas only if the running ones are too few. REQUIRES: CheckCounts agreed.
+std::vector<controller::Replicas> ChoosePlaces(const AdminParts& parts, int32_t count, size_t factor,
+                                               const std::vector<controller::Replicas>& existing) {
+  const auto& brokers = parts.image->brokers();
+  std::vector<controller::Replicas> places = controller::AssignReplicas(
+      brokers, count, static_cast<int32_t>(std::min(factor, brokers.size())), existing, parts.random);
+  if (factor > brokers.size())
+    controller::AddOfflineReplicas(brokers, controller::OfflineBrokers(*parts.image), factor, &places);
+  return places;
 }
 
 // Into the order of partitions. Not ok: they are not 0 .. n-1.
@@ -91,7 +104,7 @@ EntryResult Place(const AdminParts& parts, const TopicWish& wish, PartitionBudge
   if (EntryResult bad = CheckCounts(parts, partitions, factor); !bad.ok()) return bad;
   if (EntryResult bad = budget->Take(static_cast<size_t>(partitions), static_cast<size_t>(factor)); !bad.ok())
     return bad;
-  *places = controller::AssignReplicas(parts.image->brokers(), partitions, factor, {}, parts.random);
+  *places = ChoosePlaces(parts, partitions, static_cast<size_t>(factor), {});
   return {};
 }
 
@@ -123,6 +136,7 @@ EntryResult PartitionBudget::Take(size_t partitions, size_t replication_factor) 
 EntryResult CheckPlaces(const cluster::ClusterImage& image, const std::vector<controller::Replicas>& places,
                         size_t replication_factor) {
   if (replication_factor == 0) replication_factor = places.front().size();
+  std::optional<std::map<BrokerId, std::string>> offline;  // looked up only when needed
   for (const controller::Replicas& replicas : places) {
     if (replicas.empty() || replicas.size() != replication_factor) {
       return {
@@ -132,8 +146,12 @@ EntryResult CheckPlaces(const cluster::ClusterImage& image, const std::vector<co
     if (std::set<BrokerId>(replicas.begin(), replicas.end()).size() != replicas.size()) {
       return {ErrorCode::kInvalidReplicaAssignment, "a broker stands twice among the replicas of a partition"};
     }
+    const bool can_be_led =
+        std::any_of(replicas.begin(), replicas.end(), [&image](BrokerId id) { return image.broker(id) != nullptr; });
     for (const BrokerId id : replicas) {
-      if (image.broker(id) == nullptr) {
+      if (image.broker(id) != nullptr) continue;
+      if (!offline) offline = controller::OfflineBrokers(image);
+      if (!can_be_led || !offline->contains(id)) {
         return {ErrorCode::kInvalidReplicaAssignment, absl::StrCat("broker ", id.value(), " is not there now")};
       }
     }
@@ -183,10 +201,7 @@ EntryResult GrowTopic(const AdminParts& parts, int32_t count,
     return bad;
   }
   if (EntryResult bad = PartitionBudget(parts).Take(static_cast<size_t>(more), factor); !bad.ok()) return bad;
-  const std::vector<controller::Replicas> chosen =
-      places ? *places
-             : controller::AssignReplicas(parts.image->brokers(), more, static_cast<int32_t>(factor), existing,
-                                          parts.random);
+  const std::vector<controller::Replicas> chosen = places ? *places : ChoosePlaces(parts, more, factor, existing);
   for (const controller::Replicas& replicas : chosen) topic->partitions.emplace_back().replicas = replicas;
   return {};
 }

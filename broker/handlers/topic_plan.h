@@ -50,7 +50,7 @@ struct TopicPlan {
 TopicPlan PlanTopic(const AdminParts& parts, const TopicWish& wish, PartitionBudget* budget);
 
 // Whether these are places for `expected` partitions: as many replicas each as `replication_factor` (0: as the first
-// has), none twice, all on brokers that are registered. Else INVALID_REPLICA_ASSIGNMENT.
+// has), none twice, all on brokers of the cluster, at least one of them running. Else INVALID_REPLICA_ASSIGNMENT.
 EntryResult CheckPlaces(const cluster::ClusterImage& image, const std::vector<controller::Replicas>& places,
                         size_t replication_factor);
 

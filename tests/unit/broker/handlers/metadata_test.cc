@@ -163,6 +163,21 @@ TEST_F(MetadataTest, ManyWhoAskAtOnceGetTheSameNewTopic) {
   EXPECT_EQ(std::count(ids.begin(), ids.end(), broker().image.topic("t")->id), 30);
 }
 
+TEST_F(MetadataTest, B9NameInQuarantineIsNotCreatedAutomatically) {
+  MustCreate("seen");
+  const TopicId seen = broker().image.topic("seen")->id;
+  const TopicId reported{{1}};
+  ensemble_.Commit({cluster::Write::DeleteTree(cluster::TopicPath("seen"))});
+  Put(cluster::QuarantineReportPath(BrokerId(2), reported), cluster::EncodeQuarantineReport({"reported", "dir", {}}));
+  Settle();
+  for (const std::string name : {"seen", "reported"})
+    EXPECT_EQ(AskMetadata(Named({name}, true)).topics.at(0).error_code, Code(ErrorCode::kUnknownTopicOrPartition));
+  ensemble_.Commit({sim::PutTombstone(seen), sim::PutTombstone(reported)});
+  Settle();
+  for (const std::string name : {"seen", "reported"})
+    EXPECT_EQ(AskMetadata(Named({name}, true)).topics.at(0).error_code, 0);
+}
+
 TEST_F(MetadataTest, CreationThatCannotBeIsSaid) {
   broker().options.default_replication_factor = 5;
   EXPECT_EQ(AskMetadata(Named({"t"}, true)).topics.at(0).error_code, Code(ErrorCode::kInvalidReplicationFactor));

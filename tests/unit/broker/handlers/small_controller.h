@@ -11,6 +11,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "tests/support/memory_ensemble.h"
+#include "tests/support/tombstone.h"
 
 namespace synod::broker::handlers {
 
@@ -40,7 +41,8 @@ class SmallController {
 
   void Delete(const std::string& name) {
     const int32_t floor = image_.epoch_floor().value() + 1;
-    store_->Commit({cluster::Write::DeleteTree(cluster::TopicPath(name)),
+    const TopicId id = image_.topic(name) == nullptr ? TopicId{} : image_.topic(name)->id;
+    store_->Commit({sim::PutTombstone(id), cluster::Write::DeleteTree(cluster::TopicPath(name)),
                     cluster::Write::DeleteTree(cluster::TopicConfigPath(name)),
                     cluster::Write::Delete(cluster::DeleteTopicPath(name)), Floor(floor)},
                    [](const cluster::WriteOutcome&) {});

@@ -47,6 +47,27 @@ class TopicsTest : public AdminTest {
   const cluster::TopicInfo* topic(const std::string& name) { return broker().image.topic(name); }
 };
 
+TEST_F(TopicsTest, OfflineBrokerGetsReplicasOnlyIfTheRunningOnesAreTooFew) {
+  Put(cluster::KnownBrokerPath(BrokerId(3)), cluster::EncodeKnownBroker("rack3"));
+  Unregister(3);
+  Settle();
+  MustCreate("two", 4, 2);
+  for (const auto& partition : topic("two")->partitions) EXPECT_FALSE(Contains(partition.replicas, BrokerId(3)));
+  MustCreate("three", 4, 3);
+  EXPECT_EQ(Grow("three", 6).error_code, 0);
+  for (const auto& partition : topic("three")->partitions) EXPECT_EQ(partition.replicas.at(2), BrokerId(3));
+  EXPECT_EQ(Create(Creation("four", 1, 4)).error_code, Code(ErrorCode::kInvalidReplicationFactor));
+  EXPECT_EQ(Create(Placed({{0, {3}}})).error_code, Code(ErrorCode::kInvalidReplicaAssignment)) << "nobody could lead";
+  EXPECT_EQ(Create(Placed({{0, {3, 1}}})).error_code, 0);
+}
+
+TEST_F(TopicsTest, OfflineBrokerOfAnOlderReleaseIsKnownByItsReplicas) {
+  MustCreate("before", 1, 3);
+  Unregister(3);
+  Settle();
+  MustCreate("t", 1, 3);
+}
+
 TEST_F(TopicsTest, CreatedTopicIsAnsweredOnceItIsLed) {
   const auto created = Create(Creation("orders", 6, 3));
   EXPECT_EQ(created.error_code, 0);
