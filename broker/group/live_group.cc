@@ -266,7 +266,8 @@ void LiveGroup::LookAtTopics() {
   for (const std::string& topic : offsets_.Topics()) {
     // A deletion that was only asked for may not come about.
     const cluster::TopicInfo* const info = world_->image->topic(topic);
-    if (info == nullptr && world_->image->unreadable(topic)) continue;
+    // A topic that is missing without a tombstone may return (B9).
+    if (info == nullptr && !world_->image->deleted(offsets_.IdOf(topic))) continue;
     std::vector<cluster::Write> writes;
     if (info != nullptr && offsets_.IsOf(topic, info->id, &writes)) {
       if (!writes.empty()) Write(std::move(writes), [](ErrorCode) {});

@@ -60,6 +60,8 @@ class Offsets {
   // taken for it, and `writes` gets what says so from now on.
   bool IsOf(const std::string& topic, const TopicId& id, std::vector<cluster::Write>* writes);
   std::vector<std::string> Topics() const;
+  // Of the topic that the offsets were committed for. REQUIRES: it is one of Topics().
+  const TopicId& IdOf(const std::string& topic) const { return topics_.at(topic).id; }
   size_t size() const { return size_; }
 
  private:

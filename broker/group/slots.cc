@@ -27,7 +27,7 @@ void Slots::SetRegistration(std::optional<Registration> registration) {
 
 void Slots::OnImage(const cluster::ImageDelta& delta) {
   Reconcile();
-  if (delta.topics.empty()) return;
+  if (delta.topics.empty() && !delta.quarantine) return;
   std::vector<LiveGroup*> groups;
   All(&groups);
   for (LiveGroup* const group : groups) group->LookAtTopics();

@@ -18,6 +18,7 @@
 #include "broker/group/znodes.h"
 #include "tests/support/memory_ensemble.h"
 #include "tests/support/test_executor.h"
+#include "tests/support/tombstone.h"
 #include "tests/unit/broker/group/group_harness.h"
 
 namespace synod::broker::group {
@@ -119,7 +120,10 @@ class CoordinatorHarness {
     write.make_parents = true;
     EXPECT_EQ(ensemble.Commit({write}).result, cluster::WriteResult::kDone);
   }
-  void DeleteTopic(const std::string& name) { ensemble.Commit({cluster::Write::DeleteTree(cluster::TopicPath(name))}); }
+  void DeleteTopic(const std::string& name) {
+    const TopicId id = cluster::DecodeTopic(ensemble.Get(cluster::TopicPath(name))->data)->id;
+    ensemble.Commit({sim::PutTombstone(id), cluster::Write::DeleteTree(cluster::TopicPath(name))});
+  }
 
   // ---- clients ----
   Awaited<JoinAnswer> Join(int32_t broker, const std::string& group, JoinRequest request) {

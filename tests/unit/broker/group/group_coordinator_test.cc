@@ -332,6 +332,18 @@ TEST(GroupCoordinator, OffsetsGoWithTheirTopic) {
   EXPECT_EQ(t.ensemble.Get("/consumers/g/offsets/t/1"), std::nullopt);
 }
 
+TEST(GroupCoordinator, B9OffsetsOfAMissingTopicStayUntilItHasATombstone) {
+  TwoBrokers t;
+  t.CommitOne(1, "g", "t", 0, 10);
+  const TopicId id = cluster::DecodeTopic(t.ensemble.Get(cluster::TopicPath("t"))->data)->id;
+  t.ensemble.Commit({cluster::Write::DeleteTree(cluster::TopicPath("t"))});
+  t.Run(absl::Milliseconds(20));
+  EXPECT_NE(t.ensemble.Get("/consumers/g/offsets/t/0"), std::nullopt);
+  t.ensemble.Commit({sim::PutTombstone(id)});
+  t.Run(absl::Milliseconds(20));
+  EXPECT_EQ(t.ensemble.Get("/consumers/g/offsets/t"), std::nullopt);
+}
+
 TEST(GroupCoordinator, ALargeCommitTakesSeveralTransactions) {
   TwoBrokers t;
   t.CreateTopic("wide", 5000);
