@@ -47,7 +47,7 @@ struct Waiting {
 Figures Node::GetFigures() const {
   const cluster::ClusterImage& image = *parts_.image;
   Figures figures;
-  figures.readiness.registered = registration_.czxid != 0 && replicas_.session_held();
+  figures.readiness.registered = registration_.czxid != 0 && replicas_.session_held() && !image.cluster_id_lost();
   figures.readiness.image_complete = image.zxid() != 0;
   figures.cluster_id = image.cluster_id();
   figures.broker_epoch = registration_.czxid;
@@ -60,6 +60,7 @@ Figures Node::GetFigures() const {
     if (id == parts_.options->id) figures.readiness.leaving = broker.leaving;
   }
   CountPartitions(&figures);
+  figures.partitions.quarantined = static_cast<int32_t>(replicas_.quarantined().size());
   CountGroups(&figures);
   for (const auto& [name, api] : dispatch_.figures())
     figures.requests[std::string(name)] = {api.requests, api.errors, api.bytes_in, api.bytes_out, api.latency};

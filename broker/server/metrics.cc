@@ -118,6 +118,8 @@ void Cluster(const node::Figures& f, PrometheusText* out) {
       .Add(f.partitions.under_replicated);
   out->Gauge("synod_broker_under_min_isr_partitions", "Led here, and refusing acks=all for want of replicas in sync")
       .Add(f.partitions.under_min_isr);
+  out->Gauge("synod_broker_quarantined_replicas", "Replicas kept here that the cluster neither lists nor deleted")
+      .Add(f.partitions.quarantined);
   out->Counter("synod_broker_isr_shrinks_total", "Replicas taken out of in-sync sets by this broker")
       .Add(f.isr_shrinks);
   out->Counter("synod_broker_isr_expands_total", "Replicas taken into in-sync sets by this broker").Add(f.isr_expands);

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/guarded_store.h"
 #include "broker/coordination/cluster_identity.h"
 #include "broker/coordination/ensemble.h"
 #include "broker/coordination/image_watcher.h"
@@ -114,6 +115,7 @@ struct Server::Impl {
   std::unique_ptr<LogDirectory> directory;
   cluster::ClusterImage image;
   std::unique_ptr<coordination::Ensemble> ensemble;
+  std::unique_ptr<cluster::GuardedStore> guarded_store;
   std::unique_ptr<peers::PeerFetches> fetches;
   std::unique_ptr<node::Node> node;
   std::unique_ptr<coordination::ImageWatcher> watcher;
@@ -210,6 +212,7 @@ absl::Status Server::Impl::FindCluster() {
     SLOG_INFO("the ensemble gave this broker the id {}", options.id.value());
   }
   SetLogPrefix(absl::StrCat("broker ", options.id.value()));
+  image.ExpectClusterId(cluster_id);
   return directory->Save(options.id, std::move(cluster_id));
 }
 
@@ -228,7 +231,8 @@ void Server::Impl::BuildNode() {
   parts.disk_reads = &disk_reads;
   parts.files = &files;
   parts.sync_runner = &syncs;
-  parts.store = ensemble.get();
+  guarded_store = std::make_unique<cluster::GuardedStore>(ensemble.get(), &image, &loop);
+  parts.store = guarded_store.get();
   parts.image = &image;
   parts.fetches = fetches.get();
   parts.seed = SystemRandom();
