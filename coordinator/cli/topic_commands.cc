@@ -196,6 +196,7 @@ void AddTopic(CLI::App& app, Environment& env, Run& run) {
   auto [remove, removed] = add("delete", "Delete a topic and its records", &Delete);
   remove->add_flag("--if-there", removed->if_there, "No error if there is none");
   remove->add_flag("-f,--force", removed->force, "Do not ask (on a terminal)");
+  AddQuarantineVerbs(*group, env, run);
   auto [alter, altered] = add("alter", "Give it more partitions, set and remove settings", &Alter);
   alter->add_option("-p,--partitions", altered->partitions, "How many it shall have; never fewer than now")
       ->check(partitions);

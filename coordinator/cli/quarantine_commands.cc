@@ -1,0 +1,199 @@
+// topic quarantine, adopt, purge. They work on the brokers' znodes alone, so they need no running broker.
+#include <map>
+#include <memory>
+#include <optional>
+#include <ostream>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "coordinator/base/system_clock.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/quarantined_topics.h"
+#include "coordinator/cli/subtree.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr char kQuarantineReports[] = "/synod/quarantine";
+
+struct QuarantineOptions {
+  std::string name;
+  std::string id;
+  bool force = false;
+  bool partial = false;
+};
+
+// The content of a znode; nullopt inside: there is none.
+client::Result<std::optional<std::string>> ReadIfThere(client::BlockingClient& client, const std::string& path) {
+  auto node = client.Get(path, client::ReadStrength::kLinearizable);
+  if (node.ok()) return std::optional<std::string>(node->data.value_or(""));
+  if (node.error().code == client::ErrorCode::kNoNode) return std::optional<std::string>();
+  return node.error();
+}
+
+// Fills `topics` with all that is reported and not purged, by id. Returns the exit code.
+int ReadQuarantine(Environment& env, client::BlockingClient& client, std::vector<QuarantinedTopic>* topics) {
+  std::map<std::string, QuarantinedTopic> by_id;
+  WalkOptions options;
+  options.strength = client::ReadStrength::kLinearizable;
+  options.with_data = true;
+  std::string unreadable;
+  const client::Error error = Walk(client, kQuarantineReports, options, [&](WalkedNode& node) {
+    const std::vector<std::string> parts = absl::StrSplit(node.path, '/');
+    int32_t broker = 0;
+    const bool is_report = parts.size() == 5 && absl::SimpleAtoi(parts[3], &broker);
+    if (node.denied || (is_report && !AddQuarantineReport(broker, node.data.value_or(""), &by_id[parts[4]])))
+      unreadable = node.path;
+    return unreadable.empty() ? WalkStep::kGoOn : WalkStep::kStop;
+  });
+  if (!error.ok() && error.code != client::ErrorCode::kNoNode) return env.Fail(error, kQuarantineReports);
+  if (!unreadable.empty())
+    return env.Refuse(unreadable +
+                      " cannot be read as a report; check --auth, or delete it and its broker writes it again");
+  for (auto& [id, topic] : by_id) {
+    const std::string path = absl::StrCat("/synod/deleted_topics/", id);
+    const auto tombstone = ReadIfThere(client, path);
+    if (!tombstone.ok()) return env.Fail(tombstone.error(), path);
+    topic.id = id;
+    if (!tombstone->has_value()) topics->push_back(std::move(topic));
+  }
+  return kExitOk;
+}
+
+int ListQuarantine(Environment& env) {
+  client::BlockingClient* client = env.Reader();
+  if (client == nullptr) return kExitUsage;
+  std::vector<QuarantinedTopic> topics;
+  if (const int code = ReadQuarantine(env, *client, &topics); code != kExitOk) return code;
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "ID", "PARTITIONS", "BROKERS", "SIZE"}};
+  for (const QuarantinedTopic& topic : topics) {
+    const std::string brokers = absl::StrJoin(topic.Brokers(), ",");
+    if (env.settings.json) {
+      JsonObject json;
+      json.Text("topic", topic.name).Text("id", topic.id);
+      json.Number("partitions", static_cast<int64_t>(topic.partitions.size()));
+      env.io.out << json.Raw("brokers", "[" + brokers + "]").Number("bytes", topic.Bytes()).Take() << "\n";
+    }
+    rows.push_back({topic.name, topic.id, absl::StrCat(topic.partitions.size()), brokers,
+                    HumanBytes(static_cast<uint64_t>(topic.Bytes()))});
+  }
+  if (!env.settings.json && !topics.empty()) env.io.out << AlignedTable(rows);
+  env.io.out.flush();
+  if (topics.empty())
+    env.Notice("no broker reports anything in quarantine; --servers must include the brokers' chroot");
+  return kExitOk;
+}
+
+// The one topic that the options name, and the content of the znode that has its name now. Returns the exit code.
+int FindQuarantined(Environment& env, client::BlockingClient& client, const QuarantineOptions& o,
+                    QuarantinedTopic* topic, std::optional<std::string>* registered) {
+  std::vector<QuarantinedTopic> topics;
+  if (const int code = ReadQuarantine(env, client, &topics); code != kExitOk) return code;
+  std::erase_if(topics,
+                [&o](const QuarantinedTopic& t) { return t.name != o.name || (!o.id.empty() && t.id != o.id); });
+  if (topics.empty()) {
+    return env.Refuse(absl::StrCat("no topic ", o.name, o.id.empty() ? "" : " with the id ", o.id,
+                                   " is in quarantine; `synod topic quarantine` lists those that are"));
+  }
+  if (topics.size() > 1) {
+    return env.Refuse(absl::StrCat(topics.size(), " topics named ", o.name,
+                                   " are in quarantine; choose one with --id, from `synod topic quarantine`"));
+  }
+  *topic = std::move(topics.front());
+  const std::string path = absl::StrCat("/brokers/topics/", topic->name);
+  const auto node = ReadIfThere(client, path);
+  if (!node.ok()) return env.Fail(node.error(), path);
+  *registered = *node;
+  return kExitOk;
+}
+
+std::string Holdings(const QuarantinedTopic& topic) {
+  return absl::StrCat(topic.partitions.size(), topic.partitions.size() == 1 ? " partition, " : " partitions, ",
+                      HumanBytes(static_cast<uint64_t>(topic.Bytes())), " on brokers ",
+                      absl::StrJoin(topic.Brokers(), ","));
+}
+
+int CommitForTopic(Environment& env, client::BlockingClient& client, const QuarantinedTopic& topic,
+                   std::vector<client::Operation> operations, const char* json_name, const std::string& text) {
+  const auto outcome = client.Multi(std::move(operations));
+  const client::Error error = outcome.ok() ? outcome->error : outcome.error();
+  if (!error.ok()) return env.Fail(error, "the topic " + topic.name);
+  JsonObject json;
+  json.Text("topic", topic.name).Text("id", topic.id).Bool(json_name, true);
+  env.io.out << (env.settings.json ? json.Take() : text) << std::endl;
+  return kExitOk;
+}
+
+int AdoptTopic(Environment& env, const QuarantineOptions& o) {
+  client::BlockingClient* client = env.Session();
+  if (client == nullptr) return kExitUsage;
+  QuarantinedTopic topic;
+  std::optional<std::string> registered;
+  if (const int code = FindQuarantined(env, *client, o, &topic, &registered); code != kExitOk) return code;
+  if (registered.has_value()) {
+    return env.Refuse(absl::StrCat("there is a topic ", o.name, " already",
+                                   RegisteredTopicId(*registered) == topic.id
+                                       ? ", with this id; a replica leaves quarantine when it is assigned to its broker"
+                                       : "; delete it first to adopt the one in quarantine"));
+  }
+  if (topic.MissingPartitions() > 0 && !o.partial) {
+    return env.Refuse(absl::StrCat("no broker reports ", topic.MissingPartitions(), " of the partitions of ", o.name,
+                                   "; start the brokers that hold them, or let them start empty with --partial"));
+  }
+  const std::string config_path = absl::StrCat("/config/topics/", topic.name);
+  const auto config = ReadIfThere(*client, config_path);
+  if (!config.ok()) return env.Fail(config.error(), config_path);
+  const std::string question = absl::StrCat("Adopt ", o.name, " (", Holdings(topic),
+                                            ")? A broker that is not listed will erase its replicas of it.");
+  if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was adopted");
+  return CommitForTopic(env, *client, topic, AdoptionOf(topic, config->value_or("")), "adopted",
+                        absl::StrCat("Adopted ", o.name, " (", Holdings(topic), ") with retention off"));
+}
+
+int PurgeTopic(Environment& env, const QuarantineOptions& o) {
+  client::BlockingClient* client = env.Session();
+  if (client == nullptr) return kExitUsage;
+  QuarantinedTopic topic;
+  std::optional<std::string> registered;
+  if (const int code = FindQuarantined(env, *client, o, &topic, &registered); code != kExitOk) return code;
+  if (registered.has_value()) {
+    const std::string id = RegisteredTopicId(*registered);
+    if (id.empty())
+      return env.Refuse(absl::StrCat("/brokers/topics/", o.name, " names no topic id; repair or delete it first"));
+    if (id == topic.id) {
+      return env.Refuse(absl::StrCat("the topic ", o.name,
+                                     " is in use; to drop its replicas in quarantine, remove quarantine/", id,
+                                     " from the log directory while the broker is stopped"));
+    }
+  }
+  const std::string question = absl::StrCat("Erase all records of ", o.name, " in quarantine (", Holdings(topic), ")?");
+  if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was erased");
+  return CommitForTopic(env, *client, topic, PurgeOf(topic, SystemClock().WallMillis()), "purged", "Purged " + o.name);
+}
+
+}  // namespace
+
+void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run) {
+  topic.add_subcommand("quarantine", "List topics whose records brokers keep although the cluster lost them")
+      ->callback([&env, &run] { run = [&env] { return ListQuarantine(env); }; });
+  const auto add = [&](const char* name, const char* help, int (*command)(Environment&, const QuarantineOptions&)) {
+    auto o = std::make_shared<QuarantineOptions>();
+    CLI::App* verb = topic.add_subcommand(name, help);
+    verb->add_option("TOPIC", o->name, "Its name")->required();
+    verb->add_option("--id", o->id, "Its topic id, if several of this name are in quarantine");
+    verb->add_flag("-f,--force", o->force, "Do not ask (on a terminal)");
+    verb->callback([o, command, &env, &run] { run = [o, command, &env] { return command(env, *o); }; });
+    return std::make_pair(verb, o);
+  };
+  auto [adopt, adopted] = add("adopt", "Register a topic in quarantine again, with retention off", &AdoptTopic);
+  adopt->add_flag("--partial", adopted->partial, "Partitions that no broker reports start empty");
+  add("purge", "Erase the records of a topic in quarantine", &PurgeTopic);
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,155 @@
+#include "coordinator/cli/quarantined_topics.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace synod::cli {
+namespace {
+
+using ZnodeJson = nlohmann::json;
+
+// Reports name the epoch of the last batch. Clients may have seen later epochs, in which nothing was written, and they
+// ignore a leader whose epoch is lower.
+constexpr int64_t kAdoptionEpochGap = 1000;
+constexpr int64_t kMaxReportedPartition = 1'000'000;
+
+ZnodeJson ParseZnode(const std::string& text) { return ZnodeJson::parse(text, nullptr, /*allow_exceptions=*/false); }
+
+std::string ZnodeText(const ZnodeJson& json) { return json.dump(-1, ' ', false, ZnodeJson::error_handler_t::replace); }
+
+std::string StringMember(const ZnodeJson& object, const char* name) {
+  const auto member = object.find(name);
+  return member != object.end() && member->is_string() ? member->get<std::string>() : "";
+}
+
+bool IsReportedPartition(const ZnodeJson& item) {
+  if (!item.is_array() || item.size() < 4) return false;
+  for (size_t i = 0; i < 4; ++i) {
+    if (!item[i].is_number_integer()) return false;
+  }
+  return item[0].get<int64_t>() >= 0 && item[0].get<int64_t>() < kMaxReportedPartition;
+}
+
+std::vector<client::Operation> CreateIfMissing(std::initializer_list<const char*> paths) {
+  client::CreateOptions keep;
+  keep.on_existing = client::OnExisting::kKeep;
+  std::vector<client::Operation> operations;
+  for (const char* path : paths) operations.push_back(client::Operation::Create(path, "", keep));
+  return operations;
+}
+
+// A log with a later last epoch, or a longer one of the same epoch, has every acknowledged record of the other.
+std::pair<int32_t, int64_t> Recency(const QuarantinedReplica& replica) {
+  return {replica.last_epoch, replica.end_offset};
+}
+
+// Without a leader: the controller elects one of the in-sync replicas, by its log directory id.
+std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas) {
+  std::pair<int32_t, int64_t> best = Recency(replicas.front());
+  for (const QuarantinedReplica& replica : replicas) best = std::max(best, Recency(replica));
+  ZnodeJson state = {
+      {"version", 1}, {"leader", -1}, {"leader_epoch", best.first + kAdoptionEpochGap}, {"controller_epoch", 0}};
+  for (const QuarantinedReplica& replica : replicas) {
+    if (Recency(replica) != best) continue;
+    state["isr"].push_back(replica.broker);
+    state["registrations"][absl::StrCat(replica.broker)] = {{"czxid", 0}, {"log_dir_id", replica.log_dir_id}};
+  }
+  return ZnodeText(state);
+}
+
+std::string ConfigWithoutRetention(const std::string& config) {
+  const ZnodeJson old = ParseZnode(config);
+  const auto found = old.find("config");
+  ZnodeJson values = found != old.end() && found->is_object() ? *found : ZnodeJson::object();
+  if (!values.contains("cleanup.policy")) values["cleanup.policy"] = "delete";  // the brokers' default may be compact
+  values["retention.ms"] = "-1";
+  values["retention.bytes"] = "-1";
+  return ZnodeText({{"version", 1}, {"config", std::move(values)}});
+}
+
+}  // namespace
+
+std::vector<int32_t> QuarantinedTopic::Brokers() const {
+  std::set<int32_t> brokers;
+  for (const auto& [index, replicas] : partitions) {
+    for (const QuarantinedReplica& replica : replicas) brokers.insert(replica.broker);
+  }
+  return {brokers.begin(), brokers.end()};
+}
+
+int64_t QuarantinedTopic::Bytes() const {
+  int64_t bytes = 0;
+  for (const auto& [index, replicas] : partitions) {
+    for (const QuarantinedReplica& replica : replicas) bytes += replica.bytes;
+  }
+  return bytes;
+}
+
+int64_t QuarantinedTopic::MissingPartitions() const {
+  return partitions.rbegin()->first + 1 - static_cast<int64_t>(partitions.size());
+}
+
+bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedTopic* topic) {
+  const ZnodeJson json = ParseZnode(report);
+  const std::string name = StringMember(json, "topic");
+  const auto partitions = json.find("partitions");
+  if (name.empty() || partitions == json.end() || !partitions->is_array() || partitions->empty() ||
+      !std::all_of(partitions->begin(), partitions->end(), IsReportedPartition)) {
+    return false;
+  }
+  topic->name = name;
+  for (const ZnodeJson& item : *partitions) {
+    topic->partitions[item[0].get<int32_t>()].push_back({broker, StringMember(json, "log_dir_id"),
+                                                         item[1].get<int32_t>(), item[2].get<int64_t>(),
+                                                         item[3].get<int64_t>()});
+  }
+  return true;
+}
+
+std::vector<client::Operation> AdoptionOf(const QuarantinedTopic& topic, const std::string& config) {
+  const std::string path = absl::StrCat("/brokers/topics/", topic.name);
+  ZnodeJson assignment = {{"version", 3},
+                          {"topic_id", topic.id},
+                          {"adding_replicas", ZnodeJson::object()},
+                          {"removing_replicas", ZnodeJson::object()}};
+  std::vector<client::Operation> states;
+  for (int32_t index = 0; index <= topic.partitions.rbegin()->first; ++index) {
+    // A partition that nobody reports shares the brokers of the next one, and the controller starts it empty.
+    const auto& [reported, replicas] = *topic.partitions.lower_bound(index);
+    ZnodeJson& brokers = assignment["partitions"][absl::StrCat(index)];
+    // Rotated, so that the preferred leaders are spread.
+    for (size_t i = 0; i < replicas.size(); ++i)
+      brokers.push_back(replicas[(static_cast<size_t>(index) + i) % replicas.size()].broker);
+    if (reported != index) continue;
+    states.push_back(client::Operation::Create(absl::StrCat(path, "/partitions/", index), ""));
+    states.push_back(
+        client::Operation::Create(absl::StrCat(path, "/partitions/", index, "/state"), AdoptedState(replicas)));
+  }
+  std::vector<client::Operation> operations =
+      CreateIfMissing({"/brokers", "/brokers/topics", "/config", "/config/topics"});
+  operations.push_back(
+      client::Operation::Put(absl::StrCat("/config/topics/", topic.name), ConfigWithoutRetention(config)));
+  operations.push_back(client::Operation::Create(path, ZnodeText(assignment)));
+  operations.push_back(client::Operation::Create(path + "/partitions", ""));
+  operations.insert(operations.end(), states.begin(), states.end());
+  return operations;
+}
+
+std::vector<client::Operation> PurgeOf(const QuarantinedTopic& topic, int64_t now_ms) {
+  std::vector<client::Operation> operations = CreateIfMissing({"/synod/deleted_topics"});
+  operations.push_back(
+      client::Operation::Put(absl::StrCat("/synod/deleted_topics/", topic.id),
+                             ZnodeText({{"version", 1}, {"topic", topic.name}, {"deleted_ms", now_ms}})));
+  return operations;
+}
+
+std::string RegisteredTopicId(const std::string& assignment) {
+  return StringMember(ParseZnode(assignment), "topic_id");
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,47 @@
+// The brokers' quarantine reports, and the znodes that bring a reported topic back (docs/formats/cluster_znodes.md).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "coordinator/client/types.h"
+
+namespace synod::cli {
+
+struct QuarantinedReplica {
+  int32_t broker = 0;
+  std::string log_dir_id;
+  int32_t last_epoch = -1;
+  int64_t end_offset = -1;
+  int64_t bytes = 0;
+};
+
+// What all brokers report of one topic id.
+struct QuarantinedTopic {
+  std::string name;
+  std::string id;
+  std::map<int32_t, std::vector<QuarantinedReplica>> partitions;  // never empty
+
+  std::vector<int32_t> Brokers() const;
+  int64_t Bytes() const;
+  // How many partitions below the highest one no broker reports.
+  int64_t MissingPartitions() const;
+};
+
+// Adds the content of /synod/quarantine/BROKER/TOPIC_ID to `topic`. False, and `topic` is unchanged: it is no report.
+bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedTopic* topic);
+
+// One multi that registers the topic under its old id. Each partition is assigned to the brokers that report it, and
+// only those with the most recent log are in sync. `config` is the content of its settings znode, if that still exists;
+// retention is turned off in any case.
+std::vector<client::Operation> AdoptionOf(const QuarantinedTopic& topic, const std::string& config);
+
+// One multi that writes the tombstone of the topic id.
+std::vector<client::Operation> PurgeOf(const QuarantinedTopic& topic, int64_t now_ms);
+
+// The topic id in the content of /brokers/topics/T; empty: it has none.
+std::string RegisteredTopicId(const std::string& assignment);
+
+}  // namespace synod::cli
