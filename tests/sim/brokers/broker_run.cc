@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "tests/sim/brokers/administrator.h"
 #include "tests/sim/brokers/faults.h"
 #include "tests/sim/brokers/group_member.h"
@@ -24,6 +27,7 @@ constexpr absl::Duration kFaultPhase = absl::Seconds(12);
 constexpr absl::Duration kSettlePhase = absl::Seconds(60);
 constexpr int kMembers = 3;
 constexpr NodeNumber kFirstClient = 100;
+constexpr char kRemovedTopic[] = "beta";  // whose znodes somebody removes and restores at the end
 
 broker::BrokerOptions Options(Random* random) {
   broker::BrokerOptions options;
@@ -60,6 +64,7 @@ class Cluster {
         faults_(&world_, &network_, below_.get(), &judge_, &brokers_, &plan_, &counts_,
                 [this](const std::string& what) { Say(what); }) {
     const int brokers = options.machines != 0 ? options.machines : static_cast<int>(random_.Between(3, 5));
+    below_->Observe([this](const std::vector<broker::cluster::ZnodeChange>& changes) { BackUp(changes); });
     const broker::BrokerOptions common = Options(&random_);
     for (int id = 1; id <= brokers; ++id)
       brokers_.push_back(std::make_unique<SimBroker>(&world_, &network_, below_.get(), id, common));
@@ -98,6 +103,8 @@ class Cluster {
     StepUntil(kSettlePhase, [this] { return WhyNotQuiet().empty(); });
     if (failure_.empty() && !WhyNotQuiet().empty()) Fail("not quiet long after the faults ended: " + WhyNotQuiet());
     if (failure_.empty()) judge_.JudgeLogs();
+    LookForViolations();
+    if (failure_.empty()) RemoveAndRestoreZnodes();
     LookForViolations();
     return Result();
   }
@@ -173,6 +180,7 @@ class Cluster {
       if (!producer->Idle()) return producer->ToString();
     }
     if (const std::string why = judge_.Unsettled(); !why.empty()) return why;
+    if (judge_.Quarantined() > 0) return "a replica of a topic that was deleted in order is in quarantine (B9)";
     const std::map<TopicPartition, int64_t> ends = judge_.Ends();
     size_t read = 0;
     for (const auto& member : members_) {
@@ -180,6 +188,63 @@ class Cluster {
       read += member->reading().size();
     }
     return read == steady_.size() ? judge_.Damaged() : "the group reads not each partition once";
+  }
+
+  // ---- znodes that somebody removes (B9) ----
+
+  void BackUp(const std::vector<broker::cluster::ZnodeChange>& changes) {
+    for (const broker::cluster::ZnodeChange& change : changes) {
+      if (change.data.has_value() && broker::cluster::ParseImagePath(change.path).name == kRemovedTopic)
+        backup_[change.path] = *change.data;
+    }
+  }
+
+  // Through the session of a broker, which a disk fault that was set earlier may still end.
+  void CommitAsOperator(const std::vector<broker::cluster::Write>& writes, const std::function<bool()>& done) {
+    for (int attempt = 0; attempt < 5 && failure_.empty() && !done(); ++attempt) {
+      if (EnsembleSession* session = brokers_.front()->session())
+        session->store()->Commit(writes, [](const broker::cluster::WriteOutcome&) {});
+      StepUntil(kBeginPhase, done);
+    }
+  }
+
+  // One broker is down when the znodes disappear, or restarts while they are missing. No record or offset may be lost.
+  void RemoveAndRestoreZnodes() {
+    namespace cluster = broker::cluster;
+    for (const auto& member : members_) member->Die(absl::Hours(1));
+    for (const auto& broker : brokers_) broker->RememberHeld();
+    const std::string path = cluster::TopicPath(kRemovedTopic);
+    const std::string offset_path = cluster::GroupOffsetPath("readers", {kRemovedTopic, 0});
+    const bool has_offset = below_->Get(offset_path).has_value();
+    size_t replicas = 0;
+    const cluster::TopicInfo topic = *cluster::DecodeTopic(backup_.at(path));
+    for (const cluster::PartitionInfo& partition : topic.partitions) replicas += partition.replicas.size();
+    SimBroker& restarted = *brokers_[1 + random_.Below(brokers_.size() - 1)];
+    Say(absl::StrCat("the znodes of ", kRemovedTopic, " are removed, and broker ", restarted.id(), " restarts"));
+    if (random_.OneIn(2)) restarted.Crash(CrashKind::kAny);
+    CommitAsOperator({cluster::Write::DeleteTree(path)}, [&] { return !below_->Get(path).has_value(); });
+    restarted.Crash(CrashKind::kAny);
+    restarted.Start();
+    StepUntil(kSettlePhase, [&] { return judge_.Quarantined() == replicas; });
+    if (judge_.Quarantined() != replicas) return Fail("replicas whose znodes were removed are not in quarantine (B9)");
+    counts_["replicas quarantined"] += replicas;
+    std::vector<cluster::Write> writes;
+    for (const auto& [znode, data] : backup_) {
+      writes.push_back(cluster::Write::Put(znode, data));
+      writes.back().make_parents = true;
+      if (auto state = cluster::DecodePartitionState(data, 0); state.ok()) {
+        state->leader_epoch = state->leader_epoch + 1;
+        writes.back().data = cluster::EncodePartitionState(*state);
+      }
+    }
+    const auto back = [&] {
+      return below_->Get(path).has_value() && judge_.Unsettled().empty() && judge_.Damaged().empty();
+    };
+    CommitAsOperator(writes, [&] { return below_->Get(path).has_value(); });
+    StepUntil(kSettlePhase, back);
+    if (!back()) return Fail("the topic does not return from quarantine (B9): " + judge_.Unsettled());
+    if (has_offset && !below_->Get(offset_path).has_value()) return Fail("offsets went with the topic's znodes (B9)");
+    judge_.JudgeLogs();
   }
 
   RunResult Result() {
@@ -230,6 +295,7 @@ class Cluster {
   std::unique_ptr<Administrator> admin_;
   std::vector<std::unique_ptr<SimProducer>> producers_;
   std::vector<std::unique_ptr<GroupMember>> members_;
+  std::map<std::string, std::string> backup_;  // the last content of the znodes of kRemovedTopic
   bool calm_ = false;
   std::string failure_;
 };

@@ -29,9 +29,10 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   std::printf("%s\n", ToString(total).c_str());
   if (seeds < 20) return;
   // A run whose faults miss is no proof.
-  for (const std::string must : {"crashes", "power cuts", "pauses", "partitions", "wiped disks", "damaged logs",
-                                 "controllers killed", "elections", "followers diverged", "batches re-sent",
-                                 "group slots moved", "members fenced", "topics deleted", "reassignments"}) {
+  for (const std::string must :
+       {"crashes", "power cuts", "pauses", "partitions", "wiped disks", "damaged logs", "controllers killed",
+        "elections", "followers diverged", "batches re-sent", "group slots moved", "members fenced", "topics deleted",
+        "reassignments", "lost directories", "replicas quarantined"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }

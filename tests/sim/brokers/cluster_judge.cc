@@ -66,7 +66,9 @@ void ClusterJudge::SeeTopic(const std::string& name, const ZnodeChange& change) 
   const broker::cluster::TopicInfo info = *broker::cluster::DecodeTopic(*change.data);
   Topic& topic = topics_[name];
   if (topic.id != info.id) {
-    topic = {.id = info.id, .born = world_->now(), .first = names_.insert(name).second};
+    const bool first = first_ids_.try_emplace(name, info.id).first->second == info.id;
+    topic = {.id = info.id, .born = world_->now(), .first = first};
+    ids_.insert(info.id);
     ++topics_born_;
   }
   topic.replicas.clear();
@@ -185,6 +187,15 @@ std::string ClusterJudge::Damaged() const {
     }
   }
   return damaged;
+}
+
+size_t ClusterJudge::Quarantined() const {
+  size_t replicas = 0;
+  for (const auto& each : *brokers_) {
+    if (!each->up()) continue;
+    for (const auto& [key, log] : each->node()->replicas()->quarantined()) replicas += ids_.count(key.first);
+  }
+  return replicas;
 }
 
 void ClusterJudge::JudgeLogs() {

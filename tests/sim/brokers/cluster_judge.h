@@ -34,6 +34,8 @@ class ClusterJudge {
   std::string Unsettled() const;
   // Rot is found by who reads, and mended from another replica. Reads every log whole. Empty: all are sound.
   std::string Damaged() const;
+  // How many replicas of topics that the ensemble ever had are in quarantine on running brokers (B9).
+  size_t Quarantined() const;
   // Once all is settled and sound, and nobody writes.
   void JudgeLogs();
 
@@ -71,8 +73,9 @@ class ClusterJudge {
   RecordTruth* const records_;
   StateJudge states_;
   std::map<std::string, Topic> topics_;
-  std::set<std::string> names_;               // that there ever were
-  std::map<std::string, int64_t> committed_;  // by path
+  std::map<std::string, broker::TopicId> first_ids_;  // by name
+  std::set<broker::TopicId> ids_;                     // that there ever were
+  std::map<std::string, int64_t> committed_;          // by path
   uint64_t topics_born_ = 0;
   uint64_t offsets_written_ = 0;
   std::string violation_;

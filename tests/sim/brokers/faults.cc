@@ -167,6 +167,14 @@ void BrokerFaults::SpoilDisk() {
 }
 
 void BrokerFaults::Spoil(SimBroker& broker) {
+  if (random_.OneIn(3)) {
+    for (const auto& [partition, state] : judge_->states().states()) {
+      if (random_.OneIn(4) || !broker.LoseDirectory(partition)) continue;
+      ++Count("lost directories");
+      say_(absl::StrCat("broker ", broker.id(), " loses the directory of ", partition.ToString()));
+    }
+    return;
+  }
   if (random_.OneIn(2)) {
     ++Count("wiped disks");
     say_(absl::StrCat("broker ", broker.id(), " has a new disk"));

@@ -276,6 +276,14 @@ void SimBroker::Wipe() {
   log_dir_id_ = absl::StrCat("disk-", id_, "-", ++disks_);
 }
 
+bool SimBroker::LoseDirectory(const TopicPartition& partition) {
+  const std::string directory = absl::StrCat(kLogDir, "/", partition.ToString());
+  const broker::TopicId topic = broker::log::ReadTopicId(disk_.get(), directory);
+  if (topic.empty() || !disk_->Rename(directory, absl::StrCat("/removed-", ++disks_)).ok()) return false;
+  held_.erase({topic, partition.partition});
+  return true;
+}
+
 bool SimBroker::Damage(const TopicPartition& partition) {
   const std::string directory = absl::StrCat(kLogDir, "/", partition.ToString(), "/");
   const std::string checkpoint = absl::StrCat(directory, Sv(broker::log::kCheckpointName));

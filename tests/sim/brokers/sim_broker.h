@@ -46,6 +46,8 @@ class SimBroker {
   bool left() const { return left_; }
   // The disk is replaced by an empty one. REQUIRES crashed.
   void Wipe();
+  // Somebody removes the directory of one replica. REQUIRES crashed. False: there is none.
+  bool LoseDirectory(const broker::TopicPartition& partition);
   // Rot in one batch of the partition that its checkpoint knows. (Behind that a start after a crash takes it for a torn
   // tail.) REQUIRES crashed. False: there is none.
   bool Damage(const broker::TopicPartition& partition);
@@ -67,6 +69,8 @@ class SimBroker {
   // Behind the last record on the disk of this broker, up or down; -1: it has no such replica. What rots below that is
   // mended when it is read, if the others have it.
   int64_t HeldEnd(const broker::TopicId& topic, int32_t partition) const;
+  // HeldEnd goes on telling what the replicas hold now, once they are closed.
+  void RememberHeld();
   // All records up to `end` as this replica has them; nullopt: it cannot read them all, and knows so from now on.
   std::optional<std::string> Bytes(const broker::TopicPartition& partition, int64_t end) const;
   const Counts& counts() const { return counts_; }
@@ -101,7 +105,6 @@ class SimBroker {
   void SessionHolds();
   void Accept(const std::shared_ptr<Wire>& wire);
   void Fail(const absl::Status& why);
-  void RememberHeld();
   int64_t HeldBy(const broker::replication::Partition& partition) const;
 
   World* const world_;
