@@ -106,6 +106,8 @@ def damaged(test, release, cluster, expected, _):
     flip_byte(Path(cluster.broker_data(1)) / "idempotent-0" / "checkpoint", 40)
     # Broker 1 left first, so it is not in the stored in-sync sets and must follow.
     shutil.rmtree(Path(cluster.broker_data(1)) / "compacted-0")
+    # B10: broker 2 is its stored leader. Only broker 3 still has the records.
+    shutil.rmtree(Path(cluster.broker_data(2)) / "compacted-0")
     if not test("the ensemble starts", start_servers, cluster):
         return
     wrong = copy.deepcopy(expected)
@@ -119,6 +121,7 @@ def damaged(test, release, cluster, expected, _):
     if not test("the brokers start", start_brokers, cluster, expected):
         return
     kafka = Kafka(cluster)
+    test("a leader's lost directory loses no record", stored_topics.check_topic, kafka, "compacted", expected["topics"]["compacted"])
     test("a rebuilt checkpoint is noticed", fails, "idempotent-0", stored_topics.check_nothing_recovered, cluster, 1)
     test("another header is noticed", fails, "headers", stored_topics.check_topic, kafka, "codecs", wrong["topics"]["codecs"])
     test("another committed offset is noticed", fails, "codecs-1", stored_topics.check_groups, kafka, wrong)

@@ -100,7 +100,7 @@ void CheckDetails(std::string_view bytes) {
   CheckCodec(bytes, decode, group::EncodeDetails);
 }
 
-constexpr std::array<Check, 12> kZnodes = {
+constexpr std::array<Check, 15> kZnodes = {
     CheckZnode<cluster::DecodeClusterId, cluster::EncodeClusterId>,
     CheckBroker,
     CheckZnode<cluster::DecodeTopic, cluster::EncodeTopic>,
@@ -113,6 +113,9 @@ constexpr std::array<Check, 12> kZnodes = {
     CheckZnode<cluster::DecodeProducerIdBlock, cluster::EncodeProducerIdBlock>,
     CheckDetails,
     CheckZnode<group::DecodeGeneration, group::EncodeGeneration>,
+    CheckZnode<cluster::DecodeKnownBroker, cluster::EncodeKnownBroker>,
+    CheckZnode<cluster::DecodeTombstone, cluster::EncodeTombstone>,
+    CheckZnode<cluster::DecodeQuarantineReport, cluster::EncodeQuarantineReport>,
 };
 
 // ---- examples ----
@@ -180,18 +183,22 @@ std::vector<Seed> ZnodeSeeds() {
   const cluster::BrokerInfo broker{BrokerId(1), registration, {{"PLAINTEXT", "::1", 9092}, {"OUT", "host", 1}}, "rack"};
   const cluster::PartitionState state{
       BrokerId(1), broker::LeaderEpoch(3), 2, {BrokerId(1), BrokerId(2)}, {{BrokerId(1), registration}}};
-  return InOrder({{"cluster_id", cluster::EncodeClusterId("cluster")},
-                  {"broker", cluster::EncodeBroker(broker, 1)},
-                  {"topic", cluster::EncodeTopic(ExampleTopic())},
-                  {"partition_state", cluster::EncodePartitionState(state)},
-                  {"controller", cluster::EncodeController(BrokerId(1), 1)},
-                  {"number", cluster::EncodeNumber(-12)},
-                  {"group_slot", cluster::EncodeGroupSlot({BrokerId(1), registration, 2})},
-                  {"config", cluster::EncodeConfig({{"retention.ms", "1000"}, {"cleanup.policy", "compact"}})},
-                  {"elections", cluster::EncodeElections({{{"t", 0}}, {{"u", 1}}})},
-                  {"producer_ids", cluster::EncodeProducerIdBlock({BrokerId(1), 0, 999})},
-                  {"details", group::EncodeDetails({5, 3, "metadata"})},
-                  {"generation", group::EncodeGeneration(ExampleGeneration())}});
+  return InOrder(
+      {{"cluster_id", cluster::EncodeClusterId("cluster")},
+       {"broker", cluster::EncodeBroker(broker, 1)},
+       {"topic", cluster::EncodeTopic(ExampleTopic())},
+       {"partition_state", cluster::EncodePartitionState(state)},
+       {"controller", cluster::EncodeController(BrokerId(1), 1)},
+       {"number", cluster::EncodeNumber(-12)},
+       {"group_slot", cluster::EncodeGroupSlot({BrokerId(1), registration, 2})},
+       {"config", cluster::EncodeConfig({{"retention.ms", "1000"}, {"cleanup.policy", "compact"}})},
+       {"elections", cluster::EncodeElections({{{"t", 0}}, {{"u", 1}}})},
+       {"producer_ids", cluster::EncodeProducerIdBlock({BrokerId(1), 0, 999})},
+       {"details", group::EncodeDetails({5, 3, "metadata"})},
+       {"generation", group::EncodeGeneration(ExampleGeneration())},
+       {"known_broker", cluster::EncodeKnownBroker("rack")},
+       {"tombstone", cluster::EncodeTombstone({"t", 1})},
+       {"quarantine_report", cluster::EncodeQuarantineReport({"t", "dir", {{0, {broker::LeaderEpoch(3), 10, 100}}}})}});
 }
 
 }  // namespace synod::fuzz
