@@ -32,7 +32,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   for (const std::string must :
        {"crashes", "power cuts", "pauses", "partitions", "wiped disks", "damaged logs", "controllers killed",
         "elections", "followers diverged", "batches re-sent", "group slots moved", "members fenced", "topics deleted",
-        "reassignments", "full disks", "descriptor shortages"}) {
+        "reassignments", "full disks", "descriptor shortages", "lost directories", "replicas quarantined"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }
