@@ -36,7 +36,7 @@ class Quarantine {
     cluster::Store* store = nullptr;
     const cluster::ClusterImage* image = nullptr;
   };
-  explicit Quarantine(const Parts& parts) : parts_(parts), files_(parts.log_files->file_system()) {}
+  explicit Quarantine(const Parts& parts) : parts_(parts), files_(parts.log_files->loop_file_system()) {}
   Quarantine(const Quarantine&) = delete;
 
   static Log Summarize(const log::PartitionLog& log);

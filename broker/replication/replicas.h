@@ -6,8 +6,8 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,8 +30,8 @@
 #include "broker/replication/in_sync_changes.h"
 #include "broker/replication/lost_replicas.h"
 #include "broker/replication/partition.h"
-#include "broker/replication/throttle.h"
 #include "broker/replication/quarantine.h"
+#include "broker/replication/throttle.h"
 #include "broker/replication/upkeep.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
