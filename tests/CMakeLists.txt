@@ -28,6 +28,15 @@ set(release_folders coordinator/consensus coordinator/tree coordinator/storage c
 set(slow_folders coordinator/consensus coordinator/tree coordinator/statemachine coordinator/storage coordinator/service coordinator/server
   coordinator/cli broker/log broker/handlers)
 
+# Slow tests that CI does not repeat under a sanitizer (`--long` does). Those of the first list run in release, and the address sanitizer
+# still sees the first of the histories. Those of the second run in release or with the address sanitizer, and are slow for their size,
+# not for their threads.
+set(not_repeated_address "LogCrash.SyncedEntries*" "Histories/EveryCall.*/1" "Histories/EveryCall.*/3" "Histories/EveryCall.*/4"
+  "Histories/EveryCall.*/6" "Controller.DeathOfALeaderOfTenThousand*" "Controller.LargeDeletion*" "ClientSessionFlow.ManyRepliesOfLarge*")
+set(not_repeated_thread "LogCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.APowerCut*" "RocksDbSnapshot.AFlippedBit*"
+  "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*")
+list(JOIN not_repeated_${SYNOD_SANITIZER} ":" not_repeated)
+
 # The binary of a folder is FOLDER_test, with broker_ before it for the broker's.
 file(GLOB_RECURSE folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/coordinator/*.cc unit/broker/*.cc)
 list(TRANSFORM folders REPLACE "/[^/]*$" "")
@@ -49,7 +58,7 @@ foreach(folder ${folders})
     list(APPEND options DEPS broker_test_support)
   endif()
   if(SYNOD_SANITIZER)
-    list(APPEND options SHARE SYNOD_SEARCH_PERCENT=10)
+    list(APPEND options SHARE SYNOD_SEARCH_PERCENT=10 GTEST_FILTER=-${not_repeated})
   endif()
   synod_test(${name}_test SOURCES ${sources} ${options})
 endforeach()
