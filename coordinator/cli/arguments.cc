@@ -1,6 +1,7 @@
 #include "coordinator/cli/arguments.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstdint>
 #include <optional>
@@ -20,10 +21,12 @@ namespace {
 // Values from environment variables arrive without the marker, and cannot start with this one.
 constexpr char kValueMarker = '\0';
 
-// For any other option an empty value, usually an unset shell variable, would silently select the default.
+// For these an empty value is data or means "none", as in `watch --from "$cursor"` on a script's first run. For the
+// others it is usually an unset shell variable, and the default may do harm: an open ACL, version 0, another target.
 bool AcceptsEmptyValue(const CLI::Option& option) {
-  return option.check_lname("key") || option.check_lname("key-separator") || option.check_lname("prefix") ||
-         option.check_lname("after") || option.check_lname("brokers");
+  static constexpr std::array kNames = {"key",   "key-separator", "prefix",  "after", "brokers",          "from",
+                                        "until", "group",         "timeout", "grace", "disconnect-grace", "ttl"};
+  return std::any_of(kNames.begin(), kNames.end(), [&option](const char* name) { return option.check_lname(name); });
 }
 
 bool RunsCommand(const std::string& verb) { return verb == "create" || verb == "lock" || verb == "elect"; }

@@ -41,7 +41,7 @@ bool InputLines::Next(std::string* line) {
   const bool found = static_cast<bool>(std::getline(in_, *line));
   if (!in_.good()) status_ = ReadStatus(in_);
   if (!found || !status_.ok()) return false;
-  if (raw_) return true;
+  if (mode_ == Mode::kRaw) return true;
   if (first_) {
     first_ = false;
     const absl::StatusOr<std::string_view> text = SkipByteOrderMark(*line);
@@ -50,7 +50,7 @@ bool InputLines::Next(std::string* line) {
     line->erase(0, line->size() - text->size());
     if (line->empty() && in_.eof()) return false;  // an empty file
   }
-  if (!in_.eof() && line->ends_with('\r')) line->pop_back();
+  if (mode_ == Mode::kText && !in_.eof() && line->ends_with('\r')) line->pop_back();
   return true;
 }
 

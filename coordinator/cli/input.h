@@ -1,6 +1,7 @@
 // Reading files and standard input.
 #pragma once
 
+#include <cstdint>
 #include <iosfwd>
 #include <string>
 
@@ -18,8 +19,13 @@ void ResumeInput(std::istream& in);
 // The lines of a text file, without a leading byte-order mark and without their LF or CRLF.
 class InputLines {
  public:
-  // `raw`: only LF is removed, and the encoding is not checked.
-  explicit InputLines(std::istream& in, bool raw = false) : in_(in), raw_(raw) {}
+  enum class Mode : uint8_t {
+    kText,
+    kKeepCr,  // a CR before the LF belongs to the line
+    kRaw,     // only LF is removed, and the encoding is not checked
+  };
+
+  explicit InputLines(std::istream& in, Mode mode = Mode::kText) : in_(in), mode_(mode) {}
 
   // False at the end of the input and after an error. A line that an error cut short is not returned.
   bool Next(std::string* line);
@@ -28,7 +34,7 @@ class InputLines {
 
  private:
   std::istream& in_;
-  const bool raw_;
+  const Mode mode_;
   bool first_ = true;
   absl::Status status_;
 };

@@ -74,7 +74,7 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
   // A person who types would find the line of the progress in their own.
   Progress progress(env.io.in_is_terminal ? nullptr : env.ProgressStream(), "produce " + o.topic, 0);
   int64_t number = 0;
-  InputLines lines(env.io.in, o.raw);
+  InputLines lines(env.io.in, o.raw ? InputLines::Mode::kRaw : InputLines::Mode::kKeepCr);
   for (std::string line; !interrupts.interrupted() && lines.Next(&line) && !interrupts.interrupted();) {
     ++number;
     client::Data key = o.key;
@@ -184,7 +184,7 @@ void AddProduce(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("-p,--partition", o->partition, "The partition, instead of the one that the key chooses")
       ->check(CLI::Range(0, 1'000'000));
   verb->add_flag("--null", o->null, "A record without a value: deletes its key in a compacted topic");
-  verb->add_flag("--raw", o->raw, "Keep a byte-order mark and the CR of CRLF in the input, and accept any encoding");
+  verb->add_flag("--raw", o->raw, "Keep a byte-order mark at the start of the input, and accept any encoding");
   verb->footer(
       "Each record is on the disks of all replicas in sync before it counts, once and in order. Says where they went; "
       "the\n"

@@ -13,6 +13,25 @@ namespace {
 
 bool SeparatesWords(char c) { return c == ' ' || c == '\t' || c == '\r'; }
 
+bool IsOptionWord(std::string_view word) {
+  const size_t dashes = word.find_first_not_of('-');
+  return (dashes == 1 || dashes == 2) && absl::ascii_isalpha(static_cast<unsigned char>(word[dashes]));
+}
+
+// Of the options of create and set.
+bool OptionHasValue(std::string_view word) {
+  return word == "-v" || word == "--version" || word == "-t" || word == "--ttl" || word == "--acl";
+}
+
+// Whether text that starts with a bracket which is never closed is the beginning of JSON, such as the first line of an
+// indented document.
+bool StartsJson(std::string_view text) {
+  const std::string_view line = text.substr(0, text.find('\n'));
+  const size_t first = line.find_first_not_of("{[ \t\r");
+  return first == std::string_view::npos || line[first] == '"' ||
+         std::string_view("{[,").find(line[line.find_last_not_of(" \t\r")]) != std::string_view::npos;
+}
+
 // Splits the first statement of a text, or a whole line, into words.
 class WordScanner {
  public:
@@ -53,9 +72,13 @@ class WordScanner {
     if (words_.size() < 2) return false;
     const std::string& verb = words_[words_[0] == "then" || words_[0] == "else" ? 1 : 0];
     if (verb == "produce") return words_.size() == 2;
-    const auto path =
-        std::find_if(words_.begin(), words_.end(), [](const auto& word) { return word.starts_with('/'); });
-    return (verb == "create" || verb == "set") && path == words_.end() - 1;
+    auto word = std::find_if(words_.begin(), words_.end(), [](const auto& one) { return one.starts_with('/'); });
+    if ((verb != "create" && verb != "set") || word == words_.end()) return false;
+    while (++word != words_.end()) {
+      if (!IsOptionWord(*word)) return false;
+      if (OptionHasValue(*word) && ++word == words_.end()) return false;
+    }
+    return true;
   }
 
   absl::Status TakeWord() {
@@ -97,7 +120,8 @@ class WordScanner {
     if (end.has_value()) {
       const bool verbatim = special < *end ? !shell_quoted : word->empty();
       if (verbatim) length = *end - at_;
-    } else if (!shell_quoted && special < text_.size() && text_[special] == '"' && WordEnd() > special) {
+    } else if ((!shell_quoted && special < text_.size() && text_[special] == '"' && WordEnd() > special) ||
+               (word->empty() && StartsJson(text_.substr(at_)))) {
       return absl::InvalidArgumentError(absl::StrCat("a ", std::string(1, text_[at_]),
                                                      " is not closed; complete the JSON or put it in single quotes"));
     }

@@ -109,6 +109,14 @@ TEST_F(InputTest, AnArgumentThatWouldBeDroppedIsRefusedByName) {
   EXPECT_EQ(state_->nodes.count("/b"), 0u);
 }
 
+TEST_F(InputTest, AnEmptyCursorOrTtlMeansNone) {
+  ASSERT_EQ(Synod({"create", "/a", "--ttl", ""}), 0) << err_;
+  EXPECT_EQ(Synod({"ephemerals", "--session", ""}), 2) << "it would list those of all sessions";
+  EXPECT_EQ(Synod({"watch", "no-path", "--from", "", "--until="}), 2);
+  EXPECT_THAT(err_, HasSubstr("no-path: ")) << "only the path is refused";
+  EXPECT_EQ(Synod({"--timeout", "", "get", "/a"}), 2);
+}
+
 TEST_F(InputTest, LeadingZerosAreNotOctal) {
   ASSERT_EQ(Synod({"create", "-p", "/zookeeper/quota"}), 0);
   ASSERT_EQ(Synod({"create", "/a"}), 0);
@@ -154,6 +162,20 @@ TEST(ShellWords, UnixQuotingStillWorks) {
 
 TEST(ShellWords, PastedTextIsSplitAtNewlinesOutsideQuotes) {
   EXPECT_THAT(SplitPastedLines("set /a x\nset /b 'y\nz'\nquit"), ElementsAre("set /a x", "set /b 'y\nz'", "quit"));
+}
+
+TEST(ShellWords, IndentedJsonIsOneWordOrIsRefused) {
+  for (const std::string json : {"{\n  \"a\": [\n    1\n  ]\n}", "[\n  1,\n  2\n]", "[1,\n 2\n]", "{ \"a\": 1\n}"}) {
+    EXPECT_THAT(SplitPastedLines("set /a " + json + "\nquit"), ElementsAre("set /a " + json, "quit"));
+    EXPECT_THAT(SplitWords("set /a " + json).value_or(std::vector<std::string>()), ElementsAre("set", "/a", json));
+    const std::string first_line = json.substr(0, json.find('\n'));
+    EXPECT_THAT(SplitWords("set /a " + first_line).status().ToString(), HasSubstr("is not closed")) << first_line;
+  }
+}
+
+TEST(ShellWords, DataThatStartsWithAHashMayFollowOptions) {
+  EXPECT_THAT(*SplitWords("create /a -e --ttl 5 #fff"), ElementsAre("create", "/a", "-e", "--ttl", "5", "#fff"));
+  EXPECT_THAT(*SplitWords("set /a -5 -v 3 #why"), ElementsAre("set", "/a", "-5", "-v", "3"));
 }
 
 TEST(ShellHistory, LinesWithPasswordsAreRecognized) {

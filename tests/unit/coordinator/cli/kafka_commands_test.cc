@@ -66,14 +66,14 @@ TEST_F(KafkaCommandsTest, EachArgumentIsOneRecord) {
   EXPECT_THAT(out_, HasSubstr("\"key\":\"\","));
 }
 
-TEST_F(KafkaCommandsTest, AFileOfRecordsIsTextUnlessRaw) {
+TEST_F(KafkaCommandsTest, RecordsKeepTheirCrAndWithRawTheByteOrderMark) {
   const std::string saved = "\xef\xbb\xbfone\r\ntwo\r\n";
   ASSERT_EQ(Kafka({"produce", "orders", "-p", "0"}, saved), 0) << err_;
   ASSERT_EQ(Kafka({"produce", "orders", "-p", "0", "--raw"}, saved), 0) << err_;
   EXPECT_EQ(Kafka({"produce", "orders", "-p", "0"}, std::string("\xff\xfex\0\n\0", 6)), 1);
   EXPECT_THAT(err_, AllOf(HasSubstr("UTF-16"), HasSubstr("--raw")));
   EXPECT_EQ(Kafka({"consume", "orders", "-p", "0", "--until-end"}), 0) << err_;
-  EXPECT_EQ(out_, "one\ntwo\n" + saved);
+  EXPECT_EQ(out_, "one\r\ntwo\r\n" + saved);
 }
 
 TEST_F(KafkaCommandsTest, ReadingBeginsWhereItIsToldTo) {
