@@ -84,7 +84,7 @@ client::EnsembleClient Ask(const std::string& address, absl::Duration timeout) {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<RealCluster>> RealCluster::Start(const RealClusterOptions& options) {
-  if (access(Binary().c_str(), X_OK) != 0) return absl::NotFoundError(absl::StrCat(Binary(), " is not there"));
+  if (::access(Binary().c_str(), X_OK) != 0) return absl::NotFoundError(absl::StrCat(Binary(), " is not there"));
   SYNOD_ASSIGN_OR_RETURN(const int base_port, FreeBasePort());
   std::string directory = options.directory;
   if (directory.empty()) {
