@@ -1,11 +1,58 @@
 // Looking up records by time.
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "broker/log/compression.h"
 #include "broker/log/disk_log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
+namespace {
+
+// Release e9708d2 stored the batches of some producers without max_timestamp, so the index knows nothing of their
+// times. They are found by their first timestamps, which are taken to rise.
+int64_t KnownTime(const BatchHeader& batch) {
+  return batch.max_timestamp >= 0 ? batch.max_timestamp : batch.base_timestamp;
+}
+
+// KnownTime of the batch at `position`; -1 if it is damaged.
+absl::StatusOr<int64_t> KnownTimeAt(storage::Readable* file, uint64_t position, uint64_t end) {
+  BatchScanner scanner(file, position, end, BatchScanner::Depth::kHeaders);
+  if (scanner.Next()) return KnownTime(scanner.header());
+  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
+  return int64_t{-1};
+}
+
+// Binary search: how many of `count` rising times are below `timestamp`.
+template <typename TimeOf>
+absl::StatusOr<size_t> CountEarlier(size_t count, int64_t timestamp, TimeOf time_of) {
+  size_t low = 0;
+  while (low < count) {
+    const size_t middle = low + (count - low) / 2;
+    SYNOD_ASSIGN_OR_RETURN(const int64_t time, time_of(middle));
+    if (time < timestamp) {
+      low = middle + 1;
+    } else {
+      count = middle;
+    }
+  }
+  return low;
+}
+
+// Where the search for `timestamp` begins in a segment. Reads only if the segment begins without max_timestamp.
+absl::StatusOr<uint64_t> SearchStart(const SegmentIndex& index, storage::Readable* file, uint64_t end,
+                                     int64_t timestamp) {
+  const std::vector<SegmentIndex::Entry>& entries = index.entries();
+  const auto untimed = static_cast<size_t>(
+      std::count_if(entries.begin(), entries.end(), [](const auto& entry) { return entry.max_timestamp < 0; }));
+  const auto time_of = [&](size_t i) { return KnownTimeAt(file, entries[i].position, end); };
+  SYNOD_ASSIGN_OR_RETURN(const size_t earlier, CountEarlier(untimed, timestamp, time_of));
+  if (earlier == untimed) return uint64_t{index.ForTime(timestamp).position};
+  return earlier == 0 ? uint64_t{0} : entries[earlier - 1].position;
+}
+
+}  // namespace
 
 TimeMatch DiskLog::FindInBatch(const BatchScanner& scanner, int64_t timestamp, int64_t limit_offset) const {
   const BatchHeader& batch = scanner.header();
@@ -32,24 +79,55 @@ absl::StatusOr<TimeMatch> DiskLog::FindTimeIn(size_t i, uint64_t position, int64
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(segment));
   LoopRead reads(std::move(file), &missing_);
   BatchScanner headers(&reads, position, segment.bytes, BatchScanner::Depth::kHeaders);
-  while (headers.Next() && headers.header().base_offset < limit_offset) {
-    if (headers.header().max_timestamp < timestamp || headers.header().last_offset() < state_.start_offset) continue;
-    BatchScanner whole(&reads, headers.position(), headers.next_position(), BatchScanner::Depth::kWhole);
+  using Range = std::pair<uint64_t, uint64_t>;  // of one batch in the file; empty: none
+  const auto find_in = [&](Range batch) -> absl::StatusOr<TimeMatch> {
+    if (batch.first == batch.second) return TimeMatch{};
+    BatchScanner whole(&reads, batch.first, batch.second, BatchScanner::Depth::kWhole);
     if (!whole.Next()) return whole.status();
-    const TimeMatch match = FindInBatch(whole, timestamp, limit_offset);
-    if (match.offset >= 0) return match;
+    return FindInBatch(whole, timestamp, limit_offset);
+  };
+  Range untimed;  // the last batch without max_timestamp that begins too early: its later records may match
+  while (headers.Next() && headers.header().base_offset < limit_offset) {
+    const BatchHeader& batch = headers.header();
+    const Range range(headers.position(), headers.next_position());
+    if (batch.last_offset() < state_.start_offset || KnownTime(batch) < 0) continue;
+    if (KnownTime(batch) < timestamp) {
+      if (batch.max_timestamp < 0) untimed = range;
+      continue;
+    }
+    for (const Range& candidate : {std::exchange(untimed, Range()), range}) {
+      SYNOD_ASSIGN_OR_RETURN(const TimeMatch match, find_in(candidate));
+      if (match.offset >= 0) return match;
+    }
   }
   if (!headers.status().ok()) return headers.status();
-  return TimeMatch{};
+  return find_in(untimed);
 }
 
 absl::StatusOr<TimeMatch> DiskLog::FindTime(int64_t timestamp_ms, int64_t limit_offset) {
   missing_.Begin();
+  std::vector<size_t> untimed;  // the segments in which no batch has max_timestamp
+  for (size_t i = 0; i < state_.segments.size(); ++i) {
+    if (state_.segments[i].bytes > 0 && state_.segments[i].largest_timestamp < 0) untimed.push_back(i);
+  }
+  const auto first_time = [&](size_t n) -> absl::StatusOr<int64_t> {
+    const Segment& segment = state_.segments[untimed[n]];
+    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(segment));
+    LoopRead reads(std::move(file), &missing_);
+    return KnownTimeAt(&reads, 0, segment.bytes);
+  };
+  SYNOD_ASSIGN_OR_RETURN(const size_t earlier, CountEarlier(untimed.size(), timestamp_ms, first_time));
+  const size_t first_untimed = earlier == 0 ? 0 : untimed[earlier - 1];
   for (size_t i = 0; i < state_.segments.size() && state_.segments[i].base_offset < limit_offset; ++i) {
-    if (state_.segments[i].largest_timestamp < timestamp_ms) continue;
+    const Segment& segment = state_.segments[i];
+    const bool may_match = segment.largest_timestamp < 0 ? segment.bytes > 0 && i >= first_untimed
+                                                         : segment.largest_timestamp >= timestamp_ms;
+    if (!may_match) continue;
     SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, IndexOf(i, false));
-    SYNOD_ASSIGN_OR_RETURN(const TimeMatch match,
-                           FindTimeIn(i, index.ForTime(timestamp_ms).position, timestamp_ms, limit_offset));
+    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(segment));
+    LoopRead reads(std::move(file), &missing_);
+    SYNOD_ASSIGN_OR_RETURN(const uint64_t position, SearchStart(index, &reads, segment.bytes, timestamp_ms));
+    SYNOD_ASSIGN_OR_RETURN(const TimeMatch match, FindTimeIn(i, position, timestamp_ms, limit_offset));
     if (match.offset >= 0) return match;
   }
   return TimeMatch{};
