@@ -25,6 +25,11 @@
 namespace synod::broker::server {
 namespace {
 
+// Release e9708d2 started with any value of these keys, and its files keep working.
+bool StartsDespiteBadValue(std::string_view key) {
+  return key.starts_with("compression.") || key == "log.roll.jitter.ms" || key == "max.decompressed.message.bytes";
+}
+
 class Parser {
  public:
   absl::Status TakeFile(std::string_view text) {
@@ -98,9 +103,13 @@ class Parser {
       if (property.value != setting->default_value) WithoutEffect(property, setting->reason);
       return absl::OkStatus();
     }
-    if (!topics.problems.empty())
-      return Refuse(property, absl::StripPrefix(topics.problems[0], absl::StrCat(property.key, " ")));
-    topic_defaults_.emplace(property.key, property.value);
+    if (topics.problems.empty()) {
+      topic_defaults_.emplace(property.key, property.value);
+      return absl::OkStatus();
+    }
+    const absl::string_view problem = absl::StripPrefix(topics.problems[0], absl::StrCat(property.key, " "));
+    if (!StartsDespiteBadValue(property.key)) return Refuse(property, problem);
+    WithoutEffect(property, problem);
     return absl::OkStatus();
   }
 

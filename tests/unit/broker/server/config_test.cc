@@ -229,6 +229,16 @@ TEST(BrokerConfig, DefaultsOfTopicsAreCheckedToo) {
   EXPECT_EQ(config->warnings.size(), 1u);
 }
 
+TEST(BrokerConfig, BadValuesWithWhichAnEarlierReleaseStartedAreWarnings) {
+  for (const char* line : {"compression.type=none", "compression.gzip.level=0", "compression.lz4.level=99",
+                           "compression.zstd.level=x", "log.roll.jitter.ms=-1", "max.decompressed.message.bytes=0"}) {
+    const absl::StatusOr<BrokerConfig> config = Parse(line);
+    ASSERT_TRUE(config.ok()) << config.status();
+    EXPECT_THAT(config->options.topic_defaults, IsEmpty()) << line;
+    EXPECT_THAT(config->warnings, ElementsAre(StartsWith(absl::StrCat("line 5: ", line, ": no effect: must be "))));
+  }
+}
+
 // ---- identity, data, ensemble ----
 
 TEST(BrokerConfig, WithoutAnIdTheEnsembleDrawsOne) {
