@@ -144,7 +144,10 @@ void LogOffsets::DeleteRecords(const RequestInfo&, const protocol::DeleteRecords
       entry->low_watermark = -1;
       const Led led = FindLed(parts_, name, asked.partition_index);
       ErrorCode error = led.error;
-      if (error == ErrorCode::kNone && !parts_.config->Settings(name).delete_old) error = ErrorCode::kPolicyViolation;
+      if (error == ErrorCode::kNone) {
+        const TopicSettings settings = parts_.config->Settings(name);
+        if (settings.compact && !settings.delete_old) error = ErrorCode::kPolicyViolation;
+      }
       const int64_t offset =
           asked.offset == -1 && led.partition != nullptr ? led.partition->high_watermark() : asked.offset;
       if (error == ErrorCode::kNone)

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "tests/unit/broker/handlers/replica_cluster.h"
 
 namespace synod::broker::handlers {
@@ -90,6 +92,18 @@ TEST_F(LogOffsetsTest, NothingBeyondTheHighWatermarkIsDeleted) {
   Produce(2);
   EXPECT_EQ(Error(Delete(3, absl::Seconds(1))->error_code), ErrorCode::kOffsetOutOfRange);
   EXPECT_EQ(Delete(-1, absl::Seconds(1))->low_watermark, 2) << "-1: all that is acknowledged";
+}
+
+TEST_F(LogOffsetsTest, OnlyACompactedTopicRefusesDeletion) {
+  Produce(2);
+  for (const std::string policy : {"compact", ""}) {
+    cluster::Write write =
+        cluster::Write::Put(cluster::TopicConfigPath("t"), cluster::EncodeConfig({{"cleanup.policy", policy}}));
+    ASSERT_EQ(cluster_.ensemble.Commit({std::move(write)}).result, cluster::WriteResult::kDone);
+    cluster_.Run(absl::Milliseconds(20));
+    EXPECT_EQ(Error(Delete(1, absl::Seconds(1))->error_code),
+              policy.empty() ? ErrorCode::kNone : ErrorCode::kPolicyViolation);
+  }
 }
 
 TEST_F(LogOffsetsTest, EndsOfEpochsAreThoseOfTheTable) {
