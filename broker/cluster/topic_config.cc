@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "broker/cluster/stored_config.h"
 #include "broker/cluster/throttle_settings.h"
 #include "broker/model/record_batch.h"
 
@@ -171,6 +172,9 @@ std::optional<std::string> ProblemOfBrokerConfig(const ConfigText& config) {
           "'", name, "' cannot be changed while brokers run: only defaults for topics can, such as log.retention.ms");
     }
     if (auto problem = ProblemOfValue(*setting, name, value)) return problem;
+    // As a default it has no stored form under which brokers of release e9708d2 keep the records of every topic.
+    if (setting->name == "cleanup.policy" && Items(value).empty())
+      return absl::StrCat(name, " cannot be made empty while brokers run: set an empty cleanup.policy on each topic");
     draft.Take(*setting, value);
   }
   return Contradiction(draft.settings);
@@ -239,7 +243,7 @@ TopicDefaults ReadTopicDefaults(const ConfigText& server_properties) {
 }
 
 TopicSettings TopicConfig::Settings(const std::string& topic) const {
-  return SettingsWith(image_->topic_config(topic));
+  return SettingsWith(FromStoredConfig(image_->topic_config(topic)));
 }
 
 TopicSettings TopicConfig::SettingsWith(const ConfigText& own) const {
@@ -282,7 +286,7 @@ std::vector<ConfigLayer> TopicConfig::Layers(const TopicSetting& setting, const 
     const std::pair<std::string, ConfigSource> entities[] = {
         {absl::StrCat(options_->id.value()), ConfigSource::kBroker}, {kAllBrokersEntity, ConfigSource::kAllBrokers}};
     for (const auto& [entity, source] : entities) {
-      const ConfigText& config = image_->broker_config(entity);
+      const ConfigText config = FromStoredConfig(image_->broker_config(entity));
       if (const auto at = config.find(broker_key); at != config.end())
         layers.push_back({broker_key, at->second, source});
     }

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/stored_config.h"
 #include "broker/cluster/throttle_settings.h"
 #include "broker/handlers/broker_settings.h"
 
@@ -91,7 +92,7 @@ std::vector<DescribedConfig> DescribeTopicConfig(const cluster::TopicConfig& con
 }
 
 std::vector<DescribedConfig> DescribeResource(const AdminParts& parts, const ConfigResource& resource) {
-  const cluster::ConfigText& own = resource.Own(*parts.image);
+  const cluster::ConfigText own = cluster::FromStoredConfig(resource.Own(*parts.image));
   if (resource.is_topic()) {
     const cluster::TopicInfo* const topic = parts.image->topic(resource.name);
     return DescribeTopicConfig(*parts.config, own, topic->partitions.front().replicas.size());

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "broker/cluster/stored_config.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/config_view.h"
@@ -197,7 +198,8 @@ void Configs::Alter(const ConfigResource& resource, bool validate_only, Edit edi
     if (!values) return done({ErrorCode::kRequestTimedOut, "the ensemble does not answer"});
     const std::optional<cluster::Value>& value = values->front();
     // A text that is no JSON is as good as none.
-    const ConfigText before = value ? cluster::DecodeConfig(value->data).value_or(ConfigText()) : ConfigText();
+    const ConfigText before =
+        value ? cluster::FromStoredConfig(cluster::DecodeConfig(value->data).value_or(ConfigText())) : ConfigText();
     ConfigText after = before;
     EntryResult outcome = edit(&after);
     if (outcome.ok()) outcome = Check(resource, before, after);
@@ -209,8 +211,8 @@ void Configs::Alter(const ConfigResource& resource, bool validate_only, Edit edi
 void Configs::Write(const ConfigResource& resource, const ConfigText& config, int32_t version, Edit edit, Done done) {
   std::vector<cluster::Write> writes;
   const std::string path = resource.Path();
-  writes.push_back(version == -1 ? cluster::Write::Create(path, cluster::EncodeConfig(config))
-                                 : cluster::Write::Set(path, cluster::EncodeConfig(config), version));
+  const std::string data = cluster::EncodeConfig(cluster::ToStoredConfig(config));
+  writes.push_back(version == -1 ? cluster::Write::Create(path, data) : cluster::Write::Set(path, data, version));
   writes.back().make_parents = version == -1;
   // A topic that is deleted now leaves no settings behind.
   if (resource.is_topic()) writes.push_back(cluster::Write::Check(cluster::TopicPath(resource.name), -1));

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/stored_config.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/topic_name.h"
@@ -210,7 +211,8 @@ std::vector<cluster::Write> CreationOf(const TopicPlan& plan) {
   // The settings may be there already, left by a topic whose end was cut short: they are not those of this one.
   std::vector<cluster::Write> writes = {
       cluster::Write::Create(cluster::TopicPath(plan.name), cluster::EncodeTopic(plan.topic)),
-      cluster::Write::Put(cluster::TopicConfigPath(plan.name), cluster::EncodeConfig(plan.config))};
+      cluster::Write::Put(cluster::TopicConfigPath(plan.name),
+                          cluster::EncodeConfig(cluster::ToStoredConfig(plan.config)))};
   for (cluster::Write& write : writes) write.make_parents = true;
   return writes;
 }

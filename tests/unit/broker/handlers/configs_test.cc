@@ -1,6 +1,8 @@
 // DescribeConfigs, AlterConfigs and IncrementalAlterConfigs: specification section 8.2.
 #include "broker/handlers/configs.h"
 
+#include <gmock/gmock.h>
+
 #include <algorithm>
 
 #include "tests/unit/broker/handlers/admin_fixture.h"
@@ -100,6 +102,43 @@ TEST_F(ConfigsTest, ListsAreEditedByTheirItems) {
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"cleanup.policy", kSubtract, "compact"}}), 0);
   EXPECT_FALSE(Settings("t").compact || Settings("t").delete_old) << "an empty list keeps everything";
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"retention.ms", kAppend, "1"}}), Code(ErrorCode::kInvalidConfig));
+}
+
+TEST_F(ConfigsTest, AnEmptyCleanupPolicyIsStoredSoThatOlderBrokersKeepTheRecords) {
+  using testing::Pair;
+  MustCreate("created", 1, 1, {{"cleanup.policy", ""}, {"retention.ms", "5"}});
+  MustCreate("altered", 1, 1, {{"retention.ms", "5"}});
+  ASSERT_EQ(ChangeIt(kTopic, "altered", {{"cleanup.policy", kSubtract, "delete"}}), 0);
+  for (const std::string topic : {"created", "altered"}) {
+    EXPECT_THAT(broker().image.topic_config(topic),
+                testing::IsSupersetOf(
+                    {Pair("cleanup.policy", "delete"), Pair("retention.ms", "-1"), Pair("retention.bytes", "-1")}));
+    EXPECT_FALSE(Settings(topic).delete_old);
+    EXPECT_EQ(DescribeOne(kTopic, topic, "cleanup.policy").value, "");
+    EXPECT_EQ(DescribeOne(kTopic, topic, "retention.ms").value, "5");
+    EXPECT_TRUE(DescribeOne(kTopic, topic, "retention.bytes").config_source != 1);
+  }
+  ASSERT_EQ(ChangeIt(kTopic, "altered", {{"cleanup.policy", kAppend, "compact"}}), 0);
+  EXPECT_THAT(broker().image.topic_config("altered"),
+              testing::ElementsAre(Pair("cleanup.policy", "compact"), Pair("retention.ms", "5")));
+  EXPECT_EQ(ChangeIt(kBroker, "", {{"log.cleanup.policy", kSet, ""}}), Code(ErrorCode::kInvalidConfig));
+
+  // An older broker changes what it sees, and keeps the names that it does not know.
+  cluster::ConfigText stored = broker().image.topic_config("created");
+  stored["cleanup.policy"] = "compact";
+  Put(cluster::TopicConfigPath("created"), cluster::EncodeConfig(stored));
+  Settle();
+  EXPECT_TRUE(Settings("created").compact);
+  EXPECT_EQ(Settings("created").retention_ms, -1);
+}
+
+TEST_F(ConfigsTest, ANegativeRetentionSizeIsStoredAsOlderBrokersAcceptIt) {
+  MustCreate("t", 1, 1, {{"retention.bytes", "-2"}});
+  ASSERT_EQ(ChangeIt(kBroker, "1", {{"log.retention.bytes", kSet, "-3"}}), 0);
+  EXPECT_EQ(broker().image.topic_config("t").at("retention.bytes"), "-1");
+  EXPECT_EQ(broker().image.broker_config("1").at("log.retention.bytes"), "-1");
+  EXPECT_EQ(DescribeOne(kTopic, "t", "retention.bytes").value, "-2");
+  EXPECT_EQ(DescribeOne(kBroker, "1", "log.retention.bytes").value, "-3");
 }
 
 TEST_F(ConfigsTest, ErrorsOfChanges) {
