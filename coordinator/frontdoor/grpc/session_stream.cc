@@ -152,7 +152,9 @@ void SessionStream::TakeRequests(size_t bytes) {
   if (incoming_.requests_size() != 0 || incoming_.confirmed_below() != 0) {
     env_->service->Submit(id_, {}, Sequence(incoming_.confirmed_below()));
   }
-  if (open_ && incoming_.ping() != 0) env_->service->Ping(id_, incoming_.ping());
+  if (!open_ || incoming_.ping() == 0) return;
+  unanswered_ping_ = incoming_.ping();
+  env_->service->Ping(id_, incoming_.ping());
 }
 
 // Checks a request of a client that is not admitted yet. False: the stream was closed.
@@ -187,7 +189,8 @@ void SessionStream::Advance() {
   if (!open_ || too_slow_) return;
   if (backlog_.size() == 0) backlog_bytes_ = 0;
   if (half_closed_) {
-    if (backlog_.idle() && (connected_ || !connect_seen_)) Close(grpc::Status::OK, /*by_peer=*/true);
+    const bool answered = backlog_.idle() && unanswered_ping_ == 0 && (connected_ || !connect_seen_);
+    if (answered) Close(grpc::Status::OK, /*by_peer=*/true);
   } else if (!reading_ && !paused_ && backlog_.size() <= backlog_size_max_ && backlog_bytes_ <= kBacklogBytesMax) {
     ReadNext();
   }
@@ -242,6 +245,7 @@ void SessionStream::OnNotification(const service::Notification& notification) {
 }
 
 void SessionStream::OnPong(uint64_t ping, Zxid zxid) {
+  if (ping == unanswered_ping_) unanswered_ping_ = 0;
   {
     absl::MutexLock lock(&mutex_);
     if (v1::ServerMessage* message = MessageFor(kItemOverhead)) {

@@ -111,8 +111,9 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   bool connect_seen_ = false;
   bool paused_ = false;
   bool connected_ = false;
-  bool reading_ = false;      // gRPC has incoming_
-  bool half_closed_ = false;  // the client sends no more
+  bool reading_ = false;          // gRPC has incoming_
+  bool half_closed_ = false;      // the client sends no more
+  uint64_t unanswered_ping_ = 0;  // the latest; 0: none
   bool flush_posted_ = false;
   bool too_slow_ = false;
   bool admitted_ = true;            // the policy accepts this client, or enforces nothing

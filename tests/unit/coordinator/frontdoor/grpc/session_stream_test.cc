@@ -197,6 +197,19 @@ TEST_F(SessionStreamTest, AWriteBeforeAHalfCloseIsAnswered) {
   EXPECT_TRUE(client->End().ok());
 }
 
+TEST_F(SessionStreamTest, APingBeforeAHalfCloseIsAnswered) {
+  Serve();
+  auto client = Connect();
+  v1::ClientMessage message;
+  message.set_ping(7);
+  client->stream->WriteLast(message, {});
+  v1::ServerMessage answer;
+  ASSERT_TRUE(client->stream->Read(&answer));
+  ASSERT_EQ(answer.items_size(), 1);
+  EXPECT_EQ(answer.items(0).pong().ping(), 7u);
+  EXPECT_TRUE(client->End().ok());
+}
+
 TEST_F(SessionStreamTest, AMessageThatDoesNotParseIsAProtocolError) {
   Serve();
   auto client = Connect();
