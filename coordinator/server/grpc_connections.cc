@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <asio/ip/tcp.hpp>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/access/schemes.h"
@@ -16,7 +15,7 @@
 namespace synod::server {
 namespace {
 
-// Bounds what one refused connection costs the loop at the overall limit.
+// Bounds what one refused connection costs the loop at a limit.
 constexpr size_t kChecksPerAccept = 512;
 
 // 0: the descriptor is closed. gRPC's threads may close it at any time, which is harmless here.
@@ -46,8 +45,8 @@ void SetGrpcSocketOptions(int socket) {
 
 }  // namespace
 
-bool GrpcConnections::HasRoom(size_t others) {
-  auto full = [&] { return others + entries_.size() >= sockets_max_; };
+bool GrpcConnections::FewerThan(size_t limit, size_t others) {
+  auto full = [&] { return others + entries_.size() >= limit; };
   for (size_t checks = std::min(kChecksPerAccept, entries_.size()); checks > 0 && full(); --checks) {
     auto next = entries_.upper_bound(last_checked_);
     last_checked_ = (next == entries_.end() ? entries_.begin() : next)->first;
@@ -56,25 +55,38 @@ bool GrpcConnections::HasRoom(size_t others) {
   return !full();
 }
 
-bool GrpcConnections::AddressHasRoom(const std::string& address) {
+bool GrpcConnections::AddressHasRoom(const std::string& address, size_t others) {
   if (per_address_max_ == 0) return true;
   const size_t limit = per_address_max_ + streaming_(address);
-  auto known = by_address_.find(address);
-  if (known == by_address_.end() || known->second.size() < limit) return true;
-  for (const int socket : std::vector<int>(known->second.begin(), known->second.end())) ForgetIfClosed(socket);
-  known = by_address_.find(address);
-  return known == by_address_.end() || known->second.size() < limit;
+  auto count = [&] {
+    const auto known = by_address_.find(address);
+    return known == by_address_.end() ? 0 : known->second.size();
+  };
+  if (count() < limit || FewerThan(sockets_max_ / 2, others)) return true;
+  if (count() < limit) return true;  // FewerThan has forgotten closed ones
+  // Too many to check at once. Each refusal has checked some in FewerThan, so closed ones are found in time.
+  if (count() >= limit + kChecksPerAccept) return false;
+  const std::set<int> sockets = by_address_[address];
+  for (const int socket : sockets) ForgetIfClosed(socket);
+  return count() < limit;
 }
 
 absl::Status GrpcConnections::Admit(int socket, size_t others) {
   ForgetIfClosed(socket);  // an earlier connection may have had this descriptor
   const std::string address = RemoteAddressOf(socket);
   if (address.empty()) return absl::UnavailableError("the client has closed the connection");
-  auto refusal = [&](const char* why) {
+  auto refusal = [&](const std::string& why) {
     return absl::ResourceExhaustedError(absl::StrCat("a gRPC connection from ", address, " is refused: ", why));
   };
-  if (!HasRoom(others)) return refusal("this server has too many connections (maxCnxns, or the limit on open files)");
-  if (!AddressHasRoom(address)) return refusal("it has too many connections without a stream (maxClientCnxns)");
+  if (!HasRoom(others)) {
+    return refusal(absl::StrCat(
+        "all ", sockets_max_, " client sockets of this server are in use; raise maxCnxns or the limit on open files"));
+  }
+  if (!AddressHasRoom(address, others)) {
+    return refusal(absl::StrCat(
+        "half of this server's ", sockets_max_, " client sockets are in use, and the address has ", per_address_max_,
+        " or more channels without a stream; ", "reuse or close its channels, or raise maxClientCnxns"));
+  }
   SetGrpcSocketOptions(socket);
   entries_[socket] = {InodeOfSocket(socket), address};
   by_address_[address].insert(socket);

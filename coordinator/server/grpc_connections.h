@@ -17,7 +17,8 @@ namespace synod::server {
 // seems to be reached, those whose descriptor is closed or refers to another file are forgotten. Loop only.
 //
 // The limit per address counts connections without a Session or Watch stream. Streams have limits of their own, and the
-// client library opens one connection for each.
+// client library opens one connection for each. It applies only while half of all client sockets are in use: a host may
+// keep many channels for unary calls, but one that leaks them leaves room for the other clients.
 class GrpcConnections {
  public:
   // How many connections from an address carry a stream.
@@ -28,7 +29,7 @@ class GrpcConnections {
       : per_address_max_(per_address_max), sockets_max_(sockets_max), streaming_(std::move(streaming)) {}
 
   // Whether one more client socket fits beside the gRPC connections and `others`.
-  bool HasRoom(size_t others);
+  bool HasRoom(size_t others) { return FewerThan(sockets_max_, others); }
   // Counts a connected socket and sets its TCP options; the caller keeps owning it. ResourceExhausted, with a text for
   // the log: a limit is reached. Unavailable: the client is already gone.
   absl::Status Admit(int socket, size_t others);
@@ -39,7 +40,8 @@ class GrpcConnections {
     std::string address;
   };
 
-  bool AddressHasRoom(const std::string& address);
+  bool FewerThan(size_t limit, size_t others);
+  bool AddressHasRoom(const std::string& address, size_t others);
   void ForgetIfClosed(int socket);
 
   const uint32_t per_address_max_;

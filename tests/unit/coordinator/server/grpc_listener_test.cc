@@ -65,14 +65,23 @@ TEST_F(GrpcListenerTest, TheLimitPerAddressCountsOpenConnectionsWithoutAStream) 
   const int first = NewConnection();
   const int second = NewConnection();
   const int third = NewConnection();
-  EXPECT_TRUE(connections.Admit(first, 0).ok());
-  EXPECT_THAT(connections.Admit(second, 0).ToString(), ::testing::HasSubstr("maxClientCnxns"));
+  EXPECT_TRUE(connections.Admit(first, 50).ok());
+  EXPECT_THAT(connections.Admit(second, 50).ToString(), ::testing::HasSubstr("maxClientCnxns"));
   streaming = 1;
-  EXPECT_TRUE(connections.Admit(second, 0).ok());
-  EXPECT_FALSE(connections.Admit(third, 0).ok());
+  EXPECT_TRUE(connections.Admit(second, 50).ok());
+  EXPECT_FALSE(connections.Admit(third, 50).ok());
   CloseAccepted(second);
   NewConnection();  // probably gets the same descriptor, and is not counted
-  EXPECT_TRUE(connections.Admit(third, 0).ok());
+  EXPECT_TRUE(connections.Admit(third, 50).ok());
+}
+
+TEST_F(GrpcListenerTest, TheLimitPerAddressAppliesOnceHalfOfAllSocketsAreInUse) {
+  GrpcConnections connections(1, 8, [](const std::string&) { return size_t{0}; });
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(connections.Admit(NewConnection(), 1).ok()) << i;
+  const int fourth = NewConnection();
+  EXPECT_THAT(connections.Admit(fourth, 1).ToString(), ::testing::HasSubstr("raise maxClientCnxns"));
+  CloseAccepted(accepted_.front());
+  EXPECT_TRUE(connections.Admit(fourth, 1).ok());
 }
 
 TEST_F(GrpcListenerTest, TheOverallLimitIsSharedWithOtherSockets) {
@@ -96,13 +105,14 @@ TEST(GrpcPortTest, IdleChannelsOfBothPortsCountAgainstMaxClientCnxns) {
   const testing::TempDirectory directory;
   ServerConfig config = testing::SmallConfig(directory.path());
   config.max_connections_per_address = 2;
+  config.max_connections = 2;  // 18 client sockets
   testing::Running running(config);
   ASSERT_TRUE(running.status().ok()) << running.status();
   testing::Stream session(running);  // its connection is not idle
   ASSERT_TRUE(testing::Eventually([&] { return running.Status().ready(); }));
   ASSERT_TRUE(session.Connect());
   std::list<testing::RawClient> idle;
-  for (const bool admitted : {true, false}) {
+  for (const bool admitted : {true, true, true, true, false}) {  // up to half of the sockets
     for (const uint16_t port : {running.server().client_port(), running.server().grpc_port()}) {
       EXPECT_EQ(OpensChannel(idle.emplace_back(port)), admitted) << port;
     }
