@@ -24,11 +24,11 @@
 #include "coordinator/server/own_name.h"
 #include "coordinator/server/ports.h"
 #include "coordinator/server/server_facts.h"
+#include "coordinator/server/spare_descriptors.h"
 #include "coordinator/service/node_adapter.h"
 #include "coordinator/service/service.h"
 #include "coordinator/statemachine/command_codec.h"
 #include "coordinator/statemachine/settings.h"
-#include "coordinator/storage/files/posix_file.h"
 #include "coordinator/storage/files/sync_thread.h"
 #include "coordinator/transport/peer_transport.h"
 
@@ -175,7 +175,7 @@ struct Server::Impl {
   SystemClock clock;
   const absl::Duration started = clock.Monotonic();
   Random random{SystemRandom()};
-  storage::PosixFileSystem fs;
+  SpareDescriptorFileSystem fs;
   frontdoor::SlowLog slow;
   process::Loop loop;
   service::LatencyStats sync_times;

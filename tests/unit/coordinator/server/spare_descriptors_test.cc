@@ -1,0 +1,56 @@
+// Opening files and syncing directories while the process has no free descriptor.
+#include "coordinator/server/spare_descriptors.h"
+
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <memory>
+#include <vector>
+
+#include "tests/unit/coordinator/server/ensemble.h"
+
+namespace synod::server {
+namespace {
+
+// Lowers the limit on open files to the lowest free descriptor.
+class FullDescriptorTable {
+ public:
+  FullDescriptorTable() {
+    EXPECT_EQ(getrlimit(RLIMIT_NOFILE, &before_), 0);
+    const int lowest_free = eventfd(0, EFD_CLOEXEC);
+    close(lowest_free);
+    const rlimit lowered = {static_cast<rlim_t>(lowest_free), before_.rlim_max};
+    EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &lowered), 0);
+  }
+  ~FullDescriptorTable() { setrlimit(RLIMIT_NOFILE, &before_); }
+
+ private:
+  rlimit before_ = {};
+};
+
+TEST(SpareDescriptorsTest, FilesOpenUntilTheSparesAreUsedUpAndTheSparesComeBack) {  // D14
+  const testing::TempDirectory directory;
+  const std::string path = directory.path() + "/segment";
+  SpareDescriptorFileSystem fs;
+  std::vector<absl::StatusOr<std::unique_ptr<storage::File>>> files;
+  for (int round = 0; round < 2; ++round) {
+    std::vector<absl::Status> syncs;
+    {
+      const FullDescriptorTable full;
+      for (size_t i = 0; i <= SpareDescriptorFileSystem::kSpares; ++i) {
+        syncs.push_back(fs.SyncDirectory(directory.path()));
+        files.push_back(fs.Open(path, storage::OpenMode::kCreate));
+      }
+    }
+    for (size_t i = 0; i < SpareDescriptorFileSystem::kSpares; ++i) {
+      EXPECT_TRUE(syncs[i].ok() && files[i].ok()) << syncs[i] << ", " << files[i].status();
+    }
+    EXPECT_TRUE(storage::IsOutOfDescriptors(files.back().status())) << files.back().status();
+    files.clear();
+    EXPECT_TRUE(fs.SyncDirectory(directory.path()).ok());
+  }
+}
+
+}  // namespace
+}  // namespace synod::server
