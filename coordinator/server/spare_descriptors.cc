@@ -3,8 +3,6 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "coordinator/base/log.h"
-
 namespace synod::server {
 
 SpareDescriptorFileSystem::~SpareDescriptorFileSystem() {
@@ -41,8 +39,6 @@ bool SpareDescriptorFileSystem::ReleaseFor(const absl::Status& status) {
   if (!storage::IsOutOfDescriptors(status)) return false;
   const std::lock_guard lock(mutex_);
   if (spares_.empty()) return false;
-  SLOG_WARN("{}; using one of {} spare file descriptors. Raise the limit on open files", std::string(status.message()),
-            spares_.size());
   close(spares_.back());
   spares_.pop_back();
   return true;

@@ -35,6 +35,9 @@ TEST(SpareDescriptorsTest, FilesOpenUntilTheSparesAreUsedUpAndTheSparesComeBack)
   SpareDescriptorFileSystem fs;
   std::vector<absl::StatusOr<std::unique_ptr<storage::File>>> files;
   for (int round = 0; round < 2; ++round) {
+    // Restores the spares. UBSan also needs free descriptors when it first sees a type.
+    ASSERT_TRUE(fs.Open(path, storage::OpenMode::kCreate).ok());
+    ASSERT_TRUE(fs.SyncDirectory(directory.path()).ok());
     std::vector<absl::Status> syncs;
     {
       const FullDescriptorTable full;
@@ -48,7 +51,6 @@ TEST(SpareDescriptorsTest, FilesOpenUntilTheSparesAreUsedUpAndTheSparesComeBack)
     }
     EXPECT_TRUE(storage::IsOutOfDescriptors(files.back().status())) << files.back().status();
     files.clear();
-    EXPECT_TRUE(fs.SyncDirectory(directory.path()).ok());
   }
 }
 
