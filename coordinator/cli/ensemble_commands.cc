@@ -76,15 +76,22 @@ absl::Status CheckOneEnsemble(const std::vector<std::string>& addresses,
                                        " clients see different data. Check the server list and the server.N lines");
 }
 
+// The first refusal of the credentials, if any. Such a server must not be reported as unreachable.
+template <typename Reply>
+absl::Status CheckAuthenticated(const std::vector<absl::StatusOr<Reply>>& answers) {
+  for (const auto& answer : answers) {
+    if (absl::IsUnauthenticated(answer.status())) return answer.status();
+  }
+  return absl::OkStatus();
+}
+
 int Status(Environment& env) {
   const auto addresses = env.Addresses();
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
   client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials);
   const auto answers = ensemble.StatusOfAll();
-  for (const auto& answer : answers) {
-    if (absl::IsUnauthenticated(answer.status())) return env.Fail(answer.status());
-  }
+  if (const absl::Status refused = CheckAuthenticated(answers); !refused.ok()) return env.Fail(refused);
   Rows rows = {{"ID", "SERVER", "ROLE", "TERM", "READY", "APPLIED", "ZXID", "ZNODES", "SESSIONS", "WATCHES", "MEMORY",
                 "UPTIME"}};
   std::vector<std::string> json;
@@ -141,6 +148,7 @@ int Members(Environment& env) {
     from_leader = from_leader || active;
   }
   if (best == nullptr) {
+    if (const absl::Status refused = CheckAuthenticated(answers); !refused.ok()) return env.Fail(refused);
     std::string tried = "no server answered; servers tried:";
     for (size_t i = 0; i < answers.size(); ++i) tried += " " + addresses[i] + " (" + Why(answers[i]) + ")";
     return env.Fail(absl::UnavailableError(tried));
@@ -208,9 +216,7 @@ int Transfer(Environment& env, std::optional<uint32_t> target) {
     }
     return kExitOk;
   }
-  for (const auto& status : statuses) {
-    if (absl::IsUnauthenticated(status.status())) return env.Fail(status.status());
-  }
+  if (const absl::Status refused = CheckAuthenticated(statuses); !refused.ok()) return env.Fail(refused);
   return env.Fail(absl::UnavailableError("none of the servers in the list leads; see `synod ensemble status`"));
 }
 
@@ -224,6 +230,7 @@ int Snapshot(Environment& env) {
   size_t done = 0;
   for (size_t i = 0; i < addresses.size(); ++i) {
     auto answer = ensemble.Snapshot(i);
+    if (absl::IsUnauthenticated(answer.status())) return env.Fail(answer.status());
     JsonObject o;
     o.Text("server", addresses[i]);
     if (answer.ok()) {
@@ -259,6 +266,7 @@ int Digest(Environment& env) {
     }
     if (by_index.size() <= 1) break;
   }
+  if (const absl::Status refused = CheckAuthenticated(answers); !refused.ok()) return env.Fail(refused);
   Rows rows = {{"SERVER", "APPLIED", "ZXID", "DIGEST"}};
   std::vector<std::string> json;
   for (size_t i = 0; i < answers.size(); ++i) {

@@ -237,6 +237,28 @@ TEST_F(CliTest, WithoutAServerZeroATransferToZeroLeavesTheChoiceOpen) {
   EXPECT_THAT(out_, HasSubstr("Server 2 leads now"));
 }
 
+class EnsembleThatNeedsCredentials : public v1::Ensemble::Service {
+  grpc::Status Status(grpc::ServerContext*, const v1::StatusRequest*, v1::StatusReply*) override { return refusal_; }
+  grpc::Status Members(grpc::ServerContext*, const v1::MembersRequest*, v1::MembersReply*) override { return refusal_; }
+  grpc::Status Snapshot(grpc::ServerContext*, const v1::SnapshotRequest*, v1::SnapshotReply*) override {
+    return refusal_;
+  }
+  grpc::Status Digest(grpc::ServerContext*, const v1::DigestRequest*, v1::DigestReply*) override { return refusal_; }
+  const grpc::Status refusal_{grpc::StatusCode::UNAUTHENTICATED, "authentication required"};
+};
+
+TEST_F(CliTest, AServerThatRefusesTheCredentialsIsNotCalledUnreachable) {
+  EnsembleThatNeedsCredentials service;
+  int port = 0;
+  grpc::ServerBuilder builder;
+  builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port).RegisterService(&service);
+  const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
+  for (const char* verb : {"status", "members", "transfer", "snapshot", "digest"}) {
+    EXPECT_EQ(Synod({"--servers", absl::StrCat("127.0.0.1:", port), "ensemble", verb}), 1) << verb;
+    EXPECT_THAT(err_, StartsWith("synod: authentication required")) << verb;
+  }
+}
+
 TEST_F(CliTest, DigestsThatDifferAreAnError) {
   EXPECT_EQ(Synod({"ensemble", "digest"}), 0);
   EXPECT_THAT(out_, HasSubstr("The digests agree"));
