@@ -13,20 +13,23 @@
 namespace synod::server {
 namespace {
 
-// Lowers the limit on open files to the lowest free descriptor.
+// Takes every free descriptor, under a limit that keeps them few.
 class FullDescriptorTable {
  public:
   FullDescriptorTable() {
     EXPECT_EQ(getrlimit(RLIMIT_NOFILE, &before_), 0);
-    const int lowest_free = eventfd(0, EFD_CLOEXEC);
-    close(lowest_free);
-    const rlimit lowered = {static_cast<rlim_t>(lowest_free), before_.rlim_max};
+    const rlimit lowered = {512, before_.rlim_max};
     EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &lowered), 0);
+    for (int taken = eventfd(0, EFD_CLOEXEC); taken >= 0; taken = eventfd(0, EFD_CLOEXEC)) taken_.push_back(taken);
   }
-  ~FullDescriptorTable() { setrlimit(RLIMIT_NOFILE, &before_); }
+  ~FullDescriptorTable() {
+    setrlimit(RLIMIT_NOFILE, &before_);
+    for (const int taken : taken_) close(taken);
+  }
 
  private:
   rlimit before_ = {};
+  std::vector<int> taken_;
 };
 
 TEST(SpareDescriptorsTest, FilesOpenUntilTheSparesAreUsedUpAndTheSparesComeBack) {  // D14
