@@ -286,10 +286,14 @@ void SessionStream::FlushAtEndOfTurn() {
 void SessionStream::Flush() {
   if (too_slow_ && open_) {
     {
-      // Nothing unacknowledged is lost: the client re-sends under the same numbers. A client that has read everything
-      // so far still gets what fits, so that asking again makes progress.
+      // Nothing unacknowledged is lost: the client re-sends under the same numbers. So that asking again makes
+      // progress, an idle client gets all that fits, and any other the next message: gRPC may report the end of a write
+      // late.
       absl::MutexLock lock(&mutex_);
-      if (writing_ != nullptr) DropGathered();
+      while (writing_ != nullptr && gathered_.size() > 1) {
+        gathered_bytes_ -= gathered_.back()->bytes;
+        gathered_.pop_back();
+      }
     }
     return Close(TooSlowStatus(), /*by_peer=*/false);
   }

@@ -197,6 +197,25 @@ TEST_F(SessionStreamTest, AWriteBeforeAHalfCloseIsAnswered) {
   EXPECT_TRUE(client->End().ok());
 }
 
+TEST_F(SessionStreamTest, LargeListingsThatTakeTurnsAreAllAnsweredAfterAHalfClose) {  // L12
+  constexpr int kChildren = 1500;
+  constexpr size_t kListings = 30;  // more bytes than a stream may leave unsent
+  Serve();
+  auto client = Connect();
+  v1::ClientMessage message;
+  for (int i = 0; i <= kChildren; ++i) {
+    v1::Request* request = message.add_requests();
+    request->set_sequence(i + 1);
+    request->mutable_create()->set_path(i == 0 ? "/w" : absl::StrCat("/w/", std::string(500, 'n'), i));
+  }
+  for (size_t i = 0; i < kListings; ++i) message.add_requests()->mutable_get_children()->set_path("/w");
+  client->stream->WriteLast(message, {});
+  const std::vector<v1::Reply> replies = ReadReplies(*client, kChildren + 1 + kListings);
+  ASSERT_EQ(replies.size(), kChildren + 1 + kListings);
+  EXPECT_GT(replies.back().ByteSizeLong(), size_t{kChildren} * 500);
+  EXPECT_TRUE(client->End().ok());
+}
+
 TEST_F(SessionStreamTest, APingBeforeAHalfCloseIsAnswered) {
   Serve();
   auto client = Connect();
