@@ -16,7 +16,7 @@ def man_pages_have_every_command_and_option_of_the_help(prefix):
         for option in re.findall(r"--[a-z-]+", run(prefix / "bin" / command, "--help")):
             contains(page, option)
 
-    sections = dict(re.findall(r"^   (synod [a-z -]+)\n(.*?)(?=^ {0,3}\S)", render(prefix, "synod"), re.M | re.S))
+    sections = dict(re.findall(r"^   (synod [A-Za-z -]+)\n(.*?)(?=^ {0,3}\S)", render(prefix, "synod"), re.M | re.S))
     pending, seen = [[]], 0
     while pending:
         words = pending.pop()
