@@ -97,7 +97,7 @@ class NumberedRecords {
 // One pass over a log.
 class Pass {
  public:
-  explicit Pass(CompactionPlan* plan) : plan_(*plan) {
+  explicit Pass(CompactionPlan* plan) : plan_(*plan), known_to_(plan->cleaned_offset) {
     std::memcpy(&secret_.first, plan->topic_id.bytes.data(), 8);
     std::memcpy(&secret_.second, plan->topic_id.bytes.data() + 8, 8);
   }
@@ -170,7 +170,7 @@ class Pass {
         std::string rebuilt;
         const bool ends_log = group->keeps_last_batch && segment.base_offset == group->segments.back().base_offset &&
                               scanner.next_position() == segment.bytes;
-        const Fate fate = Clean(scanner, &rebuilt);
+        const Fate fate = Clean(scanner, ends_log, &rebuilt);
         switch (fate == Fate::kGoes && ends_log ? Fate::kStays : fate) {
           case Fate::kStays:
             return merged.Add(scanner.batch());
@@ -192,7 +192,7 @@ class Pass {
 
   enum class Fate : uint8_t { kStays, kGoes, kRebuilt };
 
-  Fate Clean(const BatchScanner& scanner, std::string* rebuilt) {
+  Fate Clean(const BatchScanner& scanner, bool ends_log, std::string* rebuilt) {
     const BatchHeader& batch = scanner.header();
     std::string_view records;
     // What cannot be read is the clients' affair, as before.
@@ -210,6 +210,10 @@ class Pass {
     }
     if (!reader.ok()) return Fate::kStays;
     if (kept.empty()) return Fate::kGoes;
+    // No pass could remove a last batch that holds only its tombstone.
+    if (tombstones && batch.last_offset() < known_to_ && !(ends_log && kept.size() == 1)) {
+      plan_.tombstones_expire_ms = std::max(plan_.tombstones_expire_ms, has_horizon ? batch.base_timestamp : Horizon());
+    }
     if (static_cast<int32_t>(kept.size()) == count && (!tombstones || has_horizon || batch.last_offset() >= known_to_))
       return Fate::kStays;
     *rebuilt = Rebuild(batch, kept, tombstones && !has_horizon);
@@ -225,6 +229,9 @@ class Pass {
     return record.value || !has_horizon || batch.base_timestamp > plan_.now_ms;
   }
 
+  // When a tombstone that this pass sees for the first time expires. The setting may be as large as INT64_MAX.
+  int64_t Horizon() const { return plan_.now_ms + std::min(plan_.delete_retention_ms, INT64_MAX / 2); }
+
   // Same offsets, sequences and codec, fewer records. With `sets_horizon` the time from which tombstones may go is
   // written into the batch.
   std::string Rebuild(const BatchHeader& batch, const std::vector<Record>& kept, bool sets_horizon) const {
@@ -233,7 +240,7 @@ class Pass {
     if (!batch.append_time()) fields.max_timestamp = -1;
     if (sets_horizon) {
       fields.attributes = static_cast<int16_t>(fields.attributes | BatchHeader::kDeleteHorizon);
-      fields.base_timestamp = plan_.now_ms + plan_.delete_retention_ms;
+      fields.base_timestamp = Horizon();
     }
     BatchBuilder builder(fields);
     for (const Record& record : kept) builder.AddAt(record.offset_delta, record.timestamp(batch), record);
@@ -244,7 +251,7 @@ class Pass {
   KeyHash secret_;
   absl::flat_hash_map<KeyHash, int64_t> latest_;
   std::vector<std::pair<KeyHash, int64_t>> noted_;  // of one batch
-  int64_t known_to_ = 0;  // the keys of all records below are in latest_, or had been cleaned before
+  int64_t known_to_;  // the keys of all records below are in latest_, or had been cleaned before
   bool full_ = false;
   std::string unpacked_;
 };

@@ -43,6 +43,7 @@ struct CompactionPlan {
   int64_t delete_retention_ms = 0;
   int64_t index_interval_bytes = 4096;
   size_t max_keys = kMaxKeys;
+  int64_t tombstones_expire_ms = -1;   // set by Run: when the last tombstone that it kept expires; -1: it kept none
   bool directory_sync_failed = false;  // set by Run: its error is fatal (D12)
 
   // Any thread; touches nothing but files of its own. DataLoss: a batch is damaged.

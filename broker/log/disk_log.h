@@ -204,6 +204,8 @@ class DiskLog final : public PartitionLog {
   int64_t pending_tail_ = -1;      // of the one being synced
   uint64_t checkpoint_bytes_ = 0;  // appended since
   int64_t compact_after_ms_ = 0;   // not before: the last one failed
+  // From then on a pass is due without new records, to remove tombstones; -1: never. A restart forgets it.
+  int64_t tombstones_expire_ms_ = -1;
 };
 
 }  // namespace synod::broker::log

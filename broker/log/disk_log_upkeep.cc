@@ -117,11 +117,12 @@ size_t DiskLog::Compactable(int64_t high_watermark, int64_t now_ms) {
 std::optional<PartitionLog::Compaction> DiskLog::BeginCompaction(int64_t high_watermark, int64_t now_ms) {
   if (!settings_.compact || now_ms < compact_after_ms_) return std::nullopt;
   const size_t n = Compactable(high_watermark, now_ms);
-  if (n == 0 || state_.EndOf(n - 1) <= state_.cleaned_offset) return std::nullopt;
+  const bool expired = tombstones_expire_ms_ >= 0 && tombstones_expire_ms_ <= now_ms;
+  if (n == 0 || (state_.EndOf(n - 1) <= state_.cleaned_offset && !expired)) return std::nullopt;
   auto plan = std::make_shared<CompactionPlan>();
   double dirty = 0;
   double all = 0;
-  bool overdue = false;
+  bool overdue = expired;
   for (size_t i = 0; i < n; ++i) {
     const Segment& segment = state_.segments[i];
     const auto bytes = static_cast<double>(segment.bytes);
@@ -218,6 +219,8 @@ absl::Status DiskLog::InstallCompaction(const CompactionPlan& plan) {
     if (!done && group.to > state_.start_offset) cleaned = std::min(cleaned, group.from());
   }
   state_.cleaned_offset = std::clamp(cleaned, state_.cleaned_offset, state_.end_offset);
+  // One that had expired before this pass is in a batch that must stay; it must not cause pass after pass.
+  tombstones_expire_ms_ = plan.tombstones_expire_ms >= plan.now_ms ? plan.tombstones_expire_ms : -1;
   ++changes_;
   if (swapped.empty()) return absl::OkStatus();
   written_.Clear();

@@ -146,6 +146,28 @@ TEST_F(CompactionTest, TombstonesStayForTheirTimeAndThenGoForGood) {
   EXPECT_FALSE(Latest().contains("gone"));
 }
 
+TEST_F(CompactionTest, ExpiredTombstonesAreRemovedWithoutNewWrites) {
+  for (const int64_t retention_ms : {int64_t{1000}, INT64_MAX}) {
+    harness_->settings.delete_retention_ms = retention_ms;
+    NewDisk();
+    harness_->Open();
+    Put("kept", "v");
+    Put("gone", std::nullopt);
+    for (int i = 0; i < 100; ++i) Put("other", "v");
+    ASSERT_TRUE(Compact());
+    harness_->now += 999;
+    EXPECT_FALSE(Compact());
+    harness_->now += 1;
+    EXPECT_EQ(Compact(), retention_ms == 1000);
+    EXPECT_FALSE(Compact());
+    EXPECT_EQ(Latest().contains("gone"), retention_ms != 1000);
+    for (int i = 0; i < 100; ++i) Put("other", "v");
+    ASSERT_TRUE(Compact());
+    EXPECT_EQ(Latest().contains("gone"), retention_ms != 1000);
+    EXPECT_TRUE(Latest().contains("kept"));
+  }
+}
+
 TEST_F(CompactionTest, OnlyCommittedAndOldEnoughSegmentsAreTouched) {
   harness_->settings.min_compaction_lag_ms = 500;
   harness_->Open();
