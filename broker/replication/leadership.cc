@@ -13,6 +13,7 @@ Leadership::Leadership(BrokerId self, Beginning beginning, Assignment assignment
       assignment_(std::move(assignment)),
       epoch_start_(beginning.epoch_start),
       lag_time_max_(beginning.lag_time_max),
+      began_at_(beginning.now),
       synced_offset_(beginning.synced_offset),
       high_watermark_(beginning.high_watermark),
       now_(beginning.now) {
@@ -26,6 +27,7 @@ Leadership::Leadership(BrokerId self, Beginning beginning, Assignment assignment
 
 void Leadership::OnAppended(int64_t end_before, absl::Duration now) {
   now_ = now;
+  disk_full_ = false;
   for (auto& [id, follower] : followers_) {
     if (follower.synced_offset >= end_before) follower.caught_up_at = now;
   }
@@ -74,6 +76,9 @@ void Leadership::OnState(const cluster::PartitionState& state) {
   state_ = state;
   Advance();
 }
+
+// The other disks may be full too. A new leader therefore stays for a while, so that consumers are still served.
+void Leadership::OnDiskFull(absl::Duration now) { disk_full_ = now - began_at_ >= lag_time_max_; }
 
 void Leadership::OnTime(absl::Duration now) {
   now_ = now;
@@ -174,6 +179,13 @@ bool Leadership::MayHaveItAll(BrokerId id) const {
          member->second.log_dir_id == registered->second.log_dir_id;
 }
 
+bool Leadership::OthersCanGoOn(int64_t leader_end) const {
+  const auto others =
+      std::count_if(state_.isr.begin(), state_.isr.end(), [this](BrokerId id) { return id != self_ && IsThere(id); });
+  // Nobody is left alone in the set on the word of a registration (controller/election.cc).
+  return others >= std::max(assignment_.min_insync_replicas, 2) && high_watermark_ >= leader_end;
+}
+
 std::optional<cluster::PartitionState> Leadership::Resignation() const {
   const bool has_heir = std::any_of(state_.isr.begin(), state_.isr.end(),
                                     [this](BrokerId id) { return id != self_ && MayHaveItAll(id); });
@@ -187,7 +199,7 @@ std::optional<cluster::PartitionState> Leadership::Resignation() const {
 
 std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, absl::Duration now) const {
   if (changing_.has_value() || state_.leader != self_) return std::nullopt;
-  if (damaged_) {
+  if (damaged_ || (disk_full_ && OthersCanGoOn(leader_end))) {
     if (std::optional<cluster::PartitionState> without = Resignation()) return without;
   }
   // The controller takes out the dead as long as two members stay (controller/election.h).

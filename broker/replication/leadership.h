@@ -51,6 +51,8 @@ class Leadership {
   void OnState(const cluster::PartitionState& state);
   // This replica's log is damaged, or is no more. With damage it resigns as soon as another can lead.
   void OnDamage(bool damaged) { damaged_ = damaged; }
+  // An append was refused because the disk is full. The leader resigns if the others can go on without it (B12).
+  void OnDiskFull(absl::Duration now);
   // Time passes: who was about to join and is silent holds nobody up any longer.
   void OnTime(absl::Duration now);
 
@@ -101,6 +103,8 @@ class Leadership {
   std::optional<cluster::PartitionState> Wanted(int64_t leader_end, absl::Duration now) const;
   // Without this replica, and without a leader: the controller chooses among the others.
   std::optional<cluster::PartitionState> Resignation() const;
+  // Enough other members are there to take writes, and they have the whole log.
+  bool OthersCanGoOn(int64_t leader_end) const;
   // A replica, registered as the state says, and not about to leave; in the last two this replica may be as bad.
   bool IsThere(BrokerId id) const;
   bool IsAlone() const;
@@ -120,7 +124,9 @@ class Leadership {
   Assignment assignment_;
   const int64_t epoch_start_;
   const absl::Duration lag_time_max_;
+  const absl::Duration began_at_;
   bool damaged_ = false;
+  bool disk_full_ = false;  // since the last append
   int64_t synced_offset_;
   int64_t high_watermark_;
   absl::Duration now_;

@@ -109,6 +109,10 @@ log::Appended Partition::Append(std::string_view batch) {
   absl::StatusOr<log::Appended> appended = log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis());
   if (!appended.ok()) {
     FatalUnlessShortage(appended.status());
+    if (absl::IsResourceExhausted(appended.status())) {
+      leadership_->OnDiskFull(surroundings_->clock->Monotonic());
+      MaybeWantChange();
+    }
     return {.error = ErrorCode::kKafkaStorageError, .message = std::string(appended.status().message())};
   }
   if (appended->error != ErrorCode::kNone || appended->duplicate) return *std::move(appended);

@@ -68,6 +68,36 @@ TEST_F(FullDiskTest, AFollowerLeavesTheInSyncSetAndReturns) {
   EXPECT_EQ(cluster_.Log(3), cluster_.Log(1));
 }
 
+TEST_F(FullDiskTest, ALeaderHandsOverToTwoOthersInSync) {
+  cluster_.UseRealElections();
+  Create({1, 2, 3});
+  Create({1, 2}, "pair");
+  ASSERT_EQ(Write(), ErrorCode::kNone);
+  TakeAllSpace(1);
+  cluster_.Run(absl::Seconds(3));
+  EXPECT_EQ(Write("pair"), ErrorCode::kKafkaStorageError);
+  EXPECT_EQ(Write(), ErrorCode::kKafkaStorageError);
+  cluster_.Run(absl::Seconds(1));
+  EXPECT_EQ(cluster_.State("pair")->leader, BrokerId(1));
+  EXPECT_EQ(cluster_.State()->leader, BrokerId(2));
+  EXPECT_EQ(Write(), ErrorCode::kNone);
+  EXPECT_EQ(cluster_.Log(2).size(), 2u);
+}
+
+TEST_F(FullDiskTest, LeadershipMovesSlowlyWhenAllDisksAreFull) {
+  cluster_.UseRealElections();
+  Create({1, 2, 3});
+  ASSERT_EQ(Write(), ErrorCode::kNone);
+  for (const int32_t id : {1, 2, 3}) TakeAllSpace(id);
+  for (int i = 0; i < 100; ++i) {
+    cluster_.Send("refused");
+    cluster_.Run(absl::Milliseconds(100));
+  }
+  EXPECT_LE(cluster_.State()->leader_epoch.value(), 5) << "at most once in the lag time";
+  for (const int32_t id : {1, 2, 3}) Free(id);
+  EXPECT_EQ(Write(), ErrorCode::kNone);
+}
+
 TEST_F(FullDiskTest, ANewReplicaIsOpenedOnceThereIsSpace) {
   Create({1}, "first");
   TakeAllSpace(1);
