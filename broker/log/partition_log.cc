@@ -39,18 +39,6 @@ absl::StatusOr<TopicId> MetadataTopic(storage::FileSystem* file_system, const st
   return id;
 }
 
-// Empty only if both files are absent, or were read and name no topic.
-absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std::string& path) {
-  const absl::StatusOr<std::string> bytes = ReadSmallFile(file_system, path, kCheckpointName);
-  if (!bytes.ok() && !absl::IsDataLoss(bytes.status())) return bytes.status();
-  // No checksum covers the metadata, and a replica goes for belonging to another topic.
-  const absl::StatusOr<LogState> checkpoint = LogState::Decode(bytes.value_or(""));
-  if (checkpoint.ok()) return checkpoint->topic_id;
-  SYNOD_ASSIGN_OR_RETURN(const TopicId id, MetadataTopic(file_system, path));
-  if (id.empty()) SYNOD_RETURN_IF_ERROR(bytes.status());
-  return id;
-}
-
 // Makes the directory, unless it is there and belongs to the topic.
 absl::Status PrepareDirectory(LogFiles* files, const std::string& path, const TopicId& topic_id) {
   storage::FileSystem* file_system = files->loop_file_system();
@@ -110,6 +98,17 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> PartitionLog::Open(storage::FileSy
   auto own = std::make_unique<LogFiles>(file_system);
   LogFiles* files = own.get();
   return OpenLog(std::move(own), files, std::move(path), topic_id, settings, clean, now_ms);
+}
+
+absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std::string& path) {
+  const absl::StatusOr<std::string> bytes = ReadSmallFile(file_system, path, kCheckpointName);
+  if (!bytes.ok() && !absl::IsDataLoss(bytes.status())) return bytes.status();
+  // No checksum covers the metadata, and a replica goes for belonging to another topic.
+  const absl::StatusOr<LogState> checkpoint = LogState::Decode(bytes.value_or(""));
+  if (checkpoint.ok()) return checkpoint->topic_id;
+  SYNOD_ASSIGN_OR_RETURN(const TopicId id, MetadataTopic(file_system, path));
+  if (id.empty()) SYNOD_RETURN_IF_ERROR(bytes.status());
+  return id;
 }
 
 TopicId ReadTopicId(storage::FileSystem* file_system, const std::string& path) {

@@ -21,6 +21,10 @@ inline constexpr std::string_view kSwapSuffix = ".swap";        // to take the p
 // What partition.metadata holds.
 std::string EncodeMetadata(const TopicId& topic_id);
 
+// The topic that a partition directory belongs to. Empty only if the checkpoint and partition.metadata are absent, or
+// were read and name no topic.
+absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std::string& path);
+
 struct Recovered {
   LogState state;
   int64_t synced_offset = 0;       // known to be on the disk; what stands behind it may only be in the page cache

@@ -8,6 +8,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/log/recovery.h"
+#include "broker/log/shortage.h"
 #include "broker/model/topic_settings.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/absl_view.h"
@@ -67,7 +68,7 @@ std::string Quarantine::FolderOf(const TopicId& id) const {
   return absl::StrCat(QuarantineRoot(parts_.options->log_dir), "/", id.ToString());
 }
 
-Quarantine::Log Quarantine::ReadSummary(const TopicPartition& name, const TopicId& id) const {
+Quarantine::Log Quarantine::ReadSummary(const TopicPartition& name, const TopicId& id) {
   const std::string path = absl::StrCat(FolderOf(id), "/", name.ToString());
   // Opening a directory that does not name its topic would start it anew.
   const absl::StatusOr<TopicId> found = ReadReplicaTopicId(files_, path);
@@ -76,12 +77,26 @@ Quarantine::Log Quarantine::ReadSummary(const TopicPartition& name, const TopicI
   if (status.ok()) {
     TopicSettings settings;
     settings.compact = true;  // the real settings are unknown, and with these a gap between segments cuts nothing
-    const auto log = log::PartitionLog::Open(files_, path, id, settings, /*clean=*/false, parts_.clock->WallMillis());
+    const auto log =
+        log::PartitionLog::Open(parts_.log_files, path, id, settings, /*clean=*/false, parts_.clock->WallMillis());
     if (log.ok()) return Summarize(**log);
     status = log.status();
   }
-  SLOG_ERROR("cannot read {}: {}", path, std::string(status.message()));
+  if (log::IsShortage(status)) {
+    unread_.emplace(id, name);
+  } else {
+    SLOG_ERROR("cannot read {}: {}", path, std::string(status.message()));
+  }
   return {};
+}
+
+void Quarantine::RetryUnread() {
+  for (const Contents::key_type& key : std::exchange(unread_, {})) {
+    const auto entry = contents_.find(key);
+    if (entry == contents_.end()) continue;
+    entry->second = ReadSummary(key.second, key.first);
+    report_due_ = true;
+  }
 }
 
 absl::Status Quarantine::Load() {

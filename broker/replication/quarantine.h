@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -36,7 +37,7 @@ class Quarantine {
     cluster::Store* store = nullptr;
     const cluster::ClusterImage* image = nullptr;
   };
-  explicit Quarantine(const Parts& parts) : parts_(parts), files_(parts.log_files->file_system()) {}
+  explicit Quarantine(const Parts& parts) : parts_(parts), files_(parts.log_files->loop_file_system()) {}
   Quarantine(const Quarantine&) = delete;
 
   static Log Summarize(const log::PartitionLog& log);
@@ -51,6 +52,8 @@ class Quarantine {
   absl::Status Restore(const TopicPartition& name, const TopicId& id);
   // Erases the replicas of every topic id that has a tombstone.
   absl::Status EraseDeleted();
+  // Reads the logs again that a full disk or a lack of descriptors kept from being read.
+  void RetryUnread();
   // Brings this broker's reports in the ensemble up to date, if they may differ. Call it after each step of a complete
   // image; `image_changed`: a report in the image may have changed.
   void Report(const std::string& log_dir_id, bool image_changed);
@@ -59,7 +62,7 @@ class Quarantine {
 
  private:
   std::string FolderOf(const TopicId& id) const;
-  Log ReadSummary(const TopicPartition& name, const TopicId& id) const;
+  Log ReadSummary(const TopicPartition& name, const TopicId& id);
   TopicId MakeUpId(const std::string& topic) const;
   cluster::QuarantineReports WantedReports() const;
   void WriteReports();
@@ -67,6 +70,7 @@ class Quarantine {
   const Parts parts_;
   storage::FileSystem* const files_;
   Contents contents_;
+  std::set<Contents::key_type> unread_;  // for RetryUnread
   int64_t loaded_ms_ = 0;
   std::string log_dir_id_;
   bool report_due_ = true;

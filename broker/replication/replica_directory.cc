@@ -6,7 +6,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "broker/log/partition_log.h"
 #include "broker/log/recovery.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
@@ -23,14 +22,14 @@ std::optional<TopicPartition> ParseReplicaName(const std::string& name) {
 
 absl::StatusOr<TopicId> ReadReplicaTopicId(storage::FileSystem* files, const std::string& path) {
   if (!files->IsDirectory(path)) return TopicId{};
-  if (const TopicId id = log::ReadTopicId(files, path); !id.empty()) return id;
+  absl::StatusOr<TopicId> id = log::StoredTopic(files, path);
+  if (!absl::IsDataLoss(id.status())) return id;
+  // An unreadable sector is damage, but an I/O error of open is not (D14).
   for (const std::string_view name : {log::kCheckpointName, log::kMetadataName}) {
     const auto file = files->Open(absl::StrCat(path, "/", Sv(name)), storage::OpenMode::kRead);
-    if (absl::IsNotFound(file.status())) continue;
-    SYNOD_RETURN_IF_ERROR(file.status());
-    SYNOD_RETURN_IF_ERROR(storage::ReadWhole(file->get()).status());
+    if (!absl::IsNotFound(file.status())) SYNOD_RETURN_IF_ERROR(file.status());
   }
-  return log::ReadTopicId(files, path);  // the first attempt may have met an error that has passed
+  return TopicId{};
 }
 
 absl::StatusOr<bool> HoldsRecords(storage::FileSystem* files, const std::string& path) {

@@ -1,6 +1,7 @@
 #include "broker/replication/replicas.h"
 
 #include <algorithm>
+#include <bit>
 #include <set>
 #include <utility>
 
@@ -71,7 +72,7 @@ Replicas::Replicas(Parts parts)
                    },
                .on_fatal = parts_.on_fatal,
                .log_files = &log_files_,
-               .open_postponed = [this] { OpenPostponed(); }}) {}
+               .open_postponed = [this] { RetryPostponed(); }}) {}
 
 Replicas::~Replicas() {
   closed_ = true;
@@ -319,8 +320,10 @@ std::string Replicas::PathOf(const TopicPartition& name) const {
 TopicSettings Replicas::SettingsOf(const std::string& topic) const {
   TopicSettings settings = config_.Settings(topic);
   // The defaults must not delete what the topic's own settings, which are lost, may have kept (B9).
-  if (!parts_.image->has_topic_config(topic) || parts_.image->cluster_id_lost())
+  if (!parts_.image->has_topic_config(topic) || parts_.image->cluster_id_lost()) {
     settings.retention_ms = settings.retention_bytes = -1;
+    settings.min_compaction_lag_ms = INT64_MAX;
+  }
   return settings;
 }
 
@@ -383,15 +386,17 @@ void Replicas::OnNotOpened(const TopicPartition& name, absl::Status status) {
     SLOG_WARN("{} cannot be opened yet: {}", name.ToString(), std::string(status.message()));
 }
 
-void Replicas::OpenPostponed() {
+void Replicas::RetryPostponed() {
   if (!ImageIsComplete()) return;
   const size_t unwanted = std::erase_if(postponed_, [this](const TopicPartition& name) {
     const cluster::PartitionInfo* info = parts_.image->partition(name);
     return info == nullptr || !Names(*info, parts_.options->id);
   });
-  if (unwanted > 0) RemoveStrayDirectories();
+  if (std::exchange(removal_postponed_, false) || unwanted > 0) RemoveStrayDirectories();
   for (const TopicPartition& name : std::set<TopicPartition>(postponed_)) Update(name);
   if (postponed_.empty()) last_high_watermarks_.clear();
+  quarantine_.RetryUnread();
+  UpdateQuarantine(/*image_changed=*/false);
 }
 
 void Replicas::Drop(const TopicPartition& name) {
@@ -427,6 +432,10 @@ absl::Status Replicas::EraseOrQuarantine(const TopicPartition& name, const Topic
 void Replicas::OnNotRemoved(absl::Status status) {
   clean_ = all_opened_ = false;
   if (!log::IsShortage(status) && !absl::IsPermissionDenied(status)) return parts_.on_fatal(std::move(status));
+  if (log::IsShortage(status)) {
+    removal_postponed_ = true;
+    if (!std::has_single_bit(++failed_removals_)) return;
+  }
   SLOG_ERROR("a replica that the cluster does not list stays in the log directory: {}", std::string(status.message()));
 }
 

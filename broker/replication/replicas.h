@@ -6,8 +6,8 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,8 +30,8 @@
 #include "broker/replication/in_sync_changes.h"
 #include "broker/replication/lost_replicas.h"
 #include "broker/replication/partition.h"
-#include "broker/replication/throttle.h"
 #include "broker/replication/quarantine.h"
+#include "broker/replication/throttle.h"
 #include "broker/replication/upkeep.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
@@ -105,7 +105,8 @@ class Replicas {
   Partition* Create(const TopicPartition& name, const TopicId& topic_id);
   // A full disk or a lack of descriptors postpones the replica (B12); any other error is fatal.
   void OnNotOpened(const TopicPartition& name, absl::Status status);
-  void OpenPostponed();
+  // Repeats what a full disk or a lack of descriptors prevented. Called every second.
+  void RetryPostponed();
   enum class Found : uint8_t { kUsable, kRestored, kNotYet };
   // Makes sure that the replica's directory is its own or absent.
   absl::StatusOr<Found> FindDirectory(const TopicPartition& name, const TopicId& topic_id);
@@ -123,7 +124,7 @@ class Replicas {
   // Erases the directory of a replica that is not hosted, given positive evidence; else moves it to quarantine (B9).
   absl::Status EraseOrQuarantine(const TopicPartition& name, const TopicId& topic_id,
                                  std::optional<Quarantine::Log> summary);
-  // EraseOrQuarantine failed. On a full disk the directory stays where it is.
+  // EraseOrQuarantine failed. After a shortage the directory stays where it is until RetryPostponed.
   void OnNotRemoved(absl::Status status);
   void UpdateQuarantine(bool image_changed);
   std::string PathOf(const TopicPartition& name) const;
@@ -150,6 +151,8 @@ class Replicas {
   std::map<BrokerId, std::unique_ptr<Fetcher>> fetchers_;
   absl::flat_hash_map<Partition*, BrokerId> fetched_from_;
   std::set<TopicPartition> postponed_;  // assigned here, but a shortage kept the log from opening (B12)
+  bool removal_postponed_ = false;
+  uint64_t failed_removals_ = 0;
   bool session_held_ = true;
   bool closed_ = false;
   Upkeep upkeep_;

@@ -193,6 +193,49 @@ TEST_F(ReplicaLifetimeTest, B9DefaultRetentionDoesNotApplyWhileTheSettingsZnodeI
   EXPECT_FALSE(OnDisk(1));
 }
 
+TEST_F(ReplicaLifetimeTest, B9DefaultCompactionDoesNotApplyWhileTheSettingsZnodeIsMissing) {
+  cluster_.options.topic_defaults = {{"cleanup.policy", "compact"}, {"max.compaction.lag.ms", "1000"}};
+  Restart(1);
+  MakeTopic({1});
+  cluster_.ensemble.Commit({cluster::Write::DeleteTree(cluster::TopicConfigPath("t"))});
+  cluster_.Send("a later record with the same key");
+  cluster_.Run(absl::Minutes(3));
+  EXPECT_TRUE(OnDisk(1));
+  Put(cluster::TopicConfigPath("t"), cluster::EncodeConfig({}));
+  cluster_.Run(absl::Minutes(3));
+  EXPECT_FALSE(OnDisk(1));
+}
+
+TEST_F(ReplicaLifetimeTest, B12MoveToQuarantineIsRepeatedAfterAShortage) {
+  MakeTopic();
+  Stop(3);
+  RemoveZnodes();
+  cluster_.Start(3);
+  cluster_.disk(3).SetMaxOpenFiles(0);
+  Settle();
+  ASSERT_FALSE(Reported(3));
+  cluster_.disk(3).ClearFaults();
+  cluster_.Run(absl::Seconds(2));
+  EXPECT_TRUE(InQuarantine(3) && Reported(3));
+}
+
+TEST_F(ReplicaLifetimeTest, B12QuarantinedLogIsReadAgainAfterAShortage) {
+  MakeTopic({1});
+  cluster_.Run(absl::Minutes(13));  // a log that retention has emptied writes a checkpoint when it is opened
+  RemoveZnodes();
+  Stop(1);
+  cluster_.disk(1).SetCapacity(cluster_.disk(1).used_bytes());
+  cluster_.Start(1);
+  Settle();
+  const auto reported_end = [this] {
+    return cluster_.at(2).image.quarantine_reports().at({BrokerId(1), id_}).partitions.at(0).end_offset;
+  };
+  ASSERT_EQ(reported_end(), -1);
+  cluster_.disk(1).SetCapacity(sim::SimDisk::kUnlimited);
+  cluster_.Run(absl::Seconds(2));
+  EXPECT_EQ(reported_end(), 1);
+}
+
 TEST_F(ReplicaLifetimeTest, B9SegmentsWhoseTopicIsUnknownAreQuarantined) {
   MakeTopic();
   cluster_.Run(absl::Seconds(6));  // the high watermark is on the disk
