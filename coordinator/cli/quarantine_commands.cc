@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <ostream>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -120,14 +121,52 @@ std::string Holdings(const QuarantinedTopic& topic) {
 }
 
 int CommitForTopic(Environment& env, client::BlockingClient& client, const QuarantinedTopic& topic,
-                   std::vector<client::Operation> operations, const char* json_name, const std::string& text) {
-  const auto outcome = client.Multi(std::move(operations));
-  const client::Error error = outcome.ok() ? outcome->error : outcome.error();
-  if (!error.ok()) return env.Fail(error, "the topic " + topic.name);
+                   std::vector<std::vector<client::Operation>> multis, const char* json_name, const std::string& text) {
+  for (std::vector<client::Operation>& operations : multis) {
+    const auto outcome = client.Multi(std::move(operations));
+    const client::Error error = outcome.ok() ? outcome->error : outcome.error();
+    if (!error.ok()) return env.Fail(error, "the topic " + topic.name);
+  }
   JsonObject json;
   json.Text("topic", topic.name).Text("id", topic.id).Bool(json_name, true);
   env.io.out << (env.settings.json ? json.Take() : text) << std::endl;
   return kExitOk;
+}
+
+// Adds the names of the children of `path`, which need not exist. Returns the exit code.
+int ReadChildNames(Environment& env, client::BlockingClient& client, const std::string& path,
+                   std::set<std::string>* names) {
+  WalkOptions options;
+  options.strength = client::ReadStrength::kLinearizable;
+  const client::Error error = Walk(client, path, options, [&](WalkedNode& node) {
+    if (node.path == path) return WalkStep::kGoOn;
+    names->insert(node.path.substr(path.size() + 1));
+    return WalkStep::kSkipChildren;
+  });
+  return error.ok() || error.code == client::ErrorCode::kNoNode ? kExitOk : env.Fail(error, path);
+}
+
+// Refuses if some records of the topic may be in a replica that an adoption would erase or truncate. Returns the exit
+// code.
+int CheckAllReported(Environment& env, client::BlockingClient& client, const QuarantinedTopic& topic) {
+  if (topic.MissingPartitions() > 0) {
+    return env.Refuse(absl::StrCat("no broker reports ", topic.MissingPartitions(), " of the partitions of ",
+                                   topic.name,
+                                   "; start the brokers that hold them, or let them start empty with --partial"));
+  }
+  if (const std::string replica = topic.UnreadableReplica(); !replica.empty()) {
+    return env.Refuse(absl::StrCat(replica, " cannot be read and may have the latest records of ", topic.name,
+                                   "; fix the cause in that broker's log and restart it, or use --partial"));
+  }
+  std::set<std::string> silent;
+  std::set<std::string> running;
+  if (const int code = ReadChildNames(env, client, "/synod/known_brokers", &silent); code != kExitOk) return code;
+  if (const int code = ReadChildNames(env, client, "/brokers/ids", &running); code != kExitOk) return code;
+  for (const std::string& broker : running) silent.erase(broker);
+  for (const int32_t broker : topic.Brokers()) silent.erase(absl::StrCat(broker));
+  if (silent.empty()) return kExitOk;
+  return env.Refuse(absl::StrCat("broker ", *silent.begin(), " is not running and may have the latest records of ",
+                                 topic.name, "; start it, or let it erase its replicas with --partial"));
 }
 
 int AdoptTopic(Environment& env, const QuarantineOptions& o) {
@@ -136,23 +175,21 @@ int AdoptTopic(Environment& env, const QuarantineOptions& o) {
   QuarantinedTopic topic;
   std::optional<std::string> registered;
   if (const int code = FindQuarantined(env, *client, o, &topic, &registered); code != kExitOk) return code;
-  if (registered.has_value()) {
+  const bool resume = registered == AdoptionPlaceholder(topic);
+  if (registered.has_value() && !resume) {
     return env.Refuse(absl::StrCat("there is a topic ", o.name, " already",
                                    RegisteredTopicId(*registered) == topic.id
                                        ? ", with this id; a replica leaves quarantine when it is assigned to its broker"
                                        : "; delete it first to adopt the one in quarantine"));
   }
-  if (topic.MissingPartitions() > 0 && !o.partial) {
-    return env.Refuse(absl::StrCat("no broker reports ", topic.MissingPartitions(), " of the partitions of ", o.name,
-                                   "; start the brokers that hold them, or let them start empty with --partial"));
-  }
+  if (const int code = o.partial ? kExitOk : CheckAllReported(env, *client, topic); code != kExitOk) return code;
   const std::string config_path = absl::StrCat("/config/topics/", topic.name);
   const auto config = ReadIfThere(*client, config_path);
   if (!config.ok()) return env.Fail(config.error(), config_path);
   const std::string question = absl::StrCat("Adopt ", o.name, " (", Holdings(topic),
                                             ")? A broker that is not listed will erase its replicas of it.");
   if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was adopted");
-  return CommitForTopic(env, *client, topic, AdoptionOf(topic, config->value_or("")), "adopted",
+  return CommitForTopic(env, *client, topic, AdoptionOf(topic, config->value_or(""), resume), "adopted",
                         absl::StrCat("Adopted ", o.name, " (", Holdings(topic), ") with retention off"));
 }
 
@@ -174,7 +211,8 @@ int PurgeTopic(Environment& env, const QuarantineOptions& o) {
   }
   const std::string question = absl::StrCat("Erase all records of ", o.name, " in quarantine (", Holdings(topic), ")?");
   if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was erased");
-  return CommitForTopic(env, *client, topic, PurgeOf(topic, SystemClock().WallMillis()), "purged", "Purged " + o.name);
+  return CommitForTopic(env, *client, topic, {PurgeOf(topic, SystemClock().WallMillis())}, "purged",
+                        "Purged " + o.name);
 }
 
 }  // namespace
@@ -192,7 +230,7 @@ void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run) {
     return std::make_pair(verb, o);
   };
   auto [adopt, adopted] = add("adopt", "Register a topic in quarantine again, with retention off", &AdoptTopic);
-  adopt->add_flag("--partial", adopted->partial, "Partitions that no broker reports start empty");
+  adopt->add_flag("--partial", adopted->partial, "Give up replicas that are unreadable or not reported");
   add("purge", "Erase the records of a topic in quarantine", &PurgeTopic);
 }
 

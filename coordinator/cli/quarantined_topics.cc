@@ -17,6 +17,8 @@ using ZnodeJson = nlohmann::json;
 // ignore a leader whose epoch is lower.
 constexpr int64_t kAdoptionEpochGap = 1000;
 constexpr int64_t kMaxReportedPartition = 1'000'000;
+// Well below the 5,000 operations and 1 MB that every ensemble accepts by default.
+constexpr size_t kAdoptionMultiOps = 1000;
 
 ZnodeJson ParseZnode(const std::string& text) { return ZnodeJson::parse(text, nullptr, /*allow_exceptions=*/false); }
 
@@ -94,6 +96,15 @@ int64_t QuarantinedTopic::MissingPartitions() const {
   return partitions.rbegin()->first + 1 - static_cast<int64_t>(partitions.size());
 }
 
+std::string QuarantinedTopic::UnreadableReplica() const {
+  for (const auto& [index, replicas] : partitions) {
+    for (const QuarantinedReplica& replica : replicas) {
+      if (replica.end_offset < 0) return absl::StrCat("partition ", index, " on broker ", replica.broker);
+    }
+  }
+  return "";
+}
+
 bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedTopic* topic) {
   const ZnodeJson json = ParseZnode(report);
   const std::string name = StringMember(json, "topic");
@@ -111,13 +122,21 @@ bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedT
   return true;
 }
 
-std::vector<client::Operation> AdoptionOf(const QuarantinedTopic& topic, const std::string& config) {
+std::string AdoptionPlaceholder(const QuarantinedTopic& topic) { return ZnodeText({{"adopting", topic.id}}); }
+
+std::vector<std::vector<client::Operation>> AdoptionOf(const QuarantinedTopic& topic, const std::string& config,
+                                                       bool resume) {
   const std::string path = absl::StrCat("/brokers/topics/", topic.name);
   ZnodeJson assignment = {{"version", 3},
                           {"topic_id", topic.id},
                           {"adding_replicas", ZnodeJson::object()},
                           {"removing_replicas", ZnodeJson::object()}};
-  std::vector<client::Operation> states;
+  std::vector<std::vector<client::Operation>> multis;
+  multis.push_back(CreateIfMissing({"/brokers", "/brokers/topics", "/config", "/config/topics"}));
+  // Version 0 is the placeholder: a second adoption at the same time cannot overwrite states that are in use.
+  multis.back().push_back(resume ? client::Operation::Check(path, 0)
+                                 : client::Operation::Create(path, AdoptionPlaceholder(topic)));
+  multis.back().push_back(client::Operation::Put(path + "/partitions", ""));
   for (int32_t index = 0; index <= topic.partitions.rbegin()->first; ++index) {
     // A partition that nobody reports shares the brokers of the next one, and the controller starts it empty.
     const auto& [reported, replicas] = *topic.partitions.lower_bound(index);
@@ -126,18 +145,16 @@ std::vector<client::Operation> AdoptionOf(const QuarantinedTopic& topic, const s
     for (size_t i = 0; i < replicas.size(); ++i)
       brokers.push_back(replicas[(static_cast<size_t>(index) + i) % replicas.size()].broker);
     if (reported != index) continue;
-    states.push_back(client::Operation::Create(absl::StrCat(path, "/partitions/", index), ""));
-    states.push_back(
-        client::Operation::Create(absl::StrCat(path, "/partitions/", index, "/state"), AdoptedState(replicas)));
+    if (multis.back().size() >= kAdoptionMultiOps) multis.emplace_back().push_back(client::Operation::Check(path, 0));
+    const std::string partition = absl::StrCat(path, "/partitions/", index);
+    multis.back().push_back(client::Operation::Put(partition, ""));
+    multis.back().push_back(client::Operation::Put(partition + "/state", AdoptedState(replicas)));
   }
-  std::vector<client::Operation> operations =
-      CreateIfMissing({"/brokers", "/brokers/topics", "/config", "/config/topics"});
-  operations.push_back(
+  if (multis.size() > 1) multis.emplace_back();  // the assignment of a large topic needs the room
+  multis.back().push_back(
       client::Operation::Put(absl::StrCat("/config/topics/", topic.name), ConfigWithoutRetention(config)));
-  operations.push_back(client::Operation::Create(path, ZnodeText(assignment)));
-  operations.push_back(client::Operation::Create(path + "/partitions", ""));
-  operations.insert(operations.end(), states.begin(), states.end());
-  return operations;
+  multis.back().push_back(client::Operation::Set(path, ZnodeText(assignment), 0));
+  return multis;
 }
 
 std::vector<client::Operation> PurgeOf(const QuarantinedTopic& topic, int64_t now_ms) {

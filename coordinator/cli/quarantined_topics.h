@@ -28,15 +28,20 @@ struct QuarantinedTopic {
   int64_t Bytes() const;
   // How many partitions below the highest one no broker reports.
   int64_t MissingPartitions() const;
+  // Such as "partition 3 on broker 1": a replica that its broker could not read. Empty: there is none.
+  std::string UnreadableReplica() const;
 };
 
 // Adds the content of /synod/quarantine/BROKER/TOPIC_ID to `topic`. False, and `topic` is unchanged: it is no report.
 bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedTopic* topic);
 
-// One multi that registers the topic under its old id. Each partition is assigned to the brokers that report it, and
-// only those with the most recent log are in sync. `config` is the content of its settings znode, if that still exists;
-// retention is turned off in any case.
-std::vector<client::Operation> AdoptionOf(const QuarantinedTopic& topic, const std::string& config);
+// The multis that register the topic under its old id, in order. Each partition is assigned to the brokers that report
+// it, and only those with the most recent log are in sync. `config` is the content of its settings znode, if that still
+// exists; retention is turned off in any case. Until the last multi the topic's znode holds AdoptionPlaceholder, so
+// that the controller sees no partition without its state. `resume`: the znode holds that already.
+std::vector<std::vector<client::Operation>> AdoptionOf(const QuarantinedTopic& topic, const std::string& config,
+                                                       bool resume);
+std::string AdoptionPlaceholder(const QuarantinedTopic& topic);
 
 // One multi that writes the tombstone of the topic id.
 std::vector<client::Operation> PurgeOf(const QuarantinedTopic& topic, int64_t now_ms);

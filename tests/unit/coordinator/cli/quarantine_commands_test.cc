@@ -62,6 +62,31 @@ TEST_F(QuarantineCommandsTest, B9AdoptStartsUnreportedPartitionsEmptyOnlyIfAsked
   EXPECT_THAT(Content("/brokers/topics/t"), HasSubstr(R"({"0":[1],"1":[1]})"));
 }
 
+TEST_F(QuarantineCommandsTest, B9AdoptWaitsForUnreadableReplicasAndStoppedBrokers) {
+  Report(1, "[0,0,5,1]");
+  Report(2, "[0,-1,-1,0]");
+  EXPECT_EQ(Synod({"topic", "adopt", "t"}), 1);
+  EXPECT_THAT(err_, HasSubstr("partition 0 on broker 2"));
+  Report(2, "[0,0,6,1]");
+  for (const int broker : {1, 2, 3}) Put(absl::StrCat("/synod/known_brokers/", broker), "{}");
+  EXPECT_EQ(Synod({"topic", "adopt", "t"}), 1);
+  EXPECT_THAT(err_, HasSubstr("broker 3 is not running"));
+  Put("/brokers/ids/3", "{}");
+  EXPECT_EQ(Synod({"topic", "adopt", "t"}), 0) << err_;
+}
+
+TEST_F(QuarantineCommandsTest, B9AdoptTakesSeveralMultisAndResumesAfterAnInterruption) {
+  std::string partitions = "[0,0,5,1]";
+  for (int i = 1; i < 1100; ++i) absl::StrAppend(&partitions, ",[", i, ",0,5,1]");
+  Report(1, partitions);
+  Put("/brokers/topics/t", R"({"adopting":"ID"})");
+  Put("/brokers/topics/t/partitions/0/state", "outdated");
+  ASSERT_EQ(Synod({"topic", "adopt", "t"}), 0) << err_;
+  EXPECT_THAT(Content("/brokers/topics/t"), HasSubstr(R"("1099":[1])"));
+  for (const int i : {0, 600, 1099})
+    EXPECT_THAT(Content(absl::StrCat("/brokers/topics/t/partitions/", i, "/state")), HasSubstr("disk1"));
+}
+
 TEST_F(QuarantineCommandsTest, B9PurgeAsksAndWritesTheTombstoneOfOneId) {
   Report(1, "[0,0,5,1]");
   Report(1, "[0,0,5,1]", "OTHER");
