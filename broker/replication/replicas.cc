@@ -255,6 +255,13 @@ void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info)
   const std::optional<cluster::PartitionState>& state = info.state;
   if (!state.has_value() || state->leader == kNoBroker || registration_.czxid == 0) {
     partition->Rest();
+  } else if (state->leader_epoch < partition->log()->last_epoch()) {
+    // The znode was removed or restored. Its leader may lack records, and batches of its epoch would read as damaged.
+    if (ImageIsComplete()) {
+      SLOG_ERROR("{} is offline: its state has leader epoch {}, its log {}. See \"Quarantine\" in docs/topics.md",
+                 partition->name().ToString(), state->leader_epoch.value(), partition->log()->last_epoch().value());
+    }
+    partition->Rest();
   } else if (state->leader == parts_.options->id) {
     // What was given to an earlier life of this broker is not its own any more: others may have gone on since (B3).
     auto elected = state->registrations.find(state->leader);

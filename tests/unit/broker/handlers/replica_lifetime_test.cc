@@ -206,6 +206,26 @@ TEST_F(ReplicaLifetimeTest, B9DefaultCompactionDoesNotApplyWhileTheSettingsZnode
   EXPECT_FALSE(OnDisk(1));
 }
 
+TEST_F(ReplicaLifetimeTest, B9NoReplicaFollowsAStateThatIsOlderThanItsLog) {
+  MakeEmptyTopic();
+  Stop(1);
+  Settle();
+  const auto sent = cluster_.Send(kRecord);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return sent->acknowledged(); }));
+  StopAll();
+  cluster_.SetControllerAway(true);
+  cluster_.ensemble.Commit({cluster::Write::DeleteTree(cluster::PartitionStatePath({"t", 0}))});
+  for (const int32_t id : {1, 2, 3}) cluster_.Start(id);
+  Settle();
+  cluster_.SetControllerAway(false);
+  Settle();
+  ASSERT_EQ(cluster_.State()->leader, BrokerId(1));
+  for (const int32_t id : {2, 3}) {
+    EXPECT_TRUE(OnDisk(id)) << id;
+    EXPECT_EQ(cluster_.Replica(id)->role(), replication::Partition::Role::kNone) << id;
+  }
+}
+
 TEST_F(ReplicaLifetimeTest, B12MoveToQuarantineIsRepeatedAfterAShortage) {
   MakeTopic();
   Stop(3);
