@@ -54,7 +54,8 @@ class Recovery {
     SYNOD_RETURN_IF_ERROR(FinishSwaps());
     const size_t known_damage = out_.state.damage.size();
     SYNOD_RETURN_IF_ERROR(SortNames());
-    if (clean && out_.checkpoint_offset >= 0 && SegmentsAreAsKnown()) {
+    SYNOD_ASSIGN_OR_RETURN(const bool current, clean ? CheckpointIsCurrent() : absl::StatusOr<bool>(false));
+    if (current) {
       for (Segment& segment : out_.state.segments) segment.file_id = files_->NewId();
       out_.synced_offset = out_.state.end_offset;
       return std::move(out_);
@@ -166,6 +167,18 @@ class Recovery {
   bool SegmentsAreAsKnown() const {
     return std::equal(bases_.begin(), bases_.end(), out_.state.segments.begin(), out_.state.segments.end(),
                       [](int64_t base, const Segment& segment) { return base == segment.base_offset; });
+  }
+
+  // The rename of the last checkpoint is not synced. A power cut after an orderly shutdown may bring back the one
+  // before it, and then the last segment is longer than that says.
+  absl::StatusOr<bool> CheckpointIsCurrent() {
+    if (out_.checkpoint_offset < 0 || !SegmentsAreAsKnown()) return false;
+    if (out_.state.segments.empty()) return true;
+    const Segment& last = out_.state.segments.back();
+    SYNOD_ASSIGN_OR_RETURN(const std::unique_ptr<storage::File> file,
+                           file_system_->Open(PathOf(last.LogName()), storage::OpenMode::kRead));
+    SYNOD_ASSIGN_OR_RETURN(const uint64_t bytes, file->Size());
+    return bytes <= last.bytes;
   }
 
   absl::StatusOr<std::shared_ptr<storage::File>> OpenSegment(Segment* segment) {

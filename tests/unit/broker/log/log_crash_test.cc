@@ -358,6 +358,20 @@ TEST(LogCrash, WhatAStartFoundBehindTheCheckpointOutlivesACleanEnd) {
   EXPECT_EQ(h.log->end_offset(), 5);
 }
 
+TEST(LogCrash, PowerCutAfterACleanEndLosesNoRecordWithTheLastCheckpoint) {
+  LogHarness h;
+  h.Open();
+  h.Append(MakeBatch(3));
+  ASSERT_TRUE(h.log->CloseCleanly().ok());
+  h.Append(MakeBatch(2));
+  h.log->WantCheckpoint();
+  h.Sync();
+  ASSERT_TRUE(h.log->CloseCleanly().ok());
+  h.Crash();
+  h.Open(true);
+  EXPECT_EQ(h.log->end_offset(), 5);
+}
+
 TEST(LogCrash, DamageBelowTheSyncedPointIsReportedAndTheRestIsKept) {
   LogHarness h;
   h.settings.segment_bytes = 2000;
