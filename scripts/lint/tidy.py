@@ -1,7 +1,8 @@
 """clang-tidy, made affordable.
 
 Nearly all of its time goes into the headers of libraries, so the files of a folder are checked as one translation unit, as the build
-compiles them. A unit that passed is remembered under a hash of everything that it includes from the project.
+compiles them. A unit that passed is remembered under a hash of everything that it includes from the project. Units that are not remembered
+are first tried together, one batch for each source tree; if a batch fails, its units are checked one by one.
 """
 import hashlib
 import json
@@ -15,6 +16,7 @@ from pathlib import Path
 
 PROGRAM = "clang-tidy-16"
 CONFIGURATION = Path(__file__).resolve().parents[2] / ".clang-tidy"
+TREES = ("coordinator/", "broker/", "tests/unit/coordinator/", "tests/unit/broker/")
 
 
 class Tidy:
@@ -34,13 +36,20 @@ class Tidy:
             # A folder can have several programs.
             program = path if re.search(r"^int main\(", (self._root / path).read_text(errors="replace"), re.M) else ""
             units.setdefault((os.path.dirname(path), program), []).append(path)
+        batches: dict[str, list[list[str]]] = {}
+        for (folder, program), unit in units.items():
+            if not (self._cache / self._hash(unit)).exists():
+                tree = next((tree for tree in TREES if f"{folder}/".startswith(tree)), folder)
+                batches.setdefault(program or tree, []).append(unit)
         with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-            return "".join(pool.map(self._check_unit, units.values()))
+            results = list(zip(batches.values(), pool.map(self._check_units, batches.values())))
+            # Names of different folders may collide, so the findings of a batch with several units do not count.
+            again = [[unit] for batch, findings in results if findings and len(batch) > 1 for unit in batch]
+            return "".join([*(findings for batch, findings in results if len(batch) == 1), *pool.map(self._check_units, again)])
 
-    def _check_unit(self, paths: list[str]) -> str:
-        passed = self._cache / self._hash(paths)
-        if passed.exists():
-            return ""
+    def _check_units(self, units: list[list[str]]) -> str:
+        paths = [path for unit in units for path in unit]
+        markers = [self._cache / self._hash(unit) for unit in units]
         with tempfile.TemporaryDirectory() as scratch:
             unit = Path(scratch, "unit.cc")
             unit.write_text("".join(f'#include "{path}"  // NOLINT\n' for path in paths))
@@ -52,7 +61,8 @@ class Tidy:
         if done.returncode != 0:
             return done.stdout or f"{PROGRAM} exited with {done.returncode} on {' '.join(paths)}\n"
         self._cache.mkdir(parents=True, exist_ok=True)
-        passed.touch()
+        for marker in markers:
+            marker.touch()
         return ""
 
     def _hash(self, paths: list[str]) -> str:

@@ -35,7 +35,7 @@ extern "C" ssize_t preadv2(int fd, const iovec* parts, int count, off_t offset, 
 namespace synod::storage {
 namespace {
 
-class PosixFileTest : public testing::Test {
+class PosixFileTest : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_NE(mkdtemp(root_.data()), nullptr);
@@ -44,7 +44,7 @@ class PosixFileTest : public testing::Test {
   }
   void TearDown() override { std::filesystem::remove_all(root_); }
 
-  std::string root_ = testing::TempDir() + "synod_file_XXXXXX";
+  std::string root_ = ::testing::TempDir() + "synod_file_XXXXXX";
   PosixFileSystem files_;
   std::unique_ptr<File> file_;
 };
