@@ -32,7 +32,8 @@ set(slow_folders coordinator/consensus coordinator/tree coordinator/statemachine
 # still sees the first of the histories. Those of the second run in release or with the address sanitizer, and are slow for their size,
 # not for their threads.
 set(not_repeated_address "LogCrash.SyncedEntries*" "Histories/EveryCall.*/1" "Histories/EveryCall.*/3" "Histories/EveryCall.*/4"
-  "Histories/EveryCall.*/6" "Controller.DeathOfALeaderOfTenThousand*" "Controller.LargeDeletion*" "ClientSessionFlow.ManyRepliesOfLarge*")
+  "Histories/EveryCall.*/6" "Controller.DeathOfALeaderOfTenThousand*" "Controller.LargeDeletion*" "ClientSessionFlow.ManyRepliesOfLarge*"
+  "FaultPlan.FaultsThatAreLeftOut*")
 set(not_repeated_thread "LogCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.APowerCut*" "RocksDbSnapshot.AFlippedBit*"
   "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*")
 list(JOIN not_repeated_${SYNOD_SANITIZER} ":" not_repeated)

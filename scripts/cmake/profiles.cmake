@@ -38,11 +38,10 @@ set(SYNOD_COMMON_HEADERS
   <absl/strings/str_format.h> <absl/strings/str_join.h> <absl/strings/str_split.h> <absl/time/time.h>)
 
 # What unoptimized code gets in a sanitized tree. The address sanitizer checks the same by calls as inline, with half the code to
-# compile. Of the undefined-behaviour checks, those that add code to every use of a pointer are left to the optimized profile.
+# compile.
 set(SYNOD_UNOPTIMIZED -O0)
 if(SYNOD_SANITIZER STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  list(APPEND SYNOD_UNOPTIMIZED --param=asan-instrumentation-with-call-threshold=0
-    -fno-sanitize=null,alignment,vptr,pointer-overflow,object-size)
+  list(APPEND SYNOD_UNOPTIMIZED --param=asan-instrumentation-with-call-threshold=0)
 endif()
 
 synod_define_profile(optimized HEADERS ${SYNOD_COMMON_HEADERS} LIBS spdlog::spdlog)

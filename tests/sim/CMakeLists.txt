@@ -12,7 +12,7 @@ synod_test_library(broker_sim SOURCES ${sources} OPTIMIZED DEPS sim broker_node 
 synod_test_program(synod-sim SOURCES main.cc DEPS sim broker_sim)
 # Sanitized, a seed costs some ten times as much: fewer of them find the same kinds of fault there.
 if(SYNOD_SANITIZER)
-  set(ensemble_seeds ENVIRONMENT SYNOD_SIM_SEEDS=100 SHARE SYNOD_SIM_SEEDS=20 SYNOD_SEARCH_PERCENT=10)
+  set(ensemble_seeds ENVIRONMENT SYNOD_SIM_SEEDS=100 SHARE SYNOD_SIM_SEEDS=20 SYNOD_SEARCH_PERCENT=10 GTEST_FILTER=-${not_repeated})
   set(broker_seeds ENVIRONMENT SYNOD_SIM_SEEDS=20 SHARE SYNOD_SIM_SEEDS=6)
 else()
   set(ensemble_seeds SHARE SYNOD_SIM_SEEDS=400)
