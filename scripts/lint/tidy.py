@@ -42,7 +42,7 @@ class Tidy:
                 tree = next((tree for tree in TREES if f"{folder}/".startswith(tree)), folder)
                 batches.setdefault(program or tree, []).append(unit)
         with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-            results = list(zip(batches.values(), pool.map(self._check_units, batches.values())))
+            results = list(zip(batches.values(), pool.map(self._check_units, batches.values()), strict=True))
             # Names of different folders may collide, so the findings of a batch with several units do not count.
             again = [[unit] for batch, findings in results if findings and len(batch) > 1 for unit in batch]
             return "".join([*(findings for batch, findings in results if len(batch) == 1), *pool.map(self._check_units, again)])
