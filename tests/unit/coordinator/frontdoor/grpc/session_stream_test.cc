@@ -133,6 +133,9 @@ TEST_F(SessionStreamTest, AMessageThatIsTooLargeEndsItsStreamOnly) {
 }
 
 // The client keeps gRPC's default limit of 4 MiB per message.
+// The thread sanitizer does not see the lock under which replies are handed to gRPC. It remembers every suppressed
+// address in a list, and would need minutes for so many bytes.
+#ifndef __SANITIZE_THREAD__
 TEST_F(SessionStreamTest, ManyLargeRepliesAreSplitAndFlowControlled) {
   Serve();
   ASSERT_TRUE(Create("/big", std::string(1'000'000, 'x')).ok());
@@ -155,6 +158,7 @@ TEST_F(SessionStreamTest, ManyLargeRepliesAreSplitAndFlowControlled) {
     EXPECT_TRUE(client->End().ok());
   }
 }
+#endif
 
 TEST_F(SessionStreamTest, AReplyOverTheClientsLimitFailsAlone) {
   Serve();
@@ -197,9 +201,7 @@ TEST_F(SessionStreamTest, AWriteBeforeAHalfCloseIsAnswered) {
   EXPECT_TRUE(client->End().ok());
 }
 
-// The thread sanitizer does not see the lock under which replies are handed to gRPC. It remembers every suppressed
-// address in a list, and would need minutes for these 45,000 names.
-#ifndef __SANITIZE_THREAD__
+#ifndef __SANITIZE_THREAD__  // too many bytes for it, as above
 TEST_F(SessionStreamTest, LargeListingsThatTakeTurnsAreAllAnsweredAfterAHalfClose) {  // L12
   constexpr int kChildren = 1500;
   constexpr size_t kListings = 30;  // more bytes than a stream may leave unsent
