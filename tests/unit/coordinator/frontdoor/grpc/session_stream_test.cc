@@ -201,7 +201,8 @@ TEST_F(SessionStreamTest, AWriteBeforeAHalfCloseIsAnswered) {
   EXPECT_TRUE(client->End().ok());
 }
 
-#ifndef __SANITIZE_THREAD__  // too many bytes for it, as above
+// Too many bytes for the thread sanitizer, as above.
+#ifndef __SANITIZE_THREAD__
 TEST_F(SessionStreamTest, LargeListingsThatTakeTurnsAreAllAnsweredAfterAHalfClose) {  // L12
   constexpr int kChildren = 1500;
   constexpr size_t kListings = 30;  // more bytes than a stream may leave unsent
