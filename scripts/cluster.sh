@@ -122,7 +122,7 @@ running_pid() {
   [[ -f $(dir_of "$1")/pid ]] || return 1
   read -r pid started _ <"$(dir_of "$1")/pid" || return 1
   [[ $(start_time "$pid") == "$started" ]] || return 1
-  tr '\0' '\n' <"/proc/$pid/cmdline" 2>/dev/null | grep -qxF "$(config_of "$1")" || return 1
+  tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | grep -qxF "$(config_of "$1")" || return 1
   # A zombie has ended; its parent has merely not looked yet.
   [[ $(sed 's/.*) //' "/proc/$pid/stat" 2>/dev/null | cut -d' ' -f1) != Z ]] || return 1
   echo "$pid"
