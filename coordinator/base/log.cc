@@ -6,10 +6,12 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include <chrono>
 #include <cstdio>
 #include <ctime>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -126,5 +128,20 @@ void internal::WriteLogLine(spdlog::level::level_enum level, fmt::string_view fo
   spdlog::logger* const logger = spdlog::default_logger_raw();
   if (logger->should_log(level)) logger->log(level, spdlog::string_view_t(fmt::vformat(format, arguments)));
 }
+
+void internal::WriteLimitedLogLine(LogRateLimiter* limiter, spdlog::level::level_enum level, fmt::string_view format,
+                                   fmt::format_args arguments) {
+  spdlog::logger* const logger = spdlog::default_logger_raw();
+  if (!logger->should_log(level)) return;
+  // Someone who asks for debug lines wants every event.
+  const std::optional<uint64_t> suppressed =
+      DebugLogEnabled() ? 0 : limiter->Admit(std::chrono::steady_clock::now().time_since_epoch());
+  if (!suppressed) return;
+  std::string line = fmt::vformat(format, arguments);
+  if (*suppressed > 0) line += fmt::format(" ({} similar messages were suppressed)", *suppressed);
+  logger->log(level, spdlog::string_view_t(line));
+}
+
+bool internal::DebugLogEnabled() { return spdlog::default_logger_raw()->should_log(spdlog::level::debug); }
 
 }  // namespace synod

@@ -11,6 +11,7 @@ namespace {
 const std::vector<std::string_view> kAdapters = {
     "coordinator/base/system_",
     "coordinator/base/log.",
+    "coordinator/base/log_rate_limiter.",
     "coordinator/process/",
     "coordinator/storage/files/posix_",
     "coordinator/storage/files/sync_",
