@@ -326,7 +326,7 @@ absl::Status SessionTable::LoadSession(SessionId id, std::string_view value) {
   if (inserted) it->second = std::make_unique<Session>();
   Session* session = it->second.get();
   if (!inserted && session->loaded_)
-    return absl::DataLossError(absl::StrCat("session record: session ", id.value(), " comes twice"));
+    return absl::DataLossError(absl::StrCat("session record: session ", id.value(), " has two records"));
   session->id_ = id;
   session->password_ = std::string(in.Blob());
   uint64_t timeout = in.Varint();

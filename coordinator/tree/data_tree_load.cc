@@ -15,23 +15,18 @@ absl::Status Damaged(std::string_view path, absl::string_view what) {
 
 }  // namespace
 
-void DataTree::CloseChanges() {
-  SYNOD_CHECK(!impl_->transaction.has_value());
-  impl_->changes.Close();
-}
+void DataTree::CloseChanges() { impl_->writer.changes_for_snapshot().Close(); }
 
 bool DataTree::WriteClosed(const std::function<void(std::string key, std::optional<std::string> value)>& emit,
                            const std::function<bool()>& keep_going) {
-  SYNOD_CHECK(!impl_->transaction.has_value());
-  return impl_->changes.Write(emit, keep_going);
+  return impl_->writer.changes_for_snapshot().Write(emit, keep_going);
 }
 
 void DataTree::ReopenChanges() {
-  SYNOD_CHECK(!impl_->transaction.has_value());
-  impl_->changes.Reopen([this](std::string_view path) { return impl_->Find(path); });
+  impl_->writer.changes_for_snapshot().Reopen([this](std::string_view path) { return impl_->table.Find(path); });
 }
 
-size_t DataTree::changed_nodes() const { return impl_->changes.size(); }
+size_t DataTree::changed_nodes() const { return impl_->writer.changes().size(); }
 
 std::unique_ptr<DataTree> DataTree::ForLoading(access::AclTable* acls) {
   std::unique_ptr<DataTree> tree(new DataTree(std::make_unique<Impl>(acls)));
@@ -44,63 +39,44 @@ absl::Status DataTree::LoadRecord(std::string_view key, std::string_view value) 
   if (key.empty() || key[0] != kZnodeKeyPrefix) return absl::DataLossError("not the key of a znode");
   std::string_view path = key.substr(1);
   if (!IsValidPath(path)) return Damaged(path, "malformed path");
-  const uint64_t hash = Impl::HashOf(path);
-  impl_->index.Prefetch(hash);  // cold for nearly every record
+  impl_->table.Prefetch(path);  // cold for nearly every record
   ZnodeRecord record;
   if (absl::Status status = DecodeZnode(value, &record); !status.ok()) return Damaged(path, status.message());
   Handle parent = kNoHandle;
   if (path != "/") {
-    parent = impl_->FindParentToLoad(ParentPath(path));
-    if (parent == kNoHandle) return Damaged(path, "without parent");
-    if (impl_->store.at(parent).kind == NodeKind::kEphemeral) return Damaged(path, "child of an ephemeral");
+    // Records come in the order of paths, so one parent serves many.
+    if (impl_->last_parent == kNoHandle || impl_->last_parent_path != ParentPath(path)) {
+      impl_->last_parent_path = ParentPath(path);
+      impl_->last_parent = impl_->table.Find(impl_->last_parent_path);
+    }
+    parent = impl_->last_parent;
+    if (parent == kNoHandle) return Damaged(path, "its parent is missing");
+    if (impl_->table.store().at(parent).kind == NodeKind::kEphemeral) return Damaged(path, "its parent is ephemeral");
   } else if (record.kind == NodeKind::kEphemeral) {
     return Damaged(path, "ephemeral");
   }
-  if (impl_->acls != nullptr && impl_->acls->Find(record.acl) == nullptr) return Damaged(path, "with an unknown ACL");
-  if (path == "/" ? impl_->root != kNoHandle
-                  : impl_->index.Find(hash, [&](Handle h) { return impl_->store.PathIs(h, path); }) != kNoHandle) {
-    return Damaged(path, "there twice");
-  }
-  BlobFields fields;
-  fields.name = BaseName(path);
-  fields.data = record.data.value_or(std::string_view());
-  fields.aversion = record.aversion;
-  fields.acl = record.acl;
-  fields.ttl_ms = record.ttl_ms;
-  fields.renewed_us = record.renewed_us;
-  Handle handle = impl_->AddNode(parent, path, fields, record.kind, !record.data.has_value());
-  Znode& node = impl_->store.at(handle);
-  node.czxid = record.czxid;
-  node.mzxid = record.mzxid;
-  node.ctime_ms = record.ctime_ms;
-  node.mtime_ms = record.mtime_ms;
-  node.version = record.version;
-  if (record.kind == NodeKind::kEphemeral) node.ephemeral_owner = record.ephemeral_owner;
-  if (record.create_counter != 0 || record.pzxid != record.czxid) {
-    Directory& d = impl_->store.EnsureDirectory(handle);
-    d.create_counter = record.create_counter;
-    d.pzxid = record.pzxid;
-  }
-  impl_->Attach(handle);
-  if (!impl_->quotas.empty()) impl_->MarkQuota(handle, path);
-  if ((node.flags & Znode::kLimits) != 0) impl_->LimitsChanged(handle, path, true);
-  impl_->digest += impl_->Digest(handle);
+  if (impl_->acls != nullptr && impl_->acls->Find(record.acl) == nullptr)
+    return Damaged(path, "refers to an unknown ACL");
+  if (impl_->table.Find(path) != kNoHandle) return Damaged(path, "duplicate record");
+  impl_->writer.LoadNode(parent, path, record);
   return absl::OkStatus();
 }
 
 absl::Status DataTree::FinishLoading() {
   SYNOD_CHECK(impl_->loading);
   for (std::string_view path : {"/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"}) {
-    Handle handle = impl_->Find(path);
+    Handle handle = impl_->table.Find(path);
     if (handle == kNoHandle) return Damaged(path, "missing");
-    if (impl_->store.at(handle).kind == NodeKind::kEphemeral) return Damaged(path, "ephemeral");
+    if (impl_->table.store().at(handle).kind == NodeKind::kEphemeral) return Damaged(path, "ephemeral");
   }
-  for (Handle h = 1; h < impl_->store.end_handle(); ++h) {
+  const Handle root = impl_->table.Find("/");
+  const Handle zookeeper = impl_->table.Find("/zookeeper");
+  for (Handle h = 1; h < impl_->table.store().end_handle(); ++h) {
     // Every child but the system nodes was counted when it was created.
-    uint64_t uncounted = h == impl_->root ? 1 : h == impl_->store.at(impl_->config).parent ? 2 : 0;
-    const Directory* d = impl_->store.directory(h);
+    uint64_t uncounted = h == root ? 1 : h == zookeeper ? 2 : 0;
+    const Directory* d = impl_->table.store().directory(h);
     if (d != nullptr && d->children.size() > d->create_counter + uncounted) {
-      return Damaged(impl_->store.Path(h), "more children than were ever created");
+      return Damaged(impl_->table.store().Path(h), "more children than were ever created");
     }
   }
   impl_->loading = false;

@@ -1,0 +1,72 @@
+// The znodes of a DataTree and the indexes over them. Private to tree; used by one thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "coordinator/access/caller.h"
+#include "coordinator/tree/ephemeral_index.h"
+#include "coordinator/tree/error.h"
+#include "coordinator/tree/idle_index.h"
+#include "coordinator/tree/node_index.h"
+#include "coordinator/tree/znode.h"
+
+namespace synod::tree {
+
+// Invariant: an attached znode is in the path index, in its parent's child list and in the sums of its ancestors. It is
+// in the ephemeral index if it is ephemeral, and in the idle index if IdleSince has a value.
+class ZnodeTable {
+ public:
+  explicit ZnodeTable(access::AclTable* acls) : store_(acls), ephemerals_(store_), idle_(store_) {}
+
+  // REQUIRES a path that begins with '/'.
+  static uint64_t HashOf(std::string_view path);
+  // Returns kNoHandle if there is no such znode or the path is malformed.
+  Handle Find(std::string_view path) const;
+  Handle FindChild(Handle parent, std::string_view name) const;
+  // Starts to load the index slot of `path` into the processor's cache.
+  void Prefetch(std::string_view path) const { index_.Prefetch(HashOf(path)); }
+  // Errors: kBadArguments (malformed path), kNoNode.
+  Error Lookup(std::string_view path, Handle* handle) const;
+  // As Lookup, and kNoAuth if the znode grants none of the `wanted` permissions.
+  Error LookupAllowed(const access::Caller& caller, std::string_view path, uint32_t wanted, Handle* handle) const;
+  // Errors, in this order: kBadArguments (malformed, or a system znode), kNoNode (parent), kNoAuth (DELETE on the
+  // parent), kNoNode, kBadVersion.
+  Error LookupToDelete(const access::Caller& caller, std::string_view path, int32_t version, Handle* handle) const;
+  bool Allows(const access::Caller& caller, Handle handle, uint32_t wanted) const {
+    return caller.bypass() || caller.Allows(store_.acl(handle), wanted);
+  }
+  // The znode at which a pre-order walk of `top` resumes after the path top + `below_top`, which need not exist. Skips
+  // subtrees that the caller may not list.
+  Handle ResumeAfter(const access::Caller& caller, Handle top, std::string_view below_top) const;
+
+  // Add a complete znode to all indexes, or remove a childless one from them. Neither changes a Stat field.
+  void Attach(Handle handle);
+  void Detach(Handle handle);
+
+  // By the log clock: when a childless TTL znode expires, or since when a used container has been empty.
+  std::optional<uint64_t> IdleSince(Handle handle) const;
+  // Call LeaveIdle before, and EnterIdle after, any change of an attached znode that may change IdleSince.
+  void LeaveIdle(Handle handle);
+  void EnterIdle(Handle handle);
+
+  // Mutable even for readers, because child lists are sorted lazily.
+  NodeStore& store() const { return store_; }
+  const EphemeralIndex& ephemerals() const { return ephemerals_; }
+  const IdleIndex& idle() const { return idle_; }
+  size_t size() const { return index_.size(); }
+  size_t memory_bytes() const {
+    return store_.memory_bytes() + index_.memory_bytes() + ephemerals_.memory_bytes() + idle_.memory_bytes();
+  }
+
+ private:
+  mutable NodeStore store_;
+  NodeIndex index_;
+  EphemeralIndex ephemerals_;
+  IdleIndex idle_;
+  Handle root_ = kNoHandle;
+};
+
+}  // namespace synod::tree
