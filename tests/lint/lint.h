@@ -67,6 +67,8 @@ std::vector<Finding> CheckSleeps(const SourceFile& file);
 // A file includes what it names, itself or through others of `files`. The compiler cannot tell: it reads files in
 // batches (synod_batches in CMakeLists.txt).
 std::vector<Finding> CheckIncludes(const std::vector<SourceFile>& files);
+// A class's definition and its member definitions in all files of its folder, nested classes such as an Impl included.
+std::vector<Finding> CheckClassSizes(const std::vector<SourceFile>& files, int lines_max);
 // Every document is reached from `root_document` by links, and every relative link leads to a file of `all_paths`.
 std::vector<Finding> CheckDocuments(const std::vector<SourceFile>& documents, const std::string& root_document,
                                     const std::set<std::string>& all_paths);

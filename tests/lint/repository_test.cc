@@ -68,6 +68,8 @@ TEST(Repository, NothingFollowsHashOrder) {
 
 TEST(Repository, FilesAndLinesAreShort) { EXPECT_EQ(FindingsIn(Code(), CheckText), ""); }
 
+TEST(Repository, ClassesAreSmall) { EXPECT_EQ(ToString(CheckClassSizes(Code(), 800)), ""); }
+
 TEST(Repository, ScriptsAndProtosPromiseNothing) {
   for (const std::string folder : {"scripts", "proto", "docs"}) {
     EXPECT_EQ(FindingsIn(LoadTree(SourceDirectory(), folder, {".sh", ".py", ".proto", ".md"}), CheckText), "");
