@@ -159,7 +159,7 @@ TEST(Repository, TestsThatDocumentsNameExist) {
       defined.insert((*it)[1].str() + "." + (*it)[2].str());
   }
   int mentioned = 0;
-  for (const SourceFile& file : LoadTree(SourceDirectory(), "docs", {"testing.md"})) {
+  for (const SourceFile& file : LoadTree(SourceDirectory(), "docs", {"regressions.md"})) {
     for (std::sregex_iterator it(file.text.begin(), file.text.end(), mention), end; it != end; ++it, ++mentioned)
       EXPECT_EQ(defined.count((*it)[1].str()), 1u) << file.path << " names " << (*it)[1];
   }

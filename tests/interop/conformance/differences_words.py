@@ -1,7 +1,7 @@
 """The expected differences in what operators see: words, metrics, the admin server's commands. See differences.py."""
 from difference import Difference
 
-WORDS = "Four-letter words and metrics"
+WORDS = "Four-letter commands and metrics"
 ADMIN = "The admin server"
 NOTHING = "(no such step)"
 
@@ -51,10 +51,10 @@ def metrics_of(what, metrics, reason):
 OPERATORS = [
     Difference(
         WORDS, "The default of `4lw.commands.whitelist`", "srvr", "ruok, srvr, stat, isro, mntr, conf, envi, dirs, wchs",
-        "They do no harm. Those that name sessions or reset counters have to be allowed.",
+        "They are harmless. Commands that list sessions or reset counters must be enabled.",
         (("alone-whitelist", "* alone", "* is not executed because it is not in the whitelist.*", "runs"),)),
     Difference(
-        WORDS, "gtmk, stmk, hash", "the trace mask; a digest log", "refused as not in the whitelist", "They are about ZooKeeper's insides.",
+        WORDS, "gtmk, stmk, hash", "the trace mask; a digest log", "refused as not in the whitelist", "They concern ZooKeeper's internals.",
         (("short-words", "gtmk at *", "'N'", "'gtmk is not executed *"), ("not-serving", "gtmk", "306", "gtmk is not executed *"))),
     Difference(
         WORDS, "java.* in envi and /commands/environment", "shown", "not shown", "There is no Java.",
@@ -64,28 +64,28 @@ OPERATORS = [
         (("mntr", "mntr at leader: followers", NOTHING, "integer"),
          ("admin-commands-of-an-ensemble", "/monitor at leader: followers", NOTHING, "integer"))),
     Difference(
-        WORDS, "zk_pending_syncs in mntr of a follower", "not shown", "shown", "Every server of ours may have some.",
+        WORDS, "zk_pending_syncs in mntr of a follower", "not shown", "shown", "Any server can have pending syncs.",
         (("mntr", "mntr at follower: pending_syncs", NOTHING, "integer"),
          ("admin-commands-of-an-ensemble", "/monitor at follower: pending_syncs", NOTHING, "integer"))),
     Difference(
-        WORDS, "Summaries " + ", ".join(WATCH_COUNTS), "avg, min, max, cnt and sum", "sum", "How many were fired is what counts.",
+        WORDS, "Summaries " + ", ".join(WATCH_COUNTS), "avg, min, max, cnt and sum", "sum", "Only the total is measured.",
         tuple(("mntr", f"mntr at *: {name}", "avg cnt max min sum", "sum") for name in WATCH_COUNTS)
         + tuple(("admin-commands-of-an-ensemble", f"/monitor at *: {name}", "avg cnt max min sum", "sum") for name in WATCH_COUNTS)),
     Difference(
-        WORDS, "fsynctime", "avg, min, max, cnt and sum", "quantiles too", "Disks are judged by their slow syncs.",
+        WORDS, "fsynctime", "avg, min, max, cnt and sum", "quantiles too", "Quantiles reveal slow syncs.",
         (("mntr", "mntr at *: fsynctime", "avg cnt max min sum", "avg cnt max min p50 p95 p99 p999 sum"),
          ("admin-commands-of-an-ensemble", "/monitor at *: fsynctime", "avg cnt max min sum", "avg cnt max min p50 p95 p99 p999 sum"))),
-    metrics_of("the stages and queues that a request passes in ZooKeeper", PIPELINE, "Synod has no such stages: one loop does it all."),
+    metrics_of("the stages and queues that a request passes in ZooKeeper", PIPELINE, "Synod has one event loop instead of these stages."),
     metrics_of("ZooKeeper's replication", REPLICATION, "Raft is not Zab; see synod_* at /metrics."),
-    metrics_of("ZooKeeper's log and snapshots", STORAGE, "Ours are other files; see synod_* at /metrics."),
+    metrics_of("ZooKeeper's log and snapshots", STORAGE, "Synod's storage differs; see synod_* at /metrics."),
     metrics_of("connections and watches", TRAFFIC, "Not counted, or of caches, queues and cleaners that Synod does not have."),
-    metrics_of("TLS, SASL between servers, and Java", SECURITY, "There is none of it."),
+    metrics_of("TLS, SASL between servers, and Java", SECURITY, "Synod has none of these."),
     Difference(
-        ADMIN, "Commands that are unknown", "status 200 and an error", "status 404 and the error", "The status is what scripts look at.",
+        ADMIN, "Commands that are unknown", "status 200 and an error", "status 404 and the error", "Scripts check the status.",
         (("admin-commands", "/nosuch", "200 *", "404 *"),)),
     Difference(
         ADMIN, "/commands/get_trace_mask, set_trace_mask and hash", "the trace mask; a digest log", "status 501",
-        "They are about ZooKeeper's insides.",
+        "They concern ZooKeeper's internals.",
         (("admin-commands", "/get_trace_mask at alone: *", "*", "*"), ("admin-commands", "/hash at alone: *", "*", "*"))),
     Difference(
         ADMIN, "server_stats: fsync_threshold_exceed_count, auth_failed_count, non_mtlsremote_conn_count, non_mtlslocal_conn_count", "shown",

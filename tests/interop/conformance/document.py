@@ -3,7 +3,7 @@ from differences import DIFFERENCES, INTRODUCTION, TOPICS
 
 
 def text():
-    lines = ["# Where Synod answers otherwise than ZooKeeper", "", *INTRODUCTION.strip().splitlines()]
+    lines = ["# ZooKeeper compatibility", "", *INTRODUCTION.strip().splitlines()]
     for topic, about in TOPICS:
         chosen = [d for d in DIFFERENCES if d.topic == topic]
         if not chosen:
