@@ -4,10 +4,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <map>
+#include <regex>
 
 #include "broker/node/node.h"
 #include "tests/support/memory_ensemble.h"
+#include "tests/support/places.h"
 #include "tests/support/sim_file.h"
 
 namespace synod::broker::node {
@@ -58,6 +61,20 @@ class ApisTest : public ::testing::Test {
               [](const absl::Status&) {}}};
   std::map<protocol::ApiKey, handlers::VersionRange> announced_;
 };
+
+TEST_F(ApisTest, TheManualListsExactlyTheAnnouncedVersions) {
+  using Versions = std::map<int, std::pair<int, int>>;
+  const std::regex row(R"(^\| \w+ \| (\d+) \| (\d+)-(\d+) \|)");
+  Versions documented;
+  std::ifstream page(SourceDirectory() + "/docs/kafka_compatibility.md");
+  for (std::string line; std::getline(page, line);) {
+    if (std::smatch match; std::regex_search(line, match, row))
+      documented[std::stoi(match[1])] = {std::stoi(match[2]), std::stoi(match[3])};
+  }
+  Versions announced;
+  for (const auto& [key, range] : announced_) announced[static_cast<int>(key)] = {range.min, range.max};
+  EXPECT_EQ(documented, announced);
+}
 
 // librdkafka before 2.11 turns a feature off when the one version by which it knows it is not in the range, and stops
 // compressing without Produce 0 (KAFKA-18659, KAFKA-19444; specification, 6.1).
