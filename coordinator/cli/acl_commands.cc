@@ -72,13 +72,13 @@ int SetAclRecursively(Environment& env, client::BlockingClient& client, const Ac
   for (const std::string& path : paths) {
     if (env.interrupted()) {
       progress.Wipe();
-      return env.Interrupted(absl::StrCat("the ACL of ", nodes, " of ", paths.size(), " nodes was set"));
+      return env.Interrupted(absl::StrCat("the ACL was set on ", nodes, " of ", paths.size(), " znodes"));
     }
     auto written = client.SetAcl(path, acl, path == o.path ? o.version : -1);
     if (!written.ok() && (written.error().code != client::ErrorCode::kNoNode || path == o.path)) {
       progress.Wipe();
       const int code = env.Fail(written.error(), path);
-      env.Notice(absl::StrCat("the ACL of ", nodes, " of ", paths.size(), " nodes was set; the rest was not"));
+      env.Notice(absl::StrCat("the ACL was set on ", nodes, " of ", paths.size(), " znodes; the others are unchanged"));
       return code;
     }
     if (written.ok()) ++nodes;
@@ -104,7 +104,8 @@ int SetAcl(Environment& env, const AclOptions& o) {
 
 int Authenticate(Environment& env, const std::string& scheme, const std::string& text) {
   if (!env.shell)
-    return env.UsageError("auth and addauth are for the shell; with one command: synod --auth SCHEME:CREDENTIAL ...");
+    return env.UsageError(
+        "auth and addauth work only in the shell; for a single command, use `synod --auth SCHEME:CREDENTIAL ...`");
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
   auto done = client->Authenticate({scheme, text});
@@ -138,47 +139,53 @@ int WhoAmI(Environment& env) {
 }
 
 constexpr char kAclFooter[] =
-    "An ACL is entries SCHEME:ID:PERMS, separated by commas. PERMS: c create and d delete children, r read, w write, "
-    "a\n"
-    "set the ACL. Schemes: world:anyone; auth with an empty id (whoever you are by --auth); digest:USER:HASH;\n"
-    "ip:ADDRESS[/BITS]; and digest-password:USER:PASSWORD, hashed here and sent as digest.\n"
-    "Examples:\n  synod acl get /app\n  synod acl set /app world:anyone:r,digest-password:me:secret:cdrwa\n"
+    "An ACL is a comma-separated list of SCHEME:ID:PERMS entries.\n"
+    "PERMS is any of c (create children), d (delete children), r (read), w (write) and a (admin: set the ACL).\n"
+    "Schemes:\n"
+    "  world:anyone                    every client\n"
+    "  auth:                           the identities that this client authenticated with (--auth)\n"
+    "  digest:USER:HASH                a user and the hash of the password\n"
+    "  digest-password:USER:PASSWORD   the same; synod computes the hash and sends a digest entry\n"
+    "  ip:ADDRESS[/BITS]               a client address or network\n"
+    "Examples:\n"
+    "  synod acl get /app\n"
+    "  synod acl set /app world:anyone:r,digest-password:me:secret:cdrwa\n"
     "  synod --auth digest:me:secret acl set -R /app auth::cdrwa";
 
 }  // namespace
 
 void AddAcl(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("acl", "Who may do what with a node: get, set");
+  CLI::App* verb = app.add_subcommand("acl", "Get or set the ACL of a znode");
   verb->require_subcommand(1);
   verb->footer(kAclFooter);
   auto o = std::make_shared<AclOptions>();
-  CLI::App* get = verb->add_subcommand("get", "Print a node's ACL");
-  get->add_option("PATH", o->path, "The node")->required();
-  get->add_flag("-s,--stat", o->stat, "Print the node's Stat too");
+  CLI::App* get = verb->add_subcommand("get", "Print the ACL of a znode");
+  get->add_option("PATH", o->path, "Path of the znode")->required();
+  get->add_flag("-s,--stat", o->stat, "Also print the znode's Stat");
   get->footer(kAclFooter);
   get->callback([o, &env, &run] { run = [o, &env] { return GetAcl(env, *o); }; });
-  CLI::App* set = verb->add_subcommand("set", "Replace a node's ACL");
-  set->add_option("PATH", o->path, "The node")->required();
-  set->add_option("ACL", o->acl, "Entries SCHEME:ID:PERMS, separated by commas")->required();
-  set->add_option("-v,--version", o->version, "Only if this is the present version of its ACL");
-  set->add_flag("-R,--recursive", o->recursive, "And of everything below it, one by one (not atomic)");
-  set->add_flag("-s,--stat", o->stat, "Print the node's Stat too");
+  CLI::App* set = verb->add_subcommand("set", "Replace the ACL of a znode");
+  set->add_option("PATH", o->path, "Path of the znode")->required();
+  set->add_option("ACL", o->acl, "Comma-separated SCHEME:ID:PERMS entries")->required();
+  set->add_option("-v,--version", o->version, "Fail unless the ACL has this version");
+  set->add_flag("-R,--recursive", o->recursive, "Also set it on all descendants, one at a time (not atomic)");
+  set->add_flag("-s,--stat", o->stat, "Also print the znode's Stat");
   set->footer(kAclFooter);
   set->callback([o, &env, &run] { run = [o, &env] { return SetAcl(env, *o); }; });
 }
 
 void AddAuth(CLI::App& app, Environment& env, Run& run) {
   auto words = std::make_shared<std::pair<std::string, std::string>>();
-  CLI::App* verb = app.add_subcommand("auth", "In the shell: act for one more identity");
-  verb->add_option("SCHEME", words->first, "digest")->required();
-  verb->add_option("CREDENTIAL", words->second, "Of digest: USER:PASSWORD")->required();
+  CLI::App* verb = app.add_subcommand("auth", "Add credentials to the shell's session");
+  verb->add_option("SCHEME", words->first, "Authentication scheme, such as digest")->required();
+  verb->add_option("CREDENTIAL", words->second, "For the digest scheme: USER:PASSWORD")->required();
   verb->footer("Example (in the shell):\n  auth digest me:secret");
   verb->callback(
       [words, &env, &run] { run = [words, &env] { return Authenticate(env, words->first, words->second); }; });
 }
 
 void AddWhoAmI(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("whoami", "Whom the servers take you for");
+  CLI::App* verb = app.add_subcommand("whoami", "Print the identities that this client is authenticated as");
   verb->footer("Example:\n  synod --auth digest:me:secret whoami");
   verb->callback([&env, &run] { run = [&env] { return WhoAmI(env); }; });
 }

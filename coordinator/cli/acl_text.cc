@@ -44,17 +44,17 @@ absl::StatusOr<client::AclEntry> ParseAclEntry(std::string_view text) {
   const size_t first = text.find(':');
   const size_t last = text.rfind(':');
   if (first == std::string_view::npos || first == last)
-    return wrong("an entry is scheme:id:perms, as world:anyone:cdrwa or auth::crwda");
+    return wrong("an ACL entry must be scheme:id:perms, such as world:anyone:cdrwa or auth::cdrwa");
   client::AclEntry out;
   out.scheme = text.substr(0, first);
   out.id = text.substr(first + 1, last - first - 1);
   if (out.scheme.empty()) return wrong("the scheme is missing");
   if (!ParsePermissions(text.substr(last + 1), &out.permissions))
-    return wrong("permissions are some of the letters c, d, r, w, a");
+    return wrong("the permissions must be one or more of the letters c, d, r, w, a");
   if (out.scheme != kPasswordScheme) return out;
   const size_t colon = out.id.find(':');
   if (colon == 0 || colon == std::string::npos)
-    return absl::InvalidArgumentError("digest-password needs user:password:perms");
+    return absl::InvalidArgumentError("a digest-password entry must be digest-password:user:password:perms");
   out.scheme = "digest";
   out.id = client::DigestId(out.id);
   return out;
@@ -70,7 +70,7 @@ absl::StatusOr<client::Acl> ParseAcl(std::string_view text) {
     if (comma == std::string_view::npos) return out;
     text.remove_prefix(comma + 1);
   }
-  return absl::InvalidArgumentError("an ACL is one or more scheme:id:perms, separated by commas");
+  return absl::InvalidArgumentError("an ACL must be one or more scheme:id:perms entries, separated by commas");
 }
 
 std::string AclEntryText(const client::AclEntry& entry) {
@@ -84,7 +84,7 @@ std::string AclText(const client::Acl& acl) {
 absl::StatusOr<client::Credential> ParseCredential(std::string_view text) {
   const size_t colon = text.find(':');
   if (colon == 0 || colon == std::string_view::npos)
-    return absl::InvalidArgumentError("a credential is SCHEME:CREDENTIAL, as digest:user:password");
+    return absl::InvalidArgumentError("a credential must be SCHEME:CREDENTIAL, such as digest:user:password");
   return client::Credential{std::string(text.substr(0, colon)), std::string(text.substr(colon + 1))};
 }
 

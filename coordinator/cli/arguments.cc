@@ -139,8 +139,9 @@ class ArgumentScanner {
       return absl::OkStatus();
     }
     if (!out_.verb.empty()) return NeedsSubcommand(word);
-    const std::string hint = ZkCliVerbHint(word).value_or("see `synod --help`, in the shell `help`");
-    return absl::InvalidArgumentError(absl::StrCat("no such command: ", word, "; ", hint));
+    const std::string hint =
+        ZkCliVerbHint(word).value_or("`synod --help` lists the commands, as does `help` in the shell");
+    return absl::InvalidArgumentError(absl::StrCat("unknown command: ", word, "; ", hint));
   }
 
   // The verb's own options hide the global ones.

@@ -254,7 +254,7 @@ int Bench(Environment& env, BenchOptions o) {
   }
   const int cleaned = o.keep ? kExitOk : CleanUp(env, *client, o.plan);
   if (measured.counts.operations == 0) {
-    return env.Fail(absl::UnavailableError("nothing was answered: " + measured.counts.first_error));
+    return env.Fail(absl::UnavailableError("no request was answered: " + measured.counts.first_error));
   }
   return cleaned;
 }
@@ -263,26 +263,30 @@ int Bench(Environment& env, BenchOptions o) {
 
 void AddBench(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<BenchOptions>();
-  CLI::App* verb = app.add_subcommand("bench", "Put load on session streams and measure");
-  verb->add_option("--op", o->plan.operation, "set, get, create or mixed (7 get : 3 set); default set")
+  CLI::App* verb = app.add_subcommand("bench", "Generate load on the ensemble and measure throughput and latency");
+  verb->add_option("--op", o->plan.operation, "Operation: set (default), get, create, or mixed (70% get, 30% set)")
       ->transform(OneOf<BenchOperation>({{"set", BenchOperation::kSet},
                                          {"get", BenchOperation::kGet},
                                          {"create", BenchOperation::kCreate},
                                          {"mixed", BenchOperation::kMixed}}));
-  verb->add_option("--sessions", o->plan.sessions, "Spread over the servers; default 12")->check(CLI::Range(1, 10000));
-  verb->add_option("--outstanding", o->plan.outstanding, "Requests in flight per session; default 64")
+  verb->add_option("--sessions", o->plan.sessions, "Number of sessions, spread over the servers (default 12)")
+      ->check(CLI::Range(1, 10000));
+  verb->add_option("--outstanding", o->plan.outstanding, "Requests in flight per session (default 64)")
       ->check(CLI::Range(1, 100000));
-  verb->add_option("--size", o->plan.size, "Bytes of data; default 100")->check(CLI::Range(0, 1000000));
-  verb->add_option("--nodes", o->plan.nodes, "Nodes per session; default 64")->check(CLI::Range(1, 1000));
-  verb->add_option("--seconds", o->seconds, "How long to measure; default 10")->check(CLI::Range(0.1, 86400.0));
-  verb->add_option("--warmup", o->warmup_seconds, "Seconds of load before that; default 1")
+  verb->add_option("--size", o->plan.size, "Data size in bytes (default 100)")->check(CLI::Range(0, 1000000));
+  verb->add_option("--nodes", o->plan.nodes, "Znodes per session (default 64)")->check(CLI::Range(1, 1000));
+  verb->add_option("--seconds", o->seconds, "Duration of the measurement in seconds (default 10)")
+      ->check(CLI::Range(0.1, 86400.0));
+  verb->add_option("--warmup", o->warmup_seconds, "Seconds of load before the measurement starts (default 1)")
       ->check(CLI::Range(0.0, 3600.0));
-  verb->add_option("--threads", o->plan.threads, "Of this load generator; default 1")->check(CLI::Range(1, 64));
-  verb->add_flag("--keep", o->keep, "Leave its nodes under /synod-bench-... in place");
+  verb->add_option("--threads", o->plan.threads, "Threads of the load generator (default 1)")->check(CLI::Range(1, 64));
+  verb->add_flag("--keep", o->keep, "Do not delete the znodes under /synod-bench-... afterwards");
   verb->footer(
-      "Prints operations/s, latencies, errors, and microseconds of server CPU per operation.\n"
-      "Examples:\n  synod bench\n  synod bench --op get --strength linearizable\n  synod --json bench --op create "
-      "--seconds 30");
+      "Prints operations per second, latency percentiles, errors, and server CPU time per operation in microseconds.\n"
+      "Examples:\n"
+      "  synod bench\n"
+      "  synod bench --op get --strength linearizable\n"
+      "  synod --json bench --op create --seconds 30");
   verb->callback([o, &env, &run] { run = [o, &env] { return Bench(env, *o); }; });
 }
 

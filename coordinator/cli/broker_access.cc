@@ -39,14 +39,14 @@ std::string Registered(Environment& env, int* code) {
   if (!addresses.ok() || addresses->empty()) addresses = AddressesIn(*client, client::ReadStrength::kLinearizable);
   if (!addresses.ok()) {
     *code = env.Fail(addresses.error(), kRegistrations);
-    env.Notice("the brokers are looked up in the ensemble; --brokers HOST:PORT goes to them without it");
+    env.Notice(
+        "the broker addresses are read from the ensemble; use --brokers HOST:PORT to connect to the brokers directly");
     return "";
   }
   if (addresses->empty()) {
-    *code = env.Refuse(absl::StrCat("no broker is registered ",
-                                    env.Chroot().empty() ? "in the ensemble" : "below " + env.Chroot(),
-                                    "; --servers takes what the brokers' zookeeper.connect says, chroot included, and "
-                                    "--brokers HOST:PORT names them"));
+    *code = env.Refuse(absl::StrCat(
+        "no broker is registered ", env.Chroot().empty() ? "in the ensemble" : "under " + env.Chroot(),
+        "; set --servers to the brokers' zookeeper.connect, including the chroot, or use --brokers HOST:PORT"));
   }
   return absl::StrJoin(*addresses, ",");
 }
@@ -89,16 +89,16 @@ BrokerAccess ConnectToBrokers(Environment& env, rd_kafka_type_t type, KafkaOptio
 int FailBrokers(Environment& env, const absl::Status& status, const std::string& topic) {
   if (topic.empty()) return env.Fail(status);
   if (absl::IsNotFound(status))
-    return env.Refuse("there is no topic " + topic + "; `synod topic list` shows those there are");
+    return env.Refuse("topic " + topic + " does not exist; `synod topic list` lists the topics");
   if (absl::IsAlreadyExists(status))
-    return env.Refuse("there is a topic " + topic + " already; `synod topic alter` changes it");
+    return env.Refuse("topic " + topic + " already exists; use `synod topic alter` to change it");
   return env.Fail(status);
 }
 
 int FailChange(Environment& env, const absl::Status& status, const std::string& topic) {
   if (!absl::IsDeadlineExceeded(status)) return FailBrokers(env, status, topic);
   (void)env.Fail(absl::DeadlineExceededError(
-      absl::StrCat(status.message(), ". It may have been done: look before you repeat it.")));
+      absl::StrCat(status.message(), ". The change may have been applied: check before you retry.")));
   return kExitUnknown;
 }
 

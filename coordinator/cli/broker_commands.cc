@@ -41,11 +41,11 @@ int ListBrokers(Environment& env) {
 }  // namespace
 
 void AddBroker(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("broker", "Look at the brokers, which speak Kafka's protocol");
+  CLI::App* group = app.add_subcommand("broker", "Inspect the Kafka-protocol brokers");
   group->require_subcommand(1);
   group->footer(
       "Examples:\n  synod broker list\n  synod --brokers 10.0.0.5:9092 broker list\n  synod --json broker list");
-  group->add_subcommand("list", "The brokers that live, and how many partitions each leads and follows")
+  group->add_subcommand("list", "List the live brokers and how many partitions each leads and follows")
       ->callback([&env, &run] { run = [&env] { return ListBrokers(env); }; });
 }
 

@@ -17,21 +17,33 @@ namespace {
 constexpr int kMaxTimeoutDays = 21;
 
 constexpr char kFooter[] =
-    "Without a verb: a shell with history and completion; from a pipe or file, commands line by line.\n\n"
-    "Exit codes: 0 done; 1 refused (NoNode, BadVersion, ...); 2 usage; 3 no server, no quorum or no answer, and "
-    "nothing was done;\n"
-    "4 a write that may have been done. lock and elect: that of their command, 75 if what it ran under was lost, 76 "
-    "if\n"
-    "it was not acquired in time. 128 + signal after Ctrl-C, but 0 of watch and consume. The shell ends with that of "
-    "its first "
-    "command that failed."
-    "\n\n"
-    "Put -- before arguments that start with a dash. A TIME is seconds, or has units: 500ms, 90s, 1h30m, 7d, 2w.\n\n"
-    "Environment: SYNOD_SERVERS, as --servers; SYNOD_BROKERS, as --brokers; SYNOD_AUTH, as --auth (others on the "
-    "machine "
-    "can read arguments).\n\n"
-    "Examples:\n  synod create /app \"hello\"\n  synod get /app\n  synod ensemble status\n  synod topic list\n  synod "
-    "create --help";
+    "Without a command, synod starts an interactive shell with history and completion. If standard input is a pipe or "
+    "a\n"
+    "file, it runs one command per line and exits with the code of the first command that failed.\n\n"
+    "Put -- before arguments that start with a dash.\n"
+    "A TIME is a number of seconds, or has units: 500ms, 90s, 1h30m, 7d, 2w.\n\n"
+    "Consistency levels of reads (--strength):\n"
+    "  linearizable   sees every write that completed before the read, like sync followed by a read in ZooKeeper\n"
+    "  session        sees the session's own writes and never goes back in time, like a read in ZooKeeper\n"
+    "  local          answered by one server without a quorum; may be stale\n\n"
+    "Exit codes:\n"
+    "  0       success\n"
+    "  1       the request was rejected (NoNode, BadVersion, ...)\n"
+    "  2       usage error\n"
+    "  3       no server, no quorum or no response; nothing was changed\n"
+    "  4       the outcome of a write is unknown; it may have been applied\n"
+    "  75, 76  lock and elect: lost, or not acquired in time; otherwise they exit with the code of their command\n"
+    "  128+N   interrupted by signal N; watch and consume exit with 0 after Ctrl-C\n\n"
+    "Environment:\n"
+    "  SYNOD_SERVERS   default for --servers\n"
+    "  SYNOD_BROKERS   default for --brokers\n"
+    "  SYNOD_AUTH      default for --auth; unlike an argument, it is not visible to other users of the machine\n\n"
+    "Examples:\n"
+    "  synod create /app \"hello\"\n"
+    "  synod get /app\n"
+    "  synod ensemble status\n"
+    "  synod topic list\n"
+    "  synod create --help";
 
 std::string CheckTime(const std::string& text, int max_days, absl::Duration* out) {
   const auto time = ParseTime(text);
@@ -47,30 +59,28 @@ void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
     return CLI::Validator([out, max_days](std::string& text) { return CheckTime(text, max_days, out); }, "TIME");
   };
   static std::string ignored;
-  app.add_option(
-      "--servers", settings.servers,
-      "host:port,host:port with an optional /chroot, as ZooKeeper's clients write it (clientPort or grpcPort)");
-  app.add_option("--timeout", ignored, "How long to wait for an answer (default 10s)")
+  app.add_option("--servers", settings.servers,
+                 "Connect string: host:port,host:port[/chroot], with each server's clientPort or grpcPort");
+  app.add_option("--timeout", ignored, "How long to wait for a response (default 10s)")
       ->check(time(&settings.timeout, kMaxTimeoutDays));
-  app.add_option("--session-timeout", ignored, "Of the session that writes use (default 10s)")
+  app.add_option("--session-timeout", ignored, "Session timeout (default 10s)")
       ->check(time(&settings.session_timeout, 1));
   app.add_option("--strength", settings.strength,
-                 "Of reads: session (the shell's default), linearizable (a single command's), or local (answers "
-                 "without a quorum)")
+                 "Consistency level of reads: linearizable (default), session (default in the shell) or local")
       ->transform(OneOf<client::ReadStrength>({{"session", client::ReadStrength::kSession},
                                                {"linearizable", client::ReadStrength::kLinearizable},
                                                {"local", client::ReadStrength::kLocal}}))
       ->each([&settings](const std::string&) { settings.strength_given = true; });
-  app.add_flag("--json", settings.json, "Print JSON: an object per line, errors too");
-  CLI::Option* brokers = app.add_option(
-      "--brokers", settings.brokers,
-      "host:port,host:port of Kafka's protocol, for topic, group, broker, produce and consume (default: those "
-      "registered in the ensemble, below the chroot of --servers)");
+  app.add_flag("--json", settings.json, "Print results and errors as JSON, one object per line");
+  CLI::Option* brokers =
+      app.add_option("--brokers", settings.brokers,
+                     "Bootstrap servers for the Kafka commands: host:port,... (default: looked up in the ensemble)");
   // A shell's session acts for whoever it was started for, and those added by `auth`; and it keeps the brokers it was
   // given.
   if (shell) return;
   brokers->envname("SYNOD_BROKERS");
-  app.add_option("--auth", settings.auth, "SCHEME:CREDENTIAL, as digest:USER:PASSWORD: whom to act for; repeatable")
+  app.add_option("--auth", settings.auth,
+                 "Authenticate with SCHEME:CREDENTIAL, such as digest:USER:PASSWORD; repeatable")
       ->allow_extra_args(false)
       ->envname("SYNOD_AUTH");
 }
@@ -143,7 +153,7 @@ int RunCommandLine(std::vector<std::string> arguments, const std::string& defaul
   Settings settings;
   settings.servers = default_servers;
   Environment env(settings, streams);
-  CLI::App app("The command line of a Synod ensemble.", "synod");
+  CLI::App app("Command-line client for Synod's ZooKeeper-compatible ensemble and Kafka-protocol brokers.", "synod");
   Run run;
   app.fallthrough();  // global options may stand behind the verb; the verbs inherit this
   const CLI::Option* wants_version =

@@ -55,7 +55,7 @@ std::string IdList(const std::vector<int32_t>& ids) { return ids.empty() ? "-" :
 
 absl::StatusOr<TopicChoice> ParseTopicChoice(const std::string& text) {
   TopicChoice choice{text.substr(0, text.find(':')), {}};
-  const absl::Status wrong = absl::InvalidArgumentError("--topic takes TOPIC or TOPIC:0,2, not \"" + text + "\"");
+  const absl::Status wrong = absl::InvalidArgumentError("--topic must be TOPIC or TOPIC:0,2, got \"" + text + "\"");
   if (choice.topic.empty()) return wrong;
   if (choice.topic.size() == text.size()) return choice;
   for (const absl::string_view word : absl::StrSplit(text.substr(choice.topic.size() + 1), ',')) {
@@ -71,7 +71,8 @@ absl::StatusOr<TopicSettings> ParseSettings(const std::vector<std::string>& text
   for (const std::string& text : texts) {
     const size_t equals = text.find('=');
     if (equals == 0 || equals == std::string::npos)
-      return absl::InvalidArgumentError("--config takes NAME=VALUE, as retention.ms=86400000, not \"" + text + "\"");
+      return absl::InvalidArgumentError("--config must be NAME=VALUE, such as retention.ms=86400000, got \"" + text +
+                                        "\"");
     settings[text.substr(0, equals)] = text.substr(equals + 1);
   }
   return settings;

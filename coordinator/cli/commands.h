@@ -27,7 +27,7 @@ CLI::Validator OneOf(std::vector<std::pair<std::string, Enum>> names) {
           }
           list += (list.empty() ? "" : ", ") + name;
         }
-        return "\"" + text + "\" is none of " + list;
+        return "\"" + text + "\" is not one of " + list;
       },
       "");
 }

@@ -80,7 +80,7 @@ class Reader {
     if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
       const absl::Status status = KafkaStatus(message.err, o_.topic);
       if (absl::IsNotFound(status)) return FailBrokers(env_, status, o_.topic);
-      env_.Notice(absl::StrCat(status.message(), "; going on"));
+      env_.Notice(absl::StrCat(status.message(), "; continuing"));
       return std::nullopt;
     }
     const Record record = ToRecord(message);
@@ -118,7 +118,7 @@ class Reader {
   void TellTrouble() {
     const std::string trouble = client_.TakeTrouble();
     if (trouble.empty() || told_) return;
-    env_.Notice(trouble + "; going on as soon as it can");
+    env_.Notice(trouble + "; retrying");
     told_ = true;
   }
 
@@ -139,7 +139,8 @@ int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const
   }
   for (const int32_t id : o.partitions) {
     if (id >= static_cast<int32_t>(topic.partitions.size()))
-      return env.Refuse(absl::StrCat(o.topic, " has no partition ", id, "; `synod topic describe` shows them"));
+      return env.Refuse(
+          absl::StrCat(o.topic, " has no partition ", id, "; `synod topic describe` lists its partitions"));
     partitions.push_back({o.topic, id});
   }
   const bool by_time = from.kind == LogPosition::Kind::kTime;
@@ -174,7 +175,8 @@ void Leave(Environment& env, const ConsumeOptions& o, KafkaClient& client) {
   if (!o.group.empty()) {
     const auto error = rd_kafka_commit(client.handle(), nullptr, /*async=*/0);
     if (error != RD_KAFKA_RESP_ERR_NO_ERROR && error != RD_KAFKA_RESP_ERR__NO_OFFSET)
-      env.Notice(absl::StrCat("the group may read the last records again: ", rd_kafka_err2str(error)));
+      env.Notice(absl::StrCat("the offset commit failed, so the group may receive the last records again: ",
+                              rd_kafka_err2str(error)));
   }
   rd_kafka_consumer_close(client.handle());
 }
@@ -186,7 +188,8 @@ int Consume(Environment& env, const ConsumeOptions& o) {
   const bool member = !o.group.empty() && o.partitions.empty();
   if (member && !from_end && from->kind != LogPosition::Kind::kBeginning)
     return env.UsageError(
-        "a group goes on where it is, and begins at the beginning or the end; `synod group reset-offsets` moves it");
+        "with --group, --from must be beginning or end, because a group resumes at its committed offsets; use `synod "
+        "group reset-offsets` to change them");
   KafkaOptions options;
   options.properties = {
       // Without a group the name is only a formality: nobody joins it, and nothing is committed.
@@ -217,28 +220,30 @@ int Consume(Environment& env, const ConsumeOptions& o) {
 
 void AddConsume(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<ConsumeOptions>();
-  CLI::App* verb =
-      app.add_subcommand("consume", "Print the records of a topic of the brokers, a line each, as they come");
-  verb->add_option("TOPIC", o->topic, "The topic")->required();
+  CLI::App* verb = app.add_subcommand("consume", "Consume records from a topic and print one per line");
+  verb->add_option("TOPIC", o->topic, "Name of the topic")->required();
   verb->add_option(
       "--from", o->from,
-      "beginning or earliest (default), end or latest, an offset, -N for the last N of each partition, or a time");
-  verb->add_option("-p,--partition", o->partitions, "Only this one; repeatable")
+      "Start at: beginning or earliest (default), end or latest, an offset, -N (last N per partition), a time");
+  verb->add_option("-p,--partition", o->partitions, "Consume only this partition; repeatable")
       ->allow_extra_args(false)
       ->check(CLI::Range(0, 1'000'000));
-  verb->add_option("--count", o->count, "End after so many records")->check(CLI::Range(int64_t{1}, int64_t{1} << 60));
-  verb->add_flag("-e,--until-end", o->until_end, "End when everything there is was printed");
-  verb->add_option(
-      "-g,--group", o->group,
-      "Share the partitions with the others of this group, and go on where it was; --from counts only where "
-      "it has not read yet");
-  verb->add_option("-K,--key-separator", o->key_separator, "Print the key too, with this behind it");
+  verb->add_option("--count", o->count, "Exit after this many records")
+      ->check(CLI::Range(int64_t{1}, int64_t{1} << 60));
+  verb->add_flag("-e,--until-end", o->until_end, "Exit at the end of all partitions");
+  verb->add_option("-g,--group", o->group,
+                   "Join this consumer group; --from applies only to partitions without a committed offset");
+  verb->add_option("-K,--key-separator", o->key_separator, "Print the key and this separator before each value");
   verb->footer(
-      "Ctrl-C ends it (exit code 0). --json prints objects with partition, offset, time, key, value and headers.\n"
-      "Examples:\n  synod consume orders\n  synod consume orders --from end\n  synod consume orders --from=-10 "
-      "--until-end\n  synod consume orders --group billing\n  synod --json consume orders -p 2 --from 2026-12-19T08:30 "
-      "| "
-      "jq .value");
+      "Runs until Ctrl-C, and then exits with 0. With --json, each record is an object with its topic, partition, "
+      "offset,\n"
+      "timestamp, key, value and headers.\n"
+      "Examples:\n"
+      "  synod consume orders\n"
+      "  synod consume orders --from end\n"
+      "  synod consume orders --from=-10 --until-end\n"
+      "  synod consume orders --group billing\n"
+      "  synod --json consume orders -p 2 --from 2026-12-19T08:30 | jq .value");
   verb->callback([o, &env, &run] { run = [o, &env] { return Consume(env, *o); }; });
 }
 

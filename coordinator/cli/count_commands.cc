@@ -50,11 +50,12 @@ int Ephemerals(Environment& env, const EphemeralOptions& o) {
   client::EphemeralsOptions options;
   options.prefix = o.prefix;
   if (!o.session.empty()) {
-    if (o.all) return env.UsageError("--session and --all do not go together");
+    if (o.all) return env.UsageError("--session and --all cannot be combined");
     uint64_t id = 0;
     const bool read =
         absl::StartsWith(o.session, "0x") ? absl::SimpleHexAtoi(o.session, &id) : absl::SimpleAtoi(o.session, &id);
-    if (!read || id == 0) return env.UsageError("--session: not a session id: " + o.session);
+    if (!read || id == 0)
+      return env.UsageError("--session must be a session ID in decimal or 0x hexadecimal, got " + o.session);
     options.session_id = static_cast<int64_t>(id);
   } else if (o.all || !env.shell) {
     // A single command's own session has none.
@@ -70,19 +71,19 @@ int Ephemerals(Environment& env, const EphemeralOptions& o) {
 
 void AddCount(CLI::App& app, Environment& env, Run& run) {
   auto path = std::make_shared<std::string>();
-  CLI::App* verb = app.add_subcommand("count", "How many nodes there are below a node");
-  verb->add_option("PATH", *path, "The node, which is not counted itself")->required();
+  CLI::App* verb = app.add_subcommand("count", "Count the descendants of a znode");
+  verb->add_option("PATH", *path, "Path of the znode, which is not counted itself")->required();
   verb->footer("Example:\n  synod count /app");
   verb->callback([path, &env, &run] { run = [path, &env] { return Count(env, *path); }; });
 }
 
 void AddEphemerals(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<EphemeralOptions>();
-  CLI::App* verb = app.add_subcommand("ephemerals", "List ephemeral nodes");
+  CLI::App* verb = app.add_subcommand("ephemerals", "List ephemeral znodes");
   verb->add_option("PREFIX", o->prefix,
-                   "Of all sessions: a path, itself and what is below it. Of one: the text their paths begin with");
-  verb->add_option("--session", o->session, "Of this session, decimal or 0x...");
-  verb->add_flag("--all", o->all, "Of all sessions (what a single command does); the shell's default: its own");
+                   "With all sessions, the root of a subtree; with one session, a string prefix of the paths");
+  verb->add_option("--session", o->session, "Only those of this session ID (decimal or 0x hexadecimal)");
+  verb->add_flag("--all", o->all, "Those of all sessions (the default, except in the shell, which lists its own)");
   verb->footer("Examples:\n  synod ephemerals\n  synod ephemerals /workers\n  synod ephemerals --session 0x1000000a4");
   verb->callback([o, &env, &run] { run = [o, &env] { return Ephemerals(env, *o); }; });
 }

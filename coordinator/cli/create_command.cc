@@ -40,7 +40,9 @@ bool FillOptions(Environment& env, const CreateOptions& o, client::CreateOptions
     return false;
   };
   const auto mode = ModeOf(o.ephemeral, o.sequential, o.container, !o.ttl.empty() || o.ttl_ms > 0);
-  if (!mode.has_value()) return wrong("these of -e, -s, --container and --ttl do not go together");
+  if (!mode.has_value())
+    return wrong(
+        "-e cannot be combined with --container or --ttl, and --container cannot be combined with -s or --ttl");
   out->mode = *mode;
   if (o.ttl_ms > 0) out->ttl = absl::Milliseconds(o.ttl_ms);
   if (!o.ttl.empty()) {
@@ -56,13 +58,13 @@ bool FillOptions(Environment& env, const CreateOptions& o, client::CreateOptions
   if (o.acl_argument.has_value()) {
     auto acl = ParseAcl(*o.acl_argument);
     if (!acl.ok())
-      return wrong("the argument after DATA is an ACL (quote data that contains spaces): " +
+      return wrong("the argument after DATA must be an ACL (quote data that contains spaces): " +
                    std::string(acl.status().message()));
     out->acl = *std::move(acl);
   }
-  if (o.if_absent && o.or_set) return wrong("--if-absent and --or-set do not go together");
+  if (o.if_absent && o.or_set) return wrong("--if-absent and --or-set cannot be combined");
   if ((o.if_absent || o.or_set) && o.sequential)
-    return wrong("a sequential node is always a new one: no --if-absent and --or-set");
+    return wrong("-s cannot be combined with --if-absent or --or-set, because a sequential znode is always new");
   if (o.if_absent) out->on_existing = client::OnExisting::kKeep;
   if (o.or_set) out->on_existing = client::OnExisting::kSet;
   return true;
@@ -128,10 +130,10 @@ int HoldEphemeral(Environment& env, const std::string& path) {
 int Create(Environment& env, const CreateOptions& o) {
   if (!env.command.empty() && !o.ephemeral)
     return env.UsageError(
-        "-- COMMAND goes with -e: it runs while the ephemeral node exists; to pass data after --, put the -- before "
-        "PATH");
+        "-- COMMAND requires -e: the command runs while the ephemeral znode exists; to pass data after --, put the -- "
+        "before PATH");
   if (!env.command.empty() && env.shell)
-    return env.UsageError("create runs no COMMAND in the shell; use `synod create -e PATH -- COMMAND`");
+    return env.UsageError("create cannot run a COMMAND in the shell; use `synod create -e PATH -- COMMAND`");
   client::CreateOptions options;
   if (!FillOptions(env, o, &options)) return kExitUsage;
   client::Data data;
@@ -146,7 +148,7 @@ int Create(Environment& env, const CreateOptions& o) {
   if (!created.ok()) {
     client::Error error = created.error();
     if (error.code != client::ErrorCode::kNoNode || !PathProblem(o.path).empty()) return env.Fail(error, o.path);
-    error.message = "`synod create -p` makes missing parents";
+    error.message = "`synod create -p` creates missing parents";
     return env.Fail(error, ParentOf(o.path));
   }
   if (env.settings.json) {
@@ -166,24 +168,25 @@ int Create(Environment& env, const CreateOptions& o) {
 
 void AddCreate(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<CreateOptions>();
-  CLI::App* verb = app.add_subcommand("create", "Create a node");
-  verb->add_option("PATH", o->path, "Where; with -s a prefix")->required();
-  CLI::Option* data = verb->add_option("DATA", o->data, "Its data; - reads standard input; none: null");
-  CLI::Option* acl = verb->add_option("ACL", o->acl_argument, "The same as --acl");
-  verb->add_flag("-e,--ephemeral", o->ephemeral, "Goes with the session: held until Ctrl-C, or while COMMAND runs");
-  verb->add_flag("-s,--sequential", o->sequential, "Append a number that only grows");
-  verb->add_flag("-p,--parents", o->parents, "Create missing parents");
-  verb->add_flag("--hex", o->hex, "DATA is hex");
-  verb->add_flag("-c,--container", o->container, "Goes some time after its last child went");
-  CLI::Option* ttl =
-      verb->add_option("--ttl", o->ttl, "Goes when it has no children and was not written for so long (30s, 12h, 7d)");
-  verb->add_option("-t", o->ttl_ms, "--ttl in milliseconds, as in zkCli.sh")
+  CLI::App* verb = app.add_subcommand("create", "Create a znode");
+  verb->add_option("PATH", o->path, "Path of the znode; with -s, the prefix of its path")->required();
+  CLI::Option* data = verb->add_option("DATA", o->data, "Its data, or - to read standard input (default: null)");
+  CLI::Option* acl = verb->add_option("ACL", o->acl_argument, "Same as --acl");
+  verb->add_flag("-e,--ephemeral", o->ephemeral,
+                 "Create an ephemeral znode and keep its session open until Ctrl-C, or while -- COMMAND runs");
+  verb->add_flag("-s,--sequential", o->sequential, "Append a monotonically increasing sequence number to the path");
+  verb->add_flag("-p,--parents", o->parents, "Create missing parent znodes");
+  verb->add_flag("--hex", o->hex, "DATA is hexadecimal");
+  verb->add_flag("-c,--container", o->container,
+                 "Create a container znode, which is deleted some time after its last child is deleted");
+  CLI::Option* ttl = verb->add_option(
+      "--ttl", o->ttl, "Create a TTL znode, which is deleted if childless and unmodified for this long (30s, 12h, 7d)");
+  verb->add_option("-t", o->ttl_ms, "Same as --ttl, in milliseconds as in zkCli.sh")
       ->check(CLI::Range(int64_t{1}, (int64_t{1} << 40) - 1))
       ->excludes(ttl);
-  verb->add_option("--acl", o->acl, "Who may do what, see `synod acl --help`; default world:anyone:cdrwa")
-      ->excludes(acl);
-  verb->add_flag("--if-absent", o->if_absent, "If it is there, leave it as it is");
-  verb->add_flag("--or-set", o->or_set, "If it is there, set its data");
+  verb->add_option("--acl", o->acl, "Its ACL (default world:anyone:cdrwa); see `synod acl --help`")->excludes(acl);
+  verb->add_flag("--if-absent", o->if_absent, "If the znode exists, succeed and leave it unchanged");
+  verb->add_flag("--or-set", o->or_set, "If the znode exists, set its data");
   verb->footer(
       "Examples:\n  synod create /app \"some text\"\n  synod create -p /a/b/c\n  synod create -s /queue/job- payload\n"
       "  synod create -e /workers/me -- ./worker --port 9\n  synod create /blob - < file\n"

@@ -126,7 +126,7 @@ int Status(Environment& env) {
     return kExitOk;
   }
   env.io.out.flush();
-  env.io.err << "synod: no quorum: none of " << addresses.size() << " servers is ready; start the missing ones"
+  env.io.err << "synod: no quorum: none of " << addresses.size() << " servers is ready; start the servers that are down"
              << std::endl;
   return kExitUnavailable;
 }
@@ -217,7 +217,7 @@ int Transfer(Environment& env, std::optional<uint32_t> target) {
     return kExitOk;
   }
   if (const absl::Status refused = CheckAuthenticated(statuses); !refused.ok()) return env.Fail(refused);
-  return env.Fail(absl::UnavailableError("none of the servers in the list leads; see `synod ensemble status`"));
+  return env.Fail(absl::UnavailableError("none of the listed servers is the leader; see `synod ensemble status`"));
 }
 
 int Snapshot(Environment& env) {
@@ -290,7 +290,7 @@ int Digest(Environment& env) {
       std::any_of(by_index.begin(), by_index.end(), [](const auto& entry) { return entry.second.size() > 1; });
   if (differ)
     return env.Fail(
-        absl::FailedPreconditionError("the digests DIFFER at one index: the servers' states are not the same"));
+        absl::FailedPreconditionError("the digests DIFFER at the same log index: the servers' data has diverged"));
   if (env.settings.json) return kExitOk;
   const auto answered =
       static_cast<size_t>(std::count_if(answers.begin(), answers.end(), [](const auto& a) { return a.ok(); }));
@@ -308,7 +308,7 @@ int Digest(Environment& env) {
 }  // namespace
 
 void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("ensemble", "Look at the servers, and move leadership");
+  CLI::App* group = app.add_subcommand("ensemble", "Inspect the ensemble, transfer leadership or take snapshots");
   group->require_subcommand(1);
   group->footer("Examples:\n  synod ensemble status\n  synod ensemble transfer 2\n  synod --json ensemble digest");
   const auto add = [&](const char* name, const char* help, int (*command)(Environment&)) {
@@ -316,14 +316,14 @@ void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
       run = [command, &env] { return command(env); };
     });
   };
-  add("status", "A line about each server of the list", &Status);
-  add("members", "The configuration in force", &Members);
+  add("status", "Print the role, term, zxid and load of each server in --servers", &Status);
+  add("members", "List the members of the ensemble", &Members);
   auto target = std::make_shared<std::optional<uint32_t>>();
-  CLI::App* transfer = group->add_subcommand("transfer", "Hand leadership to another voter");
-  transfer->add_option("ID", *target, "Its server id (default: the most up-to-date voter)");
+  CLI::App* transfer = group->add_subcommand("transfer", "Transfer leadership to another voting member");
+  transfer->add_option("ID", *target, "Server ID of the new leader (default: the most up-to-date voting member)");
   transfer->callback([target, &env, &run] { run = [target, &env] { return Transfer(env, *target); }; });
-  add("snapshot", "Write a snapshot on every server now", &Snapshot);
-  add("digest", "Compare the digests of the servers' states", &Digest);
+  add("snapshot", "Take a snapshot on every server", &Snapshot);
+  add("digest", "Compare the digests of the servers' data to detect divergence", &Digest);
 }
 
 }  // namespace synod::cli

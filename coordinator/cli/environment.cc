@@ -76,7 +76,7 @@ client::BlockingClient* Environment::Reader() {
 
 client::BlockingClient* Environment::Session() {
   if (shell_servers.has_value() && settings.servers != *shell_servers) {
-    UsageError("--servers " + settings.servers + ": this shell's session is with " + *shell_servers +
+    UsageError("--servers " + settings.servers + ": this shell is connected to " + *shell_servers +
                "; start another shell for other servers");
     return nullptr;
   }

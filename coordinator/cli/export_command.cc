@@ -167,8 +167,9 @@ client::Error Exporter::Deliver(const std::vector<ExportNode>& nodes) {
   }
   for (const ExportNode& node : nodes) {
     if (!IsMasked(node.acl)) continue;
-    peer_failed_ = absl::PermissionDeniedError(
-        absl::StrCat(node.path, ": its ACL is not shown in full; act for somebody with ADMIN on it (--auth)"));
+    peer_failed_ = absl::PermissionDeniedError(absl::StrCat(
+        node.path,
+        ": the digest hashes in its ACL are masked; use --auth with an identity that has ADMIN permission on it"));
   }
   if (peer_failed_.ok()) {
     auto written = peer_->Write(nodes, o_.on_existing);
@@ -215,21 +216,23 @@ int Exporter::Finish() {
     env_.io.out << "Copied " << env_.Shown(root_) << " into " << o_.zookeeper << ": " << Grouped(written_.created)
                 << " created, " << Grouped(written_.kept) << " kept, " << Grouped(written_.set) << " set" << std::endl;
   }
-  if (end_.ephemerals > 0) env_.Notice(absl::StrCat(end_.ephemerals, " ephemeral nodes were left out"));
+  if (end_.ephemerals > 0) env_.Notice(absl::StrCat(end_.ephemerals, " ephemeral znodes were skipped"));
   if (!end_.consistent)
     env_.Notice(
-        "the subtree changed while it was read: this is not how it was at one moment; what did not change is exact");
+        "the subtree changed during the export, so the export is not a point-in-time copy; znodes that did not change "
+        "are exact");
   if (end_.masked == 0) return kExitOk;
   return env_.Refuse(absl::StrCat("the ACLs of ", end_.masked,
-                                  " nodes were not shown in full and cannot be imported; export as somebody with ADMIN "
-                                  "on them (--auth)"));
+                                  " znodes have masked digest hashes and cannot be imported; export again with --auth "
+                                  "and an identity that has ADMIN permission on them"));
 }
 
 int Exporter::Run() {
   auto below = client_.CountDescendants(root_, kStrength);
   if (!below.ok()) return env_.Fail(below.error(), root_);
   if (!witness_.Start(env_, root_)) {
-    return env_.Fail({client::ErrorCode::kUnavailable, client::Effect::kNotDone, "no server follows the subtree"},
+    return env_.Fail({client::ErrorCode::kUnavailable, client::Effect::kNotDone,
+                      "cannot watch the subtree for changes on any server"},
                      root_);
   }
   progress_ = std::make_unique<Progress>(env_.ProgressStream(), "export " + root_, below->count + 1);
@@ -241,8 +244,8 @@ int Exporter::Run() {
   if (error.ok()) return Finish();
   progress_->Wipe();
   const int code = peer_failed_.ok() ? env_.Fail(error, failed_path_) : env_.Fail(peer_failed_);
-  env_.Notice(peer_ == nullptr ? "the export is not complete: it has no end line"
-                               : "the copy is not complete; the same command with --on-existing keep goes on");
+  env_.Notice(peer_ == nullptr ? "the export is incomplete: it has no end line"
+                               : "the copy is incomplete; to resume, run the same command with --on-existing keep");
   return code;
 }
 
@@ -250,25 +253,28 @@ int Exporter::Run() {
 
 void AddExport(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<ExportOptions>();
-  CLI::App* verb = app.add_subcommand("export", "Print a node and all below it as JSON lines, for import");
-  verb->add_option("PATH", o->path, "The root; / leaves /zookeeper out")->required();
-  auto* zookeeper = verb->add_option("--to-zookeeper", o->zookeeper,
-                                     "Create the nodes in the live ensemble of these ZooKeeper servers (host:port,...) "
-                                     "instead");
-  verb->add_option("--zookeeper-auth", o->zookeeper_auth, "SCHEME:CREDENTIAL to write ZooKeeper with; may be repeated")
+  CLI::App* verb = app.add_subcommand("export", "Export a subtree as JSON lines, or copy it to a ZooKeeper ensemble");
+  verb->add_option("PATH", o->path, "Root of the subtree; an export of / skips /zookeeper")->required();
+  auto* zookeeper =
+      verb->add_option("--to-zookeeper", o->zookeeper,
+                       "Copy the znodes to this running ZooKeeper ensemble (host:port,...) instead of printing them");
+  verb->add_option("--zookeeper-auth", o->zookeeper_auth,
+                   "Authenticate to ZooKeeper with SCHEME:CREDENTIAL; repeatable")
       ->needs(zookeeper);
   verb->add_option("--on-existing", o->on_existing,
-                   "What to do with nodes that are there: fail (the default), keep them, or set their data and ACL")
+                   "What to do if a znode exists: fail (default), keep it, or set its data and ACL")
       ->needs(zookeeper)
       ->transform(OneOf<client::OnExisting>({{"fail", client::OnExisting::kFail},
                                              {"keep", client::OnExisting::kKeep},
                                              {"set", client::OnExisting::kSet}}));
   verb->footer(
-      "A head, a line per node (path, data, acl, mode), parents first, and an end, which says whether the whole is "
-      "how\n"
-      "it was at one moment. Ephemeral nodes are left out and counted. It takes READ on everything, and ADMIN to see\n"
-      "hashes in ACLs.\n"
-      "Examples:\n  synod export /app > app.jsonl\n  synod export / | gzip > tree.jsonl.gz\n"
+      "The output is a header line, one line per znode (path, data, ACL, mode) with parents first, and an end line "
+      "that says\n"
+      "whether the export is a point-in-time copy. Ephemeral znodes are counted and skipped.\n"
+      "Exporting requires READ permission on every znode, and ADMIN permission to see the digest hashes in ACLs.\n"
+      "Examples:\n"
+      "  synod export /app > app.jsonl\n"
+      "  synod export / | gzip > tree.jsonl.gz\n"
       "  synod export / --to-zookeeper zk1:2181,zk2:2181,zk3:2181");
   verb->callback([o, &env, &run] {
     run = [o, &env] {

@@ -49,15 +49,15 @@ const T* Member(const Json& json, const char* name) {
 absl::Status FillData(const Json& json, client::Data* out) {
   if (const std::string* base64 = Member<std::string>(json, "base64")) {
     std::string bytes;
-    if (!absl::Base64Unescape(*base64, &bytes)) return absl::InvalidArgumentError("\"base64\" is no base64");
+    if (!absl::Base64Unescape(*base64, &bytes)) return absl::InvalidArgumentError("\"base64\" is not valid base64");
     *out = std::move(bytes);
     return absl::OkStatus();
   }
   auto data = json.find("data");
-  if (data == json.end()) return absl::InvalidArgumentError("neither \"data\" nor \"base64\"");
+  if (data == json.end()) return absl::InvalidArgumentError("the znode has neither \"data\" nor \"base64\"");
   if (data->is_null()) return absl::OkStatus();
   const std::string* text = data->get_ptr<const std::string*>();
-  if (text == nullptr) return absl::InvalidArgumentError("\"data\" is neither text nor null");
+  if (text == nullptr) return absl::InvalidArgumentError("\"data\" must be a string or null");
   *out = *text;
   return absl::OkStatus();
 }
@@ -70,11 +70,11 @@ absl::Status FillMode(const Json& json, ExportNode* out) {
     out->mode = mode;
     found = true;
   }
-  if (!found) return absl::InvalidArgumentError("\"mode\" is one of persistent, container, ttl");
+  if (!found) return absl::InvalidArgumentError("\"mode\" must be one of persistent, container, ttl");
   if (out->mode != CreateMode::kPersistentTtl) return absl::OkStatus();
   const auto* ttl = Member<Json::number_unsigned_t>(json, "ttl_ms");
   if (ttl == nullptr || *ttl == 0 || *ttl >= (uint64_t{1} << 40))
-    return absl::InvalidArgumentError("\"ttl_ms\" is between 1 and 2^40 - 1");
+    return absl::InvalidArgumentError("\"ttl_ms\" must be an integer between 1 and 2^40 - 1");
   out->ttl = absl::Milliseconds(static_cast<int64_t>(*ttl));
   return absl::OkStatus();
 }
@@ -82,7 +82,7 @@ absl::Status FillMode(const Json& json, ExportNode* out) {
 absl::StatusOr<ExportLine> ParseNode(const Json& json) {
   ExportNode out;
   const std::string* path = Member<std::string>(json, "path");
-  if (path == nullptr) return absl::InvalidArgumentError("no \"path\"");
+  if (path == nullptr) return absl::InvalidArgumentError("\"path\" is missing or is not a string");
   out.path = *path;
   if (const std::string problem = PathProblem(out.path); !problem.empty())
     return absl::InvalidArgumentError(out.path + ": " + problem);
@@ -90,7 +90,8 @@ absl::StatusOr<ExportLine> ParseNode(const Json& json) {
   if (ok.ok()) ok = FillMode(json, &out);
   if (!ok.ok()) return ok;
   const auto* acl = Member<Json::array_t>(json, "acl");
-  if (acl == nullptr || acl->empty()) return absl::InvalidArgumentError("\"acl\" is a list of entries");
+  if (acl == nullptr || acl->empty())
+    return absl::InvalidArgumentError("\"acl\" must be a non-empty array of ACL entries");
   for (const Json& element : *acl) {
     const std::string* text = element.get_ptr<const std::string*>();
     auto entry = ParseAclEntry(text == nullptr ? "" : *text);
@@ -98,8 +99,9 @@ absl::StatusOr<ExportLine> ParseNode(const Json& json) {
     out.acl.push_back(*std::move(entry));
   }
   if (IsMasked(out.acl))
-    return absl::InvalidArgumentError(
-        out.path + ": its ACL was hidden from who exported it; export as somebody with ADMIN on the node");
+    return absl::InvalidArgumentError(out.path +
+                                      ": the digest hashes in its ACL were masked in the export; export again with an "
+                                      "identity that has ADMIN permission on the znode");
   return ExportLine(std::move(out));
 }
 
@@ -125,18 +127,19 @@ std::string ExportText(const ExportLine& line) {
 
 absl::StatusOr<ExportLine> ParseExport(std::string_view text) {
   const Json json = Json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) return absl::InvalidArgumentError("no JSON object");
+  if (!json.is_object()) return absl::InvalidArgumentError("the line is not a JSON object");
   if (json.contains("synod_export")) {
     const auto* version = Member<Json::number_unsigned_t>(json, "synod_export");
     if (version == nullptr || *version != kExportVersion)
-      return absl::InvalidArgumentError("an export of a version that this synod does not know");
+      return absl::InvalidArgumentError("the export has a format version that this synod does not support");
     const std::string* root = Member<std::string>(json, "root");
-    if (root == nullptr || !PathProblem(*root).empty()) return absl::InvalidArgumentError("the head names no root");
+    if (root == nullptr || !PathProblem(*root).empty())
+      return absl::InvalidArgumentError("the header line has no valid \"root\"");
     return ExportLine(ExportHead{*root});
   }
   if (!json.contains("end")) return ParseNode(json);
   const auto* nodes = Member<Json::number_unsigned_t>(json, "nodes");
-  if (nodes == nullptr) return absl::InvalidArgumentError("the end does not say how many nodes there are");
+  if (nodes == nullptr) return absl::InvalidArgumentError("the end line has no valid \"nodes\" count");
   ExportEnd end;
   end.nodes = *nodes;
   if (const auto* left = Member<Json::number_unsigned_t>(json, "ephemerals_left_out")) end.ephemerals = *left;

@@ -208,69 +208,69 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
   switch (error.code) {
     case ErrorCode::kNoNode:
       // Of a list with a chroot: the root is there in every tree.
-      text += path == "/" ? ": the chroot of the server list does not exist; create it with a list without chroot"
-                          : ": " + path + " does not exist" + (problem.empty() ? "" : ", and " + problem);
+      text += path == "/" ? ": the chroot in --servers does not exist; connect without the chroot and create it"
+                          : ": " + path + " does not exist" + (problem.empty() ? "" : "; " + problem);
       break;
     case ErrorCode::kNodeExists:
-      text += ": " + path + " exists already; use `synod set` to change it";
+      text += ": " + path + " already exists; use `synod set` to change it";
       break;
     case ErrorCode::kBadVersion:
-      text += ": " + path + " was changed meanwhile; read it again and retry with its present version";
+      text += ": " + path + " does not have the expected version; read it again and retry with its current version";
       break;
     case ErrorCode::kNotEmpty:
-      text += ": " + path + " has children; `synod rm -R` deletes them too";
+      text += ": " + path + " has children; use `synod rm -R` to delete the whole subtree";
       break;
     case ErrorCode::kNoChildrenForEphemerals:
-      text += ": the parent of " + path + " is ephemeral and can have no children";
+      text += ": the parent of " + path + " is ephemeral and cannot have children";
       break;
     case ErrorCode::kBadArguments:
       text += ": " + path + (problem.empty() ? "" : ": " + problem);
-      if (IsSystemNode(path)) text += " belongs to the ensemble and cannot be deleted";
+      if (IsSystemNode(path)) text += " is a system znode and cannot be deleted";
       break;
     case ErrorCode::kNoAuth:
       text += ": the ACL of " + path +
-              " (or of its parent) does not allow this; `synod acl get` shows it, `synod whoami` whom you act for, "
-              "--auth digest:USER:PASSWORD adds an identity";
+              " (or of its parent) does not allow this operation; `synod acl get` shows the ACL, `synod whoami` shows "
+              "your identities, and --auth digest:USER:PASSWORD adds one";
       break;
     case ErrorCode::kAuthFailed:
-      text += ": credentials are missing or were refused; pass --auth digest:USER:PASSWORD";
+      text += ": credentials are missing or were rejected; pass --auth digest:USER:PASSWORD";
       break;
     case ErrorCode::kInvalidAcl:
       text += ": the ACL for " + path +
-              " is not one the servers take: entries are scheme:id:perms with the schemes world (anyone), digest, ip, "
-              "and auth, which needs an --auth";
+              " is invalid: each entry must be scheme:id:perms, with the scheme world, digest, ip or auth (which "
+              "requires --auth)";
       break;
     case ErrorCode::kQuotaExceeded:
-      text += ": " + path + " would go beyond a hard limit; `synod quota get` shows the quota it counts to";
+      text += ": " + path + " would exceed a hard quota; `synod quota get` shows the quota that applies";
       break;
     case ErrorCode::kTooLarge:
       text +=
-          ": beyond the servers' limit: of data (1 MiB, or their jute.maxbuffer), a path (64 KiB; 1,024 levels for a "
-          "new node), the operations of a multi (65,535; 5,000 until all servers are upgraded), "
-          "or the nodes that one rm deletes (5,000, or --max); do it in parts";
+          ": the request exceeds a server limit on data size (1 MiB, or jute.maxbuffer), path length (64 KiB; 1,024 "
+          "levels for a new znode), operations per multi (65,535; 5,000 until all servers are upgraded), or znodes per "
+          "recursive delete (5,000, or --max); split it into smaller requests";
       break;
     case ErrorCode::kRefusedMemory:
-      text += ": the ensemble is near its memory limit; deletes still work, and it lifts by itself";
+      text += ": the ensemble is near its memory limit and rejects writes until memory is freed; deletes still work";
       break;
     case ErrorCode::kRefusedDisk:
-      text += ": the ensemble's disk reserve is reached; free space on the servers' disks";
+      text += ": the servers are low on disk space and reject writes; free some space on their disks";
       break;
     case ErrorCode::kNoQuorum:
     case ErrorCode::kTimeout:
     case ErrorCode::kUnavailable:
       text =
-          "no quorum, or no server reached, in time: check --servers, start the missing servers (see `synod ensemble "
-          "status`), or wait longer with --timeout";
+          "no quorum, or no server responded in time: check --servers, start the servers that are down (see `synod "
+          "ensemble status`), or increase --timeout";
       break;
     case ErrorCode::kSessionExpired:
-      text += ": the session is gone, and its ephemeral nodes with it";
+      text += ": the session expired and its ephemeral znodes were deleted";
       break;
     default:
       break;
   }
   if (!error.message.empty() && error.message != client::ErrorCodeName(error.code)) text += " (" + error.message + ")";
   if (error.effect == client::Effect::kMayHaveBeenDone)
-    text += ". The write may have been done: read before you repeat it.";
+    text += ". The write may have been applied: read the znode before you retry.";
   return text;
 }
 

@@ -25,7 +25,7 @@ JsonObject& OptionalNumber(JsonObject& json, const char* name, std::optional<int
 }
 
 int NoSuchGroup(Environment& env, const std::string& group) {
-  return env.Refuse("there is no group " + group + "; `synod group list` shows those there are");
+  return env.Refuse("group " + group + " does not exist; `synod group list` lists the groups");
 }
 
 int ListGroups(Environment& env) {
@@ -43,8 +43,8 @@ int ListGroups(Environment& env) {
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
   env.io.out.flush();
   if (!list->failures.empty())
-    return env.Fail(absl::UnavailableError("some groups are missing: " + absl::StrJoin(list->failures, "; ")));
-  if (rows.size() == 1) env.Notice("there are no groups yet; `synod consume TOPIC --group GROUP` makes one");
+    return env.Fail(absl::UnavailableError("the list of groups is incomplete: " + absl::StrJoin(list->failures, "; ")));
+  if (rows.size() == 1) env.Notice("there are no groups yet; `synod consume TOPIC --group GROUP` creates one");
   return kExitOk;
 }
 
@@ -157,8 +157,7 @@ struct DeleteOptions {
 int Delete(Environment& env, const DeleteOptions& o) {
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.client == nullptr) return access.code;
-  if (env.io.in_is_terminal && !o.force &&
-      !env.Confirm("Delete the group " + o.group + " and what it has committed? Its consumers begin anew."))
+  if (env.io.in_is_terminal && !o.force && !env.Confirm("Delete the group " + o.group + " and its committed offsets?"))
     return env.Refuse("nothing was deleted");
   const absl::Status deleted = DeleteGroup(*access.client, o.group);
   if (absl::IsNotFound(deleted)) return NoSuchGroup(env, o.group);
@@ -174,24 +173,25 @@ int Delete(Environment& env, const DeleteOptions& o) {
 }  // namespace
 
 void AddGroup(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("group", "Look at consumer groups of the brokers, and move what they have read");
+  CLI::App* group = app.add_subcommand("group", "List, describe and delete consumer groups, and reset their offsets");
   group->require_subcommand(1);
   group->footer(
       "Examples:\n  synod group list\n  synod group describe billing\n"
       "  synod group reset-offsets billing --to-datetime 2026-12-19T08:30\n"
       "  synod group reset-offsets billing --topic orders:0,2 --shift-by -100 --execute\n  synod group delete billing");
-  group->add_subcommand("list", "The groups, with their states and protocol types")->callback([&env, &run] {
+  group->add_subcommand("list", "List the groups with their states and protocol types")->callback([&env, &run] {
     run = [&env] { return ListGroups(env); };
   });
   auto described = std::make_shared<std::string>();
-  CLI::App* describe = group->add_subcommand("describe", "Its members, and how far it is behind in each partition");
-  describe->add_option("GROUP", *described, "Its name")->required();
+  CLI::App* describe =
+      group->add_subcommand("describe", "Print the members of a group and its committed offset and lag per partition");
+  describe->add_option("GROUP", *described, "Group ID")->required();
   describe->callback([described, &env, &run] { run = [described, &env] { return Describe(env, *described); }; });
   AddResetOffsets(*group, env, run);
   auto deleted = std::make_shared<DeleteOptions>();
-  CLI::App* remove = group->add_subcommand("delete", "Delete a group without members, with all it has committed");
-  remove->add_option("GROUP", deleted->group, "Its name")->required();
-  remove->add_flag("-f,--force", deleted->force, "Do not ask (on a terminal)");
+  CLI::App* remove = group->add_subcommand("delete", "Delete a group that has no members, and its committed offsets");
+  remove->add_option("GROUP", deleted->group, "Group ID")->required();
+  remove->add_flag("-f,--force", deleted->force, "Do not ask for confirmation on a terminal");
   remove->callback([deleted, &env, &run] { run = [deleted, &env] { return Delete(env, *deleted); }; });
 }
 

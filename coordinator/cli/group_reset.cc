@@ -77,12 +77,12 @@ int Reset(Environment& env, const ResetOptions& o) {
   if (!group.ok()) return FailBrokers(env, group.status());
   if (!group->members.empty())
     return env.Refuse(absl::StrCat(o.group, " has ", group->members.size(),
-                                   " members, who go on where they are and commit that; end them first"));
+                                   " active members; stop them before you reset its offsets"));
   auto committed = CommittedOffsets(*access.client, o.group);
   if (!committed.ok()) return FailBrokers(env, committed.status());
   auto partitions = Chosen(*access.client, choices, *committed);
   if (!partitions.ok()) return FailBrokers(env, partitions.status());
-  if (partitions->empty()) return env.Refuse(o.group + " has committed nothing yet; name its topics with --topic");
+  if (partitions->empty()) return env.Refuse(o.group + " has no committed offsets; name its topics with --topic");
   const bool by_time = target.kind == LogPosition::Kind::kTime;
   auto logs = access.client->Logs(*partitions, by_time ? std::optional(target.value) : std::nullopt);
   if (!logs.ok()) return FailBrokers(env, logs.status());
@@ -90,12 +90,12 @@ int Reset(Environment& env, const ResetOptions& o) {
   for (const TopicPartition& partition : *partitions) {
     const auto log = logs->find(partition);
     if (log == logs->end())
-      return env.Fail(absl::UnavailableError(ToString(partition) + " has no leader who could tell its offsets"));
+      return env.Fail(absl::UnavailableError(ToString(partition) + " has no leader, so its offsets are unavailable"));
     const auto present = committed->find(partition);
     if (present != committed->end()) log->second.committed = present->second;
     const auto offset = Resolve(target, log->second);
     if (!offset.has_value())
-      return env.Refuse(absl::StrCat(o.group, " has committed nothing in ", ToString(partition), " to shift from"));
+      return env.Refuse(absl::StrCat(o.group, " has no committed offset for ", ToString(partition), " to shift from"));
     plan[partition] = *offset;
   }
   if (o.execute) {
@@ -103,7 +103,7 @@ int Reset(Environment& env, const ResetOptions& o) {
     if (!done.ok()) return FailChange(env, done);
   }
   PrintPlan(env, o, *committed, plan);
-  if (!o.execute) env.Notice("nothing was changed; the same with --execute does it");
+  if (!o.execute) env.Notice("dry run: nothing was changed; add --execute to reset the offsets");
   return kExitOk;
 }
 
@@ -112,9 +112,10 @@ int Reset(Environment& env, const ResetOptions& o) {
 void AddResetOffsets(CLI::App& group, Environment& env, Run& run) {
   using Kind = LogPosition::Kind;
   auto o = std::make_shared<ResetOptions>();
-  CLI::App* verb = group.add_subcommand("reset-offsets", "Move what a group without members has committed");
-  verb->add_option("GROUP", o->group, "Its name")->required();
-  verb->add_option("--topic", o->topics, "TOPIC or TOPIC:0,2; repeatable (default: all the group has committed)")
+  CLI::App* verb = group.add_subcommand("reset-offsets", "Reset the committed offsets of a group that has no members");
+  verb->add_option("GROUP", o->group, "Group ID")->required();
+  verb->add_option("--topic", o->topics,
+                   "TOPIC, or TOPIC:0,2 for some partitions; repeatable (default: all with a committed offset)")
       ->allow_extra_args(false);
   const auto flag = [&](const char* name, const char* help, Kind kind) {
     verb->add_flag_callback(
@@ -132,20 +133,20 @@ void AddResetOffsets(CLI::App& group, Environment& env, Run& run) {
         },
         help);
   };
-  flag("--to-earliest", "To the first record there is", Kind::kBeginning);
-  flag("--to-latest", "Behind the last one", Kind::kEnd);
-  number("--to-offset", "To this one, or the nearest there is", Kind::kOffset);
-  number("--shift-by", "Forward by so many, back by a negative number", Kind::kShift);
+  flag("--to-earliest", "Reset to the log start offset", Kind::kBeginning);
+  flag("--to-latest", "Reset to the log end offset", Kind::kEnd);
+  number("--to-offset", "Reset to this offset, or to the nearest one in the log", Kind::kOffset);
+  number("--shift-by", "Add this number, which may be negative, to the committed offset", Kind::kShift);
   verb->add_option_function<std::string>(
           "--to-datetime",
           [o](const std::string& text) {
             o->targets.push_back({Kind::kTime, ParseMoment(text).value_or(0)});
           },
-          "To the first record of this time or later: 2026-12-19T08:30, UTC unless it says otherwise")
+          "Reset to the first record at or after this time, such as 2026-12-19T08:30 (default zone: UTC)")
       ->check([](const std::string& text) {
-        return ParseMoment(text).has_value() ? "" : "not a time as 2026-12-19T08:30:00: " + text;
+        return ParseMoment(text).has_value() ? "" : "expected a time such as 2026-12-19T08:30:00, got " + text;
       });
-  verb->add_flag("--execute", o->execute, "Do it; without this the plan is only shown");
+  verb->add_flag("--execute", o->execute, "Apply the new offsets; without it, they are only printed (dry run)");
   verb->callback([o, &env, &run] { run = [o, &env] { return Reset(env, *o); }; });
 }
 

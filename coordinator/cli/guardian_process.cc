@@ -42,7 +42,9 @@ void WriteText(const char* text) { (void)!write(STDERR_FILENO, text, strlen(text
   const int why = errno;
   WriteText("synod: ");
   WriteText(plan.argv[0]);
-  WriteText(why == ENOENT ? ": no such command\n" : why == EACCES ? ": may not be run\n" : ": cannot be run\n");
+  WriteText(why == ENOENT   ? ": command not found\n"
+            : why == EACCES ? ": permission denied\n"
+                            : ": cannot be executed\n");
   _exit(why == ENOENT ? 127 : 126);
 }
 

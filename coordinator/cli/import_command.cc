@@ -89,23 +89,24 @@ void Importer::SayHowToResume(bool sure) {
     return;
   }
   const uint64_t next = writer_.empty() ? line_ : first_line_;
-  std::string text = absl::StrCat("everything before line ", next, " is imported; --from-line ", next, " goes on");
+  std::string text =
+      absl::StrCat("everything before line ", next, " was imported; use --from-line ", next, " to resume");
   if (!sure)
     absl::StrAppend(&text, " (lines ", next, " to ", line_,
-                    " may be imported too, all or none: add --on-existing keep)");
+                    " may also have been imported, all or none: add --on-existing keep)");
   env_.Notice(text);
 }
 
 int Importer::TakeLine(const std::string& text) {
   auto line = ParseExport(text);
   if (!line.ok()) return Malformed(line.status().message());
-  if (end_.has_value()) return Malformed("there is something behind the end");
+  if (end_.has_value()) return Malformed("unexpected data after the end line");
   if (auto* head = std::get_if<ExportHead>(&*line)) {
-    if (head_.has_value()) return Malformed("a second head");
+    if (head_.has_value()) return Malformed("unexpected second header line");
     head_ = std::move(*head);
     return kExitOk;
   }
-  if (!head_.has_value()) return Malformed("no head: this is not what `synod export` prints");
+  if (!head_.has_value()) return Malformed("the header line is missing: the input is not the output of `synod export`");
   if (const auto* end = std::get_if<ExportEnd>(&*line)) {
     end_ = *end;
     return kExitOk;
@@ -117,7 +118,7 @@ int Importer::TakeLine(const std::string& text) {
 
 int Importer::TakeNode(ExportNode node) {
   auto target = Target(node.path);
-  if (!target.has_value()) return Malformed(node.path + " does not lie below " + head_->root);
+  if (!target.has_value()) return Malformed(node.path + " is outside the exported subtree " + head_->root);
   NewNode added{*std::move(target), std::move(node.data), std::move(node.acl), node.mode, node.ttl};
   if (writer_.Full(added)) {
     if (const int code = Flush(); code != kExitOk) return code;
@@ -161,13 +162,12 @@ int Importer::Finish() {
     env_.io.out << "Imported into " << env_.Shown(into) << ": " << Grouped(writer_.created()) << " created, "
                 << Grouped(writer_.kept()) << " kept, " << Grouped(writer_.set()) << " set" << std::endl;
   }
-  if (!end_.has_value())
-    return env_.Refuse("the export has no end line: it was cut, and what was missing is missing here");
+  if (!end_.has_value()) return env_.Refuse("the export has no end line: it is truncated, so the import is incomplete");
   if (end_->nodes != node_lines_) {
-    return env_.Refuse(absl::StrCat("the export says that it has ", end_->nodes, " nodes, and ", node_lines_,
+    return env_.Refuse(absl::StrCat("the end line of the export counts ", end_->nodes, " znodes, but ", node_lines_,
                                     " were found: lines are missing"));
   }
-  if (!end_->consistent) env_.Notice("the export was made while its subtree changed");
+  if (!end_->consistent) env_.Notice("the subtree changed while it was exported, so this is not a point-in-time copy");
   return kExitOk;
 }
 
@@ -182,7 +182,7 @@ int Importer::Run() {
   if (interrupts_.interrupted()) return Stop();
   if (!lines.status().ok()) return Malformed(lines.status().message());
   if (const int code = Flush(); code != kExitOk) return code;
-  if (!head_.has_value()) return env_.Refuse("nothing to import: the input has no head");
+  if (!head_.has_value()) return env_.Refuse("nothing to import: the input has no header line");
   return Finish();
 }
 
@@ -219,29 +219,32 @@ int Import(Environment& env, const ImportOptions& o) {
 void AddImport(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<ImportOptions>();
   CLI::App* verb =
-      app.add_subcommand("import", "Create what `synod export` printed, or what a ZooKeeper ensemble holds");
-  auto* file = verb->add_option("FILE", o->file, "The export; - (the default) reads standard input");
-  verb->add_option("--into", o->into, "In the place of the root it was exported from");
+      app.add_subcommand("import", "Import the output of `synod export`, or copy a ZooKeeper ensemble's data");
+  auto* file = verb->add_option("FILE", o->file, "The export file, or - for standard input (default)");
+  verb->add_option("--into", o->into, "Import under this path instead of the original root");
   verb->add_option("--on-existing", o->on_existing,
-                   "What to do with nodes that are there: fail (the default), keep them, or set their data and ACL")
+                   "What to do if a znode exists: fail (default), keep it, or set its data and ACL")
       ->transform(OneOf<client::OnExisting>({{"fail", client::OnExisting::kFail},
                                              {"keep", client::OnExisting::kKeep},
                                              {"set", client::OnExisting::kSet}}));
-  auto* line = verb->add_option("--from-line", o->from_line, "Go on at this line of an import that was interrupted");
-  auto* zookeeper = verb->add_option("--from-zookeeper", o->zookeeper,
-                                     "Copy the live tree of these ZooKeeper servers (host:port,..., with a /chroot "
-                                     "behind: what is below it), then compare")
-                        ->excludes(file)
-                        ->excludes(line);
-  verb->add_option("--zookeeper-auth", o->zookeeper_auth, "SCHEME:CREDENTIAL to read ZooKeeper with; may be repeated")
+  auto* line = verb->add_option("--from-line", o->from_line, "Resume an interrupted import at this line");
+  auto* zookeeper =
+      verb->add_option("--from-zookeeper", o->zookeeper,
+                       "Copy from this running ZooKeeper ensemble (host:port,...[/chroot]), then verify the copy")
+          ->excludes(file)
+          ->excludes(line);
+  verb->add_option("--zookeeper-auth", o->zookeeper_auth,
+                   "Authenticate to ZooKeeper with SCHEME:CREDENTIAL; repeatable")
       ->needs(zookeeper);
   verb->footer(
-      "In multis of up to 500 nodes: each is done as a whole or not at all, in the order of the lines, so that an "
-      "import\n"
-      "that was interrupted goes on exactly where it ended. Data (null and empty too) and ACLs come back as they "
-      "were;\n"
-      "versions, times and zxids are new. To write ACLs that shut you out, act for somebody who may (--auth).\n"
-      "Examples:\n  synod import app.jsonl\n  synod import --into /copy --on-existing keep < app.jsonl\n"
+      "Znodes are created in the order of the lines, in atomic multis of up to 500, so an interrupted import can "
+      "resume\n"
+      "exactly where it stopped. Data (including null and empty data) and ACLs are preserved; versions, times and "
+      "zxids are\n"
+      "new. If the imported ACLs restrict access, use --auth with an identity that they allow.\n"
+      "Examples:\n"
+      "  synod import app.jsonl\n"
+      "  synod import --into /copy --on-existing keep < app.jsonl\n"
       "  synod import --from-zookeeper zk1:2181,zk2:2181,zk3:2181 --zookeeper-auth digest:super:secret");
   verb->callback([o, &env, &run] { run = [o, &env] { return Import(env, *o); }; });
 }

@@ -120,7 +120,7 @@ std::string KafkaClient::TakeTrouble() {
 
 absl::Status KafkaClient::NobodyAnswers() {
   const std::string trouble = TakeTrouble();
-  return absl::UnavailableError(absl::StrCat("no broker of ", options_.brokers, " answers in time",
+  return absl::UnavailableError(absl::StrCat("no broker at ", options_.brokers, " responded in time",
                                              trouble.empty() ? "" : " (", trouble, trouble.empty() ? "" : ")"));
 }
 
@@ -128,7 +128,7 @@ absl::StatusOr<KafkaCluster> KafkaClient::Metadata(rd_kafka_topic_t* only) {
   const rd_kafka_metadata_t* got = nullptr;
   const auto error = rd_kafka_metadata(handle_, only == nullptr ? 1 : 0, only, &got, timeout_ms());
   if (error == RD_KAFKA_RESP_ERR__TRANSPORT || error == RD_KAFKA_RESP_ERR__TIMED_OUT) return NobodyAnswers();
-  if (error != RD_KAFKA_RESP_ERR_NO_ERROR) return KafkaStatus(error, "the cluster");
+  if (error != RD_KAFKA_RESP_ERR_NO_ERROR) return KafkaStatus(error, "cluster metadata");
   const MetadataAnswer metadata(got);
   // The first answer may come from an address whose number nobody knows yet.
   answers_ = metadata->orig_broker_id;

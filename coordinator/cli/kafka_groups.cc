@@ -18,7 +18,9 @@ std::string TextOf(const char* text) { return text == nullptr ? "" : text; }
 
 // Of an answer about one group.
 absl::Status OutcomeOf(const rd_kafka_group_result_t** results, size_t count, const std::string& group) {
-  if (count != 1) return absl::InternalError(absl::StrCat(group, ": the answer names ", count, " groups"));
+  if (count != 1)
+    return absl::InternalError(
+        absl::StrCat(group, ": expected one result, but the broker's response has ", count, " groups"));
   const rd_kafka_error_t* error = rd_kafka_group_result_error(results[0]);
   return error == nullptr ? absl::OkStatus() : KafkaStatus(rd_kafka_error_code(error), "group " + group);
 }
@@ -107,7 +109,9 @@ absl::StatusOr<GroupDescription> DescribeGroup(KafkaClient& client, const std::s
   size_t count = 0;
   const auto* answer = rd_kafka_event_DescribeConsumerGroups_result(event->get());
   const rd_kafka_ConsumerGroupDescription_t** groups = rd_kafka_DescribeConsumerGroups_result_groups(answer, &count);
-  if (count != 1) return absl::InternalError(absl::StrCat(group, ": the answer names ", count, " groups"));
+  if (count != 1)
+    return absl::InternalError(
+        absl::StrCat(group, ": expected one result, but the broker's response has ", count, " groups"));
   if (const rd_kafka_error_t* error = rd_kafka_ConsumerGroupDescription_error(groups[0]); error != nullptr) {
     if (rd_kafka_error_code(error) == RD_KAFKA_RESP_ERR__INVALID_ARG)
       return DescribeNonConsumerGroup(client, group, error);

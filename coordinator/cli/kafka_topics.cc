@@ -21,13 +21,15 @@ absl::Status Outcome(rd_kafka_resp_err_t error, const char* words, const std::st
 
 // A request names one topic, and so does its answer.
 absl::Status OutcomeOf(const rd_kafka_topic_result_t** results, size_t count, const std::string& topic) {
-  if (count != 1) return absl::InternalError(absl::StrCat(topic, ": the answer names ", count, " topics"));
+  if (count != 1)
+    return absl::InternalError(
+        absl::StrCat(topic, ": expected one result, but the broker's response has ", count, " topics"));
   return Outcome(rd_kafka_topic_result_error(results[0]), rd_kafka_topic_result_error_string(results[0]), topic);
 }
 
 absl::StatusOr<ConfigResource> TopicResource(const std::string& name) {
   ConfigResource resource(rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, name.c_str()));
-  if (resource == nullptr) return absl::InvalidArgumentError("a topic has a name");
+  if (resource == nullptr) return absl::InvalidArgumentError("the topic name must not be empty");
   return resource;
 }
 
@@ -93,7 +95,9 @@ absl::StatusOr<std::vector<TopicSetting>> SettingsOf(KafkaClient& client, const 
   size_t count = 0;
   const auto* answer = rd_kafka_event_DescribeConfigs_result(event->get());
   const rd_kafka_ConfigResource_t** resources = rd_kafka_DescribeConfigs_result_resources(answer, &count);
-  if (count != 1) return absl::InternalError(absl::StrCat(name, ": the answer names ", count, " topics"));
+  if (count != 1)
+    return absl::InternalError(
+        absl::StrCat(name, ": expected one result, but the broker's response has ", count, " topics"));
   const auto error = rd_kafka_ConfigResource_error(resources[0]);
   if (error != RD_KAFKA_RESP_ERR_NO_ERROR)
     return Outcome(error, rd_kafka_ConfigResource_error_string(resources[0]), name);
@@ -123,7 +127,9 @@ absl::Status ReplaceSettings(KafkaClient& client, const std::string& name, const
   size_t count = 0;
   const auto* answer = rd_kafka_event_AlterConfigs_result(event->get());
   const rd_kafka_ConfigResource_t** resources = rd_kafka_AlterConfigs_result_resources(answer, &count);
-  if (count != 1) return absl::InternalError(absl::StrCat(name, ": the answer names ", count, " topics"));
+  if (count != 1)
+    return absl::InternalError(
+        absl::StrCat(name, ": expected one result, but the broker's response has ", count, " topics"));
   return Outcome(rd_kafka_ConfigResource_error(resources[0]), rd_kafka_ConfigResource_error_string(resources[0]), name);
 }
 

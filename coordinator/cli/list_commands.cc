@@ -70,7 +70,7 @@ class Printer {
     if (env_.settings.json) {
       env_.io.out << JsonObject().Bool("more", true).Text("after", last_).Take() << std::endl;
     } else {
-      env_.Notice("others follow: --after " + last_);
+      env_.Notice("there are more children; continue with --after " + last_);
     }
   }
 
@@ -199,18 +199,18 @@ int Tree(Environment& env, const ListOptions& o) {
 
 void AddLs(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<ListOptions>();
-  CLI::App* verb = app.add_subcommand("ls", "List a node's children");
-  verb->add_option("PATH", o->path, "The node (default /)");
-  verb->add_flag("-w,--watch", o->watch, "Then wait for the next change of the list and print it");
-  verb->add_flag("-s,--stat", o->stat, "Print the node's Stat too");
-  verb->add_flag("-l,--long", o->longer, "A table with size, version and kind of each child");
+  CLI::App* verb = app.add_subcommand("ls", "List the children of a znode");
+  verb->add_option("PATH", o->path, "Path of the znode (default /)");
+  verb->add_flag("-w,--watch", o->watch, "Then wait for the next change of the children and print the event");
+  verb->add_flag("-s,--stat", o->stat, "Also print the znode's Stat");
+  verb->add_flag("-l,--long", o->longer, "Print a table with the size, version and type of each child");
   CLI::Option* recursive =
-      verb->add_flag("-R,--recursive", o->recursive, "The full path of it and of everything below");
-  verb->add_option("--prefix", o->prefix, "Only names that begin with this");
-  verb->add_option("--after", o->after, "Only names behind this one, in byte order");
-  verb->add_option("--limit", o->limit, "No more than so many; says so if others follow")
+      verb->add_flag("-R,--recursive", o->recursive, "Print the full paths of the znode and all its descendants");
+  verb->add_option("--prefix", o->prefix, "List only names that start with this prefix");
+  verb->add_option("--after", o->after, "List only names that sort after this one, in byte order");
+  verb->add_option("--limit", o->limit, "List at most this many names, and report if there are more")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1'000'000'000}));
-  verb->add_option("--page", o->page, "So many per request (default 1000); each shows one moment")
+  verb->add_option("--page", o->page, "Names per request (default 1000); each page is consistent on its own")
       ->check(CLI::Range(1, 10000));
   // Those would be ignored without a word.
   for (const char* other : {"--watch", "--stat", "--long", "--prefix", "--after", "--limit", "--page"})
@@ -223,9 +223,9 @@ void AddLs(CLI::App& app, Environment& env, Run& run) {
 
 void AddTree(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<ListOptions>();
-  CLI::App* verb = app.add_subcommand("tree", "Draw a node and everything below it");
-  verb->add_option("PATH", o->path, "The node (default /)");
-  verb->add_option("--depth", o->depth, "No deeper than this")->check(CLI::Range(1, 1'000'000));
+  CLI::App* verb = app.add_subcommand("tree", "Print a subtree as a diagram");
+  verb->add_option("PATH", o->path, "Path of the znode (default /)");
+  verb->add_option("--depth", o->depth, "Maximum depth to print")->check(CLI::Range(1, 1'000'000));
   verb->footer("Examples:\n  synod tree\n  synod tree /app --depth 2");
   verb->callback([o, &env, &run] { run = [o, &env] { return Tree(env, *o); }; });
 }

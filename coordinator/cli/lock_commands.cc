@@ -59,9 +59,9 @@ bool FillTimes(Environment& env, const HoldOptions& o, Times* out) {
   if (out->disconnect_grace > absl::ZeroDuration()) out->grace = std::min(out->grace, out->disconnect_grace / 3);
   if (!parse("--grace", o.grace, &out->grace)) return false;
   if (out->grace <= most) return true;
-  env.UsageError(absl::StrCat("--grace ", absl::FormatDuration(out->grace),
-                              " is more than a third of --session-timeout ",
-                              absl::FormatDuration(env.settings.session_timeout), ", which is what a command can get"));
+  env.UsageError(
+      absl::StrCat("--grace ", absl::FormatDuration(out->grace), " must be at most a third of --session-timeout ",
+                   absl::FormatDuration(env.settings.session_timeout), "; lower --grace or raise --session-timeout"));
   return false;
 }
 
@@ -187,7 +187,7 @@ int Hold::Ended(const GuardReport& report) {
   const auto loss = news_.lost();
   if (!loss.has_value() && (!report.revoked || asked_to_end_)) return report.exit_code;
   const std::string why(loss.has_value() ? recipes::LossName(*loss) : recipes::LossName(recipes::Loss::kSessionLost));
-  Say("lost", 0, absl::StrCat("lost ", o_.path, " (", why, "): the command was ended"));
+  Say("lost", 0, absl::StrCat("lost ", o_.path, " (", why, "): the command was terminated"));
   return kExitLost;
 }
 
@@ -232,30 +232,37 @@ int HoldAndRun(Environment& env, const HoldOptions& o) {
 }
 
 constexpr char kLockFooter[] =
-    "COMMAND gets SYNOD_FENCING_TOKEN, a number greater than that of every holder before (give it to what you "
-    "protect,\n"
-    "and let that refuse smaller ones), and SYNOD_LOCK_PATH. It runs in a process group of its own and gets the "
-    "terminal.\n"
-    "It is ended before anyone else can hold the path: SIGTERM --grace before the session counts as lost by our own\n"
-    "clock (two thirds of --session-timeout after the last answer of a server), SIGKILL at that moment; also when "
-    "synod\n"
-    "itself is killed or stopped. Whatever COMMAND leaves behind is killed before the path is given free.\n"
-    "--disconnect-grace lets the next one take over that soon after synod was killed, but then a broken connection "
-    "must\n"
-    "be replaced within two thirds of it.\n"
-    "Exit codes: that of COMMAND (128 + signal, 127 no such command); 75 what it ran under was lost and it was ended;\n"
-    "76 not acquired within --timeout; 130 Ctrl-C while waiting; 2 usage; 3 no server reached.\n";
+    "COMMAND runs in its own process group and gets the terminal. Its environment has SYNOD_LOCK_PATH and\n"
+    "SYNOD_FENCING_TOKEN, a number greater than that of every earlier holder. Pass the token to the protected "
+    "resource,\n"
+    "which should reject lower tokens.\n"
+    "COMMAND is terminated before another client can acquire PATH. synod considers its session lost two thirds of\n"
+    "--session-timeout after the last response from a server. COMMAND gets SIGKILL at that deadline, and SIGTERM "
+    "--grace\n"
+    "earlier. It is also terminated if synod itself is killed or suspended. Processes that COMMAND leaves running are\n"
+    "killed before PATH is released.\n"
+    "With --disconnect-grace, the next client takes over that long after synod is killed. In return, synod must "
+    "reconnect\n"
+    "within two thirds of that time whenever its connection breaks.\n"
+    "Exit codes:\n"
+    "  that of COMMAND (128+N after signal N, 127 if it was not found), or\n"
+    "  2     usage error\n"
+    "  3     no server could be reached\n"
+    "  75    the lock or leadership was lost, and COMMAND was terminated\n"
+    "  76    not acquired within --timeout\n"
+    "  130   Ctrl-C while waiting\n";
 
 void AddHold(CLI::App& app, Environment& env, Run& run, bool elect, const char* name, const char* text,
              const char* examples) {
   auto o = std::make_shared<HoldOptions>();
   o->elect = elect;
   CLI::App* verb = app.add_subcommand(name, text);
-  verb->add_option("PATH", o->path, "Where those who want it queue up; made if missing")->required();
-  verb->add_option("--timeout", o->timeout, "How long to wait for it (default: for ever)");
-  verb->add_option("--grace", o->grace, "Between SIGTERM and SIGKILL (default 1s, or a third of the session timeout)");
+  verb->add_option("PATH", o->path, "Parent znode of the contenders' znodes; created if missing")->required();
+  verb->add_option("--timeout", o->timeout, "How long to wait to acquire it (default: no limit)");
+  verb->add_option("--grace", o->grace,
+                   "Time from SIGTERM to SIGKILL (default 1s; at most a third of the session timeout)");
   verb->add_option("--disconnect-grace", o->disconnect_grace,
-                   "End the session so soon after its connection broke, unless it is back (default: off)");
+                   "Expire the session if it stays disconnected for this long (default: off)");
   verb->footer(std::string(kLockFooter) + "Examples:\n" + examples);
   verb->callback([o, &env, &run] { run = [o, &env] { return HoldAndRun(env, *o); }; });
 }
@@ -269,7 +276,7 @@ void AddLock(CLI::App& app, Environment& env, Run& run) {
 }
 
 void AddElect(CLI::App& app, Environment& env, Run& run) {
-  AddHold(app, env, run, true, "elect", "Run a command while being the elected leader",
+  AddHold(app, env, run, true, "elect", "Join a leader election and run a command while leader",
           "  synod elect /election -- ./leader\n  while synod elect /election -- ./leader; test $? = 75; do :; done");
 }
 

@@ -33,8 +33,8 @@ absl::StatusOr<LogPosition> ParseLogPosition(const std::string& text) {
     return number < 0 ? LogPosition{Kind::kLast, -number} : LogPosition{Kind::kOffset, number};
   if (const auto moment = ParseMoment(text); moment.has_value()) return LogPosition{Kind::kTime, *moment};
   return absl::InvalidArgumentError("\"" + text +
-                                    "\" is none of beginning (earliest), end (latest), an offset, -N for the last N, "
-                                    "or a time as 2026-12-19T08:30:00");
+                                    "\" must be beginning (or earliest), end (or latest), an offset, -N for the last N "
+                                    "records, or a time such as 2026-12-19T08:30:00");
 }
 
 std::optional<int64_t> Resolve(const LogPosition& position, const LogRange& log) {

@@ -27,6 +27,6 @@ int main(int argc, char** argv) {
   // A reader that went away wanted no more; anything else is output that the user misses.
   pollfd out = {STDOUT_FILENO, POLLOUT, 0};
   if (poll(&out, 1, 0) == 1 && (out.revents & POLLERR) != 0) return code;
-  std::cerr << "synod: the output could not be written" << std::endl;
+  std::cerr << "synod: cannot write to standard output" << std::endl;
   return code == synod::cli::kExitOk ? synod::cli::kExitUnavailable : code;
 }

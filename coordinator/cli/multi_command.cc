@@ -43,8 +43,8 @@ int Multi(Environment& env, std::vector<std::string> lines) {
 
 void AddMulti(CLI::App& app, Environment& env, Run& run) {
   auto lines = std::make_shared<std::vector<std::string>>();
-  CLI::App* verb = app.add_subcommand("multi", "Several operations, all or nothing");
-  verb->add_option("OPERATION", *lines, "Each in quotes; none: one per line from standard input");
+  CLI::App* verb = app.add_subcommand("multi", "Run several operations atomically");
+  verb->add_option("OPERATION", *lines, "One quoted operation per argument (default: one per line of standard input)");
   verb->footer(std::string("Operations:\n") + kOperationGrammar +
                "Examples:\n  synod multi 'check /lock -v 3' 'set /app new' 'create /log/entry \"two words\"'\n  synod "
                "multi < operations.txt");

@@ -113,20 +113,19 @@ int Set(Environment& env, const SetOptions& o) {
 
 std::shared_ptr<ReadOptions> AddReadOptions(CLI::App* verb) {
   auto o = std::make_shared<ReadOptions>();
-  verb->add_option("PATH", o->path, "The node")->required();
-  verb->add_flag("-w,--watch", o->watch,
-                 "Then wait for its next change and print it (in the shell: print it when it comes)");
+  verb->add_option("PATH", o->path, "Path of the znode")->required();
+  verb->add_flag("-w,--watch", o->watch, "Then wait for its next change and print the event; the shell does not wait");
   return o;
 }
 
 }  // namespace
 
 void AddGet(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("get", "Print a node's data");
+  CLI::App* verb = app.add_subcommand("get", "Print the data of a znode");
   auto o = AddReadOptions(verb);
-  verb->add_flag("-s,--stat", o->stat, "Print its Stat too");
-  verb->add_flag("--hex", o->hex, "Print the data as hex");
-  verb->add_flag("--raw", o->raw, "Print exactly the bytes, no line end");
+  verb->add_flag("-s,--stat", o->stat, "Also print the znode's Stat");
+  verb->add_flag("--hex", o->hex, "Print the data in hexadecimal");
+  verb->add_flag("--raw", o->raw, "Print the exact bytes, without escaping or a trailing newline");
   verb->footer(
       "Examples:\n  synod get /app\n  synod get --raw /blob > file\n  synod --strength linearizable get -s /app\n  "
       "synod get -w /app");
@@ -134,28 +133,31 @@ void AddGet(CLI::App& app, Environment& env, Run& run) {
 }
 
 void AddStat(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("stat", "Print a node's Stat");
+  CLI::App* verb = app.add_subcommand("stat", "Print the Stat of a znode");
   auto o = AddReadOptions(verb);
   verb->footer("Example:\n  synod stat /app");
   verb->callback([o, &env, &run] { run = [o, &env] { return Stat(env, *o, false); }; });
 }
 
 void AddExists(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("exists", "Whether a node exists: yes (exit code 0) or no (1)");
+  CLI::App* verb =
+      app.add_subcommand("exists", "Check whether a znode exists: prints yes (exit code 0) or no (exit code 1)");
   auto o = AddReadOptions(verb);
   verb->footer(
-      "Examples:\n  synod exists /app && echo there\n  synod exists -w /app   # waits until it comes, changes or goes");
+      "Examples:\n"
+      "  synod exists /app && echo found\n"
+      "  synod exists -w /app   # waits until it is created, changed or deleted");
   verb->callback([o, &env, &run] { run = [o, &env] { return Stat(env, *o, true); }; });
 }
 
 void AddSet(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<SetOptions>();
-  CLI::App* verb = app.add_subcommand("set", "Change a node's data");
-  verb->add_option("PATH", o->path, "The node")->required();
-  verb->add_option("DATA", o->data, "Its new data; - reads standard input")->required();
-  verb->add_option("-v,--version", o->version, "Only if this is its present version (compare and set)");
-  verb->add_flag("-s,--stat", o->stat, "Print its new Stat too");
-  verb->add_flag("--hex", o->hex, "DATA is hex");
+  CLI::App* verb = app.add_subcommand("set", "Set the data of a znode");
+  verb->add_option("PATH", o->path, "Path of the znode")->required();
+  verb->add_option("DATA", o->data, "Its new data, or - to read standard input")->required();
+  verb->add_option("-v,--version", o->version, "Fail unless the znode has this version (compare-and-set)");
+  verb->add_flag("-s,--stat", o->stat, "Also print the znode's new Stat");
+  verb->add_flag("--hex", o->hex, "DATA is hexadecimal");
   verb->footer("Examples:\n  synod set /app \"other text\"\n  synod set /app next -v 3\n  synod set /blob --hex 00ff");
   verb->callback([o, &env, &run] { run = [o, &env] { return Set(env, *o); }; });
 }

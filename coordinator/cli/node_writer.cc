@@ -66,10 +66,11 @@ NodeWriter::Failure NodeWriter::FailureOf(const client::MultiOutcome& outcome) c
     failure.path = operations_[i].path;
     break;
   }
-  if (failure.error.code == client::ErrorCode::kNodeExists) failure.error.message = "--on-existing keep or set goes on";
+  if (failure.error.code == client::ErrorCode::kNodeExists)
+    failure.error.message = "use --on-existing keep or set to continue";
   if (failure.error.code == client::ErrorCode::kNoNode && failure.path != "/") {
     failure.path = ParentOf(failure.path);
-    failure.error.message = "`synod create -p` makes it";
+    failure.error.message = "`synod create -p` creates missing parents";
   }
   return failure;
 }

@@ -71,7 +71,9 @@ absl::StatusOr<Parts> Sort(const std::vector<std::string>& words, const Grammar&
 
 absl::Status FillCreate(const Parts& parts, Operation* out) {
   const auto mode = ModeOf(parts.has("-e"), parts.has("-s"), parts.has("--container"), parts.has("--ttl"));
-  if (!mode.has_value()) return absl::InvalidArgumentError("these of -e, -s, --container and --ttl do not go together");
+  if (!mode.has_value())
+    return absl::InvalidArgumentError(
+        "-e cannot be combined with --container or --ttl, and --container cannot be combined with -s or --ttl");
   out->mode = *mode;
   if (parts.has("--ttl")) {
     const auto ttl = ParseTime(parts.options.at("--ttl"));
@@ -84,11 +86,12 @@ absl::Status FillCreate(const Parts& parts, Operation* out) {
     out->acl = *std::move(acl);
   }
   if (parts.has("--if-absent") && parts.has("--or-set"))
-    return absl::InvalidArgumentError("--if-absent and --or-set do not go together");
+    return absl::InvalidArgumentError("--if-absent and --or-set cannot be combined");
   if (parts.has("--if-absent")) out->on_existing = client::OnExisting::kKeep;
   if (parts.has("--or-set")) out->on_existing = client::OnExisting::kSet;
   if (out->on_existing != client::OnExisting::kFail && parts.has("-s"))
-    return absl::InvalidArgumentError("a sequential node is always a new one: no --if-absent and --or-set");
+    return absl::InvalidArgumentError(
+        "-s cannot be combined with --if-absent or --or-set, because a sequential znode is always new");
   return absl::OkStatus();
 }
 
@@ -131,18 +134,19 @@ std::optional<absl::Duration> ParseTime(const std::string& text) {
 }
 
 std::string NotATime(const std::string& text) {
-  return "not a time: " + text + "; give a positive one such as 500ms, 90s, 1h30m, 7d or 2w";
+  return "invalid duration: " + text + "; use a positive one such as 500ms, 90s, 1h30m, 7d or 2w";
 }
 
 absl::StatusOr<Operation> ParseOperation(const std::vector<std::string>& words) {
   const auto grammar = words.empty() ? Grammars().end() : Grammars().find(words[0]);
   if (grammar == Grammars().end())
-    return absl::InvalidArgumentError("an operation is create, set, delete, rm, check or acl");
+    return absl::InvalidArgumentError("the operation must be create, set, delete, rm, check or acl");
   auto parts = Sort(words, grammar->second);
   if (!parts.ok()) return parts.status();
   const std::vector<std::string>& plain = parts->plain;
-  if (plain.size() < 2) return absl::InvalidArgumentError("an operation needs a path");
-  if (plain.size() > grammar->second.words) return absl::InvalidArgumentError("too many words; quote data with spaces");
+  if (plain.size() < 2) return absl::InvalidArgumentError("the operation needs a path");
+  if (plain.size() > grammar->second.words)
+    return absl::InvalidArgumentError("too many arguments; quote data that contains spaces");
   Operation out;
   out.kind = grammar->second.kind;
   out.path = plain[1];

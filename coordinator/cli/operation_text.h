@@ -16,11 +16,12 @@ inline constexpr char kOperationGrammar[] =
     "  create PATH [DATA] [-e] [-s] [--container | --ttl TIME] [--acl ACL] [--if-absent | --or-set]\n"
     "  set PATH DATA [-v N]\n"
     "  delete PATH [-v N] [--if-there]\n"
-    "  rm PATH [-v N] [--max NODES]       (with all below it)\n"
+    "  rm PATH [-v N] [--max NODES]       (deletes the whole subtree)\n"
     "  check PATH [-v N]\n"
     "  acl PATH ACL [-v N]\n"
-    "DATA after --hex is hex; no DATA is null; quotes as in a Unix shell, but JSON needs none;\n"
-    "after -- no word is an option.\n";
+    "With --hex, DATA is hexadecimal. Omitted DATA is null. Quoting works as in a Unix shell, but JSON needs no "
+    "quotes.\n"
+    "Arguments after -- are never options.\n";
 
 // One operation from the words of its line. InvalidArgument: what is wrong, without the line.
 absl::StatusOr<client::Operation> ParseOperation(const std::vector<std::string>& words);

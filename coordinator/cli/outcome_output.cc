@@ -85,7 +85,7 @@ int PrintOutcome(Environment& env, const std::vector<Operation>& operations, con
   }
   if (outcome.error.ok()) return kExitOk;
   client::Error error = outcome.error;
-  if (error.message.empty()) error.message = "nothing of " + what + " was done";
+  if (error.message.empty()) error.message = "no operation of " + what + " was applied";
   return env.Fail(error, Culprit(operations, outcome, what));
 }
 

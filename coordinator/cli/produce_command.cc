@@ -81,8 +81,9 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
     if (o.key_separator.has_value()) {
       auto parted = SplitKey(line, *o.key_separator);
       if (!parted.has_value())
-        return absl::InvalidArgumentError(absl::StrCat("line ", number, " has no \"", *o.key_separator,
-                                                       "\" between key and value; it and what follows was not sent"));
+        return absl::InvalidArgumentError(
+            absl::StrCat("line ", number, " has no \"", *o.key_separator,
+                         "\" between key and value; this line and the following ones were not sent"));
       key = std::move(parted->first);
       line = std::move(parted->second);
     }
@@ -115,11 +116,13 @@ absl::StatusOr<int64_t> BatchLimit(KafkaClient& client, const std::string& topic
 
 int Produce(Environment& env, const ProduceOptions& o) {
   if (env.shell && o.values.empty() && !o.null)
-    return env.UsageError("in the shell the records of produce are its arguments");
+    return env.UsageError("in the shell, produce needs its records as arguments");
   if (o.null && (!o.key.has_value() || !o.values.empty()))
-    return env.UsageError("--null takes a --key and no value: it deletes what the key had");
+    return env.UsageError("--null requires --key and no VALUE: it produces a tombstone for the key");
   if (o.key_separator.has_value() && (o.key_separator->empty() || o.key.has_value() || !o.values.empty()))
-    return env.UsageError("--key-separator parts lines of the input; it goes neither with --key nor with values");
+    return env.UsageError(
+        "--key-separator splits lines of standard input; it must not be empty and cannot be combined with --key or "
+        "VALUE");
   KafkaOptions options;
   {
     const BrokerAccess asking = ConnectToBrokers(env);
@@ -176,21 +179,26 @@ int Produce(Environment& env, const ProduceOptions& o) {
 void AddProduce(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<ProduceOptions>();
   CLI::App* verb =
-      app.add_subcommand("produce", "Write records to a topic of the brokers: arguments, or lines of the input");
-  verb->add_option("TOPIC", o->topic, "The topic")->required();
-  verb->add_option("VALUE", o->values, "One record each; without any, every line of standard input is one");
-  verb->add_option("-k,--key", o->key, "The key of all of them: they go to one partition, in order");
-  verb->add_option("-K,--key-separator", o->key_separator, "What parts key and value in every line");
-  verb->add_option("-p,--partition", o->partition, "The partition, instead of the one that the key chooses")
+      app.add_subcommand("produce", "Produce records to a topic, from arguments or lines of standard input");
+  verb->add_option("TOPIC", o->topic, "Name of the topic")->required();
+  verb->add_option("VALUE", o->values, "One record per argument (default: one per line of standard input)");
+  verb->add_option("-k,--key", o->key, "Key of all the records, which puts them in one partition, in order");
+  verb->add_option("-K,--key-separator", o->key_separator,
+                   "Split each input line into key and value at this separator");
+  verb->add_option("-p,--partition", o->partition, "Produce to this partition instead of choosing it by key")
       ->check(CLI::Range(0, 1'000'000));
-  verb->add_flag("--null", o->null, "A record without a value: deletes its key in a compacted topic");
+  verb->add_flag("--null", o->null, "Produce a tombstone (null value), which deletes --key from a compacted topic");
   verb->add_flag("--raw", o->raw, "Keep a byte-order mark at the start of the input, and accept any encoding");
   verb->footer(
-      "Each record is on the disks of all replicas in sync before it counts, once and in order. Says where they went; "
-      "the\n"
-      "exit code tells if any failed.\n"
-      "Examples:\n  synod produce orders 'two apples'\n  synod produce orders -K : < orders.txt\n"
-      "  tail -F app.log | synod produce logs\n  synod produce profiles --key bob --null");
+      "Uses an idempotent producer with acks=all: each record is written once and in order, and is acknowledged when "
+      "all\n"
+      "in-sync replicas have it on disk. Prints the partitions and offsets. The exit code is not 0 if any record "
+      "failed.\n"
+      "Examples:\n"
+      "  synod produce orders 'two apples'\n"
+      "  synod produce orders -K : < orders.txt\n"
+      "  tail -F app.log | synod produce logs\n"
+      "  synod produce profiles --key bob --null");
   verb->callback([o, &env, &run] { run = [o, &env] { return Produce(env, *o); }; });
 }
 

@@ -55,8 +55,9 @@ int ReadQuarantine(Environment& env, client::BlockingClient& client, std::vector
   });
   if (!error.ok() && error.code != client::ErrorCode::kNoNode) return env.Fail(error, kQuarantineReports);
   if (!unreadable.empty())
-    return env.Refuse(unreadable +
-                      " cannot be read as a report; check --auth, or delete it and its broker writes it again");
+    return env.Refuse(
+        unreadable +
+        " is not a readable quarantine report; check --auth, or delete the znode so that its broker writes it again");
   for (auto& [id, topic] : by_id) {
     const std::string path = absl::StrCat("/synod/deleted_topics/", id);
     const auto tombstone = ReadIfThere(client, path);
@@ -86,8 +87,7 @@ int ListQuarantine(Environment& env) {
   }
   if (!env.settings.json && !topics.empty()) env.io.out << AlignedTable(rows);
   env.io.out.flush();
-  if (topics.empty())
-    env.Notice("no broker reports anything in quarantine; --servers must include the brokers' chroot");
+  if (topics.empty()) env.Notice("no broker reports a quarantined topic; --servers must include the brokers' chroot");
   return kExitOk;
 }
 
@@ -99,8 +99,8 @@ int FindQuarantined(Environment& env, client::BlockingClient& client, const Quar
   std::erase_if(topics,
                 [&o](const QuarantinedTopic& t) { return t.name != o.name || (!o.id.empty() && t.id != o.id); });
   if (topics.empty()) {
-    return env.Refuse(absl::StrCat("no topic ", o.name, o.id.empty() ? "" : " with the id ", o.id,
-                                   " is in quarantine; `synod topic quarantine` lists those that are"));
+    return env.Refuse(absl::StrCat("no topic ", o.name, o.id.empty() ? "" : " with ID ", o.id,
+                                   " is in quarantine; `synod topic quarantine` lists the quarantined topics"));
   }
   if (topics.size() > 1) {
     return env.Refuse(absl::StrCat(topics.size(), " topics named ", o.name,
@@ -152,11 +152,11 @@ int CheckAllReported(Environment& env, client::BlockingClient& client, const Qua
   if (topic.MissingPartitions() > 0) {
     return env.Refuse(absl::StrCat("no broker reports ", topic.MissingPartitions(), " of the partitions of ",
                                    topic.name,
-                                   "; start the brokers that hold them, or let them start empty with --partial"));
+                                   "; start the brokers that hold them, or use --partial to recreate them empty"));
   }
   if (const std::string replica = topic.UnreadableReplica(); !replica.empty()) {
     return env.Refuse(absl::StrCat(replica, " cannot be read and may have the latest records of ", topic.name,
-                                   "; fix the cause in that broker's log and restart it, or use --partial"));
+                                   "; see that broker's log, fix the cause and restart it, or use --partial"));
   }
   std::set<std::string> silent;
   std::set<std::string> running;
@@ -166,7 +166,7 @@ int CheckAllReported(Environment& env, client::BlockingClient& client, const Qua
   for (const int32_t broker : topic.Brokers()) silent.erase(absl::StrCat(broker));
   if (silent.empty()) return kExitOk;
   return env.Refuse(absl::StrCat("broker ", *silent.begin(), " is not running and may have the latest records of ",
-                                 topic.name, "; start it, or let it erase its replicas with --partial"));
+                                 topic.name, "; start it, or use --partial, which makes it delete its replicas"));
 }
 
 int AdoptTopic(Environment& env, const QuarantineOptions& o) {
@@ -177,17 +177,17 @@ int AdoptTopic(Environment& env, const QuarantineOptions& o) {
   if (const int code = FindQuarantined(env, *client, o, &topic, &registered); code != kExitOk) return code;
   const bool resume = registered == AdoptionPlaceholder(topic);
   if (registered.has_value() && !resume) {
-    return env.Refuse(absl::StrCat("there is a topic ", o.name, " already",
+    return env.Refuse(absl::StrCat("topic ", o.name, " already exists",
                                    RegisteredTopicId(*registered) == topic.id
-                                       ? ", with this id; a replica leaves quarantine when it is assigned to its broker"
-                                       : "; delete it first to adopt the one in quarantine"));
+                                       ? " with this ID; a replica leaves quarantine when it is assigned to its broker"
+                                       : "; delete it before you adopt the quarantined topic"));
   }
   if (const int code = o.partial ? kExitOk : CheckAllReported(env, *client, topic); code != kExitOk) return code;
   const std::string config_path = absl::StrCat("/config/topics/", topic.name);
   const auto config = ReadIfThere(*client, config_path);
   if (!config.ok()) return env.Fail(config.error(), config_path);
   const std::string question = absl::StrCat("Adopt ", o.name, " (", Holdings(topic),
-                                            ")? A broker that is not listed will erase its replicas of it.");
+                                            ")? Brokers that are not listed will delete their replicas of it.");
   if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was adopted");
   return CommitForTopic(env, *client, topic, AdoptionOf(topic, config->value_or(""), resume), "adopted",
                         absl::StrCat("Adopted ", o.name, " (", Holdings(topic), ") with retention off"));
@@ -202,15 +202,17 @@ int PurgeTopic(Environment& env, const QuarantineOptions& o) {
   if (registered.has_value()) {
     const std::string id = RegisteredTopicId(*registered);
     if (id.empty())
-      return env.Refuse(absl::StrCat("/brokers/topics/", o.name, " names no topic id; repair or delete it first"));
+      return env.Refuse(
+          absl::StrCat("/brokers/topics/", o.name, " has no topic ID; repair or delete that znode first"));
     if (id == topic.id) {
-      return env.Refuse(absl::StrCat("the topic ", o.name,
-                                     " is in use; to drop its replicas in quarantine, remove quarantine/", id,
+      return env.Refuse(absl::StrCat("topic ", o.name,
+                                     " is in use; to delete its quarantined replicas, remove quarantine/", id,
                                      " from the log directory while the broker is stopped"));
     }
   }
-  const std::string question = absl::StrCat("Erase all records of ", o.name, " in quarantine (", Holdings(topic), ")?");
-  if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was erased");
+  const std::string question =
+      absl::StrCat("Delete all records of ", o.name, " in quarantine (", Holdings(topic), ")?");
+  if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was deleted");
   return CommitForTopic(env, *client, topic, {PurgeOf(topic, SystemClock().WallMillis())}, "purged",
                         "Purged " + o.name);
 }
@@ -218,20 +220,23 @@ int PurgeTopic(Environment& env, const QuarantineOptions& o) {
 }  // namespace
 
 void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run) {
-  topic.add_subcommand("quarantine", "List topics whose records brokers keep although the cluster lost them")
+  topic
+      .add_subcommand("quarantine",
+                      "List quarantined topics: those with logs on the brokers but no metadata in the ensemble")
       ->callback([&env, &run] { run = [&env] { return ListQuarantine(env); }; });
   const auto add = [&](const char* name, const char* help, int (*command)(Environment&, const QuarantineOptions&)) {
     auto o = std::make_shared<QuarantineOptions>();
     CLI::App* verb = topic.add_subcommand(name, help);
-    verb->add_option("TOPIC", o->name, "Its name")->required();
-    verb->add_option("--id", o->id, "Its topic id, if several of this name are in quarantine");
-    verb->add_flag("-f,--force", o->force, "Do not ask (on a terminal)");
+    verb->add_option("TOPIC", o->name, "Name of the topic")->required();
+    verb->add_option("--id", o->id, "Topic ID, if several quarantined topics have this name");
+    verb->add_flag("-f,--force", o->force, "Do not ask for confirmation on a terminal");
     verb->callback([o, command, &env, &run] { run = [o, command, &env] { return command(env, *o); }; });
     return std::make_pair(verb, o);
   };
-  auto [adopt, adopted] = add("adopt", "Register a topic in quarantine again, with retention off", &AdoptTopic);
-  adopt->add_flag("--partial", adopted->partial, "Give up replicas that are unreadable or not reported");
-  add("purge", "Erase the records of a topic in quarantine", &PurgeTopic);
+  auto [adopt, adopted] = add("adopt", "Restore a quarantined topic, with unlimited retention", &AdoptTopic);
+  adopt->add_flag("--partial", adopted->partial,
+                  "Proceed even if some replicas are unreadable or not reported; their records are lost");
+  add("purge", "Delete the records of a quarantined topic", &PurgeTopic);
 }
 
 }  // namespace synod::cli

@@ -71,7 +71,7 @@ int Get(Environment& env, const QuotaOptions& o) {
   if (client == nullptr) return kExitUsage;
   auto found = FindQuota(*client, o.path, env.settings.strength);
   if (!found.ok()) return env.Fail(found.error(), o.path);
-  if (!found->has_value()) return env.Refuse("no quota on " + o.path + " or above it");
+  if (!found->has_value()) return env.Refuse("no quota on " + o.path + " or on any of its ancestors");
   return PrintQuota(env, o, **found);
 }
 
@@ -99,7 +99,8 @@ int Set(Environment& env, const QuotaOptions& o) {
   }
   auto found = FindQuota(*client, o.path, client::ReadStrength::kSession);
   if (!found.ok()) return env.Fail(found.error(), o.path);
-  return found->has_value() ? PrintQuota(env, o, **found) : env.Refuse("the quota was removed meanwhile");
+  return found->has_value() ? PrintQuota(env, o, **found)
+                            : env.Refuse("another client removed the quota right after it was set");
 }
 
 int Rm(Environment& env, const QuotaOptions& o) {
@@ -125,46 +126,49 @@ int Rm(Environment& env, const QuotaOptions& o) {
 int Quotas(Environment& env, const QuotaOptions& o, int (*what)(Environment&, const QuotaOptions&)) {
   const std::string chroot = env.Chroot();
   if (!chroot.empty())
-    return env.UsageError("quotas are kept outside " + chroot +
-                          ": give a server list without chroot, and the full path");
+    return env.UsageError("quotas are stored outside the chroot " + chroot +
+                          "; use --servers without the chroot, and give the full path");
   if (const std::string problem = PathProblem(o.path); !problem.empty()) return env.UsageError(o.path + ": " + problem);
   return what(env, o);
 }
 
 constexpr char kQuotaFooter[] =
-    "Count: the node and all below it. Bytes: of their data. Soft limits are warned of in the servers' logs, hard "
-    "ones\n"
-    "refuse what would go beyond, if the ensemble enforces quotas (enforceQuota=true). A node counts to the nearest\n"
-    "quota above it, and only to that one.\n"
-    "Examples:\n  synod quota set /app --count 10000 --hard-bytes 50000000\n  synod quota set /app --count -1   # no "
-    "limit any more\n  synod quota get /app/part\n  synod quota rm /app";
+    "The count includes the znode and all its descendants; the bytes are the total size of their data. Exceeding a "
+    "soft\n"
+    "limit logs a warning on the servers. A write that would exceed a hard limit is rejected if the servers have\n"
+    "enforceQuota=true. Only the nearest quota at or above a znode applies to it.\n"
+    "Examples:\n"
+    "  synod quota set /app --count 10000 --hard-bytes 50000000\n"
+    "  synod quota set /app --count -1   # removes this limit\n"
+    "  synod quota get /app/part\n"
+    "  synod quota rm /app";
 
 }  // namespace
 
 void AddQuota(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("quota", "Limits of a subtree: get, set, rm");
+  CLI::App* verb = app.add_subcommand("quota", "Get, set or remove the quota of a subtree");
   verb->require_subcommand(1);
   verb->footer(kQuotaFooter);
   auto o = std::make_shared<QuotaOptions>();
   const auto add = [&](const char* name, const char* text, int (*what)(Environment&, const QuotaOptions&)) {
     CLI::App* sub = verb->add_subcommand(name, text);
-    sub->add_option("PATH", o->path, "The root of the subtree")->required();
+    sub->add_option("PATH", o->path, "Root of the subtree")->required();
     sub->footer(kQuotaFooter);
     sub->callback([o, what, &env, &run] { run = [o, what, &env] { return Quotas(env, *o, what); }; });
     return sub;
   };
-  add("get", "Usage and limits that hold for a node", &Get);
-  add("rm", "Remove a node's quota", &Rm);
-  CLI::App* set = add("set", "Set limits; those not named stay", &Set);
-  const auto limit = [&](const char* name, int64_t* value, bool* given) {
-    set->add_option(name, *value, "-1: no limit")
+  add("get", "Print the quota that applies to a znode, and its usage", &Get);
+  add("rm", "Remove the quota of a znode", &Rm);
+  CLI::App* set = add("set", "Set the given limits and keep the others", &Set);
+  const auto limit = [&](const char* name, const std::string& help, int64_t* value, bool* given) {
+    set->add_option(name, *value, help + "; -1 removes it")
         ->check(CLI::Range(int64_t{-1}, INT64_MAX))
         ->each([given](const std::string&) { *given = true; });
   };
-  limit("--count", &o->limits.count, &o->count);
-  limit("--bytes", &o->limits.bytes, &o->bytes);
-  limit("--hard-count", &o->limits.hard_count, &o->hard_count);
-  limit("--hard-bytes", &o->limits.hard_bytes, &o->hard_bytes);
+  limit("--count", "Soft limit on the number of znodes", &o->limits.count, &o->count);
+  limit("--bytes", "Soft limit on bytes", &o->limits.bytes, &o->bytes);
+  limit("--hard-count", "Hard limit on the number of znodes", &o->limits.hard_count, &o->hard_count);
+  limit("--hard-bytes", "Hard limit on bytes", &o->limits.hard_bytes, &o->hard_bytes);
 }
 
 }  // namespace synod::cli

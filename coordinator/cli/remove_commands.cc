@@ -50,7 +50,7 @@ int DeleteInSteps(Environment& env, client::BlockingClient& client, const Remove
   for (;;) {
     if (env.interrupted()) {
       progress.Wipe();
-      return env.Interrupted(absl::StrCat(deleted, " nodes below ", o.path, " were deleted"));
+      return env.Interrupted(absl::StrCat(deleted, " znodes under ", o.path, " were deleted"));
     }
     client::DeleteTreeOptions options;
     options.version = o.version;
@@ -62,7 +62,7 @@ int DeleteInSteps(Environment& env, client::BlockingClient& client, const Remove
       // Somebody else took the rest.
       if (done.error().code == client::ErrorCode::kNoNode && deleted > 0) break;
       const int code = env.Fail(done.error(), o.path);
-      if (deleted > 0) env.Notice(absl::StrCat(deleted, " nodes below ", o.path, " are deleted; the rest stays"));
+      if (deleted > 0) env.Notice(absl::StrCat(deleted, " znodes under ", o.path, " were deleted; the others remain"));
       return code;
     }
     deleted += done->deleted;
@@ -81,8 +81,8 @@ int DeleteTree(Environment& env, client::BlockingClient& client, const RemoveOpt
   }
   const uint64_t total = below->count + 1;
   const bool ask = env.io.in_is_terminal && !o.force;
-  if (ask && !env.Confirm(absl::StrCat("Delete ", o.path, " and all below it, ", Grouped(total),
-                                       total == 1 ? " node?" : " nodes?")))
+  if (ask && !env.Confirm(absl::StrCat("Delete ", o.path, " and all its descendants, ", Grouped(total),
+                                       total == 1 ? " znode in total?" : " znodes in total?")))
     return env.Refuse("nothing was deleted");
   if (env.interrupted()) return env.Interrupted("nothing was deleted");
   client::DeleteTreeOptions options;
@@ -94,9 +94,9 @@ int DeleteTree(Environment& env, client::BlockingClient& client, const RemoveOpt
   if (code != client::ErrorCode::kTooLarge) return env.Fail(done.error(), o.path);
   if (!o.non_atomic) {
     const std::string what =
-        absl::StrCat(o.path, " has ", Grouped(total), " nodes, more than the servers delete at once");
-    if (!ask) return env.Refuse(what + "; --non-atomic deletes it in steps");
-    if (!env.Confirm(what + ". Delete it in steps, which others can see half done?"))
+        absl::StrCat(o.path, " has ", Grouped(total), " znodes, more than the servers can delete atomically");
+    if (!ask) return env.Refuse(what + "; use --non-atomic to delete it in batches");
+    if (!env.Confirm(what + ". Delete it in batches? Other clients may see it partly deleted."))
       return env.Refuse("nothing was deleted");
   }
   return DeleteInSteps(env, client, o, total);
@@ -104,9 +104,9 @@ int DeleteTree(Environment& env, client::BlockingClient& client, const RemoveOpt
 
 int Remove(Environment& env, const RemoveOptions& o) {
   if (o.recursive && env.Chroot().empty() && (o.path == "/" || o.path == "/zookeeper"))
-    return env.Refuse(o.path + " belongs to the ensemble and cannot be deleted; name what is below it");
+    return env.Refuse(o.path + " is a system znode and cannot be deleted; delete its children by name");
   if (o.recursive && o.path == "/")
-    return env.Refuse("/ is the chroot " + env.Chroot() + " of the server list; delete it with a list without chroot");
+    return env.Refuse("/ is the chroot " + env.Chroot() + " in --servers; connect without the chroot to delete it");
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
   return o.recursive ? DeleteTree(env, *client, o) : DeleteOne(env, *client, o);
@@ -114,19 +114,20 @@ int Remove(Environment& env, const RemoveOptions& o) {
 
 std::shared_ptr<RemoveOptions> AddOptions(CLI::App* verb) {
   auto o = std::make_shared<RemoveOptions>();
-  verb->add_option("PATH", o->path, "The node")->required();
-  verb->add_option("-v,--version", o->version, "Only if this is its present version");
-  verb->add_flag("--if-there", o->if_there, "No error if it is not there");
-  verb->add_flag("-R,-r,--recursive", o->recursive, "And all below it: at one moment, up to the servers' bound");
-  verb->add_flag("--non-atomic", o->non_atomic, "With -R: in steps if there is more than that");
-  verb->add_flag("-f,--force", o->force, "With -R: do not ask (on a terminal)");
+  verb->add_option("PATH", o->path, "Path of the znode")->required();
+  verb->add_option("-v,--version", o->version, "Fail unless the znode has this version");
+  verb->add_flag("--if-there", o->if_there, "Succeed if the znode does not exist");
+  verb->add_flag("-R,-r,--recursive", o->recursive, "Also delete all descendants, atomically");
+  verb->add_flag("--non-atomic", o->non_atomic,
+                 "With -R: delete in batches if the subtree is too large for an atomic delete");
+  verb->add_flag("-f,--force", o->force, "With -R: do not ask for confirmation on a terminal");
   return o;
 }
 
 }  // namespace
 
 void AddDelete(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("delete", "Delete a node");
+  CLI::App* verb = app.add_subcommand("delete", "Delete a znode");
   auto o = AddOptions(verb);
   verb->footer(
       "Examples:\n  synod delete /app\n  synod delete /app -v 3\n  synod delete --if-there /app\n  synod delete -R "
@@ -135,13 +136,15 @@ void AddDelete(CLI::App& app, Environment& env, Run& run) {
 }
 
 void AddRm(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("rm", "As delete, for those used to it: rm -R takes a whole subtree");
+  CLI::App* verb = app.add_subcommand("rm", "Same as delete; rm -R deletes a subtree");
   auto o = AddOptions(verb);
   verb->footer(
-      "With -R the nodes go at one moment or not at all. Beyond the servers' bound (5,000 nodes) only --non-atomic, "
-      "or\n"
-      "a yes on the terminal, deletes them in steps.\n"
-      "Examples:\n  synod rm -R /old\n  synod rm -R --force --non-atomic /very/large");
+      "With -R, the whole subtree is deleted atomically. A subtree above the servers' limit (5,000 znodes) is deleted "
+      "in\n"
+      "batches, but only with --non-atomic or after confirmation on a terminal.\n"
+      "Examples:\n"
+      "  synod rm -R /old\n"
+      "  synod rm -R --force --non-atomic /very/large");
   verb->callback([o, &env, &run] { run = [o, &env] { return Remove(env, *o); }; });
 }
 

@@ -34,7 +34,7 @@ constexpr char kHelp[] =
     "topic create|list|describe|delete|alter|quarantine|adopt|purge\n"
     "group list|describe|reset-offsets|delete   broker list\n"
     "produce TOPIC VALUE ... [-k KEY]    consume TOPIC [--from beginning|end|OFFSET|-N] [--group GROUP] [--until-end]\n"
-    "help                                VERB --help             quit\n"
+    "help                                COMMAND --help          quit\n"
     "As in zkCli.sh: deleteall, getAcl, setAcl, addauth, sync, getAllChildrenNumber, getEphemerals, listquota,\n"
     "setquota, delquota, addWatch, removewatches, config, close\n";
 
@@ -146,7 +146,7 @@ int RunInteractive(Environment& env) {
   sigaction(SIGINT, &drop, &before);
   const std::string history = HistoryFile();
   if (!history.empty()) LoadHistory(history);
-  env.io.out << "Synod shell on " << env.settings.servers << "; `help` lists the commands, Ctrl-D ends it.\n";
+  env.io.out << "Synod shell on " << env.settings.servers << ". Type `help` for the commands, or Ctrl-D to exit.\n";
   int first_failed = kExitOk;
   for (;;) {
     PrintEvents(env);

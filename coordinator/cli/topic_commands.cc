@@ -62,7 +62,7 @@ int ListTopics(Environment& env) {
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
   env.io.out.flush();
-  if (rows.size() == 1) env.Notice("there are no topics yet; `synod topic create` makes one");
+  if (rows.size() == 1) env.Notice("there are no topics yet; `synod topic create` creates one");
   return kExitOk;
 }
 
@@ -158,51 +158,59 @@ int Alter(Environment& env, const TopicOptions& o) {
 }
 
 constexpr char kExamples[] =
-    "Settings, and what a change of partitions does to keys: docs/topics.md.\n"
-    "Examples:\n  synod topic create orders --partitions 6 --replication-factor 3 --config retention.ms=86400000\n"
-    "  synod topic list\n  synod topic describe orders --settings\n"
-    "  synod topic alter orders --partitions 12 --remove-config retention.ms\n  synod topic delete orders";
+    "docs/topics.md describes the topic configs, and how adding partitions changes the partition of a key.\n"
+    "Examples:\n"
+    "  synod topic create orders --partitions 6 --replication-factor 3 --config retention.ms=86400000\n"
+    "  synod topic list\n"
+    "  synod topic describe orders --settings\n"
+    "  synod topic alter orders --partitions 12 --remove-config retention.ms\n"
+    "  synod topic delete orders";
 
 }  // namespace
 
 void AddTopic(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("topic", "Create, look at, change and delete topics of the brokers");
+  CLI::App* group = app.add_subcommand("topic", "Create, list, describe, alter and delete topics");
   group->require_subcommand(1);
   group->footer(kExamples);
   // Each with options of its own: the shell parses anew for every line, but one line knows all verbs.
   const auto add = [&](const char* name, const char* help, int (*command)(Environment&, const TopicOptions&)) {
     auto o = std::make_shared<TopicOptions>();
     CLI::App* verb = group->add_subcommand(name, help);
-    verb->add_option("TOPIC", o->name, "Its name")->required();
+    verb->add_option("TOPIC", o->name, "Name of the topic")->required();
     verb->callback([o, command, &env, &run] { run = [o, command, &env] { return command(env, *o); }; });
     return std::make_pair(verb, o);
   };
   const auto partitions = CLI::Range(1, 1'000'000);
   auto [create, created] = add("create", "Create a topic", &Create);
-  create->add_option("-p,--partitions", created->partitions, "How many (default: num.partitions of the brokers)")
+  create
+      ->add_option("-p,--partitions", created->partitions,
+                   "Number of partitions (default: the brokers' num.partitions)")
       ->check(partitions);
   create
       ->add_option("-r,--replication-factor", created->replication_factor,
-                   "On how many brokers each (default: their default.replication.factor)")
+                   "Replicas per partition (default: the brokers' default.replication.factor)")
       ->check(CLI::Range(1, 32'767));
-  create->add_option("-c,--config", created->settings, "NAME=VALUE: a setting of its own; repeatable")
+  create->add_option("-c,--config", created->settings, "Set a topic config, NAME=VALUE; repeatable")
       ->allow_extra_args(false);
-  create->add_flag("--if-absent", created->if_absent, "No error if there is one of this name; it stays as it is");
-  group->add_subcommand("list", "The topics, and whether their replicas are in sync")->callback([&env, &run] {
-    run = [&env] { return ListTopics(env); };
-  });
-  auto [describe, described] = add("describe", "Where its partitions are, their offsets, and its settings", &Describe);
-  describe->add_flag("--settings", described->all_settings, "All settings in force, not only its own");
+  create->add_flag("--if-absent", created->if_absent, "If the topic exists, succeed and leave it unchanged");
+  group->add_subcommand("list", "List the topics with their numbers of under-replicated and offline partitions")
+      ->callback([&env, &run] { run = [&env] { return ListTopics(env); }; });
+  auto [describe, described] =
+      add("describe", "Print each partition's leader, replicas, ISR and offsets, and the topic's configs", &Describe);
+  describe->add_flag("--settings", described->all_settings,
+                     "Print all effective configs, not only the topic's overrides");
   auto [remove, removed] = add("delete", "Delete a topic and its records", &Delete);
-  remove->add_flag("--if-there", removed->if_there, "No error if there is none");
-  remove->add_flag("-f,--force", removed->force, "Do not ask (on a terminal)");
+  remove->add_flag("--if-there", removed->if_there, "Succeed if the topic does not exist");
+  remove->add_flag("-f,--force", removed->force, "Do not ask for confirmation on a terminal");
   AddQuarantineVerbs(*group, env, run);
-  auto [alter, altered] = add("alter", "Give it more partitions, set and remove settings", &Alter);
-  alter->add_option("-p,--partitions", altered->partitions, "How many it shall have; never fewer than now")
+  auto [alter, altered] = add("alter", "Add partitions to a topic, or change its configs", &Alter);
+  alter->add_option("-p,--partitions", altered->partitions, "New total number of partitions; it can only increase")
       ->check(partitions);
-  alter->add_option("-c,--config", altered->settings, "NAME=VALUE: a setting of its own; repeatable")
+  alter->add_option("-c,--config", altered->settings, "Set a topic config, NAME=VALUE; repeatable")
       ->allow_extra_args(false);
-  alter->add_option("--remove-config", altered->removed, "A setting that shall be as for all topics; repeatable")
+  alter
+      ->add_option("--remove-config", altered->removed,
+                   "Remove a topic config, so that the brokers' default applies; repeatable")
       ->allow_extra_args(false);
 }
 

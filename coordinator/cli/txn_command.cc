@@ -64,18 +64,22 @@ int Txn(Environment& env, const TxnOptions& o) {
 
 void AddTxn(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<TxnOptions>();
-  CLI::App* verb = app.add_subcommand("txn", "If conditions hold, then operations, else others; all or nothing");
-  verb->add_option("FILE", o->file, "What to do; - reads standard input");
-  verb->add_option("--text", o->text, "What to do, here");
-  verb->add_flag("--json-input", o->json_input, "It is JSON (as is a FILE that ends in .json)");
-  verb->footer(
-      std::string(kTxnGrammar) + "Operations:\n" + kOperationGrammar +
-      "As JSON: {\"if\": [{\"path\":\"/a\",\"version\":3}, {\"path\":\"/b\",\"exists\":false}],\n"
-      "          \"then\": [{\"op\":\"set\",\"path\":\"/a\",\"data\":\"new\"}], \"else\": []}\n"
-      "Exit codes: 0 the conditions held and `then` was done; 1 they did not and `else` was done, or the\n"
-      "operations were refused.\n"
-      "Examples:\n  synod txn --text 'if version /a = 3; if missing /b; then set /a new; create /b; else check "
-      "/a'\n  synod txn change.txt\n  synod --json txn - < change.txt");
+  CLI::App* verb = app.add_subcommand("txn", "Run a conditional transaction (if, then, else) atomically");
+  verb->add_option("FILE", o->file, "File with the transaction, or - for standard input");
+  verb->add_option("--text", o->text, "The transaction itself, instead of a FILE");
+  verb->add_flag("--json-input", o->json_input,
+                 "Parse the transaction as JSON (default for a FILE that ends in .json)");
+  verb->footer(std::string(kTxnGrammar) + "Operations:\n" + kOperationGrammar +
+               "JSON form:\n"
+               "  {\"if\": [{\"path\":\"/a\",\"version\":3}, {\"path\":\"/b\",\"exists\":false}],\n"
+               "   \"then\": [{\"op\":\"set\",\"path\":\"/a\",\"data\":\"new\"}], \"else\": []}\n"
+               "Exit codes:\n"
+               "  0   the conditions were true, and the `then` operations were applied\n"
+               "  1   a condition was false and the `else` operations were applied, or the operations were rejected\n"
+               "Examples:\n"
+               "  synod txn --text 'if version /a = 3; if missing /b; then set /a new; create /b; else check /a'\n"
+               "  synod txn change.txt\n"
+               "  synod --json txn - < change.txt");
   verb->callback([o, &env, &run] { run = [o, &env] { return Txn(env, *o); }; });
 }
 

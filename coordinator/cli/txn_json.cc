@@ -42,6 +42,13 @@ bool IntegerOf(const Json& value, int64_t* out) {
   return true;
 }
 
+// The error for a value that breaks `rule`. Arrays and objects are not printed: they may be nested without limit.
+absl::Status WrongValue(const std::string& rule, const Json& value) {
+  const std::string got = value.is_structured() ? absl::StrCat("an ", value.type_name())
+                                                : value.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return absl::InvalidArgumentError(absl::StrCat(rule, ", got ", got));
+}
+
 // Text, null or {"hex": "..."}.
 bool DataOf(const Json& value, client::Data* out) {
   if (const auto* text = value.get_ptr<const std::string*>()) {
@@ -68,7 +75,7 @@ absl::StatusOr<Compare::Relation> RelationOf(const Json& condition, const Json**
   if (!condition.is_object() || condition.contains("hex")) return Compare::Relation::kEqual;
   auto found = condition.size() == 1 ? kRelations->find(condition.begin().key()) : kRelations->end();
   if (found == kRelations->end())
-    return absl::InvalidArgumentError("a relation is {\"<\": value}, with one of = != < <= > >=");
+    return absl::InvalidArgumentError("a comparison must look like {\"<\": value}, with one of = != < <= > >=");
   *value = &condition.begin().value();
   return found->second;
 }
@@ -80,12 +87,14 @@ absl::StatusOr<Compare> ConditionOf(const Json& json) {
       {"mzxid", Compare::Target::kMzxid},       {"owner", Compare::Target::kEphemeralOwner}};
   const std::string* path = json.is_object() ? TextOf(json, "path") : nullptr;
   if (path == nullptr || json.size() != 2)
-    return absl::InvalidArgumentError("a condition is an object with \"path\" and one of exists, version, ..., value");
+    return absl::InvalidArgumentError(
+        "a condition must be an object with \"path\" and one of exists, version, cversion, aversion, czxid, mzxid, "
+        "owner, value");
   auto what = json.begin();
   if (what.key() == "path") ++what;
   if (what.key() == "exists") {
     const bool* exists = what->get_ptr<const bool*>();
-    if (exists == nullptr) return absl::InvalidArgumentError("\"exists\" is true or false");
+    if (exists == nullptr) return WrongValue("\"exists\" must be true or false", *what);
     return *exists ? Compare::Exists(*path) : Compare::Missing(*path);
   }
   const Json* value = nullptr;
@@ -93,15 +102,14 @@ absl::StatusOr<Compare> ConditionOf(const Json& json) {
   if (!relation.ok()) return relation.status();
   if (what.key() == "value") {
     client::Data data;
-    if (!DataOf(*value, &data)) return absl::InvalidArgumentError("a value is text, null or {\"hex\": \"00ff\"}");
+    if (!DataOf(*value, &data)) return WrongValue("\"value\" must be a string, null or {\"hex\": \"00ff\"}", *value);
     return Compare::Value(*path, *relation, std::move(data));
   }
   auto target = kTargets->find(what.key());
   if (target == kTargets->end())
     return absl::InvalidArgumentError(absl::StrCat("unknown condition \"", what.key(), "\""));
   int64_t number = 0;
-  if (!IntegerOf(*value, &number))
-    return absl::InvalidArgumentError(absl::StrCat("\"", what.key(), "\" needs an integer"));
+  if (!IntegerOf(*value, &number)) return WrongValue(absl::StrCat("\"", what.key(), "\" must be an integer"), *value);
   return Compare::Number(*path, target->second, *relation, number);
 }
 
@@ -117,7 +125,7 @@ absl::Status NameOf(const Json& json, const char* member, const std::map<std::st
   }
   std::string list;
   for (const auto& [name, value] : names) absl::StrAppend(&list, list.empty() ? "" : ", ", name);
-  return absl::InvalidArgumentError(absl::StrCat("\"", member, "\" is one of ", list));
+  return WrongValue(absl::StrCat("\"", member, "\" must be one of ", list), json[member]);
 }
 
 absl::Status FillNumbers(const Json& json, Operation* out) {
@@ -128,11 +136,11 @@ absl::Status FillNumbers(const Json& json, Operation* out) {
   };
   int64_t version = -1, ttl_ms = 0, max_nodes = 0;
   if (!number("version", INT32_MIN, INT32_MAX, &version))
-    return absl::InvalidArgumentError("\"version\" is a 32-bit integer");
+    return WrongValue("\"version\" must be a 32-bit integer", json["version"]);
   if (!number("ttl_ms", 1, (int64_t{1} << 40) - 1, &ttl_ms))
-    return absl::InvalidArgumentError("\"ttl_ms\" is between 1 and 2^40 - 1");
+    return WrongValue("\"ttl_ms\" must be an integer between 1 and 2^40 - 1", json["ttl_ms"]);
   if (!number("max_nodes", 1, UINT32_MAX, &max_nodes))
-    return absl::InvalidArgumentError("\"max_nodes\" is a number above 0");
+    return WrongValue("\"max_nodes\" must be a positive 32-bit integer", json["max_nodes"]);
   out->version = static_cast<int32_t>(version);
   out->ttl = absl::Milliseconds(ttl_ms);
   out->max_nodes = static_cast<uint32_t>(max_nodes);
@@ -156,10 +164,10 @@ absl::StatusOr<Operation> OperationOf(const Json& json) {
                                             {"ttl_sequential", CreateMode::kPersistentSequentialTtl}};
   static const auto* const kOnExisting = new std::map<std::string, OnExisting>{
       {"fail", OnExisting::kFail}, {"keep", OnExisting::kKeep}, {"set", OnExisting::kSet}};
-  if (!json.is_object()) return absl::InvalidArgumentError("an operation is an object with \"op\" and \"path\"");
+  if (!json.is_object()) return absl::InvalidArgumentError("an operation must be an object with \"op\" and \"path\"");
   const std::string* path = TextOf(json, "path");
   if (path == nullptr || !json.contains("op"))
-    return absl::InvalidArgumentError("an operation needs \"op\" and \"path\"");
+    return absl::InvalidArgumentError("an operation must be an object with \"op\" and \"path\"");
   Operation out;
   out.path = *path;
   absl::Status ok = OnlyMembers(
@@ -170,17 +178,18 @@ absl::StatusOr<Operation> OperationOf(const Json& json) {
   if (ok.ok()) ok = FillNumbers(json, &out);
   if (!ok.ok()) return ok;
   if (auto data = json.find("data"); data != json.end() && !DataOf(*data, &out.data))
-    return absl::InvalidArgumentError("\"data\" is text, null or {\"hex\": \"00ff\"}");
+    return WrongValue("\"data\" must be a string, null or {\"hex\": \"00ff\"}", *data);
   if (json.contains("acl")) {
     const std::string* text = TextOf(json, "acl");
     auto acl = ParseAcl(text == nullptr ? "" : *text);
     if (!acl.ok()) return acl.status();
     out.acl = *std::move(acl);
   }
-  if (out.kind == Kind::kSetAcl && !out.acl.has_value()) return absl::InvalidArgumentError("acl needs \"acl\"");
+  if (out.kind == Kind::kSetAcl && !out.acl.has_value())
+    return absl::InvalidArgumentError("an acl operation needs \"acl\"");
   if (auto there = json.find("if_there"); there != json.end()) {
     const bool* flag = there->get_ptr<const bool*>();
-    if (flag == nullptr) return absl::InvalidArgumentError("\"if_there\" is true or false");
+    if (flag == nullptr) return WrongValue("\"if_there\" must be true or false", *there);
     out.missing_ok = *flag;
   }
   return out;
@@ -191,7 +200,7 @@ template <typename T>
 absl::Status ArrayOf(const Json& json, const char* name, absl::StatusOr<T> (*parse)(const Json&), std::vector<T>* out) {
   auto array = json.find(name);
   if (array == json.end()) return absl::OkStatus();
-  if (!array->is_array()) return absl::InvalidArgumentError(absl::StrCat("\"", name, "\" is an array"));
+  if (!array->is_array()) return WrongValue(absl::StrCat("\"", name, "\" must be an array"), *array);
   for (size_t i = 0; i < array->size(); ++i) {
     auto element = parse((*array)[i]);
     if (!element.ok())
@@ -206,7 +215,8 @@ absl::Status ArrayOf(const Json& json, const char* name, absl::StatusOr<T> (*par
 absl::StatusOr<Transaction> ParseTransactionJson(std::string_view text) {
   const Json json = Json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
   if (!json.is_object())
-    return absl::InvalidArgumentError("no JSON object: {\"if\": [...], \"then\": [...], \"else\": [...]}");
+    return absl::InvalidArgumentError(
+        "the transaction must be a JSON object: {\"if\": [...], \"then\": [...], \"else\": [...]}");
   Transaction out;
   absl::Status ok = OnlyMembers(json, {"if", "then", "else"});
   if (ok.ok()) ok = ArrayOf(json, "if", &ConditionOf, &out.compares);

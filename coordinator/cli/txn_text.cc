@@ -31,7 +31,7 @@ absl::StatusOr<Compare::Relation> ParseRelation(const std::string& text) {
       {">=", Compare::Relation::kGreaterOrEqual}};
   auto found = kRelations->find(text);
   if (found == kRelations->end())
-    return absl::InvalidArgumentError(absl::StrCat("\"", text, "\" is none of = != < <= > >="));
+    return absl::InvalidArgumentError(absl::StrCat("\"", text, "\" is not one of = != < <= > >="));
   return found->second;
 }
 
@@ -42,7 +42,7 @@ absl::StatusOr<Compare> ParseValue(const std::vector<std::string>& words) {
   if (words.size() == 4 && words[1] == "is" && words[2] == "not" && words[3] == "null")
     return Compare::Value(words[0], Compare::Relation::kNotEqual, std::nullopt);
   if (words.size() != 3)
-    return absl::InvalidArgumentError("a value condition is: value PATH RELATION TEXT, or value PATH is [not] null");
+    return absl::InvalidArgumentError("the condition must be: value PATH RELATION TEXT, or value PATH is [not] null");
   auto relation = ParseRelation(words[1]);
   if (!relation.ok()) return relation.status();
   return Compare::Value(words[0], *relation, words[2]);
@@ -56,18 +56,18 @@ absl::StatusOr<Compare> ParseCondition(const std::vector<std::string>& words) {
       {"mzxid", Compare::Target::kMzxid},       {"owner", Compare::Target::kEphemeralOwner}};
   if (words.empty()) return absl::InvalidArgumentError("`if` needs a condition");
   if (words[0] == "exists" || words[0] == "missing") {
-    if (words.size() != 2) return absl::InvalidArgumentError(absl::StrCat("a condition is: ", words[0], " PATH"));
+    if (words.size() != 2)
+      return absl::InvalidArgumentError(absl::StrCat("the condition must be: ", words[0], " PATH"));
     return words[0] == "exists" ? Compare::Exists(words[1]) : Compare::Missing(words[1]);
   }
   if (words[0] == "value") return ParseValue({words.begin() + 1, words.end()});
   auto target = kTargets->find(words[0]);
   if (target == kTargets->end())
-    return absl::InvalidArgumentError(
-        absl::StrCat("\"", words[0],
-                     "\" is no condition: exists, missing, version, cversion, aversion, czxid, mzxid, owner, "
-                     "value"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "\"", words[0],
+        "\" is not a condition; use exists, missing, version, cversion, aversion, czxid, mzxid, owner or value"));
   if (words.size() != 4)
-    return absl::InvalidArgumentError(absl::StrCat("a condition is: ", words[0], " PATH RELATION NUMBER"));
+    return absl::InvalidArgumentError(absl::StrCat("the condition must be: ", words[0], " PATH RELATION NUMBER"));
   auto relation = ParseRelation(words[2]);
   if (!relation.ok()) return relation.status();
   int64_t number = 0;
@@ -79,7 +79,7 @@ enum class Section { kIf, kThen, kElse };
 
 absl::Status AddStatement(std::vector<std::string> words, Section* section, Transaction* out) {
   if (words[0] == "if") {
-    if (*section != Section::kIf) return absl::InvalidArgumentError("conditions stand before `then`");
+    if (*section != Section::kIf) return absl::InvalidArgumentError("conditions must come before `then` and `else`");
     words.erase(words.begin());
     auto condition = ParseCondition(words);
     if (condition.ok()) out->compares.push_back(*std::move(condition));
@@ -88,12 +88,13 @@ absl::Status AddStatement(std::vector<std::string> words, Section* section, Tran
   if (words[0] == "then" || words[0] == "else") {
     const Section wanted = words[0] == "then" ? Section::kThen : Section::kElse;
     if (wanted <= *section)
-      return absl::InvalidArgumentError(absl::StrCat("`", words[0], "` comes once: if ..., then ..., else ..."));
+      return absl::InvalidArgumentError(
+          absl::StrCat("`", words[0], "` is repeated or out of order; the order is if ..., then ..., else ..."));
     *section = wanted;
     words.erase(words.begin());
     if (words.empty()) return absl::OkStatus();
   }
-  if (*section == Section::kIf) return absl::InvalidArgumentError("operations stand behind `then` or `else`");
+  if (*section == Section::kIf) return absl::InvalidArgumentError("operations must come after `then` or `else`");
   auto operation = ParseOperation(words);
   if (operation.ok())
     (*section == Section::kThen ? out->then_operations : out->else_operations).push_back(*std::move(operation));

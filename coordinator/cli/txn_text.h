@@ -18,18 +18,19 @@ struct Transaction {
 
 // For the help text.
 inline constexpr char kTxnGrammar[] =
-    "One statement per line, or separated by semicolons; # begins a comment.\n"
-    "  if CONDITION         all of them must hold; none: always\n"
-    "  then [OPERATION]     what follows is done if they hold\n"
-    "  else [OPERATION]     what follows is done if they do not\n"
-    "Conditions (of a missing node only `missing` holds):\n"
+    "Write one statement per line, or separate statements with semicolons. # starts a comment.\n"
+    "  if CONDITION         all conditions must be true; without any, `then` always runs\n"
+    "  then [OPERATION]     the following operations run if they are true\n"
+    "  else [OPERATION]     the following operations run otherwise\n"
+    "Conditions (for a znode that does not exist, only `missing` is true):\n"
     "  exists PATH\n"
     "  missing PATH\n"
     "  version|cversion|aversion|czxid|mzxid|owner PATH RELATION NUMBER\n"
-    "  value PATH RELATION TEXT           (bytes, compared in order)\n"
+    "  value PATH RELATION TEXT           (compares the data byte by byte)\n"
     "  value PATH is [not] null\n"
-    "RELATION is one of = != < <= > >=; NUMBER is decimal or 0x and hexadecimal digits; owner is the session of an\n"
-    "ephemeral node, 0 of others.\n";
+    "RELATION is one of = != < <= > >=. NUMBER is decimal or 0x hexadecimal. owner is the ephemeralOwner: the session "
+    "ID\n"
+    "of an ephemeral znode, and 0 for any other.\n";
 
 // The language above. InvalidArgument: what is wrong, and in which line.
 absl::StatusOr<Transaction> ParseTransaction(std::string_view text);

@@ -96,7 +96,7 @@ class Watcher {
     if (auto* batch = std::get_if<Batch>(&word)) return TakeBatch(*batch);
     if (auto* gap = std::get_if<Interruption>(&word)) {
       why_ = gap->why;
-      env_.Notice("interrupted, nothing is lost; looking for another server: " + gap->why);
+      env_.Notice("the watch was disconnected and will resume on another server without losing events: " + gap->why);
       return std::nullopt;
     }
     if (auto* lost = std::get_if<Lost>(&word)) return TakeLost(lost->oldest);
@@ -107,7 +107,7 @@ class Watcher {
   int Unanswered() { return env_.Fail({client::ErrorCode::kUnavailable, client::Effect::kNotDone, why_}, o_.path); }
   // After Ctrl-C.
   int Stopped() {
-    if (last_.has_value()) env_.Notice("`synod watch --from " + last_->ToString() + "` goes on from here");
+    if (last_.has_value()) env_.Notice("`synod watch --from " + last_->ToString() + "` resumes from here");
     return kExitOk;
   }
 
@@ -162,9 +162,9 @@ class Watcher {
     }
     env_.io.out.flush();
     const std::string from = last_.has_value() ? last_->ToString() : o_.from;
-    const std::string text = absl::StrCat("the servers hold no events as old as ", from,
-                                          " any more: what happened since is lost. The oldest cursor on offer is ",
-                                          oldest.ToString(), "; read the nodes again before you go on from there");
+    const std::string text = absl::StrCat("the servers no longer retain the events after cursor ", from,
+                                          ", so some events are lost. The oldest available cursor is ",
+                                          oldest.ToString(), "; read the znodes again before you resume from it");
     if (env_.settings.json) {
       JsonObject object;
       object.Text("error", "EventsLost").Text("path", o_.path).Text("message", text);
@@ -194,7 +194,7 @@ int WatchFromCursor(Environment& env, const WatchOptions& o, std::optional<Curso
   for (const auto& [text, out] : {std::make_pair(&o.from, &options->after), std::make_pair(&o.until, &until)}) {
     if (text->empty()) continue;
     auto cursor = Cursor::Parse(*text);
-    if (!cursor.ok()) return env.UsageError("not a cursor, as `synod watch` prints them: " + *text);
+    if (!cursor.ok()) return env.UsageError("expected a cursor as printed by `synod watch`, got " + *text);
     *out = *cursor;
   }
   if (until.has_value()) options->progress = absl::Milliseconds(100);
@@ -245,20 +245,25 @@ int Watch(Environment& env, WatchOptions o) {
 
 void AddWatch(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<WatchOptions>();
-  CLI::App* verb = app.add_subcommand("watch", "Print every change of a node as it comes, with its cursor");
-  verb->add_option("PATH", o->path, "The node; it need not exist")->required();
-  verb->add_flag("-R,--recursive", o->recursive, "And of everything below it");
-  verb->add_flag("--data", o->data, "With the data as of the change, unless it was changed again meanwhile");
+  CLI::App* verb = app.add_subcommand("watch", "Print every change of a znode, with a cursor to resume from");
+  verb->add_option("PATH", o->path, "Path of the znode, which need not exist")->required();
+  verb->add_flag("-R,--recursive", o->recursive, "Also watch all descendants");
+  verb->add_flag("--data", o->data, "Include the new data, unless the znode has changed again since the event");
   verb->add_option(
       "--from", o->from,
-      "Start after this cursor, at the oldest event that the servers keep (earliest), or now (latest, the default)");
-  verb->add_option("--until", o->until, "End when everything up to this cursor was printed");
-  verb->add_option("--count", o->count, "End after so many events")->check(CLI::Range(1, 2'000'000'000));
+      "Resume after this cursor, or start at the oldest retained event (earliest) or now (latest, default)");
+  verb->add_option("--until", o->until, "Exit after printing all events up to this cursor");
+  verb->add_option("--count", o->count, "Exit after this many events")->check(CLI::Range(1, 2'000'000'000));
   verb->footer(
-      "No change is missed and none comes twice, whatever server dies meanwhile. A cursor holds at every server of "
-      "the\n"
-      "ensemble. One that is older than the events they keep is refused (exit code 1), with the oldest on offer.\n"
-      "Examples:\n  synod watch /app\n  synod watch -R / --count 10\n  synod watch -R /app --from 4711-2\n"
+      "Each change is printed exactly once, even if a server fails. A cursor is the position of an event, like an "
+      "offset in\n"
+      "Kafka, and is valid on every server of the ensemble. If it is older than the events that the servers retain, "
+      "watch\n"
+      "prints the oldest available cursor and exits with 1.\n"
+      "Examples:\n"
+      "  synod watch /app\n"
+      "  synod watch -R / --count 10\n"
+      "  synod watch -R /app --from 4711-2\n"
       "  synod --json watch -R /app --data | jq .path");
   verb->callback([o, &env, &run] { run = [o, &env] { return Watch(env, *o); }; });
 }

@@ -29,35 +29,44 @@ struct VerbAlias {
 };
 
 std::vector<VerbAlias> VerbAliases() {
-  const VerbAlias::Argument path = {"PATH", "The node"};
-  const VerbAlias::Argument stat = {"-s", "Print the node's Stat too", {"--stat"}};
+  const VerbAlias::Argument path = {"PATH", "Path of the znode"};
+  const VerbAlias::Argument stat = {"-s", "Also print the znode's Stat", {"--stat"}};
   return {
       {"deleteall",
        {"rm", "-R", "--force", "--non-atomic"},
-       {path, {"-b", "Has no effect: the size of a batch is fixed", {}, true}},
+       {path, {"-b", "Ignored: the batch size is fixed", {}, true}},
        "/old"},
       {"getAcl", {"acl", "get"}, {path, stat}, "/app"},
       {"setAcl",
        {"acl", "set"},
        {path,
-        {"ACL", "Entries SCHEME:ID:PERMS, separated by commas"},
+        {"ACL", "Comma-separated SCHEME:ID:PERMS entries"},
         stat,
-        {"-v", "Only if this is the current version of the ACL", {"--version"}, true},
-        {"-R", "Also on every node below it", {"--recursive"}}},
+        {"-v", "Fail unless the ACL has this version", {"--version"}, true},
+        {"-R", "Also set it on all descendants", {"--recursive"}}},
        "/app world:anyone:r"},
-      {"addauth", {"auth"}, {{"SCHEME", "digest"}, {"CREDENTIAL", "For digest: USER:PASSWORD"}}, "digest me:secret"},
+      {"addauth",
+       {"auth"},
+       {{"SCHEME", "Authentication scheme, such as digest"}, {"CREDENTIAL", "For the digest scheme: USER:PASSWORD"}},
+       "digest me:secret"},
       {"getAllChildrenNumber", {"count"}, {path}, "/app"},
-      {"getEphemerals", {"ephemerals"}, {{"PREFIX", "Only paths that start with this", {}, false, true}}, "/workers"},
+      {"getEphemerals",
+       {"ephemerals"},
+       {{"PREFIX", "List only paths that start with this prefix", {}, false, true}},
+       "/workers"},
       {"listquota", {"quota", "get"}, {path}, "/app"},
       {"setquota",
        {"quota", "set"},
        {path,
-        {"-n", "Soft limit on nodes", {"--count"}, true},
+        {"-n", "Soft limit on the number of znodes", {"--count"}, true},
         {"-b", "Soft limit on bytes", {"--bytes"}, true},
-        {"-N", "Hard limit on nodes", {"--hard-count"}, true},
+        {"-N", "Hard limit on the number of znodes", {"--hard-count"}, true},
         {"-B", "Hard limit on bytes", {"--hard-bytes"}, true}},
        "-n 1000 /app"},
-      {"config", {"get", "/zookeeper/config"}, {stat, {"-w", "Watch it for one change", {"--watch"}}}, "-s"},
+      {"config",
+       {"get", "/zookeeper/config"},
+       {stat, {"-w", "Then wait for its next change and print the event", {"--watch"}}},
+       "-s"},
   };
 }
 
@@ -84,7 +93,7 @@ CLI::App* AddZkCliVerb(CLI::App& app, const char* name, const std::string& help,
 }
 
 void AddAlias(CLI::App& app, Environment& env, Run& run, const VerbAlias& alias) {
-  std::string help = "the same as";
+  std::string help = "same as";
   for (const std::string& word : alias.target) absl::StrAppend(&help, " ", word);
   CLI::App* verb = AddZkCliVerb(app, alias.name, help, alias.example);
   std::vector<const CLI::Option*> options;
@@ -107,15 +116,15 @@ void AddDelQuota(CLI::App& app, Environment& env, Run& run) {
   };
   auto o = std::make_shared<Options>();
   CLI::App* verb = AddZkCliVerb(app, "delquota", "remove a quota, or some of its limits", "-n /app");
-  verb->add_option("PATH", o->path, "The node")->required();
+  verb->add_option("PATH", o->path, "Path of the znode")->required();
   const auto add = [&](const char* name, const char* help, const char* limit) {
     verb->add_flag_callback(
         name, [o, limit] { o->limits.push_back(absl::StrCat(limit, "=-1")); }, help);
   };
-  add("-n", "Only the soft limit on nodes", "--count");
-  add("-b", "Only the soft limit on bytes", "--bytes");
-  add("-N", "Only the hard limit on nodes", "--hard-count");
-  add("-B", "Only the hard limit on bytes", "--hard-bytes");
+  add("-n", "Remove only the soft limit on the number of znodes", "--count");
+  add("-b", "Remove only the soft limit on bytes", "--bytes");
+  add("-N", "Remove only the hard limit on the number of znodes", "--hard-count");
+  add("-B", "Remove only the hard limit on bytes", "--hard-bytes");
   verb->callback([o, &env, &run] {
     std::vector<std::string> words = {"quota", o->limits.empty() ? "rm" : "set"};
     words.insert(words.end(), o->limits.begin(), o->limits.end());
@@ -153,7 +162,7 @@ struct PersistentWatchOptions {
 };
 
 int SetPersistentWatch(Environment& env, const PersistentWatchOptions& o) {
-  if (!env.shell) return env.UsageError("addWatch works in the shell; as a single command use `synod watch`");
+  if (!env.shell) return env.UsageError("addWatch works only in the shell; for a single command, use `synod watch`");
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
   return ReportZxid(env, client->AddWatch(o.path, o.kind, EventQueue::Into(env.shell_events)), "Watching ", o.path);
@@ -189,19 +198,19 @@ int RemoveWatches(Environment& env, const RemoveWatchOptions& o) {
 void AddWatchVerbs(CLI::App& app, Environment& env, Run& run) {
   using Kind = client::PersistentWatchKind;
   auto added = std::make_shared<PersistentWatchOptions>();
-  CLI::App* add = AddZkCliVerb(app, "addWatch", "in the shell, print every change of a node", "-m PERSISTENT /app");
-  add->add_option("PATH", added->path, "The node")->required();
-  add->add_option("-m", added->kind, "PERSISTENT, or PERSISTENT_RECURSIVE (default) to include the nodes below it")
+  CLI::App* add = AddZkCliVerb(app, "addWatch", "add a persistent watch to the shell's session", "-m PERSISTENT /app");
+  add->add_option("PATH", added->path, "Path of the znode")->required();
+  add->add_option("-m", added->kind, "PERSISTENT, or PERSISTENT_RECURSIVE (default) to include all descendants")
       ->transform(
           OneOf<Kind>({{"persistent", Kind::kPersistent}, {"persistent_recursive", Kind::kPersistentRecursive}}));
   add->callback([added, &env, &run] { run = [added, &env] { return SetPersistentWatch(env, *added); }; });
 
   auto removed = std::make_shared<RemoveWatchOptions>();
-  CLI::App* remove = AddZkCliVerb(app, "removewatches", "remove the shell's watches on a node", "/app");
-  remove->add_option("PATH", removed->path, "The node")->required();
-  remove->add_flag("-c", removed->children, "Watches on its children");
-  remove->add_flag("-d", removed->data, "Watches on its data");
-  remove->add_flag("-a", removed->all, "Watches of every kind (default)");
+  CLI::App* remove = AddZkCliVerb(app, "removewatches", "remove the shell's watches on a znode", "/app");
+  remove->add_option("PATH", removed->path, "Path of the znode")->required();
+  remove->add_flag("-c", removed->children, "Remove child watches");
+  remove->add_flag("-d", removed->data, "Remove data watches");
+  remove->add_flag("-a", removed->all, "Remove watches of every type (default)");
   remove->callback([removed, &env, &run] { run = [removed, &env] { return RemoveWatches(env, *removed); }; });
 }
 
@@ -212,7 +221,7 @@ void AddZkCliVerbs(CLI::App& app, Environment& env, Run& run) {
   AddDelQuota(app, env, run);
   AddSyncVerb(app, env, run);
   AddWatchVerbs(app, env, run);
-  AddZkCliVerb(app, "close", "end the shell's session; the next command opens a new one", "")->callback([&env, &run] {
+  AddZkCliVerb(app, "close", "close the shell's session; the next command opens a new one", "")->callback([&env, &run] {
     run = [&env] {
       env.CloseSession();
       return kExitOk;

@@ -100,10 +100,9 @@ class ZooKeeperImporter {
 
 int ZooKeeperImporter::Interrupted() {
   progress_->Wipe();
-  env_.Notice(
-      absl::StrCat(Grouped(writer_.done()),
-                   " nodes were copied; the same command with --on-existing keep goes on (set: brings up to date "
-                   "what is there)"));
+  env_.Notice(absl::StrCat(Grouped(writer_.done()),
+                           " znodes were copied; to resume, run the same command with --on-existing keep (or set, to "
+                           "update the copied znodes too)"));
   return 128 + interrupts_.signal();
 }
 
@@ -124,7 +123,7 @@ int ZooKeeperImporter::Walk(const std::function<int(std::vector<PeerNode>&)>& vi
     }
     if (seen_ == 0 && nodes->front().missing) {
       progress_->Wipe();
-      return env_.Refuse(o_.hosts + ": there is no such node in ZooKeeper");
+      return env_.Refuse(o_.hosts + ": the chroot does not exist in ZooKeeper");
     }
     std::vector<PeerNode> wanted;
     for (PeerNode& node : *nodes) {
@@ -148,8 +147,9 @@ int ZooKeeperImporter::Copy(std::vector<PeerNode>& nodes) {
   for (PeerNode& node : nodes) {
     if (IsMasked(node.acl)) {
       progress_->Wipe();
-      return env_.Refuse(absl::StrCat(node.path, ": ZooKeeper does not show its ACL in full; give --zookeeper-auth of ",
-                                      "somebody with ADMIN on it, or of the super user"));
+      return env_.Refuse(absl::StrCat(node.path,
+                                      ": ZooKeeper masks the digest hashes in its ACL; use --zookeeper-auth with ",
+                                      "the super user or an identity that has ADMIN permission on it"));
     }
     NewNode added;
     added.path = Target(node.path);
@@ -167,9 +167,9 @@ int ZooKeeperImporter::Flush() {
   if (std::optional<NodeWriter::Failure> failure = writer_.Flush()) {
     progress_->Wipe();
     if (failure->error.code == client::ErrorCode::kInvalidAcl)
-      failure->error.message = "its ACL names a scheme that this ensemble does not offer (sasl, x509)";
+      failure->error.message = "its ACL uses a scheme that Synod does not support (sasl, x509)";
     const int code = env_.Fail(failure->error, failure->path);
-    env_.Notice(absl::StrCat(Grouped(writer_.done()), " nodes were copied before"));
+    env_.Notice(absl::StrCat(Grouped(writer_.done()), " znodes were copied before the error"));
     return code;
   }
   return kExitOk;
@@ -210,10 +210,10 @@ void ZooKeeperImporter::CompareNode(const PeerNode& from, const client::ReadResu
   const std::string target = Target(from.path);
   if (data.error == client::ErrorCode::kNoNode) {
     ++missing_;
-    return Differs(target, "missing here");
+    return Differs(target, "missing in Synod");
   }
   if (data.error != client::ErrorCode::kOk || acl.error != client::ErrorCode::kOk)
-    return Differs(target, "not readable here; act for somebody who may (--auth)");
+    return Differs(target, "not readable in Synod; use --auth with an identity that has READ permission");
   if (data.stat.has_value() && from.path != "/") {
     const int64_t by = CreatesOf(from.stat) - CreatesOf(*data.stat);
     if (by > 0) behind_.push_back({target, by});
@@ -221,7 +221,7 @@ void ZooKeeperImporter::CompareNode(const PeerNode& from, const client::ReadResu
   // The root's own ACL stays as it is here, unless it was asked for.
   const bool compared = from.path != "/" || o_.on_existing == client::OnExisting::kSet;
   if (!compared) return;
-  if (data.data != from.data) return Differs(target, "its data differ");
+  if (data.data != from.data) return Differs(target, "its data differs");
   const client::Acl wanted = from.acl.empty() ? client::OpenAcl() : WithoutRepeats(from.acl);
   if (acl.acl != wanted) Differs(target, "its ACL differs");
 }
@@ -245,8 +245,8 @@ int ZooKeeperImporter::CountBeside() {
 int ZooKeeperImporter::RaiseCounters() {
   for (const Behind& node : behind_) {
     if (node.by > kCounterStepsMax) {
-      env_.Notice(absl::StrCat(node.path, ": its next sequential children would be numbered ", Grouped(node.by),
-                               " lower than in ZooKeeper; that many steps were not made"));
+      env_.Notice(absl::StrCat(node.path, ": its next sequence number is ", Grouped(node.by),
+                               " lower than in ZooKeeper; the gap is too large for the import to close"));
       continue;
     }
     if (const int code = RaiseCounter(node.path, node.by); code != kExitOk) return code;
@@ -297,7 +297,7 @@ int ZooKeeperImporter::Report() {
   for (const std::string& line : differences_) env_.Notice(line);
   if (different_ == 0) return kExitOk;
   return env_.Refuse(
-      "the trees differ; if ZooKeeper was written meanwhile, --on-existing set brings this one up to date");
+      "the trees differ; if ZooKeeper was modified during the copy, run the command again with --on-existing set");
 }
 
 int ZooKeeperImporter::Run() {

@@ -135,7 +135,8 @@ class Peer final : public ZooKeeperPeer {
   void SetExisting(const std::vector<ExportNode>& nodes, std::vector<WriteCall>* calls);
   absl::Status FailureOf(const std::string& path, int code) const;
   absl::Status BrokenAgain() const {
-    return absl::UnavailableError(absl::StrCat(hosts_, ": the connection broke ", kTriesMax, " times at one batch"));
+    return absl::UnavailableError(
+        absl::StrCat(hosts_, ": the connection broke ", kTriesMax, " times during one batch"));
   }
   void Close() {
     if (handle_ != nullptr) zookeeper_close(std::exchange(handle_, nullptr));
@@ -160,7 +161,8 @@ absl::Status Peer::Open() {
   Close();
   shared_.state = 0;
   handle_ = zookeeper_init(hosts_.c_str(), OnEvent, kSessionTimeoutMs, nullptr, &shared_, 0);
-  if (handle_ == nullptr) return absl::InvalidArgumentError(absl::StrCat(hosts_, ": not a list of ZooKeeper servers"));
+  if (handle_ == nullptr)
+    return absl::InvalidArgumentError(absl::StrCat(hosts_, ": not a valid ZooKeeper connect string"));
   SYNOD_RETURN_IF_ERROR(AwaitConnection());
   return Authenticate();
 }
@@ -172,7 +174,7 @@ absl::Status Peer::AwaitConnection() {
            shared_.state == ZOO_AUTH_FAILED_STATE;
   });
   if (shared_.state == ZOO_AUTH_FAILED_STATE) return absl::UnauthenticatedError(absl::StrCat(hosts_, ": AuthFailed"));
-  if (!there) return absl::UnavailableError(absl::StrCat(hosts_, ": no ZooKeeper server answers"));
+  if (!there) return absl::UnavailableError(absl::StrCat(hosts_, ": no ZooKeeper server responded"));
   if (shared_.state == ZOO_CONNECTED_STATE) return absl::OkStatus();
   lock.unlock();
   return Open();  // the session expired: a new one reads as well
@@ -188,7 +190,7 @@ absl::Status Peer::Authenticate() {
   for (const std::string& text : auth_) {
     const size_t colon = text.find(':');
     if (colon == std::string::npos || colon == 0) {
-      return absl::InvalidArgumentError("a credential is SCHEME:CREDENTIAL, for example digest:me:secret");
+      return absl::InvalidArgumentError("a credential must be SCHEME:CREDENTIAL, such as digest:user:password");
     }
     const std::string scheme = text.substr(0, colon);
     PeerNode nobody;
@@ -281,14 +283,14 @@ absl::Status Peer::FailureOf(const std::string& path, int code) const {
   const std::string text = absl::StrCat(path, ": ", zerror(code), " at ", hosts_);
   switch (code) {
     case ZNODEEXISTS:
-      return absl::AlreadyExistsError(absl::StrCat(text, "; --on-existing keep or set goes on"));
+      return absl::AlreadyExistsError(absl::StrCat(text, "; use --on-existing keep or set to continue"));
     case ZNONODE:
-      return absl::NotFoundError(absl::StrCat(text, ": its parent is missing there"));
+      return absl::NotFoundError(absl::StrCat(text, ": its parent does not exist in ZooKeeper"));
     case ZNOAUTH:
       return absl::PermissionDeniedError(text);
     case ZUNIMPLEMENTED:
       return absl::FailedPreconditionError(
-          absl::StrCat(text, ": zookeeper.extendedTypesEnabled=true allows TTL nodes"));
+          absl::StrCat(text, ": TTL znodes require zookeeper.extendedTypesEnabled=true"));
     default:
       return absl::UnknownError(text);
   }

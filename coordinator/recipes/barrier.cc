@@ -126,7 +126,7 @@ class Barrier::Member : public std::enable_shared_from_this<Member> {
                  }));
   }
   void AnswerDeleted() {
-    Answer(Error{ErrorCode::kNoNode, Effect::kNotDone, absl::StrCat("somebody deleted ", OwnPath())});
+    Answer(Error{ErrorCode::kNoNode, Effect::kNotDone, absl::StrCat("another client deleted ", OwnPath())});
   }
 
   void LookForRelease() {
@@ -151,8 +151,8 @@ class Barrier::Member : public std::enable_shared_from_this<Member> {
   void OnReleased(const client::NodeValue& value) {
     int64_t released = 0;
     if (!value.data || !absl::SimpleAtoi(*value.data, &released)) {
-      return Answer(
-          Error{ErrorCode::kBadArguments, Effect::kNotDone, absl::StrCat(released_path_, " does not hold a number")});
+      return Answer(Error{ErrorCode::kBadArguments, Effect::kNotDone,
+                          absl::StrCat(released_path_, " does not contain a number")});
     }
     if (released >= own_) {
       round_ = released;
@@ -250,7 +250,7 @@ Barrier::Barrier(Session* session, std::string path, int members, Data data)
 Barrier::~Barrier() = default;
 
 Result<int64_t> Barrier::Enter(absl::Duration timeout) {
-  if (member_ != nullptr) return Error{ErrorCode::kBadArguments, Effect::kNotDone, "entered already"};
+  if (member_ != nullptr) return Error{ErrorCode::kBadArguments, Effect::kNotDone, "the barrier was already entered"};
   member_ = std::make_shared<Member>(session_->client(), path_, members_, data_);
   member_->Listen(session_);
   const Result<int64_t> entered = Await<int64_t>(
@@ -264,7 +264,7 @@ Result<int64_t> Barrier::Enter(absl::Duration timeout) {
 }
 
 Result<int64_t> Barrier::Leave(absl::Duration timeout) {
-  if (member_ == nullptr) return Error{ErrorCode::kBadArguments, Effect::kNotDone, "not entered"};
+  if (member_ == nullptr) return Error{ErrorCode::kBadArguments, Effect::kNotDone, "the barrier was not entered"};
   const Result<int64_t> left = Await<int64_t>(
       *session_, timeout, [this](Callback<int64_t> done) { member_->Leave(std::move(done)); },
       [this](Error late) { member_->Answer(std::move(late)); });

@@ -81,7 +81,7 @@ void Contender::OnCreated(const client::Created& created) {
 void Contender::WatchOwn() {
   auto changed = Bind([](Contender& self, const WatchEvent& event) {
     if (event.type != WatchEvent::Type::kDeleted) return self.WatchOwn();
-    self.End(Loss::kNodeDeleted, {ErrorCode::kNoNode, Effect::kNotDone, "somebody deleted " + self.path_});
+    self.End(Loss::kNodeDeleted, {ErrorCode::kNoNode, Effect::kNotDone, "another client deleted " + self.path_});
   });
   auto read = Bind([](Contender& self, const client::Result<client::NodeValue>& value) {
     if (value.ok()) return;
@@ -114,7 +114,7 @@ void Contender::OnList(const std::vector<std::string>& names) {
     if (contends && number && *number < mine) before.emplace_back(*number, name);
   }
   if (!present) {
-    return End(Loss::kNodeDeleted, {ErrorCode::kNoNode, Effect::kNotDone, "somebody deleted " + path_});
+    return End(Loss::kNodeDeleted, {ErrorCode::kNoNode, Effect::kNotDone, "another client deleted " + path_});
   }
   std::sort(before.begin(), before.end());
   std::vector<std::string> ahead;

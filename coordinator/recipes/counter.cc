@@ -27,7 +27,7 @@ std::optional<int64_t> Parse(const client::Data& data) {
   return value;
 }
 Error NoNumber(const std::string& path) {
-  return {ErrorCode::kBadArguments, Effect::kNotDone, absl::StrCat(path, " does not hold a number")};
+  return {ErrorCode::kBadArguments, Effect::kNotDone, absl::StrCat(path, " does not contain a number")};
 }
 
 // One addition: read, write on condition, again if somebody was faster. Kept alive by the callback it waits for.
@@ -62,7 +62,7 @@ class Addition : public std::enable_shared_from_this<Addition> {
     if (!value) return Answer(NoNumber(path_));
     int64_t sum = 0;
     if (__builtin_add_overflow(*value, delta_, &sum)) {
-      return Answer(Error{ErrorCode::kBadArguments, Effect::kNotDone, "the sum does not fit into 64 bits"});
+      return Answer(Error{ErrorCode::kBadArguments, Effect::kNotDone, "the counter would overflow 64 bits"});
     }
     if (!BeginWrite()) return;
     client_->Set(path_, absl::StrCat(sum), old.stat.version,

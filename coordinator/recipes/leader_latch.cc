@@ -101,7 +101,7 @@ struct LeaderLatch::Impl : std::enable_shared_from_this<LeaderLatch::Impl> {
       std::lock_guard lock(mutex);
       campaigning = false;
       epoch = 0;
-      failure = {ErrorCode::kClosed, Effect::kNotDone, "no candidate"};
+      failure = {ErrorCode::kClosed, Effect::kNotDone, "this latch is not taking part in the election"};
       old.swap(contender);
       changed.notify_all();
     }
@@ -123,7 +123,7 @@ struct LeaderLatch::Impl : std::enable_shared_from_this<LeaderLatch::Impl> {
   bool campaigning = false;
   uint64_t attempts = 0;
   int64_t epoch = 0;  // not 0: elected, not told otherwise
-  Error failure{ErrorCode::kClosed, Effect::kNotDone, "no candidate"};
+  Error failure{ErrorCode::kClosed, Effect::kNotDone, "this latch is not taking part in the election"};
   std::shared_ptr<Contender> contender;
 };
 
@@ -156,7 +156,8 @@ int64_t LeaderLatch::epoch() const {
 }
 
 Result<int64_t> LeaderLatch::WaitUntilLeading(absl::Duration timeout) {
-  SYNOD_CHECK(!impl_->session->OnCallbackThread()) << "a recipe waits inside a callback of its own session";
+  SYNOD_CHECK(!impl_->session->OnCallbackThread())
+      << "a blocking recipe call was made in a callback of its own session, which would deadlock";
   std::unique_lock lock(impl_->mutex);
   const bool in_time =
       WaitFor(impl_->changed, lock, timeout, [this] { return impl_->epoch != 0 || !impl_->campaigning; });

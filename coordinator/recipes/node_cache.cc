@@ -161,7 +161,8 @@ int64_t NodeCache::known_at() const {
   return impl_->known_at;
 }
 bool NodeCache::WaitUntilKnown(absl::Duration timeout) const {
-  SYNOD_CHECK(!impl_->session->OnCallbackThread()) << "a recipe waits inside a callback of its own session";
+  SYNOD_CHECK(!impl_->session->OnCallbackThread())
+      << "a blocking recipe call was made in a callback of its own session, which would deadlock";
   std::unique_lock lock(impl_->mutex);
   return WaitFor(impl_->changed, lock, timeout, [this] { return impl_->known; });
 }

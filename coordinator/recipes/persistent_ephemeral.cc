@@ -235,8 +235,9 @@ struct PersistentEphemeral::Impl : std::enable_shared_from_this<Impl> {
     if (!again) return Replace(NextStep(), value.stat.czxid);
     // An ended session's node is gone before its successor can ask: this is a later object of the same identity.
     NextStep();
-    Become(Presence::kReplaced, {ErrorCode::kNodeExists, Effect::kNotDone,
-                                 absl::StrCat("another ", options.identity, " has taken the place of this one")});
+    Become(Presence::kReplaced,
+           {ErrorCode::kNodeExists, Effect::kNotDone,
+            absl::StrCat("another instance with the identity ", options.identity, " has replaced this one")});
   }
 
   void Replace(uint64_t mine, int64_t stale) {
@@ -349,7 +350,8 @@ struct PersistentEphemeral::Impl : std::enable_shared_from_this<Impl> {
 PersistentEphemeral::PersistentEphemeral(Session* session, std::string path, Options options)
     : impl_(std::make_shared<Impl>(session, std::move(path), std::move(options))) {
   const std::string& identity = impl_->options.identity;
-  SYNOD_CHECK(!identity.empty() && identity.find('\n') == std::string::npos) << "an identity that is no line";
+  SYNOD_CHECK(!identity.empty() && identity.find('\n') == std::string::npos)
+      << "the identity must be one non-empty line";
   impl_->Listen();
 }
 PersistentEphemeral::~PersistentEphemeral() { impl_->Stop(); }
@@ -361,14 +363,16 @@ Presence PersistentEphemeral::presence() const {
 void PersistentEphemeral::SetData(std::string data) { impl_->SetData(std::move(data)); }
 
 Result<int64_t> PersistentEphemeral::WaitUntilPresent(absl::Duration timeout) const {
-  SYNOD_CHECK(!impl_->session->OnCallbackThread()) << "a recipe waits inside a callback of its own session";
+  SYNOD_CHECK(!impl_->session->OnCallbackThread())
+      << "a blocking recipe call was made in a callback of its own session, which would deadlock";
   std::unique_lock lock(impl_->mutex);
   const bool in_time = WaitFor(impl_->changed, lock, timeout,
                                [this] { return impl_->presence == Presence::kPresent || !impl_->why.ok(); });
   if (!in_time) {
-    return Error{ErrorCode::kTimeout, Effect::kNotDone,
-                 absl::StrCat("not within the time limit: ", absl::string_view(PresenceName(impl_->presence).data(),
-                                                                               PresenceName(impl_->presence).size()))};
+    return Error{
+        ErrorCode::kTimeout, Effect::kNotDone,
+        absl::StrCat("the time limit expired in state: ",
+                     absl::string_view(PresenceName(impl_->presence).data(), PresenceName(impl_->presence).size()))};
   }
   if (impl_->presence != Presence::kPresent) return impl_->why;
   return impl_->czxid;

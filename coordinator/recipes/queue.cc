@@ -254,7 +254,7 @@ Result<int64_t> Queue::EndClaim(const Item& item, std::vector<Operation> then) {
                       if (!outcome->error.ok()) return done(outcome->error);
                       if (!outcome->succeeded) {
                         return done(Error{ErrorCode::kBadVersion, Effect::kNotDone,
-                                          "the item is not claimed by this any more"});
+                                          "the item is no longer claimed by this consumer"});
                       }
                       done(outcome->zxid);
                     });

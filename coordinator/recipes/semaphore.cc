@@ -134,7 +134,7 @@ class LeaseAttempt final : public Attempt, public std::enable_shared_from_this<L
   void EndForOtherCount(const client::NodeValue& value) {
     End(Loss::kSessionEnded,
         {ErrorCode::kBadArguments, Effect::kNotDone,
-         absl::StrCat(leases_path_, " is for ", value.data.value_or("no"), " leases, not ", leases_)});
+         absl::StrCat(leases_path_, " is configured for ", value.data.value_or("no"), " leases, not ", leases_)});
   }
 
   void MakeLeases() {
@@ -196,7 +196,7 @@ class LeaseAttempt final : public Attempt, public std::enable_shared_from_this<L
                   }));
   }
   void EndForDeletion() {
-    End(Loss::kNodeDeleted, {ErrorCode::kNoNode, Effect::kNotDone, absl::StrCat("somebody deleted ", lease_)});
+    End(Loss::kNodeDeleted, {ErrorCode::kNoNode, Effect::kNotDone, absl::StrCat("another client deleted ", lease_)});
   }
 
   // *Lost* must not be followed by a grant: then the next kConnected grants it.

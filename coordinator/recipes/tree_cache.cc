@@ -311,7 +311,8 @@ TreeCache::View TreeCache::All() const {
 }
 
 bool TreeCache::WaitUntilInitialised(absl::Duration timeout) const {
-  SYNOD_CHECK(!impl_->session->OnCallbackThread()) << "a recipe waits inside a callback of its own session";
+  SYNOD_CHECK(!impl_->session->OnCallbackThread())
+      << "a blocking recipe call was made in a callback of its own session, which would deadlock";
   std::unique_lock lock(impl_->mutex);
   return WaitFor(impl_->changed, lock, timeout, [this] { return impl_->initialised; });
 }

@@ -32,7 +32,8 @@ template <typename T>
 client::Result<T> Await(const Session& session, absl::Duration timeout,
                         const std::function<void(client::Callback<T>)>& start,
                         const std::function<void(client::Error)>& cancel) {
-  SYNOD_CHECK(!session.OnCallbackThread()) << "a recipe waits inside a callback of its own session";
+  SYNOD_CHECK(!session.OnCallbackThread())
+      << "a blocking recipe call was made in a callback of its own session, which would deadlock";
   struct Answer {
     std::mutex mutex;
     std::condition_variable came;
@@ -48,7 +49,7 @@ client::Result<T> Await(const Session& session, absl::Duration timeout,
   const auto there = [&] { return answer->result.has_value(); };
   if (!WaitFor(answer->came, lock, timeout, there)) {
     lock.unlock();
-    cancel({client::ErrorCode::kTimeout, client::Effect::kNotDone, "not within the time limit"});
+    cancel({client::ErrorCode::kTimeout, client::Effect::kNotDone, "the time limit expired"});
     lock.lock();
   }
   answer->came.wait(lock, there);
