@@ -7,6 +7,7 @@
 #include <optional>
 #include <ostream>
 
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
@@ -147,9 +148,9 @@ int Create(Environment& env, const CreateOptions& o) {
   auto created = client->Create(o.path, std::move(data), std::move(options));
   if (!created.ok()) {
     client::Error error = created.error();
-    if (error.code != client::ErrorCode::kNoNode || !PathProblem(o.path).empty()) return env.Fail(error, o.path);
+    if (error.code != client::ErrorCode::kNoNode || !IsValidPath(o.path)) return env.Fail(error, o.path);
     error.message = "`synod create -p` creates missing parents";
-    return env.Fail(error, ParentOf(o.path));
+    return env.Fail(error, ParentPath(o.path));
   }
   if (env.settings.json) {
     JsonObject object;

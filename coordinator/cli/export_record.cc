@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/utf8.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/format.h"
 
@@ -84,7 +85,7 @@ absl::StatusOr<ExportLine> ParseNode(const Json& json) {
   const std::string* path = Member<std::string>(json, "path");
   if (path == nullptr) return absl::InvalidArgumentError("\"path\" is missing or is not a string");
   out.path = *path;
-  if (const std::string problem = PathProblem(out.path); !problem.empty())
+  if (const std::string problem(PathProblem(out.path)); !problem.empty())
     return absl::InvalidArgumentError(out.path + ": " + problem);
   absl::Status ok = FillData(json, &out.data);
   if (ok.ok()) ok = FillMode(json, &out);
@@ -133,7 +134,7 @@ absl::StatusOr<ExportLine> ParseExport(std::string_view text) {
     if (version == nullptr || *version != kExportVersion)
       return absl::InvalidArgumentError("the export has a format version that this synod does not support");
     const std::string* root = Member<std::string>(json, "root");
-    if (root == nullptr || !PathProblem(*root).empty())
+    if (root == nullptr || !IsValidPath(*root))
       return absl::InvalidArgumentError("the header line has no valid \"root\"");
     return ExportLine(ExportHead{*root});
   }

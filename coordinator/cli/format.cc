@@ -9,11 +9,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/utf8.h"
+#include "coordinator/base/znode_path.h"
 
 namespace synod::cli {
 namespace {
@@ -26,10 +26,6 @@ size_t DisplayWidth(std::string_view text) {
 bool IsNumber(const std::string& cell) {
   double number = 0;
   return cell.empty() || cell == "-" || absl::SimpleAtod(cell.substr(0, cell.find(' ')), &number);
-}
-
-bool IsSystemNode(std::string_view path) {
-  return path == "/" || path == "/zookeeper" || path == "/zookeeper/quota" || path == "/zookeeper/config";
 }
 
 }  // namespace
@@ -177,33 +173,10 @@ std::string EventText(const client::WatchEvent& event, bool json) {
   return absl::StrFormat("%-8s %s  zxid=%d\n", name, Printable(event.path), event.zxid);
 }
 
-std::string JoinPath(std::string_view parent, std::string_view name) {
-  return absl::StrCat(parent == "/" ? "" : Sv(parent), "/", Sv(name));
-}
-
-std::string ParentOf(std::string_view path) {
-  const size_t slash = path.rfind('/');
-  return std::string(slash == 0 ? "/" : path.substr(0, slash));
-}
-
-std::string PathProblem(std::string_view path) {
-  if (path.empty() || path[0] != '/') return "a path starts with /";
-  if (path == "/") return "";
-  if (path.back() == '/') return "a path does not end with /";
-  if (!IsUtf8(path)) return "a path is UTF-8";
-  if (std::any_of(path.begin(), path.end(), [](char c) { return static_cast<uint8_t>(c) < 0x20 || c == 0x7f; }))
-    return "a path has no control characters";
-  for (absl::string_view name : absl::StrSplit(Sv(path.substr(1)), '/')) {
-    if (name.empty()) return "no name in a path is empty";
-    if (name == "." || name == "..") return "no name in a path is . or ..";
-  }
-  return "";
-}
-
 std::string ErrorText(const client::Error& error, std::string_view path_view) {
   using client::ErrorCode;
   const std::string path(path_view);
-  const std::string problem = PathProblem(path);
+  const std::string problem(PathProblem(path));
   std::string text(client::ErrorCodeName(error.code));
   switch (error.code) {
     case ErrorCode::kNoNode:
@@ -225,7 +198,7 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
       break;
     case ErrorCode::kBadArguments:
       text += ": " + path + (problem.empty() ? "" : ": " + problem);
-      if (IsSystemNode(path)) text += " is a system znode and cannot be deleted";
+      if (IsSystemPath(path)) text += " is a system znode and cannot be deleted";
       break;
     case ErrorCode::kNoAuth:
       text += ": the ACL of " + path +

@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/format.h"
@@ -83,7 +84,7 @@ class Printer {
   }
   void PrintJson(const client::ListEntry& entry) {
     JsonObject object;
-    object.Text("name", entry.name).Text("path", JoinPath(o_.path, entry.name));
+    object.Text("name", entry.name).Text("path", ChildPath(o_.path, entry.name));
     if (o_.longer && entry.stat.has_value()) object.Stat("stat", *entry.stat);
     if (entry.denied) object.Bool("denied", true);
     env_.io.out << object.Take() << "\n";
@@ -176,7 +177,7 @@ int PrintTree(Environment& env, client::BlockingClient& client, const std::strin
     const bool last = i + 1 == children->names.size();
     env.io.out << indent << (last ? "└── " : "├── ") << env.Shown(children->names[i]) << "\n";
     const std::string below = indent + (last ? "    " : "│   ");
-    const int code = PrintTree(env, client, JoinPath(path, children->names[i]), below, depth + 1, o, count);
+    const int code = PrintTree(env, client, ChildPath(path, children->names[i]), below, depth + 1, o, count);
     if (code != kExitOk) return code;
   }
   return kExitOk;

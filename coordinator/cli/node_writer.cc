@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/format.h"
 
 namespace synod::cli {
@@ -69,7 +70,7 @@ NodeWriter::Failure NodeWriter::FailureOf(const client::MultiOutcome& outcome) c
   if (failure.error.code == client::ErrorCode::kNodeExists)
     failure.error.message = "use --on-existing keep or set to continue";
   if (failure.error.code == client::ErrorCode::kNoNode && failure.path != "/") {
-    failure.path = ParentOf(failure.path);
+    failure.path = ParentPath(failure.path);
     failure.error.message = "`synod create -p` creates missing parents";
   }
   return failure;

@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/operation_text.h"
 
@@ -56,7 +57,7 @@ std::string Culprit(const std::vector<Operation>& operations, const client::Mult
     if (error == ErrorCode::kOk || error == ErrorCode::kRuntimeInconsistency) continue;
     const std::string& path = operations[i].path;
     const bool parent = error == ErrorCode::kNoNode && operations[i].kind == Operation::Kind::kCreate;
-    return parent && PathProblem(path).empty() ? ParentOf(path) : path;
+    return parent && IsValidPath(path) ? std::string(ParentPath(path)) : path;
   }
   return what;
 }

@@ -3,6 +3,7 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/quota_text.h"
@@ -25,12 +26,12 @@ struct Quota {
 // The quota that `path` counts to: its own, or that of its nearest ancestor. nullopt: none.
 client::Result<std::optional<Quota>> FindQuota(client::BlockingClient& client, const std::string& path,
                                                client::ReadStrength strength) {
-  for (std::string at = path;; at = ParentOf(at)) {
+  for (std::string at = path;; at = ParentPath(at)) {
     auto limits = client.Get(QuotaLimitsNode(at), strength);
     if (limits.ok()) {
       auto used = client.Get(QuotaStatsNode(at), strength);
-      Quota quota{at, ParseQuota(limits->data.value_or("")).value_or(QuotaLimits()), {0, 0, -1, -1}};
-      if (used.ok()) quota.used = ParseQuota(used->data.value_or("")).value_or(quota.used);
+      Quota quota{at, ParseQuotaLimits(limits->data.value_or("")), {0, 0, -1, -1}};
+      if (used.ok()) quota.used = ParseQuotaLimits(used->data.value_or(""));
       return std::optional<Quota>(std::move(quota));
     }
     if (limits.error().code != client::ErrorCode::kNoNode) return limits.error();
@@ -46,8 +47,8 @@ int PrintQuota(Environment& env, const QuotaOptions& o, const Quota& quota) {
       env.io.out << env.Shown(o.path) << " counts to the quota of " << env.Shown(quota.path) << "\n";
     env.io.out << AlignedTable(
                       {{"OF " + quota.path, "USED", "SOFT", "HARD"},
-                       {"count", Limit(quota.used.count), Limit(quota.limits.count), Limit(quota.limits.hard_count)},
-                       {"bytes", Limit(quota.used.bytes), Limit(quota.limits.bytes), Limit(quota.limits.hard_bytes)}})
+                       {"count", Limit(quota.used.count), Limit(quota.limits.count), Limit(quota.limits.count_hard)},
+                       {"bytes", Limit(quota.used.bytes), Limit(quota.limits.bytes), Limit(quota.limits.byte_hard)}})
                << std::flush;
     return kExitOk;
   }
@@ -60,8 +61,8 @@ int PrintQuota(Environment& env, const QuotaOptions& o, const Quota& quota) {
   };
   JsonObject object;
   object.Text("path", o.path).Text("quota_path", quota.path);
-  object.Raw("count", row(quota.used.count, quota.limits.count, quota.limits.hard_count));
-  object.Raw("bytes", row(quota.used.bytes, quota.limits.bytes, quota.limits.hard_bytes));
+  object.Raw("count", row(quota.used.count, quota.limits.count, quota.limits.count_hard));
+  object.Raw("bytes", row(quota.used.bytes, quota.limits.bytes, quota.limits.byte_hard));
   env.io.out << object.Take() << std::endl;
   return kExitOk;
 }
@@ -82,14 +83,14 @@ int Set(Environment& env, const QuotaOptions& o) {
   if (client == nullptr) return kExitUsage;
   QuotaLimits limits;
   auto present = client->Get(QuotaLimitsNode(o.path), client::ReadStrength::kLinearizable);
-  if (present.ok()) limits = ParseQuota(present->data.value_or("")).value_or(limits);
+  if (present.ok()) limits = ParseQuotaLimits(present->data.value_or(""));
   if (!present.ok() && present.error().code != client::ErrorCode::kNoNode)
     return env.Fail(present.error(), QuotaLimitsNode(o.path));
   // What is not named stays.
   if (o.count) limits.count = o.limits.count;
   if (o.bytes) limits.bytes = o.limits.bytes;
-  if (o.hard_count) limits.hard_count = o.limits.hard_count;
-  if (o.hard_bytes) limits.hard_bytes = o.limits.hard_bytes;
+  if (o.hard_count) limits.count_hard = o.limits.count_hard;
+  if (o.hard_bytes) limits.byte_hard = o.limits.byte_hard;
   auto done = client->Multi(SetQuotaOperations(o.path, limits));
   if (!done.ok()) return env.Fail(done.error(), o.path);
   if (!done->error.ok()) {
@@ -112,7 +113,7 @@ int Rm(Environment& env, const QuotaOptions& o) {
   if (done->error.code == client::ErrorCode::kNoNode) return env.Refuse("no quota on " + o.path);
   if (!done->error.ok()) return env.Fail(done->error, QuotaNode(o.path));
   // The chain of nodes goes as far as nobody else needs it; the servers keep /zookeeper/quota itself.
-  for (std::string node = QuotaNode(o.path); node != QuotaNode("/"); node = ParentOf(node)) {
+  for (std::string node = QuotaNode(o.path); node != QuotaNode("/"); node = ParentPath(node)) {
     if (!client->Delete(node).ok()) break;
   }
   if (env.settings.json) {
@@ -128,7 +129,7 @@ int Quotas(Environment& env, const QuotaOptions& o, int (*what)(Environment&, co
   if (!chroot.empty())
     return env.UsageError("quotas are stored outside the chroot " + chroot +
                           "; use --servers without the chroot, and give the full path");
-  if (const std::string problem = PathProblem(o.path); !problem.empty()) return env.UsageError(o.path + ": " + problem);
+  if (const std::string problem(PathProblem(o.path)); !problem.empty()) return env.UsageError(o.path + ": " + problem);
   return what(env, o);
 }
 
@@ -167,8 +168,8 @@ void AddQuota(CLI::App& app, Environment& env, Run& run) {
   };
   limit("--count", "Soft limit on the number of znodes", &o->limits.count, &o->count);
   limit("--bytes", "Soft limit on bytes", &o->limits.bytes, &o->bytes);
-  limit("--hard-count", "Hard limit on the number of znodes", &o->limits.hard_count, &o->hard_count);
-  limit("--hard-bytes", "Hard limit on bytes", &o->limits.hard_bytes, &o->hard_bytes);
+  limit("--hard-count", "Hard limit on the number of znodes", &o->limits.count_hard, &o->hard_count);
+  limit("--hard-bytes", "Hard limit on bytes", &o->limits.byte_hard, &o->hard_bytes);
 }
 
 }  // namespace synod::cli

@@ -2,30 +2,14 @@
 // protocol, section 18).
 #pragma once
 
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "coordinator/base/quota_format.h"
 #include "coordinator/client/types.h"
 
 namespace synod::cli {
-
-// -1: no limit. Soft limits are warned of by the servers; hard ones are kept, if the ensemble enforces quotas.
-struct QuotaLimits {
-  int64_t count = -1;
-  int64_t bytes = -1;
-  int64_t hard_count = -1;
-  int64_t hard_bytes = -1;
-  bool operator==(const QuotaLimits&) const = default;
-};
-
-// "count=5,bytes=-1", with hard limits "count=5,bytes=-1=;byteHardLimit=10;countHardLimit=-1".
-std::string QuotaText(const QuotaLimits& limits);
-// The same, and what ZooKeeper's own tools write: "," and ";" mean the same, the order is free, what is missing is -1.
-// nullopt: none of it.
-std::optional<QuotaLimits> ParseQuota(std::string_view text);
 
 // "/app" -> "/zookeeper/quota/app/zookeeper_limits", "..._stats".
 std::string QuotaNode(std::string_view path);

@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/format.h"
 
 namespace synod::cli {
@@ -48,7 +49,8 @@ client::Error Walk(client::BlockingClient& client, const std::string& root, cons
       continue;
     }
     client::ListEntry& entry = level.page.entries[level.next++];
-    node = {JoinPath(level.path, entry.name), entry.stat.value_or(client::Stat()), std::move(entry.data), entry.denied};
+    node = {ChildPath(level.path, entry.name), entry.stat.value_or(client::Stat()), std::move(entry.data),
+            entry.denied};
     step = on_node(node);
     if (step == WalkStep::kStop) return {};
     if (step == WalkStep::kGoOn && !node.denied && node.stat.num_children > 0) {

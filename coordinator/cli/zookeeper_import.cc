@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/export_record.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
@@ -26,10 +27,6 @@ constexpr int64_t kCounterBatch = 250;  // creates, and as many deletes, in one 
 // How many children were ever created: the wire's cversion counts deletes too (specs: ZooKeeper protocol, 6.3).
 int64_t CreatesOf(const client::Stat& stat) {
   return (static_cast<int64_t>(static_cast<uint32_t>(stat.cversion)) + stat.num_children) / 2;
-}
-
-std::string ChildOf(const std::string& parent, const std::string& name) {
-  return parent == "/" ? "/" + name : parent + "/" + name;
 }
 
 std::string ChrootOf(const std::string& hosts) {
@@ -132,7 +129,7 @@ int ZooKeeperImporter::Walk(const std::function<int(std::vector<PeerNode>&)>& vi
     }
     for (auto node = wanted.rbegin(); node != wanted.rend(); ++node) {
       for (auto name = node->children.rbegin(); name != node->children.rend(); ++name) {
-        std::string path = ChildOf(node->path, *name);
+        std::string path = ChildPath(node->path, *name);
         // The ensemble's own: its configuration, and the usage of its quotas.
         if (path != "/zookeeper") stack.push_back(std::move(path));
       }
@@ -256,7 +253,7 @@ int ZooKeeperImporter::RaiseCounters() {
 }
 
 int ZooKeeperImporter::RaiseCounter(const std::string& path, int64_t by) {
-  const std::string child = ChildOf(path, "synod-import-counter");
+  const std::string child = ChildPath(path, "synod-import-counter");
   while (by > 0) {
     if (interrupts_.interrupted()) return Interrupted();
     const int64_t steps = std::min(by, kCounterBatch);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "coordinator/base/znode_path.h"
 
 namespace synod::recipes {
 
@@ -12,14 +13,9 @@ using client::CreateMode;
 using client::Error;
 using client::ErrorCode;
 
-std::string Join(std::string_view parent, std::string_view name) {
-  std::string path(parent);
-  if (path.empty() || path.back() != '/') path += '/';
-  path += name;
-  return path;
-}
+std::string Join(std::string_view parent, std::string_view name) { return ChildPath(parent, name); }
 
-std::string_view BaseName(std::string_view path) { return path.substr(path.rfind('/') + 1); }
+std::string_view BaseName(std::string_view path) { return synod::BaseName(path); }
 
 std::optional<int64_t> SequenceOf(std::string_view name) {
   constexpr size_t kDigits = 10;

@@ -9,30 +9,9 @@
 #include <string_view>
 
 #include "absl/container/btree_map.h"
+#include "coordinator/base/quota_format.h"
 
 namespace synod::tree {
-
-inline constexpr std::string_view kQuotaRoot = "/zookeeper/quota";
-inline constexpr std::string_view kLimitsName = "zookeeper_limits";
-inline constexpr std::string_view kUsageName = "zookeeper_stats";
-
-// -1: no limit.
-struct QuotaLimits {
-  int64_t count = -1;
-  int64_t bytes = -1;
-  int64_t count_hard = -1;
-  int64_t byte_hard = -1;
-
-  // A hard limit is the one compared, if there is one.
-  int64_t EffectiveCount() const { return count_hard >= 0 ? count_hard : count; }
-  int64_t EffectiveBytes() const { return byte_hard >= 0 ? byte_hard : bytes; }
-  bool operator==(const QuotaLimits&) const = default;
-};
-
-// "count=N,bytes=M" with hard limits "count=N,bytes=M=;byteHardLimit=X;countHardLimit=Y". "," and ";" are the same, and
-// the order is free. What is not understood is no limit: the text is a client's and was stored without a question.
-QuotaLimits ParseQuotaLimits(std::string_view text);
-std::string QuotaUsageText(uint64_t count, uint64_t bytes);
 
 // The path that a node at `path` speaks of, "/zookeeper/quota" + P + "/" + `name`: P. REQUIRES IsQuotaNode.
 std::string_view QuotaTarget(std::string_view path, std::string_view name);

@@ -16,14 +16,6 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-TEST(PathProblem, NamesWhatNoServerWouldTake) {
-  for (const char* good : {"/", "/a", "/a/b.c", "/\u20ac"}) EXPECT_EQ(PathProblem(good), "") << good;
-  for (const char* bad : {"", "a", "/a/", "//", "/a//b", "/a/./b", "/a/..", "/a\n", "/\xff"})
-    EXPECT_NE(PathProblem(bad), "") << bad;
-  EXPECT_EQ(ParentOf("/a"), "/");
-  EXPECT_EQ(ParentOf("/a/b"), "/a");
-}
-
 TEST(Histogram, IsExactToOneMicrosecondBelowTwoMilliseconds) {
   Histogram h;
   for (uint64_t us = 1; us <= 2000; ++us) h.Add(us);

@@ -204,16 +204,6 @@ TEST(TxnJson, NamesWhatIsWrong) {
 
 // ---- quotas (specs: ZooKeeper protocol, 18) ----
 
-TEST(QuotaText, IsZooKeepersOwn) {
-  EXPECT_EQ(QuotaText({5, 10, -1, -1}), "count=5,bytes=10");
-  EXPECT_EQ(QuotaText({5, -1, 7, 9}), "count=5,bytes=-1=;byteHardLimit=9;countHardLimit=7");
-  EXPECT_EQ(ParseQuota("count=5,bytes=10"), (QuotaLimits{5, 10, -1, -1}));
-  EXPECT_EQ(ParseQuota("count=5,bytes=-1=;byteHardLimit=9;countHardLimit=7"), (QuotaLimits{5, -1, 7, 9}));
-  EXPECT_EQ(ParseQuota("countHardLimit=7;bytes=3"), (QuotaLimits{-1, 3, 7, -1}));
-  EXPECT_EQ(ParseQuota(""), std::nullopt);
-  EXPECT_EQ(ParseQuota("count=x"), std::nullopt);
-}
-
 TEST(QuotaText, LimitsAndUsageLieBelowZookeeperQuota) {
   EXPECT_EQ(QuotaLimitsNode("/a/b"), "/zookeeper/quota/a/b/zookeeper_limits");
   EXPECT_EQ(QuotaStatsNode("/"), "/zookeeper/quota/zookeeper_stats");

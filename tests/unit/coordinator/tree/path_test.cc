@@ -17,6 +17,21 @@ TEST(Path, OrdinaryPathsAreValid) {
   EXPECT_TRUE(IsValidPath("/\xef\xbf\xaf"));  // U+FFEF
 }
 
+TEST(Path, AProblemNamesTheRuleThatIsBroken) {
+  EXPECT_EQ(PathProblem("/a/b.c"), "");
+  EXPECT_EQ(PathProblem("a"), "a path must start with /");
+  EXPECT_EQ(PathProblem("/a/"), "a path must not end with /");
+  EXPECT_EQ(PathProblem("/a//b"), "a path must not contain //");
+  EXPECT_EQ(PathProblem("/a/.."), "a path must not have . or .. as a component");
+  EXPECT_TRUE(PathProblem("/a\n").starts_with("a path must be UTF-8"));
+  EXPECT_TRUE(PathProblem("/\xff").starts_with("a path must be UTF-8"));
+}
+
+TEST(Path, AChildOfTheRootHasOneSlash) {
+  EXPECT_EQ(ChildPath("/", "b"), "/b");
+  EXPECT_EQ(ChildPath("/a", "b"), "/a/b");
+}
+
 TEST(Path, MalformedStructureIsInvalid) {
   for (const char* path :
        {"", "a", "a/b", "/a/", "//", "//a", "/a//b", "/.", "/..", "/a/./b", "/a/../b", "/a/.", "/a/.."}) {

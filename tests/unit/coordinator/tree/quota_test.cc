@@ -22,6 +22,12 @@ TEST(QuotaLimits, TextIsReadAsClientsWriteIt) {
   EXPECT_EQ(ParseQuotaLimits(""), (QuotaLimits{}));
   EXPECT_EQ(ParseQuotaLimits("nonsense;;=,count=x,bytes=1x,count="), (QuotaLimits{}));
   EXPECT_EQ(ParseQuotaLimits("count=99999999999999999999"), (QuotaLimits{}));
+  EXPECT_EQ(ParseQuotaLimits("countHardLimit=7;bytes=3"), (QuotaLimits{-1, 3, 7, -1}));
+}
+
+TEST(QuotaLimitsText, IsWhatZooKeeperWrites) {
+  EXPECT_EQ(QuotaLimitsText({5, 10, -1, -1}), "count=5,bytes=10");
+  EXPECT_EQ(QuotaLimitsText({5, -1, 7, 9}), "count=5,bytes=-1=;byteHardLimit=9;countHardLimit=7");
 }
 
 class QuotaTest : public testing::Test {

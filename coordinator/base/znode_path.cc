@@ -1,15 +1,15 @@
-#include "coordinator/tree/path.h"
+#include "coordinator/base/znode_path.h"
 
 #include <cstddef>
 #include <cstdint>
 
 #include "coordinator/base/check.h"
 
-namespace synod::tree {
+namespace synod {
 namespace {
 
-// Length of the allowed character that starts at s[i], 0 if there is none: control and private-use characters, what
-// lies beyond the basic plane, and malformed UTF-8 are all refused (rule 5 of section 9).
+// The length of the allowed character that starts at s[i], or 0 if there is none. Control and private-use characters,
+// characters outside the Basic Multilingual Plane and malformed UTF-8 are not allowed.
 size_t AllowedCharacter(std::string_view s, size_t i) {
   auto byte = [&](size_t k) -> uint8_t { return k < s.size() ? static_cast<uint8_t>(s[k]) : 0; };
   auto continues = [&](size_t k) { return (byte(k) & 0xc0) == 0x80; };
@@ -28,25 +28,31 @@ size_t AllowedCharacter(std::string_view s, size_t i) {
   return c >= 0xfff0 ? 0 : 3;
 }
 
-bool IsValidName(std::string_view name) { return !name.empty() && name != "." && name != ".."; }
+std::string_view ComponentProblem(std::string_view name) {
+  if (name.empty()) return "a path must not contain //";
+  if (name == "." || name == "..") return "a path must not have . or .. as a component";
+  return {};
+}
 
 }  // namespace
 
-bool IsValidPath(std::string_view path) {
-  if (path.empty() || path[0] != '/') return false;
-  if (path.size() == 1) return true;
+std::string_view PathProblem(std::string_view path) {
+  if (path.empty() || path[0] != '/') return "a path must start with /";
+  if (path.size() == 1) return {};
+  if (path.back() == '/') return "a path must not end with /";
   size_t start = 1;
   for (size_t i = 1; i < path.size();) {
     if (path[i] == '/') {
-      if (!IsValidName(path.substr(start, i - start))) return false;
+      if (const auto problem = ComponentProblem(path.substr(start, i - start)); !problem.empty()) return problem;
       start = ++i;
       continue;
     }
-    size_t length = AllowedCharacter(path, i);
-    if (length == 0) return false;
+    const size_t length = AllowedCharacter(path, i);
+    if (length == 0)
+      return "a path must be UTF-8 without control characters, private-use characters or characters above U+FFEF";
     i += length;
   }
-  return IsValidName(path.substr(start));
+  return ComponentProblem(path.substr(start));
 }
 
 std::string_view ParentPath(std::string_view path) {
@@ -60,8 +66,15 @@ std::string_view BaseName(std::string_view path) {
   return slash == std::string_view::npos ? path : path.substr(slash + 1);
 }
 
+std::string ChildPath(std::string_view parent, std::string_view name) {
+  std::string path(parent);
+  if (!parent.ends_with('/')) path += '/';
+  path += name;
+  return path;
+}
+
 bool IsSystemPath(std::string_view path) {
   return path == "/" || path == "/zookeeper" || path == "/zookeeper/quota" || path == "/zookeeper/config";
 }
 
-}  // namespace synod::tree
+}  // namespace synod
