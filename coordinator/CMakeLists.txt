@@ -32,7 +32,7 @@ synod_library(frontdoor/zookeeper DEPS frontdoor/commands service statemachine w
 synod_library(frontdoor/admin PROFILE light
   DEPS frontdoor/commands service tree access base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
 synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
-  DEPS client recipes base LIBS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka)
+  DEPS client recipes base LIBS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
 synod_library(server DEPS frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage node statemachine base)
 synod_binary(synod-coordinator server)
 synod_binary(synod cli)

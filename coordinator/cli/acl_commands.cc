@@ -7,6 +7,7 @@
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/cli/subtree.h"
 
@@ -33,19 +34,17 @@ int GetAcl(Environment& env, const AclOptions& o) {
     return kExitOk;
   }
   std::vector<std::string> entries;
-  for (const client::AclEntry& entry : found->acl) entries.push_back(JsonString(AclEntryText(entry)));
-  JsonObject object;
-  object.Text("path", o.path).Raw("acl", JsonArray(entries)).Number("zxid", found->zxid);
-  env.io.out << object.Stat("stat", found->stat).Take() << std::endl;
+  for (const client::AclEntry& entry : found->acl) entries.push_back(AclEntryText(entry));
+  env.io.out << JsonText({{"path", o.path}, {"acl", entries}, {"zxid", found->zxid}, {"stat", StatJson(found->stat)}})
+             << std::endl;
   return kExitOk;
 }
 
 int PrintSet(Environment& env, const AclOptions& o, uint64_t nodes, const client::Written* written) {
   if (env.settings.json) {
-    JsonObject object;
-    object.Text("path", o.path).Number("nodes", static_cast<int64_t>(nodes));
-    if (written != nullptr) object.Number("zxid", written->zxid).Stat("stat", written->stat);
-    env.io.out << object.Take() << std::endl;
+    JsonValue json = {{"path", o.path}, {"nodes", nodes}};
+    if (written != nullptr) json.update({{"zxid", written->zxid}, {"stat", StatJson(written->stat)}});
+    env.io.out << JsonText(json) << std::endl;
   } else if (written != nullptr) {
     env.io.out << "Set the ACL of " << env.Shown(o.path) << ", version " << written->stat.aversion << "\n"
                << (o.stat ? StatText(written->stat) : "") << std::flush;
@@ -114,7 +113,7 @@ int Authenticate(Environment& env, const std::string& scheme, const std::string&
   const absl::Status kept = env.AddCredential(scheme + ":" + text);
   if (!kept.ok()) return env.UsageError(std::string(kept.message()));
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("scheme", scheme).Bool("accepted", true).Take() << std::endl;
+    env.io.out << JsonText({{"scheme", scheme}, {"accepted", true}}) << std::endl;
   } else {
     env.io.out << "Accepted; `whoami` shows whom you act for" << std::endl;
   }
@@ -128,7 +127,7 @@ int WhoAmI(Environment& env) {
   if (!who.ok()) return env.Fail(who.error(), "/");
   for (const client::Identity& identity : who->identities) {
     if (env.settings.json) {
-      env.io.out << JsonObject().Text("scheme", identity.scheme).Text("id", identity.id).Take() << "\n";
+      env.io.out << JsonText({{"scheme", identity.scheme}, {"id", identity.id}}) << "\n";
     } else {
       env.io.out << env.Shown(identity.scheme + ":" + identity.id) << "\n";
     }

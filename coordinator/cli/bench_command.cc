@@ -15,6 +15,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -175,31 +176,35 @@ double PerOperation(uint64_t us, const Measured& m) {
 
 void PrintJson(Environment& env, const BenchOptions& o, const Measured& m) {
   const Histogram& h = m.counts.latency;
-  JsonObject out;
-  out.Text("operation", kOperationNames[static_cast<int>(o.plan.operation)])
-      .Number("sessions", static_cast<int64_t>(o.plan.sessions));
-  out.Number("outstanding", static_cast<int64_t>(o.plan.outstanding)).Number("size", static_cast<int64_t>(o.plan.size));
-  out.Real("seconds", m.seconds).Number("operations", static_cast<int64_t>(m.counts.operations));
-  out.Real("operations_per_second", static_cast<double>(m.counts.operations) / m.seconds);
-  out.Number("p50_us", static_cast<int64_t>(h.Percentile(0.5)))
-      .Number("p99_us", static_cast<int64_t>(h.Percentile(0.99)));
-  out.Number("p999_us", static_cast<int64_t>(h.Percentile(0.999))).Number("max_us", static_cast<int64_t>(h.max()));
-  out.Number("errors", static_cast<int64_t>(m.counts.refused))
-      .Number("broken_streams", static_cast<int64_t>(m.counts.broken_streams));
-  out.Number("unanswered", static_cast<int64_t>(m.counts.unanswered)).Text("first_error", m.counts.first_error);
   uint64_t total = 0;
-  std::vector<std::string> servers;
+  JsonValue servers = JsonValue::array();
   for (const ServerCpu& s : m.servers) {
     total += s.cpu_us;
-    JsonObject server;
-    server.Number("id", s.id)
-        .Text("server", s.address)
-        .Text("role", s.role)
-        .Number("cpu_us", static_cast<int64_t>(s.cpu_us));
-    servers.push_back(server.Real("cpu_us_per_operation", PerOperation(s.cpu_us, m)).Take());
+    servers.push_back({{"id", s.id},
+                       {"server", s.address},
+                       {"role", s.role},
+                       {"cpu_us", s.cpu_us},
+                       {"cpu_us_per_operation", PerOperation(s.cpu_us, m)}});
   }
-  out.Raw("servers", JsonArray(servers)).Real("servers_cpu_us_per_operation", PerOperation(total, m));
-  env.io.out << out.Real("client_cpu_us_per_operation", PerOperation(m.own_cpu_us, m)).Take() << std::endl;
+  const JsonValue json = {{"operation", kOperationNames[static_cast<int>(o.plan.operation)]},
+                          {"sessions", o.plan.sessions},
+                          {"outstanding", o.plan.outstanding},
+                          {"size", o.plan.size},
+                          {"seconds", m.seconds},
+                          {"operations", m.counts.operations},
+                          {"operations_per_second", static_cast<double>(m.counts.operations) / m.seconds},
+                          {"p50_us", h.Percentile(0.5)},
+                          {"p99_us", h.Percentile(0.99)},
+                          {"p999_us", h.Percentile(0.999)},
+                          {"max_us", h.max()},
+                          {"errors", m.counts.refused},
+                          {"broken_streams", m.counts.broken_streams},
+                          {"unanswered", m.counts.unanswered},
+                          {"first_error", m.counts.first_error},
+                          {"servers", servers},
+                          {"servers_cpu_us_per_operation", PerOperation(total, m)},
+                          {"client_cpu_us_per_operation", PerOperation(m.own_cpu_us, m)}};
+  env.io.out << JsonText(json) << std::endl;
 }
 
 void PrintText(Environment& env, const BenchOptions& o, const Measured& m) {

@@ -7,6 +7,7 @@
 #include "coordinator/cli/cluster_text.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -22,10 +23,9 @@ int ListBrokers(Environment& env) {
     const bool controller = broker.id == cluster->controller;
     const BrokerLoad& load = loads[broker.id];
     if (env.settings.json) {
-      JsonObject o;
-      o.Number("id", broker.id).Text("address", broker.address).Bool("controller", controller);
-      o.Number("leads", load.leads).Number("follows", load.follows).Number("not_in_sync", load.not_in_sync);
-      env.io.out << o.Take() << "\n";
+      const JsonValue json = {{"id", broker.id},     {"address", broker.address}, {"controller", controller},
+                              {"leads", load.leads}, {"follows", load.follows},   {"not_in_sync", load.not_in_sync}};
+      env.io.out << JsonText(json) << "\n";
     }
     rows.push_back({absl::StrCat(broker.id), broker.address, controller ? "yes" : "", absl::StrCat(load.leads),
                     absl::StrCat(load.follows), absl::StrCat(load.not_in_sync)});

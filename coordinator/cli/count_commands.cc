@@ -6,7 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -18,8 +18,7 @@ int Count(Environment& env, const std::string& path) {
   if (!found.ok()) return env.Fail(found.error(), path);
   const auto count = static_cast<int64_t>(found->count);
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("path", path).Number("count", count).Number("zxid", found->zxid).Take()
-               << std::endl;
+    env.io.out << JsonText({{"path", path}, {"count", count}, {"zxid", found->zxid}}) << std::endl;
   } else {
     env.io.out << count << std::endl;
   }
@@ -37,7 +36,7 @@ int PrintEphemerals(Environment& env, client::BlockingClient& client, client::Ep
     auto page = client.GetEphemerals(options, env.settings.strength);
     if (!page.ok()) return env.Fail(page.error(), options.prefix.empty() ? "/" : options.prefix);
     for (const std::string& path : page->paths) {
-      env.io.out << (env.settings.json ? JsonObject().Text("path", path).Take() : env.Shown(path)) << "\n";
+      env.io.out << (env.settings.json ? JsonText({{"path", path}}) : env.Shown(path)) << "\n";
     }
     if (!page->more || (page->next.empty() && page->paths.empty())) break;
     options.after = page->next.empty() ? page->paths.back() : page->next;

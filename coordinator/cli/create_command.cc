@@ -10,8 +10,8 @@
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"
 
 namespace synod::cli {
@@ -153,9 +153,11 @@ int Create(Environment& env, const CreateOptions& o) {
     return env.Fail(error, ParentPath(o.path));
   }
   if (env.settings.json) {
-    JsonObject object;
-    object.Text("path", created->path).Bool("created", created->created).Number("zxid", created->zxid);
-    env.io.out << object.Stat("stat", created->stat).Take() << std::endl;
+    const JsonValue json = {{"path", created->path},
+                            {"created", created->created},
+                            {"zxid", created->zxid},
+                            {"stat", StatJson(created->stat)}};
+    env.io.out << JsonText(json) << std::endl;
   } else {
     env.io.out << (created->created ? "Created "
                    : o.or_set       ? "Set "

@@ -13,6 +13,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -26,37 +27,38 @@ std::string Why(const absl::StatusOr<T>& answer) {
 }
 
 std::string StatusJson(const std::string& address, const absl::StatusOr<v1::StatusReply>& answer) {
-  JsonObject o;
-  o.Text("server", address).Bool("reachable", answer.ok());
-  if (!answer.ok()) return o.Text("error", Why(answer)).Take();
+  if (!answer.ok()) return JsonText({{"server", address}, {"reachable", false}, {"error", Why(answer)}});
   const v1::StatusReply& s = *answer;
-  const auto number = [&o](const char* name, uint64_t value) { o.Number(name, static_cast<int64_t>(value)); };
-  number("id", s.server_id());
-  o.Text("role", s.role());
-  number("term", s.term());
-  number("leader_id", s.leader_id());
-  o.Bool("leader_known", s.leader_known() || s.leader_id() != 0);  // older servers do not set the field
-  o.Bool("ready", s.ready());
-  number("commit_index", s.commit_index());
-  number("applied_index", s.applied_index());
-  number("last_index", s.last_index());
-  number("snapshot_index", s.snapshot_index());
-  o.Number("zxid", s.zxid());
-  number("znodes", s.znodes());
-  number("sessions", s.sessions());
-  number("ephemerals", s.ephemerals());
-  number("watches", s.watches());
-  number("connections", s.connections());
-  number("memory_bytes", s.memory_bytes());
-  number("resident_bytes", s.resident_bytes());
-  number("log_bytes", s.log_bytes());
-  number("snapshot_bytes", s.snapshot_bytes());
-  o.Text("ensemble_id", s.ensemble_id()).Text("storage_id", s.storage_id()).Text("version", s.version());
-  number("state_machine_version", s.state_machine_version());
-  number("uptime_ms", s.uptime_ms());
-  number("damaged_records", s.damaged_records());
-  number("cpu_us", s.cpu_us());
-  return o.Text("grpc_address", s.grpc_address()).Take();
+  return JsonText({{"server", address},
+                   {"reachable", true},
+                   {"id", s.server_id()},
+                   {"role", s.role()},
+                   {"term", s.term()},
+                   {"leader_id", s.leader_id()},
+                   {"leader_known", s.leader_known() || s.leader_id() != 0},  // older servers do not set the field
+                   {"ready", s.ready()},
+                   {"commit_index", s.commit_index()},
+                   {"applied_index", s.applied_index()},
+                   {"last_index", s.last_index()},
+                   {"snapshot_index", s.snapshot_index()},
+                   {"zxid", s.zxid()},
+                   {"znodes", s.znodes()},
+                   {"sessions", s.sessions()},
+                   {"ephemerals", s.ephemerals()},
+                   {"watches", s.watches()},
+                   {"connections", s.connections()},
+                   {"memory_bytes", s.memory_bytes()},
+                   {"resident_bytes", s.resident_bytes()},
+                   {"log_bytes", s.log_bytes()},
+                   {"snapshot_bytes", s.snapshot_bytes()},
+                   {"ensemble_id", s.ensemble_id()},
+                   {"storage_id", s.storage_id()},
+                   {"version", s.version()},
+                   {"state_machine_version", s.state_machine_version()},
+                   {"uptime_ms", s.uptime_ms()},
+                   {"damaged_records", s.damaged_records()},
+                   {"cpu_us", s.cpu_us()},
+                   {"grpc_address", s.grpc_address()}});
 }
 
 // An error if the servers that answered belong to more than one ensemble.
@@ -154,22 +156,23 @@ int Members(Environment& env) {
     return env.Fail(absl::UnavailableError(tried));
   }
   Rows rows = {{"ID", "ROLE", "PEER ADDRESS", "LEADER", "CONNECTED", "MATCH", "STORAGE"}};
-  std::vector<std::string> json;
+  JsonValue json = JsonValue::array();
   std::vector<v1::MemberInfo> members(best->members().begin(), best->members().end());
   std::stable_partition(members.begin(), members.end(), [](const v1::MemberInfo& m) { return m.server_id() == 0; });
   for (const v1::MemberInfo& m : members) {
     rows.push_back({absl::StrCat(m.server_id()), m.role(), m.address(), m.leader() ? "yes" : "",
                     m.connected() ? "yes" : "no", from_leader ? absl::StrCat(m.match_index()) : "-", m.storage_id()});
-    JsonObject o;
-    o.Number("id", m.server_id()).Text("role", m.role()).Text("address", m.address()).Bool("leader", m.leader());
-    o.Bool("connected", m.connected())
-        .Bool("active", m.active())
-        .Number("match_index", static_cast<int64_t>(m.match_index()));
-    json.push_back(o.Text("storage_id", m.storage_id()).Take());
+    json.push_back({{"id", m.server_id()},
+                    {"role", m.role()},
+                    {"address", m.address()},
+                    {"leader", m.leader()},
+                    {"connected", m.connected()},
+                    {"active", m.active()},
+                    {"match_index", m.match_index()},
+                    {"storage_id", m.storage_id()}});
   }
   if (env.settings.json) {
-    env.io.out << JsonObject().Number("leader_id", best->leader_id()).Raw("members", JsonArray(json)).Take()
-               << std::endl;
+    env.io.out << JsonText({{"leader_id", best->leader_id()}, {"members", json}}) << std::endl;
   } else {
     env.io.out << AlignedTable(rows) << std::flush;
   }
@@ -198,7 +201,7 @@ int Transfer(Environment& env, std::optional<uint32_t> target) {
   for (size_t i = 0; i < statuses.size(); ++i) {
     if (!statuses[i].ok() || statuses[i]->role() != "leader") continue;
     if (target == statuses[i]->server_id()) {
-      env.io.out << (env.settings.json ? JsonObject().Number("leader_id", *target).Take()
+      env.io.out << (env.settings.json ? JsonText({{"leader_id", *target}})
                                        : absl::StrCat("Server ", *target, " leads already."))
                  << std::endl;
       return kExitOk;
@@ -209,7 +212,7 @@ int Transfer(Environment& env, std::optional<uint32_t> target) {
           done.status().code(), absl::StrCat(done.status().message(), "; `synod ensemble members` lists the voters")));
     }
     if (env.settings.json) {
-      env.io.out << JsonObject().Number("leader_id", done->leader_id()).Take() << std::endl;
+      env.io.out << JsonText({{"leader_id", done->leader_id()}}) << std::endl;
     } else {
       env.io.out << "Server " << done->leader_id() << " leads now (it was " << statuses[i]->server_id() << ")."
                  << std::endl;
@@ -231,20 +234,19 @@ int Snapshot(Environment& env) {
   for (size_t i = 0; i < addresses.size(); ++i) {
     auto answer = ensemble.Snapshot(i);
     if (absl::IsUnauthenticated(answer.status())) return env.Fail(answer.status());
-    JsonObject o;
-    o.Text("server", addresses[i]);
+
     if (answer.ok()) {
       ++done;
       rows.push_back({addresses[i], absl::StrCat(answer->index()), absl::StrCat(answer->records_written()),
                       absl::StrFormat("%.1f", static_cast<double>(answer->elapsed_us()) / 1000)});
-      o.Number("index", static_cast<int64_t>(answer->index()))
-          .Number("records", static_cast<int64_t>(answer->records_written()));
-      o.Number("elapsed_us", static_cast<int64_t>(answer->elapsed_us()));
+      json.push_back(JsonText({{"server", addresses[i]},
+                               {"index", answer->index()},
+                               {"records", answer->records_written()},
+                               {"elapsed_us", answer->elapsed_us()}}));
     } else {
       rows.push_back({addresses[i], "failed: " + Why(answer)});
-      o.Text("error", Why(answer));
+      json.push_back(JsonText({{"server", addresses[i]}, {"error", Why(answer)}}));
     }
-    json.push_back(o.Take());
   }
   env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows)) << std::flush;
   return done == addresses.size() ? kExitOk : kExitUnavailable;
@@ -270,19 +272,17 @@ int Digest(Environment& env) {
   Rows rows = {{"SERVER", "APPLIED", "ZXID", "DIGEST"}};
   std::vector<std::string> json;
   for (size_t i = 0; i < answers.size(); ++i) {
-    JsonObject o;
-    o.Text("server", addresses[i]);
     if (answers[i].ok()) {
       const v1::DigestReply& d = *answers[i];
       rows.push_back({addresses[i], absl::StrCat(d.applied_index()), absl::StrCat(d.zxid()), d.digest()});
-      o.Number("applied_index", static_cast<int64_t>(d.applied_index()))
-          .Number("zxid", d.zxid())
-          .Text("digest", d.digest());
+      json.push_back(JsonText({{"server", addresses[i]},
+                               {"applied_index", d.applied_index()},
+                               {"zxid", d.zxid()},
+                               {"digest", d.digest()}}));
     } else {
       rows.push_back({addresses[i], "-", "-", "unreachable: " + Why(answers[i])});
-      o.Text("error", Why(answers[i]));
+      json.push_back(JsonText({{"server", addresses[i]}, {"error", Why(answers[i])}}));
     }
-    json.push_back(o.Take());
   }
   env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows)) << std::flush;
   if (by_index.empty()) return env.Fail(absl::UnavailableError("no server answered"));

@@ -8,6 +8,7 @@
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/input.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/client/server_list.h"
 
 namespace synod::cli {
@@ -108,11 +109,11 @@ void Environment::CloseSession() {
 int Environment::Fail(const client::Error& error, std::string_view path) {
   io.out.flush();
   if (settings.json) {
-    JsonObject object;
-    object.Text("error", client::ErrorCodeName(error.code)).Text("path", path);
-    object.Text("message", ErrorText(error, path));
-    object.Bool("may_have_been_done", error.effect == client::Effect::kMayHaveBeenDone);
-    io.err << object.Take() << std::endl;
+    const JsonValue json = {{"error", client::ErrorCodeName(error.code)},
+                            {"path", path},
+                            {"message", ErrorText(error, path)},
+                            {"may_have_been_done", error.effect == client::Effect::kMayHaveBeenDone}};
+    io.err << JsonText(json) << std::endl;
   } else {
     io.err << "synod: " << Printable(ErrorText(error, path)) << std::endl;
   }
@@ -155,7 +156,7 @@ bool Environment::Confirm(std::string_view question) {
 void Environment::Print(std::string_view error, std::string_view what) {
   io.out.flush();
   if (settings.json) {
-    io.err << JsonObject().Text("error", error).Text("message", what).Take() << std::endl;
+    io.err << JsonText({{"error", error}, {"message", what}}) << std::endl;
   } else {
     io.err << "synod: " << Printable(what) << std::endl;
   }

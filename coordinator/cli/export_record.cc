@@ -10,7 +10,7 @@
 #include "coordinator/base/utf8.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/acl_text.h"
-#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -24,21 +24,19 @@ constexpr std::pair<CreateMode, const char*> kModes[] = {{CreateMode::kPersisten
                                                          {CreateMode::kPersistentTtl, "ttl"}};
 
 std::string NodeText(const ExportNode& node) {
-  JsonObject object;
-  object.Text("path", node.path);
+  JsonValue json = {{"path", node.path}};
   if (node.data.has_value() && !IsUtf8(*node.data)) {
-    object.Text("base64", absl::Base64Escape(*node.data));
+    json["base64"] = absl::Base64Escape(*node.data);
   } else {
-    object.Data("data", node.data);
+    json["data"] = DataJson(node.data);
   }
-  std::vector<std::string> entries;
-  for (const client::AclEntry& entry : node.acl) entries.push_back(JsonString(AclEntryText(entry)));
-  object.Raw("acl", JsonArray(entries));
+  json["acl"] = JsonValue::array();
+  for (const client::AclEntry& entry : node.acl) json["acl"].push_back(AclEntryText(entry));
   for (const auto& [mode, name] : kModes) {
-    if (mode == node.mode) object.Text("mode", name);
+    if (mode == node.mode) json["mode"] = name;
   }
-  if (node.mode == CreateMode::kPersistentTtl) object.Number("ttl_ms", absl::ToInt64Milliseconds(node.ttl));
-  return object.Take();
+  if (node.mode == CreateMode::kPersistentTtl) json["ttl_ms"] = absl::ToInt64Milliseconds(node.ttl);
+  return JsonText(json);
 }
 
 template <typename T>
@@ -115,15 +113,15 @@ bool IsMasked(const client::Acl& acl) {
 }
 
 std::string ExportText(const ExportLine& line) {
-  JsonObject object;
   if (const auto* node = std::get_if<ExportNode>(&line)) return NodeText(*node);
   if (const auto* head = std::get_if<ExportHead>(&line))
-    return object.Number("synod_export", kExportVersion).Text("root", head->root).Take();
+    return JsonText({{"synod_export", kExportVersion}, {"root", head->root}});
   const auto& end = std::get<ExportEnd>(line);
-  object.Bool("end", true).Number("nodes", static_cast<int64_t>(end.nodes));
-  object.Number("ephemerals_left_out", static_cast<int64_t>(end.ephemerals));
-  object.Number("masked_acls", static_cast<int64_t>(end.masked));
-  return object.Bool("consistent", end.consistent).Take();
+  return JsonText({{"end", true},
+                   {"nodes", end.nodes},
+                   {"ephemerals_left_out", end.ephemerals},
+                   {"masked_acls", end.masked},
+                   {"consistent", end.consistent}});
 }
 
 absl::StatusOr<ExportLine> ParseExport(std::string_view text) {

@@ -1,19 +1,17 @@
 #include "coordinator/cli/format.h"
 
 #include <algorithm>
-#include <cmath>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/printable.h"
-#include "coordinator/base/utf8.h"
 #include "coordinator/base/znode_path.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -29,27 +27,6 @@ bool IsNumber(const std::string& cell) {
 }
 
 }  // namespace
-
-std::string JsonString(std::string_view text) {
-  std::string out = "\"";
-  while (!text.empty()) {
-    const size_t length = Utf8Length(text);
-    const char c = text[0];
-    if (length == 0) {
-      out += "\\ufffd";
-    } else if (c == '"' || c == '\\') {
-      out += {'\\', c};
-    } else if (c == '\n') {
-      out += "\\n";
-    } else if (const char32_t character = CodePoint(text.substr(0, length)); IsUnprintable(character)) {
-      absl::StrAppendFormat(&out, "\\u%04x", static_cast<uint32_t>(character));
-    } else {
-      out.append(text.substr(0, length));
-    }
-    text.remove_prefix(std::max<size_t>(length, 1));
-  }
-  return out + "\"";
-}
 
 std::string ToHex(std::string_view bytes) { return absl::BytesToHexString(Sv(bytes)); }
 
@@ -73,54 +50,6 @@ std::string HumanBytes(uint64_t bytes) {
 std::string WallTime(int64_t ms) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%E3S UTC", absl::FromUnixMillis(ms), absl::UTCTimeZone());
 }
-
-std::string& JsonObject::Name(std::string_view name) {
-  if (text_.size() > 1) text_ += ",";
-  return text_ += JsonString(name) + ":";
-}
-JsonObject& JsonObject::Text(std::string_view name, std::string_view value) {
-  Name(name) += JsonString(value);
-  return *this;
-}
-JsonObject& JsonObject::Number(std::string_view name, int64_t value) {
-  Name(name) += std::to_string(value);
-  return *this;
-}
-JsonObject& JsonObject::Real(std::string_view name, double value) {
-  Name(name) += std::isfinite(value) ? absl::StrFormat("%.3f", value) : "null";
-  return *this;
-}
-JsonObject& JsonObject::Bool(std::string_view name, bool value) {
-  Name(name) += value ? "true" : "false";
-  return *this;
-}
-JsonObject& JsonObject::Null(std::string_view name) {
-  Name(name) += "null";
-  return *this;
-}
-JsonObject& JsonObject::Raw(std::string_view name, std::string_view json) {
-  Name(name) += json;
-  return *this;
-}
-JsonObject& JsonObject::Data(std::string_view name, const client::Data& data) {
-  if (!data.has_value()) return Null(name);
-  if (IsUtf8(*data)) return Text(name, *data);
-  return Raw(name, "{\"hex\":\"" + ToHex(*data) + "\"}");
-}
-JsonObject& JsonObject::Stat(std::string_view name, const client::Stat& s) {
-  JsonObject stat;
-  stat.Number("czxid", s.czxid).Number("mzxid", s.mzxid).Number("pzxid", s.pzxid).Number("ctime_ms", s.ctime_ms);
-  stat.Number("mtime_ms", s.mtime_ms)
-      .Number("version", s.version)
-      .Number("cversion", s.cversion)
-      .Number("aversion", s.aversion);
-  stat.Number("ephemeral_owner", s.ephemeral_owner)
-      .Number("data_length", s.data_length)
-      .Number("num_children", s.num_children);
-  return Raw(name, stat.Take());
-}
-
-std::string JsonArray(const std::vector<std::string>& elements) { return "[" + absl::StrJoin(elements, ",") + "]"; }
 
 std::string AlignedTable(std::vector<std::vector<std::string>> rows) {
   std::vector<size_t> widths;
@@ -169,7 +98,7 @@ std::string StatText(const client::Stat& s) {
 
 std::string EventText(const client::WatchEvent& event, bool json) {
   const std::string name(client::WatchEventName(event.type));
-  if (json) return JsonObject().Text("event", name).Text("path", event.path).Number("zxid", event.zxid).Take() + "\n";
+  if (json) return JsonText({{"event", name}, {"path", event.path}, {"zxid", event.zxid}}) + "\n";
   return absl::StrFormat("%-8s %s  zxid=%d\n", name, Printable(event.path), event.zxid);
 }
 

@@ -10,6 +10,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/group_reset.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/kafka_groups.h"
 #include "coordinator/cli/progress.h"
 
@@ -19,10 +20,6 @@ namespace {
 constexpr char kNobody[] = "Dead";  // a group's state when there is none of its name
 
 std::string Number(std::optional<int64_t> number) { return number.has_value() ? absl::StrCat(*number) : "-"; }
-
-JsonObject& OptionalNumber(JsonObject& json, const char* name, std::optional<int64_t> number) {
-  return number.has_value() ? json.Number(name, *number) : json.Null(name);
-}
 
 int NoSuchGroup(Environment& env, const std::string& group) {
   return env.Refuse("group " + group + " does not exist; `synod group list` lists the groups");
@@ -36,8 +33,7 @@ int ListGroups(Environment& env) {
   std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE", "TYPE"}};
   for (const GroupListing& group : list->groups) {
     if (env.settings.json)
-      env.io.out << JsonObject().Text("group", group.name).Text("state", group.state).Text("type", group.type).Take()
-                 << "\n";
+      env.io.out << JsonText({{"group", group.name}, {"state", group.state}, {"type", group.type}}) << "\n";
     rows.push_back({group.name, group.state, group.type});
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
@@ -77,25 +73,29 @@ std::vector<PartitionRow> RowsOf(const GroupDescription& group, const Offsets& c
 
 std::string DescriptionJson(const std::string& name, const GroupDescription& group,
                             const std::vector<PartitionRow>& rows) {
-  std::vector<std::string> partitions, members;
+  JsonValue partitions = JsonValue::array();
   for (const PartitionRow& row : rows) {
-    JsonObject o;
-    o.Text("topic", row.partition.topic).Number("partition", row.partition.partition);
-    OptionalNumber(o, "committed", row.committed);
-    OptionalNumber(o, "end_offset", row.end);
-    OptionalNumber(o, "lag", row.lag);
-    row.member == nullptr ? o.Null("member") : o.Text("member", row.member->id);
-    partitions.push_back(o.Take());
+    partitions.push_back({{"topic", row.partition.topic},
+                          {"partition", row.partition.partition},
+                          {"committed", NumberOrNull(row.committed)},
+                          {"end_offset", NumberOrNull(row.end)},
+                          {"lag", NumberOrNull(row.lag)},
+                          {"member", row.member == nullptr ? JsonValue() : JsonValue(row.member->id)}});
   }
+  JsonValue members = JsonValue::array();
   for (const GroupMember& member : group.members) {
-    JsonObject o;
-    o.Text("member", member.id).Text("client_id", member.client_id).Text("host", member.host);
-    members.push_back(o.Number("partitions", static_cast<int64_t>(member.partitions.size())).Take());
+    members.push_back({{"member", member.id},
+                       {"client_id", member.client_id},
+                       {"host", member.host},
+                       {"partitions", member.partitions.size()}});
   }
-  JsonObject json;
-  json.Text("group", name).Text("state", group.state).Text("assignor", group.assignor).Text("type", group.type);
-  json.Number("coordinator", group.coordinator).Raw("partitions", JsonArray(partitions));
-  return json.Raw("members", JsonArray(members)).Take();
+  return JsonText({{"group", name},
+                   {"state", group.state},
+                   {"assignor", group.assignor},
+                   {"type", group.type},
+                   {"coordinator", group.coordinator},
+                   {"partitions", partitions},
+                   {"members", members}});
 }
 
 void PrintDescription(Environment& env, const std::string& name, const GroupDescription& group,
@@ -163,7 +163,7 @@ int Delete(Environment& env, const DeleteOptions& o) {
   if (absl::IsNotFound(deleted)) return NoSuchGroup(env, o.group);
   if (!deleted.ok()) return FailChange(env, deleted);
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("group", o.group).Bool("deleted", true).Take() << std::endl;
+    env.io.out << JsonText({{"group", o.group}, {"deleted", true}}) << std::endl;
   } else {
     env.io.out << "Deleted " << env.Shown(o.group) << std::endl;
   }

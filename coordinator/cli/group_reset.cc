@@ -9,6 +9,7 @@
 #include "coordinator/cli/broker_access.h"
 #include "coordinator/cli/cluster_text.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/kafka_groups.h"
 
 namespace synod::cli {
@@ -48,10 +49,12 @@ void PrintPlan(Environment& env, const ResetOptions& o, const Offsets& committed
     const auto present = committed.find(partition);
     const bool known = present != committed.end();
     if (env.settings.json) {
-      JsonObject json;
-      json.Text("topic", partition.topic).Number("partition", partition.partition);
-      known ? json.Number("committed", present->second) : json.Null("committed");
-      env.io.out << json.Number("new", offset).Bool("done", o.execute).Take() << "\n";
+      const JsonValue json = {{"topic", partition.topic},
+                              {"partition", partition.partition},
+                              {"committed", known ? JsonValue(present->second) : JsonValue()},
+                              {"new", offset},
+                              {"done", o.execute}};
+      env.io.out << JsonText(json) << "\n";
     }
     rows.push_back({partition.topic, absl::StrCat(partition.partition), known ? absl::StrCat(present->second) : "-",
                     absl::StrCat(offset)});

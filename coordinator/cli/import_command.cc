@@ -9,9 +9,9 @@
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/export_record.h"
-#include "coordinator/cli/format.h"
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/node_writer.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/cli/zookeeper_import.h"
@@ -155,10 +155,12 @@ int Importer::Finish() {
         absl::StrCat("there is no line ", o_.from_line, ": the export has ", line_, "; nothing was imported"));
   const std::string into = o_.into.empty() ? head_->root : o_.into;
   if (env_.settings.json) {
-    JsonObject object;
-    object.Text("path", into).Number("created", static_cast<int64_t>(writer_.created()));
-    object.Number("kept", static_cast<int64_t>(writer_.kept())).Number("set", static_cast<int64_t>(writer_.set()));
-    env_.io.out << object.Bool("complete", end_.has_value()).Take() << std::endl;
+    const JsonValue json = {{"path", into},
+                            {"created", writer_.created()},
+                            {"kept", writer_.kept()},
+                            {"set", writer_.set()},
+                            {"complete", end_.has_value()}};
+    env_.io.out << JsonText(json) << std::endl;
   } else {
     env_.io.out << "Imported into " << env_.Shown(into) << ": " << Grouped(writer_.created()) << " created, "
                 << Grouped(writer_.kept()) << " kept, " << Grouped(writer_.set()) << " set" << std::endl;

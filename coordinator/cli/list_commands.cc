@@ -8,6 +8,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/subtree.h"
 
 namespace synod::cli {
@@ -69,7 +70,7 @@ class Printer {
     env_.io.out.flush();
     if (!more_) return;
     if (env_.settings.json) {
-      env_.io.out << JsonObject().Bool("more", true).Text("after", last_).Take() << std::endl;
+      env_.io.out << JsonText({{"more", true}, {"after", last_}}) << std::endl;
     } else {
       env_.Notice("there are more children; continue with --after " + last_);
     }
@@ -83,11 +84,10 @@ class Printer {
             KindOf(entry), WallTime(s.mtime_ms)};
   }
   void PrintJson(const client::ListEntry& entry) {
-    JsonObject object;
-    object.Text("name", entry.name).Text("path", ChildPath(o_.path, entry.name));
-    if (o_.longer && entry.stat.has_value()) object.Stat("stat", *entry.stat);
-    if (entry.denied) object.Bool("denied", true);
-    env_.io.out << object.Take() << "\n";
+    JsonValue json = {{"name", entry.name}, {"path", ChildPath(o_.path, entry.name)}};
+    if (o_.longer && entry.stat.has_value()) json["stat"] = StatJson(*entry.stat);
+    if (entry.denied) json["denied"] = true;
+    env_.io.out << JsonText(json) << "\n";
   }
 
   Environment& env_;
@@ -100,7 +100,7 @@ class Printer {
 // Every path at and below, one per line.
 int ListAll(Environment& env, client::BlockingClient& client, const ListOptions& o) {
   const client::Error walked = Walk(client, o.path, {env.settings.strength}, [&env](WalkedNode& node) {
-    env.io.out << (env.settings.json ? JsonObject().Text("path", node.path).Take() : env.Shown(node.path)) << "\n";
+    env.io.out << (env.settings.json ? JsonText({{"path", node.path}}) : env.Shown(node.path)) << "\n";
     return WalkStep::kGoOn;
   });
   env.io.out.flush();
@@ -109,7 +109,7 @@ int ListAll(Environment& env, client::BlockingClient& client, const ListOptions&
 
 int PrintStat(Environment& env, const ListOptions& o, const client::Stat& stat) {
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("path", o.path).Stat("stat", stat).Take() << std::endl;
+    env.io.out << JsonText({{"path", o.path}, {"stat", StatJson(stat)}}) << std::endl;
   } else {
     env.io.out << StatText(stat) << std::flush;
   }

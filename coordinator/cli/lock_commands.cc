@@ -19,8 +19,8 @@
 #include "absl/synchronization/notification.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/format.h"
 #include "coordinator/cli/guardian.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/tenure.h"
 #include "coordinator/client/stream_loop.h"
@@ -206,10 +206,10 @@ void Hold::Close() {
 
 void Hold::Say(std::string_view event, int64_t token, const std::string& text) {
   if (!env_.settings.json) return env_.Notice(text);
-  JsonObject object;
-  object.Text("event", event).Text("path", o_.path);
-  if (token != 0) object.Number("token", token);
-  env_.io.err << object.Text("message", text).Take() << std::endl;
+  JsonValue json = {{"event", event}, {"path", o_.path}};
+  if (token != 0) json["token"] = token;
+  json["message"] = text;
+  env_.io.err << JsonText(json) << std::endl;
 }
 
 int Hold::Run() {

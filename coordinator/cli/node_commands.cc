@@ -5,6 +5,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -47,11 +48,10 @@ int Get(Environment& env, const ReadOptions& o) {
   auto value = client->Get(o.path, env.settings.strength, event.Callback());
   if (!value.ok()) return env.Fail(value.error(), o.path);
   if (env.settings.json) {
-    JsonObject object;
-    object.Text("path", o.path).Data("data", value->data).Number("zxid", value->zxid);
-    if (env.settings.strength == client::ReadStrength::kLocal)
-      object.Number("age_ms", static_cast<int64_t>(value->age_ms));
-    env.io.out << object.Stat("stat", value->stat).Take() << "\n";
+    JsonValue json = {{"path", o.path}, {"data", DataJson(value->data)}, {"zxid", value->zxid}};
+    if (env.settings.strength == client::ReadStrength::kLocal) json["age_ms"] = value->age_ms;
+    json["stat"] = StatJson(value->stat);
+    env.io.out << JsonText(json) << "\n";
   } else if (!value->data.has_value()) {
     if (!o.raw) env.io.out << "null\n";
   } else {
@@ -72,10 +72,9 @@ int Stat(Environment& env, const ReadOptions& o, bool exists_only) {
   const bool exists = found->stat.has_value();
   if (!exists && !exists_only) return env.Fail({client::ErrorCode::kNoNode, client::Effect::kNotDone, ""}, o.path);
   if (env.settings.json) {
-    JsonObject object;
-    object.Text("path", o.path).Bool("exists", exists).Number("zxid", found->zxid);
-    if (exists) object.Stat("stat", *found->stat);
-    env.io.out << object.Take() << "\n";
+    JsonValue json = {{"path", o.path}, {"exists", exists}, {"zxid", found->zxid}};
+    if (exists) json["stat"] = StatJson(*found->stat);
+    env.io.out << JsonText(json) << "\n";
   } else if (exists_only) {
     env.io.out << (exists ? "yes" : "no") << "\n";
   } else {
@@ -102,8 +101,7 @@ int Set(Environment& env, const SetOptions& o) {
   auto written = client->Set(o.path, std::move(data), o.version);
   if (!written.ok()) return env.Fail(written.error(), o.path);
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("path", o.path).Number("zxid", written->zxid).Stat("stat", written->stat).Take()
-               << std::endl;
+    env.io.out << JsonText({{"path", o.path}, {"zxid", written->zxid}, {"stat", StatJson(written->stat)}}) << std::endl;
   } else {
     env.io.out << "Set " << env.Shown(o.path) << ", version " << written->stat.version << "\n"
                << (o.stat ? StatText(written->stat) : "") << std::flush;

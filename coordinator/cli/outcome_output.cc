@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"
 
 namespace synod::cli {
@@ -32,22 +33,20 @@ std::string ResultText(const Operation& operation, const OperationResult& r, boo
   return "Ok";
 }
 
-std::string ResultJson(const std::vector<Operation>& operations, size_t i, const OperationResult& r, bool done) {
-  JsonObject object;
-  if (i < operations.size()) object.Text("operation", OperationName(operations[i].kind));
-  object.Text("path", PathOf(operations, i, r)).Text("result", client::ErrorCodeName(r.error));
-  if (r.error != ErrorCode::kOk || i >= operations.size() || !done) return object.Take();
-  switch (operations[i].kind) {
-    case Operation::Kind::kCreate:
-      object.Bool("created", r.created);
-      break;
-    case Operation::Kind::kDelete:
-    case Operation::Kind::kDeleteTree:
-      return object.Number("deleted", static_cast<int64_t>(r.deleted)).Take();
-    default:
-      break;
+JsonValue ResultJson(const std::vector<Operation>& operations, size_t i, const OperationResult& r, bool done) {
+  JsonValue json;
+  if (i < operations.size()) json["operation"] = OperationName(operations[i].kind);
+  json["path"] = PathOf(operations, i, r);
+  json["result"] = client::ErrorCodeName(r.error);
+  if (r.error != ErrorCode::kOk || i >= operations.size() || !done) return json;
+  const Operation::Kind kind = operations[i].kind;
+  if (kind == Operation::Kind::kCreate) json["created"] = r.created;
+  if (kind == Operation::Kind::kDelete || kind == Operation::Kind::kDeleteTree) {
+    json["deleted"] = r.deleted;
+  } else {
+    json["stat"] = StatJson(r.stat);
   }
-  return object.Stat("stat", r.stat).Take();
+  return json;
 }
 
 // What the first operation that failed was about.
@@ -69,12 +68,14 @@ int PrintOutcome(Environment& env, const std::vector<Operation>& operations, con
   const size_t count = outcome.results.size();
   const bool done = outcome.error.ok();
   if (env.settings.json) {
-    std::vector<std::string> results;
+    JsonValue results = JsonValue::array();
     for (size_t i = 0; i < count; ++i) results.push_back(ResultJson(operations, i, outcome.results[i], done));
-    JsonObject object;
-    if (succeeded.has_value()) object.Bool("succeeded", *succeeded);
-    object.Bool("done", done).Number("zxid", outcome.zxid).Raw("results", JsonArray(results));
-    env.io.out << object.Take() << std::endl;
+    JsonValue json;
+    if (succeeded.has_value()) json["succeeded"] = *succeeded;
+    json["done"] = done;
+    json["zxid"] = outcome.zxid;
+    json["results"] = std::move(results);
+    env.io.out << JsonText(json) << std::endl;
   } else {
     std::vector<std::vector<std::string>> rows = {{"OPERATION", "PATH", "RESULT"}};
     for (size_t i = 0; i < count && i < operations.size(); ++i) {

@@ -15,6 +15,7 @@
 #include "coordinator/base/system_clock.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/quarantined_topics.h"
 #include "coordinator/cli/subtree.h"
 
@@ -77,10 +78,12 @@ int ListQuarantine(Environment& env) {
   for (const QuarantinedTopic& topic : topics) {
     const std::string brokers = absl::StrJoin(topic.Brokers(), ",");
     if (env.settings.json) {
-      JsonObject json;
-      json.Text("topic", topic.name).Text("id", topic.id);
-      json.Number("partitions", static_cast<int64_t>(topic.partitions.size()));
-      env.io.out << json.Raw("brokers", "[" + brokers + "]").Number("bytes", topic.Bytes()).Take() << "\n";
+      const JsonValue json = {{"topic", topic.name},
+                              {"id", topic.id},
+                              {"partitions", topic.partitions.size()},
+                              {"brokers", topic.Brokers()},
+                              {"bytes", topic.Bytes()}};
+      env.io.out << JsonText(json) << "\n";
     }
     rows.push_back({topic.name, topic.id, absl::StrCat(topic.partitions.size()), brokers,
                     HumanBytes(static_cast<uint64_t>(topic.Bytes()))});
@@ -127,9 +130,8 @@ int CommitForTopic(Environment& env, client::BlockingClient& client, const Quara
     const client::Error error = outcome.ok() ? outcome->error : outcome.error();
     if (!error.ok()) return env.Fail(error, "the topic " + topic.name);
   }
-  JsonObject json;
-  json.Text("topic", topic.name).Text("id", topic.id).Bool(json_name, true);
-  env.io.out << (env.settings.json ? json.Take() : text) << std::endl;
+  const JsonValue json = {{"topic", topic.name}, {"id", topic.id}, {json_name, true}};
+  env.io.out << (env.settings.json ? JsonText(json) : text) << std::endl;
   return kExitOk;
 }
 

@@ -6,6 +6,7 @@
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/quota_text.h"
 
 namespace synod::cli {
@@ -52,18 +53,14 @@ int PrintQuota(Environment& env, const QuotaOptions& o, const Quota& quota) {
                << std::flush;
     return kExitOk;
   }
-  const auto row = [](int64_t used, int64_t soft, int64_t hard) {
-    JsonObject object;
-    object.Number("used", used);
-    soft < 0 ? object.Null("soft") : object.Number("soft", soft);
-    hard < 0 ? object.Null("hard") : object.Number("hard", hard);
-    return object.Take();
+  const auto row = [](int64_t used, int64_t soft, int64_t hard) -> JsonValue {
+    return {{"used", used}, {"soft", NullIfNegative(soft)}, {"hard", NullIfNegative(hard)}};
   };
-  JsonObject object;
-  object.Text("path", o.path).Text("quota_path", quota.path);
-  object.Raw("count", row(quota.used.count, quota.limits.count, quota.limits.count_hard));
-  object.Raw("bytes", row(quota.used.bytes, quota.limits.bytes, quota.limits.byte_hard));
-  env.io.out << object.Take() << std::endl;
+  const JsonValue json = {{"path", o.path},
+                          {"quota_path", quota.path},
+                          {"count", row(quota.used.count, quota.limits.count, quota.limits.count_hard)},
+                          {"bytes", row(quota.used.bytes, quota.limits.bytes, quota.limits.byte_hard)}};
+  env.io.out << JsonText(json) << std::endl;
   return kExitOk;
 }
 
@@ -117,7 +114,7 @@ int Rm(Environment& env, const QuotaOptions& o) {
     if (!client->Delete(node).ok()) break;
   }
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("path", o.path).Bool("removed", true).Take() << std::endl;
+    env.io.out << JsonText({{"path", o.path}, {"removed", true}}) << std::endl;
   } else {
     env.io.out << "Removed the quota of " << env.Shown(o.path) << std::endl;
   }

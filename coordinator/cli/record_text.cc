@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
 
 namespace synod::cli {
@@ -22,15 +22,12 @@ std::string RecordText(const Record& record, const std::optional<std::string>& k
 }
 
 std::string RecordJson(const Record& record) {
-  JsonObject json;
-  json.Text("topic", record.topic).Number("partition", record.partition).Number("offset", record.offset);
-  record.timestamp_ms < 0 ? json.Null("timestamp_ms") : json.Number("timestamp_ms", record.timestamp_ms);
-  json.Data("key", record.key).Data("value", record.value);
-  std::vector<std::string> headers;
+  JsonValue json = {{"topic", record.topic},       {"partition", record.partition},
+                    {"offset", record.offset},     {"timestamp_ms", NullIfNegative(record.timestamp_ms)},
+                    {"key", DataJson(record.key)}, {"value", DataJson(record.value)}};
   for (const auto& [name, value] : record.headers)
-    headers.push_back(JsonObject().Text("name", name).Data("value", value).Take());
-  if (!headers.empty()) json.Raw("headers", JsonArray(headers));
-  return json.Take();
+    json["headers"].push_back({{"name", name}, {"value", DataJson(value)}});
+  return JsonText(json);
 }
 
 std::optional<std::pair<std::string, std::string>> SplitKey(std::string_view line, const std::string& separator) {
@@ -79,17 +76,14 @@ std::string Production::Failures() const {
 }
 
 std::string Production::Json(const std::string& topic) const {
-  std::vector<std::string> partitions;
+  JsonValue partitions = JsonValue::array();
   for (const auto& [partition, part] : parts_) {
-    JsonObject json;
-    json.Number("partition", partition).Number("records", part.records);
-    part.first < 0 ? json.Null("first_offset") : json.Number("first_offset", part.first);
-    part.last < 0 ? json.Null("last_offset") : json.Number("last_offset", part.last);
-    partitions.push_back(json.Take());
+    partitions.push_back({{"partition", partition},
+                          {"records", part.records},
+                          {"first_offset", NullIfNegative(part.first)},
+                          {"last_offset", NullIfNegative(part.last)}});
   }
-  JsonObject json;
-  json.Text("topic", topic).Number("records", written()).Number("failed", failed());
-  return json.Raw("partitions", JsonArray(partitions)).Take();
+  return JsonText({{"topic", topic}, {"records", written()}, {"failed", failed()}, {"partitions", partitions}});
 }
 
 }  // namespace synod::cli

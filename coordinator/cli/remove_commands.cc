@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
 
 namespace synod::cli {
@@ -24,7 +24,7 @@ struct RemoveOptions {
 
 int PrintDeleted(Environment& env, const RemoveOptions& o, uint64_t nodes) {
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("path", o.path).Number("deleted", static_cast<int64_t>(nodes)).Take() << std::endl;
+    env.io.out << JsonText({{"path", o.path}, {"deleted", nodes}}) << std::endl;
     return kExitOk;
   }
   if (nodes == 0) {

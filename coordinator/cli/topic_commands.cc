@@ -9,6 +9,7 @@
 #include "coordinator/cli/cluster_text.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -24,7 +25,7 @@ struct TopicOptions {
 // What was done, as a line or as an object with `json` beside the topic.
 int Done(Environment& env, const std::string& topic, const std::string& text, const char* json, bool done = true) {
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("topic", topic).Bool(json, done).Take() << std::endl;
+    env.io.out << JsonText({{"topic", topic}, {json, done}}) << std::endl;
   } else {
     env.io.out << env.Shown(text) << std::endl;
   }
@@ -52,10 +53,12 @@ int ListTopics(Environment& env) {
   for (const KafkaTopic& topic : cluster->topics) {
     const ReplicaCounts counts = CountReplicas({topic});
     if (env.settings.json) {
-      JsonObject json;
-      json.Text("topic", topic.name).Number("partitions", counts.partitions).Number("replicas", counts.replicas);
-      json.Number("not_in_sync", counts.not_in_sync).Number("without_leader", counts.without_leader);
-      env.io.out << json.Take() << "\n";
+      const JsonValue json = {{"topic", topic.name},
+                              {"partitions", counts.partitions},
+                              {"replicas", counts.replicas},
+                              {"not_in_sync", counts.not_in_sync},
+                              {"without_leader", counts.without_leader}};
+      env.io.out << JsonText(json) << "\n";
     }
     rows.push_back({topic.name, absl::StrCat(counts.partitions), absl::StrCat(counts.replicas),
                     absl::StrCat(counts.not_in_sync), absl::StrCat(counts.without_leader)});
@@ -66,24 +69,18 @@ int ListTopics(Environment& env) {
   return kExitOk;
 }
 
-std::string IdArray(const std::vector<int32_t>& ids) { return "[" + absl::StrJoin(ids, ",") + "]"; }
-
 std::string DescriptionJson(const KafkaTopic& topic, const std::map<TopicPartition, LogRange>& logs,
                             const std::vector<TopicSetting>& settings) {
-  std::vector<std::string> partitions;
+  JsonValue partitions = JsonValue::array();
   for (const KafkaPartition& p : topic.partitions) {
-    JsonObject o;
-    o.Number("partition", p.id).Number("leader", p.leader);
-    o.Raw("replicas", IdArray(p.replicas)).Raw("in_sync", IdArray(p.in_sync));
+    JsonValue json = {{"partition", p.id}, {"leader", p.leader}, {"replicas", p.replicas}, {"in_sync", p.in_sync}};
     const auto log = logs.find({topic.name, p.id});
-    if (log != logs.end()) o.Number("first_offset", log->second.first).Number("end_offset", log->second.end);
-    partitions.push_back(o.Take());
+    if (log != logs.end()) json.update({{"first_offset", log->second.first}, {"end_offset", log->second.end}});
+    partitions.push_back(std::move(json));
   }
-  JsonObject values;
-  for (const TopicSetting& setting : settings) values.Text(setting.name, setting.value);
-  JsonObject json;
-  json.Text("topic", topic.name).Raw("partitions", JsonArray(partitions)).Raw("settings", values.Take());
-  return json.Take();
+  JsonValue values = JsonValue::object();
+  for (const TopicSetting& setting : settings) values[setting.name] = setting.value;
+  return JsonText({{"topic", topic.name}, {"partitions", partitions}, {"settings", values}});
 }
 
 int Describe(Environment& env, const TopicOptions& o) {

@@ -10,8 +10,8 @@
 #include "absl/strings/str_format.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/client/stream_loop.h"
 
 namespace synod::cli {
@@ -134,8 +134,7 @@ class Watcher {
   void Begin(const Batch& batch) {
     const std::string from = o_.from.empty() ? batch.cursor.ToString() : o_.from;
     if (env_.settings.json) {
-      env_.io.out << JsonObject().Text("event", "watching").Text("path", o_.path).Text("cursor", from).Take()
-                  << std::endl;
+      env_.io.out << JsonText({{"event", "watching"}, {"path", o_.path}, {"cursor", from}}) << std::endl;
     } else {
       env_.io.out << "Watching " << env_.Shown(o_.path) << (o_.recursive ? " and everything below" : "") << " from "
                   << from << "; Ctrl-C ends." << std::endl;
@@ -145,15 +144,17 @@ class Watcher {
     const std::string name(client::WatchEventName(event.type));
     const bool shown = o_.data && event.stat.has_value();
     if (env_.settings.json) {
-      JsonObject object;
-      object.Text("event", name).Text("path", event.path).Number("zxid", event.zxid).Text("cursor", cursor.ToString());
-      if (shown) object.Data("data", event.data).Stat("stat", *event.stat);
-      env_.io.out << object.Take() << "\n";
+      JsonValue json = {{"event", name}, {"path", event.path}, {"zxid", event.zxid}, {"cursor", cursor.ToString()}};
+      if (shown) {
+        json["data"] = DataJson(event.data);
+        json["stat"] = StatJson(*event.stat);
+      }
+      env_.io.out << JsonText(json) << "\n";
       return;
     }
     env_.io.out << absl::StrFormat("%-8s %s  cursor=%s", name, env_.Shown(event.path), cursor.ToString());
     if (shown && !event.data.has_value()) env_.io.out << "  null";
-    if (shown && event.data.has_value()) env_.io.out << "  " << JsonString(*event.data);
+    if (shown && event.data.has_value()) env_.io.out << "  " << JsonText(*event.data);
     env_.io.out << "\n";
   }
   int TakeLost(Cursor oldest) {
@@ -167,9 +168,9 @@ class Watcher {
                                           ", so some events are lost. The oldest available cursor is ",
                                           oldest.ToString(), "; read the znodes again before you resume from it");
     if (env_.settings.json) {
-      JsonObject object;
-      object.Text("error", "EventsLost").Text("path", o_.path).Text("message", text);
-      env_.io.err << object.Text("from", from).Text("oldest", oldest.ToString()).Take() << std::endl;
+      const JsonValue json = {
+          {"error", "EventsLost"}, {"path", o_.path}, {"message", text}, {"from", from}, {"oldest", oldest.ToString()}};
+      env_.io.err << JsonText(json) << std::endl;
       return kExitRefused;
     }
     return env_.Refuse(text);

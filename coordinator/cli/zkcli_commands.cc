@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/cli/cli.h"
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -137,7 +137,7 @@ void AddDelQuota(CLI::App& app, Environment& env, Run& run) {
 int ReportZxid(Environment& env, const client::Result<int64_t>& zxid, const char* text, const std::string& path) {
   if (!zxid.ok()) return env.Fail(zxid.error(), path);
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("path", path).Number("zxid", *zxid).Take() << std::endl;
+    env.io.out << JsonText({{"path", path}, {"zxid", *zxid}}) << std::endl;
   } else {
     env.io.out << text << env.Shown(path) << std::endl;
   }

@@ -8,8 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/export_record.h"
-#include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/node_writer.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/cli/zookeeper_peer.h"
@@ -275,13 +275,16 @@ int ZooKeeperImporter::RaiseCounter(const std::string& path, int64_t by) {
 int ZooKeeperImporter::Report() {
   progress_->Wipe();
   if (env_.settings.json) {
-    JsonObject object;
-    object.Text("path", Target("/")).Number("created", static_cast<int64_t>(writer_.created()));
-    object.Number("kept", static_cast<int64_t>(writer_.kept())).Number("set", static_cast<int64_t>(writer_.set()));
-    object.Number("ephemerals", static_cast<int64_t>(ephemerals_));
-    object.Number("verified", static_cast<int64_t>(verified_)).Number("different", static_cast<int64_t>(different_));
-    object.Number("beside", static_cast<int64_t>(beside_));
-    env_.io.out << object.Number("counters_raised", static_cast<int64_t>(counters_raised_)).Take() << std::endl;
+    const JsonValue json = {{"path", Target("/")},
+                            {"created", writer_.created()},
+                            {"kept", writer_.kept()},
+                            {"set", writer_.set()},
+                            {"ephemerals", ephemerals_},
+                            {"verified", verified_},
+                            {"different", different_},
+                            {"beside", beside_},
+                            {"counters_raised", counters_raised_}};
+    env_.io.out << JsonText(json) << std::endl;
   } else {
     env_.io.out << "Copied " << o_.hosts << " into " << env_.Shown(Target("/")) << ": " << Grouped(writer_.created())
                 << " created, " << Grouped(writer_.kept()) << " kept, " << Grouped(writer_.set()) << " set; "

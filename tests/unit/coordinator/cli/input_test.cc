@@ -13,6 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/shell.h"
 #include "coordinator/cli/words.h"
@@ -274,7 +275,7 @@ TEST_F(InputTest, ATerminalGetsEscapesAndAScriptGetsTheBytes) {
 
 TEST(EscapedOutput, TablesAndJsonHoldNoControlCharacters) {
   EXPECT_EQ(AlignedTable({{"ID", "STATE"}, {"a\nb\xff", "x"}}), "ID        STATE\na\\nb\\xff  x\n");
-  EXPECT_EQ(JsonString("\x7f\xc2\x9b\xe2\x80\x8f"), "\"\\u007f\\u009b\\u200f\"");
+  EXPECT_EQ(JsonText("\x7f\xc2\x9b\xe2\x80\x8f"), "\"\\u007f\\u009b\\u200f\"");
 }
 
 }  // namespace

@@ -2,10 +2,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <limits>
+
 #include "coordinator/base/random.h"
 #include "coordinator/base/utf8.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/histogram.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/wire.h"
 #include "coordinator/cli/words.h"
 #include "synod/v1/coordination.pb.h"
@@ -126,11 +129,20 @@ TEST(Words, SplitAsAShellDoes) {
 }
 
 TEST(Format, JsonStringsEscapeAndReplaceWhatIsNoText) {
-  EXPECT_EQ(JsonString("a\"\\\n\x01ü"), "\"a\\\"\\\\\\n\\u0001ü\"");
-  EXPECT_EQ(JsonString("\xff\xc3"), "\"\\ufffd\\ufffd\"");
+  EXPECT_EQ(JsonText("a\"\\\n\x01ü"), "\"a\\\"\\\\\\n\\u0001ü\"");
+  EXPECT_EQ(JsonText("\xff\xc3"), "\"\\ufffd\\ufffd\"");
   EXPECT_FALSE(IsUtf8("\xed\xa0\x80"));  // a surrogate
   EXPECT_FALSE(IsUtf8("\xc0\xaf"));      // overlong
   EXPECT_TRUE(IsUtf8("€𝄞"));
+}
+
+TEST(Format, JsonKeepsItsReleasedForm) {
+  EXPECT_EQ(JsonText("\t\r\b\f\\t"), R"("\u0009\u000d\u0008\u000c\\t")");
+  EXPECT_EQ(JsonText("\xe2\x82 \xef\xbf\xbd"), "\"\\ufffd\\ufffd \xef\xbf\xbd\"");
+  EXPECT_EQ(JsonText({{"z", 1.5}, {"a\x1b", JsonValue::array({-1, true, nullptr})}, {"m", JsonValue::object()}}),
+            R"({"z":1.500,"a\u001b":[-1,true,null],"m":{}})");
+  EXPECT_EQ(JsonText(std::numeric_limits<double>::infinity()), "null");
+  EXPECT_EQ(JsonText(DataJson("\xff")), R"({"hex":"ff"})");
 }
 
 TEST(Format, HexGoesBothWays) {
