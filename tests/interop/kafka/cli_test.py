@@ -84,7 +84,7 @@ def brokers_are_listed(cluster, tool):
 def topics_are_created_changed_and_deleted(_, tool):
     tool.ok("topic", "create", "orders", "--partitions", "3", "--replication-factor", "3", "-c", "retention.ms=86400000", "-c",
             "segment.ms=3600000")
-    tool.refused("a topic orders already", "topic", "create", "orders")
+    tool.refused("topic orders already exists", "topic", "create", "orders")
     equal(tool.json("topic", "create", "orders", "--if-absent"), [{"topic": "orders", "created": False}], "--if-absent")
     described = tool.json("topic", "describe", "orders")[0]
     equal([sorted(p["replicas"]) for p in described["partitions"]], [[1, 2, 3]] * 3, "replicas")
@@ -100,9 +100,9 @@ def topics_are_created_changed_and_deleted(_, tool):
     tool.refused("letters", "topic", "create", "or/ders")
     tool.refused("4", "topic", "create", "wide", "--replication-factor", "4")
     tool.ok("topic", "delete", "orders")
-    tool.refused("no topic orders", "topic", "delete", "orders")
-    tool.refused("no topic orders", "topic", "describe", "orders")
-    tool.refused("no topic orders", "consume", "orders")
+    tool.refused("topic orders does not exist", "topic", "delete", "orders")
+    tool.refused("topic orders does not exist", "topic", "describe", "orders")
+    tool.refused("topic orders does not exist", "consume", "orders")
     equal(tool.json("topic", "delete", "orders", "--if-there"), [{"topic": "orders", "deleted": False}], "--if-there")
 
 
@@ -142,14 +142,14 @@ def a_group_is_described_and_moved(_, tool):
     tool.ok("topic", "create", "jobs", "-p", "2", "-r", "3")
     tool.ok("produce", "jobs", "-p", "0", given="".join(f"a{i}\n" for i in range(10)))
     tool.ok("produce", "jobs", "-p", "1", given="".join(f"b{i}\n" for i in range(5)))
-    tool.refused("no group crew", "group", "describe", "crew")
+    tool.refused("group crew does not exist", "group", "describe", "crew")
     member = tool.start("consume", "jobs", "--group", "crew")
     read = sorted(member.stdout.readline().strip() for _ in range(15))
     equal(read, sorted([f"a{i}" for i in range(10)] + [f"b{i}" for i in range(5)]), "what the member reads")
     group = eventually(lambda: next((g for g in tool.json("group", "describe", "crew") if all(p["lag"] == 0 for p in g["partitions"])), None),
                        "the member commits")
     equal((group["state"], len(group["members"]), len(group["partitions"])), ("Stable", 1, 2), "the group")
-    tool.refused("has 1 members", "group", "reset-offsets", "crew", "--to-earliest", "--execute")
+    tool.refused("has 1 active members", "group", "reset-offsets", "crew", "--to-earliest", "--execute")
     tool.refused("crew", "group", "delete", "crew")
     member.send_signal(signal.SIGINT)
     equal(ended(member), (0, "", ""), "the end of the member")
@@ -172,7 +172,7 @@ def a_group_is_described_and_moved(_, tool):
     tool.ok("group", "reset-offsets", "crew", "--to-latest", "--execute")
     equal(committed(), {("jobs", 0): (10, 0), ("jobs", 1): (6, 0)}, "after --to-latest")
     tool.ok("group", "delete", "crew")
-    tool.refused("no group crew", "group", "delete", "crew")
+    tool.refused("group crew does not exist", "group", "delete", "crew")
 
 
 def lag_is_measured_wherever_the_leader_is(cluster, tool):

@@ -111,7 +111,7 @@ def differences_are_found_and_brought_up_to_date(world):
     k.stop()
     code, out, err = world.synod("import", "--from-zookeeper", world.old.hosts(), "--on-existing", "keep", *CREDENTIALS)
     equal(code, 1, "exit code of a copy that differs")
-    check("/app/config: its data differ" in err and "1 differ" in out, out + err)
+    check("/app/config: its data differs" in err and "1 differ" in out, out + err)
     check("1 nodes here that ZooKeeper does not have" in out, out)
     code, out, _ = world.synod("import", "--from-zookeeper", world.old.hosts(), "--on-existing", "set", *CREDENTIALS)
     equal(code, 0, "exit code after set")
@@ -130,7 +130,7 @@ def interrupted_copy_goes_on(world):
         k.stop()
     check(child.returncode in (0, 130), f"exit code {child.returncode}: {err}")  # 0: it was done before the signal
     if child.returncode == 130:
-        check("--on-existing keep goes on" in err, err)
+        check("to resume, run the same command with --on-existing keep" in err, err)
     code, out, err = world.synod(*words)
     equal(code, 0, f"exit code of the one that goes on ({out} {err})")
     copied = {path[len("/second"):] or "/": node for path, node in picture(world.new, "/second").items()}
@@ -143,9 +143,9 @@ def refusals_are_told(world):
     code, _, err = world.synod("import", "--from-zookeeper", world.old.hosts(), "--on-existing", "keep")
     check(code == 1 and "NoAuth" in err and "/app/secret" in err, f"without the credential: {code} {err}")
     code, _, err = world.synod("--timeout", "1s", "import", "--from-zookeeper", "127.0.0.1:9")
-    check(code == 3 and "no ZooKeeper server answers" in err, f"nobody there: {code} {err}")
+    check(code == 3 and "no ZooKeeper server responded" in err, f"nobody there: {code} {err}")
     code, _, err = world.synod("import", "--from-zookeeper", world.old.hosts() + "/nowhere", *CREDENTIALS)
-    check(code == 1 and "no such node" in err, f"a chroot that is missing: {code} {err}")
+    check(code == 1 and "the chroot does not exist" in err, f"a chroot that is missing: {code} {err}")
 
 
 def way_back(world):
@@ -155,7 +155,7 @@ def way_back(world):
     equal(code, 0, f"exit code ({out} {err})")
     equal(picture(world.back), picture(world.new), "the trees")
     code, _, err = world.synod(*words)
-    check(code != 0 and "--on-existing keep or set goes on" in err, f"once more: {code} {err}")
+    check(code != 0 and "--on-existing keep or set to continue" in err, f"once more: {code} {err}")
     equal(world.synod(*words, "--on-existing", "set")[0], 0, "once more with set")
 
 

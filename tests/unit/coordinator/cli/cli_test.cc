@@ -70,7 +70,7 @@ TEST_F(CliTest, UsageErrorsExitWithTwo) {
 
 TEST_F(CliTest, ErrorsSayWhatIsWrongWithWhatWasTyped) {
   EXPECT_EQ(Synod({"frobnicate"}), 2);
-  EXPECT_THAT(err_, HasSubstr("no such command: frobnicate"));
+  EXPECT_THAT(err_, HasSubstr("unknown command: frobnicate"));
   EXPECT_EQ(Synod({"ensemble", "frob"}), 2);
   EXPECT_THAT(err_, HasSubstr("status, members"));
   EXPECT_EQ(Synod({"--strength", "wishful", "get", "/a"}), 2);

@@ -157,7 +157,7 @@ TEST(Format, TablesAlignNumbersToTheRight) {
 
 TEST(Format, AnUnknownOutcomeIsSpelledOut) {
   EXPECT_THAT(ErrorText({client::ErrorCode::kTimeout, client::Effect::kMayHaveBeenDone, "m"}, "/a"),
-              HasSubstr("may have been done"));
+              HasSubstr("may have been applied"));
 }
 
 }  // namespace

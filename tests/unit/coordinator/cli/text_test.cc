@@ -262,7 +262,7 @@ TEST(ExportText, RefusesWhatItDoesNotKnow) {
   // Who had no ADMIN saw "user:x" in the place of the hash.
   EXPECT_THAT(
       ParseExport(R"({"path":"/a","data":"x","acl":["digest:user:x:r"],"mode":"persistent"})").status().ToString(),
-      HasSubstr("hidden"));
+      HasSubstr("masked"));
 }
 
 // ---- progress ----

@@ -108,7 +108,7 @@ TEST_F(VerbsTest, RmTakesASubtreeAtOneMomentOrNotAtAll) {
   EXPECT_EQ(state_->writes_applied, writes + 2);  // the tree and the session's close
   EXPECT_EQ(Synod({"rm", "-R", "/a"}), 1);
   EXPECT_EQ(Synod({"rm", "-R", "/"}), 1);
-  EXPECT_THAT(err_, HasSubstr("belongs to the ensemble"));
+  EXPECT_THAT(err_, HasSubstr("is a system znode"));
   EXPECT_EQ(Synod({"rm", "-R", "/zookeeper"}), 1);
 }
 
@@ -120,10 +120,10 @@ TEST_F(VerbsTest, BeyondTheBoundRmSaysSoAndGoesInStepsOnlyWhenTold) {
     state_->nodes["/big"].stat.set_num_children(6'000);
   }
   EXPECT_EQ(Synod({"rm", "-R", "/big"}), 1);
-  EXPECT_THAT(err_, AllOf(HasSubstr("6,001 nodes"), HasSubstr("--non-atomic")));
+  EXPECT_THAT(err_, AllOf(HasSubstr("6,001 znodes"), HasSubstr("--non-atomic")));
   EXPECT_EQ(Nodes(), 6'002u);
   EXPECT_EQ(SynodOnTerminal({"rm", "-R", "/big"}, "y\nn\n"), 1);
-  EXPECT_THAT(err_, HasSubstr("in steps"));
+  EXPECT_THAT(err_, HasSubstr("in batches"));
   EXPECT_EQ(Nodes(), 6'002u);
   EXPECT_EQ(Synod({"rm", "-R", "--non-atomic", "/big"}), 0);
   EXPECT_EQ(out_, "Deleted /big, 6,001 nodes\n");
@@ -133,7 +133,7 @@ TEST_F(VerbsTest, BeyondTheBoundRmSaysSoAndGoesInStepsOnlyWhenTold) {
 TEST_F(VerbsTest, RmAsksOnATerminalUnlessForced) {
   ASSERT_EQ(Synod({"create", "-p", "/a/b"}), 0);
   EXPECT_EQ(SynodOnTerminal({"rm", "-R", "/a"}, "n\n"), 1);
-  EXPECT_THAT(err_, HasSubstr("2 nodes? [y/N]"));
+  EXPECT_THAT(err_, HasSubstr("2 znodes in total? [y/N]"));
   EXPECT_EQ(Nodes(), 3u);
   EXPECT_EQ(SynodOnTerminal({"rm", "-R", "/a", "--force"}, ""), 0);
   EXPECT_EQ(Nodes(), 1u);

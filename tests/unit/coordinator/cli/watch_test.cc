@@ -44,7 +44,7 @@ TEST_F(WatchTest, PrintsEveryEventWithTheCursorThatGoesOnBehindIt) {
             "Watching /a and everything below from 0; Ctrl-C ends.\n"
             "created  /a  cursor=3-0\nchanged  /a  cursor=5-0\ndeleted  /a  cursor=7-0\n");
   EXPECT_EQ(Synod({"watch", "a"}), 2);
-  EXPECT_THAT(err_, HasSubstr("a: a path starts with /"));
+  EXPECT_THAT(err_, HasSubstr("a: a path must start with /"));
   // Each cursor gives exactly what stood behind it.
   EXPECT_EQ(Synod({"--json", "watch", "-R", "/a", "--from", "3-0", "--until", "7-0"}), 0) << err_;
   EXPECT_EQ(out_,
@@ -78,7 +78,7 @@ TEST_F(WatchTest, ACursorThatIsTooOldIsRefusedWithTheOldestOnOffer) {
     state_->ForgetEvents();
   }
   EXPECT_EQ(Synod({"watch", "/a", "--from", "0-3"}), 1);
-  EXPECT_THAT(err_, AllOf(HasSubstr("as old as 0-3"), HasSubstr("oldest cursor on offer is 2-all")));
+  EXPECT_THAT(err_, AllOf(HasSubstr("after cursor 0-3"), HasSubstr("oldest available cursor is 2-all")));
   EXPECT_EQ(Synod({"--json", "watch", "/a", "--from", "0-3"}), 1);
   EXPECT_THAT(err_, AllOf(StartsWith("{\"error\":\"EventsLost\""), HasSubstr("\"oldest\":\"2-all\"")));
 }
@@ -101,7 +101,7 @@ TEST_F(WatchTest, SaysWhatIsWrong) {
   EXPECT_EQ(Synod({"watch", "/a", "--until", "1-2-3"}), 2);
   for (auto& server : servers_) server->Stop();
   EXPECT_EQ(Synod({"--timeout", "300ms", "watch", "/a"}), 3);
-  EXPECT_THAT(err_, HasSubstr("no server reached"));
+  EXPECT_THAT(err_, HasSubstr("no server responded"));
 }
 
 // ---- lock, elect ----

@@ -69,7 +69,7 @@ TEST_F(ZkCliTest, CloseEndsTheSession) {
 
 TEST_F(ZkCliTest, AnUnsupportedVerbNamesItsReplacement) {
   EXPECT_EQ(Synod({}, "connect other:2181\n"), 2);
-  EXPECT_THAT(err_, HasSubstr("no such command: connect; start another shell with `synod --servers"));
+  EXPECT_THAT(err_, HasSubstr("unknown command: connect; start another shell with `synod --servers"));
 }
 
 }  // namespace
