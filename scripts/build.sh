@@ -35,7 +35,7 @@ scripts/packages.sh build
 if has_tests; then
   scripts/packages.sh tests
 elif (($# == 0)) || ! ninja -C "$build" -t query "$@" >/dev/null 2>&1; then
-  echo "build.sh: configuring $build with the tests, because \"${*:-all}\" is more than the programs" >&2
+  echo "build.sh: configuring $build with the tests, because \"${*:-all}\" includes test targets" >&2
   scripts/packages.sh tests
   configure ON
 fi

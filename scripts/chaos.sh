@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# A campaign against real servers: all workloads at once while servers are killed, paused, cut off, restarted, wiped and damaged; then
-# the histories are checked. Prints a report, whose last line is `N passed, N failed, N skipped`.
+# Fault-injection test with real servers. It runs all workloads at once while servers are killed, paused, partitioned, restarted, wiped
+# and corrupted, and then checks the recorded histories. The last line of its report is `N passed, N failed, N skipped`.
 #   scripts/chaos.sh [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--faults all|KIND,...] [--sanitized]
 #                   [--directory DIR]
-# --brokers: three brokers on the ensemble, with messages through them and faults of their own.
-# --faults: only these kinds, each at least once, be the time what it may; a wrong name shows all there are. `all`: every kind.
-# --sanitized: servers and brokers end themselves at whatever the address and undefined-behaviour sanitizers see.
-# The report, a picture of it (timeline.svg) and after a failure histories, logs and data are in DIR, by default run/chaos/DATE-seed-S.
+# --brokers: also run three brokers, with producers, consumers and broker faults.
+# --faults: inject only these kinds (or all), each at least once even if that exceeds --minutes. An unknown name lists the kinds.
+# --sanitized: run servers and brokers built with the address and undefined-behaviour sanitizers; any finding aborts the process.
+# DIR (default run/chaos/DATE-seed-S) receives the report and timeline.svg, and after a failure the histories, logs and data.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
@@ -17,7 +17,7 @@ while (($# > 0)); do
     --seed) seed=${2:?--seed needs a number}; shift 2 ;;
     --directory) directory=${2:?--directory needs a path}; shift 2 ;;
     --sanitized) build=asan; shift ;;
-    -h | --help) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) arguments+=("$1"); shift ;;
   esac
 done

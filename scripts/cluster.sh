@@ -1,22 +1,22 @@
 #!/usr/bin/env bash
-# Clusters of synod-coordinator processes on loopback, with brokers beside them if asked for. Everything of a cluster stands in its
-# directory, so that several run side by side.
+# Runs a Synod cluster on this machine's loopback interface. A cluster is an ensemble of synod-coordinator servers, and optionally
+# brokers. All its files are in one directory, so several clusters can run side by side.
 #   scripts/cluster.sh up [--servers 3|5] [--brokers N] [--data DIR] [--base-port P] [--set KEY=VALUE]... [--broker-set KEY=VALUE]...
-#                                                     start it (or what of it does not run) and wait until it serves; --set writes a
-#                                                     line into the configuration of a new cluster, --broker-set into that of new
-#                                                     brokers; a cluster without brokers, or with fewer, gets more by --brokers
-#   scripts/cluster.sh status          [--data DIR]   where each server listens, who leads
-#   scripts/cluster.sh kill ID [SIGNAL] [--data DIR]  default KILL; STOP and CONT pause and resume, TERM asks it to leave
-#   scripts/cluster.sh start ID        [--data DIR]   start a server that is down
-#   scripts/cluster.sh servers         [--data DIR]   the --servers value for synod
-#   scripts/cluster.sh zookeeper       [--data DIR]   the connect string for ZooKeeper's clients
-#   scripts/cluster.sh bootstrap       [--data DIR]   the bootstrap servers for Kafka's clients
-#   scripts/cluster.sh down            [--data DIR]   end all; the data stays
-# ID is the number of a server, or broker-N. DIR defaults to run/default.
-# Server N listens on P+N (ZooKeeper's protocol), P+100+N (gRPC), P+200+N (peers), P+5900+N (admin HTTP); P+300+N is kept for the election
-# port of zoo.cfg. Broker N listens on P+6911+N (Kafka's protocol: 9092 for the first of the default cluster) and P+5920+N (admin HTTP).
+#                                                     start the processes that are not running and wait until they are ready; --set
+#                                                     adds a line to the zoo.cfg of a new cluster, --broker-set to the
+#                                                     server.properties of new brokers; a higher --brokers adds brokers to a cluster
+#   scripts/cluster.sh status          [--data DIR]   print each process's role and addresses
+#   scripts/cluster.sh kill ID [SIGNAL] [--data DIR]  send a signal (default KILL); STOP pauses, CONT resumes, TERM shuts down gracefully
+#   scripts/cluster.sh start ID        [--data DIR]   start a server or broker that is down
+#   scripts/cluster.sh servers         [--data DIR]   print the --servers value for synod
+#   scripts/cluster.sh zookeeper       [--data DIR]   print the connect string for ZooKeeper clients
+#   scripts/cluster.sh bootstrap       [--data DIR]   print the bootstrap servers for Kafka clients
+#   scripts/cluster.sh down            [--data DIR]   stop all processes and keep the data
+# ID is a server's number, or broker-N. DIR defaults to run/default.
+# Server N listens on ports P+N (ZooKeeper clients), P+100+N (gRPC), P+200+N (quorum) and P+5900+N (admin HTTP). P+300+N is reserved as the
+# election port in zoo.cfg. Broker N listens on P+6911+N (Kafka clients; 9092 for broker 1 by default) and P+5920+N (admin HTTP).
 # P defaults to the first of 2180, 3180, ... whose ports are free.
-# SYNOD_BIN_DIR names other binaries.
+# SYNOD_BIN_DIR is the directory of the programs to run.
 set -euo pipefail
 # This file is also installed, as synod-cluster, beside the programs.
 script=$(realpath "${BASH_SOURCE[0]}")
@@ -24,7 +24,7 @@ if [[ $script == */cluster.sh ]]; then
   root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
   self=scripts/cluster.sh bin=${SYNOD_BIN_DIR:-$root/build/release/bin}
   data=$root/run/default default_data_text=run/default
-  help_hint="see the head of $0" missing_hint="build it: scripts/build.sh"
+  help_hint="see $self --help" missing_hint="build it: scripts/build.sh"
 else
   self=${0##*/} bin=${SYNOD_BIN_DIR:-${script%/*}}
   data=${XDG_STATE_HOME:-${HOME:+$HOME/.local/state}}
@@ -141,7 +141,7 @@ start_member() {
     sleep 0.01
   done
   started=$(start_time "$pid") || true
-  [[ -n $started ]] || fail "$(name_of "$member") ended at once; the last lines of $dir/log: $(tail -n 3 "$dir/log")"
+  [[ -n $started ]] || fail "$(name_of "$member") exited right after it started; the last lines of $dir/log: $(tail -n 3 "$dir/log")"
   echo "$pid $started $(realpath "$bin/$program")" >"$dir/pid"
 }
 
@@ -160,7 +160,7 @@ end_members() {
   done
   for member in "$@"; do
     if ! wait_until_ended "$member" && pid=$(running_pid "$member"); then
-      echo "${self##*/}: $(name_of "$member") did not end in 10 s; killing it" >&2
+      echo "${self##*/}: $(name_of "$member") did not shut down within 10 s; killing it" >&2
       kill -s KILL "$pid"
     fi
     rm -f "$(dir_of "$member")/pid"
@@ -224,7 +224,7 @@ choose_base() {
   for base in 2180 3180 4180 5180 6180 7180 8180 9180; do
     block_is_free && return 0
   done
-  fail "no free block of ports; name one with --base-port"
+  fail "no free range of ports was found; choose one with --base-port"
 }
 
 # ---- what servers say ----
@@ -247,9 +247,9 @@ wait_until_ready() {
   local member deadline=$((SECONDS + wait_seconds))
   for member in "$@"; do
     until is_ready "$member"; do
-      running_pid "$member" >/dev/null || fail "$(name_of "$member") ended; the last lines of $(dir_of "$member")/log:
+      running_pid "$member" >/dev/null || fail "$(name_of "$member") exited; the last lines of $(dir_of "$member")/log:
 $(tail -n 5 "$(dir_of "$member")/log")"
-      ((SECONDS < deadline)) || fail "$(name_of "$member") does not serve after $wait_seconds s; see $(dir_of "$member")/log"
+      ((SECONDS < deadline)) || fail "$(name_of "$member") is not ready after $wait_seconds s; see $(dir_of "$member")/log"
       sleep 0.05
     done
   done
@@ -306,14 +306,14 @@ case "$command" in
       [[ -z $servers || $servers == "$have_servers" ]] || fail "$data holds a cluster of $have_servers servers, not $servers"
       [[ -z $base || $base == "$have_base" ]] || fail "$data holds a cluster at base port $have_base, not $base"
       servers=$have_servers base=$have_base have_brokers=${have_brokers:-0} brokers=${brokers:-${have_brokers:-0}}
-      ((brokers >= have_brokers)) || fail "$data holds a cluster with $have_brokers brokers; none is taken away here"
-      broker_ports_are_free $((have_brokers + 1)) || fail "ports for the new brokers are taken: $(addresses "$brokers" broker_port)"
+      ((brokers >= have_brokers)) || fail "$data holds a cluster with $have_brokers brokers; --brokers can add brokers but not remove them"
+      broker_ports_are_free $((have_brokers + 1)) || fail "ports for the new brokers are in use: $(addresses "$brokers" broker_port)"
     else
       servers=${servers:-3} brokers=${brokers:-0} have_brokers=0
-      [[ $servers =~ ^[1-9]$ ]] || fail "--servers must be 1..9 (3 or 5 make sense)"
+      [[ $servers =~ ^[1-9]$ ]] || fail "--servers must be 1..9 (3 or 5 is usual)"
       if [[ -n $base ]]; then
-        [[ $base =~ ^[0-9]+$ ]] && ((base > 0 && base < (brokers > 0 ? 58600 : 59000))) || fail "--base-port must be a number below 59000, with brokers 58600"
-        block_is_free || fail "ports of the block at $base are taken"
+        [[ $base =~ ^[0-9]+$ ]] && ((base > 0 && base < (brokers > 0 ? 58600 : 59000))) || fail "--base-port must be a number below 59000, or below 58600 with brokers"
+        block_is_free || fail "some ports for --base-port $base are in use; choose another"
       else
         choose_base
       fi
@@ -350,11 +350,11 @@ case "$command" in
   kill)
     load
     member=$(member "${words[0]:-}") signal=${words[1]:-KILL}
-    pid=$(running_pid "$member") || fail "$(name_of "$member") does not run"
+    pid=$(running_pid "$member") || fail "$(name_of "$member") is not running"
     kill -s "${signal#SIG}" "$pid"
     case "${signal#SIG}" in
       KILL | 9 | TERM | 15 | INT | 2)
-        wait_until_ended "$member" || fail "$(name_of "$member") (pid $pid) still runs 10 s after SIG${signal#SIG}" ;;
+        wait_until_ended "$member" || fail "$(name_of "$member") (pid $pid) is still running 10 s after SIG${signal#SIG}" ;;
     esac
     echo "$(name_of "$member") (pid $pid) got SIG${signal#SIG}" ;;
   down)

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Builds the fuzzers with clang in build/fuzz and runs all of them, two at a time. The last line is `N passed, M failed`, one for each.
-#   scripts/fuzz.sh [SECONDS [TARGET...]]    SECONDS in total (default 90), of which each target gets 2 at least, and those with much behind
-#                                            their parser the most; without targets all of tests/fuzz/corpus
-# They start from tests/fuzz/corpus/TARGET; what they find goes to build/fuzz/corpus/TARGET and is used again. A crash is printed with its
-# input and the command that replays it.
+# Builds the fuzzers with clang in build/fuzz and runs them, two at a time. The last line is `N passed, M failed` and counts targets.
+#   scripts/fuzz.sh [SECONDS [TARGET...]]    SECONDS is the total time (default 90). Each target gets at least 2 s, and slow targets get a
+#                                            larger share. The default is every target in tests/fuzz/corpus.
+# A target starts from tests/fuzz/corpus/TARGET. New inputs are saved in build/fuzz/corpus/TARGET and reused by later runs. A crash is
+# printed with its input file and the command that replays it.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
-case "${1:-}" in -h | --help) sed -n '2,7s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+case "${1:-}" in -h | --help) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 seconds=${1:-90}
 targets=("${@:2}")
 ((${#targets[@]} > 0)) || mapfile -t targets < <(ls tests/fuzz/corpus)
@@ -24,7 +24,7 @@ if ! {
   ninja -C "$build" -j "$(nproc)" fuzz
 } >"$build/build.log" 2>&1; then
   tail -n 40 "$build/build.log"
-  echo "the build failed; $build/build.log has all of it"
+  echo "the build failed; the full output is in $build/build.log"
   echo "0 passed, 1 failed"
   exit 1
 fi

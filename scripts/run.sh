@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# From a fresh checkout to a running cluster: installs what is missing, builds, starts three coordinators and three brokers on loopback,
-# waits until they serve, sends a message through them, and says how to go on. Run again, it finds things as they are.
-#   scripts/run.sh         start, or find it running
-#   scripts/run.sh stop    end it; the data stays in run/default
+# Goes from a fresh checkout to a running cluster: installs missing packages, builds, starts three coordinators and three brokers on
+# loopback, and produces and consumes a test record. It can be run again at any time.
+#   scripts/run.sh         start the cluster, unless it is running
+#   scripts/run.sh stop    stop it; the data stays in run/default
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
@@ -11,7 +11,7 @@ data=$root/run/default
 case "${1:-start}" in
   stop) exec scripts/cluster.sh down --data "$data" ;;
   start) ;;
-  *) sed -n '2,5s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+  *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac
 
 scripts/build.sh release synod-coordinator synod-broker synod
@@ -31,21 +31,21 @@ echo "\$ synod produce greetings '$message'"
 echo "\$ synod consume greetings --from=-1 --until-end"
 received=$("${synod[@]}" consume greetings --from=-1 --until-end)
 echo "$received"
-grep -qxF "$message" <<<"$received" || { echo "run.sh: the message did not come back; see $data/broker-1/log" >&2; exit 1; }
+grep -qxF "$message" <<<"$received" || { echo "run.sh: the test record was produced but not consumed; see $data/broker-1/log" >&2; exit 1; }
 
 cat <<TEXT
 
 Try next:
   export PATH=$root/build/release/bin:\$PATH SYNOD_SERVERS=$servers
-  synod ensemble status              # who leads
-  synod create /greeting hello       # a znode
+  synod ensemble status              # the servers and their roles
+  synod create /greeting hello       # create a znode
   synod get /greeting
   synod                              # an interactive shell
-  synod consume greetings            # every greeting, and those to come
-  scripts/cluster.sh status          # who leads what
-  scripts/cluster.sh kill 1          # kill -9 a coordinator; the others go on
+  synod consume greetings            # print all records and wait for more
+  scripts/cluster.sh status          # the leader, the controller and all addresses
+  scripts/cluster.sh kill 1          # kill -9 a coordinator; the others keep serving
   scripts/cluster.sh start 1
-  scripts/cluster.sh kill broker-1   # kill -9 a broker; its partitions are led by others within a second
+  scripts/cluster.sh kill broker-1   # kill -9 a broker; other brokers take over its partitions within a second
   scripts/cluster.sh start broker-1
   scripts/run.sh stop
 ZooKeeper clients connect to $zookeeper, Kafka clients to $brokers.

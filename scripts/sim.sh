@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Replays the simulator. A failure in CI prints the line to run.
-#   scripts/sim.sh --seed N               one seed
-#   scripts/sim.sh --seeds A..B [...]     all seeds from A to B
-#   scripts/sim.sh --brokers ...          brokers on an ensemble, not the ensemble alone
-#   scripts/sim.sh --hours N              seeds never run before, of both simulators, on every core; what fails is in run/sim
-#   scripts/sim.sh --shrink ...           finds the few faults that a failing seed needs, and tells what happens
-# Other options go to build/release/bin/synod-sim as they are.
+# Runs the deterministic simulator. A seed always gives the same run, and a failure prints the command that replays it.
+#   scripts/sim.sh --seed N               run one seed
+#   scripts/sim.sh --seeds A..B [...]     run all seeds from A to B
+#   scripts/sim.sh --brokers ...          simulate brokers as well as the ensemble
+#   scripts/sim.sh --hours N              run new seeds of both simulations on every core; the output is kept in run/sim
+#   scripts/sim.sh --shrink ...           reduce a failing seed to the faults that it needs, and print its trace
+# Other options are passed to build/release/bin/synod-sim.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
@@ -15,11 +15,11 @@ while (($# > 0)); do
   case "$1" in
     --seed) arguments+=(--seed "${2:?--seed needs a number}" --seeds 1); shift 2 ;;
     --seeds)
-      [[ "${2:-}" =~ ^([0-9]+)\.\.([0-9]+)$ ]] || { echo "sim.sh: --seeds wants A..B" >&2; exit 2; }
-      ((BASH_REMATCH[1] <= BASH_REMATCH[2])) || { echo "sim.sh: --seeds $2 is empty" >&2; exit 2; }
+      [[ "${2:-}" =~ ^([0-9]+)\.\.([0-9]+)$ ]] || { echo "sim.sh: --seeds needs a range A..B" >&2; exit 2; }
+      ((BASH_REMATCH[1] <= BASH_REMATCH[2])) || { echo "sim.sh: the range --seeds $2 is empty" >&2; exit 2; }
       arguments+=(--seed "${BASH_REMATCH[1]}" --seeds "$((BASH_REMATCH[2] - BASH_REMATCH[1] + 1))"); shift 2 ;;
     --hours) hours=${2:?--hours needs a number}; shift 2 ;;
-    -h | --help) sed -n '2,8s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) arguments+=("$1"); shift ;;
   esac
 done

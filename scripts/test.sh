@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what is missing, builds, and runs the static checks and every test. It prints the time of each phase. The last line is
 # `N passed, N failed, N skipped`; any failure, any skip, or no test at all is a failure.
-#   scripts/test.sh            what CI runs: every test, in release or under sanitizers or both; of long searches a seeded share
+#   scripts/test.sh            what CI runs: every test, in release or under sanitizers or both; long searches run a seeded sample
 #   scripts/test.sh --quick    release only, without the tests that have the label `full`
 #   scripts/test.sh --long     every search in full, and every test in release too
 set -euo pipefail

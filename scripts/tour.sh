@@ -83,6 +83,6 @@ finally:
         shutil.rmtree(data, ignore_errors=True)
     else:
         print(f"tour.sh: the servers' logs are kept in {data}")
-print(f"{len(steps) - len(failed)} steps of the tour as printed, {len(failed)} not")
+print(f"{len(steps) - len(failed)} steps printed the expected output, {len(failed)} did not")
 sys.exit(1 if failed else 0)
 PYTHON

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds a release and the working tree, then upgrades a loaded cluster of three coordinators and three brokers from one to the other, one
-# process at a time, and checks that nothing acknowledged is lost or doubled. The last line is `N passed, N failed`.
+# process at a time, and checks that nothing acknowledged is lost or duplicated. The last line is `N passed, N failed`.
 #   scripts/upgrade.sh [--from COMMIT] [--old-bin DIR] [--new-bin DIR] [--base-port P]
 # --from: a release in tests/compatibility/releases (default e9708d2). It is built in build/upgrade/COMMIT.
 # --old-bin, --new-bin: use the programs in DIR instead of building them.

@@ -102,9 +102,9 @@ class Ensemble:
                 return
             for i, process in enumerate(self.processes):
                 if process is not None and process.poll() is not None:
-                    raise BenchError(f"{self.name} server {i + 1} ended; see {self.server_directory(i)}/log")
+                    raise BenchError(f"{self.name} server {i + 1} exited; see {self.server_directory(i)}/log")
             if time.monotonic() > deadline:
-                raise BenchError(f"{self.name} does not serve after {patience} s ({roles}); see {self.directory}/server-*/log")
+                raise BenchError(f"{self.name} is not ready after {patience} s ({roles}); see {self.directory}/server-*/log")
             time.sleep(0.1)
 
     def leader(self):

@@ -1,4 +1,4 @@
-"""`scripts/bench.sh kafka`: three coordinators, three brokers and the load on this machine, against the goals. docs/benchmarks.md says how it measures."""
+"""`scripts/bench.sh kafka`: benchmarks three coordinators and three brokers on this machine. docs/benchmarks.md describes the method."""
 import argparse
 import json
 import os
@@ -60,7 +60,7 @@ class Cluster:
         deadline = time.monotonic() + patience
         while not condition():
             if time.monotonic() > deadline:
-                raise BenchError(f"not within {patience} s: {what}; see {self.directory}/broker-*/log")
+                raise BenchError(f"timed out after {patience} s waiting until: {what}; see {self.directory}/broker-*/log")
             time.sleep(0.1)
 
 
@@ -211,14 +211,14 @@ def render(lines):
 
 def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh kafka", description=__doc__)
-    parser.add_argument("--quick", action="store_true", help="short, for a look; figures are rougher")
-    parser.add_argument("--rows", default=",".join(ROWS), help="which, separated by commas (%(default)s)")
-    parser.add_argument("--rounds", type=int, help="of produce and latency; the median counts (3; --quick: 1)")
-    parser.add_argument("--codecs", default="lz4,zstd", help="that produce measures beside plain batches (%(default)s)")
-    parser.add_argument("--trials", type=int, help="kills of the leader (10; --quick: 2)")
-    parser.add_argument("--seconds", type=float, help="measured of each load (10; --quick: 4)")
-    parser.add_argument("--partitions", type=int, default=6, help="of the topic that is loaded (%(default)s)")
-    parser.add_argument("--data", default="run/bench", help="directory for the servers' data; no tmpfs (%(default)s)")
+    parser.add_argument("--quick", action="store_true", help="a shorter run with less precise results")
+    parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
+    parser.add_argument("--rounds", type=int, help="repetitions of produce and latency; the median is reported (3; --quick: 1)")
+    parser.add_argument("--codecs", default="lz4,zstd", help="compression codecs to measure besides uncompressed batches (%(default)s)")
+    parser.add_argument("--trials", type=int, help="how often to kill the leader (10; --quick: 2)")
+    parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")
+    parser.add_argument("--partitions", type=int, default=6, help="partitions of the test topic (%(default)s)")
+    parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     o = parser.parse_args(arguments)
     for key, usual, quick in (("rounds", 3, 1), ("trials", 10, 2), ("seconds", 10, 4)):

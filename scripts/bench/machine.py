@@ -17,7 +17,7 @@ def reserve(directory):
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
-        raise BenchError("another benchmark runs (/tmp/synod-bench.lock)") from None
+        raise BenchError("another benchmark is running (/tmp/synod-bench.lock)") from None
     if file_system(directory) == "tmpfs":
         raise BenchError(f"{directory} is on tmpfs, where a sync costs nothing; name a directory on a disk with --data")
     return lock

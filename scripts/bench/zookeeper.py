@@ -1,4 +1,4 @@
-"""`scripts/bench.sh zookeeper`: Synod's ZooKeeper door beside the real ZooKeeper, row by row. docs/benchmarks.md says how it measures."""
+"""`scripts/bench.sh zookeeper`: compares Synod with ZooKeeper on this machine. docs/benchmarks.md describes the method."""
 import argparse
 import json
 import os
@@ -161,16 +161,16 @@ class Bench:
 
 def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh zookeeper", description=__doc__)
-    parser.add_argument("--quick", action="store_true", help="short: about three minutes, for a look; figures are rougher")
-    parser.add_argument("--rows", default=",".join(LOAD_ROWS + GAP_ROWS + TREE_ROWS), help="which rows, separated by commas (%(default)s)")
-    parser.add_argument("--rounds", type=int, help="of the load rows, in the order A B B A (2; --quick: 1)")
-    parser.add_argument("--trials", type=int, help="of restarts and kills (3; --quick: 1)")
-    parser.add_argument("--seconds", type=float, help="measured of each throughput (8; --quick: 2)")
-    parser.add_argument("--warm-up", type=float, help="seconds of writes and again of reads before anything is measured (10; --quick: 4)")
-    parser.add_argument("--znodes", type=int, help="of the large tree (1000000; --quick: 100000)")
-    parser.add_argument("--only", choices=["zookeeper", "synod"], help="measure one system alone")
-    parser.add_argument("--data", default="run/bench", help="directory for the servers' data; no tmpfs (%(default)s)")
-    parser.add_argument("--base-port", type=int, default=25_100, help="the 100 ports from here are used (%(default)s)")
+    parser.add_argument("--quick", action="store_true", help="a run of about three minutes with less precise results")
+    parser.add_argument("--rows", default=",".join(LOAD_ROWS + GAP_ROWS + TREE_ROWS), help="benchmarks to run, separated by commas (%(default)s)")
+    parser.add_argument("--rounds", type=int, help="repetitions of the load benchmarks, in the order A B B A (2; --quick: 1)")
+    parser.add_argument("--trials", type=int, help="repetitions of the restarts and kills (3; --quick: 1)")
+    parser.add_argument("--seconds", type=float, help="duration of each throughput measurement (8; --quick: 2)")
+    parser.add_argument("--warm-up", type=float, help="seconds of writes, and then of reads, before measuring (10; --quick: 4)")
+    parser.add_argument("--znodes", type=int, help="size of the large tree (1000000; --quick: 100000)")
+    parser.add_argument("--only", choices=["zookeeper", "synod"], help="measure only this system")
+    parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
+    parser.add_argument("--base-port", type=int, default=25_100, help="first of the 100 ports to use (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     o = parser.parse_args(arguments)
     usual, quick = {"rounds": 2, "trials": 3, "seconds": 8, "warm_up": 10, "znodes": 1_000_000}, \

@@ -58,19 +58,18 @@ void TellStory(const Wish& wish, const RunOptions& run) {
 
 int main(int argc, char** argv) {
   CLI::App app(
-      "Runs an ensemble, or brokers on one, in one process from one seed, with faults, and checks that its promises "
-      "hold.");
+      "Simulates an ensemble, optionally with brokers, in one process. It injects faults chosen by a seed and checks "
+      "the guarantees.");
   Wish wish;
   app.add_option("--seed", wish.run.seed, "The (first) seed");
-  app.add_option("--seeds", wish.seeds, "How many seeds, from --seed on");
-  app.add_option("--minutes", wish.minutes, "As many seeds as fit into this time, from --seed on");
-  app.add_flag("--brokers", wish.brokers, "Brokers, their clients and what is below them");
-  app.add_option("--servers", wish.run.machines, "3 or 5 (brokers: 3 to 5); drawn from the seed if not given");
-  app.add_option("--faults", wish.run.faults, "Only these, by their numbers, as --shrink found them")->delimiter(',');
+  app.add_option("--seeds", wish.seeds, "Number of seeds to run, starting at --seed");
+  app.add_option("--minutes", wish.minutes, "Run seeds for this long, starting at --seed");
+  app.add_flag("--brokers", wish.brokers, "Also simulate brokers and their clients");
+  app.add_option("--servers", wish.run.machines, "3 or 5 (brokers: 3 to 5); by default the seed decides");
+  app.add_option("--faults", wish.run.faults, "Inject only these faults, numbered as by --shrink")->delimiter(',');
   app.add_flag("--until-failure", wish.until_failure, "Stop at the first seed that fails");
-  app.add_flag("--shrink", wish.shrink,
-               "Find the few faults that a failing seed needs, and tell what happens with them");
-  app.add_flag("--verbose", wish.run.verbose, "Tell what happens, with the servers' messages");
+  app.add_flag("--shrink", wish.shrink, "Reduce a failing seed to the faults that it needs, and print its trace");
+  app.add_flag("--verbose", wish.run.verbose, "Print a trace, including the servers' logs");
   CLI11_PARSE(app, argc, argv);
   spdlog::set_level(wish.run.verbose ? spdlog::level::info : spdlog::level::off);
   uint64_t ran = 0;
