@@ -33,7 +33,7 @@ struct Holder::Impl : std::enable_shared_from_this<Holder::Impl> {
       }
     }
     if (starting != nullptr) return starting->Start();
-    then(Error{ErrorCode::kBadArguments, Effect::kNotDone, "this object already holds or is waiting for the lock"});
+    then(Error{ErrorCode::kBadArguments, Effect::kNotDone, "this object is already a holder or a waiter"});
   }
 
   void OnGranted(uint64_t number, int64_t token) {
