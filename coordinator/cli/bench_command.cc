@@ -15,6 +15,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -175,31 +176,35 @@ double PerOperation(uint64_t us, const Measured& m) {
 
 void PrintJson(Environment& env, const BenchOptions& o, const Measured& m) {
   const Histogram& h = m.counts.latency;
-  JsonObject out;
-  out.Text("operation", kOperationNames[static_cast<int>(o.plan.operation)])
-      .Number("sessions", static_cast<int64_t>(o.plan.sessions));
-  out.Number("outstanding", static_cast<int64_t>(o.plan.outstanding)).Number("size", static_cast<int64_t>(o.plan.size));
-  out.Real("seconds", m.seconds).Number("operations", static_cast<int64_t>(m.counts.operations));
-  out.Real("operations_per_second", static_cast<double>(m.counts.operations) / m.seconds);
-  out.Number("p50_us", static_cast<int64_t>(h.Percentile(0.5)))
-      .Number("p99_us", static_cast<int64_t>(h.Percentile(0.99)));
-  out.Number("p999_us", static_cast<int64_t>(h.Percentile(0.999))).Number("max_us", static_cast<int64_t>(h.max()));
-  out.Number("errors", static_cast<int64_t>(m.counts.refused))
-      .Number("broken_streams", static_cast<int64_t>(m.counts.broken_streams));
-  out.Number("unanswered", static_cast<int64_t>(m.counts.unanswered)).Text("first_error", m.counts.first_error);
   uint64_t total = 0;
-  std::vector<std::string> servers;
+  JsonValue servers = JsonValue::array();
   for (const ServerCpu& s : m.servers) {
     total += s.cpu_us;
-    JsonObject server;
-    server.Number("id", s.id)
-        .Text("server", s.address)
-        .Text("role", s.role)
-        .Number("cpu_us", static_cast<int64_t>(s.cpu_us));
-    servers.push_back(server.Real("cpu_us_per_operation", PerOperation(s.cpu_us, m)).Take());
+    servers.push_back({{"id", s.id},
+                       {"server", s.address},
+                       {"role", s.role},
+                       {"cpu_us", s.cpu_us},
+                       {"cpu_us_per_operation", PerOperation(s.cpu_us, m)}});
   }
-  out.Raw("servers", JsonArray(servers)).Real("servers_cpu_us_per_operation", PerOperation(total, m));
-  env.io.out << out.Real("client_cpu_us_per_operation", PerOperation(m.own_cpu_us, m)).Take() << std::endl;
+  const JsonValue json = {{"operation", kOperationNames[static_cast<int>(o.plan.operation)]},
+                          {"sessions", o.plan.sessions},
+                          {"outstanding", o.plan.outstanding},
+                          {"size", o.plan.size},
+                          {"seconds", m.seconds},
+                          {"operations", m.counts.operations},
+                          {"operations_per_second", static_cast<double>(m.counts.operations) / m.seconds},
+                          {"p50_us", h.Percentile(0.5)},
+                          {"p99_us", h.Percentile(0.99)},
+                          {"p999_us", h.Percentile(0.999)},
+                          {"max_us", h.max()},
+                          {"errors", m.counts.refused},
+                          {"broken_streams", m.counts.broken_streams},
+                          {"unanswered", m.counts.unanswered},
+                          {"first_error", m.counts.first_error},
+                          {"servers", servers},
+                          {"servers_cpu_us_per_operation", PerOperation(total, m)},
+                          {"client_cpu_us_per_operation", PerOperation(m.own_cpu_us, m)}};
+  env.io.out << JsonText(json) << std::endl;
 }
 
 void PrintText(Environment& env, const BenchOptions& o, const Measured& m) {
@@ -254,7 +259,7 @@ int Bench(Environment& env, BenchOptions o) {
   }
   const int cleaned = o.keep ? kExitOk : CleanUp(env, *client, o.plan);
   if (measured.counts.operations == 0) {
-    return env.Fail(absl::UnavailableError("nothing was answered: " + measured.counts.first_error));
+    return env.Fail(absl::UnavailableError("no request was answered: " + measured.counts.first_error));
   }
   return cleaned;
 }
@@ -263,26 +268,30 @@ int Bench(Environment& env, BenchOptions o) {
 
 void AddBench(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<BenchOptions>();
-  CLI::App* verb = app.add_subcommand("bench", "Put load on session streams and measure");
-  verb->add_option("--op", o->plan.operation, "set, get, create or mixed (7 get : 3 set); default set")
+  CLI::App* verb = app.add_subcommand("bench", "Generate load on the ensemble and measure throughput and latency");
+  verb->add_option("--op", o->plan.operation, "Operation: set (default), get, create, or mixed (70% get, 30% set)")
       ->transform(OneOf<BenchOperation>({{"set", BenchOperation::kSet},
                                          {"get", BenchOperation::kGet},
                                          {"create", BenchOperation::kCreate},
                                          {"mixed", BenchOperation::kMixed}}));
-  verb->add_option("--sessions", o->plan.sessions, "Spread over the servers; default 12")->check(CLI::Range(1, 10000));
-  verb->add_option("--outstanding", o->plan.outstanding, "Requests in flight per session; default 64")
+  verb->add_option("--sessions", o->plan.sessions, "Number of sessions, spread over the servers (default 12)")
+      ->check(CLI::Range(1, 10000));
+  verb->add_option("--outstanding", o->plan.outstanding, "Requests in flight per session (default 64)")
       ->check(CLI::Range(1, 100000));
-  verb->add_option("--size", o->plan.size, "Bytes of data; default 100")->check(CLI::Range(0, 1000000));
-  verb->add_option("--nodes", o->plan.nodes, "Nodes per session; default 64")->check(CLI::Range(1, 1000));
-  verb->add_option("--seconds", o->seconds, "How long to measure; default 10")->check(CLI::Range(0.1, 86400.0));
-  verb->add_option("--warmup", o->warmup_seconds, "Seconds of load before that; default 1")
+  verb->add_option("--size", o->plan.size, "Data size in bytes (default 100)")->check(CLI::Range(0, 1000000));
+  verb->add_option("--nodes", o->plan.nodes, "Znodes per session (default 64)")->check(CLI::Range(1, 1000));
+  verb->add_option("--seconds", o->seconds, "Duration of the measurement in seconds (default 10)")
+      ->check(CLI::Range(0.1, 86400.0));
+  verb->add_option("--warmup", o->warmup_seconds, "Seconds of load before the measurement starts (default 1)")
       ->check(CLI::Range(0.0, 3600.0));
-  verb->add_option("--threads", o->plan.threads, "Of this load generator; default 1")->check(CLI::Range(1, 64));
-  verb->add_flag("--keep", o->keep, "Leave its nodes under /synod-bench-... in place");
+  verb->add_option("--threads", o->plan.threads, "Threads of the load generator (default 1)")->check(CLI::Range(1, 64));
+  verb->add_flag("--keep", o->keep, "Do not delete the znodes under /synod-bench-... afterwards");
   verb->footer(
-      "Prints operations/s, latencies, errors, and microseconds of server CPU per operation.\n"
-      "Examples:\n  synod bench\n  synod bench --op get --strength linearizable\n  synod --json bench --op create "
-      "--seconds 30");
+      "Prints operations per second, latency percentiles, errors, and server CPU time per operation in microseconds.\n"
+      "Examples:\n"
+      "  synod bench\n"
+      "  synod bench --op get --strength linearizable\n"
+      "  synod --json bench --op create --seconds 30");
   verb->callback([o, &env, &run] { run = [o, &env] { return Bench(env, *o); }; });
 }
 

@@ -7,6 +7,7 @@
 #include "coordinator/cli/cluster_text.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -22,10 +23,9 @@ int ListBrokers(Environment& env) {
     const bool controller = broker.id == cluster->controller;
     const BrokerLoad& load = loads[broker.id];
     if (env.settings.json) {
-      JsonObject o;
-      o.Number("id", broker.id).Text("address", broker.address).Bool("controller", controller);
-      o.Number("leads", load.leads).Number("follows", load.follows).Number("not_in_sync", load.not_in_sync);
-      env.io.out << o.Take() << "\n";
+      const JsonValue json = {{"id", broker.id},     {"address", broker.address}, {"controller", controller},
+                              {"leads", load.leads}, {"follows", load.follows},   {"not_in_sync", load.not_in_sync}};
+      env.io.out << JsonText(json) << "\n";
     }
     rows.push_back({absl::StrCat(broker.id), broker.address, controller ? "yes" : "", absl::StrCat(load.leads),
                     absl::StrCat(load.follows), absl::StrCat(load.not_in_sync)});
@@ -41,11 +41,11 @@ int ListBrokers(Environment& env) {
 }  // namespace
 
 void AddBroker(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("broker", "Look at the brokers, which speak Kafka's protocol");
+  CLI::App* group = app.add_subcommand("broker", "Inspect the Kafka-protocol brokers");
   group->require_subcommand(1);
   group->footer(
       "Examples:\n  synod broker list\n  synod --brokers 10.0.0.5:9092 broker list\n  synod --json broker list");
-  group->add_subcommand("list", "The brokers that live, and how many partitions each leads and follows")
+  group->add_subcommand("list", "List the live brokers and how many partitions each leads and follows")
       ->callback([&env, &run] { run = [&env] { return ListBrokers(env); }; });
 }
 

@@ -1,19 +1,17 @@
 #include "coordinator/cli/format.h"
 
 #include <algorithm>
-#include <cmath>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/printable.h"
-#include "coordinator/base/utf8.h"
+#include "coordinator/base/znode_path.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -28,32 +26,7 @@ bool IsNumber(const std::string& cell) {
   return cell.empty() || cell == "-" || absl::SimpleAtod(cell.substr(0, cell.find(' ')), &number);
 }
 
-bool IsSystemNode(std::string_view path) {
-  return path == "/" || path == "/zookeeper" || path == "/zookeeper/quota" || path == "/zookeeper/config";
-}
-
 }  // namespace
-
-std::string JsonString(std::string_view text) {
-  std::string out = "\"";
-  while (!text.empty()) {
-    const size_t length = Utf8Length(text);
-    const char c = text[0];
-    if (length == 0) {
-      out += "\\ufffd";
-    } else if (c == '"' || c == '\\') {
-      out += {'\\', c};
-    } else if (c == '\n') {
-      out += "\\n";
-    } else if (const char32_t character = CodePoint(text.substr(0, length)); IsUnprintable(character)) {
-      absl::StrAppendFormat(&out, "\\u%04x", static_cast<uint32_t>(character));
-    } else {
-      out.append(text.substr(0, length));
-    }
-    text.remove_prefix(std::max<size_t>(length, 1));
-  }
-  return out + "\"";
-}
 
 std::string ToHex(std::string_view bytes) { return absl::BytesToHexString(Sv(bytes)); }
 
@@ -77,54 +50,6 @@ std::string HumanBytes(uint64_t bytes) {
 std::string WallTime(int64_t ms) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%E3S UTC", absl::FromUnixMillis(ms), absl::UTCTimeZone());
 }
-
-std::string& JsonObject::Name(std::string_view name) {
-  if (text_.size() > 1) text_ += ",";
-  return text_ += JsonString(name) + ":";
-}
-JsonObject& JsonObject::Text(std::string_view name, std::string_view value) {
-  Name(name) += JsonString(value);
-  return *this;
-}
-JsonObject& JsonObject::Number(std::string_view name, int64_t value) {
-  Name(name) += std::to_string(value);
-  return *this;
-}
-JsonObject& JsonObject::Real(std::string_view name, double value) {
-  Name(name) += std::isfinite(value) ? absl::StrFormat("%.3f", value) : "null";
-  return *this;
-}
-JsonObject& JsonObject::Bool(std::string_view name, bool value) {
-  Name(name) += value ? "true" : "false";
-  return *this;
-}
-JsonObject& JsonObject::Null(std::string_view name) {
-  Name(name) += "null";
-  return *this;
-}
-JsonObject& JsonObject::Raw(std::string_view name, std::string_view json) {
-  Name(name) += json;
-  return *this;
-}
-JsonObject& JsonObject::Data(std::string_view name, const client::Data& data) {
-  if (!data.has_value()) return Null(name);
-  if (IsUtf8(*data)) return Text(name, *data);
-  return Raw(name, "{\"hex\":\"" + ToHex(*data) + "\"}");
-}
-JsonObject& JsonObject::Stat(std::string_view name, const client::Stat& s) {
-  JsonObject stat;
-  stat.Number("czxid", s.czxid).Number("mzxid", s.mzxid).Number("pzxid", s.pzxid).Number("ctime_ms", s.ctime_ms);
-  stat.Number("mtime_ms", s.mtime_ms)
-      .Number("version", s.version)
-      .Number("cversion", s.cversion)
-      .Number("aversion", s.aversion);
-  stat.Number("ephemeral_owner", s.ephemeral_owner)
-      .Number("data_length", s.data_length)
-      .Number("num_children", s.num_children);
-  return Raw(name, stat.Take());
-}
-
-std::string JsonArray(const std::vector<std::string>& elements) { return "[" + absl::StrJoin(elements, ",") + "]"; }
 
 std::string AlignedTable(std::vector<std::vector<std::string>> rows) {
   std::vector<size_t> widths;
@@ -173,104 +98,81 @@ std::string StatText(const client::Stat& s) {
 
 std::string EventText(const client::WatchEvent& event, bool json) {
   const std::string name(client::WatchEventName(event.type));
-  if (json) return JsonObject().Text("event", name).Text("path", event.path).Number("zxid", event.zxid).Take() + "\n";
+  if (json) return JsonText({{"event", name}, {"path", event.path}, {"zxid", event.zxid}}) + "\n";
   return absl::StrFormat("%-8s %s  zxid=%d\n", name, Printable(event.path), event.zxid);
-}
-
-std::string JoinPath(std::string_view parent, std::string_view name) {
-  return absl::StrCat(parent == "/" ? "" : Sv(parent), "/", Sv(name));
-}
-
-std::string ParentOf(std::string_view path) {
-  const size_t slash = path.rfind('/');
-  return std::string(slash == 0 ? "/" : path.substr(0, slash));
-}
-
-std::string PathProblem(std::string_view path) {
-  if (path.empty() || path[0] != '/') return "a path starts with /";
-  if (path == "/") return "";
-  if (path.back() == '/') return "a path does not end with /";
-  if (!IsUtf8(path)) return "a path is UTF-8";
-  if (std::any_of(path.begin(), path.end(), [](char c) { return static_cast<uint8_t>(c) < 0x20 || c == 0x7f; }))
-    return "a path has no control characters";
-  for (absl::string_view name : absl::StrSplit(Sv(path.substr(1)), '/')) {
-    if (name.empty()) return "no name in a path is empty";
-    if (name == "." || name == "..") return "no name in a path is . or ..";
-  }
-  return "";
 }
 
 std::string ErrorText(const client::Error& error, std::string_view path_view) {
   using client::ErrorCode;
   const std::string path(path_view);
-  const std::string problem = PathProblem(path);
+  const std::string problem(PathProblem(path));
   std::string text(client::ErrorCodeName(error.code));
   switch (error.code) {
     case ErrorCode::kNoNode:
       // Of a list with a chroot: the root is there in every tree.
-      text += path == "/" ? ": the chroot of the server list does not exist; create it with a list without chroot"
-                          : ": " + path + " does not exist" + (problem.empty() ? "" : ", and " + problem);
+      text += path == "/" ? ": the chroot in --servers does not exist; connect without the chroot and create it"
+                          : ": " + path + " does not exist" + (problem.empty() ? "" : "; " + problem);
       break;
     case ErrorCode::kNodeExists:
-      text += ": " + path + " exists already; use `synod set` to change it";
+      text += ": " + path + " already exists; use `synod set` to change it";
       break;
     case ErrorCode::kBadVersion:
-      text += ": " + path + " was changed meanwhile; read it again and retry with its present version";
+      text += ": " + path + " does not have the expected version; read it again and retry with its current version";
       break;
     case ErrorCode::kNotEmpty:
-      text += ": " + path + " has children; `synod rm -R` deletes them too";
+      text += ": " + path + " has children; use `synod rm -R` to delete the whole subtree";
       break;
     case ErrorCode::kNoChildrenForEphemerals:
-      text += ": the parent of " + path + " is ephemeral and can have no children";
+      text += ": the parent of " + path + " is ephemeral and cannot have children";
       break;
     case ErrorCode::kBadArguments:
       text += ": " + path + (problem.empty() ? "" : ": " + problem);
-      if (IsSystemNode(path)) text += " belongs to the ensemble and cannot be deleted";
+      if (IsSystemPath(path)) text += " is a system znode and cannot be deleted";
       break;
     case ErrorCode::kNoAuth:
       text += ": the ACL of " + path +
-              " (or of its parent) does not allow this; `synod acl get` shows it, `synod whoami` whom you act for, "
-              "--auth digest:USER:PASSWORD adds an identity";
+              " (or of its parent) does not allow this operation; `synod acl get` shows the ACL, `synod whoami` shows "
+              "your identities, and --auth digest:USER:PASSWORD adds one";
       break;
     case ErrorCode::kAuthFailed:
-      text += ": credentials are missing or were refused; pass --auth digest:USER:PASSWORD";
+      text += ": credentials are missing or were rejected; pass --auth digest:USER:PASSWORD";
       break;
     case ErrorCode::kInvalidAcl:
       text += ": the ACL for " + path +
-              " is not one the servers take: entries are scheme:id:perms with the schemes world (anyone), digest, ip, "
-              "and auth, which needs an --auth";
+              " is invalid: each entry must be scheme:id:perms, with the scheme world, digest, ip or auth (which "
+              "requires --auth)";
       break;
     case ErrorCode::kQuotaExceeded:
-      text += ": " + path + " would go beyond a hard limit; `synod quota get` shows the quota it counts to";
+      text += ": " + path + " would exceed a hard quota; `synod quota get` shows the quota that applies";
       break;
     case ErrorCode::kTooLarge:
       text +=
-          ": beyond the servers' limit: of data (1 MiB, or their jute.maxbuffer), a path (64 KiB; 1,024 levels for a "
-          "new node), the operations of a multi (65,535; 5,000 until all servers are upgraded), "
-          "or the nodes that one rm deletes (5,000, or --max); do it in parts";
+          ": the request exceeds a server limit on data size (1 MiB, or jute.maxbuffer), path length (64 KiB; 1,024 "
+          "levels for a new znode), operations per multi (65,535; 5,000 until all servers are upgraded), or znodes per "
+          "recursive delete (5,000, or --max); split it into smaller requests";
       break;
     case ErrorCode::kRefusedMemory:
-      text += ": the ensemble is near its memory limit; deletes still work, and it lifts by itself";
+      text += ": the ensemble is near its memory limit and rejects writes until memory is freed; deletes still work";
       break;
     case ErrorCode::kRefusedDisk:
-      text += ": the ensemble's disk reserve is reached; free space on the servers' disks";
+      text += ": the servers are low on disk space and reject writes; free some space on their disks";
       break;
     case ErrorCode::kNoQuorum:
     case ErrorCode::kTimeout:
     case ErrorCode::kUnavailable:
       text =
-          "no quorum, or no server reached, in time: check --servers, start the missing servers (see `synod ensemble "
-          "status`), or wait longer with --timeout";
+          "no quorum, or no server responded in time: check --servers, start the servers that are down (see `synod "
+          "ensemble status`), or increase --timeout";
       break;
     case ErrorCode::kSessionExpired:
-      text += ": the session is gone, and its ephemeral nodes with it";
+      text += ": the session expired and its ephemeral znodes were deleted";
       break;
     default:
       break;
   }
   if (!error.message.empty() && error.message != client::ErrorCodeName(error.code)) text += " (" + error.message + ")";
   if (error.effect == client::Effect::kMayHaveBeenDone)
-    text += ". The write may have been done: read before you repeat it.";
+    text += ". The write may have been applied: read the znode before you retry.";
   return text;
 }
 

@@ -10,6 +10,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/group_reset.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/kafka_groups.h"
 #include "coordinator/cli/progress.h"
 
@@ -20,12 +21,8 @@ constexpr char kNobody[] = "Dead";  // a group's state when there is none of its
 
 std::string Number(std::optional<int64_t> number) { return number.has_value() ? absl::StrCat(*number) : "-"; }
 
-JsonObject& OptionalNumber(JsonObject& json, const char* name, std::optional<int64_t> number) {
-  return number.has_value() ? json.Number(name, *number) : json.Null(name);
-}
-
 int NoSuchGroup(Environment& env, const std::string& group) {
-  return env.Refuse("there is no group " + group + "; `synod group list` shows those there are");
+  return env.Refuse("group " + group + " does not exist; `synod group list` lists the groups");
 }
 
 int ListGroups(Environment& env) {
@@ -36,15 +33,14 @@ int ListGroups(Environment& env) {
   std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE", "TYPE"}};
   for (const GroupListing& group : list->groups) {
     if (env.settings.json)
-      env.io.out << JsonObject().Text("group", group.name).Text("state", group.state).Text("type", group.type).Take()
-                 << "\n";
+      env.io.out << JsonText({{"group", group.name}, {"state", group.state}, {"type", group.type}}) << "\n";
     rows.push_back({group.name, group.state, group.type});
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
   env.io.out.flush();
   if (!list->failures.empty())
-    return env.Fail(absl::UnavailableError("some groups are missing: " + absl::StrJoin(list->failures, "; ")));
-  if (rows.size() == 1) env.Notice("there are no groups yet; `synod consume TOPIC --group GROUP` makes one");
+    return env.Fail(absl::UnavailableError("the list of groups is incomplete: " + absl::StrJoin(list->failures, "; ")));
+  if (rows.size() == 1) env.Notice("there are no groups yet; `synod consume TOPIC --group GROUP` creates one");
   return kExitOk;
 }
 
@@ -77,25 +73,29 @@ std::vector<PartitionRow> RowsOf(const GroupDescription& group, const Offsets& c
 
 std::string DescriptionJson(const std::string& name, const GroupDescription& group,
                             const std::vector<PartitionRow>& rows) {
-  std::vector<std::string> partitions, members;
+  JsonValue partitions = JsonValue::array();
   for (const PartitionRow& row : rows) {
-    JsonObject o;
-    o.Text("topic", row.partition.topic).Number("partition", row.partition.partition);
-    OptionalNumber(o, "committed", row.committed);
-    OptionalNumber(o, "end_offset", row.end);
-    OptionalNumber(o, "lag", row.lag);
-    row.member == nullptr ? o.Null("member") : o.Text("member", row.member->id);
-    partitions.push_back(o.Take());
+    partitions.push_back({{"topic", row.partition.topic},
+                          {"partition", row.partition.partition},
+                          {"committed", NumberOrNull(row.committed)},
+                          {"end_offset", NumberOrNull(row.end)},
+                          {"lag", NumberOrNull(row.lag)},
+                          {"member", row.member == nullptr ? JsonValue() : JsonValue(row.member->id)}});
   }
+  JsonValue members = JsonValue::array();
   for (const GroupMember& member : group.members) {
-    JsonObject o;
-    o.Text("member", member.id).Text("client_id", member.client_id).Text("host", member.host);
-    members.push_back(o.Number("partitions", static_cast<int64_t>(member.partitions.size())).Take());
+    members.push_back({{"member", member.id},
+                       {"client_id", member.client_id},
+                       {"host", member.host},
+                       {"partitions", member.partitions.size()}});
   }
-  JsonObject json;
-  json.Text("group", name).Text("state", group.state).Text("assignor", group.assignor).Text("type", group.type);
-  json.Number("coordinator", group.coordinator).Raw("partitions", JsonArray(partitions));
-  return json.Raw("members", JsonArray(members)).Take();
+  return JsonText({{"group", name},
+                   {"state", group.state},
+                   {"assignor", group.assignor},
+                   {"type", group.type},
+                   {"coordinator", group.coordinator},
+                   {"partitions", partitions},
+                   {"members", members}});
 }
 
 void PrintDescription(Environment& env, const std::string& name, const GroupDescription& group,
@@ -157,14 +157,13 @@ struct DeleteOptions {
 int Delete(Environment& env, const DeleteOptions& o) {
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.client == nullptr) return access.code;
-  if (env.io.in_is_terminal && !o.force &&
-      !env.Confirm("Delete the group " + o.group + " and what it has committed? Its consumers begin anew."))
+  if (env.io.in_is_terminal && !o.force && !env.Confirm("Delete the group " + o.group + " and its committed offsets?"))
     return env.Refuse("nothing was deleted");
   const absl::Status deleted = DeleteGroup(*access.client, o.group);
   if (absl::IsNotFound(deleted)) return NoSuchGroup(env, o.group);
   if (!deleted.ok()) return FailChange(env, deleted);
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("group", o.group).Bool("deleted", true).Take() << std::endl;
+    env.io.out << JsonText({{"group", o.group}, {"deleted", true}}) << std::endl;
   } else {
     env.io.out << "Deleted " << env.Shown(o.group) << std::endl;
   }
@@ -174,24 +173,25 @@ int Delete(Environment& env, const DeleteOptions& o) {
 }  // namespace
 
 void AddGroup(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("group", "Look at consumer groups of the brokers, and move what they have read");
+  CLI::App* group = app.add_subcommand("group", "List, describe and delete consumer groups, and reset their offsets");
   group->require_subcommand(1);
   group->footer(
       "Examples:\n  synod group list\n  synod group describe billing\n"
       "  synod group reset-offsets billing --to-datetime 2026-12-19T08:30\n"
       "  synod group reset-offsets billing --topic orders:0,2 --shift-by -100 --execute\n  synod group delete billing");
-  group->add_subcommand("list", "The groups, with their states and protocol types")->callback([&env, &run] {
+  group->add_subcommand("list", "List the groups with their states and protocol types")->callback([&env, &run] {
     run = [&env] { return ListGroups(env); };
   });
   auto described = std::make_shared<std::string>();
-  CLI::App* describe = group->add_subcommand("describe", "Its members, and how far it is behind in each partition");
-  describe->add_option("GROUP", *described, "Its name")->required();
+  CLI::App* describe =
+      group->add_subcommand("describe", "Print the members of a group and its committed offset and lag per partition");
+  describe->add_option("GROUP", *described, "Group ID")->required();
   describe->callback([described, &env, &run] { run = [described, &env] { return Describe(env, *described); }; });
   AddResetOffsets(*group, env, run);
   auto deleted = std::make_shared<DeleteOptions>();
-  CLI::App* remove = group->add_subcommand("delete", "Delete a group without members, with all it has committed");
-  remove->add_option("GROUP", deleted->group, "Its name")->required();
-  remove->add_flag("-f,--force", deleted->force, "Do not ask (on a terminal)");
+  CLI::App* remove = group->add_subcommand("delete", "Delete a group that has no members, and its committed offsets");
+  remove->add_option("GROUP", deleted->group, "Group ID")->required();
+  remove->add_flag("-f,--force", deleted->force, "Do not ask for confirmation on a terminal");
   remove->callback([deleted, &env, &run] { run = [deleted, &env] { return Delete(env, *deleted); }; });
 }
 

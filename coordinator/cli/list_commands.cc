@@ -4,9 +4,11 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/subtree.h"
 
 namespace synod::cli {
@@ -68,9 +70,9 @@ class Printer {
     env_.io.out.flush();
     if (!more_) return;
     if (env_.settings.json) {
-      env_.io.out << JsonObject().Bool("more", true).Text("after", last_).Take() << std::endl;
+      env_.io.out << JsonText({{"more", true}, {"after", last_}}) << std::endl;
     } else {
-      env_.Notice("others follow: --after " + last_);
+      env_.Notice("there are more children; continue with --after " + last_);
     }
   }
 
@@ -82,11 +84,10 @@ class Printer {
             KindOf(entry), WallTime(s.mtime_ms)};
   }
   void PrintJson(const client::ListEntry& entry) {
-    JsonObject object;
-    object.Text("name", entry.name).Text("path", JoinPath(o_.path, entry.name));
-    if (o_.longer && entry.stat.has_value()) object.Stat("stat", *entry.stat);
-    if (entry.denied) object.Bool("denied", true);
-    env_.io.out << object.Take() << "\n";
+    JsonValue json = {{"name", entry.name}, {"path", ChildPath(o_.path, entry.name)}};
+    if (o_.longer && entry.stat.has_value()) json["stat"] = StatJson(*entry.stat);
+    if (entry.denied) json["denied"] = true;
+    env_.io.out << JsonText(json) << "\n";
   }
 
   Environment& env_;
@@ -99,7 +100,7 @@ class Printer {
 // Every path at and below, one per line.
 int ListAll(Environment& env, client::BlockingClient& client, const ListOptions& o) {
   const client::Error walked = Walk(client, o.path, {env.settings.strength}, [&env](WalkedNode& node) {
-    env.io.out << (env.settings.json ? JsonObject().Text("path", node.path).Take() : env.Shown(node.path)) << "\n";
+    env.io.out << (env.settings.json ? JsonText({{"path", node.path}}) : env.Shown(node.path)) << "\n";
     return WalkStep::kGoOn;
   });
   env.io.out.flush();
@@ -108,7 +109,7 @@ int ListAll(Environment& env, client::BlockingClient& client, const ListOptions&
 
 int PrintStat(Environment& env, const ListOptions& o, const client::Stat& stat) {
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("path", o.path).Stat("stat", stat).Take() << std::endl;
+    env.io.out << JsonText({{"path", o.path}, {"stat", StatJson(stat)}}) << std::endl;
   } else {
     env.io.out << StatText(stat) << std::flush;
   }
@@ -176,7 +177,7 @@ int PrintTree(Environment& env, client::BlockingClient& client, const std::strin
     const bool last = i + 1 == children->names.size();
     env.io.out << indent << (last ? "└── " : "├── ") << env.Shown(children->names[i]) << "\n";
     const std::string below = indent + (last ? "    " : "│   ");
-    const int code = PrintTree(env, client, JoinPath(path, children->names[i]), below, depth + 1, o, count);
+    const int code = PrintTree(env, client, ChildPath(path, children->names[i]), below, depth + 1, o, count);
     if (code != kExitOk) return code;
   }
   return kExitOk;
@@ -199,18 +200,18 @@ int Tree(Environment& env, const ListOptions& o) {
 
 void AddLs(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<ListOptions>();
-  CLI::App* verb = app.add_subcommand("ls", "List a node's children");
-  verb->add_option("PATH", o->path, "The node (default /)");
-  verb->add_flag("-w,--watch", o->watch, "Then wait for the next change of the list and print it");
-  verb->add_flag("-s,--stat", o->stat, "Print the node's Stat too");
-  verb->add_flag("-l,--long", o->longer, "A table with size, version and kind of each child");
+  CLI::App* verb = app.add_subcommand("ls", "List the children of a znode");
+  verb->add_option("PATH", o->path, "Path of the znode (default /)");
+  verb->add_flag("-w,--watch", o->watch, "Then wait for the next change of the children and print the event");
+  verb->add_flag("-s,--stat", o->stat, "Also print the znode's Stat");
+  verb->add_flag("-l,--long", o->longer, "Print a table with the size, version and type of each child");
   CLI::Option* recursive =
-      verb->add_flag("-R,--recursive", o->recursive, "The full path of it and of everything below");
-  verb->add_option("--prefix", o->prefix, "Only names that begin with this");
-  verb->add_option("--after", o->after, "Only names behind this one, in byte order");
-  verb->add_option("--limit", o->limit, "No more than so many; says so if others follow")
+      verb->add_flag("-R,--recursive", o->recursive, "Print the full paths of the znode and all its descendants");
+  verb->add_option("--prefix", o->prefix, "List only names that start with this prefix");
+  verb->add_option("--after", o->after, "List only names that sort after this one, in byte order");
+  verb->add_option("--limit", o->limit, "List at most this many names, and report if there are more")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1'000'000'000}));
-  verb->add_option("--page", o->page, "So many per request (default 1000); each shows one moment")
+  verb->add_option("--page", o->page, "Names per request (default 1000); each page is consistent on its own")
       ->check(CLI::Range(1, 10000));
   // Those would be ignored without a word.
   for (const char* other : {"--watch", "--stat", "--long", "--prefix", "--after", "--limit", "--page"})
@@ -223,9 +224,9 @@ void AddLs(CLI::App& app, Environment& env, Run& run) {
 
 void AddTree(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<ListOptions>();
-  CLI::App* verb = app.add_subcommand("tree", "Draw a node and everything below it");
-  verb->add_option("PATH", o->path, "The node (default /)");
-  verb->add_option("--depth", o->depth, "No deeper than this")->check(CLI::Range(1, 1'000'000));
+  CLI::App* verb = app.add_subcommand("tree", "Print a subtree as a diagram");
+  verb->add_option("PATH", o->path, "Path of the znode (default /)");
+  verb->add_option("--depth", o->depth, "Maximum depth to print")->check(CLI::Range(1, 1'000'000));
   verb->footer("Examples:\n  synod tree\n  synod tree /app --depth 2");
   verb->callback([o, &env, &run] { run = [o, &env] { return Tree(env, *o); }; });
 }

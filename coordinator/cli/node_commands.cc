@@ -5,6 +5,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
@@ -47,11 +48,10 @@ int Get(Environment& env, const ReadOptions& o) {
   auto value = client->Get(o.path, env.settings.strength, event.Callback());
   if (!value.ok()) return env.Fail(value.error(), o.path);
   if (env.settings.json) {
-    JsonObject object;
-    object.Text("path", o.path).Data("data", value->data).Number("zxid", value->zxid);
-    if (env.settings.strength == client::ReadStrength::kLocal)
-      object.Number("age_ms", static_cast<int64_t>(value->age_ms));
-    env.io.out << object.Stat("stat", value->stat).Take() << "\n";
+    JsonValue json = {{"path", o.path}, {"data", DataJson(value->data)}, {"zxid", value->zxid}};
+    if (env.settings.strength == client::ReadStrength::kLocal) json["age_ms"] = value->age_ms;
+    json["stat"] = StatJson(value->stat);
+    env.io.out << JsonText(json) << "\n";
   } else if (!value->data.has_value()) {
     if (!o.raw) env.io.out << "null\n";
   } else {
@@ -72,10 +72,9 @@ int Stat(Environment& env, const ReadOptions& o, bool exists_only) {
   const bool exists = found->stat.has_value();
   if (!exists && !exists_only) return env.Fail({client::ErrorCode::kNoNode, client::Effect::kNotDone, ""}, o.path);
   if (env.settings.json) {
-    JsonObject object;
-    object.Text("path", o.path).Bool("exists", exists).Number("zxid", found->zxid);
-    if (exists) object.Stat("stat", *found->stat);
-    env.io.out << object.Take() << "\n";
+    JsonValue json = {{"path", o.path}, {"exists", exists}, {"zxid", found->zxid}};
+    if (exists) json["stat"] = StatJson(*found->stat);
+    env.io.out << JsonText(json) << "\n";
   } else if (exists_only) {
     env.io.out << (exists ? "yes" : "no") << "\n";
   } else {
@@ -102,8 +101,7 @@ int Set(Environment& env, const SetOptions& o) {
   auto written = client->Set(o.path, std::move(data), o.version);
   if (!written.ok()) return env.Fail(written.error(), o.path);
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("path", o.path).Number("zxid", written->zxid).Stat("stat", written->stat).Take()
-               << std::endl;
+    env.io.out << JsonText({{"path", o.path}, {"zxid", written->zxid}, {"stat", StatJson(written->stat)}}) << std::endl;
   } else {
     env.io.out << "Set " << env.Shown(o.path) << ", version " << written->stat.version << "\n"
                << (o.stat ? StatText(written->stat) : "") << std::flush;
@@ -113,20 +111,19 @@ int Set(Environment& env, const SetOptions& o) {
 
 std::shared_ptr<ReadOptions> AddReadOptions(CLI::App* verb) {
   auto o = std::make_shared<ReadOptions>();
-  verb->add_option("PATH", o->path, "The node")->required();
-  verb->add_flag("-w,--watch", o->watch,
-                 "Then wait for its next change and print it (in the shell: print it when it comes)");
+  verb->add_option("PATH", o->path, "Path of the znode")->required();
+  verb->add_flag("-w,--watch", o->watch, "Then wait for its next change and print the event; the shell does not wait");
   return o;
 }
 
 }  // namespace
 
 void AddGet(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("get", "Print a node's data");
+  CLI::App* verb = app.add_subcommand("get", "Print the data of a znode");
   auto o = AddReadOptions(verb);
-  verb->add_flag("-s,--stat", o->stat, "Print its Stat too");
-  verb->add_flag("--hex", o->hex, "Print the data as hex");
-  verb->add_flag("--raw", o->raw, "Print exactly the bytes, no line end");
+  verb->add_flag("-s,--stat", o->stat, "Also print the znode's Stat");
+  verb->add_flag("--hex", o->hex, "Print the data in hexadecimal");
+  verb->add_flag("--raw", o->raw, "Print the exact bytes, without escaping or a trailing newline");
   verb->footer(
       "Examples:\n  synod get /app\n  synod get --raw /blob > file\n  synod --strength linearizable get -s /app\n  "
       "synod get -w /app");
@@ -134,28 +131,31 @@ void AddGet(CLI::App& app, Environment& env, Run& run) {
 }
 
 void AddStat(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("stat", "Print a node's Stat");
+  CLI::App* verb = app.add_subcommand("stat", "Print the Stat of a znode");
   auto o = AddReadOptions(verb);
   verb->footer("Example:\n  synod stat /app");
   verb->callback([o, &env, &run] { run = [o, &env] { return Stat(env, *o, false); }; });
 }
 
 void AddExists(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("exists", "Whether a node exists: yes (exit code 0) or no (1)");
+  CLI::App* verb =
+      app.add_subcommand("exists", "Check whether a znode exists: prints yes (exit code 0) or no (exit code 1)");
   auto o = AddReadOptions(verb);
   verb->footer(
-      "Examples:\n  synod exists /app && echo there\n  synod exists -w /app   # waits until it comes, changes or goes");
+      "Examples:\n"
+      "  synod exists /app && echo found\n"
+      "  synod exists -w /app   # waits until it is created, changed or deleted");
   verb->callback([o, &env, &run] { run = [o, &env] { return Stat(env, *o, true); }; });
 }
 
 void AddSet(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<SetOptions>();
-  CLI::App* verb = app.add_subcommand("set", "Change a node's data");
-  verb->add_option("PATH", o->path, "The node")->required();
-  verb->add_option("DATA", o->data, "Its new data; - reads standard input")->required();
-  verb->add_option("-v,--version", o->version, "Only if this is its present version (compare and set)");
-  verb->add_flag("-s,--stat", o->stat, "Print its new Stat too");
-  verb->add_flag("--hex", o->hex, "DATA is hex");
+  CLI::App* verb = app.add_subcommand("set", "Set the data of a znode");
+  verb->add_option("PATH", o->path, "Path of the znode")->required();
+  verb->add_option("DATA", o->data, "Its new data, or - to read standard input")->required();
+  verb->add_option("-v,--version", o->version, "Fail unless the znode has this version (compare-and-set)");
+  verb->add_flag("-s,--stat", o->stat, "Also print the znode's new Stat");
+  verb->add_flag("--hex", o->hex, "DATA is hexadecimal");
   verb->footer("Examples:\n  synod set /app \"other text\"\n  synod set /app next -v 3\n  synod set /blob --hex 00ff");
   verb->callback([o, &env, &run] { run = [o, &env] { return Set(env, *o); }; });
 }

@@ -3,8 +3,10 @@
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/quota_text.h"
 
 namespace synod::cli {
@@ -25,12 +27,12 @@ struct Quota {
 // The quota that `path` counts to: its own, or that of its nearest ancestor. nullopt: none.
 client::Result<std::optional<Quota>> FindQuota(client::BlockingClient& client, const std::string& path,
                                                client::ReadStrength strength) {
-  for (std::string at = path;; at = ParentOf(at)) {
+  for (std::string at = path;; at = ParentPath(at)) {
     auto limits = client.Get(QuotaLimitsNode(at), strength);
     if (limits.ok()) {
       auto used = client.Get(QuotaStatsNode(at), strength);
-      Quota quota{at, ParseQuota(limits->data.value_or("")).value_or(QuotaLimits()), {0, 0, -1, -1}};
-      if (used.ok()) quota.used = ParseQuota(used->data.value_or("")).value_or(quota.used);
+      Quota quota{at, ParseQuotaLimits(limits->data.value_or("")), {0, 0, -1, -1}};
+      if (used.ok()) quota.used = ParseQuotaLimits(used->data.value_or(""));
       return std::optional<Quota>(std::move(quota));
     }
     if (limits.error().code != client::ErrorCode::kNoNode) return limits.error();
@@ -46,23 +48,19 @@ int PrintQuota(Environment& env, const QuotaOptions& o, const Quota& quota) {
       env.io.out << env.Shown(o.path) << " counts to the quota of " << env.Shown(quota.path) << "\n";
     env.io.out << AlignedTable(
                       {{"OF " + quota.path, "USED", "SOFT", "HARD"},
-                       {"count", Limit(quota.used.count), Limit(quota.limits.count), Limit(quota.limits.hard_count)},
-                       {"bytes", Limit(quota.used.bytes), Limit(quota.limits.bytes), Limit(quota.limits.hard_bytes)}})
+                       {"count", Limit(quota.used.count), Limit(quota.limits.count), Limit(quota.limits.count_hard)},
+                       {"bytes", Limit(quota.used.bytes), Limit(quota.limits.bytes), Limit(quota.limits.byte_hard)}})
                << std::flush;
     return kExitOk;
   }
-  const auto row = [](int64_t used, int64_t soft, int64_t hard) {
-    JsonObject object;
-    object.Number("used", used);
-    soft < 0 ? object.Null("soft") : object.Number("soft", soft);
-    hard < 0 ? object.Null("hard") : object.Number("hard", hard);
-    return object.Take();
+  const auto row = [](int64_t used, int64_t soft, int64_t hard) -> JsonValue {
+    return {{"used", used}, {"soft", NullIfNegative(soft)}, {"hard", NullIfNegative(hard)}};
   };
-  JsonObject object;
-  object.Text("path", o.path).Text("quota_path", quota.path);
-  object.Raw("count", row(quota.used.count, quota.limits.count, quota.limits.hard_count));
-  object.Raw("bytes", row(quota.used.bytes, quota.limits.bytes, quota.limits.hard_bytes));
-  env.io.out << object.Take() << std::endl;
+  const JsonValue json = {{"path", o.path},
+                          {"quota_path", quota.path},
+                          {"count", row(quota.used.count, quota.limits.count, quota.limits.count_hard)},
+                          {"bytes", row(quota.used.bytes, quota.limits.bytes, quota.limits.byte_hard)}};
+  env.io.out << JsonText(json) << std::endl;
   return kExitOk;
 }
 
@@ -71,7 +69,7 @@ int Get(Environment& env, const QuotaOptions& o) {
   if (client == nullptr) return kExitUsage;
   auto found = FindQuota(*client, o.path, env.settings.strength);
   if (!found.ok()) return env.Fail(found.error(), o.path);
-  if (!found->has_value()) return env.Refuse("no quota on " + o.path + " or above it");
+  if (!found->has_value()) return env.Refuse("no quota on " + o.path + " or on any of its ancestors");
   return PrintQuota(env, o, **found);
 }
 
@@ -82,14 +80,14 @@ int Set(Environment& env, const QuotaOptions& o) {
   if (client == nullptr) return kExitUsage;
   QuotaLimits limits;
   auto present = client->Get(QuotaLimitsNode(o.path), client::ReadStrength::kLinearizable);
-  if (present.ok()) limits = ParseQuota(present->data.value_or("")).value_or(limits);
+  if (present.ok()) limits = ParseQuotaLimits(present->data.value_or(""));
   if (!present.ok() && present.error().code != client::ErrorCode::kNoNode)
     return env.Fail(present.error(), QuotaLimitsNode(o.path));
   // What is not named stays.
   if (o.count) limits.count = o.limits.count;
   if (o.bytes) limits.bytes = o.limits.bytes;
-  if (o.hard_count) limits.hard_count = o.limits.hard_count;
-  if (o.hard_bytes) limits.hard_bytes = o.limits.hard_bytes;
+  if (o.hard_count) limits.count_hard = o.limits.count_hard;
+  if (o.hard_bytes) limits.byte_hard = o.limits.byte_hard;
   auto done = client->Multi(SetQuotaOperations(o.path, limits));
   if (!done.ok()) return env.Fail(done.error(), o.path);
   if (!done->error.ok()) {
@@ -99,7 +97,8 @@ int Set(Environment& env, const QuotaOptions& o) {
   }
   auto found = FindQuota(*client, o.path, client::ReadStrength::kSession);
   if (!found.ok()) return env.Fail(found.error(), o.path);
-  return found->has_value() ? PrintQuota(env, o, **found) : env.Refuse("the quota was removed meanwhile");
+  return found->has_value() ? PrintQuota(env, o, **found)
+                            : env.Refuse("another client removed the quota right after it was set");
 }
 
 int Rm(Environment& env, const QuotaOptions& o) {
@@ -111,11 +110,11 @@ int Rm(Environment& env, const QuotaOptions& o) {
   if (done->error.code == client::ErrorCode::kNoNode) return env.Refuse("no quota on " + o.path);
   if (!done->error.ok()) return env.Fail(done->error, QuotaNode(o.path));
   // The chain of nodes goes as far as nobody else needs it; the servers keep /zookeeper/quota itself.
-  for (std::string node = QuotaNode(o.path); node != QuotaNode("/"); node = ParentOf(node)) {
+  for (std::string node = QuotaNode(o.path); node != QuotaNode("/"); node = ParentPath(node)) {
     if (!client->Delete(node).ok()) break;
   }
   if (env.settings.json) {
-    env.io.out << JsonObject().Text("path", o.path).Bool("removed", true).Take() << std::endl;
+    env.io.out << JsonText({{"path", o.path}, {"removed", true}}) << std::endl;
   } else {
     env.io.out << "Removed the quota of " << env.Shown(o.path) << std::endl;
   }
@@ -125,46 +124,49 @@ int Rm(Environment& env, const QuotaOptions& o) {
 int Quotas(Environment& env, const QuotaOptions& o, int (*what)(Environment&, const QuotaOptions&)) {
   const std::string chroot = env.Chroot();
   if (!chroot.empty())
-    return env.UsageError("quotas are kept outside " + chroot +
-                          ": give a server list without chroot, and the full path");
-  if (const std::string problem = PathProblem(o.path); !problem.empty()) return env.UsageError(o.path + ": " + problem);
+    return env.UsageError("quotas are stored outside the chroot " + chroot +
+                          "; use --servers without the chroot, and give the full path");
+  if (const std::string problem(PathProblem(o.path)); !problem.empty()) return env.UsageError(o.path + ": " + problem);
   return what(env, o);
 }
 
 constexpr char kQuotaFooter[] =
-    "Count: the node and all below it. Bytes: of their data. Soft limits are warned of in the servers' logs, hard "
-    "ones\n"
-    "refuse what would go beyond, if the ensemble enforces quotas (enforceQuota=true). A node counts to the nearest\n"
-    "quota above it, and only to that one.\n"
-    "Examples:\n  synod quota set /app --count 10000 --hard-bytes 50000000\n  synod quota set /app --count -1   # no "
-    "limit any more\n  synod quota get /app/part\n  synod quota rm /app";
+    "The count includes the znode and all its descendants; the bytes are the total size of their data. Exceeding a "
+    "soft\n"
+    "limit logs a warning on the servers. A write that would exceed a hard limit is rejected if the servers have\n"
+    "enforceQuota=true. Only the nearest quota at or above a znode applies to it.\n"
+    "Examples:\n"
+    "  synod quota set /app --count 10000 --hard-bytes 50000000\n"
+    "  synod quota set /app --count -1   # removes this limit\n"
+    "  synod quota get /app/part\n"
+    "  synod quota rm /app";
 
 }  // namespace
 
 void AddQuota(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* verb = app.add_subcommand("quota", "Limits of a subtree: get, set, rm");
+  CLI::App* verb = app.add_subcommand("quota", "Get, set or remove the quota of a subtree");
   verb->require_subcommand(1);
   verb->footer(kQuotaFooter);
   auto o = std::make_shared<QuotaOptions>();
   const auto add = [&](const char* name, const char* text, int (*what)(Environment&, const QuotaOptions&)) {
     CLI::App* sub = verb->add_subcommand(name, text);
-    sub->add_option("PATH", o->path, "The root of the subtree")->required();
+    sub->add_option("PATH", o->path, "Root of the subtree")->required();
     sub->footer(kQuotaFooter);
     sub->callback([o, what, &env, &run] { run = [o, what, &env] { return Quotas(env, *o, what); }; });
     return sub;
   };
-  add("get", "Usage and limits that hold for a node", &Get);
-  add("rm", "Remove a node's quota", &Rm);
-  CLI::App* set = add("set", "Set limits; those not named stay", &Set);
-  const auto limit = [&](const char* name, int64_t* value, bool* given) {
-    set->add_option(name, *value, "-1: no limit")
+  add("get", "Print the quota that applies to a znode, and its usage", &Get);
+  add("rm", "Remove the quota of a znode", &Rm);
+  CLI::App* set = add("set", "Set the given limits and keep the others", &Set);
+  const auto limit = [&](const char* name, const std::string& help, int64_t* value, bool* given) {
+    set->add_option(name, *value, help + "; -1 removes it")
         ->check(CLI::Range(int64_t{-1}, INT64_MAX))
         ->each([given](const std::string&) { *given = true; });
   };
-  limit("--count", &o->limits.count, &o->count);
-  limit("--bytes", &o->limits.bytes, &o->bytes);
-  limit("--hard-count", &o->limits.hard_count, &o->hard_count);
-  limit("--hard-bytes", &o->limits.hard_bytes, &o->hard_bytes);
+  limit("--count", "Soft limit on the number of znodes", &o->limits.count, &o->count);
+  limit("--bytes", "Soft limit on bytes", &o->limits.bytes, &o->bytes);
+  limit("--hard-count", "Hard limit on the number of znodes", &o->limits.count_hard, &o->hard_count);
+  limit("--hard-bytes", "Hard limit on bytes", &o->limits.byte_hard, &o->hard_bytes);
 }
 
 }  // namespace synod::cli

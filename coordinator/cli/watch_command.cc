@@ -8,9 +8,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/client/stream_loop.h"
 
 namespace synod::cli {
@@ -96,7 +97,7 @@ class Watcher {
     if (auto* batch = std::get_if<Batch>(&word)) return TakeBatch(*batch);
     if (auto* gap = std::get_if<Interruption>(&word)) {
       why_ = gap->why;
-      env_.Notice("interrupted, nothing is lost; looking for another server: " + gap->why);
+      env_.Notice("the watch was disconnected and will resume on another server without losing events: " + gap->why);
       return std::nullopt;
     }
     if (auto* lost = std::get_if<Lost>(&word)) return TakeLost(lost->oldest);
@@ -107,7 +108,7 @@ class Watcher {
   int Unanswered() { return env_.Fail({client::ErrorCode::kUnavailable, client::Effect::kNotDone, why_}, o_.path); }
   // After Ctrl-C.
   int Stopped() {
-    if (last_.has_value()) env_.Notice("`synod watch --from " + last_->ToString() + "` goes on from here");
+    if (last_.has_value()) env_.Notice("`synod watch --from " + last_->ToString() + "` resumes from here");
     return kExitOk;
   }
 
@@ -133,8 +134,7 @@ class Watcher {
   void Begin(const Batch& batch) {
     const std::string from = o_.from.empty() ? batch.cursor.ToString() : o_.from;
     if (env_.settings.json) {
-      env_.io.out << JsonObject().Text("event", "watching").Text("path", o_.path).Text("cursor", from).Take()
-                  << std::endl;
+      env_.io.out << JsonText({{"event", "watching"}, {"path", o_.path}, {"cursor", from}}) << std::endl;
     } else {
       env_.io.out << "Watching " << env_.Shown(o_.path) << (o_.recursive ? " and everything below" : "") << " from "
                   << from << "; Ctrl-C ends." << std::endl;
@@ -144,15 +144,17 @@ class Watcher {
     const std::string name(client::WatchEventName(event.type));
     const bool shown = o_.data && event.stat.has_value();
     if (env_.settings.json) {
-      JsonObject object;
-      object.Text("event", name).Text("path", event.path).Number("zxid", event.zxid).Text("cursor", cursor.ToString());
-      if (shown) object.Data("data", event.data).Stat("stat", *event.stat);
-      env_.io.out << object.Take() << "\n";
+      JsonValue json = {{"event", name}, {"path", event.path}, {"zxid", event.zxid}, {"cursor", cursor.ToString()}};
+      if (shown) {
+        json["data"] = DataJson(event.data);
+        json["stat"] = StatJson(*event.stat);
+      }
+      env_.io.out << JsonText(json) << "\n";
       return;
     }
     env_.io.out << absl::StrFormat("%-8s %s  cursor=%s", name, env_.Shown(event.path), cursor.ToString());
     if (shown && !event.data.has_value()) env_.io.out << "  null";
-    if (shown && event.data.has_value()) env_.io.out << "  " << JsonString(*event.data);
+    if (shown && event.data.has_value()) env_.io.out << "  " << JsonText(*event.data);
     env_.io.out << "\n";
   }
   int TakeLost(Cursor oldest) {
@@ -162,13 +164,13 @@ class Watcher {
     }
     env_.io.out.flush();
     const std::string from = last_.has_value() ? last_->ToString() : o_.from;
-    const std::string text = absl::StrCat("the servers hold no events as old as ", from,
-                                          " any more: what happened since is lost. The oldest cursor on offer is ",
-                                          oldest.ToString(), "; read the nodes again before you go on from there");
+    const std::string text = absl::StrCat("the servers no longer retain the events after cursor ", from,
+                                          ", so some events are lost. The oldest available cursor is ",
+                                          oldest.ToString(), "; read the znodes again before you resume from it");
     if (env_.settings.json) {
-      JsonObject object;
-      object.Text("error", "EventsLost").Text("path", o_.path).Text("message", text);
-      env_.io.err << object.Text("from", from).Text("oldest", oldest.ToString()).Take() << std::endl;
+      const JsonValue json = {
+          {"error", "EventsLost"}, {"path", o_.path}, {"message", text}, {"from", from}, {"oldest", oldest.ToString()}};
+      env_.io.err << JsonText(json) << std::endl;
       return kExitRefused;
     }
     return env_.Refuse(text);
@@ -184,7 +186,7 @@ class Watcher {
 };
 
 int WatchFromCursor(Environment& env, const WatchOptions& o, std::optional<Cursor>* oldest_cursor) {
-  if (const std::string problem = PathProblem(o.path); !problem.empty()) return env.UsageError(o.path + ": " + problem);
+  if (const std::string problem(PathProblem(o.path)); !problem.empty()) return env.UsageError(o.path + ": " + problem);
   auto options = env.FollowOptions();
   if (!options.has_value()) return kExitUsage;
   options->path = o.path;
@@ -194,7 +196,7 @@ int WatchFromCursor(Environment& env, const WatchOptions& o, std::optional<Curso
   for (const auto& [text, out] : {std::make_pair(&o.from, &options->after), std::make_pair(&o.until, &until)}) {
     if (text->empty()) continue;
     auto cursor = Cursor::Parse(*text);
-    if (!cursor.ok()) return env.UsageError("not a cursor, as `synod watch` prints them: " + *text);
+    if (!cursor.ok()) return env.UsageError("expected a cursor as printed by `synod watch`, got " + *text);
     *out = *cursor;
   }
   if (until.has_value()) options->progress = absl::Milliseconds(100);
@@ -245,20 +247,25 @@ int Watch(Environment& env, WatchOptions o) {
 
 void AddWatch(CLI::App& app, Environment& env, Run& run) {
   auto o = std::make_shared<WatchOptions>();
-  CLI::App* verb = app.add_subcommand("watch", "Print every change of a node as it comes, with its cursor");
-  verb->add_option("PATH", o->path, "The node; it need not exist")->required();
-  verb->add_flag("-R,--recursive", o->recursive, "And of everything below it");
-  verb->add_flag("--data", o->data, "With the data as of the change, unless it was changed again meanwhile");
+  CLI::App* verb = app.add_subcommand("watch", "Print every change of a znode, with a cursor to resume from");
+  verb->add_option("PATH", o->path, "Path of the znode, which need not exist")->required();
+  verb->add_flag("-R,--recursive", o->recursive, "Also watch all descendants");
+  verb->add_flag("--data", o->data, "Include the new data, unless the znode has changed again since the event");
   verb->add_option(
       "--from", o->from,
-      "Start after this cursor, at the oldest event that the servers keep (earliest), or now (latest, the default)");
-  verb->add_option("--until", o->until, "End when everything up to this cursor was printed");
-  verb->add_option("--count", o->count, "End after so many events")->check(CLI::Range(1, 2'000'000'000));
+      "Resume after this cursor, or start at the oldest retained event (earliest) or now (latest, default)");
+  verb->add_option("--until", o->until, "Exit after printing all events up to this cursor");
+  verb->add_option("--count", o->count, "Exit after this many events")->check(CLI::Range(1, 2'000'000'000));
   verb->footer(
-      "No change is missed and none comes twice, whatever server dies meanwhile. A cursor holds at every server of "
-      "the\n"
-      "ensemble. One that is older than the events they keep is refused (exit code 1), with the oldest on offer.\n"
-      "Examples:\n  synod watch /app\n  synod watch -R / --count 10\n  synod watch -R /app --from 4711-2\n"
+      "Each change is printed exactly once, even if a server fails. A cursor is the position of an event, like an "
+      "offset in\n"
+      "Kafka, and is valid on every server of the ensemble. If it is older than the events that the servers retain, "
+      "watch\n"
+      "prints the oldest available cursor and exits with 1.\n"
+      "Examples:\n"
+      "  synod watch /app\n"
+      "  synod watch -R / --count 10\n"
+      "  synod watch -R /app --from 4711-2\n"
       "  synod --json watch -R /app --data | jq .path");
   verb->callback([o, &env, &run] { run = [o, &env] { return Watch(env, *o); }; });
 }

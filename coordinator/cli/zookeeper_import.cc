@@ -6,9 +6,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/export_record.h"
-#include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/node_writer.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/cli/zookeeper_peer.h"
@@ -26,10 +27,6 @@ constexpr int64_t kCounterBatch = 250;  // creates, and as many deletes, in one 
 // How many children were ever created: the wire's cversion counts deletes too (specs: ZooKeeper protocol, 6.3).
 int64_t CreatesOf(const client::Stat& stat) {
   return (static_cast<int64_t>(static_cast<uint32_t>(stat.cversion)) + stat.num_children) / 2;
-}
-
-std::string ChildOf(const std::string& parent, const std::string& name) {
-  return parent == "/" ? "/" + name : parent + "/" + name;
 }
 
 std::string ChrootOf(const std::string& hosts) {
@@ -100,10 +97,9 @@ class ZooKeeperImporter {
 
 int ZooKeeperImporter::Interrupted() {
   progress_->Wipe();
-  env_.Notice(
-      absl::StrCat(Grouped(writer_.done()),
-                   " nodes were copied; the same command with --on-existing keep goes on (set: brings up to date "
-                   "what is there)"));
+  env_.Notice(absl::StrCat(Grouped(writer_.done()),
+                           " znodes were copied; to resume, run the same command with --on-existing keep (or set, to "
+                           "update the copied znodes too)"));
   return 128 + interrupts_.signal();
 }
 
@@ -124,7 +120,7 @@ int ZooKeeperImporter::Walk(const std::function<int(std::vector<PeerNode>&)>& vi
     }
     if (seen_ == 0 && nodes->front().missing) {
       progress_->Wipe();
-      return env_.Refuse(o_.hosts + ": there is no such node in ZooKeeper");
+      return env_.Refuse(o_.hosts + ": the chroot does not exist in ZooKeeper");
     }
     std::vector<PeerNode> wanted;
     for (PeerNode& node : *nodes) {
@@ -133,7 +129,7 @@ int ZooKeeperImporter::Walk(const std::function<int(std::vector<PeerNode>&)>& vi
     }
     for (auto node = wanted.rbegin(); node != wanted.rend(); ++node) {
       for (auto name = node->children.rbegin(); name != node->children.rend(); ++name) {
-        std::string path = ChildOf(node->path, *name);
+        std::string path = ChildPath(node->path, *name);
         // The ensemble's own: its configuration, and the usage of its quotas.
         if (path != "/zookeeper") stack.push_back(std::move(path));
       }
@@ -148,8 +144,9 @@ int ZooKeeperImporter::Copy(std::vector<PeerNode>& nodes) {
   for (PeerNode& node : nodes) {
     if (IsMasked(node.acl)) {
       progress_->Wipe();
-      return env_.Refuse(absl::StrCat(node.path, ": ZooKeeper does not show its ACL in full; give --zookeeper-auth of ",
-                                      "somebody with ADMIN on it, or of the super user"));
+      return env_.Refuse(absl::StrCat(node.path,
+                                      ": ZooKeeper masks the digest hashes in its ACL; use --zookeeper-auth with ",
+                                      "the super user or an identity that has ADMIN permission on it"));
     }
     NewNode added;
     added.path = Target(node.path);
@@ -167,9 +164,9 @@ int ZooKeeperImporter::Flush() {
   if (std::optional<NodeWriter::Failure> failure = writer_.Flush()) {
     progress_->Wipe();
     if (failure->error.code == client::ErrorCode::kInvalidAcl)
-      failure->error.message = "its ACL names a scheme that this ensemble does not offer (sasl, x509)";
+      failure->error.message = "its ACL uses a scheme that Synod does not support (sasl, x509)";
     const int code = env_.Fail(failure->error, failure->path);
-    env_.Notice(absl::StrCat(Grouped(writer_.done()), " nodes were copied before"));
+    env_.Notice(absl::StrCat(Grouped(writer_.done()), " znodes were copied before the error"));
     return code;
   }
   return kExitOk;
@@ -210,10 +207,10 @@ void ZooKeeperImporter::CompareNode(const PeerNode& from, const client::ReadResu
   const std::string target = Target(from.path);
   if (data.error == client::ErrorCode::kNoNode) {
     ++missing_;
-    return Differs(target, "missing here");
+    return Differs(target, "missing in Synod");
   }
   if (data.error != client::ErrorCode::kOk || acl.error != client::ErrorCode::kOk)
-    return Differs(target, "not readable here; act for somebody who may (--auth)");
+    return Differs(target, "not readable in Synod; use --auth with an identity that has READ permission");
   if (data.stat.has_value() && from.path != "/") {
     const int64_t by = CreatesOf(from.stat) - CreatesOf(*data.stat);
     if (by > 0) behind_.push_back({target, by});
@@ -221,7 +218,7 @@ void ZooKeeperImporter::CompareNode(const PeerNode& from, const client::ReadResu
   // The root's own ACL stays as it is here, unless it was asked for.
   const bool compared = from.path != "/" || o_.on_existing == client::OnExisting::kSet;
   if (!compared) return;
-  if (data.data != from.data) return Differs(target, "its data differ");
+  if (data.data != from.data) return Differs(target, "its data differs");
   const client::Acl wanted = from.acl.empty() ? client::OpenAcl() : WithoutRepeats(from.acl);
   if (acl.acl != wanted) Differs(target, "its ACL differs");
 }
@@ -245,8 +242,8 @@ int ZooKeeperImporter::CountBeside() {
 int ZooKeeperImporter::RaiseCounters() {
   for (const Behind& node : behind_) {
     if (node.by > kCounterStepsMax) {
-      env_.Notice(absl::StrCat(node.path, ": its next sequential children would be numbered ", Grouped(node.by),
-                               " lower than in ZooKeeper; that many steps were not made"));
+      env_.Notice(absl::StrCat(node.path, ": its next sequence number is ", Grouped(node.by),
+                               " lower than in ZooKeeper; the gap is too large for the import to close"));
       continue;
     }
     if (const int code = RaiseCounter(node.path, node.by); code != kExitOk) return code;
@@ -256,7 +253,7 @@ int ZooKeeperImporter::RaiseCounters() {
 }
 
 int ZooKeeperImporter::RaiseCounter(const std::string& path, int64_t by) {
-  const std::string child = ChildOf(path, "synod-import-counter");
+  const std::string child = ChildPath(path, "synod-import-counter");
   while (by > 0) {
     if (interrupts_.interrupted()) return Interrupted();
     const int64_t steps = std::min(by, kCounterBatch);
@@ -278,13 +275,16 @@ int ZooKeeperImporter::RaiseCounter(const std::string& path, int64_t by) {
 int ZooKeeperImporter::Report() {
   progress_->Wipe();
   if (env_.settings.json) {
-    JsonObject object;
-    object.Text("path", Target("/")).Number("created", static_cast<int64_t>(writer_.created()));
-    object.Number("kept", static_cast<int64_t>(writer_.kept())).Number("set", static_cast<int64_t>(writer_.set()));
-    object.Number("ephemerals", static_cast<int64_t>(ephemerals_));
-    object.Number("verified", static_cast<int64_t>(verified_)).Number("different", static_cast<int64_t>(different_));
-    object.Number("beside", static_cast<int64_t>(beside_));
-    env_.io.out << object.Number("counters_raised", static_cast<int64_t>(counters_raised_)).Take() << std::endl;
+    const JsonValue json = {{"path", Target("/")},
+                            {"created", writer_.created()},
+                            {"kept", writer_.kept()},
+                            {"set", writer_.set()},
+                            {"ephemerals", ephemerals_},
+                            {"verified", verified_},
+                            {"different", different_},
+                            {"beside", beside_},
+                            {"counters_raised", counters_raised_}};
+    env_.io.out << JsonText(json) << std::endl;
   } else {
     env_.io.out << "Copied " << o_.hosts << " into " << env_.Shown(Target("/")) << ": " << Grouped(writer_.created())
                 << " created, " << Grouped(writer_.kept()) << " kept, " << Grouped(writer_.set()) << " set; "
@@ -297,7 +297,7 @@ int ZooKeeperImporter::Report() {
   for (const std::string& line : differences_) env_.Notice(line);
   if (different_ == 0) return kExitOk;
   return env_.Refuse(
-      "the trees differ; if ZooKeeper was written meanwhile, --on-existing set brings this one up to date");
+      "the trees differ; if ZooKeeper was modified during the copy, run the command again with --on-existing set");
 }
 
 int ZooKeeperImporter::Run() {
