@@ -5,12 +5,16 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <string>
 #include <thread>
 
+#include "absl/strings/str_replace.h"
+#include "absl/time/clock.h"
 #include "coordinator/base/log_queue.h"
+#include "coordinator/base/printable.h"
 
 namespace synod::process {
 namespace {
@@ -19,6 +23,8 @@ constexpr std::chrono::milliseconds kLogMayTake{400};
 constexpr size_t kMuchFreed = 8 << 20;
 constexpr std::chrono::milliseconds kLook{5};
 constexpr std::chrono::milliseconds kLastLine{20};  // taken from the queue, being written
+
+std::atomic<LogFormat> fatal_error_format = LogFormat::kText;
 
 uint64_t Micros(const timeval& t) {
   return static_cast<uint64_t>(t.tv_sec) * 1000000 + static_cast<uint64_t>(t.tv_usec);
@@ -71,8 +77,21 @@ void RaiseFileLimit() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+void PrintFatalError(const std::string& message) {
+  if (fatal_error_format == LogFormat::kText) {
+    std::fprintf(stderr, "%s: %s\n", program_name, message.c_str());
+    return;
+  }
+  const std::string time = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone());
+  const std::string escaped = absl::StrReplaceAll(Printable(message), {{"\\", "\\\\"}, {"\"", "\\\""}});
+  std::fprintf(stderr, "{\"time\":\"%s\",\"level\":\"error\",\"node\":\"-\",\"message\":\"%s\"}\n", time.c_str(),
+               escaped.c_str());
+}
+
+void SetFatalErrorFormat(LogFormat format) { fatal_error_format = format; }
+
 void EndProcess(const absl::Status& why) {
-  std::fprintf(stderr, "%s: ended: %s\n", program_name, why.ToString().c_str());
+  PrintFatalError("exiting after a fatal error: " + why.ToString());
   // The log writes on a thread of its own, which may hang on the very disk that failed: it gets a moment and no more.
   // Other threads still use the log, so it is not shut down.
   const auto deadline = std::chrono::steady_clock::now() + kLogMayTake;

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "coordinator/base/log_control.h"
 
 namespace synod::process {
 
@@ -29,6 +31,11 @@ ProcessUse ReadProcessTimes();
 void ReturnFreedMemory();
 // The limit of open files goes up to what the process may have. A connection is a file: the usual 1,024 are few.
 void RaiseFileLimit();
+// Writes "PROGRAM: message" to standard error at once. It bypasses the log, which may be blocked or shut down. Any
+// thread.
+void PrintFatalError(const std::string& message);
+// With kJson, PrintFatalError writes a line in the format of the JSON log instead.
+void SetFatalErrorFormat(LogFormat format);
 // Something durable failed or the state diverged (D12, D13): says so and ends the process with code 1, within half a
 // second. Nothing is closed in order: a state that is not known to be right must not be written or told to anybody.
 [[noreturn]] void EndProcess(const absl::Status& why);

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <cstdio>
+#include <string>
 #include <thread>
 #include <utility>
 
@@ -48,8 +48,9 @@ void HandleSignals(std::function<void()> leave) {
     }
     leave();
     const bool asked_again = NextSignal(stops, kLeaveWithin) > 0;
-    std::fprintf(stderr, "%s: %s: ended at once\n", program_name,
-                 asked_again ? "a second signal" : "leaving took too long");
+    PrintFatalError(asked_again ? "received a second signal; exiting immediately"
+                                : "graceful shutdown did not finish within " + std::to_string(kLeaveWithin.count()) +
+                                      " s; exiting immediately");
     _exit(1);
   }).detach();
 }
