@@ -23,6 +23,7 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/recipes/",
     "coordinator/cli/",
     "coordinator/server/",
+    "coordinator/runtime/",
     "broker/peers/",
     "broker/frontdoor/",
     "broker/coordination/",

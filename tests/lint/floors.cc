@@ -19,6 +19,7 @@ const Plan& FloorPlan() {
   static const auto* const kPlan = new Plan{
       {"coordinator/base", {}},
       {"coordinator/process", {}},
+      {"coordinator/runtime", {"coordinator/process"}},
       {"coordinator/consensus", {}},
       {"coordinator/access", {}},
       {"coordinator/tree", {"coordinator/access"}},
@@ -64,7 +65,8 @@ const Plan& FloorPlan() {
       {"broker/node",
        {"broker/handlers", "broker/group", "broker/controller", "broker/replication", "broker/log", "broker/cluster",
         "broker/model", "coordinator/storage/files"}},
-      {"broker/server", {kAll, "coordinator/process", "coordinator/storage/files", "coordinator/client"}},
+      {"broker/server",
+       {kAll, "coordinator/runtime", "coordinator/process", "coordinator/storage/files", "coordinator/client"}},
   };
   return *kPlan;
 }
@@ -120,7 +122,7 @@ const std::vector<HeaderGroup>& HeaderGroups() {
       {"readline", {"readline/"}, {"coordinator/cli"}},
       {"ZooKeeper's C client", {"zookeeper/"}, {"coordinator/cli"}},
       {"librdkafka", {"librdkafka/"}, {"coordinator/cli"}},
-      {"CLI11", {"CLI/"}, {"coordinator/cli", "coordinator/server", "broker/server"}},
+      {"CLI11", {"CLI/"}, {"coordinator/cli", "coordinator/runtime"}},
       {"protobuf",
        {"google/protobuf/"},
        {"coordinator/frontdoor/grpc", "coordinator/client", "coordinator/cli", "coordinator/server"}},
