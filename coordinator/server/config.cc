@@ -1,9 +1,5 @@
 #include "coordinator/server/config.h"
 
-#include <algorithm>
-#include <fstream>
-#include <map>
-#include <sstream>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -13,36 +9,20 @@
 #include "coordinator/process/properties.h"
 #include "coordinator/server/config_completion.h"
 #include "coordinator/server/config_keys.h"
-#include "coordinator/server/ineffective_keys.h"
 
 namespace synod::server {
 namespace {
 
-constexpr char kDynamicFile[] = "dynamicConfigFile";
-
-// The last of each key counts, as in Java's Properties; in the order of the lines.
-std::vector<Property> InForce(std::vector<Property> all, RawConfig* raw) {
-  std::map<std::string, int> last;
-  for (const Property& property : all) last[CanonicalKey(property.key)] = property.line;
-  std::vector<Property> in_force;
-  for (Property& property : all) {
-    const int counts = last[CanonicalKey(property.key)];
-    if (property.line != counts) {
-      Warn(property, absl::StrCat("stands in line ", counts, " again: the last one counts"), raw);
-    } else {
-      in_force.push_back(std::move(property));
-    }
-  }
-  return in_force;
-}
+using Verdict = runtime::KeyVerdict::Kind;
 
 class Parser {
  public:
   explicit Parser(std::vector<std::string>* refused) : refused_(refused) {}
 
   absl::Status TakeFile(std::string_view text) {
-    SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties, process::ParseProperties(text));
-    for (const Property& property : InForce(std::move(properties), &raw_)) {
+    SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties,
+                           runtime::ParseEffectiveProperties(text, &raw_.config.warnings, CanonicalKey));
+    for (const Property& property : properties) {
       const std::string key = CanonicalKey(property.key);
       raw_.given.emplace(key, property.line);
       SYNOD_RETURN_IF_ERROR(Take(key, property));
@@ -54,7 +34,8 @@ class Parser {
   absl::Status TakeDynamicFile(std::optional<std::string_view> text) {
     if (!raw_.given.contains(kDynamicFile)) return absl::OkStatus();
     if (!raw_.servers.empty())
-      return absl::InvalidArgumentError("server lines stand in the dynamicConfigFile or here, not in both");
+      return absl::InvalidArgumentError(
+          "server.N lines must be either in this file or in the dynamicConfigFile, not in both");
     if (!text) return absl::InvalidArgumentError("the dynamicConfigFile was not read");
     const size_t warned = raw_.config.warnings.size();
     absl::Status taken = TakeServersOf(*text);
@@ -75,40 +56,32 @@ class Parser {
 
  private:
   absl::Status TakeServersOf(std::string_view text) {
-    SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties, process::ParseProperties(text));
-    for (const Property& property : InForce(std::move(properties), &raw_)) {
+    SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties,
+                           runtime::ParseEffectiveProperties(text, &raw_.config.warnings, CanonicalKey));
+    for (const Property& property : properties) {
       const std::string key = CanonicalKey(property.key);
-      const bool belongs =
-          absl::StartsWith(key, "server.") || key == "version" || MustNotBeIgnored(key, property.value);
-      if (!belongs) return Wrong(property, "does not belong there: server lines alone do");
+      const bool belongs = absl::StartsWith(key, "server.") || key == "version" ||
+                           keys_.Classify(key, property.value).kind == Verdict::kRefused;
+      if (!belongs) return InvalidProperty(property, "only server.N lines are allowed in this file");
       SYNOD_RETURN_IF_ERROR(Take(key, property));
     }
     return absl::OkStatus();
   }
 
   absl::Status Take(const std::string& key, const Property& property) {
-    raw_.config.given.emplace_back(property.key, IsSecret(key) ? "(not shown)" : property.value);
+    raw_.config.given.emplace_back(property.key, runtime::RedactedValue(property));
     if (key == kDynamicFile) return absl::OkStatus();
-    auto setter = setters_.find(key);
-    if (setter != setters_.end()) return setter->second(property);
-    const std::optional<std::string_view> why = WhyIneffective(key, property.value);
-    if (!why && absl::StartsWith(key, "server.")) return TakeServerLine(property, &raw_);
-    if (!why) {
-      Warn(property,
-           absl::StrCat("has no effect: it is taken as the system property zookeeper.", key,
-                        ", which means nothing here"),
-           &raw_);
-      return absl::OkStatus();
-    }
-    const absl::string_view reason(why->data(), why->size());
-    if (MustNotBeIgnored(key, property.value)) return Refuse(property, reason);
-    if (!reason.empty()) Warn(property, absl::StrCat("has no effect: ", reason), &raw_);
+    if (keys_.HasSetter(key)) return keys_.Set(key, property);
+    const auto [verdict, reason] = keys_.Classify(key, property.value);
+    if (verdict == Verdict::kUnknown && absl::StartsWith(key, "server.")) return TakeServerLine(property, &raw_);
+    if (verdict == Verdict::kRefused) return Refuse(property, reason);
+    if (verdict != Verdict::kHarmless) Warn(property, absl::StrCat("has no effect: ", reason), &raw_);
     return absl::OkStatus();
   }
 
   absl::Status Refuse(const Property& property, absl::string_view reason) {
-    absl::Status refusal = Wrong(
-        property, absl::StrCat(reason, ". The server does not start with this setting: remove it to run without"));
+    absl::Status refusal =
+        InvalidProperty(property, absl::StrCat(reason, ". Remove this key to start the server without the feature"));
     if (refused_ == nullptr) return refusal;
     refused_->emplace_back(refusal.message());
     return absl::OkStatus();
@@ -116,16 +89,8 @@ class Parser {
 
   std::vector<std::string>* const refused_;
   RawConfig raw_;
-  const std::map<std::string, Setter> setters_ = Setters(&raw_);
+  const runtime::KeyTable keys_ = MakeKeyTable(&raw_);
 };
-
-absl::StatusOr<std::string> ReadFile(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  if (!in) return absl::NotFoundError(absl::StrCat(path, ": cannot be read"));
-  std::ostringstream text;
-  text << in.rdbuf();
-  return text.str();
-}
 
 // The value in force; empty if the key is not there.
 std::string ValueOf(const std::vector<Property>& properties, const std::string& key) {
@@ -139,12 +104,13 @@ std::string ValueOf(const std::vector<Property>& properties, const std::string& 
 absl::StatusOr<ServerConfig> Load(const std::string& text, std::vector<std::string>* refused) {
   SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties, process::ParseProperties(text));
   const std::string data_dir = ValueOf(properties, "dataDir"), dynamic_path = ValueOf(properties, kDynamicFile);
-  if (data_dir.empty()) return absl::InvalidArgumentError("dataDir is missing");
+  if (data_dir.empty())
+    return absl::InvalidArgumentError("dataDir is missing: set it to the directory for this server's data");
   std::optional<std::string> dynamic;
   if (!dynamic_path.empty()) {
-    SYNOD_ASSIGN_OR_RETURN(dynamic, ReadFile(dynamic_path));
+    SYNOD_ASSIGN_OR_RETURN(dynamic, runtime::ReadConfigFile(dynamic_path));
   }
-  const absl::StatusOr<std::string> my_id = ReadFile(data_dir + "/myid");
+  const absl::StatusOr<std::string> my_id = runtime::ReadConfigFile(data_dir + "/myid");
   return ParseConfig(text, my_id.value_or(""), dynamic ? std::optional<std::string_view>(*dynamic) : std::nullopt,
                      refused);
 }
@@ -160,7 +126,7 @@ absl::StatusOr<ServerConfig> ParseConfig(std::string_view text, std::string_view
 }
 
 absl::StatusOr<ServerConfig> LoadConfig(const std::string& path, std::vector<std::string>* refused) {
-  SYNOD_ASSIGN_OR_RETURN(std::string text, ReadFile(path));
+  SYNOD_ASSIGN_OR_RETURN(std::string text, runtime::ReadConfigFile(path));
   absl::StatusOr<ServerConfig> config = Load(text, refused);
   if (!config.ok()) return absl::Status(config.status().code(), absl::StrCat(path, ": ", config.status().message()));
   return config;

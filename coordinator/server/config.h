@@ -1,6 +1,6 @@
 // The configuration of a server: a zoo.cfg as ZooKeeper reads it with a few keys more, and the myid file beside the
 // data (specs: ZooKeeper protocol, section 22). A key that ZooKeeper documents is honoured or named in a warning; any
-// other is, as in ZooKeeper, the system property zookeeper.KEY, and a warning says that it means nothing here.
+// other gets a warning that it is unknown.
 #pragma once
 
 #include <cstdint>
@@ -85,6 +85,7 @@ struct ServerConfig {
   std::optional<bool> enforce_quota;   // enforceQuota
   std::optional<bool> extended_types;  // extendedTypesEnabled
   std::string log_level = "info";      // logLevel
+  std::string log_format = "text";     // logFormat
   std::string log_file;                // logFile; default standard error
   // Keys and values of the files as they are in force, by line; secrets are left out. For operators' commands.
   std::vector<std::pair<std::string, std::string>> given;

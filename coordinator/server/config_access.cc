@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -15,14 +14,6 @@
 namespace synod::server {
 namespace {
 
-std::vector<std::string> CommaSeparated(const std::string& text) {
-  std::vector<std::string> items;
-  for (const absl::string_view item : absl::StrSplit(text, ',', absl::SkipWhitespace())) {
-    items.emplace_back(absl::StripAsciiWhitespace(item));
-  }
-  return items;
-}
-
 // An ACL takes any text as a hash, but here a password in its place would silently lock its user out.
 bool HasSha1Hash(const std::string& digest_id) {
   constexpr size_t kSha1Bytes = 20;
@@ -31,19 +22,22 @@ bool HasSha1Hash(const std::string& digest_id) {
 }
 
 absl::Status ParseAllowedIdentities(const std::string& text, access::Policy* policy) {
-  for (const std::string& entry : CommaSeparated(text)) {
+  for (const std::string& entry : runtime::SplitList(text)) {
     const auto [scheme, id] = std::pair<std::string, std::string>(absl::StrSplit(entry, absl::MaxSplits(':', 1)));
     const std::string where = absl::StrCat("enforce.auth.identities: entry ", policy->allowed.size() + 1);
     if (std::find(policy->schemes.begin(), policy->schemes.end(), scheme) == policy->schemes.end()) {
-      return absl::InvalidArgumentError(absl::StrCat(where, " must begin with a scheme of enforce.auth.schemes"));
+      return absl::InvalidArgumentError(
+          absl::StrCat(where, " must begin with a scheme listed in enforce.auth.schemes"));
     }
     if (!access::FindScheme(scheme)->valid_acl_id(id) || (scheme == "digest" && !HasSha1Hash(id))) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          where, " must be ip:ADDRESS[/BITS] or digest:USER:HASH, with HASH the Base64 SHA-1 of \"user:password\""));
+      return absl::InvalidArgumentError(absl::StrCat(where,
+                                                     " must be ip:ADDRESS[/BITS] or digest:USER:HASH, where HASH is "
+                                                     "the Base64-encoded SHA-1 of \"user:password\""));
     }
     policy->allowed.push_back({scheme, id});
   }
-  if (policy->allowed.empty()) return absl::InvalidArgumentError("enforce.auth.identities lists no identity");
+  if (policy->allowed.empty())
+    return absl::InvalidArgumentError("enforce.auth.identities must list at least one identity");
   return absl::OkStatus();
 }
 
@@ -51,10 +45,6 @@ absl::Status ParseAllowedIdentities(const std::string& text, access::Policy* pol
 
 absl::Status CompleteAccessPolicy(RawConfig* raw) {
   std::vector<std::string>& warnings = raw->config.warnings;
-  if (raw->grpc_enforcement != "enforce" && raw->grpc_enforcement != "warn") {
-    return absl::InvalidArgumentError(
-        absl::StrCat("enforce.auth.grpc must be enforce or warn, not \"", raw->grpc_enforcement, "\""));
-  }
   if (!raw->enforce_auth) {
     for (const char* key : {"enforce.auth.schemes", "enforce.auth.identities", "enforce.auth.grpc"}) {
       const auto line = raw->given.find(key);
@@ -65,19 +55,20 @@ absl::Status CompleteAccessPolicy(RawConfig* raw) {
     return absl::OkStatus();
   }
   access::Policy& policy = raw->config.policy;
-  policy.schemes = CommaSeparated(raw->enforced_schemes);
+  policy.schemes = runtime::SplitList(raw->enforced_schemes);
   policy.super_digest = raw->config.super_digest;
   policy.grpc_warns_only = raw->grpc_enforcement == "warn";
-  if (policy.schemes.empty()) return absl::InvalidArgumentError("enforce.auth.enabled needs enforce.auth.schemes");
+  if (policy.schemes.empty()) return absl::InvalidArgumentError("enforce.auth.enabled requires enforce.auth.schemes");
   for (const std::string& scheme : policy.schemes) {
     if (scheme == "world" || access::FindScheme(scheme) == nullptr) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "enforce.auth.schemes: \"", scheme, "\" is no scheme that a client can prove here: there are digest and ip"));
+      return absl::InvalidArgumentError(absl::StrCat("enforce.auth.schemes: \"", scheme,
+                                                     "\" is not a supported authentication scheme; use digest or ip"));
     }
   }
   if (raw->allowed_identities.empty()) {
     warnings.emplace_back(
-        "enforce.auth.identities is not set, so anybody can authenticate: any password yields a digest identity, and "
+        "enforce.auth.identities is not set, so any client can authenticate: any password yields a digest identity, "
+        "and "
         "any address an ip identity. List the identities that may use this server");
   } else {
     SYNOD_RETURN_IF_ERROR(ParseAllowedIdentities(raw->allowed_identities, &policy));

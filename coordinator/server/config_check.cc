@@ -21,7 +21,8 @@ constexpr char kGrpcSteps[] =
 constexpr char kAdminSteps[] =
     "step: /slow and the admin commands that list clients, sessions, watches or the configuration file, or reset "
     "statistics, need an accepted identity, so give scripts that use them an Authorization header\n"
-    "step: the four-letter words cons, dump, wchc, wchp, crst and srst need an accepted ip identity; otherwise use the "
+    "step: the four-letter commands cons, dump, wchc, wchp, crst and srst need an accepted ip identity; otherwise use "
+    "the "
     "admin commands\n";
 
 }  // namespace

@@ -22,7 +22,8 @@ class Completion {
   explicit Completion(RawConfig* raw) : raw_(*raw), c_(raw->config) {}
 
   absl::Status Run(std::string_view my_id) {
-    if (c_.data_dir.empty()) return absl::InvalidArgumentError("dataDir is missing");
+    if (c_.data_dir.empty())
+      return absl::InvalidArgumentError("dataDir is missing: set it to the directory for this server's data");
     if (c_.data_log_dir.empty()) c_.data_log_dir = c_.data_dir;
     SYNOD_RETURN_IF_ERROR(TakeMyId(my_id));
     SYNOD_RETURN_IF_ERROR(CompleteServers());
@@ -32,11 +33,7 @@ class Completion {
     CompleteMetrics();
     CompleteGrpcPort();
     CompleteWords();
-    SYNOD_RETURN_IF_ERROR(CheckPorts());
-    static const std::set<std::string> kLevels = {"trace", "debug", "info", "warn", "error"};
-    if (!kLevels.contains(c_.log_level))
-      return absl::InvalidArgumentError("logLevel must be trace, debug, info, warn or error");
-    return absl::OkStatus();
+    return CheckPorts();
   }
 
  private:
@@ -52,12 +49,13 @@ class Completion {
     uint32_t id = 0;
     if (text.empty()) {
       if (raw_.servers.size() > 1) {
-        return absl::InvalidArgumentError(absl::StrCat(c_.data_dir, "/myid is missing: it holds this server's N"));
+        return absl::InvalidArgumentError(
+            absl::StrCat(c_.data_dir, "/myid is missing: create it with this server's ID, the N of its server.N line"));
       }
       id = raw_.servers.empty() ? 1 : raw_.servers.begin()->first;
     } else if (!absl::SimpleAtoi(text, &id) || id > kMaxServerNumber) {
-      return absl::InvalidArgumentError(
-          absl::StrCat(c_.data_dir, "/myid must hold one number, 0..", kMaxServerNumber, ", not \"", text, "\""));
+      return absl::InvalidArgumentError(absl::StrCat(c_.data_dir, "/myid must contain one integer in the range 0..",
+                                                     kMaxServerNumber, ", got \"", text, "\""));
     }
     c_.id = ServerWithNumber(id);
     return absl::OkStatus();
@@ -70,8 +68,8 @@ class Completion {
     }
     auto self = raw_.servers.find(ServerNumber(c_.id));
     if (self == raw_.servers.end()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("there is no line server.", ServerNumber(c_.id), " for this server's myid"));
+      return absl::InvalidArgumentError(absl::StrCat("there is no line server.", ServerNumber(c_.id),
+                                                     " for the ID in myid: add the line or correct myid"));
     }
     SYNOD_RETURN_IF_ERROR(CompleteSeeds());
     c_.observer = self->second.observer;
@@ -96,15 +94,15 @@ class Completion {
       seed.role = line.observer ? consensus::MemberRole::kLearner : consensus::MemberRole::kVoter;
       seed.address = absl::StrCat(line.host, ":", line.peer_port);
       if (!addresses.insert(seed.address).second) {
-        return absl::InvalidArgumentError(absl::StrCat("two server lines have the address ", seed.address));
+        return absl::InvalidArgumentError(absl::StrCat("two server.N lines have the same address ", seed.address));
       }
       voters += line.observer ? 0 : 1;
       c_.seeds.push_back(std::move(seed));
     }
-    if (voters == 0) return absl::InvalidArgumentError("all server lines are observers: nobody can vote");
+    if (voters == 0) return absl::InvalidArgumentError("all servers are observers: at least one must be a participant");
     if (voters % 2 == 0) {
       c_.warnings.push_back(
-          absl::StrCat(voters, " voters survive no more failures than ", voters - 1, ": use an odd number"));
+          absl::StrCat(voters, " voters tolerate no more failures than ", voters - 1, ": use an odd number"));
     }
     return absl::OkStatus();
   }
@@ -114,10 +112,11 @@ class Completion {
     if (raw_.peer_type.empty()) return absl::OkStatus();
     const std::string type = absl::AsciiStrToLower(raw_.peer_type);
     if (type != "observer" && type != "participant")
-      return absl::InvalidArgumentError("peerType must be participant or observer");
+      return absl::InvalidArgumentError(
+          absl::StrCat("peerType must be participant or observer, got \"", raw_.peer_type, "\""));
     if ((type == "observer") != self.observer) {
-      WarnOf("peerType",
-             absl::StrCat("has no effect: the server line says ", self.observer ? "observer" : "participant"));
+      WarnOf("peerType", absl::StrCat("has no effect: this server's server.N line says ",
+                                      self.observer ? "observer" : "participant"));
     }
     return absl::OkStatus();
   }
@@ -134,20 +133,23 @@ class Completion {
     c_.client_address = WithoutBrackets(c_.client_address);
     if (line.client_port != 0) {
       if (Given("clientPort") && c_.client_port != line.client_port)
-        return absl::InvalidArgumentError("clientPort contradicts this server's server line");
+        return absl::InvalidArgumentError(absl::StrCat("clientPort contradicts this server's server.N line (",
+                                                       c_.client_port, " versus ", line.client_port,
+                                                       "): remove one of them"));
       c_.client_port = line.client_port;
     }
     if (!line.client_host.empty()) {
       const std::string host = WithoutBrackets(line.client_host);
       if (Given("clientPortAddress") && !IsAnyAddress(c_.client_address) && c_.client_address != host)
-        return absl::InvalidArgumentError("clientPortAddress contradicts this server's server line");
+        return absl::InvalidArgumentError(absl::StrCat("clientPortAddress contradicts this server's server.N line (",
+                                                       c_.client_address, " versus ", host, "): remove one of them"));
       c_.client_address = host;
     }
     const bool port_named = Given("clientPort") || line.client_port != 0;
     if (port_named && !Given("clientPortAddress") && line.client_host.empty()) {
       WarnOf("clientPortAddress",
-             absl::StrCat("is not named: clients are served on 127.0.0.1:", c_.client_port,
-                          " alone, where ZooKeeper would serve them on all addresses; clientPortAddress=0.0.0.0 does"));
+             absl::StrCat("is not set: clients are served only on 127.0.0.1:", c_.client_port,
+                          "; to listen on all addresses as ZooKeeper does, set clientPortAddress=0.0.0.0"));
     }
     c_.admin_address = WithoutBrackets(c_.admin_address);
     c_.metrics_address = WithoutBrackets(c_.metrics_address);
@@ -158,9 +160,13 @@ class Completion {
     if (c_.session_timeout_min == absl::ZeroDuration()) c_.session_timeout_min = 2 * c_.tick_time;
     if (c_.session_timeout_max == absl::ZeroDuration()) c_.session_timeout_max = 20 * c_.tick_time;
     if (c_.session_timeout_min > c_.session_timeout_max)
-      return absl::InvalidArgumentError("minSessionTimeout is above maxSessionTimeout");
+      return absl::InvalidArgumentError(
+          absl::StrCat("minSessionTimeout (", absl::FormatDuration(c_.session_timeout_min),
+                       ") must not exceed maxSessionTimeout (", absl::FormatDuration(c_.session_timeout_max), ")"));
     if (c_.election_timeout_min >= c_.election_timeout_max)
-      return absl::InvalidArgumentError("electionTimeoutMin must be below electionTimeoutMax");
+      return absl::InvalidArgumentError(
+          absl::StrCat("electionTimeoutMin (", absl::FormatDuration(c_.election_timeout_min),
+                       ") must be below electionTimeoutMax (", absl::FormatDuration(c_.election_timeout_max), ")"));
     return absl::OkStatus();
   }
 
@@ -184,19 +190,19 @@ class Completion {
     c_.metrics_door = absl::StrContains(name, "Prometheus");
     if (!name.empty() && !c_.metrics_door && !absl::EndsWith(name, "DefaultMetricsProvider")) {
       WarnOf("metricsProvider.className",
-             "has no effect: metrics are kept in any case, and classes of Java are not loaded");
+             "has no effect: metrics are always collected, and Java classes are not loaded");
     }
     for (const char* key : {"metricsProvider.httpHost", "metricsProvider.httpPort"}) {
       if (!c_.metrics_door && Given(key)) {
         WarnOf(key,
-               "has no effect: metricsProvider.className does not name Prometheus; /metrics is at admin.serverPort");
+               "has no effect: metricsProvider.className is not the Prometheus provider; /metrics is served on "
+               "admin.serverPort");
       }
     }
     if (c_.metrics_door && !Given("metricsProvider.httpHost")) {
       WarnOf("metricsProvider.httpHost",
-             absl::StrCat(
-                 "is not named: /metrics is served on 127.0.0.1:", c_.metrics_port,
-                 " alone, where ZooKeeper would serve it on all addresses; metricsProvider.httpHost=0.0.0.0 does"));
+             absl::StrCat("is not set: /metrics is served only on 127.0.0.1:", c_.metrics_port,
+                          "; to listen on all addresses as ZooKeeper does, set metricsProvider.httpHost=0.0.0.0"));
     }
   }
 
@@ -219,8 +225,8 @@ class Completion {
     for (size_t i = 0; i < ports.size(); ++i) {
       for (size_t j = i + 1; j < ports.size(); ++j) {
         if (ports[i].second == ports[j].second) {
-          return absl::InvalidArgumentError(
-              absl::StrCat(ports[i].first, " and ", ports[j].first, " are the same: ", ports[i].second));
+          return absl::InvalidArgumentError(absl::StrCat(ports[i].first, " and ", ports[j].first, " are both ",
+                                                         ports[i].second, ": choose different ports"));
         }
       }
     }

@@ -2,19 +2,20 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 
 #include "absl/status/status.h"
-#include "coordinator/process/properties.h"
+#include "coordinator/runtime/key_table.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/server_line.h"
 
 namespace synod::server {
 
-using process::Property;
-using process::Wrong;
+using runtime::InvalidProperty;
+using runtime::Property;
+
+inline constexpr char kDynamicFile[] = "dynamicConfigFile";
 
 // What the lines say, before it is completed (config_completion.h).
 struct RawConfig {
@@ -35,10 +36,8 @@ struct RawConfig {
 // people write either; and the one name of a key that has several.
 std::string CanonicalKey(const std::string& key);
 
-// InvalidArgument with line, key, value and reason.
-using Setter = std::function<absl::Status(const Property&)>;
-// By canonical key, into *raw, which outlives them. server.N is not among them.
-std::map<std::string, Setter> Setters(RawConfig* raw);
+// By canonical key. The setters write into *raw, which outlives them; server.N and kDynamicFile have none.
+runtime::KeyTable MakeKeyTable(RawConfig* raw);
 
 // A server.N line.
 absl::Status TakeServerLine(const Property& property, RawConfig* raw);

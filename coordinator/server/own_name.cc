@@ -23,7 +23,7 @@ void AwaitOwnName(const ServerConfig& config, const process::NameLookUp& look_up
     const absl::Status status = look_up(config.client_address).status();
     if (status.ok()) return;
     if (attempt % kLogEvery == 0) {
-      SLOG_WARN("clientPort: cannot resolve {}: {}; retrying. If this lasts, correct this server's server.N line",
+      SLOG_WARN("clientPort: cannot resolve {}: {}; retrying. If this persists, correct this server's server.N line",
                 config.client_address, std::string(status.message()));
     }
     absl::SleepFor(retry);

@@ -55,7 +55,7 @@ std::string HostPort(const std::string& host, uint16_t port) {
 
 absl::Status CheckPorts(const ServerConfig& config) {
   if (config.seeds.size() > 1) {
-    SYNOD_RETURN_IF_ERROR(CheckPort("peer port: cannot listen at ", config.peer_listen_address, config.peer_port));
+    SYNOD_RETURN_IF_ERROR(CheckPort("peer port: cannot listen on ", config.peer_listen_address, config.peer_port));
   }
   SYNOD_RETURN_IF_ERROR(CheckPort("clientPort: cannot listen on ", config.client_address, config.client_port));
   if (!config.grpc_port_named) return absl::OkStatus();

@@ -32,7 +32,8 @@ std::vector<std::string> SplitAddress(absl::string_view text) {
 absl::StatusOr<uint16_t> Port(const std::string& text, absl::string_view what) {
   uint32_t port = 0;
   if (!absl::SimpleAtoi(text, &port) || port < 1 || port > 65535) {
-    return absl::InvalidArgumentError(absl::StrCat("the ", what, " \"", text, "\" is not a port"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("the ", what, " \"", text, "\" is not a port number between 1 and 65535"));
   }
   return static_cast<uint16_t>(port);
 }
@@ -78,7 +79,8 @@ absl::Status ParseClientPart(absl::string_view text, absl::string_view what, std
 
 absl::StatusOr<ServerLine> ParseServerLine(absl::string_view value) {
   std::vector<std::string> parts = absl::StrSplit(value, ';');
-  if (parts.size() > 3) return absl::InvalidArgumentError("there are too many parts");
+  if (parts.size() > 3)
+    return absl::InvalidArgumentError("has too many parts separated by \";\": at most three are allowed");
   std::vector<std::string> addresses = absl::StrSplit(parts[0], '|');
   ServerLine line;
   bool has_role = false;
@@ -90,7 +92,7 @@ absl::StatusOr<ServerLine> ParseServerLine(absl::string_view value) {
     // As in ZooKeeper, one address may name the role for all.
     if (other_has_role && !std::exchange(has_role, true)) line.observer = other.observer;
     if (other_has_role && line.observer != other.observer)
-      return absl::InvalidArgumentError("the addresses differ in their roles");
+      return absl::InvalidArgumentError("all addresses of a server must have the same role");
     line.more_addresses = true;
   }
   if (parts.size() > 1 && !parts[1].empty()) {

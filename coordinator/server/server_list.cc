@@ -45,9 +45,10 @@ constexpr char kFileName[] = "synod.servers";
 
 absl::Status Differ(const Roles& lines, const Roles& ensemble, absl::string_view source) {
   return absl::FailedPreconditionError(
-      absl::StrCat("the server lines name other servers or roles than the ensemble this data belongs to",
-                   "\n  server lines: ", Print(lines), "\n  ensemble:     ", Print(ensemble), "\nThe latter is from ",
-                   source, ". Put the lines back as they were; addresses may differ."));
+      absl::StrCat("the server.N lines do not match the members and roles of the ensemble that this data belongs to",
+                   "\n  server lines: ", Print(lines), "\n  ensemble:     ", Print(ensemble),
+                   "\nThe ensemble's members were read from ", source,
+                   ". Restore the original server.N lines; only their addresses may change."));
 }
 
 std::string PathOf(const std::string& data_dir) { return absl::StrCat(data_dir, "/", kFileName); }

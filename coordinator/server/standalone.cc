@@ -1,7 +1,6 @@
 #include "coordinator/server/standalone.h"
 
 #include <filesystem>
-#include <map>
 #include <system_error>
 #include <utility>
 
@@ -12,72 +11,46 @@
 namespace synod::server {
 namespace {
 
-absl::StatusOr<uint16_t> Port(const std::string& option, const std::string& text) {
-  uint32_t port = 0;
-  if (!absl::SimpleAtoi(text, &port) || port > 65535) {
+// Leaves *port as it is if the option is absent.
+absl::Status ReadPortOption(const runtime::Arguments& arguments, const std::string& option, uint16_t* port) {
+  if (!arguments.Has(option)) return absl::OkStatus();
+  const std::string& text = arguments.Value(option);
+  uint32_t number = 0;
+  if (!absl::SimpleAtoi(text, &number) || number > 65535) {
     return absl::InvalidArgumentError(
-        absl::StrCat(option, " must be a port, or 0 for any free one, not \"", text, "\""));
+        absl::StrCat(option, " must be a port number, or 0 for any free port, got \"", text, "\""));
   }
-  return static_cast<uint16_t>(port);
-}
-
-// Option and value, "--data DIR" or "--data=DIR".
-absl::StatusOr<std::map<std::string, std::string>> Options(const std::vector<std::string>& words) {
-  std::map<std::string, std::string> options;
-  for (size_t i = 0; i < words.size(); ++i) {
-    const size_t equals = words[i].find('=');
-    const std::string name = words[i].substr(0, equals);
-    std::string value;
-    if (name == "--standalone") {
-      if (equals != std::string::npos) return absl::InvalidArgumentError("--standalone takes no value");
-    } else if (name != "--data" && name != "--client-port" && name != "--grpc-port" && name != "--admin-port") {
-      return absl::InvalidArgumentError(
-          words[i].starts_with("-")
-              ? absl::StrCat("unknown option ", name,
-                             " with --standalone: there are --data, --client-port, --grpc-port and --admin-port")
-              : absl::StrCat("\"", words[i],
-                             "\": a configuration file and the options of --standalone exclude each other"));
-    } else if (equals != std::string::npos) {
-      value = words[i].substr(equals + 1);
-    } else if (i + 1 < words.size()) {
-      value = words[++i];
-    }
-    if (name != "--standalone" && (value.empty() || value.starts_with("--"))) {
-      return absl::InvalidArgumentError(absl::StrCat(name, " needs a value"));
-    }
-    if (!options.emplace(name, std::move(value)).second) {
-      return absl::InvalidArgumentError(absl::StrCat(name, " stands twice"));
-    }
-  }
-  return options;
+  *port = static_cast<uint16_t>(number);
+  return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::StatusOr<ServerConfig> StandaloneConfig(const std::vector<std::string>& words) {
-  SYNOD_ASSIGN_OR_RETURN(auto options, Options(words));
-  if (!options.contains("--standalone")) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(options.begin()->first, " goes with --standalone; a configuration file has keys for it"));
-  }
-  if (!options.contains("--data")) return absl::InvalidArgumentError("--standalone needs --data DIR");
+std::vector<runtime::Option> StandaloneOptions() {
+  constexpr auto kValue = runtime::Option::Kind::kValue;
+  return {{"--standalone"},
+          {"--data", kValue},
+          {"--client-port", kValue},
+          {"--grpc-port", kValue},
+          {"--admin-port", kValue}};
+}
+
+absl::StatusOr<ServerConfig> StandaloneConfig(const runtime::Arguments& arguments) {
+  if (!arguments.Has("--data")) return absl::InvalidArgumentError("--standalone requires --data DIR");
+  const std::string& data_dir = arguments.Value("--data");
+  if (data_dir.empty() || data_dir.starts_with("--")) return absl::InvalidArgumentError("--data requires a value");
+  SYNOD_RETURN_IF_ERROR(arguments.CheckOperandsAtMost(0));
   SYNOD_ASSIGN_OR_RETURN(ServerConfig config,
                          ParseConfig("dataDir=.\nelectionTimeoutMin=50\nelectionTimeoutMax=100\ndiskReserveMb=0\n"
                                      "preAllocSize=4096\nmaxClientCnxns=0\nlogLevel=warn\n",
                                      ""));
-  config.data_dir = config.data_log_dir = options["--data"];
-  if (options.contains("--grpc-port")) {
-    SYNOD_ASSIGN_OR_RETURN(config.grpc_port, Port("--grpc-port", options["--grpc-port"]));
-    config.grpc_port_named = true;
-  }
+  config.data_dir = config.data_log_dir = data_dir;
+  config.grpc_port_named = arguments.Has("--grpc-port");
+  SYNOD_RETURN_IF_ERROR(ReadPortOption(arguments, "--grpc-port", &config.grpc_port));
   // Who asks for a free port asks to be in nobody's way.
   if (config.grpc_port == 0) config.client_port = 0;
-  if (options.contains("--client-port")) {
-    SYNOD_ASSIGN_OR_RETURN(config.client_port, Port("--client-port", options["--client-port"]));
-  }
-  if (options.contains("--admin-port")) {
-    SYNOD_ASSIGN_OR_RETURN(config.admin_port, Port("--admin-port", options["--admin-port"]));
-  }
+  SYNOD_RETURN_IF_ERROR(ReadPortOption(arguments, "--client-port", &config.client_port));
+  SYNOD_RETURN_IF_ERROR(ReadPortOption(arguments, "--admin-port", &config.admin_port));
   if (!config.grpc_port_named && (config.grpc_port == config.client_port || config.grpc_port == config.admin_port)) {
     config.grpc_listener = false;
     config.grpc_port = 0;
@@ -97,8 +70,8 @@ absl::Status MakeDataDirectory(const std::string& data_dir) {
   std::error_code error;
   std::filesystem::create_directories(data_dir, error);
   if (!error && std::filesystem::is_directory(data_dir, error)) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the data directory ", data_dir, " cannot be made: ", error ? error.message() : "it is no directory"));
+  return absl::FailedPreconditionError(absl::StrCat("the data directory ", data_dir, " cannot be created: ",
+                                                    error ? error.message() : "the path is not a directory"));
 }
 
 }  // namespace synod::server

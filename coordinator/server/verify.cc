@@ -81,7 +81,7 @@ absl::StatusOr<SnapshotFinding> CheckSnapshot(const storage::StoredState& state,
   storage::PosixFileSystem fs;
   SYNOD_RETURN_IF_ERROR(storage::CheckReadable(&fs, home + "/snapshot"));
   if (absl::IsNotFound(fs.Open(home + "/snapshot/CURRENT", storage::OpenMode::kRead).status())) {
-    if (state.snapshot_created) return absl::DataLossError("the store is missing");
+    if (state.snapshot_created) return absl::DataLossError("the snapshot database is missing");
     finding.line = "none yet";
     finding.point = storage::SnapshotPoint{LogIndex(0), Term(0), state.founding};
     return finding;
@@ -105,7 +105,7 @@ absl::StatusOr<SnapshotFinding> CheckSnapshot(const storage::StoredState& state,
   CountingSink sink(loader.get());
   SYNOD_RETURN_IF_ERROR(store->Load(&sink));
   SYNOD_RETURN_IF_ERROR(loader->Finish(*meta));
-  finding.line = absl::StrFormat("index %d, term %d, %d records, digest %016x as computed", meta->index.value(),
+  finding.line = absl::StrFormat("index %d, term %d, %d records, digest %016x verified", meta->index.value(),
                                  meta->term.value(), sink.count, meta->digest);
   finding.point = storage::SnapshotPoint{meta->index, meta->term, meta->configuration};
   return finding;
@@ -119,10 +119,10 @@ VerifyResult VerifyData(const std::string& data_dir, const std::string& data_log
   const absl::Status listed = fs.List(home).status();
   if (!listed.ok() && !absl::IsNotFound(listed)) return {false, absl::StrCat(listed.message(), "\n")};
   if (!listed.ok())
-    return {false, absl::StrCat(data_dir, " is not a data directory of Synod's: it holds no directory synod\n")};
+    return {false, absl::StrCat(data_dir, " is not a Synod data directory: it has no subdirectory \"synod\"\n")};
   absl::StatusOr<std::unique_ptr<storage::FileLock>> lock = fs.Lock(data_dir + "/synod.lock");
   if (absl::IsFailedPrecondition(lock.status()))
-    return {false, absl::StrCat("a server runs on ", data_dir, ": stop it first\n")};
+    return {false, absl::StrCat("a server is running on ", data_dir, ": stop it first\n")};
   if (!lock.ok()) return {false, absl::StrCat(lock.status().message(), "\n")};
   VerifyResult result{true, ""};
   bool snapshot_damaged = false;

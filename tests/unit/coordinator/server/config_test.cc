@@ -82,7 +82,7 @@ TEST(ServerConfigTest, ZooKeepersSampleIsASingleServerOnLoopback) {
   EXPECT_EQ(config.sync_limit, 5u);
   EXPECT_THAT(config.warnings,
               ElementsAre(HasSubstr("initLimit has no effect"), HasSubstr("syncLimit has no effect"),
-                          HasSubstr("clientPortAddress is not named: clients are served on 127.0.0.1:2181 alone")));
+                          HasSubstr("clientPortAddress is not set: clients are served only on 127.0.0.1:2181")));
 }
 
 TEST(ServerConfigTest, EveryKeyIsTaken) {
@@ -201,7 +201,7 @@ TEST(ServerConfigTest, MyIdMayBeSavedOnWindows) {
 TEST(ServerConfigTest, MyIdNamesTheServer) {
   EXPECT_THAT(Error(kThree, ""), HasSubstr("/d/myid is missing"));
   EXPECT_THAT(Error(kThree, "4"), HasSubstr("no line server.4"));
-  EXPECT_THAT(Error(kThree, "two"), HasSubstr("must hold one number, 0..4294967294, not \"two\""));
+  EXPECT_THAT(Error(kThree, "two"), HasSubstr("must contain one integer in the range 0..4294967294, got \"two\""));
   EXPECT_THAT(Error(kThree, "-1"), HasSubstr("0..4294967294"));
   EXPECT_THAT(Error(kThree, "4294967295"), HasSubstr("0..4294967294"));
   EXPECT_EQ(Parsed("dataDir=/d\n", "").id, ServerId(1));
@@ -241,24 +241,25 @@ TEST_P(ImpossibleValue, IsRefusedWithItsLineAndReason) {
 INSTANTIATE_TEST_SUITE_P(
     All, ImpossibleValue,
     ::testing::Values(
-        Impossible{"tickTime=0", "must be between"}, Impossible{"tickTime=abc", "not a number"},
+        Impossible{"tickTime=0", "must be between"}, Impossible{"tickTime=abc", "must be an integer"},
         Impossible{"clientPort=0", "must be between 1 and 65535"}, Impossible{"clientPort=65536", "must be between"},
         Impossible{"grpcPort=0", "must be between"}, Impossible{"grpcPort=70000", "must be between"},
-        Impossible{"admin.serverPort=-1", "must be between"}, Impossible{"adminPort=x", "not a number"},
+        Impossible{"admin.serverPort=-1", "must be between"}, Impossible{"adminPort=x", "must be an integer"},
         Impossible{"admin.enableServer=maybe", "true or false"}, Impossible{"dataLogDir=", "must not be empty"},
         Impossible{"clientPortAddress=", "must not be empty"}, Impossible{"minSessionTimeout=-2", "must be between"},
-        Impossible{"maxSessionTimeout=1e3", "not a number"}, Impossible{"maxClientCnxns=many", "not a number"},
-        Impossible{"maxCnxns=2147483648", "must be between"}, Impossible{"jute.maxbuffer=0", "must be between"},
-        Impossible{"jute.maxbuffer=0xfg", "not a number"}, Impossible{"clientPort=abc", "not a number"},
-        Impossible{"admin.commandURL=commands", "begins with /"}, Impossible{"globalOutstandingLimit=0", "must be"},
-        Impossible{"clientPortListenBacklog=-2", "must be between"}, Impossible{"connectionTokenFillTime=0", "must be"},
-        Impossible{"clientTcpKeepAlive=1", "true or false"}, Impossible{"readonlymode.enabled=on", "true or false"},
-        Impossible{"initLimit=ten", "not a number"}, Impossible{"metricsProvider.httpPort=0", "must be between"},
-        Impossible{"watchWindowMb=0", "must be between"},
+        Impossible{"maxSessionTimeout=1e3", "must be an integer"},
+        Impossible{"maxClientCnxns=many", "must be an integer"}, Impossible{"maxCnxns=2147483648", "must be between"},
+        Impossible{"jute.maxbuffer=0", "must be between"}, Impossible{"jute.maxbuffer=0xfg", "must be an integer"},
+        Impossible{"clientPort=abc", "must be an integer"}, Impossible{"admin.commandURL=commands", "begins with /"},
+        Impossible{"globalOutstandingLimit=0", "must be"}, Impossible{"clientPortListenBacklog=-2", "must be between"},
+        Impossible{"connectionTokenFillTime=0", "must be"}, Impossible{"clientTcpKeepAlive=1", "true or false"},
+        Impossible{"readonlymode.enabled=on", "true or false"}, Impossible{"initLimit=ten", "must be an integer"},
+        Impossible{"metricsProvider.httpPort=0", "must be between"}, Impossible{"watchWindowMb=0", "must be between"},
+        Impossible{"logFormat=xml", "must be text or json"},
         Impossible{"znode.container.checkIntervalMs=0", "must be between"},
         Impossible{"znode.container.maxPerMinute=0", "must be between"}, Impossible{"skipACL=maybe", "true or false"},
         Impossible{"enforceQuota=2", "true or false"}, Impossible{"extendedTypesEnabled=x", "true or false"},
-        Impossible{"snapCount=0", "must be between"}, Impossible{"snapSizeLimitInKb=x", "not a number"},
+        Impossible{"snapCount=0", "must be between"}, Impossible{"snapSizeLimitInKb=x", "must be an integer"},
         Impossible{"preAllocSize=0", "must be between"}, Impossible{"electionTimeoutMin=10", "must be between"},
         Impossible{"electionTimeoutMax=999999", "must be between"}, Impossible{"memoryLimitMb=-5", "must be between"},
         Impossible{"diskReserveMb=-1", "must be between"}, Impossible{"logRetainMb=0", "must be between"},
@@ -270,17 +271,18 @@ INSTANTIATE_TEST_SUITE_P(
 TEST(ServerConfigTest, ContradictionsAreRefused) {
   EXPECT_THAT(Error(""), HasSubstr("dataDir is missing"));
   EXPECT_THAT(Error("dataDir=/d\nminSessionTimeout=9000\nmaxSessionTimeout=8000\n"),
-              HasSubstr("above maxSessionTimeout"));
+              HasSubstr("(9s) must not exceed maxSessionTimeout (8s)"));
   EXPECT_THAT(Error("dataDir=/d\nelectionTimeoutMin=600\n"), HasSubstr("must be below electionTimeoutMax"));
-  EXPECT_THAT(Error("dataDir=/d\ngrpcPort=8080\n"), HasSubstr("grpcPort and admin.serverPort are the same"));
+  EXPECT_THAT(Error("dataDir=/d\ngrpcPort=8080\n"), HasSubstr("grpcPort and admin.serverPort are both 8080"));
   EXPECT_THAT(Error("dataDir=/d\ngrpcPort=2888\nserver.1=a:2888:3888\n"),
-              HasSubstr("grpcPort and the peer port are the same"));
-  EXPECT_THAT(Error("dataDir=/d\nlogLevel=loud\n"), HasSubstr("logLevel must be"));
+              HasSubstr("grpcPort and the peer port are both 2888"));
+  EXPECT_THAT(Error("dataDir=/d\nlogLevel=loud\n"),
+              HasSubstr("logLevel=loud: must be trace, debug, info, warn or error"));
   EXPECT_THAT(Error("dataDir=/d\nserver.1=a:1:2\nserver.2=a:1:3\n", "1"),
-              HasSubstr("two server lines have the address a:1"));
-  EXPECT_THAT(Error("dataDir=/d\nserver.1=a:1:2:observer\n"), HasSubstr("nobody can vote"));
+              HasSubstr("two server.N lines have the same address a:1"));
+  EXPECT_THAT(Error("dataDir=/d\nserver.1=a:1:2:observer\n"), HasSubstr("at least one must be a participant"));
   EXPECT_THAT(Error("dataDir=/d\nclientPort=2888\nserver.1=a:2888:3888\n"),
-              HasSubstr("clientPort and the peer port are the same: 2888"));
+              HasSubstr("clientPort and the peer port are both 2888"));
 }
 
 class LoadConfigTest : public ::testing::Test {

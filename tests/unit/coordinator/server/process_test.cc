@@ -2,7 +2,9 @@
 #include "tests/unit/coordinator/server/process.h"
 
 #include <fstream>
+#include <nlohmann/json.hpp>
 
+#include "absl/strings/str_split.h"
 #include "coordinator/process/process_info.h"
 
 namespace synod::server {
@@ -43,17 +45,24 @@ TEST_F(ProcessTest, HelpAndVersionEndWithZero) {
 }
 
 TEST_F(ProcessTest, WrongUsageEndsWithTwo) {
-  for (std::vector<std::string> words : {std::vector<std::string>{}, {"a", "b"}, {"--nothing"}, {"--verify"}, {""}}) {
+  for (std::vector<std::string> words : {std::vector<std::string>{},
+                                         {"a", "b"},
+                                         {"--nothing"},
+                                         {"--verify"},
+                                         {""},
+                                         {"--verify", "a", "b", "c"},
+                                         {"--help", "a"},
+                                         {"--verify", "a", "--check-config", "b"}}) {
     Process process(directory_.path(), words);
     EXPECT_EQ(process.Wait(), 2);
-    EXPECT_THAT(process.Output(), StartsWith("usage: "));
+    EXPECT_THAT(process.Output(), HasSubstr("\nusage: synod-coordinator FILE\n"));
   }
 }
 
 TEST_F(ProcessTest, AWrongConfigurationEndsWithOneAndNamesTheLine) {
   Process process(directory_.path(), {WriteConfig("tickTime=never\n")});
   EXPECT_EQ(process.Wait(), 1);
-  EXPECT_THAT(process.Output(), HasSubstr("zoo.cfg: line 7: tickTime=never: not a number"));
+  EXPECT_THAT(process.Output(), HasSubstr("zoo.cfg: line 7: tickTime=never: must be an integer"));
   Process missing(directory_.path(), {"/nowhere/zoo.cfg"});
   EXPECT_EQ(missing.Wait(), 1);
   EXPECT_THAT(missing.Output(), HasSubstr("/nowhere/zoo.cfg: cannot be read"));
@@ -99,6 +108,20 @@ TEST_F(ProcessTest, OneThatIsPausedWhileItLeavesStillLeavesInOrder) {  // script
   EXPECT_EQ(process.Wait(), 0) << process.Output();
 }
 
+TEST_F(ProcessTest, AJsonLogIncludesTheWarningsAndAFailedStart) {
+  grpc_.Listen();
+  Process process(directory_.path(), {WriteConfig("logFormat=json\nlogLevel=debug\nf\"oo=bar\n")});
+  EXPECT_EQ(process.Wait(), 1);
+  std::vector<std::string> events;
+  for (const absl::string_view line : absl::StrSplit(process.Output(), '\n', absl::SkipEmpty())) {
+    const auto event = nlohmann::json::parse(line.begin(), line.end(), nullptr, /*allow_exceptions=*/false);
+    ASSERT_TRUE(event.is_object()) << line;
+    events.push_back(event.value("level", "") + " " + event.value("message", ""));
+  }
+  EXPECT_THAT(events, ::testing::Contains(::testing::AllOf(StartsWith("warn "), HasSubstr("f\"oo has no effect"))));
+  EXPECT_THAT(events, ::testing::Contains(StartsWith("error gRPC: cannot listen on")));
+}
+
 TEST_F(ProcessTest, SigpipeIsIgnored) {
   Process process(directory_.path(), {WriteConfig()});
   ASSERT_TRUE(Serves(process)) << process.Output();
@@ -120,13 +143,13 @@ TEST_F(ProcessTest, KilledWhileItRanTheDirectoryIsWhole) {  // D5
 
 TEST(EndProcessTest, EndsWithOneAndSaysWhy) {  // D12
   EXPECT_EXIT(process::EndProcess(absl::DataLossError("sync failed")), ::testing::ExitedWithCode(1),
-              "synod-coordinator: ended: DATA_LOSS: sync failed");
+              "synod-coordinator: exiting after a fatal error: DATA_LOSS: sync failed");
 }
 
 TEST_F(ProcessTest, VerifyOfWhatIsNoDataDirectoryEndsWithOne) {
   Process verify(directory_.path(), {"--verify", directory_.path()});
   EXPECT_EQ(verify.Wait(), 1);
-  EXPECT_THAT(verify.Output(), HasSubstr("is not a data directory of Synod's"));
+  EXPECT_THAT(verify.Output(), HasSubstr("is not a Synod data directory"));
 }
 
 }  // namespace

@@ -86,7 +86,7 @@ TEST(ServerLineTest, WhatIsNoLineIsRefusedWithThePartThatIsWrong) {
   EXPECT_THAT(LineError("a:0"), HasSubstr("peer port \"0\" is not a port"));
   EXPECT_THAT(LineError("a:1:70000"), HasSubstr("election port \"70000\" is not a port"));
   EXPECT_THAT(LineError("a:1:2|b"), HasSubstr("must be host:peerPort"));
-  EXPECT_THAT(LineError("a:1:2:observer|b:1:2:participant"), HasSubstr("differ in their roles"));
+  EXPECT_THAT(LineError("a:1:2:observer|b:1:2:participant"), HasSubstr("must have the same role"));
   EXPECT_THAT(LineError("a:1:2;3;4;5"), HasSubstr("too many parts"));
   EXPECT_THAT(LineError("a:1:2;:3"), HasSubstr("client part"));
   EXPECT_THAT(LineError("a\nserver.9=b:1:2"), HasSubstr("must be host:peerPort"));

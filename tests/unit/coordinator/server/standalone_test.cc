@@ -18,14 +18,19 @@ using testing::Port;
 using testing::Process;
 using testing::TempDirectory;
 
+absl::StatusOr<ServerConfig> ConfigOf(const std::vector<std::string>& words) {
+  const absl::StatusOr<runtime::Arguments> arguments = runtime::Arguments::Parse(StandaloneOptions(), words);
+  return arguments.ok() ? StandaloneConfig(*arguments) : arguments.status();
+}
+
 std::string WordsError(const std::vector<std::string>& words) {
-  absl::Status status = StandaloneConfig(words).status();
+  absl::Status status = ConfigOf(words).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kInvalidArgument) << status;
   return std::string(status.message());
 }
 
 TEST(StandaloneConfigTest, PortsAreThoseOfTheDocumentation) {
-  absl::StatusOr<ServerConfig> config = StandaloneConfig({"--standalone", "--data", "/d"});
+  absl::StatusOr<ServerConfig> config = ConfigOf({"--standalone", "--data", "/d"});
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_EQ(config->data_dir, "/d");
   EXPECT_EQ(config->data_log_dir, "/d");
@@ -39,34 +44,33 @@ TEST(StandaloneConfigTest, PortsAreThoseOfTheDocumentation) {
 
 TEST(StandaloneConfigTest, OptionsComeInAnyOrderAndBothForms) {
   absl::StatusOr<ServerConfig> config =
-      StandaloneConfig({"--admin-port=0", "--data=/d", "--grpc-port", "7000", "--standalone"});
+      ConfigOf({"--admin-port=0", "--data=/d", "--grpc-port", "7000", "--standalone"});
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_EQ(config->data_dir, "/d");
   EXPECT_EQ(config->client_port, 2181);
   EXPECT_EQ(config->grpc_port, 7000);
   EXPECT_EQ(config->admin_port, 0);
   // Two free ports are not the same port.
-  EXPECT_TRUE(StandaloneConfig({"--standalone", "--data", "/d", "--grpc-port", "0", "--admin-port", "0"}).ok());
+  EXPECT_TRUE(ConfigOf({"--standalone", "--data", "/d", "--grpc-port", "0", "--admin-port", "0"}).ok());
 }
 
 TEST(StandaloneConfigTest, AFreeGrpcPortMeansAFreeClientPortUnlessThatIsNamed) {
-  EXPECT_EQ(StandaloneConfig({"--standalone", "--data", "/d", "--grpc-port", "0"})->client_port, 0);
-  EXPECT_EQ(StandaloneConfig({"--standalone", "--data", "/d", "--grpc-port", "0", "--client-port=5"})->client_port, 5);
-  EXPECT_EQ(StandaloneConfig({"--standalone", "--data", "/d", "--client-port=0"})->grpc_port, 2281);
+  EXPECT_EQ(ConfigOf({"--standalone", "--data", "/d", "--grpc-port", "0"})->client_port, 0);
+  EXPECT_EQ(ConfigOf({"--standalone", "--data", "/d", "--grpc-port", "0", "--client-port=5"})->client_port, 5);
+  EXPECT_EQ(ConfigOf({"--standalone", "--data", "/d", "--client-port=0"})->grpc_port, 2281);
 }
 
 TEST(StandaloneConfigTest, WrongCombinationsSayWhatIsWrong) {
-  EXPECT_THAT(WordsError({"--standalone"}), HasSubstr("--standalone needs --data DIR"));
-  EXPECT_THAT(WordsError({"--standalone", "--data"}), HasSubstr("--data needs a value"));
-  EXPECT_THAT(WordsError({"--standalone", "--data", "--grpc-port", "1"}), HasSubstr("--data needs a value"));
-  EXPECT_THAT(WordsError({"--standalone", "--data="}), HasSubstr("--data needs a value"));
+  EXPECT_THAT(WordsError({"--standalone"}), HasSubstr("--standalone requires --data DIR"));
+  EXPECT_THAT(WordsError({"--standalone", "--data"}), HasSubstr("--data requires a value"));
+  EXPECT_THAT(WordsError({"--standalone", "--data", "--grpc-port", "1"}), HasSubstr("--data requires a value"));
+  EXPECT_THAT(WordsError({"--standalone", "--data="}), HasSubstr("--data requires a value"));
   EXPECT_THAT(WordsError({"--standalone=yes", "--data", "/d"}), HasSubstr("takes no value"));
-  EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "--data", "/e"}), HasSubstr("--data stands twice"));
-  EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "zoo.cfg"}),
-              HasSubstr("\"zoo.cfg\": a configuration file and"));
+  EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "--data", "/e"}),
+              HasSubstr("--data is given more than once"));
+  EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "zoo.cfg"}), HasSubstr("unexpected argument \"zoo.cfg\""));
   EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "--peer-port", "1"}),
               HasSubstr("unknown option --peer-port"));
-  EXPECT_THAT(WordsError({"--data", "/d"}), HasSubstr("--data goes with --standalone"));
   EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "--grpc-port", "65536"}),
               HasSubstr("--grpc-port must be a port"));
   EXPECT_THAT(WordsError({"--standalone", "--data", "/d", "--admin-port", "x"}),
@@ -171,21 +175,23 @@ TEST_F(StandaloneTest, ADirectoryThatCannotBeMadeIsNamed) {
   Process process(directory_.path(), {"--standalone", "--data", directory_.path() + "/file/data"});
   EXPECT_EQ(process.Wait(), 1);
   EXPECT_THAT(process.Output(),
-              HasSubstr(absl::StrCat("the data directory ", directory_.path(), "/file/data cannot be made")));
+              HasSubstr(absl::StrCat("the data directory ", directory_.path(), "/file/data cannot be created")));
   Process file(directory_.path(), {"--standalone", "--data", directory_.path() + "/file"});
   EXPECT_EQ(file.Wait(), 1);
-  EXPECT_THAT(file.Output(), HasSubstr("cannot be made"));
+  EXPECT_THAT(file.Output(), HasSubstr("cannot be created"));
 }
 
 TEST_F(StandaloneTest, WrongUsageEndsWithTwo) {
   for (std::vector<std::string> words : {std::vector<std::string>{"--standalone"},
-                                         {"--data", data()},
                                          {"zoo.cfg", "--standalone", "--data", data()},
                                          {"--standalone", "--data", data(), "--grpc-port=99999"}}) {
     Process process(directory_.path(), words);
     EXPECT_EQ(process.Wait(), 2);
-    EXPECT_THAT(process.Output(), HasSubstr("usage: synod-coordinator --standalone --data DIR"));
+    EXPECT_THAT(process.Output(), HasSubstr(" synod-coordinator --standalone --data DIR"));
   }
+  Process without_mode(directory_.path(), {"--data", data()});
+  EXPECT_EQ(without_mode.Wait(), 2);
+  EXPECT_THAT(without_mode.Output(), HasSubstr("--data requires --standalone"));
   EXPECT_FALSE(std::filesystem::exists(data()));
 }
 

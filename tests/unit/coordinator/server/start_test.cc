@@ -107,7 +107,7 @@ TEST_F(OneServer, ATakenPeerPortIsAnError) {
                   {ServerId(2), consensus::MemberRole::kVoter, absl::StrCat("127.0.0.1:", other.number())}};
   config.peer_listen_address = "127.0.0.1";
   config.peer_port = port.number();
-  EXPECT_THAT(StartError(config, absl::StatusCode::kUnavailable), HasSubstr("peer port: cannot listen at 127.0.0.1"));
+  EXPECT_THAT(StartError(config, absl::StatusCode::kUnavailable), HasSubstr("peer port: cannot listen on 127.0.0.1"));
 }
 
 TEST_F(OneServer, ATakenAdminPortIsOnlyAWarning) {
@@ -126,7 +126,7 @@ TEST_F(OneServer, TwoServersOnOneDirectoryAreRefused) {
   ASSERT_TRUE(server.status().ok()) << server.status();
   EXPECT_THAT(StartError(Config(), absl::StatusCode::kFailedPrecondition),
               HasSubstr("another process is using the data directory"));
-  EXPECT_THAT(VerifyData(directory_.path(), "").text, HasSubstr("a server runs on"));
+  EXPECT_THAT(VerifyData(directory_.path(), "").text, HasSubstr("a server is running on"));
 }
 
 TEST_F(OneServer, AnothersDirectoryIsRefused) {
@@ -193,7 +193,7 @@ TEST_F(OneServer, VerifyLeavesTheDirectoryAsItWas) {
   EXPECT_TRUE(result.ok) << result.text;
   EXPECT_THAT(result.text, HasSubstr("digest"));
   EXPECT_EQ(listing(), before);
-  EXPECT_THAT(VerifyData("/nowhere", "").text, HasSubstr("/nowhere is not a data directory of Synod's"));
+  EXPECT_THAT(VerifyData("/nowhere", "").text, HasSubstr("/nowhere is not a Synod data directory"));
 }
 
 // A link to itself cannot be opened, even by root, and access(2) fails on it as it does without permission.

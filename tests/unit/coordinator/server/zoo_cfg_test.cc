@@ -9,7 +9,6 @@
 #include "absl/strings/str_split.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/config_keys.h"
-#include "coordinator/server/ineffective_keys.h"
 #include "tests/unit/coordinator/server/parsed_config.h"
 
 namespace synod::server {
@@ -41,9 +40,9 @@ TEST(ZooCfgTest, TheFileOfTheOfficialImageStartsAServer) {
             "server.3=zoo3:2888:3888:participant;0.0.0.0:2181");
   EXPECT_THAT(config.four_letter_words, ElementsAre("srvr", "mntr"));
   EXPECT_THAT(config.warnings,
-              ElementsAre(HasSubstr("line 4: initLimit has no effect, conf shows it"), HasSubstr("line 5: syncLimit"),
+              ElementsAre(HasSubstr("line 4: initLimit has no effect"), HasSubstr("line 5: syncLimit"),
                           HasSubstr("line 6: autopurge.snapRetainCount has no effect: there is one snapshot"),
-                          HasSubstr("clientPortAddress is not named: clients are served on 127.0.0.1:2181 alone")));
+                          HasSubstr("clientPortAddress is not set: clients are served only on 127.0.0.1:2181")));
 }
 
 // A common second image's, which names every key.
@@ -62,7 +61,7 @@ TEST(ZooCfgTest, AFileThatNamesEveryDefaultStartsAServer) {
   EXPECT_TRUE(config.metrics_door);
   EXPECT_EQ(config.metrics_port, 7000);
   EXPECT_THAT(config.warnings, Contains(HasSubstr("metricsProvider.exportJvmInfo has no effect: there is no Java")));
-  EXPECT_THAT(config.warnings, Contains(HasSubstr("metricsProvider.httpHost is not named")));
+  EXPECT_THAT(config.warnings, Contains(HasSubstr("metricsProvider.httpHost is not set")));
 }
 
 // /etc/zookeeper/conf_example/zoo.cfg of Debian before 12, without its comments.
@@ -135,11 +134,11 @@ constexpr char kDocumentedKeys[] =
 
 TEST(ZooCfgTest, EveryDocumentedKeyIsHonouredOrHasAReason) {
   RawConfig raw;
-  const auto setters = Setters(&raw);
+  const runtime::KeyTable keys = MakeKeyTable(&raw);
   for (const std::string& key : std::vector<std::string>(absl::StrSplit(kDocumentedKeys, ' '))) {
     const std::string canonical = CanonicalKey(key);
-    const bool honoured = setters.contains(canonical) || canonical == "dynamicConfigFile";
-    EXPECT_TRUE(honoured || WhyIneffective(canonical, "unlikely").has_value()) << key;
+    const bool honoured = keys.HasSetter(canonical) || canonical == "dynamicConfigFile";
+    EXPECT_TRUE(honoured || keys.Classify(canonical, "unlikely").kind != runtime::KeyVerdict::Kind::kUnknown) << key;
     EXPECT_EQ(CanonicalKey("zookeeper." + key), canonical);
   }
 }
@@ -148,8 +147,8 @@ TEST(ZooCfgTest, AnIneffectiveKeyIsNamedWithLineAndReason) {
   EXPECT_THAT(Parsed("dataDir=/d\nforceSync=no\nzookeeper.leaderServes=no\nssl.keyStore.password=geheim\n").warnings,
               ElementsAre("line 2: forceSync has no effect: every write is synced before it is acknowledged; this "
                           "cannot be turned off",
-                          "line 3: zookeeper.leaderServes has no effect: the leader serves clients like every server",
-                          HasSubstr("line 4: ssl.keyStore.password has no effect: TLS is not offered")));
+                          "line 3: zookeeper.leaderServes has no effect: the leader always serves clients",
+                          HasSubstr("line 4: ssl.keyStore.password has no effect: TLS is not supported")));
 }
 
 TEST(ZooCfgTest, AskingForWhatIsDoneAnywayIsNoWarning) {
@@ -160,13 +159,10 @@ TEST(ZooCfgTest, AskingForWhatIsDoneAnywayIsNoWarning) {
               IsEmpty());
 }
 
-TEST(ZooCfgTest, AnyOtherKeyIsASystemPropertyThatMeansNothing) {
-  EXPECT_THAT(
-      Parsed("dataDir=/d\nfoo=1\nzookeeper.bar=2\n").warnings,
-      ElementsAre("line 2: foo has no effect: it is taken as the system property zookeeper.foo, which means "
-                  "nothing here",
-                  "line 3: zookeeper.bar has no effect: it is taken as the system property zookeeper.bar, which "
-                  "means nothing here"));
+TEST(ZooCfgTest, AnyOtherKeyIsReportedAsUnknown) {
+  EXPECT_THAT(Parsed("dataDir=/d\nfoo=1\nzookeeper.ticktime=2\n").warnings,
+              ElementsAre("line 2: foo has no effect: unknown key",
+                          "line 3: zookeeper.ticktime has no effect: unknown key; did you mean tickTime?"));
 }
 
 TEST(ZooCfgTest, TheLastOfAKeyThatStandsTwiceCounts) {
@@ -176,19 +172,19 @@ TEST(ZooCfgTest, TheLastOfAKeyThatStandsTwiceCounts) {
   EXPECT_EQ(config.skip_acl, false);
   EXPECT_EQ(config.admin_port, 9001);
   EXPECT_EQ(config.seeds[0].address, "b:1");
-  EXPECT_THAT(config.warnings, ElementsAre("line 2: skipACL stands in line 4 again: the last one counts",
-                                           "line 5: adminPort stands in line 6 again: the last one counts",
-                                           "line 7: server.1 stands in line 8 again: the last one counts"));
+  EXPECT_THAT(config.warnings, ElementsAre("line 2: skipACL has no effect: line 4 sets the same key",
+                                           "line 5: adminPort has no effect: line 6 sets the same key",
+                                           "line 7: server.1 has no effect: line 8 sets the same key"));
 }
 
 TEST(ZooCfgTest, WhatWouldCountVotesOrLetClientsInAnotherWayIsAnError) {
   EXPECT_THAT(Error("dataDir=/d\ngroup.1=1:2:3\n"), HasSubstr("line 2: group.1=1:2:3: hierarchical quorums"));
   EXPECT_THAT(Error("dataDir=/d\nweight.1=2\n"), HasSubstr("line 2: weight.1=2: hierarchical quorums"));
-  EXPECT_THAT(Error("dataDir=/d\nsessionRequireClientSASLAuth=true\n"), HasSubstr("nobody could be served"));
+  EXPECT_THAT(Error("dataDir=/d\nsessionRequireClientSASLAuth=true\n"), HasSubstr("no client could connect"));
   EXPECT_THAT(Parsed("dataDir=/d\nsessionRequireClientSASLAuth=false\n").warnings, IsEmpty());
-  EXPECT_THAT(Error("dataDir=/d\nenforce.auth.enabled=true\n"), HasSubstr("needs enforce.auth.schemes"));
+  EXPECT_THAT(Error("dataDir=/d\nenforce.auth.enabled=true\n"), HasSubstr("requires enforce.auth.schemes"));
   EXPECT_THAT(Error("dataDir=/d\nenforce.auth.enabled=true\nenforce.auth.schemes=digest,sasl\n"),
-              HasSubstr("\"sasl\" is no scheme"));
+              HasSubstr("\"sasl\" is not a supported authentication scheme"));
 }
 
 TEST(ZooCfgTest, DynamicConfigFileHoldsTheServerLines) {
@@ -207,7 +203,7 @@ TEST(ZooCfgTest, DynamicConfigFileHoldsTheServerLines) {
   EXPECT_THAT(error("dataDir=/d\ndynamicConfigFile=/c\nserver.1=a:1:2\n", "server.1=a:1:2\n"),
               HasSubstr("not in both"));
   EXPECT_THAT(error("dataDir=/d\ndynamicConfigFile=/c\n", "tickTime=1\n"),
-              HasSubstr("dynamicConfigFile: line 1: tickTime=1: does not belong there"));
+              HasSubstr("dynamicConfigFile: line 1: tickTime=1: only server.N lines are allowed"));
   EXPECT_THAT(error("dataDir=/d\ndynamicConfigFile=/c\n", "server.1=a:1:2\ngroup.1=1\n"), HasSubstr("hierarchical"));
 }
 
@@ -250,7 +246,7 @@ TEST(ZooCfgTest, FourLetterWordsAreThoseOfTheListAndTheTwoThatScriptsNeed) {
   ServerConfig config = Parsed("dataDir=/d\nreadonlymode.enabled=true\nzookeeper.4lw.commands.whitelist=mntr,, nope\n");
   EXPECT_THAT(config.four_letter_words, ElementsAre("mntr", "srvr", "isro"));
   EXPECT_TRUE(config.read_only_mode);
-  EXPECT_THAT(config.warnings, ElementsAre(HasSubstr("\"nope\" is no four-letter word")));
+  EXPECT_THAT(config.warnings, ElementsAre(HasSubstr("lists the unknown command \"nope\"")));
   EXPECT_FALSE(config.all_four_letter_words);
   EXPECT_TRUE(Parsed("dataDir=/d\n4lw.commands.whitelist=*\n").all_four_letter_words);
 }
@@ -300,7 +296,7 @@ TEST(ZooCfgTest, MetricsHaveAPortOfTheirOwnIfTheClassIsPrometheus) {
 
 TEST(ZooCfgTest, PeerTypeYieldsToTheServerLine) {
   EXPECT_THAT(Parsed("dataDir=/d\nserver.1=a:1:2\npeerType=OBSERVER\n").warnings,
-              ElementsAre("line 3: peerType has no effect: the server line says participant"));
+              ElementsAre("line 3: peerType has no effect: this server's server.N line says participant"));
   EXPECT_THAT(Parsed("dataDir=/d\nserver.1=a:1:2\npeerType=participant\n").warnings, IsEmpty());
   EXPECT_THAT(Error("dataDir=/d\nserver.1=a:1:2\npeerType=leader\n"), HasSubstr("peerType must be"));
 }
@@ -314,8 +310,8 @@ TEST(ZooCfgTest, ValuesThatZooKeeperTakesAreBroughtInsideOurBounds) {
   EXPECT_EQ(c.snapshot_every_bytes, ~uint64_t{0});
   EXPECT_EQ(c.max_connections_per_address, 0u);
   EXPECT_EQ(c.session_timeout_max, absl::Milliseconds(2147483647));
-  EXPECT_THAT(c.warnings, ElementsAre(HasSubstr("line 2: jute.maxbuffer is taken as 33554432"),
-                                      HasSubstr("line 3: preAllocSize is taken as 1024")));
+  EXPECT_THAT(c.warnings, ElementsAre(HasSubstr("line 2: jute.maxbuffer is adjusted to 33554432"),
+                                      HasSubstr("line 3: preAllocSize is adjusted to 1024")));
 }
 
 TEST(ZooCfgTest, ASecretIsNotPrintedInItsError) {
