@@ -31,39 +31,39 @@ class Call {
         endpoint_.host, endpoint_.port, within, [this](absl::StatusOr<process::NameResolver::Endpoints> found) {
           if (!found.ok()) {
             status_ =
-                absl::UnavailableError(absl::StrCat("its name is not known here (", found.status().message(), ")"));
+                absl::UnavailableError(absl::StrCat("the host name does not resolve (", found.status().message(), ")"));
             return;
           }
           asio::async_connect(socket_, *found, [this](const asio::error_code& e, const tcp::endpoint&) {
-            e ? Fail("nothing can be reached there", e) : Send();
+            e ? Fail("the address is unreachable", e) : Send();
           });
         });
     context_.run_for(absl::ToChronoNanoseconds(within));
     if (!status_.ok()) return status_;
     if (!done_)
-      return absl::DeadlineExceededError(absl::StrCat("nothing answers there within ", absl::FormatDuration(within)));
+      return absl::DeadlineExceededError(absl::StrCat("there is no response within ", absl::FormatDuration(within)));
     return answer_;
   }
 
  private:
   void Send() {
     asio::async_write(socket_, asio::buffer(request_), [this](const asio::error_code& error, size_t) {
-      if (error) return Fail("the connection breaks", error);
+      if (error) return Fail("the connection is lost", error);
       answer_.resize(protocol::kFrameSizeBytes);
       asio::async_read(socket_, asio::buffer(answer_), [this](const asio::error_code& e, size_t) {
-        e ? Fail("what listens there is no broker", e) : ReadRest();
+        e ? Fail("the service at that address is not a broker", e) : ReadRest();
       });
     });
   }
   void ReadRest() {
     const int32_t size = protocol::FrameSize(answer_);
     if (size < 0 || size > kAnswerMax) {
-      status_ = absl::InternalError("what listens there is no broker");
+      status_ = absl::InternalError("the service at that address is not a broker");
       return;
     }
     answer_.resize(static_cast<size_t>(size));
     asio::async_read(socket_, asio::buffer(answer_), [this](const asio::error_code& error, size_t) {
-      if (error) return Fail("the connection breaks", error);
+      if (error) return Fail("the connection is lost", error);
       done_ = true;
     });
   }
@@ -94,12 +94,13 @@ std::string Question(BrokerId broker) {
 std::optional<std::string> ProblemOfAdvertised(const cluster::Endpoint& endpoint, BrokerId broker,
                                                absl::Duration within) {
   const std::string where = absl::StrCat("clients are told to connect to ", HostPort(endpoint.host, endpoint.port),
-                                         " (listener ", endpoint.listener, "), and from this machine ");
-  constexpr char kAdvice[] = ": set advertised.listeners to an address that leads here";
+                                         " (listener ", endpoint.listener, "), but from this machine ");
+  constexpr char kAdvice[] = ": set advertised.listeners to an address that reaches this broker";
   absl::StatusOr<std::string> frame = Call(endpoint, Question(broker)).Run(within);
   if (!frame.ok()) return absl::StrCat(where, frame.status().message(), kAdvice);
   auto answer = protocol::DecodeResponse<protocol::DescribeConfigsResponse>(*frame, kVersion);
-  if (!answer.ok() || answer->results.size() != 1) return absl::StrCat(where, "what answers is no broker", kAdvice);
+  if (!answer.ok() || answer->results.size() != 1)
+    return absl::StrCat(where, "the service at that address is not a broker", kAdvice);
   if (answer->results[0].error_code == 0) return std::nullopt;
   return absl::StrCat(where, "another broker answers", kAdvice);
 }

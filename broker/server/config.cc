@@ -4,10 +4,7 @@
 
 #include <algorithm>
 #include <array>
-#include <fstream>
 #include <map>
-#include <optional>
-#include <sstream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -17,9 +14,6 @@
 #include "broker/server/config_auth_file.h"
 #include "broker/server/config_completion.h"
 #include "broker/server/config_keys.h"
-#include "broker/server/ineffective_keys.h"
-#include "broker/server/near_key.h"
-#include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::server {
@@ -33,14 +27,9 @@ bool StartsDespiteBadValue(std::string_view key) {
 class Parser {
  public:
   absl::Status TakeFile(std::string_view text) {
-    SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties, process::ParseProperties(text));
-    for (Property& property : properties) {
-      auto [at, first] = raw_.given.try_emplace(property.key, property);
-      if (first) continue;
-      raw_.config.warnings.push_back(absl::StrCat(Where(at->second), " has no effect: the key stands in line ",
-                                                  property.line, " again, and the last counts"));
-      at->second = std::move(property);
-    }
+    SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties,
+                           runtime::ParseEffectiveProperties(text, &raw_.config.warnings));
+    for (const Property& property : properties) raw_.given.emplace(property.key, property);
     return absl::OkStatus();
   }
 
@@ -49,7 +38,7 @@ class Parser {
       const size_t equals = text.find('=');
       if (equals == 0 || equals == std::string::npos)
         return absl::InvalidArgumentError(absl::StrCat("--override ", text, ": must be KEY=VALUE"));
-      const Property property{kOverrideLine, text.substr(0, equals), text.substr(equals + 1)};
+      const Property property{runtime::kOverrideLine, text.substr(0, equals), text.substr(equals + 1)};
       raw_.given[property.key] = property;
     }
     return absl::OkStatus();
@@ -68,7 +57,7 @@ class Parser {
       raw_.config.warnings.push_back(absl::StrCat(absl::StrJoin(properties, ", "), ": no effect: ", why));
     }
     for (const auto& [key, property] : raw_.given) {
-      raw_.config.given.emplace_back(key, IsSecret(key) ? "(not shown)" : property.value);
+      raw_.config.given.emplace_back(key, runtime::RedactedValue(property));
     }
     return std::move(raw_.config);
   }
@@ -76,22 +65,12 @@ class Parser {
  private:
   absl::Status Take(const Property& property) {
     if (IsCompleted(property.key)) return absl::OkStatus();
-    auto setter = setters_.find(property.key);
-    // A key without a value is not set, as in Kafka.
-    if (setter != setters_.end()) return property.value.empty() ? absl::OkStatus() : setter->second(property);
+    if (keys_.HasSetter(property.key)) return keys_.Set(property.key, property);
     const cluster::TopicDefaults topics = cluster::ReadTopicDefaults({{property.key, property.value}});
     if (!topics.used.empty()) return TakeTopicDefault(property, topics);
-    const std::optional<Ineffective> ineffective = WhyIneffective(property.key, property.value);
-    if (!ineffective) {
-      const std::string near = NearKey(property.key, Known());
-      raw_.config.warnings.push_back(absl::StrCat(Where(property),
-                                                  " has no effect: neither Kafka nor Synod has such a key",
-                                                  near.empty() ? "" : absl::StrCat("; was ", near, " meant?")));
-    } else if (ineffective->refused) {
-      return Refuse(property, Sv(ineffective->why));
-    } else if (!ineffective->why.empty()) {
-      WithoutEffect(property, Sv(ineffective->why));
-    }
+    const auto [verdict, reason] = keys_.Classify(property.key, property.value);
+    if (verdict == runtime::KeyVerdict::Kind::kRefused) return InvalidProperty(property, reason);
+    if (verdict != runtime::KeyVerdict::Kind::kHarmless) WithoutEffect(property, reason);
     return absl::OkStatus();
   }
 
@@ -108,28 +87,18 @@ class Parser {
       return absl::OkStatus();
     }
     const absl::string_view problem = absl::StripPrefix(topics.problems[0], absl::StrCat(property.key, " "));
-    if (!StartsDespiteBadValue(property.key)) return Refuse(property, problem);
+    if (!StartsDespiteBadValue(property.key)) return InvalidProperty(property, problem);
     WithoutEffect(property, problem);
     return absl::OkStatus();
   }
 
   // Many keys have the same reason: one line of the log for all of them.
   void WithoutEffect(const Property& property, absl::string_view why) {
-    without_effect_[std::string(why)].push_back(Where(property));
-  }
-
-  std::vector<std::string> Known() const {
-    std::vector<std::string> known;
-    for (const auto& [key, setter] : setters_) known.push_back(key);
-    for (const cluster::TopicSetting& setting : cluster::TopicSettingTable()) known.emplace_back(setting.broker_key);
-    for (const char* key :
-         {"broker.id", "listeners", "advertised.listeners", "log.dirs", "zookeeper.connect", "log.retention.hours"})
-      known.emplace_back(key);
-    return known;
+    without_effect_[std::string(why)].push_back(Describe(property));
   }
 
   RawConfig raw_;
-  const std::map<std::string, Setter> setters_ = Setters(&raw_.config);
+  const runtime::KeyTable keys_ = MakeKeyTable(&raw_.config);
   cluster::ConfigText topic_defaults_;
   std::map<std::string, std::vector<std::string>> without_effect_;  // by the reason
 };
@@ -150,10 +119,9 @@ absl::StatusOr<BrokerConfig> ParseConfig(std::string_view text, const std::vecto
 }
 
 absl::StatusOr<BrokerConfig> LoadConfig(const std::string& path, const std::vector<std::string>& overrides) {
-  std::ifstream in(path, std::ios::binary);
-  std::ostringstream text;
-  if (!in || !(text << in.rdbuf())) return absl::NotFoundError(absl::StrCat(path, ": cannot be read, or is empty"));
-  absl::StatusOr<BrokerConfig> config = ParseConfig(text.str(), overrides, HostName());
+  SYNOD_ASSIGN_OR_RETURN(const std::string text, runtime::ReadConfigFile(path));
+  if (text.empty()) return absl::NotFoundError(absl::StrCat(path, ": the file is empty"));
+  absl::StatusOr<BrokerConfig> config = ParseConfig(text, overrides, HostName());
   const absl::Status status = config.ok() ? LoadAuthFile(&*config) : config.status();
   if (!status.ok()) return absl::Status(status.code(), absl::StrCat(path, ": ", status.message()));
   return config;

@@ -27,7 +27,7 @@ absl::StatusOr<std::string> ParseDigest(absl::string_view text) {
   const size_t colon = text.find(':');
   const bool has_both = colon != absl::string_view::npos && colon > 0 && colon + 1 < text.size();
   if (!has_both || text.find_first_of("\r\n") != absl::string_view::npos)
-    return absl::InvalidArgumentError("the file must hold one line, USER:PASSWORD");
+    return absl::InvalidArgumentError("the file must contain one line, USER:PASSWORD");
   return std::string(text);
 }
 

@@ -52,8 +52,9 @@ class Completion {
   absl::Status CheckRoles() const {
     const Property* roles = raw_.Find("process.roles");
     if (roles == nullptr || absl::StrContains(roles->value, "broker")) return absl::OkStatus();
-    return Refuse(*roles,
-                  "this file is for a controller of KRaft: there is none here, brokers elect one of themselves");
+    return InvalidProperty(*roles,
+                           "this file configures a KRaft controller, which Synod does not need: the brokers elect a "
+                           "controller among themselves");
   }
 
   // In Kafka a limit of 0 shuts addresses out: all but the overrides, or one of the overrides.
@@ -64,9 +65,10 @@ class Completion {
       for (const absl::string_view item : absl::StrSplit(property->value, ',')) {
         int64_t limit = -1;
         if (!absl::SimpleAtoi(item.substr(item.rfind(':') + 1), &limit) || limit != 0) continue;
-        return Refuse(*property,
-                      "connections are not filtered by address, so every host could connect: use a firewall, and "
-                      "remove the key");
+        return InvalidProperty(
+            *property,
+            "connections are not filtered by address, so every host could connect: use a firewall, and "
+            "remove the key");
       }
     }
     return absl::OkStatus();
@@ -75,27 +77,29 @@ class Completion {
   absl::Status TakeId() {
     const Property *broker = raw_.Find("broker.id"), *node = raw_.Find("node.id");
     if (broker != nullptr && node != nullptr && broker->value != node->value)
-      return Refuse(*node, absl::StrCat("contradicts broker.id=", broker->value, ": they mean the same, keep one"));
+      return InvalidProperty(
+          *node, absl::StrCat("contradicts broker.id=", broker->value, ": both keys set the broker ID; remove one"));
     // KRaft reserves no ids for generation, so its files may use any.
     bool generate = raw_.Find("process.roles") == nullptr || (broker == nullptr && node == nullptr) ||
                     raw_.ValueOf("broker.id") == "-1" || raw_.ValueOf("node.id") == "-1";
     if (const Property* property = raw_.Find("broker.id.generation.enable")) {
-      SYNOD_ASSIGN_OR_RETURN(generate, TrueOrFalse(*property));
+      SYNOD_ASSIGN_OR_RETURN(generate, runtime::ParseBoolean(*property, kDialect));
     }
     constexpr int32_t kMax = std::numeric_limits<int32_t>::max();
     if (const Property* property = raw_.Find("reserved.broker.max.id")) {
-      SYNOD_ASSIGN_OR_RETURN(int64_t value, Number(*property, 0, kMax / 2));
+      SYNOD_ASSIGN_OR_RETURN(int64_t value, runtime::ParseInteger(*property, kDialect, 0, kMax / 2));
       config_.reserved_broker_max_id = static_cast<int32_t>(value);
     }
     const Property* property = broker != nullptr ? broker : node;
     int64_t id = -1;
     if (property != nullptr) {
-      SYNOD_ASSIGN_OR_RETURN(id, Number(*property, -1, generate ? config_.reserved_broker_max_id : kMax));
+      SYNOD_ASSIGN_OR_RETURN(
+          id, runtime::ParseInteger(*property, kDialect, -1, generate ? config_.reserved_broker_max_id : kMax));
     }
     if (id < 0 && !generate) {
       return absl::InvalidArgumentError(
-          "broker.id is missing, and broker.id.generation.enable=false: give every broker a number of its own, 0 or "
-          "more");
+          "broker.id is missing and ID generation is disabled (broker.id.generation.enable): give every broker a "
+          "unique, non-negative ID");
     }
     config_.options.id = BrokerId(static_cast<int32_t>(id));
     return absl::OkStatus();
@@ -106,19 +110,14 @@ class Completion {
     const Property* property = many != nullptr ? many : one;
     if (property == nullptr) {
       return absl::InvalidArgumentError(
-          "log.dirs is missing: name the directory for the records, as in log.dirs=/var/lib/synod-broker "
-          "(Kafka would take /tmp/kafka-logs, which the next restart of the machine may empty)");
+          "log.dirs is missing: set it to the directory for partition data, as in log.dirs=/var/lib/synod-broker "
+          "(Kafka's default, /tmp/kafka-logs, is not used because a reboot may erase it)");
     }
-    std::vector<std::string> directories;
-    for (absl::string_view directory : absl::StrSplit(property->value, ',')) {
-      directory = absl::StripAsciiWhitespace(directory);
-      if (!directory.empty()) directories.emplace_back(directory);
-    }
+    const std::vector<std::string> directories = runtime::SplitList(property->value);
     if (directories.size() != 1) {
-      return Refuse(*property,
-                    absl::StrCat("names ", directories.size(),
-                                 " directories, and a broker has one: put several disks together with RAID or LVM, or "
-                                 "run a broker for each"));
+      return InvalidProperty(*property, absl::StrCat("lists ", directories.size(),
+                                                     " directories, but a broker uses exactly one: combine the disks "
+                                                     "with RAID or LVM, or run one broker per disk"));
     }
     config_.options.log_dir = directories[0];
     return absl::OkStatus();
@@ -128,20 +127,22 @@ class Completion {
     const Property* property = raw_.Find(kConnect);
     if (property == nullptr) {
       return absl::InvalidArgumentError(absl::StrCat(
-          kConnect, " is missing: name the ensemble by its client ports, as in ", kConnect,
+          kConnect, " is missing: list the client addresses of the coordinators, as in ", kConnect,
           "=127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183/kafka",
-          raw_.Find("process.roles") == nullptr ? "" : " (there is no KRaft here, process.roles has no effect)"));
+          raw_.Find("process.roles") == nullptr ? "" : " (KRaft is not supported, so process.roles has no effect)"));
     }
     const std::string& text = property->value;
     const size_t slash = std::min(text.find('/'), text.size());
     config_.chroot = text.substr(slash);
     while (absl::EndsWith(config_.chroot, "/")) config_.chroot.pop_back();
     if (absl::StrContains(config_.chroot, "//") || config_.chroot.find_first_of(", ") != std::string::npos)
-      return Refuse(*property, "the chroot stands once, behind the last server, as in host1:2181,host2:2181/kafka");
+      return InvalidProperty(*property,
+                             "the chroot must appear once, after the last server, as in host1:2181,host2:2181/kafka");
     for (absl::string_view server : absl::StrSplit(absl::string_view(text).substr(0, slash), ',')) {
       SYNOD_RETURN_IF_ERROR(AddServer(*property, absl::StripAsciiWhitespace(server)));
     }
-    if (config_.ensemble.empty()) return Refuse(*property, "names no server: host:port, parted by commas");
+    if (config_.ensemble.empty())
+      return InvalidProperty(*property, "must list at least one server as host:port, separated by commas");
     return absl::OkStatus();
   }
 
@@ -153,7 +154,7 @@ class Completion {
     uint32_t port = 2181;
     const bool has_port = colon != absl::string_view::npos;
     if (colon == 0 || (has_port && (!absl::SimpleAtoi(server.substr(colon + 1), &port) || port < 1 || port > 65535)))
-      return Refuse(property, absl::StrCat("\"", server, "\" is not host:port"));
+      return InvalidProperty(property, absl::StrCat("\"", server, "\" is not host:port"));
     absl::StrAppend(&config_.ensemble, config_.ensemble.empty() ? "" : ",", server.substr(0, colon), ":", port);
     return absl::OkStatus();
   }
@@ -161,18 +162,22 @@ class Completion {
   absl::Status CheckTogether() const {
     const BrokerOptions& options = config_.options;
     if (options.group_session_timeout_min > options.group_session_timeout_max)
-      return absl::InvalidArgumentError("group.min.session.timeout.ms is above group.max.session.timeout.ms");
+      return absl::InvalidArgumentError(absl::StrCat("group.min.session.timeout.ms (",
+                                                     absl::FormatDuration(options.group_session_timeout_min),
+                                                     ") must not exceed group.max.session.timeout.ms (",
+                                                     absl::FormatDuration(options.group_session_timeout_max), ")"));
     if (options.replica_fetch_wait_max > options.replica_lag_time_max) {
-      return absl::InvalidArgumentError(
-          "replica.fetch.wait.max.ms is above replica.lag.time.max.ms: idle followers would leave the in-sync set "
-          "again and again");
+      return absl::InvalidArgumentError(absl::StrCat(
+          "replica.fetch.wait.max.ms (", absl::FormatDuration(options.replica_fetch_wait_max),
+          ") must not exceed replica.lag.time.max.ms (", absl::FormatDuration(options.replica_lag_time_max),
+          "): idle followers would keep dropping out of the ISR"));
     }
     const bool clash = config_.admin_enabled && config_.admin_port != 0 &&
                        std::any_of(config_.listeners.begin(), config_.listeners.end(),
                                    [&](const Listener& listener) { return listener.port == config_.admin_port; });
     if (clash)
-      return absl::InvalidArgumentError(
-          absl::StrCat("synod.admin.port and a listener are the same: ", config_.admin_port));
+      return absl::InvalidArgumentError(absl::StrCat("synod.admin.port and a listener both use port ",
+                                                     config_.admin_port, ": choose different ports"));
     return absl::OkStatus();
   }
 

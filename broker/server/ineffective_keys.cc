@@ -1,62 +1,52 @@
 #include "broker/server/ineffective_keys.h"
 
-#include <algorithm>
-#include <iterator>
-
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
-
 namespace synod::broker::server {
 namespace {
 
-struct Row {
-  std::string_view key;    // one that ends with '*' stands for all that begin so
-  std::string_view as_is;  // values that ask for what is done anyway, parted by '|', in small letters
-  std::string_view why;
-  bool refused = false;
-};
-
 constexpr bool kRefused = true;
 
-constexpr std::string_view kOneLoop = "one loop serves all sockets and partitions; disks have threads of their own";
+constexpr std::string_view kOneLoop =
+    "thread pools are not configurable; one event loop serves all sockets and partitions";
 constexpr std::string_view kKraft =
-    "there is no KRaft: the cluster is kept in the ensemble that zookeeper.connect names, and brokers elect their "
+    "KRaft is not supported; cluster metadata is stored in the ensemble (zookeeper.connect), and the brokers elect the "
     "controller";
-constexpr std::string_view kTls = "TLS is not offered in this version, and no listener asks for it";
-constexpr std::string_view kSasl = "SASL is not offered in this version, and no listener asks for it";
-constexpr std::string_view kTokens = "delegation tokens come with SASL, which is not offered in this version";
-constexpr std::string_view kAcls = "nothing is authorized in this version: who can connect may do everything";
+constexpr std::string_view kTls = "TLS is not supported, and no listener requires it";
+constexpr std::string_view kSasl = "SASL is not supported, and no listener requires it";
+constexpr std::string_view kTokens = "delegation tokens require SASL, which is not supported";
+constexpr std::string_view kAcls = "authorization is not supported; every client that can connect has full access";
 constexpr std::string_view kEnsembleTls =
-    "connections to the ensemble are not encrypted in this version: keep them on a network of your own, and leave the "
-    "key out";
+    "connections to the ensemble are not encrypted; keep them on a private network and remove this key";
 constexpr std::string_view kPolicy =
-    "classes of Java are not loaded, so that what the policy forbids would be allowed: leave the key out if that is "
-    "right";
-constexpr std::string_view kNoJava = "classes of Java are not loaded";
-constexpr std::string_view kMetrics = "figures are served at /metrics of the admin door (synod.admin.port)";
-constexpr std::string_view kOffsets = "offsets are kept in the ensemble: there is no topic of offsets";
-constexpr std::string_view kTransactions = "transactions are not offered in this version";
+    "Java classes are not loaded, so the policy would not be enforced; remove this key if that is acceptable";
+constexpr std::string_view kNoJava = "Java classes are not loaded";
+constexpr std::string_view kMetrics = "metrics are served at /metrics on the admin server (synod.admin.port)";
+constexpr std::string_view kOffsets =
+    "committed offsets are stored in the ensemble; there is no __consumer_offsets topic";
+constexpr std::string_view kTransactions = "transactions are not supported";
 constexpr std::string_view kNewGroups =
-    "groups rebalance by the classic protocol: the new ones of KIP-848 and KIP-932 are not offered";
+    "only the classic group protocol is supported, not those of KIP-848 and KIP-932";
 constexpr std::string_view kQuotas = "client quotas are not supported";
 constexpr std::string_view kDynamic = "set replication throttles on the running cluster, with kafka-configs";
 constexpr std::string_view kTiered =
-    "tiered storage is not offered: records that lie there already could not be read. Leave the key out if there are "
+    "tiered storage is not supported, so records in remote storage would be unreadable; remove this key if there are "
     "none";
-constexpr std::string_view kTieredRest = "tiered storage is not offered";
-constexpr std::string_view kNoControllerRequests = "the controller sends brokers no requests: all follow the ensemble";
-constexpr std::string_view kWaiting = "requests that wait are kept by what they wait for: there is nothing to purge";
+constexpr std::string_view kTieredRest = "tiered storage is not supported";
+constexpr std::string_view kNoControllerRequests =
+    "the controller sends no requests to brokers; they watch the ensemble";
+constexpr std::string_view kWaiting = "delayed requests need no periodic purge";
 constexpr std::string_view kCompaction =
-    "one partition after the other is compacted, beside the loop, within a fixed amount of memory";
-constexpr std::string_view kConnections = "max.connections bounds all connections together, wherever they come from";
-constexpr std::string_view kSockets = "the system sizes the buffers of sockets as they need it";
-constexpr std::string_view kPeers = "brokers keep a connection to each other, and reconnect within milliseconds";
+    "the log cleaner is not configurable; it compacts one partition at a time with a fixed amount of memory";
+constexpr std::string_view kConnections =
+    "the only connection limit is max.connections, which applies to all addresses together";
+constexpr std::string_view kSockets = "the operating system sizes socket buffers automatically";
+constexpr std::string_view kPeers =
+    "inter-broker connections are not configurable; brokers reconnect within milliseconds";
 constexpr std::string_view kSynced = "records are synced before they are acknowledged, unless synod.log.sync=false";
-constexpr std::string_view kFormat = "records are kept in version 2 of the format; older ones are refused";
+constexpr std::string_view kFormat = "only record format version 2 is supported";
 constexpr std::string_view kPasswords = "no passwords are stored in the cluster";
-constexpr std::string_view kRemoved = "Kafka 3 has it no more: listeners and advertised.listeners name hosts and ports";
+constexpr std::string_view kRemoved = "this key was removed in Kafka 3.0; use listeners and advertised.listeners";
 
-constexpr Row kTable[] = {
+constexpr runtime::IneffectiveKey kTable[] = {
     // who may do what
     {"authorizer.class.name", "", kAcls, kRefused},
     {"super.users", "", kAcls},
@@ -65,17 +55,20 @@ constexpr Row kTable[] = {
     {"alter.config.policy.class.name", "", kPolicy, kRefused},
     {"zookeeper.ssl.client.enable", "false", kEnsembleTls, kRefused},
     {"zookeeper.ssl.*", "", kEnsembleTls},
-    {"zookeeper.clientcnxnsocket", "", "the broker has a client of its own"},
+    {"zookeeper.clientcnxnsocket", "", "the broker does not use ZooKeeper's Java client"},
     {"zookeeper.set.acl", "false",
-     "the cluster's znodes would be open to every client of the ensemble: leave the key out if that is right",
+     "the cluster's znodes would be open to every client of the ensemble; remove this key if that is acceptable",
      kRefused},
-    {"config.providers*", "", "values like ${file:...} would be taken literally: write them out", kRefused},
+    {"config.providers*", "",
+     "config providers are not supported, so values like ${file:...} would be read literally; replace them with the "
+     "actual values and remove this key",
+     kRefused},
     {"security.protocol", "plaintext", "TLS and SASL are not supported: all listeners use plain text", kRefused},
     {"principal.builder.class", "", kNoJava},
     {"security.providers", "", kNoJava},
     {"ssl.*", "", kTls},
     {"sasl.*", "", kSasl},
-    {"listener.name.*", "", "listeners have no settings of their own: all speak plain text, with the same limits"},
+    {"listener.name.*", "", "per-listener settings are not supported; all listeners use PLAINTEXT and the same limits"},
     {"connections.max.reauth.ms", "0", kSasl},
     {"connection.failed.authentication.delay.ms", "", kSasl},
     {"delegation.token.*", "", kTokens},
@@ -87,25 +80,28 @@ constexpr Row kTable[] = {
     {"controller.performance.*", "", kKraft},
     {"metadata.*", "", kKraft},
     {"broker.heartbeat.interval.ms", "", kKraft},
-    {"broker.session.timeout.ms", "", "zookeeper.session.timeout.ms says when a silent broker is given up"},
-    {"initial.broker.registration.timeout.ms", "", "zookeeper.connection.timeout.ms says how long a start waits"},
+    {"broker.session.timeout.ms", "",
+     "zookeeper.session.timeout.ms controls when an unresponsive broker is considered dead"},
+    {"initial.broker.registration.timeout.ms", "",
+     "zookeeper.connection.timeout.ms sets how long startup waits for the ensemble"},
     {"early.start.listeners", "", kKraft},
     {"eligible.leader.replicas.enable", "false", kKraft},
     {"zookeeper.metadata.migration.enable", "false", kKraft},
-    {"zookeeper.max.in.flight.requests", "", "writes to the ensemble go in batches, as many as there are"},
+    {"zookeeper.max.in.flight.requests", "", "writes to the ensemble are batched automatically"},
     {"control.plane.listener.name", "", kNoControllerRequests},
     {"controller.socket.timeout.ms", "", kNoControllerRequests},
     {"leader.imbalance.per.broker.percentage", "0",
-     "every partition goes back to its preferred leader once that has caught up"},
+     "leadership always returns to the preferred replica once it has caught up"},
     {"controlled.shutdown.*", "",
-     "a broker that leaves says so in its registration, once, and leaderships move at once"},
-    {"inter.broker.protocol.version", "", "brokers of one cluster run one version or two neighbouring ones"},
-    {"replica.selector.class", "", "consumers read from leaders"},
+     "controlled shutdown needs no retries; leadership moves as soon as the broker announces its shutdown"},
+    {"inter.broker.protocol.version", "",
+     "the protocol version is not configurable; a cluster can run two consecutive Synod versions"},
+    {"replica.selector.class", "", "consumers always fetch from the leader"},
 
     // replication
     {"num.replica.fetchers", "", kOneLoop},
     {"num.replica.alter.log.dirs.threads", "", "a broker has one log directory"},
-    {"replica.fetch.min.bytes", "1", "followers are sent what there is, at once"},
+    {"replica.fetch.min.bytes", "1", "a follower's fetch returns as soon as any data is available"},
     {"replica.fetch.backoff.ms", "", kPeers},
     {"replica.socket.*", "", kPeers},
     {"socket.connection.setup.*", "", kPeers},
@@ -115,10 +111,9 @@ constexpr Row kTable[] = {
     {"log.flush.*", "", kSynced},
     {"log.message.timestamp.difference.max.ms", "",
      "log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms replace it"},
-    {"log.dir.failure.timeout.ms", "", "a broker whose disk fails ends at once"},
-    {"num.recovery.threads.per.data.dir", "",
-     "logs are recovered one after the other, each from its last synced point"},
-    {"log.cleaner.enable", "true", "topics with cleanup.policy=compact are compacted in any case"},
+    {"log.dir.failure.timeout.ms", "", "a broker exits immediately when its disk fails"},
+    {"num.recovery.threads.per.data.dir", "", "logs are recovered one at a time, each from its last synced offset"},
+    {"log.cleaner.enable", "true", "topics with cleanup.policy=compact are always compacted"},
     {"log.cleaner.*", "", kCompaction},
     {"log.message.format.version", "", kFormat},
     {"log.message.downconversion.enable", "false", kFormat},
@@ -131,14 +126,14 @@ constexpr Row kTable[] = {
     {"num.network.threads", "", kOneLoop},
     {"num.io.threads", "", kOneLoop},
     {"background.threads", "", kOneLoop},
-    {"queued.max.requests", "", "a connection has one request in work at a time, Produce apart"},
-    {"queued.max.request.bytes", "-1", "socket.request.max.bytes bounds what a connection may hold"},
+    {"queued.max.requests", "", "a connection processes one request at a time, except for Produce requests"},
+    {"queued.max.request.bytes", "-1", "socket.request.max.bytes limits the memory that a connection can use"},
     {"socket.send.buffer.bytes", "-1", kSockets},
     {"socket.receive.buffer.bytes", "-1", kSockets},
-    {"socket.listen.backlog.size", "", "the system's limit counts (net.core.somaxconn)"},
+    {"socket.listen.backlog.size", "", "the operating system's limit applies (net.core.somaxconn)"},
     {"max.connection.creation.rate", "", kConnections},
     {"max.connections.per.ip*", "", kConnections},
-    {"max.request.partition.size.limit", "", "the size of an answer bounds how many partitions it holds"},
+    {"max.request.partition.size.limit", "", "only the response size limits the number of partitions in a response"},
     {"max.incremental.fetch.session.cache.slots", "", "every connection may have a fetch session"},
     {"delete.records.purgatory.purge.interval.requests", "", kWaiting},
     {"fetch.purgatory.purge.interval.requests", "", kWaiting},
@@ -148,7 +143,8 @@ constexpr Row kTable[] = {
     {"offsets.topic.*", "", kOffsets},
     {"offsets.commit.*", "", kOffsets},
     {"offsets.load.buffer.size", "", kOffsets},
-    {"offsets.retention.check.interval.ms", "", "offsets are looked at now and then; offsets.retention.minutes counts"},
+    {"offsets.retention.check.interval.ms", "",
+     "the check interval is fixed; offsets.retention.minutes controls when offsets expire"},
     {"group.coordinator.rebalance.protocols", "classic", kNewGroups},
     {"group.coordinator.*", "", kOneLoop},
     {"group.consumer.*", "", kNewGroups},
@@ -173,7 +169,7 @@ constexpr Row kTable[] = {
     {"metric.reporters", "", kMetrics},
     {"metrics.*", "", kMetrics},
     {"auto.include.jmx.reporter", "", kMetrics},
-    {"telemetry.max.bytes", "", "clients are not asked for their metrics"},
+    {"telemetry.max.bytes", "", "client telemetry is not supported"},
 
     // gone since Kafka 3.0, and still in many files
     {"port", "", kRemoved},
@@ -182,43 +178,8 @@ constexpr Row kTable[] = {
     {"advertised.host.name", "", kRemoved},
 };
 
-bool Matches(std::string_view pattern, std::string_view key) {
-  if (!pattern.ends_with('*')) return pattern == key;
-  pattern.remove_suffix(1);
-  return key.starts_with(pattern);
-}
-
-// `choices` are parted by '|'.
-bool IsOneOf(std::string_view value, std::string_view choices) {
-  while (true) {
-    const size_t end = std::min(choices.find('|'), choices.size());
-    if (absl::EqualsIgnoreCase(absl::string_view(value.data(), value.size()), absl::string_view(choices.data(), end)))
-      return true;
-    if (end == choices.size()) return false;
-    choices.remove_prefix(end + 1);
-  }
-}
-
-std::string Small(std::string_view text) { return absl::AsciiStrToLower(absl::string_view(text.data(), text.size())); }
-
 }  // namespace
 
-std::optional<Ineffective> WhyIneffective(std::string_view key, std::string_view value) {
-  const std::string small = Small(key);
-  const auto* found =
-      std::find_if(std::begin(kTable), std::end(kTable), [&](const Row& row) { return Matches(row.key, small); });
-  if (found == std::end(kTable)) return std::nullopt;
-  // A key without a value is not set.
-  if (value.empty() || IsOneOf(value, found->as_is)) return Ineffective{};
-  return Ineffective{found->why, found->refused};
-}
-
-bool IsSecret(std::string_view key) {
-  const std::string small = Small(key);
-  for (const char* word : {"password", "secret", "jaas", "master.key", "keystore.key", "token.key"}) {
-    if (absl::StrContains(small, word)) return true;
-  }
-  return false;
-}
+std::span<const runtime::IneffectiveKey> IneffectiveKeys() { return kTable; }
 
 }  // namespace synod::broker::server

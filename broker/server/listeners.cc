@@ -19,19 +19,10 @@ namespace {
 constexpr char kPlain[] = "PLAINTEXT";
 constexpr char kProtocols[] = "listener.security.protocol.map";
 
-std::vector<std::string> Items(const std::string& text) {
-  std::vector<std::string> items;
-  for (absl::string_view item : absl::StrSplit(text, ',')) {
-    item = absl::StripAsciiWhitespace(item);
-    if (!item.empty()) items.emplace_back(item);
-  }
-  return items;
-}
-
 // "NAME://host:port"; the host may be missing.
 absl::StatusOr<Listener> ParseListener(const Property& property, const std::string& item) {
-  const absl::Status malformed =
-      Refuse(property, absl::StrCat("\"", item, "\" is not NAME://host:port, as in PLAINTEXT://127.0.0.1:9092"));
+  const absl::Status malformed = InvalidProperty(
+      property, absl::StrCat("\"", item, "\" is not NAME://host:port, as in PLAINTEXT://127.0.0.1:9092"));
   const size_t name_end = item.find("://"), colon = item.rfind(':');
   if (name_end == std::string::npos || name_end == 0 || colon <= name_end) return malformed;
   Listener listener;
@@ -40,7 +31,8 @@ absl::StatusOr<Listener> ParseListener(const Property& property, const std::stri
   if (absl::StartsWith(listener.address, "[") && absl::EndsWith(listener.address, "]")) {
     listener.address = listener.address.substr(1, listener.address.size() - 2);
   } else if (absl::StrContains(listener.address, ':')) {
-    return Refuse(property, absl::StrCat("\"", item, "\": an IPv6 address stands in brackets, as in [::1]:9092"));
+    return InvalidProperty(property,
+                           absl::StrCat("\"", item, "\": an IPv6 address must be in brackets, as in [::1]:9092"));
   }
   uint32_t port = 0;
   if (!absl::SimpleAtoi(item.substr(colon + 1), &port) || port > 65535) return malformed;
@@ -52,17 +44,17 @@ absl::StatusOr<Listener> ParseListener(const Property& property, const std::stri
 absl::StatusOr<std::vector<Listener>> ParseListeners(const Property& property) {
   std::vector<Listener> listeners;
   std::set<std::string> names;
-  for (const std::string& item : Items(property.value)) {
+  for (const std::string& item : runtime::SplitList(property.value)) {
     SYNOD_ASSIGN_OR_RETURN(Listener listener, ParseListener(property, item));
     if (!names.insert(listener.name).second) {
-      return Refuse(property, absl::StrCat("two listeners are called ", listener.name,
-                                           ": give each a name of its own, and name its "
-                                           "protocol in ",
-                                           kProtocols));
+      return InvalidProperty(property,
+                             absl::StrCat("two listeners are named ", listener.name,
+                                          ": give each a unique name, and map it to a protocol in ", kProtocols));
     }
     listeners.push_back(std::move(listener));
   }
-  if (listeners.empty()) return Refuse(property, "names no listener: PLAINTEXT://127.0.0.1:9092 is one");
+  if (listeners.empty())
+    return InvalidProperty(property, "must list at least one listener, such as PLAINTEXT://127.0.0.1:9092");
   return listeners;
 }
 
@@ -81,7 +73,7 @@ class ListenerCompletion {
 
  private:
   const Property& Source() const {
-    static const auto* const kDefault = new Property{kDefaultLine, "listeners", "PLAINTEXT://127.0.0.1:9092"};
+    static const auto* const kDefault = new Property{runtime::kDefaultLine, "listeners", "PLAINTEXT://127.0.0.1:9092"};
     const Property* given = raw_.Find("listeners");
     return given == nullptr ? *kDefault : *given;
   }
@@ -93,11 +85,12 @@ class ListenerCompletion {
     const std::set<std::string> known = {kPlain, "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
     const Property* property = raw_.Find(kProtocols);
     if (property == nullptr) return absl::OkStatus();
-    for (const std::string& item : Items(property->value)) {
+    for (const std::string& item : runtime::SplitList(property->value)) {
       const std::vector<std::string> pair = absl::StrSplit(item, absl::MaxSplits(':', 1));
       const std::string protocol = pair.size() == 2 ? absl::AsciiStrToUpper(absl::StripAsciiWhitespace(pair[1])) : "";
       if (!known.contains(protocol))
-        return Refuse(*property, absl::StrCat("\"", item, "\" is not NAME:PROTOCOL, as in INTERNAL:PLAINTEXT"));
+        return InvalidProperty(*property,
+                               absl::StrCat("\"", item, "\" is not NAME:PROTOCOL, as in INTERNAL:PLAINTEXT"));
       protocols_[absl::AsciiStrToUpper(absl::StripAsciiWhitespace(pair[0]))] = protocol;
     }
     return absl::OkStatus();
@@ -107,13 +100,14 @@ class ListenerCompletion {
   absl::Status TakeControllers() {
     const Property* property = raw_.Find("controller.listener.names");
     if (property == nullptr) return absl::OkStatus();
-    for (const std::string& name : Items(absl::AsciiStrToUpper(property->value))) {
+    for (const std::string& name : runtime::SplitList(absl::AsciiStrToUpper(property->value))) {
       controllers_.insert(name);
       const auto protocol = protocols_.find(name);
       if (protocol == protocols_.end() || protocol->second == kPlain) continue;
-      return Refuse(*property, absl::StrCat(name, " asks for ", protocol->second,
-                                            ", but the cluster's metadata would go to the ensemble in plain text: map ",
-                                            name, " to PLAINTEXT in ", kProtocols, " if the network is trusted"));
+      return InvalidProperty(*property,
+                             absl::StrCat(name, " requires ", protocol->second,
+                                          ", but cluster metadata is sent to the ensemble unencrypted: map ", name,
+                                          " to PLAINTEXT in ", kProtocols, " if the network is trusted"));
     }
     return absl::OkStatus();
   }
@@ -125,36 +119,36 @@ class ListenerCompletion {
     for (Listener& listener : listeners) {
       if (IsForControllers(listener)) {
         config_.warnings.push_back(
-            absl::StrCat(Where(Source()), ": ", listener.name,
-                         " is not listened at: it is for KRaft's controllers, and there are none"));
+            absl::StrCat(Describe(Source()), ": ", listener.name,
+                         " is ignored: it is a KRaft controller listener, and KRaft is not supported"));
         continue;
       }
       SYNOD_RETURN_IF_ERROR(CheckProtocol(listener));
       SYNOD_RETURN_IF_ERROR(CheckClientAuth(listener));
       if (listener.address.empty()) {
         listener.address = "127.0.0.1";
-        config_.warnings.push_back(absl::StrCat(Where(Source()), ": ", listener.name,
-                                                " names no address: it is served on 127.0.0.1:", listener.port,
-                                                " alone, where Kafka would serve it on all addresses; ", listener.name,
-                                                "://0.0.0.0:", listener.port, " does"));
+        config_.warnings.push_back(absl::StrCat(
+            Describe(Source()), ": ", listener.name, " has no host, so it listens only on 127.0.0.1:", listener.port,
+            "; to listen on all addresses as Kafka does, use ", listener.name, "://0.0.0.0:", listener.port));
       }
       config_.listeners.push_back(std::move(listener));
     }
-    if (config_.listeners.empty()) return Refuse(Source(), "all of them are for controllers: name one for clients");
+    if (config_.listeners.empty())
+      return InvalidProperty(Source(), "lists only controller listeners: add one for clients");
     return CheckPorts();
   }
 
   absl::Status CheckProtocol(const Listener& listener) const {
     auto protocol = protocols_.find(listener.name);
     if (protocol == protocols_.end()) {
-      return Refuse(Source(), absl::StrCat("nothing says what ", listener.name, " speaks: add ", listener.name,
-                                           ":PLAINTEXT to ", kProtocols));
+      return InvalidProperty(Source(), absl::StrCat(listener.name, " has no security protocol: add ", listener.name,
+                                                    ":PLAINTEXT to ", kProtocols));
     }
     if (protocol->second == kPlain) return absl::OkStatus();
-    return Refuse(Source(),
-                  absl::StrCat(listener.name, " is to speak ", protocol->second,
-                               ", which is not offered in this version: everything would go in plain text, and from "
-                               "anybody. Make it PLAINTEXT on a network of your own, or put a TLS proxy before it"));
+    return InvalidProperty(Source(),
+                           absl::StrCat(listener.name, " uses ", protocol->second,
+                                        ", which is not supported: connections would be neither encrypted nor "
+                                        "authenticated. Use PLAINTEXT on a private network or behind a TLS proxy"));
   }
 
   absl::Status CheckClientAuth(const Listener& listener) const {
@@ -162,9 +156,10 @@ class ListenerCompletion {
         raw_.Find(absl::StrCat("listener.name.", absl::AsciiStrToLower(listener.name), ".ssl.client.auth"));
     const Property* property = own != nullptr ? own : raw_.Find("ssl.client.auth");
     if (property == nullptr || !absl::EqualsIgnoreCase(property->value, "required")) return absl::OkStatus();
-    return Refuse(*property, absl::StrCat("TLS is not supported, so ", listener.name,
-                                          " would admit clients without a certificate: remove the key if that is "
-                                          "acceptable"));
+    return InvalidProperty(*property,
+                           absl::StrCat("TLS is not supported, so ", listener.name,
+                                        " would admit clients without a certificate: remove the key if that is "
+                                        "acceptable"));
   }
 
   // One of IPv4 and one of IPv6 may share a port.
@@ -174,8 +169,8 @@ class ListenerCompletion {
         const Listener &a = config_.listeners[i], &b = config_.listeners[j];
         if (a.port == 0 || a.port != b.port || absl::StrContains(a.address, ':') != absl::StrContains(b.address, ':'))
           continue;
-        return Refuse(Source(),
-                      absl::StrCat(a.name, " and ", b.name, " have the same port, ", a.port, ": give each its own"));
+        return InvalidProperty(Source(), absl::StrCat(a.name, " and ", b.name, " have the same port, ", a.port,
+                                                      ": choose different ports"));
       }
     }
     return absl::OkStatus();
@@ -192,18 +187,19 @@ class ListenerCompletion {
     }
     SYNOD_ASSIGN_OR_RETURN(std::vector<Listener> advertised, ParseListeners(*property));
     std::erase_if(advertised, [this](const Listener& listener) { return IsForControllers(listener); });
-    if (advertised.empty()) return Refuse(*property, "names only controller listeners: add one for clients");
+    if (advertised.empty()) return InvalidProperty(*property, "lists only controller listeners: add one for clients");
     for (Listener& listener : advertised) {
       if (IsAnyAddress(listener.address)) {
-        return Refuse(*property, absl::StrCat(listener.address,
-                                              " is no address that a client can connect to: name the host as "
-                                              "clients know it, or leave the key out for this machine's name"));
+        return InvalidProperty(*property,
+                               absl::StrCat(listener.address,
+                                            " is not an address that clients can connect to: use a host name that they "
+                                            "can reach, or remove the key to advertise this machine's host name"));
       }
       const bool listened = std::any_of(config_.listeners.begin(), config_.listeners.end(),
                                         [&](const Listener& own) { return own.name == listener.name; });
       if (!listened)
-        return Refuse(*property,
-                      absl::StrCat(listener.name, " is not among the listeners: ", NamesOf(config_.listeners)));
+        return InvalidProperty(
+            *property, absl::StrCat(listener.name, " is not among the listeners: ", NamesOf(config_.listeners)));
       if (listener.address.empty()) listener.address = host_name_;
       config_.endpoints.push_back({listener.name, listener.address, listener.port});
     }
@@ -214,12 +210,11 @@ class ListenerCompletion {
     const Property* name = raw_.Find("inter.broker.listener.name");
     const Property* protocol = raw_.Find("security.inter.broker.protocol");
     if (name != nullptr && protocol != nullptr)
-      return Refuse(*protocol,
-                    "leave it out: inter.broker.listener.name says the same, and only one of them may stand");
+      return InvalidProperty(*protocol, "cannot be combined with inter.broker.listener.name: remove one of them");
     std::string wanted = name != nullptr ? name->value : protocol != nullptr ? protocol->value : kPlain;
     wanted = absl::AsciiStrToUpper(wanted);
     if (protocol != nullptr && wanted != kPlain)
-      return Refuse(*protocol, "is not offered in this version: brokers talk to each other in plain text");
+      return InvalidProperty(*protocol, "only PLAINTEXT is supported between brokers");
     std::vector<cluster::Endpoint>& all = config_.endpoints;
     auto found = std::find_if(all.begin(), all.end(), [&](const cluster::Endpoint& e) { return e.listener == wanted; });
     if (found != all.end()) {
@@ -228,10 +223,10 @@ class ListenerCompletion {
     }
     // The only one there is needs no naming.
     if (name == nullptr && all.size() == 1) return absl::OkStatus();
-    const std::string what = absl::StrCat("names no listener that is advertised: it is one of ", NamesOf(all));
-    if (name != nullptr) return Refuse(*name, what);
+    const std::string what = absl::StrCat("must be one of the advertised listeners: ", NamesOf(all));
+    if (name != nullptr) return InvalidProperty(*name, what);
     return absl::InvalidArgumentError(absl::StrCat(
-        "inter.broker.listener.name is missing: say which listener is for the other brokers: ", NamesOf(all)));
+        "inter.broker.listener.name is missing: set it to the listener that other brokers use, one of ", NamesOf(all)));
   }
 
   static std::string NamesOf(const std::vector<Listener>& all) {

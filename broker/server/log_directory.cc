@@ -9,6 +9,7 @@
 #include "broker/replication/quarantine.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/process/properties.h"
+#include "coordinator/runtime/config_file.h"
 
 namespace synod::broker::server {
 namespace {
@@ -25,14 +26,15 @@ absl::StatusOr<std::unique_ptr<LogDirectory>> LogDirectory::Open(storage::FileSy
   SYNOD_RETURN_IF_ERROR(files->CreateDirectories(at));
   absl::StatusOr<std::unique_ptr<storage::FileLock>> lock = files->Lock(at + kLock);
   if (absl::IsFailedPrecondition(lock.status()))
-    return absl::FailedPreconditionError(absl::StrCat(at, ": another broker runs on this log directory"));
+    return absl::FailedPreconditionError(
+        absl::StrCat(at, ": another broker is using this log directory; stop it or change log.dirs"));
   SYNOD_RETURN_IF_ERROR(lock.status());
   directory->lock_ = *std::move(lock);
   SYNOD_RETURN_IF_ERROR(directory->Read());
   DirectoryIdentity& identity = directory->identity_;
   if (broker != kNoBroker && identity.broker != kNoBroker && identity.broker != broker) {
     return absl::FailedPreconditionError(absl::StrCat(at, " belongs to broker ", identity.broker.value(),
-                                                      ", and broker.id is ", broker.value(),
+                                                      ", but broker.id is ", broker.value(),
                                                       ": check log.dirs and broker.id"));
   }
   if (identity.directory_id.empty()) identity.directory_id = std::move(fresh_id);
@@ -52,7 +54,8 @@ absl::Status LogDirectory::Read() {
     if (property.key == "directory.id") identity_.directory_id = property.value;
     if (property.key != "broker.id") continue;
     if (!absl::SimpleAtoi(property.value, &id) || id < 0)
-      return absl::DataLossError(absl::StrCat(path, ": ", process::Wrong(property, "is no broker's number").message()));
+      return absl::DataLossError(
+          absl::StrCat(path, ": ", runtime::InvalidProperty(property, "must be a non-negative integer").message()));
     identity_.broker = BrokerId(id);
   }
   saved_ = identity_;

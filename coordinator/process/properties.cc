@@ -133,7 +133,8 @@ absl::StatusOr<std::string> Unescaped(int line, std::string_view text) {
       case 'u': {
         const size_t taken = TakeUnicode(text.substr(i + 1), &out);
         if (taken == 0) {
-          return absl::InvalidArgumentError(absl::StrCat("line ", line, ": \\u needs four hexadecimal digits"));
+          return absl::InvalidArgumentError(
+              absl::StrCat("line ", line, ": \\u must be followed by four hexadecimal digits"));
         }
         i += taken;
         break;
@@ -167,11 +168,6 @@ absl::StatusOr<std::vector<Property>> ParseProperties(std::string_view text) {
     properties.push_back(std::move(property));
   }
   return properties;
-}
-
-absl::Status Wrong(const Property& property, absl::string_view why) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("line ", property.line, ": ", property.key, "=", property.value, ": ", why));
 }
 
 }  // namespace synod::process

@@ -11,9 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/string_view.h"
 
 namespace synod::process {
 
@@ -26,8 +24,5 @@ struct Property {
 // In the order of the text, keys that stand several times included. InvalidArgument with the line: \u without four
 // hexadecimal digits. InvalidArgument: the text is UTF-16 or UTF-32.
 absl::StatusOr<std::vector<Property>> ParseProperties(std::string_view text);
-
-// InvalidArgument "line N: KEY=VALUE: why".
-absl::Status Wrong(const Property& property, absl::string_view why);
 
 }  // namespace synod::process

@@ -12,7 +12,6 @@
 #include "broker/cluster/topic_config.h"
 #include "broker/server/config_completion.h"
 #include "broker/server/config_keys.h"
-#include "broker/server/ineffective_keys.h"
 #include "tests/unit/broker/server/kafka_keys.h"
 
 namespace synod::broker::server {
@@ -74,13 +73,14 @@ group.initial.rebalance.delay.ms=0
 
 TEST(BrokerConfig, EveryDocumentedKeyIsHonouredOrHasAReason) {
   BrokerConfig config;
-  const std::map<std::string, Setter> setters = Setters(&config);
+  const runtime::KeyTable keys = MakeKeyTable(&config);
   std::vector<std::string> unknown;
   for (absl::string_view name : absl::StrSplit(absl::string_view(kKafkaKeys.data(), kKafkaKeys.size()),
                                                absl::ByAnyChar(" \n"), absl::SkipEmpty())) {
     const std::string key(name);
-    const bool known = IsCompleted(key) || setters.contains(key) ||
-                       !cluster::ReadTopicDefaults({{key, "1"}}).used.empty() || WhyIneffective(key, "a value");
+    const bool known = IsCompleted(key) || keys.HasSetter(key) ||
+                       !cluster::ReadTopicDefaults({{key, "1"}}).used.empty() ||
+                       keys.Classify(key, "a value").kind != runtime::KeyVerdict::Kind::kUnknown;
     if (!known) unknown.push_back(key);
   }
   EXPECT_THAT(unknown, IsEmpty());
@@ -90,9 +90,7 @@ TEST(BrokerConfig, OneOfAKeyCountsTheLast) {
   absl::StatusOr<BrokerConfig> config = Parse("num.partitions=3\nnum.partitions=4\n");
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_EQ(config->options.num_partitions, 4);
-  EXPECT_THAT(
-      config->warnings,
-      ElementsAre("line 5: num.partitions=3 has no effect: the key stands in line 6 again, and the last counts"));
+  EXPECT_THAT(config->warnings, ElementsAre("line 5: num.partitions has no effect: line 6 sets the same key"));
 }
 
 TEST(BrokerConfig, AnOverrideCountsMoreThanTheFile) {
@@ -100,16 +98,17 @@ TEST(BrokerConfig, AnOverrideCountsMoreThanTheFile) {
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_EQ(config->options.num_partitions, 5);
   EXPECT_EQ(config->options.id, BrokerId(7));
-  EXPECT_EQ(ErrorOf("", {"num.partitions=x"}), "--override num.partitions=x: must be a whole number");
+  EXPECT_EQ(ErrorOf("", {"num.partitions=x"}), "--override num.partitions=x: must be an integer");
   EXPECT_EQ(ErrorOf("", {"num.partitions"}), "--override num.partitions: must be KEY=VALUE");
 }
 
 TEST(BrokerConfig, ErrorsNameLineKeyValueAndWhatToDo) {
-  EXPECT_EQ(ErrorOf("\n# more\nnum.partitions=0\n"),
-            "line 7: num.partitions=0: must be 1 or more, and no more than 2147483647");
+  EXPECT_EQ(ErrorOf("\n# more\nnum.partitions=0\n"), "line 7: num.partitions=0: must be between 1 and 2147483647");
   EXPECT_EQ(ErrorOf("delete.topic.enable=yes\n"), "line 5: delete.topic.enable=yes: must be true or false");
   EXPECT_EQ(ErrorOf("synod.messages.level=loud\n"),
             "line 5: synod.messages.level=loud: must be trace, debug, info, warn or error");
+  EXPECT_EQ(ErrorOf("synod.messages.level=debug\n"), "");
+  EXPECT_EQ(ErrorOf("num.partitions=0x10\n"), "line 5: num.partitions=0x10: must be an integer");
   EXPECT_EQ(ErrorOf("synod.admin.port=70000\n"), "line 5: synod.admin.port=70000: must be between 0 and 65535");
 }
 
@@ -117,9 +116,8 @@ TEST(BrokerConfig, AMistypedKeyIsToldWithWhatWasMeant) {
   absl::StatusOr<BrokerConfig> config = Parse("min.insync.replica=2\nwhatever.this.is=1\n");
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_THAT(config->warnings,
-              ElementsAre("line 5: min.insync.replica=2 has no effect: neither Kafka nor Synod has such a key; was "
-                          "min.insync.replicas meant?",
-                          "line 6: whatever.this.is=1 has no effect: neither Kafka nor Synod has such a key"));
+              ElementsAre("line 6: whatever.this.is=1: no effect: unknown key",
+                          "line 5: min.insync.replica=2: no effect: unknown key; did you mean min.insync.replicas?"));
 }
 
 TEST(BrokerConfig, SecretsAreShownToNobody) {
@@ -195,6 +193,7 @@ TEST(BrokerConfig, EveryHonouredKeyChangesItsOption) {
       {"synod.admin.address=::1", [](const BrokerConfig& c) { return c.admin_address == "::1"; }},
       {"synod.admin.port=9", [](const BrokerConfig& c) { return c.admin_port == 9; }},
       {"synod.messages.level=warn", [](const BrokerConfig& c) { return c.message_level == "warn"; }},
+      {"synod.log.format=json", [](const BrokerConfig& c) { return c.message_format == "json"; }},
       {"synod.messages.file=/tmp/x", [](const BrokerConfig& c) { return c.message_file == "/tmp/x"; }},
   };
   const absl::StatusOr<BrokerConfig> silent = Parse("");
@@ -247,7 +246,7 @@ TEST(BrokerConfig, WithoutAnIdTheEnsembleDrawsOne) {
   EXPECT_EQ(Parse("node.id=5\n", {"broker.id="})->options.id, BrokerId(5));
   EXPECT_THAT(ErrorOf("node.id=5\n"), HasSubstr("contradicts broker.id=1"));
   EXPECT_THAT(ErrorOf("broker.id.generation.enable=false\n", {"broker.id=-1"}),
-              HasSubstr("give every broker a number of its own"));
+              HasSubstr("give every broker a unique, non-negative ID"));
   // Kafka's rule, which keeps the numbers that people choose apart from those that are drawn.
   EXPECT_THAT(ErrorOf("", {"broker.id=1001"}), HasSubstr("must be between -1 and 1000"));
   EXPECT_EQ(Parse("reserved.broker.max.id=2000\n", {"broker.id=1001"})->options.id, BrokerId(1001));
@@ -258,7 +257,7 @@ TEST(BrokerConfig, ABrokerHasOneLogDirectory) {
   EXPECT_EQ(Parse("log.dir=/other\n")->options.log_dir, "/data") << "log.dirs counts more";
   EXPECT_EQ(Parse("log.dir=/other\n", {"log.dirs="})->options.log_dir, "/other");
   EXPECT_THAT(ErrorOf("", {"log.dirs=/a,/b"}),
-              AllOf(StartsWith("--override log.dirs=/a,/b: names 2 directories"), HasSubstr("RAID")));
+              AllOf(StartsWith("--override log.dirs=/a,/b: lists 2 directories"), HasSubstr("RAID")));
   EXPECT_THAT(ErrorOf("", {"log.dirs="}), StartsWith("log.dirs is missing"));
 }
 
@@ -268,16 +267,16 @@ TEST(BrokerConfig, ZookeeperConnectNamesServersAndChroot) {
   EXPECT_EQ(config->ensemble, "a:2181,b:2181,[::1]:2183");
   EXPECT_EQ(config->chroot, "/kafka/one");
   EXPECT_EQ(Parse("", {"zookeeper.connect=a:2181/"})->chroot, "");
-  EXPECT_THAT(ErrorOf("", {"zookeeper.connect=a:2181/x,b:2181/x"}), HasSubstr("behind the last server"));
+  EXPECT_THAT(ErrorOf("", {"zookeeper.connect=a:2181/x,b:2181/x"}), HasSubstr("after the last server"));
   EXPECT_THAT(ErrorOf("", {"zookeeper.connect=a:port"}), HasSubstr("\"a:port\" is not host:port"));
-  EXPECT_THAT(ErrorOf("", {"zookeeper.connect=/kafka"}), HasSubstr("names no server"));
+  EXPECT_THAT(ErrorOf("", {"zookeeper.connect=/kafka"}), HasSubstr("must list at least one server"));
   EXPECT_THAT(ErrorOf("", {"zookeeper.connect="}), StartsWith("zookeeper.connect is missing"));
 }
 
 TEST(BrokerConfig, AFileForKraftIsToldWhatIsMissing) {
   EXPECT_THAT(ErrorOf("process.roles=broker,controller\n", {"zookeeper.connect="}),
-              AllOf(StartsWith("zookeeper.connect is missing"), HasSubstr("no KRaft")));
-  EXPECT_THAT(ErrorOf("process.roles=controller\n"), HasSubstr("is for a controller of KRaft"));
+              AllOf(StartsWith("zookeeper.connect is missing"), HasSubstr("KRaft is not supported")));
+  EXPECT_THAT(ErrorOf("process.roles=controller\n"), HasSubstr("configures a KRaft controller"));
   absl::StatusOr<BrokerConfig> config = Parse("process.roles=broker,controller\ncontroller.listener.names=CONTROLLER\n",
                                               {"listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"});
   ASSERT_TRUE(config.ok()) << config.status();
@@ -294,17 +293,16 @@ TEST(BrokerConfig, AKraftFileMayAdvertiseItsControllerAndUseAnyId) {
   EXPECT_EQ(config->options.id, BrokerId(3001));
   ASSERT_EQ(config->endpoints.size(), 1u);
   EXPECT_EQ(config->endpoints[0].port, 9092);
-  EXPECT_THAT(config->warnings, Not(Contains(HasSubstr("neither Kafka nor Synod"))));
+  EXPECT_THAT(config->warnings, Not(Contains(HasSubstr("unknown key"))));
   EXPECT_THAT(ParseConfig(kKraft, {"advertised.listeners=CONTROLLER://a:9093"}, "a").status().message(),
-              HasSubstr("names only controller listeners"));
+              HasSubstr("lists only controller listeners"));
 }
 
 TEST(BrokerConfig, WhatContradictsIsAnError) {
   EXPECT_THAT(ErrorOf("group.min.session.timeout.ms=90000\ngroup.max.session.timeout.ms=80000\n"),
-              HasSubstr("is above"));
-  EXPECT_THAT(ErrorOf("replica.lag.time.max.ms=100\n"),
-              HasSubstr("replica.fetch.wait.max.ms is above replica.lag.time.max.ms"));
-  EXPECT_THAT(ErrorOf("synod.admin.port=9092\n"), HasSubstr("are the same: 9092"));
+              HasSubstr("must not exceed"));
+  EXPECT_THAT(ErrorOf("replica.lag.time.max.ms=100\n"), HasSubstr("must not exceed replica.lag.time.max.ms (100ms)"));
+  EXPECT_THAT(ErrorOf("synod.admin.port=9092\n"), HasSubstr("both use port 9092"));
 }
 
 // ---- what a file protects ----
@@ -330,7 +328,7 @@ TEST(BrokerConfig, KeysThatShutClientsOutStopTheStart) {
     EXPECT_THAT(ErrorOf(line), StartsWith(absl::StrCat("line 5: ", line, ": "))) << line;
   }
   EXPECT_THAT(ErrorOf("controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:SSL\n"),
-              HasSubstr("CONTROLLER asks for SSL"));
+              HasSubstr("CONTROLLER requires SSL"));
   for (const char* lines : {"ssl.client.auth=none", "listener.name.unused.ssl.client.auth=required",
                             "ssl.client.auth=required\nlistener.name.plaintext.ssl.client.auth=none",
                             "security.protocol=PLAINTEXT", "max.connections.per.ip=100"}) {

@@ -30,7 +30,7 @@ TEST(Listeners, OnLoopbackUnlessToldOtherwise) {
   absl::StatusOr<BrokerConfig> open = ParseListeners("listeners=PLAINTEXT://:9095\n");
   ASSERT_TRUE(open.ok()) << open.status();
   EXPECT_THAT(open->listeners, ElementsAre(Listener{"PLAINTEXT", "127.0.0.1", 9095}));
-  EXPECT_THAT(open->warnings, ElementsAre(HasSubstr("PLAINTEXT://0.0.0.0:9095 does")));
+  EXPECT_THAT(open->warnings, ElementsAre(HasSubstr("use PLAINTEXT://0.0.0.0:9095")));
 }
 
 TEST(Listeners, OnAllAddressesThisMachinesNameIsAdvertised) {
@@ -56,19 +56,18 @@ TEST(Listeners, AnAdvertisedOneMustLeadSomewhere) {
   const std::string listeners = "listeners=PLAINTEXT://0.0.0.0:9092\n";
   EXPECT_THAT(
       ListenersError(listeners + "advertised.listeners=PLAINTEXT://0.0.0.0:9092\n"),
-      AllOf(HasSubstr("line 5: advertised.listeners="), HasSubstr("is no address that a client can connect to")));
+      AllOf(HasSubstr("line 5: advertised.listeners="), HasSubstr("is not an address that clients can connect to")));
   EXPECT_THAT(ListenersError(listeners + "advertised.listeners=EXTERNAL://a:9092\n"),
               HasSubstr("EXTERNAL is not among the listeners: PLAINTEXT"));
 }
 
 TEST(Listeners, NoneSpeaksTlsOrSaslSilently) {
   for (const char* protocol : {"SSL", "SASL_PLAINTEXT", "SASL_SSL"}) {
-    EXPECT_THAT(
-        ListenersError(absl::StrCat("listeners=", protocol, "://127.0.0.1:9093\n")),
-        AllOf(HasSubstr(absl::StrCat("is to speak ", protocol)), HasSubstr("not offered"), HasSubstr("TLS proxy")));
+    EXPECT_THAT(ListenersError(absl::StrCat("listeners=", protocol, "://127.0.0.1:9093\n")),
+                AllOf(HasSubstr(absl::StrCat(" uses ", protocol)), HasSubstr("not supported"), HasSubstr("TLS proxy")));
   }
   EXPECT_THAT(ListenersError("listeners=CLIENTS://127.0.0.1:9093\nlistener.security.protocol.map=CLIENTS:SSL\n"),
-              HasSubstr("CLIENTS is to speak SSL"));
+              HasSubstr("CLIENTS uses SSL"));
   // A protocol that no listener uses asks for nothing: Kafka's own default map names them all.
   EXPECT_TRUE(ParseListeners("listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL\n").ok());
 }
@@ -85,13 +84,13 @@ TEST(Listeners, MalformedOnesAreShownWithAGoodOne) {
     EXPECT_THAT(ListenersError(absl::StrCat("listeners=", bad, "\n")), HasSubstr("as in PLAINTEXT://127.0.0.1:9092"))
         << bad;
   }
-  EXPECT_THAT(ListenersError("listeners=PLAINTEXT://::1:9092\n"), HasSubstr("stands in brackets"));
-  EXPECT_THAT(ListenersError("listeners=,\n"), HasSubstr("names no listener"));
+  EXPECT_THAT(ListenersError("listeners=PLAINTEXT://::1:9092\n"), HasSubstr("must be in brackets"));
+  EXPECT_THAT(ListenersError("listeners=,\n"), HasSubstr("must list at least one listener"));
 }
 
 TEST(Listeners, NamesAndPortsAreTheirOwn) {
   EXPECT_THAT(ListenersError("listeners=PLAINTEXT://127.0.0.1:9092,PLAINTEXT://127.0.0.1:9093\n"),
-              HasSubstr("two listeners are called"));
+              HasSubstr("two listeners are named"));
   const std::string map = "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\ninter.broker.listener.name=A\n";
   EXPECT_THAT(ListenersError(map + "listeners=A://127.0.0.1:9092,B://0.0.0.0:9092\n"),
               HasSubstr("A and B have the same port, 9092"));
@@ -103,11 +102,13 @@ TEST(Listeners, NamesAndPortsAreTheirOwn) {
 TEST(Listeners, OtherBrokersNeedOneOfSeveral) {
   const std::string two =
       "listeners=A://127.0.0.1:1,B://127.0.0.1:2\nlistener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\n";
-  EXPECT_THAT(ListenersError(two),
-              HasSubstr("inter.broker.listener.name is missing: say which listener is for the other brokers: A, B"));
-  EXPECT_THAT(ListenersError(two + "inter.broker.listener.name=C\n"), HasSubstr("it is one of A, B"));
+  EXPECT_THAT(
+      ListenersError(two),
+      HasSubstr("inter.broker.listener.name is missing: set it to the listener that other brokers use, one of A, B"));
+  EXPECT_THAT(ListenersError(two + "inter.broker.listener.name=C\n"),
+              HasSubstr("one of the advertised listeners: A, B"));
   EXPECT_THAT(ListenersError(two + "inter.broker.listener.name=A\nsecurity.inter.broker.protocol=PLAINTEXT\n"),
-              HasSubstr("only one of them"));
+              HasSubstr("remove one of them"));
   EXPECT_TRUE(ParseListeners("listeners=A://127.0.0.1:1\nlistener.security.protocol.map=A:PLAINTEXT\n").ok())
       << "the only one needs no naming";
 }

@@ -49,7 +49,7 @@ TEST_F(LogDirectoryTest, B3AWipedOneIsAnotherOne) {
 TEST_F(LogDirectoryTest, OneBrokerAtATimeAndAlwaysTheSame) {
   auto directory = Open(1);
   ASSERT_TRUE(directory.ok()) << directory.status();
-  EXPECT_THAT(ErrorOf(1), HasSubstr("another broker runs on this log directory"));
+  EXPECT_THAT(ErrorOf(1), HasSubstr("another broker is using this log directory"));
   ASSERT_TRUE((*directory)->Save(BrokerId(1), "cluster").ok());
   directory->reset();
   EXPECT_THAT(ErrorOf(2), AllOf(HasSubstr("belongs to broker 1"), HasSubstr("broker.id is 2")));
@@ -59,7 +59,7 @@ TEST_F(LogDirectoryTest, OneBrokerAtATimeAndAlwaysTheSame) {
 TEST_F(LogDirectoryTest, NonsenseIsNotTakenForANewDirectory) {
   ASSERT_TRUE(disk_.CreateDirectories("/data/broker").ok());
   ASSERT_TRUE(log::ReplaceFile(&disk_, "/data/broker/meta.properties", "broker.id=one\n", true).ok());
-  EXPECT_THAT(ErrorOf(1), HasSubstr("line 1: broker.id=one: is no broker's number"));
+  EXPECT_THAT(ErrorOf(1), HasSubstr("line 1: broker.id=one: must be a non-negative integer"));
 }
 
 TEST_F(LogDirectoryTest, B9ReplicasOfADirectoryWithoutMetaPropertiesMoveToQuarantine) {

@@ -47,7 +47,7 @@ TEST_F(ProgramTest, WrongUsageIsTwo) {
   for (const char* words : {"", "--standalone", "a b", "a --override", "--verify"}) {
     const Ended ended = RunProgram(words);
     EXPECT_EQ(ended.code, 2) << words;
-    EXPECT_THAT(ended.output, StartsWith("usage: synod-broker")) << words;
+    EXPECT_THAT(ended.output, HasSubstr("\nusage: synod-broker FILE")) << words;
   }
   EXPECT_THAT(RunProgram("--version").output, StartsWith("synod-broker 0."));
   EXPECT_EQ(RunProgram("--help").code, 0);
@@ -55,19 +55,21 @@ TEST_F(ProgramTest, WrongUsageIsTwo) {
 
 TEST_F(ProgramTest, VerifyShowsWhatIsInForce) {
   const std::string path = Write("broker.id=1\nlog.dirs=/data\nzookeeper.connect=a:2181\nnum.io.threads=8\n");
-  const Ended good = RunProgram(absl::StrCat("--verify ", path, " --override num.partitions=3"));
+  const Ended good =
+      RunProgram(absl::StrCat("--verify ", path, " --override broker.rack=[a,b] --override num.partitions=3"));
   EXPECT_EQ(good.code, 0) << good.output;
   EXPECT_THAT(good.output,
               AllOf(HasSubstr("warning: line 4: num.io.threads=8: no effect"), HasSubstr("\nnum.partitions=3\n"),
-                    HasSubstr("advertised: PLAINTEXT://127.0.0.1:9092\n")));
+                    HasSubstr("\nbroker.rack=[a,b]\n"), HasSubstr("advertised: PLAINTEXT://127.0.0.1:9092\n")));
   const Ended bad = RunProgram(absl::StrCat("--verify ", path, " --override num.partitions=0"));
   EXPECT_EQ(bad.code, 1);
   EXPECT_THAT(bad.output,
-              StartsWith(absl::StrCat("synod-broker: ", path, ": --override num.partitions=0: must be 1 or more")));
+              StartsWith(absl::StrCat("synod-broker: ", path, ": --override num.partitions=0: must be between 1")));
 }
 
 TEST_F(ProgramTest, AFailedStartEndsWithOneLine) {
-  EXPECT_EQ(RunProgram("/no/such/file").output, "synod-broker: /no/such/file: cannot be read, or is empty\n");
+  EXPECT_EQ(RunProgram("/no/such/file").output,
+            "synod-broker: /no/such/file: cannot be read: No such file or directory\n");
   synod::server::testing::Port closed;
   const std::string path = Write(absl::StrCat("broker.id=1\nlog.dirs=", directory_.path(),
                                               "/data\nzookeeper.connect=127.0.0.1:", closed.number(),

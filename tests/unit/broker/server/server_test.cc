@@ -105,10 +105,10 @@ TEST_F(ServerTest, AnAdvertisedAddressIsProved) {
                     HasSubstr("another broker answers: set advertised.listeners")));
   Port closed;
   EXPECT_THAT(*ProblemOfAdvertised({"PLAINTEXT", "127.0.0.1", closed.number()}, BrokerId(1), absl::Seconds(10)),
-              HasSubstr("nothing can be reached there"));
+              HasSubstr("the address is unreachable"));
   // The admin door speaks HTTP.
   EXPECT_THAT(*ProblemOfAdvertised({"PLAINTEXT", "127.0.0.1", broker->admin_port()}, BrokerId(1), absl::Seconds(10)),
-              HasSubstr("no broker"));
+              HasSubstr("is not a broker"));
 }
 
 TEST_F(ServerTest, ABrokerWithoutAnIdGetsOneAndKeepsIt) {

@@ -70,7 +70,8 @@ TEST(PropertiesTest, EscapesStandForCharacters) {
 
 TEST(PropertiesTest, AnEscapeWithoutItsDigitsIsRefusedWithItsLine) {
   for (const char* text : {"a=1\nb=\\u12\n", "a=1\nb=\\u12g4\n", "a=1\nb\\u=1\n"}) {
-    EXPECT_EQ(ParseProperties(text).status().message(), "line 2: \\u needs four hexadecimal digits") << text;
+    EXPECT_EQ(ParseProperties(text).status().message(), "line 2: \\u must be followed by four hexadecimal digits")
+        << text;
   }
 }
 
