@@ -85,6 +85,8 @@ void Core::PeerDisconnected(ServerId peer) {
   auto* follower = std::get_if<Follower>(&state_);
   if (follower == nullptr || follower->leader.server != peer || peer == ServerId(0)) return;
   // L10: the leader's connection, and nobody else's. Those of lower rank go first, so that they do not meet.
+  out_.events.emplace_back(LeaderLost{.term = term_, .leader = peer, .disconnected = true});
+  cause_.kind = ElectionCause::Kind::kLeaderDisconnected;
   BecomeFollower(term_, Identity{});
   if (!MayCampaign()) return;
   uint64_t rank = 0;
@@ -106,11 +108,11 @@ void Core::AddGuest(const Identity& guest) {
 }
 
 bool Core::SnapshotInstalled(const InstalledSnapshot& snapshot) {
-  if (snapshot.term > term_) BecomeFollower(snapshot.term, Identity{});
+  if (snapshot.term > term_) StepDown(SteppedDown::Reason::kSnapshotInstalled, snapshot.term, ServerId(0));
   LogIndex before = log_.commit();
   bool news = snapshot.index > log_.handed_out();
   bool keep_tail = log_.Install(snapshot.index, snapshot.term);
-  if (!keep_tail && !std::holds_alternative<Follower>(state_)) BecomeFollower(term_, Identity{});
+  if (!keep_tail && !std::holds_alternative<Follower>(state_)) StepDown(SteppedDown::Reason::kSnapshotInstalled);
   if (news) {
     Configuration old = membership_.current();
     membership_.Install(snapshot.index, snapshot.configuration, keep_tail);
@@ -174,7 +176,7 @@ void Core::NoticeCommit(LogIndex before) {
   SendDue();
   if (!std::holds_alternative<Leader>(state_)) return;
   if (const Identity* next = BestTransferTarget()) Send({.type = MessageType::kTimeoutNow, .to = next->server});
-  BecomeFollower(term_, Identity{});
+  StepDown(SteppedDown::Reason::kRemoved);
 }
 
 bool Core::HasOutput() const {
@@ -211,6 +213,9 @@ void Core::GatherOutput(Output* out) {
   out->cut_from = log_.TakeCut();
   out->append = log_.TakeUnwritten();
   HandOut(out);
+  // A step-down in HandOut is reported together with its role change.
+  for (Event& event : out_.events) out->events.push_back(std::move(event));
+  out_.events.clear();
   RoleChange now{role(), term_, leader()};
   if (now != role_told_) out->role_change = role_told_ = now;
   if (std::exchange(configuration_changed_, false)) out->configuration = membership_.current();
@@ -229,7 +234,7 @@ void Core::HandOut(Output* out) {
   if (absl::IsDataLoss(entries.status())) {
     // The record went bad since the start (D5): it may lead no more until somebody repaired it.
     log_.MarkDamaged(next);
-    if (!std::holds_alternative<Follower>(state_)) BecomeFollower(term_, Identity{});
+    if (!std::holds_alternative<Follower>(state_)) StepDown(SteppedDown::Reason::kLogDamaged);
   }
 }
 

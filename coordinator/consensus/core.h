@@ -196,6 +196,9 @@ class Core {
   bool MayCampaign() const;
   bool HearsLeader() const;
   void BecomeFollower(Term term, const Identity& leader);
+  // BecomeFollower without a leader, and the event that says why. `peer` is the server that reported `term`.
+  void StepDown(SteppedDown::Reason reason, Term term, ServerId peer);
+  void StepDown(SteppedDown::Reason reason) { StepDown(reason, term_, ServerId(0)); }
   void AbandonReads();
   void ElectionTimeout();
   void StartPreVote();
@@ -206,6 +209,9 @@ class Core {
   void HandleVote(const Message& message);
   void HandleVoteReply(const Message& message);
   void HandleTimeoutNow(const Message& message);
+  Tally CurrentTally() const;
+  void ReportVote(const Message& request, VoteDecision decision);
+  void ReportIfNotVoter(const Message& message);
 
   // core_follower.cc
   void HandleAppend(Message message);
@@ -257,8 +263,9 @@ class Core {
   std::map<ServerId, Identity> connected_;  // who is at the other end, as far as told
   std::set<Identity> guests_;
   uint64_t last_read_id_;
+  ElectionCause cause_;  // of the next election; only events depend on it
 
-  Output out_;  // messages, reads, need_snapshot, removed; the rest is gathered when it is taken
+  Output out_;  // messages, reads, need_snapshot, removed, events; the rest is gathered when it is taken
   bool hard_state_changed_ = false;
   bool configuration_changed_ = false;
   bool leader_work_ = false;  // a leader has something to look at before the next Output

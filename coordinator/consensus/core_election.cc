@@ -1,6 +1,7 @@
 // Elections (thesis 3.4, 3.6.1, 4.2.3, 9.6; L10).
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "coordinator/consensus/core.h"
 #include "coordinator/consensus/quorum.h"
@@ -30,9 +31,24 @@ void Core::BecomeFollower(Term term, const Identity& leader) {
     voted_for_ = ServerId(0);
     voted_storage_ = StorageId(0);
     hard_state_changed_ = true;
+    cause_.kind = ElectionCause::Kind::kNoLeaderInTerm;
   }
   state_ = Follower{.leader = leader, .matched = log_.commit(), .heard = now_};
   SetElectionTimer();
+}
+
+void Core::StepDown(SteppedDown::Reason reason, Term term, ServerId peer) {
+  SteppedDown event{.term = term_, .reason = reason, .peer = peer, .new_term = term};
+  if (const auto* leader = std::get_if<Leader>(&state_)) {
+    event.was_leader = true;
+    for (const auto& [identity, progress] : leader->peers) {
+      const bool silent = now_ - progress.last_heard >= config_.election_ticks_max;
+      if (silent && membership_.current().IsVoter(identity)) event.silent.push_back(identity.server);
+    }
+    cause_ = {ElectionCause::Kind::kSteppedDown, config_.self.server};
+  }
+  if (!std::holds_alternative<Follower>(state_)) out_.events.emplace_back(std::move(event));
+  BecomeFollower(term, Identity{});
 }
 
 void Core::AbandonReads() {
@@ -44,6 +60,11 @@ void Core::AbandonReads() {
 }
 
 void Core::ElectionTimeout() {
+  if (role() == Role::kCandidate) {
+    out_.events.emplace_back(ElectionEnded{term_, ElectionEnded::Result::kTimedOut, CurrentTally()});
+  } else if (leader() != ServerId(0)) {
+    out_.events.emplace_back(LeaderLost{.term = term_, .leader = leader()});
+  }
   if (MayCampaign()) {
     StartPreVote();
   } else if (!std::holds_alternative<Follower>(state_) || leader() != ServerId(0)) {
@@ -58,6 +79,11 @@ void Core::ElectionTimeout() {
 void Core::StartPreVote() {
   auto* candidate = std::get_if<Candidate>(&state_);
   if (candidate == nullptr || !candidate->pre || now_ - candidate->began >= config_.election_ticks_min) {
+    if (role() == Role::kPreCandidate) {
+      out_.events.emplace_back(PreVoteFailed{term_ + 1, CurrentTally()});
+    } else {
+      out_.events.emplace_back(PreVoteStarted{term_ + 1, cause_, log_.vote_end()});
+    }
     AbandonReads();
     state_ = Candidate{.pre = true, .own_vote = true, .began = now_};
     candidate = std::get_if<Candidate>(&state_);
@@ -69,6 +95,9 @@ void Core::StartPreVote() {
 }
 
 void Core::StartElection(bool transfer) {
+  out_.events.emplace_back(
+      ElectionStarted{term_ + 1, cause_, log_.vote_end(), transfer ? std::vector<ServerId>() : CurrentTally().granted});
+  cause_.kind = ElectionCause::Kind::kNoLeaderInTerm;
   AbandonReads();
   ++term_;
   voted_for_ = config_.self.server;
@@ -102,11 +131,14 @@ void Core::CountVotes() {
     case VoteOutcome::kPending:
       return;
     case VoteOutcome::kWon:
-      return candidate.pre ? StartElection(false) : BecomeLeader();
+      if (candidate.pre) return StartElection(false);
+      out_.events.emplace_back(ElectionEnded{term_, ElectionEnded::Result::kWon, CurrentTally()});
+      return BecomeLeader();
     case VoteOutcome::kLost:
       // Pre-votes are asked again when the retry timer ends. After a lost vote it begins anew with them, soon but not
       // in step.
       if (candidate.pre) return;
+      out_.events.emplace_back(ElectionEnded{term_, ElectionEnded::Result::kLost, CurrentTally()});
       BecomeFollower(term_, Identity{});
       SetElectionTimer(random_.Between(1, 2 * std::max(1u, config_.prevote_retry_ticks)));
       return;
@@ -121,6 +153,11 @@ void Core::HandlePreVote(const Message& message) {
       candidate != nullptr && candidate->pre && message.log_end == end) {
     grant = grant && message.from < config_.self;
   }
+  ReportVote(message, grant                   ? VoteDecision::kGranted
+                      : message.term <= term_ ? VoteDecision::kStaleTerm
+                      : HearsLeader()         ? VoteDecision::kLeaderActive
+                      : message.log_end < end ? VoteDecision::kLogBehind
+                                              : VoteDecision::kOwnPreVoteFirst);
   Message reply = Reply(MessageType::kPreVoteReply, message);
   reply.reject = !grant;
   // The answer to the question is in the question's term; a refusal tells ours, in case the asker is behind.
@@ -137,6 +174,10 @@ void Core::HandleVote(const Message& message) {
   bool again = voted_for_ == message.from.server && voted_storage_ == message.from.storage;
   bool free = voted_for_ == ServerId(0) && leader() == ServerId(0);
   bool grant = (again || free) && message.log_end >= log_.vote_end();
+  ReportVote(message, grant                       ? VoteDecision::kGranted
+                      : again || free             ? VoteDecision::kLogBehind
+                      : voted_for_ != ServerId(0) ? VoteDecision::kAlreadyVoted
+                                                  : VoteDecision::kLeaderActive);
   if (grant && free) {
     voted_for_ = message.from.server;
     voted_storage_ = message.from.storage;
@@ -167,7 +208,40 @@ void Core::HandleTimeoutNow(const Message& message) {
   if (follower == nullptr || !MayCampaign()) return;
   // A leader of a newer term than ours was not heard yet: take its word all the same.
   if (follower->leader.server != ServerId(0) && follower->leader != message.from) return;
+  cause_ = {ElectionCause::Kind::kTransfer, message.from.server};
   StartElection(true);
+}
+
+Tally Core::CurrentTally() const {
+  const Candidate& candidate = std::get<Candidate>(state_);
+  Tally tally;
+  for (const Member& member : membership_.current().members) {
+    if (member.role != MemberRole::kVoter) continue;
+    const Identity& voter = member.identity;
+    if (IsSelf(voter) || candidate.granted.contains(voter)) {
+      tally.granted.push_back(voter.server);
+    } else {
+      (candidate.refused.contains(voter) ? tally.refused : tally.silent).push_back(voter.server);
+    }
+  }
+  return tally;
+}
+
+void Core::ReportVote(const Message& request, VoteDecision decision) {
+  out_.events.emplace_back(VoteDecided{.pre_vote = request.type == MessageType::kPreVote,
+                                       .candidate = request.from.server,
+                                       .term = request.term,
+                                       .decision = decision,
+                                       .candidate_log_end = request.log_end,
+                                       .own_term = term_,
+                                       .own_log_end = log_.vote_end(),
+                                       .voted_for = voted_for_,
+                                       .leader = leader()});
+}
+
+void Core::ReportIfNotVoter(const Message& message) {
+  if (message.type != MessageType::kPreVoteReply && message.type != MessageType::kVoteReply) return;
+  if (!membership_.current().IsVoter(message.from)) out_.events.emplace_back(VoteIgnored{term_, message.from});
 }
 
 }  // namespace synod::consensus

@@ -10,6 +10,7 @@ void Core::FollowLeader(const Identity& leader) {
   auto* follower = std::get_if<Follower>(&state_);
   if (follower == nullptr || follower->leader != leader) {
     BecomeFollower(term_, leader);
+    cause_ = {ElectionCause::Kind::kLeaderSilent, leader.server};
     follower = std::get_if<Follower>(&state_);
   }
   follower->heard = now_;
@@ -63,6 +64,7 @@ bool Core::AppendFromLeader(Message& message) {
     // D6: a damaged entry is dropped only here, where a leader overwrites it; the term of a sound one shows that the
     // leader's is later.
     if (!log_.damaged().contains(entry->index) && *log_.TermAt(entry->index) >= message.term) return false;
+    out_.events.emplace_back(LogTruncated{.first = entry->index, .last = log_.last(), .leader = message.from.server});
     log_.CutFrom(entry->index);
     LogIndex configured = membership_.current_index();
     membership_.CutFrom(entry->index);

@@ -47,11 +47,12 @@ ProposeResult Core::ProposeMembership(const MembershipChange& change) {
 void Core::TickLeader() {
   Leader& leader = std::get<Leader>(state_);
   // Check-quorum (thesis 6.2): who no longer reaches a majority makes room and lets its clients look elsewhere.
-  if (!QuorumHeardWithin(config_.election_ticks_max)) return BecomeFollower(term_, Identity{});
+  if (!QuorumHeardWithin(config_.election_ticks_max)) return StepDown(SteppedDown::Reason::kQuorumLost);
   if (leader.transfer && now_ >= leader.transfer->deadline) {
     bool step_down = leader.transfer->step_down_after;
+    out_.events.emplace_back(TransferTimedOut{leader.transfer->target.server});
     leader.transfer.reset();  // R12
-    if (step_down) return BecomeFollower(term_, Identity{});
+    if (step_down) return StepDown(SteppedDown::Reason::kDiskStalled);
   }
   for (auto& [identity, peer] : leader.peers) {
     if (now_ - peer.last_sent < config_.heartbeat_ticks) continue;
@@ -122,6 +123,7 @@ ProposeResult Core::TransferLeadership(ServerId target) {
 void Core::StartTransfer(const Identity& target, bool step_down_after) {
   Leader& leader = std::get<Leader>(state_);
   leader.transfer = Transfer{target, now_ + config_.election_ticks_max, step_down_after};
+  out_.events.emplace_back(TransferStarted{.target = target.server, .disk_stalled = step_down_after});
   auto peer = leader.peers.find(target);
   if (peer != leader.peers.end()) peer->second.heartbeat_due = true;  // how far is it?
   leader_work_ = true;
@@ -148,7 +150,7 @@ void Core::OwnDiskStalled() {
   if (const Identity* target = BestTransferTarget()) {
     StartTransfer(*target, true);
   } else if (membership_.current().VoterCount() > 1) {
-    BecomeFollower(term_, Identity{});
+    StepDown(SteppedDown::Reason::kDiskStalled);
   }
 }
 

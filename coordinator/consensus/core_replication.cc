@@ -47,7 +47,7 @@ void Core::SendDue() {
     if (!SendDueTo(identity, peer)) break;
   }
   // D5: who cannot read its own log must not lead.
-  if (own_record_damaged_) BecomeFollower(term_, Identity{});
+  if (own_record_damaged_) StepDown(SteppedDown::Reason::kLogDamaged);
 }
 
 bool Core::SendDueTo(const Identity& identity, Progress& peer) {

@@ -18,6 +18,7 @@ bool IsReply(MessageType type) {
 
 void Core::Step(Message message) {
   if (!WellFormed(message)) return;
+  if (std::holds_alternative<Candidate>(state_)) ReportIfNotVoter(message);
   // Votes and acknowledgements, and the terms they carry, count from those who take part only (D10, R16).
   if (IsReply(message.type) && !FromParticipant(message.from)) return;
   if (StepTerm(message)) Dispatch(std::move(message));
@@ -61,6 +62,7 @@ bool Core::StepTerm(const Message& message) {
       reply.reject = true;
       Send(std::move(reply));
     } else if (message.type == MessageType::kVote) {
+      ReportVote(message, VoteDecision::kStaleTerm);
       Message reply = Reply(MessageType::kVoteReply, message);
       reply.reject = true;
       Send(std::move(reply));
@@ -68,10 +70,16 @@ bool Core::StepTerm(const Message& message) {
     return false;
   }
   // L1, thesis 4.2.3: whoever hears its leader is not disturbed by candidates, unless the leader sent them.
-  if (message.type == MessageType::kVote && !message.transfer && HearsLeader()) return false;
+  if (message.type == MessageType::kVote && !message.transfer && HearsLeader()) {
+    ReportVote(message, VoteDecision::kLeaderActive);
+    return false;
+  }
   if (message.term > term_) {
     bool retry = std::holds_alternative<Candidate>(state_) && IsReply(message.type);
-    BecomeFollower(message.term, Identity{});
+    const auto* leader = std::get_if<Leader>(&state_);
+    const bool transferred = leader != nullptr && leader->transfer && leader->transfer->target == message.from;
+    StepDown(transferred ? SteppedDown::Reason::kTransferred : SteppedDown::Reason::kHigherTerm, message.term,
+             message.from.server);
     // A candidate that was merely behind asks again soon (L10).
     if (retry) SetRetryTimer();
   }

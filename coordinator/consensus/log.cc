@@ -231,7 +231,7 @@ absl::StatusOr<std::vector<Entry>> Log::ReadFromDisk(LogIndex low, LogIndex high
     if (!ours) break;
     ++sound;
   }
-  if (sound == 0) return absl::DataLossError("the log on disk holds another entry than the one written");
+  if (sound == 0) return absl::DataLossError("the entry read from the log differs from the one that was written");
   read->resize(sound);
   return read;
 }

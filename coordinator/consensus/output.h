@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "coordinator/consensus/event.h"
 #include "coordinator/consensus/message.h"
 
 namespace synod::consensus {
@@ -50,6 +51,9 @@ struct Output {
   std::optional<Configuration> configuration;
   // The core must take part no more: its identity was removed from the configuration by a committed entry.
   bool removed = false;
+  // What happened since the last Output, in order. Events ask for no action, so they do not count for Empty() and never
+  // cause an Output of their own: they are delivered with the next one.
+  std::vector<Event> events;
 
   bool Empty() const {
     return !hard_state && !cut_from && append.empty() && messages.empty() && committed.empty() && reads.empty() &&

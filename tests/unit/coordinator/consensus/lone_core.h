@@ -47,6 +47,7 @@ class LoneCore {
       join(said.committed, out.committed);
       join(said.reads, out.reads);
       join(said.need_snapshot, out.need_snapshot);
+      join(said.events, out.events);
       if (out.cut_from) said.cut_from = out.cut_from;
       said.removed = said.removed || out.removed;
     }
