@@ -93,7 +93,8 @@ std::string Formation::Obstacle(const Seed& seed) const {
   const std::string server = absl::StrCat("server ", ServerNumber(seed.server));
   const auto heard = heard_.find(seed.server);
   if (heard == heard_.end()) return server + " has not answered yet";
-  if (!heard->second.empty) return server + " is not empty but belongs to no ensemble";
+  if (!heard->second.empty)
+    return server + " has not joined an ensemble and cannot found one: it lost its data or is about to form one alone";
   if (heard->second.seed_hash != seed_hash_) return server + " was started with different server.N lines";
   return "";
 }
@@ -105,7 +106,7 @@ FormationDecision Formation::Decide() const {
     if (hello.ensemble.value() == 0) continue;
     if (decision.ensemble.value() != 0 && decision.ensemble != hello.ensemble) {
       decision.kind = FormationDecision::Kind::kWait;
-      decision.reason = "peers belong to different ensembles";
+      decision.reason = "the peers belong to different ensembles; check the server.N lines";
       return decision;
     }
     decision.ensemble = hello.ensemble;
@@ -115,7 +116,7 @@ FormationDecision Formation::Decide() const {
     } else if (decision.kind != FormationDecision::Kind::kMember) {
       // A peer that is itself a guest knows no configuration: it cannot tell whether this storage is listed.
       if (hello.configuration.members.empty()) {
-        decision.reason = "an ensemble exists, waiting for one of its members";
+        decision.reason = "an ensemble exists, but none of its members has answered yet";
       } else {
         decision.kind = FormationDecision::Kind::kGuest;
       }
@@ -123,7 +124,7 @@ FormationDecision Formation::Decide() const {
   }
   if (decision.ensemble.value() != 0) return decision;
   if (wiped_ && !without_peers_) {
-    decision.reason = "this server lost its data: it waits for an ensemble that has it";
+    decision.reason = "this server lost its data and can only join an existing ensemble; start the other servers";
     return decision;
   }
 
@@ -139,7 +140,7 @@ FormationDecision Formation::Decide() const {
     founding.members.push_back({identity, seed.role, seed.address});
   }
   if (!founding.IsVoter(self_)) {
-    decision.reason = "an observer waits for its ensemble";
+    decision.reason = "this server is an observer and joins after the voters have formed the ensemble";
     return decision;
   }
   std::sort(founding.members.begin(), founding.members.end(),

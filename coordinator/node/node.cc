@@ -1,7 +1,9 @@
 #include "coordinator/node/node.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
@@ -11,28 +13,9 @@
 namespace synod::node {
 namespace {
 
-using consensus::Role;
-
 // Ticks made up for after the loop slept: more would let a server that was stopped run through its timeouts before it
 // has read what its peers said meanwhile.
 constexpr int kTicksAtOnce = 3;
-constexpr absl::Duration kMarkAfter = absl::Milliseconds(10);     // D3
-constexpr absl::Duration kSnapshotAgainAfter = absl::Seconds(5);  // one that failed for a cause that may pass
-
-char RoleLetter(Role role) {
-  switch (role) {
-    case Role::kLeader:
-      return 'L';
-    case Role::kLearner:
-      return 'O';
-    case Role::kPreCandidate:
-    case Role::kCandidate:
-      return 'C';
-    case Role::kFollower:
-      break;
-  }
-  return 'F';
-}
 
 }  // namespace
 
@@ -40,10 +23,23 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
     : config_(config),
       deps_(std::move(dependencies)),
       start_(std::move(start)),
-      ensemble_(start_.ensemble),
-      formation_(config.core.self, config.address, config.seeds, config.form_without_peers, start_.wiped),
-      proposals_(config.queue_bytes_max),
-      snapshotter_(deps_.loop, deps_.state_machine, deps_.snapshots, config_.snapshot_slice),
+      member_({config.core.self, config.address, config.seeds, config.form_without_peers, start_.ensemble, start_.empty,
+               start_.wiped},
+              {deps_.transport, &peers_, &event_log_, deps_.save_founding}),
+      writer_(deps_.log, deps_.clock, config.tick * config.core.election_ticks_min,
+              [this](const absl::StatusOr<interfaces::SyncDone>& done) { OnSynced(done); }),
+      proposer_({self(), config.seeds, config.entry_bytes_max, config.queue_bytes_max, config.forward_credit_bytes},
+                {deps_.clock, deps_.log, deps_.state_machine, deps_.transport, &peers_, deps_.make_raise_version}),
+      scheduler_({config.snapshot_every_bytes, config.snapshot_every_records, config.snapshot_slice},
+                 {deps_.loop, deps_.clock, deps_.state_machine, deps_.snapshots, deps_.release_reserve,
+                  [this](const interfaces::SnapshotMeta& meta) {
+                    OnSnapshotDurable();
+                    CompactLog(meta);
+                  },
+                  [this] { TellDiskLow(); },
+                  [this] { TransferLeadership(ServerId(0)); },  // another server may have the entry, or the room
+                  [this](absl::Status status) { Fatal(std::move(status)); }},
+                 start_.recovered.snapshot_index),
       sender_({deps_.loop, deps_.worker, deps_.snapshots, deps_.transport, config.snapshot_chunk_bytes,
                config.core.self.storage, [this] { return term(); },
                [this](ServerId peer, bool ok) {
@@ -57,89 +53,117 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
                    OnInstalled(meta, std::move(state));
                  },
                  [this](absl::Status status) { Fatal(std::move(status)); }}),
-      members_(config.seeds) {
-  snapshot_index_ = start_.recovered.snapshot_index;
-}
+      repairs_(deps_.log, deps_.transport, &peers_),
+      digests_(config.core.self, config.digest_every, deps_.state_machine, deps_.transport, &peers_) {}
 
 Node::~Node() { Stop(); }
 
 void Node::Start() {
-  last_tick_ = last_append_ = leader_heard_ = Now();
+  last_tick_ = leader_heard_ = Now();
   SetLogPrefix(absl::StrCat(ServerNumber(self()), "- t0"));
-  if (ensemble_.value() != 0) MakeCore();
-  UpdateHello();
-  std::vector<std::pair<ServerId, std::string>> addresses;
-  for (const Seed& seed : config_.seeds) {
-    if (seed.server != self()) addresses.emplace_back(seed.server, seed.address);
+  if (member_.ensemble().value() != 0) {
+    MakeCore();
+  } else {
+    member_.UpdateHello({});
   }
-  deps_.transport->SetPeers(addresses);
+  member_.ConnectToSeeds();
   TryForm();
   ScheduleTick();
   ScheduleDrain();
 }
 
 void Node::Stop() {
-  alive_.reset();
-  snapshotter_.Stop();
+  scope_.Cancel();
+  writer_.Stop();
+  scheduler_.Stop();
   sender_.Stop();
   receiver_.Stop();
 }
 
 void Node::PrepareStop(absl::AnyInvocable<void()> done) {
-  if (!leading() || fatal_) {
-    deps_.loop->Post(std::move(done));
-    return;
-  }
+  if (!leading() || fatal_) return deps_.loop->Post(std::move(done));
   stop_done_ = std::move(done);
   stop_deadline_ = Now() + config_.tick * config_.core.election_ticks_max;
-  core_->TransferLeadership(ServerId(0));
+  if (TransferLeadership(ServerId(0)) == consensus::ProposeResult::kAccepted)
+    SLOG_INFO("giving up leadership before shutting down");
+}
+
+void Node::TryForm() {
+  if (core_ || fatal_) return;
+  absl::StatusOr<std::optional<consensus::Configuration>> founding = member_.TryJoin();
+  if (!Durable(founding.status()) || !founding->has_value()) return;
+  start_.recovered.snapshot_configuration = **std::move(founding);
+  MakeCore();
+  ScheduleDrain();
+}
+
+void Node::MakeCore() {
+  SYNOD_CHECK(!core_ && member_.ensemble().value() != 0);
+  core_ = std::make_unique<consensus::Core>(config_.core, start_.recovered, deps_.log, deps_.random.Fork());
+  last_tick_ = Now();
+  member_.IntroduceAll(*core_);
+  member_.UpdateHello(core_->configuration());
+}
+
+void Node::OnPeerUp(const interfaces::PeerHello& hello) {
+  const ServerId peer = hello.identity.server;
+  peers_.OnConnected(hello);
+  member_.OnPeerUp(hello);
+  if (!core_) return TryForm();
+  if (hello.ensemble != member_.ensemble()) return;
+  member_.Introduce(*core_, hello);
+  digests_.ReportTo(peer);
+  if (LeadingAndCaughtUp()) proposer_.GrantInitialCredit(peer, core_->term());
+  deps_.observer->OnPeerUp(peer);
+  MaybeResubmit();
+  ScheduleDrain();
+}
+
+void Node::OnPeerDown(ServerId peer) {
+  if (!peers_.OnDisconnected(peer)) return;
+  member_.OnPeerDown(peer);
+  if (!core_) return;
+  if (peer == leader()) proposer_.OnLeaderDisconnected();
+  sender_.OnPeerDown(peer);
+  core_->PeerDisconnected(peer);
+  deps_.observer->OnPeerDown(peer);
   ScheduleDrain();
 }
 
 void Node::ScheduleTick() {
-  deps_.loop->PostAfter(config_.tick, [this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.lock() || fatal_) return;
+  deps_.loop->PostAfter(config_.tick, scope_.Bind([this] {
+    if (fatal_) return;
     OnTick();
     ScheduleTick();
-  });
+  }));
 }
 
 void Node::OnTick() {
   absl::Duration now = Now();
   if (!core_) {
     last_tick_ = now;
-    formation_.Advance(config_.tick);  // not the clock: a process that was stopped has not listened
-    TryForm();
-    return;
+    member_.OnListened(config_.tick);  // not the clock: a process that was stopped has not listened
+    return TryForm();
   }
   int ticks = 0;
-  while (last_tick_ + config_.tick <= now && ticks < kTicksAtOnce) {
+  for (; last_tick_ + config_.tick <= now && ticks < kTicksAtOnce; ++ticks) {
     core_->Tick();
     last_tick_ += config_.tick;
-    ++ticks;
   }
   if (ticks == kTicksAtOnce) last_tick_ = now;
 
-  if (deps_.log->SyncInFlight()) {
-    // L8: a leader whose disk hangs hands over, and so does one that came to lead while it hung.
-    if (now - sync_began_ > config_.tick * config_.core.election_ticks_min) {
-      if (!stall_told_) SLOG_WARN("the log's sync hangs for {}", absl::FormatDuration(now - sync_began_));
-      stall_told_ = true;
-      core_->OwnDiskStalled();
-    }
-  } else if (!mark_written_ && now - last_append_ >= kMarkAfter) {
-    mark_written_ = true;
-    if (!Durable(deps_.log->WriteMark(core_->commit()))) return;
-  }
-  MaybeRepair();
+  // L8: a leader whose disk hangs hands over, and so does one that came to lead while it hung.
+  if (writer_.CheckStalled(now)) core_->OwnDiskStalled();
+  if (!Durable(writer_.MaybeWriteMark(now, core_->commit()))) return;
+  repairs_.Tick(Now(), *core_);
   sender_.Tick(now);
-  KeepMembership();
-  MaybeSnapshot();
-  if (stop_done_ && (!leading() || now >= stop_deadline_)) deps_.loop->Post(std::exchange(stop_done_, nullptr));
-  if (stopping_for_digest_ && (!leading() || now >= stop_deadline_)) {
-    Fatal(absl::DataLossError("this server's state differs from the majority's"));
-    return;
-  }
+  if (LeadingAndCaughtUp()) member_.KeepMembership(*core_, Now());
+  if (!receiver_.finishing() && scheduler_.IsDue())
+    scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), [](const auto&) {});
+  const bool may_stop = !leading() || now >= stop_deadline_;
+  if (stop_done_ && may_stop) deps_.loop->Post(std::exchange(stop_done_, nullptr));
+  if (digests_.diverged() && may_stop)
+    return Fatal(absl::DataLossError("this server's state differs from the majority's"));
   Drain();
 }
 
@@ -147,11 +171,10 @@ void Node::ScheduleDrain() {
   if (draining_) drain_again_ = true;
   if (drain_scheduled_ || draining_) return;
   drain_scheduled_ = true;
-  deps_.loop->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.lock()) return;
+  deps_.loop->Post(scope_.Bind([this] {
     drain_scheduled_ = false;
     Drain();
-  });
+  }));
 }
 
 void Node::Drain() {
@@ -159,20 +182,15 @@ void Node::Drain() {
   draining_ = true;
   if (!receiver_.finishing()) ApplyHeld();  // the snapshot found no room
   while (!fatal_) {
-    MaybePropose();
+    if (LeadingAndCaughtUp() && !digests_.writes_stopped()) proposer_.MaybePropose(*core_);
     if (!core_->HasOutput()) break;
-    consensus::Output output = core_->TakeOutput();
-    CarryOut(std::move(output));
+    CarryOut(core_->TakeOutput());
   }
   if (!fatal_) {
-    FlushForwards();
-    GrantCredits();
-    ReleaseBarriers();
-    MaybeSync();
-    if (full_told_ && proposals_.bytes() * 2 < config_.queue_bytes_max) {
-      full_told_ = false;
-      deps_.observer->OnQueueDrained();
-    }
+    proposer_.Flush(*core_);
+    barriers_.OnApplied(deps_.state_machine->applied_index());
+    if (!fatal_) writer_.MaybeSync();
+    if (proposer_.TakeDrained()) deps_.observer->OnQueueDrained();
   }
   draining_ = false;
   // An observer may have submitted while this ran: a write held back behind a linearizable read must not wait for the
@@ -182,6 +200,7 @@ void Node::Drain() {
 
 // The order is the Output's contract (consensus/output.h).
 void Node::CarryOut(consensus::Output output) {
+  SYNOD_CHECK(draining_);
   if (output.hard_state && !Durable(deps_.log->SaveHardState(*output.hard_state))) return;
   if (output.cut_from && !Durable(deps_.log->CutSuffix(*output.cut_from))) return;
   if (deps_.on_output) deps_.on_output(*core_, output);
@@ -190,13 +209,12 @@ void Node::CarryOut(consensus::Output output) {
     ServerId to = message.to;
     deps_.transport->Send(to, std::move(message));
   }
-  if (!output.append.empty()) {
-    if (!Durable(deps_.log->Append(output.append, core_->commit()))) return;
-    last_append_ = Now();
-    mark_written_ = false;
-    MaybeSync();
+  if (!output.append.empty() && !Durable(writer_.Append(output.append, core_->commit()))) return;
+  for (const consensus::Event& event : output.events) event_log_.OnEvent(event, Now());
+  if (output.configuration) {
+    event_log_.OnConfiguration(*output.configuration);
+    member_.UpdateHello(core_->configuration());
   }
-  if (output.configuration) UpdateHello();
   if (output.role_change) OnRoleChange(*output.role_change);
   // A snapshot that is being made durable takes the state's place: what is applied meanwhile would be lost, or missing
   // from the records that the next own snapshot changes.
@@ -209,167 +227,99 @@ void Node::CarryOut(consensus::Output output) {
     }
     if (fatal_) return;
   }
-  for (const consensus::ReadReady& ready : output.reads) OnRead(ready);
+  for (const consensus::ReadReady& ready : output.reads) barriers_.OnReadIndex(ready);
   for (ServerId peer : output.need_snapshot) SendSnapshot(peer);
   if (output.removed) Fatal(absl::FailedPreconditionError("this server's storage was removed from the ensemble"));
 }
 
-void Node::ApplyHeld() {
-  for (const consensus::Entry& entry : std::exchange(held_, {})) {
-    if (!fatal_ && entry.index > snapshot_index_) Apply(entry);
-  }
-}
-
-void Node::SendSnapshot(ServerId peer) {
-  const consensus::CoreStatus status = core_->Status();
-  for (const consensus::PeerProgress& progress : status.peers) {
-    if (progress.identity.server != peer || !progress.needs_snapshot) continue;
-    const LogIndex at_least = std::max(status.first - 1, progress.next);
-    if (at_least <= snapshot_index_) {
-      sender_.Begin(peer, at_least, true, Now());
-      continue;  // a server that lost its disk is known under two identities (D10)
-    }
-    // A record has rotted since it was applied (D6). Told of a failure, the core would send all before it again.
-    snapshot_wanted_ = std::max(snapshot_wanted_, at_least);
-    awaiting_snapshot_.insert(peer);
-  }
-}
-
 void Node::OnRoleChange(const consensus::RoleChange& change) {
-  SetLogPrefix(absl::StrCat(ServerNumber(self()), std::string(1, RoleLetter(change.role)), " t", change.term.value()));
-  if (change.role == Role::kLeader) {
-    SLOG_INFO("leading in term {}", change.term.value());
-  } else if (change.leader != role_.leader || change.role != role_.role) {
-    SLOG_INFO("{}, leader is {}", change.role == Role::kFollower ? "following" : "not leading",
-              change.leader.value() == 0 ? "unknown" : absl::StrCat("server ", ServerNumber(change.leader)));
-  }
-  bool was_leader = role_.role == Role::kLeader;
-  role_ = change;
-  raise_proposed_ = 0;
-  if (change.role == Role::kLeader) {
-    own_term_applied_ = false;
-    for (const auto& [peer, hello] : peers_) MeetPeer(hello);
+  SetLogPrefix(LogPrefix(self(), change));
+  event_log_.OnRoleChange(change);
+  const bool is_leader = change.role == consensus::Role::kLeader;
+  const bool was_leader = std::exchange(was_leader_, is_leader);
+  proposer_.OnRoleChange(was_leader, is_leader);
+  if (is_leader) {
+    member_.IntroduceAll(*core_);
   } else if (was_leader) {
-    own_term_applied_ = false;
-    proposals_.Clear();  // the service submits them again to whoever leads next (S2)
-    awaiting_snapshot_.clear();
-    FailBarriers();
+    scheduler_.ForgetWaitingPeers();
+    barriers_.FailUnconfirmed();
   }
   if (change.leader.value() != 0 && change.leader != self()) leader_heard_ = Now();
   deps_.observer->OnRoleChange(change);
   MaybeResubmit();
 }
 
-// L2: what queued while the last sync ran becomes the next entry; a lonely command goes at once.
-void Node::MaybePropose() {
-  if (!LeadingAndCaughtUp() || writes_stopped_ || proposals_.empty()) return;
-  bool disk_busy = deps_.log->SyncInFlight() || deps_.log->NeedsSync();
-  if (disk_busy && proposals_.bytes() < config_.entry_bytes_max) return;
-  std::vector<std::string> commands = proposals_.Pop(config_.entry_bytes_max);
-  SharedBytes payload = MakeSharedBytes(interfaces::EncodeBatch(Times(), commands));
-  if (core_->Propose(consensus::EntryType::kCommands, std::move(payload)) != consensus::ProposeResult::kAccepted) {
-    proposals_.PutBack(std::move(commands));  // leadership is being handed over
-  }
-}
-
-void Node::MaybeSync() {
-  if (fatal_ || deps_.log->SyncInFlight() || !deps_.log->NeedsSync()) return;
-  sync_began_ = Now();
-  stall_told_ = false;
-  deps_.log->StartSync([this, alive = std::weak_ptr<bool>(alive_)](absl::StatusOr<interfaces::SyncDone> done) {
-    if (alive.lock()) OnSynced(std::move(done));
-  });
-}
-
-void Node::OnSynced(absl::StatusOr<interfaces::SyncDone> done) {
+void Node::OnSynced(const absl::StatusOr<interfaces::SyncDone>& done) {
   if (fatal_ || !Durable(done.status())) return;
   core_->LogSynced(done->through, done->cut_counter);
-  MaybeSync();
+  writer_.MaybeSync();
   Drain();
 }
 
-void Node::MaybeSnapshot() {
-  if (snapshotter_.running() || receiver_.finishing() || deps_.state_machine->applied_index() <= snapshot_index_ ||
-      Now() < next_snapshot_)
-    return;
-  if (snapshot_index_ >= snapshot_wanted_ && bytes_since_snapshot_ < config_.snapshot_every_bytes &&
-      deps_.state_machine->changed_records() < config_.snapshot_every_records) {
-    return;
+void Node::Apply(const consensus::Entry& entry) {
+  scheduler_.CountApplied(entry.payload->size());
+  if (entry.type == consensus::EntryType::kCommands) {
+    absl::StatusOr<interfaces::CommandBatch> batch = interfaces::DecodeBatch(*entry.payload);
+    // L6: what cannot be read is never skipped.
+    absl::Status status = batch.ok() ? deps_.state_machine->Apply(entry.index, entry.term, *batch) : batch.status();
+    if (!status.ok()) return Fatal(std::move(status));
+  } else {
+    deps_.state_machine->Skip(entry.index, entry.term);
   }
-  BeginSnapshot([](absl::StatusOr<uint64_t>) {});
+  if (leading() && !proposer_.own_term_applied() && entry.term == core_->term()) {
+    proposer_.OnOwnTermApplied(entry.term);
+    MaybeResubmit();
+  }
+  OnDigestChange(digests_.OnApplied(entry.index, core_->configuration()));
 }
 
-void Node::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) {
-  if (!core_ || fatal_) return done(absl::UnavailableError("this server belongs to no ensemble yet"));
-  if (snapshotter_.running() || receiver_.finishing())
-    return done(absl::UnavailableError("a snapshot is being written already"));
-  BeginSnapshot(std::move(done));
+void Node::ApplyHeld() {
+  for (const consensus::Entry& entry : std::exchange(held_, {})) {
+    if (!fatal_ && entry.index > scheduler_.durable_index()) Apply(entry);
+  }
 }
 
-void Node::BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) {
-  bytes_since_snapshot_ = 0;
-  snapshotter_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()),
-                     [this, done = std::move(done)](absl::StatusOr<Snapshotter::Done> result) mutable {
-                       if (absl::IsResourceExhausted(result.status())) {
-                         RetrySnapshot();
-                         return done(result.status());
-                       }
-                       if (absl::IsAborted(result.status())) {
-                         PostponeSnapshot(result.status());
-                         return done(absl::UnavailableError(result.status().message()));
-                       }
-                       if (!Durable(result.status())) return done(result.status());
-                       OnSnapshotDurable(result->meta.index);
-                       SLOG_INFO("snapshot of index {} written, {} records", snapshot_index_.value(), result->records);
-                       CompactLog(result->meta);
-                       done(result->records);
-                     });
+void Node::OnDigestChange(DigestExchange::Change change) {
+  if (change == DigestExchange::Change::kWritesResumed) ScheduleDrain();
+  if (change != DigestExchange::Change::kDiverged) return;
+  // A leader steps down first, so that clients hardly feel it; then the process ends (OnTick).
+  stop_deadline_ = Now() + config_.tick * config_.core.election_ticks_max;
+  if (leading()) core_->TransferLeadership(ServerId(0));
 }
 
-void Node::OnSnapshotDurable(LogIndex index) {
-  snapshot_index_ = index;
-  snapshot_lacks_room_ = false;
-  TellDiskLow();
-  for (ServerId peer : std::exchange(awaiting_snapshot_, {})) SendSnapshot(peer);
+SubmitResult Node::Submit(std::string command) {
+  if (fatal_ || !proposer_.CheckRoom(command.size())) return SubmitResult::kFull;
+  if (LeadingAndCaughtUp()) {
+    proposer_.Admit(*core_, ServerId(0), std::move(command), ShortOf());
+  } else {
+    proposer_.Enqueue(std::move(command));
+  }
+  ScheduleDrain();
+  return SubmitResult::kQueued;
 }
 
-// The log still has everything, and shrinks once there is a snapshot: the reserve is there for that, too.
-void Node::RetrySnapshot() {
-  bytes_since_snapshot_ = config_.snapshot_every_bytes;
-  const bool first = !std::exchange(snapshot_lacks_room_, true);
-  TellDiskLow();
-  if (first && deps_.release_reserve && deps_.release_reserve()) return;
-  next_snapshot_ = Now() + kSnapshotAgainAfter;
-  SLOG_WARN("the disk is full: no snapshot can be written");
-  if (!awaiting_snapshot_.empty()) TransferLeadership(ServerId(0));  // another one may have the record, or the room
+void Node::MaybeResubmit() {
+  if (!proposer_.TakeResubmit(*core_)) return;
+  deps_.observer->OnResubmit();
+  ScheduleDrain();
 }
 
-// D14: the store is unchanged and the log still has everything.
-void Node::PostponeSnapshot(const absl::Status& why) {
-  bytes_since_snapshot_ = config_.snapshot_every_bytes;
-  next_snapshot_ = Now() + kSnapshotAgainAfter;
-  SLOG_WARN("cannot write a snapshot, trying again in {}: {}", absl::FormatDuration(kSnapshotAgainAfter),
-            std::string(why.message()));
+interfaces::Shortage Node::ShortOf() const {
+  if (config_.memory_limit_bytes != 0 && deps_.state_machine->memory_bytes() > config_.memory_limit_bytes)
+    return interfaces::Shortage::kMemory;
+  const bool room = core_ ? peers_.MajorityHasRoom(core_->configuration(), self(), DiskLow()) : !DiskLow();
+  return room ? interfaces::Shortage::kNone : interfaces::Shortage::kDisk;
 }
 
-void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {
-  absl::StatusOr<LogIndex> first =
-      deps_.log->CompactTo({snapshot.term, snapshot.index}, sender_.KeepFrom().value_or(snapshot.index + 1));
-  if (!Durable(first.status())) return;
-  if (first->value() > 1) core_->Compacted(*first - 1);
+void Node::ReadBarrier(absl::AnyInvocable<void(bool)> done) {
+  if (!core_ || fatal_) return deps_.loop->Post([done = std::move(done)]() mutable { done(false); });
+  barriers_.Add(core_->RequestRead(), std::move(done));
+  ScheduleDrain();
 }
 
-bool Node::Durable(const absl::Status& status) {
-  if (status.ok()) return true;
-  Fatal(status);
-  return false;
-}
-
-void Node::Fatal(absl::Status status) {
-  if (fatal_) return;
-  fatal_ = true;
-  SLOG_ERROR("stopping: {}", status.ToString());
-  deps_.fatal(std::move(status));
+void Node::SendService(ServerId to, std::string bytes) {
+  if (to != self()) return deps_.transport->Send(to, interfaces::ServiceMessage{std::move(bytes)});
+  deps_.loop->Post(scope_.Bind([this, bytes = std::move(bytes)] { deps_.observer->OnServiceMessage(self(), bytes); }));
 }
 
 consensus::ProposeResult Node::TransferLeadership(ServerId target) {
@@ -385,29 +335,158 @@ void Node::SetDiskLow(bool low) {
 }
 
 void Node::TellDiskLow() {
-  if (std::exchange(disk_low_told_, DiskLow()) == DiskLow() || !core_) return;
-  for (const auto& [peer, hello] : peers_) ReportDigest(peer);
+  if (digests_.SetDiskLow(DiskLow()) && core_) digests_.ReportToAll();
+}
+
+void Node::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) {
+  if (!core_ || fatal_) return done(absl::UnavailableError("this server has not joined an ensemble yet"));
+  if (scheduler_.running() || receiver_.finishing())
+    return done(absl::UnavailableError("a snapshot is already being written; try again later"));
+  scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), std::move(done));
+}
+
+void Node::SendSnapshot(ServerId peer) {
+  const consensus::CoreStatus status = core_->Status();
+  // A server that lost its disk is known under two identities (D10).
+  for (const consensus::PeerProgress& progress : status.peers) {
+    if (progress.identity.server != peer || !progress.needs_snapshot) continue;
+    const LogIndex at_least = std::max(status.first - 1, progress.next);
+    if (at_least <= scheduler_.durable_index()) {
+      sender_.Begin(peer, at_least, true, Now());
+    } else {
+      // A record has rotted since it was applied (D6). Told of a failure, the core would send all before it again.
+      scheduler_.RequireFor(peer, at_least);
+    }
+  }
+}
+
+void Node::OnSnapshotDurable() {
+  TellDiskLow();
+  for (ServerId peer : scheduler_.TakeWaitingPeers()) SendSnapshot(peer);
+}
+
+void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {
+  absl::StatusOr<LogIndex> first =
+      deps_.log->CompactTo({snapshot.term, snapshot.index}, sender_.KeepFrom().value_or(snapshot.index + 1));
+  if (Durable(first.status()) && first->value() > 1) core_->Compacted(*first - 1);
+}
+
+SnapshotReceiver::Dependencies::Go Node::MayGoLive(LogIndex index) const {
+  using Go = SnapshotReceiver::Dependencies::Go;
+  if (index <= deps_.state_machine->applied_index()) return Go::kNever;
+  return scheduler_.running() ? Go::kNotNow : Go::kYes;
+}
+
+void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<interfaces::StateLoader> state) {
+  Drain();  // nothing of the log as it was may be left to write
+  if (fatal_) return;
+  bool keep_tail = core_->SnapshotInstalled({meta.index, meta.term, meta.configuration});
+  if (!keep_tail && !Durable(deps_.log->ResetTo(meta.index, meta.term))) return;
+  SLOG_INFO("installed the snapshot at index {} of term {}; {}", meta.index.value(), meta.term.value(),
+            keep_tail ? "later log entries are kept" : "the log restarts after it");
+  scheduler_.OnInstalled(meta.index);
+  OnSnapshotDurable();
+  deps_.state_machine->Install(std::move(state), meta);
+  OnDigestChange(digests_.OnSnapshotInstalled(meta.index, core_->configuration()));
+  if (keep_tail) CompactLog(meta);
+  repairs_.OnSnapshotInstalled();
+  ApplyHeld();
+  ScheduleDrain();
+}
+
+void Node::OnPeerMessage(const consensus::Identity& from, interfaces::PeerMessage message) {
+  if (!core_ || fatal_) return;
+  std::visit([&](auto&& m) { Handle(from, std::move(m)); }, std::move(message));
+}
+
+void Node::Handle(const consensus::Identity& from, consensus::Message message) {
+  if (message.from != from) return;  // who speaks is who shook hands
+  if (message.type == consensus::MessageType::kAppend && message.term >= core_->term()) leader_heard_ = Now();
+  core_->Step(std::move(message));
+  ScheduleDrain();
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::Forward forward) {
+  // Meant for a leader of another time: its sender hears of the new one and submits again.
+  if (!LeadingAndCaughtUp() || forward.term != core_->term()) return;
+  const interfaces::Shortage shortage = ShortOf();
+  for (std::string& command : forward.commands) proposer_.Admit(*core_, from.server, std::move(command), shortage);
+  ScheduleDrain();
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::ForwardCredit credit) {
+  if (from.server != leader() && credit.term < core_->term()) return;
+  proposer_.OnCredit(credit);
+  ScheduleDrain();
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::ServiceMessage message) {
+  deps_.observer->OnServiceMessage(from.server, message.bytes);
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::RepairRequest request) {
+  Drain();  // RepairExchange requires it
+  if (fatal_ || repairs_.Answer(*core_, from.server, request, scheduler_.durable_index())) return;
+  // The state may be its last good copy.
+  if (request.index <= deps_.state_machine->applied_index()) scheduler_.Require(request.index);
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::RepairReply reply) {
+  Drain();  // the same
+  if (fatal_) return;
+  const absl::StatusOr<bool> repaired = repairs_.OnReply(*core_, from.server, reply, receiver_.active(Now()));
+  if (Durable(repaired.status()) && *repaired) ScheduleDrain();
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::SnapshotRequest request) {
+  if (request.index <= scheduler_.durable_index()) sender_.Begin(from.server, request.index, false, Now());
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::SnapshotOffer offer) {
+  // A snapshot holds committed commands only, so any peer's will do (D6).
+  receiver_.OnOffer(from, offer, offer.meta.index > deps_.state_machine->applied_index(), Now());
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::SnapshotData data) {
+  receiver_.OnData(from, std::move(data), Now());
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::SnapshotProgress progress) {
+  sender_.OnProgress(from.server, progress, Now());
+}
+
+void Node::Handle(const consensus::Identity& from, interfaces::DigestReport report) {
+  peers_.OnReport(from.server, report);
+  OnDigestChange(digests_.OnReport(from, report, core_->configuration()));
+}
+
+bool Node::Durable(const absl::Status& status) {
+  if (!status.ok()) Fatal(status);
+  return status.ok();
+}
+
+void Node::Fatal(absl::Status status) {
+  if (std::exchange(fatal_, true)) return;
+  SLOG_ERROR("stopping after a fatal error: {}", status.ToString());
+  deps_.fatal(std::move(status));
 }
 
 NodeStatus Node::Status() const {
   NodeStatus status;
   status.started = core_ != nullptr;
-  status.ensemble = ensemble_;
+  status.ensemble = member_.ensemble();
   status.applied = deps_.state_machine->applied_index();
-  status.snapshot_index = snapshot_index_;
+  status.snapshot_index = scheduler_.durable_index();
   status.log_bytes = deps_.log->bytes_on_disk();
-  status.queued_bytes = proposals_.bytes();
+  status.queued_bytes = proposer_.queued_bytes();
   status.snapshot_bytes = deps_.snapshots->bytes_on_disk();
-  status.writes_stopped = writes_stopped_;
+  status.writes_stopped = digests_.writes_stopped();
   status.refusing_growth = ShortOf() != interfaces::Shortage::kNone;
   status.since_leader_heard = leading() ? absl::ZeroDuration() : Now() - leader_heard_;
-  if (core_) {
-    status.core = core_->Status();
-    status.configuration = core_->configuration();
-    for (const auto& [peer, hello] : peers_) {
-      if (hello.ensemble == ensemble_) status.connected.push_back(peer);
-    }
-  }
+  if (!core_) return status;
+  status.core = core_->Status();
+  status.configuration = core_->configuration();
+  status.connected = member_.ConnectedPeers();
   return status;
 }
 

@@ -6,12 +6,8 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
-#include <optional>
-#include <set>
 #include <string>
-#include <tuple>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -19,20 +15,24 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/consensus/core.h"
 #include "coordinator/interfaces/log_storage.h"
 #include "coordinator/interfaces/snapshot_store.h"
 #include "coordinator/interfaces/state_machine.h"
 #include "coordinator/interfaces/transport.h"
-#include "coordinator/node/digest_guard.h"
+#include "coordinator/node/digest_exchange.h"
+#include "coordinator/node/ensemble_member.h"
+#include "coordinator/node/event_log.h"
 #include "coordinator/node/formation.h"
-#include "coordinator/node/forwarding.h"
-#include "coordinator/node/membership_keeper.h"
-#include "coordinator/node/proposals.h"
-#include "coordinator/node/repairer.h"
+#include "coordinator/node/log_writer.h"
+#include "coordinator/node/peer_table.h"
+#include "coordinator/node/proposer.h"
+#include "coordinator/node/read_barriers.h"
+#include "coordinator/node/repair_exchange.h"
 #include "coordinator/node/snapshot_receiver.h"
+#include "coordinator/node/snapshot_scheduler.h"
 #include "coordinator/node/snapshot_sender.h"
-#include "coordinator/node/snapshotter.h"
 
 namespace synod::node {
 
@@ -120,6 +120,8 @@ struct NodeStatus {
   absl::Duration since_leader_heard;  // how old a local read may be (W1)
 };
 
+// Wires the parts together and fixes the order of their effects. Invariants: the core exists exactly when an ensemble
+// is known; its Outputs are carried out one at a time; no entry is applied while a received snapshot is made durable.
 class Node final : public interfaces::TransportListener {
  public:
   Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart start);
@@ -149,16 +151,16 @@ class Node final : public interfaces::TransportListener {
   // The disk reserve is reached, or free again (L11). Writes that grow are refused while a majority lacks room.
   void SetDiskLow(bool low);
   // A snapshot waits for room on the disk: whoever takes it now, for a reserve too, delays it.
-  bool SnapshotLacksRoom() const { return snapshot_lacks_room_; }
+  bool SnapshotLacksRoom() const { return scheduler_.lacks_room(); }
 
   bool leading() const { return core_ && core_->role() == consensus::Role::kLeader; }
   ServerId leader() const { return core_ ? core_->leader() : ServerId(0); }
   Term term() const { return core_ ? core_->term() : Term(0); }
   ServerId self() const { return config_.core.self.server; }
   // Leading, an entry of the own term is applied here (S6).
-  bool LeadingAndCaughtUp() const { return leading() && own_term_applied_; }
+  bool LeadingAndCaughtUp() const { return leading() && proposer_.own_term_applied(); }
   // L5. What the next entry will carry. Means something only while LeadingAndCaughtUp().
-  uint64_t LogClockUs() const { return Times().log_clock_us; }
+  uint64_t LogClockUs() const { return proposer_.Times().log_clock_us; }
   NodeStatus Status() const;
 
   // TransportListener
@@ -167,63 +169,38 @@ class Node final : public interfaces::TransportListener {
   void OnPeerMessage(const consensus::Identity& from, interfaces::PeerMessage message) override;
 
  private:
-  // ---- ensemble (node_ensemble.cc) ----
+  // The ensemble.
   void TryForm();
-  void BeginEnsemble(EnsembleId ensemble, const consensus::Configuration& configuration);
   void MakeCore();
-  void UpdateHello();
-  void MeetPeer(const interfaces::PeerHello& hello);
-  void KeepMembership();
-  void ReportDigest(ServerId to);
-  void CompareDigest();
-  void JudgeDigests();
-  // Whether a command of `version` may be proposed next; proposes the raise if that is needed and allowed (L6).
-  bool RaiseVersion(uint32_t version);
 
-  // ---- the loop (node.cc) ----
+  // The loop.
   void ScheduleTick();
   void OnTick();
   void ScheduleDrain();
   void Drain();
   void CarryOut(consensus::Output output);
   void OnRoleChange(const consensus::RoleChange& change);
-  void MaybePropose();
-  void MaybeSync();
-  void OnSynced(absl::StatusOr<interfaces::SyncDone> done);
+  void OnSynced(const absl::StatusOr<interfaces::SyncDone>& done);
+  void Apply(const consensus::Entry& entry);
   void ApplyHeld();
-  void SendSnapshot(ServerId peer);
-  void MaybeRepair();
-  void MaybeSnapshot();
-  void BeginSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done);
-  void OnSnapshotDurable(LogIndex index);  // an own one, or one that was received
-  void RetrySnapshot();
-  void PostponeSnapshot(const absl::Status& why);
-  bool DiskLow() const { return disk_low_ || snapshot_lacks_room_; }
+  void OnDigestChange(DigestExchange::Change change);
+  void MaybeResubmit();
+  interfaces::Shortage ShortOf() const;
+  bool DiskLow() const { return disk_low_ || scheduler_.lacks_room(); }
   void TellDiskLow();
-  void CompactLog(const interfaces::SnapshotMeta& snapshot);
   void Fatal(absl::Status status);
   // Ends the process if a durable step failed (D12); whether to go on.
   bool Durable(const absl::Status& status);
   absl::Duration Now() const { return deps_.clock->Monotonic(); }
 
-  // ---- applying and reads (node_apply.cc) ----
-  void Apply(const consensus::Entry& entry);
-  void OnOwnTermApplied();
-  void OnRead(const consensus::ReadReady& ready);
-  void ReleaseBarriers();
-  void FailBarriers();
-  // Leader: queues the command, or the refusal that takes its place. `from` as in Proposals::Push.
-  void Admit(ServerId from, std::string command, interfaces::Shortage shortage);
-  interfaces::BatchTimes Times() const;
-  interfaces::Shortage ShortOf() const;
-  bool MajorityHasRoom() const;
-
-  // ---- messages (node_messages.cc) ----
-  void FlushForwards();
-  void GrantCredits();
-  void MaybeResubmit();
+  // Snapshots.
+  void SendSnapshot(ServerId peer);
+  void OnSnapshotDurable();  // an own one, or one that was received
+  void CompactLog(const interfaces::SnapshotMeta& snapshot);
   SnapshotReceiver::Dependencies::Go MayGoLive(LogIndex index) const;
   void OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<interfaces::StateLoader> state);
+
+  // Messages.
   void Handle(const consensus::Identity& from, consensus::Message message);
   void Handle(const consensus::Identity& from, interfaces::Forward forward);
   void Handle(const consensus::Identity& from, interfaces::ForwardCredit credit);
@@ -239,61 +216,30 @@ class Node final : public interfaces::TransportListener {
   const NodeConfig config_;
   NodeDependencies deps_;
   NodeStart start_;
-  EnsembleId ensemble_;
-  // Posted tasks hold this weakly and do nothing once the node has stopped.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;  // cancelled by Stop
 
   std::unique_ptr<consensus::Core> core_;  // null until an ensemble exists
-  Formation formation_;
-  Proposals proposals_;
-  ForwardCredit credit_;
-  Snapshotter snapshotter_;
+  PeerTable peers_;
+  EventLog event_log_;
+  EnsembleMember member_;
+  LogWriter writer_;
+  Proposer proposer_;
+  ReadBarriers barriers_;
+  SnapshotScheduler scheduler_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
-  Repairer repairer_;
-  DigestGuard digests_;
-  MembershipKeeper members_;
+  RepairExchange repairs_;
+  DigestExchange digests_;
 
-  std::map<ServerId, interfaces::PeerHello> peers_;  // connected now
-  std::map<ServerId, uint64_t> connections_made_;    // how often each came up
-  std::map<ServerId, uint32_t> versions_known_;      // L6; said since the connection was made: its program may change
-  std::set<ServerId> low_disks_;                     // of peers, as they last said (L11)
-  consensus::RoleChange role_;
-  LogIndex snapshot_wanted_;              // a peer needs a snapshot that reaches so far
-  std::set<ServerId> awaiting_snapshot_;  // the core wants it sent to them
-  LogIndex snapshot_index_;
-  uint64_t bytes_since_snapshot_ = 0;
   std::vector<consensus::Entry> held_;  // committed while a snapshot goes live, to be applied behind it
-  absl::Duration next_snapshot_ = -absl::InfiniteDuration();  // not before
-  bool own_term_applied_ = false;
+  bool was_leader_ = false;             // at the last role change
   bool drain_scheduled_ = false;
   bool draining_ = false;
   bool drain_again_ = false;  // asked for while draining
   bool fatal_ = false;
-  bool stopping_for_digest_ = false;
-  bool writes_stopped_ = false;
   bool disk_low_ = false;
-  bool snapshot_lacks_room_ = false;  // since one found the disk full
-  bool disk_low_told_ = false;        // what the peers know
-  bool stall_told_ = false;
-  uint32_t raise_proposed_ = 0;
-  bool full_told_ = false;
-  bool forming_alone_told_ = false;  // what the hello says
-  bool mark_written_ = false;        // for what was found at the start, too
-  std::string waiting_for_;          // why no ensemble exists yet, as last logged
-  // Which leader and connection the service was last told to submit to.
-  std::tuple<Term, ServerId, uint64_t> resubmitted_to_;
-  // L5: while leading, the log clock is base + (monotonic now - since).
-  uint64_t log_clock_base_us_ = 0;
-  absl::Duration log_clock_since_;
   absl::Duration last_tick_;
-  absl::Duration last_append_;
-  absl::Duration sync_began_;
   absl::Duration leader_heard_;
-  absl::Duration next_membership_check_;
-
-  std::map<uint64_t, absl::AnyInvocable<void(bool)>> reads_;          // waiting for their round, by read id
-  std::multimap<LogIndex, absl::AnyInvocable<void(bool)>> barriers_;  // waiting for apply
   absl::AnyInvocable<void()> stop_done_;
   absl::Duration stop_deadline_;
 };

@@ -22,7 +22,7 @@ absl::Status AddRecords(const std::string& records, interfaces::SnapshotInstalle
   while (in.remaining() > 0) {
     std::string_view key = in.Blob();
     std::string_view value = in.Blob();
-    if (!in.ok()) return absl::DataLossError("snapshot chunk: malformed records");
+    if (!in.ok()) return absl::DataLossError("a snapshot chunk contains malformed records");
     SYNOD_RETURN_IF_ERROR(installer.Add(key, value));
     SYNOD_RETURN_IF_ERROR(loader.Add(key, value));
   }
@@ -57,12 +57,13 @@ void SnapshotReceiver::OnOffer(const consensus::Identity& from, const interfaces
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotInstaller>> installer = deps_.store->BeginInstall(offer.meta);
   if (MayPass(installer.status())) {
-    SLOG_WARN("cannot receive the snapshot from server {} yet: {}", ServerNumber(from.server),
-              installer.status().ToString());
+    SLOG_WARN_LIMITED("cannot receive the snapshot from server {} yet: {}", ServerNumber(from.server),
+                      installer.status().ToString());
     return;
   }
   if (!installer.ok()) return deps_.failed(installer.status());
-  SLOG_INFO("receiving the snapshot of index {} from server {}", offer.meta.index.value(), ServerNumber(from.server));
+  SLOG_INFO_LIMITED("receiving the snapshot at index {} from server {}", offer.meta.index.value(),
+                    ServerNumber(from.server));
   build_ = std::make_shared<Build>();
   build_->from = from;
   build_->offer = offer;
@@ -84,10 +85,10 @@ void SnapshotReceiver::OnData(const consensus::Identity& from, interfaces::Snaps
 void SnapshotReceiver::OnWorker(std::shared_ptr<Build> build, absl::AnyInvocable<absl::Status(Build&)> work,
                                 absl::AnyInvocable<void(absl::Status)> then) {
   deps_.worker->Post([this, build, work = std::move(work), then = std::move(then), loop = deps_.loop,
-                      alive = std::weak_ptr<bool>(alive_)]() mutable {
+                      token = scope_.token()]() mutable {
     absl::Status status = work(*build);
-    loop->Post([this, build, status, then = std::move(then), alive]() mutable {
-      if (alive.lock() && build_ == build) then(std::move(status));
+    loop->Post([this, build, status, then = std::move(then), token]() mutable {
+      if (!token.cancelled() && build_ == build) then(std::move(status));
     });
   });
 }
@@ -121,9 +122,9 @@ void SnapshotReceiver::GoLive(std::shared_ptr<Build> build) {
       build_.reset();
       return;
     case Dependencies::Go::kNotNow:
-      deps_.loop->PostAfter(kAskAgain, [this, build, alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.lock() && build_ == build) GoLive(build);
-      });
+      deps_.loop->PostAfter(kAskAgain, scope_.Bind([this, build] {
+        if (build_ == build) GoLive(build);
+      }));
       return;
     case Dependencies::Go::kYes:
       break;
@@ -141,7 +142,7 @@ void SnapshotReceiver::GoLive(std::shared_ptr<Build> build) {
 }
 
 void SnapshotReceiver::Drop(const std::shared_ptr<Build>& build, const absl::Status& why) {
-  SLOG_WARN("the snapshot from server {} is not usable: {}", ServerNumber(build->from.server), why.ToString());
+  SLOG_WARN_LIMITED("discarded the snapshot from server {}: {}", ServerNumber(build->from.server), why.ToString());
   // Without room for it silence is the better answer: the sender offers it again after a while.
   if (!MayPass(why)) Report(build->from, build->offer.id, 0, State::kRefused);
   build_.reset();

@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/interfaces/snapshot_store.h"
 #include "coordinator/interfaces/state_machine.h"
 #include "coordinator/interfaces/transport.h"
@@ -47,7 +48,7 @@ class SnapshotReceiver {
   bool active(absl::Duration now) const {
     return build_ != nullptr && (build_->finishing || now - build_->heard < kStale);
   }
-  void Stop() { alive_.reset(); }
+  void Stop() { scope_.Cancel(); }
 
  private:
   // A sender silent for this long may be replaced by another one's offer.
@@ -77,7 +78,7 @@ class SnapshotReceiver {
                 absl::AnyInvocable<void(absl::Status)> then);
 
   Dependencies deps_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
   std::shared_ptr<Build> build_;
 };
 

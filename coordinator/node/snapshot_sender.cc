@@ -24,7 +24,8 @@ void SnapshotSender::Begin(ServerId peer, LogIndex at_least, bool for_core, absl
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotReader>> reader = deps_.store->OpenReader();
   if (!reader.ok() || (*reader)->meta().index < at_least) {
-    if (!reader.ok()) SLOG_WARN("no snapshot to send to server {}: {}", ServerNumber(peer), reader.status().ToString());
+    if (!reader.ok())
+      SLOG_WARN_LIMITED("cannot open the snapshot for server {}: {}", ServerNumber(peer), reader.status().ToString());
     if (for_core) deps_.ended(peer, false);
     return;
   }
@@ -33,7 +34,9 @@ void SnapshotSender::Begin(ServerId peer, LogIndex at_least, bool for_core, absl
   transfer.id = deps_.own_storage.value() * 0x9e3779b97f4a7c15u ^ transfer.reader->meta().index.value();
   transfer.for_core = for_core;
   transfer.heard = now;
-  SLOG_INFO("sending the snapshot of index {} to server {}", transfer.reader->meta().index.value(), ServerNumber(peer));
+  SLOG_INFO_LIMITED(
+      "sending the snapshot at index {} to server {}: {}", transfer.reader->meta().index.value(), ServerNumber(peer),
+      for_core ? "it needs entries that this server's log cannot supply" : "it asked for it to repair its log");
   Offer(peer, transfers_[peer] = std::move(transfer), now);
 }
 
@@ -54,10 +57,10 @@ void SnapshotSender::OnProgress(ServerId peer, const interfaces::SnapshotProgres
   transfer.heard = now;
   switch (progress.state) {
     case interfaces::SnapshotProgress::State::kInstalled:
-      End(peer, true);
+      End(peer, nullptr);
       return;
     case interfaces::SnapshotProgress::State::kRefused:
-      End(peer, false);
+      End(peer, "that server rejected it; see its log");
       return;
     case interfaces::SnapshotProgress::State::kReceiving:
       break;
@@ -78,22 +81,23 @@ void SnapshotSender::Pump(ServerId peer, Transfer& transfer) {
   // A sender that was restarted reads its way to where the receiver is.
   deps_.worker->Post([this, peer, id = transfer.id, number = std::min(transfer.next, transfer.read),
                       reader = transfer.reader, loop = deps_.loop, bytes = deps_.chunk_bytes,
-                      alive = std::weak_ptr<bool>(alive_)]() mutable {
+                      token = scope_.token()]() mutable {
     auto chunk = std::make_shared<absl::StatusOr<interfaces::SnapshotChunk>>(reader->ReadChunk(number, bytes));
     reader.reset();
-    loop->Post([this, peer, id, number, chunk, alive] {
-      if (!alive.lock()) return;
+    loop->Post([this, peer, id, number, chunk, token] {
+      if (token.cancelled()) return;
       auto it = transfers_.find(peer);
       if (it == transfers_.end() || it->second.id != id) return;
       Transfer& transfer = it->second;
       transfer.reading = false;
       if (!chunk->ok()) {
         if (absl::IsAborted(chunk->status())) {  // D14
-          SLOG_WARN("cannot read the snapshot for server {}: {}", ServerNumber(peer), chunk->status().ToString());
+          SLOG_WARN_LIMITED("cannot read the snapshot for server {}: {}", ServerNumber(peer),
+                            chunk->status().ToString());
         } else {
           deps_.failed(chunk->status());
         }
-        End(peer, false);
+        End(peer, "the snapshot could not be read");
         return;
       }
       transfer.read = std::max(transfer.read, number + 1);
@@ -131,13 +135,19 @@ void SnapshotSender::Tick(absl::Duration now) {
       Pump(peer, transfer);
     }
   }
-  for (ServerId peer : dead) End(peer, false);
+  for (ServerId peer : dead) End(peer, "that server stopped answering");
 }
 
-void SnapshotSender::End(ServerId peer, bool ok) {
+void SnapshotSender::End(ServerId peer, const char* failure) {
+  const bool ok = failure == nullptr;
   auto it = transfers_.find(peer);
   bool for_core = it->second.for_core;
-  SLOG_INFO("sending the snapshot to server {} {}", ServerNumber(peer), ok ? "is done" : "was given up");
+  const uint64_t index = it->second.reader->meta().index.value();
+  if (ok) {
+    SLOG_INFO_LIMITED("finished sending the snapshot at index {} to server {}", index, ServerNumber(peer));
+  } else {
+    SLOG_WARN_LIMITED("stopped sending the snapshot at index {} to server {}: {}", index, ServerNumber(peer), failure);
+  }
   transfers_.erase(it);
   if (for_core) deps_.ended(peer, ok);
 }

@@ -10,6 +10,7 @@
 
 #include "absl/time/time.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/interfaces/snapshot_store.h"
 #include "coordinator/interfaces/transport.h"
 
@@ -43,7 +44,7 @@ class SnapshotSender {
   void Tick(absl::Duration now);
   // The log must keep everything from here on for the transfers in progress; nullopt: they need nothing.
   std::optional<LogIndex> KeepFrom() const;
-  void Stop() { alive_.reset(); }
+  void Stop() { scope_.Cancel(); }
 
  private:
   static constexpr uint64_t kWindowChunks = 8;
@@ -69,10 +70,11 @@ class SnapshotSender {
 
   void Offer(ServerId peer, Transfer& transfer, absl::Duration now);
   void Pump(ServerId peer, Transfer& transfer);
-  void End(ServerId peer, bool ok);
+  // `failure`: the reason, for the log; null if the peer has the snapshot.
+  void End(ServerId peer, const char* failure);
 
   Dependencies deps_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
   std::map<ServerId, Transfer> transfers_;
 };
 

@@ -19,24 +19,20 @@ void Snapshotter::Start(const consensus::Configuration& configuration,
 
 void Snapshotter::Step() {
   if (!state_machine_->WriteClosed(slice_, &records_)) {
-    loop_->PostAfter(kPause, [this, alive = std::weak_ptr<bool>(alive_)] {
-      if (alive.lock()) Step();
-    });
+    loop_->PostAfter(kPause, scope_.Bind([this] { Step(); }));
     return;
   }
   uint64_t count = records_.size();
-  store_->Write(std::exchange(records_, {}), meta_,
-                [this, count, alive = std::weak_ptr<bool>(alive_)](absl::Status status) {
-                  if (!alive.lock()) return;
-                  running_ = false;
-                  auto done = std::move(done_);
-                  if (!status.ok()) {
-                    state_machine_->AbandonSnapshot();
-                    done(std::move(status));
-                    return;
-                  }
-                  done(Done{meta_, count});
-                });
+  store_->Write(std::exchange(records_, {}), meta_, scope_.Bind([this, count](absl::Status status) {
+    running_ = false;
+    auto done = std::move(done_);
+    if (!status.ok()) {
+      state_machine_->AbandonSnapshot();
+      done(std::move(status));
+      return;
+    }
+    done(Done{meta_, count});
+  }));
 }
 
 }  // namespace synod::node

@@ -9,6 +9,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/interfaces/snapshot_store.h"
 #include "coordinator/interfaces/state_machine.h"
 
@@ -31,7 +32,7 @@ class Snapshotter {
   // REQUIRES !running(). `configuration` as of the applied index. An error of the store is fatal for the server (D12).
   void Start(const consensus::Configuration& configuration, absl::AnyInvocable<void(absl::StatusOr<Done>)> done);
   // No callback runs after it.
-  void Stop() { alive_.reset(); }
+  void Stop() { scope_.Cancel(); }
 
  private:
   static constexpr absl::Duration kPause = absl::Microseconds(500);  // lets sockets and syncs in between
@@ -41,7 +42,7 @@ class Snapshotter {
   interfaces::StateMachine* const state_machine_;
   interfaces::SnapshotStore* const store_;
   const absl::Duration slice_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
   bool running_ = false;
   interfaces::SnapshotMeta meta_;
   std::vector<interfaces::SnapshotRecord> records_;

@@ -1,0 +1,77 @@
+// A server's place in its ensemble (D10): forming or joining one, what it says of itself in the handshake, and, as
+// leader, the admission of peers that are not members yet.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "coordinator/consensus/core.h"
+#include "coordinator/interfaces/transport.h"
+#include "coordinator/node/event_log.h"
+#include "coordinator/node/formation.h"
+#include "coordinator/node/membership_keeper.h"
+#include "coordinator/node/peer_table.h"
+
+namespace synod::node {
+
+// Loop only. Invariant: the ensemble id is set at most once, and only after it is durable.
+class EnsembleMember {
+ public:
+  struct Options {
+    consensus::Identity self;
+    std::string address;
+    std::vector<Seed> seeds;
+    bool form_without_peers = false;
+    // What was found on disk.
+    EnsembleId ensemble;
+    bool empty = true;
+    bool wiped = false;
+  };
+  struct Dependencies {
+    interfaces::Transport* transport = nullptr;
+    const PeerTable* peers = nullptr;
+    EventLog* event_log = nullptr;
+    // Makes the ensemble id and the first configuration durable.
+    std::function<absl::Status(EnsembleId, const consensus::Configuration&)> save_founding;
+  };
+
+  EnsembleMember(Options options, Dependencies dependencies);
+
+  // 0 until an ensemble is formed or joined.
+  EnsembleId ensemble() const { return ensemble_; }
+  // The connected peers of this ensemble, in ascending order.
+  std::vector<ServerId> ConnectedPeers() const;
+
+  // Gives the transport the addresses of the other servers.
+  void ConnectToSeeds();
+  // Sets what later handshakes say. The configuration is empty while no ensemble exists.
+  void UpdateHello(const consensus::Configuration& configuration);
+
+  void OnPeerUp(const interfaces::PeerHello& hello) { formation_.Heard(hello); }
+  void OnPeerDown(ServerId peer) { formation_.Lost(peer); }
+  void OnListened(absl::Duration time) { formation_.Advance(time); }
+  // Forms or joins an ensemble if enough is known, and returns the configuration to start from. An error is that of
+  // save_founding. REQUIRES that there is no ensemble yet.
+  absl::StatusOr<std::optional<consensus::Configuration>> TryJoin();
+
+  // Tells the core of a peer of this ensemble. A leader begins to replicate to one that is not a member.
+  void Introduce(consensus::Core& core, const interfaces::PeerHello& hello) const;
+  void IntroduceAll(consensus::Core& core) const;
+  // For a leader: proposes the next change for a peer that has caught up, if there is one.
+  void KeepMembership(consensus::Core& core, absl::Duration now);
+
+ private:
+  const Options options_;
+  const Dependencies deps_;
+  EnsembleId ensemble_;
+  Formation formation_;
+  MembershipKeeper keeper_;
+  bool forming_alone_ = false;  // as the hello says
+  absl::Duration next_membership_check_;
+};
+
+}  // namespace synod::node
