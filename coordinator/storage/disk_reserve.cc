@@ -40,4 +40,10 @@ bool DiskReserve::Low() const {
   return free.ok() && *free < bytes_;
 }
 
+absl::Status WithReserve(const std::function<bool()>& release, absl::FunctionRef<absl::Status()> write) {
+  const absl::Status status = write();
+  const bool again = absl::IsResourceExhausted(status) && release && release();
+  return again ? write() : status;
+}
+
 }  // namespace synod::storage

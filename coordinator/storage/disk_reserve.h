@@ -2,8 +2,10 @@
 // compact and delete.
 #pragma once
 
+#include <functional>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "coordinator/storage/files/file.h"
 
@@ -32,5 +34,8 @@ class DiskReserve {
   const uint64_t bytes_;
   bool held_ = false;
 };
+
+// Runs `write`, and runs it once more if the disk was full and `release` (may be empty) freed the reserve.
+absl::Status WithReserve(const std::function<bool()>& release, absl::FunctionRef<absl::Status()> write);
 
 }  // namespace synod::storage

@@ -25,31 +25,25 @@ struct LogFiles::SyncJob {
   bool sync_directory = false;
   std::shared_ptr<SlotPair> identity;  // null: its content stays
   std::string identity_body;
-  std::string spare;  // name of a spare to prepare; empty: none
-  uint64_t spare_bytes = 0;
-  bool spare_made = false;
+  std::optional<SegmentPool::SpareJob> spare;
 
   absl::Status Run() {
     for (const std::shared_ptr<File>& file : files) SYNOD_RETURN_IF_ERROR(file->Sync());
     if (sync_directory) SYNOD_RETURN_IF_ERROR(fs->SyncDirectory(directory));
     // Only now is the new segment sure to be there after a crash.
     if (identity) SYNOD_RETURN_IF_ERROR(identity->Save(identity_body));
-    if (!spare.empty()) MakeSpare();
+    if (spare) spare->Run();
     return absl::OkStatus();
-  }
-
-  // Failing is no harm: the loop makes a segment itself when it needs one, and reports why it cannot.
-  void MakeSpare() {
-    std::string path = absl::StrCat(directory, "/", spare);
-    absl::StatusOr<std::unique_ptr<File>> file = fs->Open(path, OpenMode::kCreate);
-    if (!file.ok()) return;
-    spare_made = (*file)->Preallocate(spare_bytes).ok() && (*file)->Sync().ok();
-    if (!spare_made) fs->Remove(path).IgnoreError();
   }
 };
 
 LogFiles::LogFiles(FileSystem* fs, LogOptions options, HardStateStore* state, SyncRunner* runner)
-    : fs_(fs), options_(std::move(options)), state_(state), runner_(runner), alive_(std::make_shared<bool>(true)) {}
+    : fs_(fs),
+      options_(std::move(options)),
+      state_(state),
+      runner_(runner),
+      pool_(fs, {options_.directory, options_.segment_bytes, options_.spare_segments, options_.on_disk_full}),
+      repairs_(fs, options_.directory, options_.on_disk_full) {}
 
 LogFiles::~LogFiles() = default;
 
@@ -143,42 +137,11 @@ absl::Status LogFiles::WriteMark(LogIndex commit) {
   return absl::OkStatus();
 }
 
-absl::Status LogFiles::WithReserve(absl::FunctionRef<absl::Status()> write) {
-  const absl::Status status = write();
-  const bool again = absl::IsResourceExhausted(status) && options_.on_disk_full && options_.on_disk_full();
-  return again ? write() : status;
-}
-
-absl::StatusOr<std::unique_ptr<File>> LogFiles::CreateSpare(const std::string& path, uint64_t size) {
-  std::unique_ptr<File> file;
-  SYNOD_RETURN_IF_ERROR(WithReserve([&] {
-    SYNOD_ASSIGN_OR_RETURN(file, fs_->Open(path, OpenMode::kCreate));
-    return file->Preallocate(size);
-  }));
-  return file;
-}
-
 // Nothing is synced here: the header, the directory entry and the records of the new segment are all covered by the
 // next sync, and none of them counts before.
 absl::StatusOr<LogSegment> LogFiles::NewSegment(uint64_t number, uint64_t size) {
-  LogSegment segment;
-  segment.number = number;
-  segment.size = size;
-  std::unique_ptr<File> file;
-  std::string path;
-  if (size == options_.segment_bytes && !spares_.empty()) {
-    path = PathOf(spares_.back());
-    spares_.pop_back();
-    SYNOD_ASSIGN_OR_RETURN(file, fs_->Open(path, OpenMode::kWrite));
-  } else {
-    path = PathOf(SpareName(next_spare_++));
-    SYNOD_ASSIGN_OR_RETURN(file, CreateSpare(path, size));
-  }
-  SYNOD_RETURN_IF_ERROR(file->WriteAt(0, EncodeSegmentHeader(state_->state().identity.storage, number, size)));
-  SYNOD_RETURN_IF_ERROR(fs_->Rename(path, PathOf(SegmentName(number))));
-  segment.file = std::move(file);
   directory_dirty_ = true;
-  return segment;
+  return pool_.Create(state_->state().identity.storage, number, size);
 }
 
 uint64_t LogFiles::NextNumber() const {
@@ -219,16 +182,11 @@ void LogFiles::StartSync(absl::AnyInvocable<void(absl::StatusOr<interfaces::Sync
     job->identity = identity_;
     job->identity_body = LogIdentity{state_->state().identity.storage, highest_named_}.Encode();
   }
-  if (spares_.empty() && options_.spare_segments > 0 && active_ + 1 == segments_.size() &&
-      active().end > active().size / 2) {
-    job->spare = SpareName(next_spare_++);
-    job->spare_bytes = options_.segment_bytes;
-  }
+  if (active_ + 1 == segments_.size() && active().end > active().size / 2) job->spare = pool_.PlanSpare();
   uint64_t cut_counter = state_->state().cut_counter;
   absl::Status failed = failed_;
   runner_->Run([job, failed] { return failed.ok() ? job->Run() : failed; },
-               [this, job, end = last_, cut_counter, alive = std::weak_ptr<bool>(alive_)](absl::Status status) {
-                 if (alive.expired()) return;
+               scope_.Bind([this, job, end = last_, cut_counter](absl::Status status) {
                  FinishSync(status, job, end);
                  auto callback = std::move(sync_done_);
                  if (!status.ok()) {
@@ -236,69 +194,42 @@ void LogFiles::StartSync(absl::AnyInvocable<void(absl::StatusOr<interfaces::Sync
                  } else {
                    callback(interfaces::SyncDone{end.index, cut_counter});
                  }
-               });
+               }));
 }
 
 void LogFiles::FinishSync(absl::Status status, std::shared_ptr<SyncJob> job, LogEnd end) {
   in_flight_ = false;
   Fail(status).IgnoreError();
-  if (job->spare_made) spares_.push_back(job->spare);
+  if (job->spare) pool_.Finish(*job->spare);
   if (!status.ok()) return;
   if (floor_ && floor_->index < end.index) end = *floor_;
   if (end.index > synced_.index) synced_ = end;
   ForgetEndIfReached().IgnoreError();  // kept by Fail: the next call returns it
 }
 
-std::optional<LogFiles::Place> LogFiles::Find(LogIndex index) const {
+std::optional<RecordPlace> LogFiles::Find(LogIndex index) const {
   if (index < first_ || index > last_.index) return std::nullopt;
-  if (auto it = repairs_.find(index); it != repairs_.end()) {
-    return Place{repair_.get(), kRepairSegment, it->second.offset, it->second.bytes};
-  }
+  if (std::optional<RecordPlace> repaired = repairs_.Find(index)) return repaired;
   for (auto segment = segments_.rbegin(); segment != segments_.rend(); ++segment) {
     if (!segment->Holds(index)) continue;
     uint64_t offset = segment->OffsetOf(index);
     if (offset == 0) continue;
     uint64_t next = 0;
     for (LogIndex i = index + 1; next == 0 && i <= segment->last(); ++i) next = segment->OffsetOf(i);
-    return Place{segment->file.get(), segment->number, offset, (next != 0 ? next : segment->end) - offset};
+    return RecordPlace{segment->file.get(), segment->number, offset, (next != 0 ? next : segment->end) - offset};
   }
   return std::nullopt;
 }
 
-absl::StatusOr<RecordHeader> LogFiles::ReadHeader(const Place& place, LogIndex index) const {
-  char bytes[kRecordHeaderBytes];
-  SYNOD_ASSIGN_OR_RETURN(size_t got, place.file->Read(place.offset, sizeof bytes, bytes));
-  std::optional<RecordHeader> header;
-  if (got == sizeof bytes) header = DecodeHeader(bytes, place.segment, place.offset);
-  if (!header || header->kind != RecordKind::kEntry || header->index != index ||
-      RecordBytes(header->payload_bytes) > place.span) {
-    return absl::DataLossError(absl::StrCat("the record of entry ", index.value(), " at offset ", place.offset,
-                                            " of segment ", place.segment, " is damaged"));
-  }
-  return *header;
-}
-
-absl::StatusOr<Entry> LogFiles::ReadAt(const Place& place, LogIndex index) const {
-  SYNOD_ASSIGN_OR_RETURN(RecordHeader header, ReadHeader(place, index));
-  std::string payload(header.payload_bytes, '\0');
-  SYNOD_ASSIGN_OR_RETURN(size_t got,
-                         place.file->Read(place.offset + kRecordHeaderBytes, payload.size(), payload.data()));
-  if (got != payload.size() ||
-      ContentChecksum(header.term, header.index, header.type, payload) != header.content_checksum) {
-    return absl::DataLossError(absl::StrCat("the payload of entry ", index.value(), " is damaged"));
-  }
-  return Entry{header.term, index, header.type, MakeSharedBytes(std::move(payload))};
-}
-
 absl::StatusOr<std::vector<Entry>> LogFiles::ReadEntries(LogIndex low, LogIndex high, uint64_t max_bytes) {
-  if (low < first_) return absl::NotFoundError(absl::StrCat("entry ", low.value(), " is compacted away"));
+  if (low < first_) return absl::NotFoundError(absl::StrCat("log entry ", low.value(), " was deleted by compaction"));
   if (high > last_.index + 1) high = last_.index + 1;
   std::vector<Entry> entries;
   uint64_t bytes = 0;
   for (LogIndex index = low; index < high; ++index) {
-    std::optional<Place> place = Find(index);
+    std::optional<RecordPlace> place = Find(index);
     absl::StatusOr<Entry> entry =
-        place ? ReadAt(*place, index)
+        place ? ReadEntry(*place, index)
               : absl::DataLossError(absl::StrCat("entry ", index.value(), " is damaged or missing"));
     if (!entry.ok() && !entries.empty()) break;
     SYNOD_RETURN_IF_ERROR(entry.status());
@@ -310,20 +241,20 @@ absl::StatusOr<std::vector<Entry>> LogFiles::ReadEntries(LogIndex low, LogIndex 
 }
 
 absl::StatusOr<Entry> LogFiles::ReadRecord(LogIndex index, Term term) {
-  std::optional<Place> place = Find(index);
-  if (!place) return absl::NotFoundError(absl::StrCat("no good record of entry ", index.value()));
-  absl::StatusOr<Entry> entry = ReadAt(*place, index);
+  std::optional<RecordPlace> place = Find(index);
+  if (!place) return absl::NotFoundError(absl::StrCat("the log has no intact copy of entry ", index.value()));
+  absl::StatusOr<Entry> entry = ReadEntry(*place, index);
   if (absl::IsDataLoss(entry.status())) return absl::NotFoundError(entry.status().message());
   SYNOD_RETURN_IF_ERROR(entry.status());
   if (entry->term != term) {
     return absl::NotFoundError(
-        absl::StrCat("entry ", index.value(), " is of term ", entry->term.value(), ", not ", term.value()));
+        absl::StrCat("entry ", index.value(), " has term ", entry->term.value(), ", expected ", term.value()));
   }
   return entry;
 }
 
 uint64_t LogFiles::bytes_on_disk() const {
-  uint64_t bytes = repair_end_ + spares_.size() * options_.segment_bytes;
+  uint64_t bytes = repairs_.bytes() + pool_.bytes();
   for (const LogSegment& segment : segments_) bytes += segment.size;
   return bytes;
 }

@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/interfaces/log_storage.h"
 #include "coordinator/storage/files/file.h"
 #include "coordinator/storage/files/sync_runner.h"
@@ -24,6 +24,8 @@
 #include "coordinator/storage/log_directory.h"
 #include "coordinator/storage/log_recovery.h"
 #include "coordinator/storage/log_segment.h"
+#include "coordinator/storage/repair_file.h"
+#include "coordinator/storage/segment_pool.h"
 
 namespace synod::storage {
 
@@ -82,13 +84,6 @@ class LogFiles : public interfaces::LogStorage {
 
  private:
   struct SyncJob;
-  // Where a record is.
-  struct Place {
-    File* file = nullptr;
-    uint64_t segment = 0;
-    uint64_t offset = 0;
-    uint64_t span = 0;  // no more than this belongs to the record
-  };
   // An entry as its neighbours know it.
   struct Link {
     Term term;
@@ -101,7 +96,6 @@ class LogFiles : public interfaces::LogStorage {
   // Open, in parts (log_open.cc).
   absl::Status TakeOver(ScannedLog scan, Recovery recovery);
   absl::Status TakeSegments(ScannedLog* scan);
-  absl::Status TakeSpares(const std::vector<std::string>& names);
   absl::Status Erase(const std::vector<ScannedRecord>& records, const std::vector<bool>& which);
   void BuildTables(const std::vector<ScannedRecord>& records, const Recovery& recovery);
 
@@ -115,25 +109,20 @@ class LogFiles : public interfaces::LogStorage {
   // Makes a segment with room for `record_bytes` the active one.
   absl::Status Roll(uint64_t record_bytes);
   absl::StatusOr<LogSegment> NewSegment(uint64_t number, uint64_t size);
-  // Does it once more if the disk was full and the reserve could be let go.
-  absl::Status WithReserve(absl::FunctionRef<absl::Status()> write);
-  absl::StatusOr<std::unique_ptr<File>> CreateSpare(const std::string& path, uint64_t size);
   RecordHeader NewHeader(RecordKind kind, LogIndex commit) const;
   absl::Status WriteParts(uint64_t begin);
   void FinishSync(absl::Status status, std::shared_ptr<SyncJob> job, consensus::LogEnd end);
 
-  std::optional<Place> Find(LogIndex index) const;
-  absl::StatusOr<RecordHeader> ReadHeader(const Place& place, LogIndex index) const;
-  absl::StatusOr<consensus::Entry> ReadAt(const Place& place, LogIndex index) const;
+  std::optional<RecordPlace> Find(LogIndex index) const;
   // What is known of the entry at `index`, from itself or from the one behind it.
   Link LinkOf(LogIndex index) const;
   absl::Status EraseBehind(LogIndex from);
-  absl::Status EraseRepairs(LogIndex from);
   // D5: the end remembered has served when nothing is damaged and the log reaches it again, synced.
   absl::Status ForgetEndIfReached();
   bool RottedSinceTheStart(LogIndex index) const;
   absl::Status DropSegment(LogSegment segment);
-  absl::Status DropRepairs(LogIndex below);
+  // Takes the result of a RepairFile::Drop call.
+  absl::Status RepairsDropped(const absl::StatusOr<bool>& file_deleted);
 
   FileSystem* const fs_;
   const LogOptions options_;
@@ -149,18 +138,11 @@ class LogFiles : public interfaces::LogStorage {
 
   std::vector<LogSegment> segments_;  // by number; those behind the active one are empty
   size_t active_ = 0;
-  std::vector<std::string> spares_;  // names of files of segment_bytes
-  uint64_t next_spare_ = 1;
+  SegmentPool pool_;
   std::shared_ptr<SlotPair> identity_;  // used by sync jobs only, one at a time
   uint64_t highest_named_ = 0;          // the highest segment that identity_ names, or that a job in flight will name
 
-  std::unique_ptr<File> repair_;
-  uint64_t repair_end_ = 0;
-  struct RepairPlace {
-    uint64_t offset = 0;
-    uint64_t bytes = 0;
-  };
-  std::map<LogIndex, RepairPlace> repairs_;
+  RepairFile repairs_;
   std::set<LogIndex> damaged_;              // above the snapshot
   std::map<LogIndex, Link> damaged_links_;  // of damaged records whose header is good
 
@@ -176,7 +158,7 @@ class LogFiles : public interfaces::LogStorage {
   std::vector<std::shared_ptr<File>> dirty_;  // written since the last sync began
   bool directory_dirty_ = false;
   absl::AnyInvocable<void(absl::StatusOr<interfaces::SyncDone>)> sync_done_;
-  std::shared_ptr<bool> alive_;  // expires with this object
+  TaskScope scope_;
 
   std::vector<std::string_view> parts_;  // of the write being put together; kept for their capacity
   std::vector<std::array<char, kRecordHeaderBytes>> headers_;

@@ -7,31 +7,19 @@
 #include "coordinator/storage/log_files.h"
 
 namespace synod::storage {
-namespace {
 
 using consensus::Entry;
 using consensus::LogEnd;
 
-absl::Status WriteZeros(File* file, uint64_t begin, uint64_t end) {
-  static const std::string zeros(256 * 1024, '\0');
-  for (uint64_t at = begin; at < end; at += zeros.size()) {
-    size_t n = std::min<uint64_t>(zeros.size(), end - at);
-    SYNOD_RETURN_IF_ERROR(file->WriteAt(at, std::string_view(zeros).substr(0, n)));
-  }
-  return absl::OkStatus();
-}
-
-}  // namespace
-
 LogFiles::Link LogFiles::LinkOf(LogIndex index) const {
   if (index == last_.index) return {last_.term, last_checksum_};
-  if (std::optional<Place> place = Find(index)) {
-    absl::StatusOr<RecordHeader> header = ReadHeader(*place, index);
+  if (std::optional<RecordPlace> place = Find(index)) {
+    absl::StatusOr<RecordHeader> header = ReadEntryHeader(*place, index);
     if (header.ok()) return {header->term, header->content_checksum};
   }
   if (auto it = damaged_links_.find(index); it != damaged_links_.end()) return it->second;
-  if (std::optional<Place> place = Find(index + 1)) {
-    absl::StatusOr<RecordHeader> header = ReadHeader(*place, index + 1);
+  if (std::optional<RecordPlace> place = Find(index + 1)) {
+    absl::StatusOr<RecordHeader> header = ReadEntryHeader(*place, index + 1);
     if (header.ok()) return {header->previous_term, header->previous_checksum};
   }
   if (index == snapshot_.index) return {snapshot_.term, 0};
@@ -55,7 +43,7 @@ absl::Status LogFiles::CutSuffix(LogIndex from) {
   SYNOD_RETURN_IF_ERROR(Fail(state_->Save(stored)));
   // The next cut replaces this one in the hard state, so what this one killed must be gone from the disk by then.
   SYNOD_RETURN_IF_ERROR(Fail(EraseBehind(from)));
-  SYNOD_RETURN_IF_ERROR(Fail(EraseRepairs(from)));
+  SYNOD_RETURN_IF_ERROR(Fail(repairs_.EraseFrom(from)));
   damaged_links_.erase(damaged_links_.lower_bound(from), damaged_links_.end());
   terms_.erase(terms_.lower_bound(from), terms_.end());
   last_ = {before.term, from - 1};
@@ -104,37 +92,14 @@ absl::Status LogFiles::EraseBehind(LogIndex from) {
   return absl::OkStatus();
 }
 
-absl::Status LogFiles::EraseRepairs(LogIndex from) {
-  auto begin = repairs_.lower_bound(from);
-  if (begin == repairs_.end()) return absl::OkStatus();
-  for (auto it = begin; it != repairs_.end(); ++it) {
-    SYNOD_RETURN_IF_ERROR(WriteZeros(repair_.get(), it->second.offset, it->second.offset + it->second.bytes));
-  }
-  SYNOD_RETURN_IF_ERROR(repair_->Sync());
-  repairs_.erase(begin, repairs_.end());
-  return absl::OkStatus();
-}
-
 absl::Status LogFiles::DropSegment(LogSegment segment) {
-  std::string path = PathOf(SegmentName(segment.number));
   directory_dirty_ = true;
-  if (segment.size == options_.segment_bytes && spares_.size() < options_.spare_segments) {
-    std::string spare = SpareName(next_spare_++);
-    SYNOD_RETURN_IF_ERROR(fs_->Rename(path, PathOf(spare)));
-    spares_.push_back(spare);
-    return absl::OkStatus();
-  }
-  return fs_->Remove(path);
+  return pool_.Release(segment);
 }
 
-absl::Status LogFiles::DropRepairs(LogIndex below) {
-  if (!repair_) return absl::OkStatus();
-  repairs_.erase(repairs_.begin(), repairs_.lower_bound(below));
-  if (!repairs_.empty()) return absl::OkStatus();
-  repair_.reset();
-  repair_end_ = 0;
-  directory_dirty_ = true;
-  return fs_->Remove(PathOf(kRepairName));
+absl::Status LogFiles::RepairsDropped(const absl::StatusOr<bool>& file_deleted) {
+  if (file_deleted.value_or(false)) directory_dirty_ = true;
+  return Fail(file_deleted.status());
 }
 
 absl::StatusOr<LogIndex> LogFiles::CompactTo(LogEnd snapshot, LogIndex keep_from) {
@@ -165,7 +130,7 @@ absl::StatusOr<LogIndex> LogFiles::CompactTo(LogEnd snapshot, LogIndex keep_from
     SYNOD_RETURN_IF_ERROR(Fail(DropSegment(std::move(dropped))));
   }
   while (terms_.size() > 1 && std::next(terms_.begin())->first < first_) terms_.erase(terms_.begin());
-  SYNOD_RETURN_IF_ERROR(Fail(DropRepairs(first_)));
+  SYNOD_RETURN_IF_ERROR(RepairsDropped(repairs_.DropBefore(first_)));
   return first_;
 }
 
@@ -188,11 +153,10 @@ absl::Status LogFiles::ResetTo(LogIndex index, Term term) {
   segments_.clear();
   dirty_.clear();
   for (LogSegment& segment : old) SYNOD_RETURN_IF_ERROR(Fail(DropSegment(std::move(segment))));
-  repairs_.clear();
   damaged_.clear();
   damaged_links_.clear();
   terms_.clear();
-  SYNOD_RETURN_IF_ERROR(Fail(DropRepairs(index + 1)));
+  SYNOD_RETURN_IF_ERROR(RepairsDropped(repairs_.DropAll()));
   absl::StatusOr<LogSegment> segment = NewSegment(stored.base_segment, options_.segment_bytes);
   if (!segment.ok()) return Fail(segment.status());
   SYNOD_RETURN_IF_ERROR(Fail(segment->file->Sync()));
@@ -216,8 +180,8 @@ absl::Status LogFiles::ForgetEndIfReached() {
 }
 
 bool LogFiles::RottedSinceTheStart(LogIndex index) const {
-  std::optional<Place> place = Find(index);
-  return place && absl::IsDataLoss(ReadAt(*place, index).status());
+  std::optional<RecordPlace> place = Find(index);
+  return place && absl::IsDataLoss(ReadEntry(*place, index).status());
 }
 
 absl::Status LogFiles::Repair(const Entry& entry, Term previous_term) {
@@ -228,17 +192,17 @@ absl::Status LogFiles::Repair(const Entry& entry, Term previous_term) {
   uint32_t content = ContentChecksum(entry.term, entry.index, entry.type, *entry.payload);
   auto disagrees = [&](const std::string& with) {
     return absl::InvalidArgumentError(
-        absl::StrCat("the fetched entry ", entry.index.value(), " disagrees with ", with));
+        absl::StrCat("the fetched entry ", entry.index.value(), " does not match ", with));
   };
   if (auto own = damaged_links_.find(entry.index); own != damaged_links_.end()) {
     if (own->second.term != entry.term || own->second.checksum != content)
       return disagrees("the header of the damaged record");
   }
-  if (std::optional<Place> place = Find(entry.index + 1); place && place->segment != kRepairSegment) {
-    const absl::StatusOr<RecordHeader> next = ReadHeader(*place, entry.index + 1);
+  if (std::optional<RecordPlace> place = Find(entry.index + 1); place && place->segment != kRepairSegment) {
+    const absl::StatusOr<RecordHeader> next = ReadEntryHeader(*place, entry.index + 1);
     if (next.ok() &&
         (next->previous_term != entry.term || (next->previous_checksum != 0 && next->previous_checksum != content))) {
-      return disagrees("the record behind it");
+      return disagrees("the next record");
     }
   }
   if (entry.index == last_.index && entry.term != last_.term) return disagrees("the end of the log");
@@ -246,15 +210,8 @@ absl::Status LogFiles::Repair(const Entry& entry, Term previous_term) {
   // A guess is from below, and what the peer knows is right.
   if (before.guessed) before.term = std::max(before.term, previous_term);
   if (before.term > entry.term || (previous_term != Term(0) && before.term != previous_term))
-    return disagrees("the record before it");
+    return disagrees("the previous record");
 
-  if (!repair_) {
-    SYNOD_RETURN_IF_ERROR(Fail(WithReserve([this] {
-      SYNOD_ASSIGN_OR_RETURN(repair_, fs_->Open(PathOf(kRepairName), OpenMode::kCreate));
-      return absl::OkStatus();
-    })));
-    SYNOD_RETURN_IF_ERROR(Fail(fs_->SyncDirectory(options_.directory)));
-  }
   RecordHeader header = NewHeader(RecordKind::kEntry, LogIndex(0));
   header.type = entry.type;
   header.payload_bytes = static_cast<uint32_t>(entry.payload->size());
@@ -264,19 +221,7 @@ absl::Status LogFiles::Repair(const Entry& entry, Term previous_term) {
   header.previous_checksum = damaged_.contains(entry.index - 1) ? 0 : before.checksum;
   header.content_checksum = content;
   header.synced = {};  // it may outlive a cut of what is synced now, and would call it damaged
-  uint64_t bytes = RecordBytes(entry.payload->size());
-  std::string record(bytes, '\0');
-  EncodeHeader(header, kRepairSegment, repair_end_, record.data());
-  std::copy(entry.payload->begin(), entry.payload->end(), record.begin() + kRecordHeaderBytes);
-  SYNOD_RETURN_IF_ERROR(Fail(WithReserve([&] { return repair_->WriteAt(repair_end_, record); })));
-  SYNOD_RETURN_IF_ERROR(Fail(repair_->Sync()));
-  // A cut erases only the copy that it knows (D4).
-  if (auto old = repairs_.find(entry.index); old != repairs_.end()) {
-    SYNOD_RETURN_IF_ERROR(Fail(WriteZeros(repair_.get(), old->second.offset, old->second.offset + old->second.bytes)));
-    SYNOD_RETURN_IF_ERROR(Fail(repair_->Sync()));
-  }
-  repairs_[entry.index] = {repair_end_, bytes};
-  repair_end_ += bytes;
+  SYNOD_RETURN_IF_ERROR(Fail(repairs_.Write(header, *entry.payload)));
   damaged_.erase(entry.index);
   damaged_links_.erase(entry.index);
   terms_[entry.index] = entry.term;  // it may have been a guess

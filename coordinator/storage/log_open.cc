@@ -24,23 +24,6 @@ absl::StatusOr<std::unique_ptr<LogFiles>> LogFiles::Open(FileSystem* fs, LogOpti
   return log;
 }
 
-absl::Status LogFiles::TakeSpares(const std::vector<std::string>& names) {
-  for (const std::string& name : names) {
-    next_spare_ = std::max(next_spare_, *ParseSpareName(name) + 1);
-    uint64_t size = 0;
-    {
-      SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<File> file, fs_->Open(PathOf(name), OpenMode::kRead));
-      SYNOD_ASSIGN_OR_RETURN(size, file->Size());
-    }
-    if (size == options_.segment_bytes && spares_.size() < options_.spare_segments) {
-      spares_.push_back(name);
-    } else {
-      SYNOD_RETURN_IF_ERROR(fs_->Remove(PathOf(name)));
-    }
-  }
-  return absl::OkStatus();
-}
-
 absl::Status LogFiles::TakeSegments(ScannedLog* scan) {
   for (ScannedSegment& scanned : scan->segments) {
     LogSegment segment;
@@ -50,7 +33,8 @@ absl::Status LogFiles::TakeSegments(ScannedLog* scan) {
     if (scanned.header != SegmentHeaderState::kGood) {
       // Damage, or a new segment that no sync covered yet. The records prove themselves: each is bound to the number in
       // the file's name.
-      notes_.push_back(absl::StrCat("mended the header of segment ", SegmentName(segment.number)));
+      notes_.push_back(
+          absl::StrCat("rewrote the damaged or incomplete header of segment ", SegmentName(segment.number)));
       segment.size = std::max(segment.size, kSegmentHeaderBytes);
       std::string header = EncodeSegmentHeader(state_->state().identity.storage, segment.number, segment.size);
       header.resize(kSegmentHeaderBytes, '\0');
@@ -73,7 +57,7 @@ absl::Status LogFiles::Erase(const std::vector<ScannedRecord>& records, const st
   for (size_t i = 0; i < records.size(); ++i) {
     if (!which[i]) continue;
     File* file = nullptr;
-    if (records[i].segment == kRepairSegment) file = repair_.get();
+    if (records[i].segment == kRepairSegment) file = repairs_.file();
     for (const LogSegment& segment : segments_) {
       if (segment.number == records[i].segment) file = segment.file.get();
     }
@@ -93,7 +77,7 @@ void LogFiles::BuildTables(const std::vector<ScannedRecord>& records, const Reco
   for (size_t i = 0; i < records.size(); ++i) {
     if (!recovery.kept[i]) continue;
     if (records[i].segment == kRepairSegment) {
-      repair_end_ = std::max(repair_end_, records[i].end());
+      repairs_.Retain(records[i]);
       continue;
     }
     auto segment = segment_of(records[i]);
@@ -102,7 +86,7 @@ void LogFiles::BuildTables(const std::vector<ScannedRecord>& records, const Reco
   }
   for (const auto& [index, i] : recovery.good) {
     if (records[i].segment == kRepairSegment) {
-      repairs_[index] = {records[i].offset, records[i].end() - records[i].offset};
+      repairs_.Index(records[i]);
     } else {
       segment_of(records[i])->Place(index, records[i].offset);
       const auto next = recovery.good.find(index + 1);
@@ -123,16 +107,16 @@ void LogFiles::BuildTables(const std::vector<ScannedRecord>& records, const Reco
 absl::Status LogFiles::TakeOver(ScannedLog scan, Recovery recovery) {
   identity_ = std::move(scan.identity_slots);
   highest_named_ = scan.identity.highest_segment;
-  repair_ = std::move(scan.repair);
+  repairs_.Adopt(std::move(scan.repair));
   notes_ = recovery.notes;
-  if (identity_->one_copy_was_bad()) notes_.push_back("mended the log's identity from its other copy");
+  if (identity_->one_copy_was_bad()) notes_.push_back("repaired one copy of the log's identity file from the other");
   // Durable before this life gives out a segment number. It leaves the last cut as it is: what that killed is erased
   // below.
   StoredState started = state_->state();
   ++started.log_starts;
   SYNOD_RETURN_IF_ERROR(state_->Save(started));
   for (const std::string& name : scan.leftovers) SYNOD_RETURN_IF_ERROR(fs_->Remove(PathOf(name)));
-  SYNOD_RETURN_IF_ERROR(TakeSpares(scan.spares));
+  SYNOD_RETURN_IF_ERROR(pool_.Adopt(scan.spares));
   SYNOD_RETURN_IF_ERROR(TakeSegments(&scan));
   SYNOD_RETURN_IF_ERROR(fs_->SyncDirectory(options_.directory));
   directory_dirty_ = false;
