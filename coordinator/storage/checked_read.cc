@@ -32,8 +32,8 @@ absl::Status ReadChecked(File* file, const std::string& path, std::string* out) 
   if (absl::IsDataLoss(got.status())) return NotDamage(ReadWhole(file, out));
   SYNOD_RETURN_IF_ERROR(got.status());
   if (*got == *size) return absl::OkStatus();
-  return absl::UnavailableError(
-      absl::StrCat("read ", path, ": got ", *got, " of ", *size, " bytes; check the file system and start again"));
+  return absl::UnavailableError(absl::StrCat("read ", path, ": got ", *got, " of ", *size,
+                                             " bytes; check the file system and restart the server"));
 }
 
 absl::StatusOr<std::string> ReadChecked(FileSystem* fs, const std::string& path) {

@@ -87,9 +87,9 @@ absl::Status DataDirectory::RefuseForeign() const {
     std::string ours = directory + "/synod";
     if (!fs_->Exists(ours)) {
       if (!fs_->IsDirectory(directory + "/version-2")) continue;
-      return absl::FailedPreconditionError(absl::StrCat(
-          directory,
-          " holds ZooKeeper's data (version-2), which Synod does not read: ", "give an empty directory as dataDir"));
+      return absl::FailedPreconditionError(absl::StrCat(directory,
+                                                        " holds ZooKeeper's data (version-2), which Synod cannot read; "
+                                                        "set dataDir and dataLogDir to empty directories"));
     }
     if (!fs_->IsDirectory(ours)) return absl::FailedPreconditionError(absl::StrCat(ours, " is not a directory"));
   }
@@ -99,8 +99,8 @@ absl::Status DataDirectory::RefuseForeign() const {
     bool known =
         name == "log" || name == "snapshot" || name.rfind("hard_state.", 0) == 0 || name.rfind("FORMAT", 0) == 0;
     if (!known) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(home(), " is not a data directory of Synod's: it has no file FORMAT, but holds ", name));
+      return absl::FailedPreconditionError(absl::StrCat(
+          home(), " is not a Synod data directory: it has no FORMAT file but contains ", name, "; check dataDir"));
     }
   }
   return absl::OkStatus();
@@ -108,9 +108,9 @@ absl::Status DataDirectory::RefuseForeign() const {
 
 absl::Status DataDirectory::CheckServer(ServerId found, const std::string& where) const {
   if (found == options_.server) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(home(), " belongs to server ", ServerNumber(found),
-                                                    ", but this is server ", ServerNumber(options_.server),
-                                                    ": check dataDir and myid (", where, " says so)"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      home(), " belongs to server ", ServerNumber(found), ", but this is server ", ServerNumber(options_.server),
+      ": check dataDir and myid (the id was read from the ", where, " file)"));
 }
 
 void DataDirectory::Wiped(std::string why) {
@@ -127,8 +127,9 @@ absl::Status DataDirectory::Inspect(Random* random) {
   if (formatted) {
     format = ParseFormat(*text);
     if (format && format->version > kFormatVersion) {
-      return absl::UnimplementedError(absl::StrCat(FormatPath(), " names format ", format->version,
-                                                   ", newer than this version of Synod knows (", kFormatVersion, ")"));
+      return absl::UnimplementedError(absl::StrCat(FormatPath(), " has format version ", format->version,
+                                                   ", but this release supports only up to ", kFormatVersion,
+                                                   "; use a newer release of Synod"));
     }
     if (format) SYNOD_RETURN_IF_ERROR(CheckServer(ServerId(format->server), "FORMAT"));
   }
@@ -152,22 +153,23 @@ absl::Status DataDirectory::Inspect(Random* random) {
   // FORMAT is written last: without it, and without any use, an earlier start was cut short before it told anybody
   // anything.
   if (!formatted && !used && !agree) return Initialise(random, false);
-  if (!stored.ok()) Wiped(absl::StrCat("the hard state is lost: ", stored.status().message()));
-  if (!log) Wiped(absl::StrCat("the log is lost: ", slots.status().message()));
+  if (!stored.ok())
+    Wiped(absl::StrCat("the hard state (term and vote) is missing or damaged: ", stored.status().message()));
+  if (!log) Wiped(absl::StrCat("the log's identity file is missing or damaged: ", slots.status().message()));
   if (stored.ok() && log && !agree) {
-    Wiped(absl::StrFormat("the hard state names storage %016x, the log %016x",
+    Wiped(absl::StrFormat("the hard state belongs to storage %016x, but the log to storage %016x",
                           (*stored)->state().identity.storage.value(), log->storage.value()));
   }
   if (stored.ok() && format && format->storage != (*stored)->state().identity.storage) {
-    Wiped(absl::StrFormat("the hard state names storage %016x, FORMAT %016x",
+    Wiped(absl::StrFormat("the hard state belongs to storage %016x, but the FORMAT file to storage %016x",
                           (*stored)->state().identity.storage.value(), format->storage.value()));
   }
   if (state_ == DataState::kWiped) return absl::OkStatus();
   hard_state_ = *std::move(stored);
   state_ = ensemble().value() == 0 ? DataState::kEmpty : DataState::kJoined;
-  if (hard_state_->one_copy_was_bad()) notes_.push_back("mended one copy of the hard state from the other");
+  if (hard_state_->one_copy_was_bad()) notes_.push_back("repaired one copy of the hard state from the other");
   if (!format) {
-    notes_.push_back("wrote the missing file FORMAT again");
+    notes_.push_back("rewrote the missing or unreadable FORMAT file");
     return WriteFormat(identity().storage);
   }
   return absl::OkStatus();
@@ -199,10 +201,10 @@ absl::Status DataDirectory::WriteFormat(StorageId storage) {
 void DataDirectory::CheckSnapshot(std::optional<StorageId> found) {
   if (state_ == DataState::kWiped) return;
   if (!found) {
-    if (hard_state_->state().snapshot_created) Wiped("the snapshot store is lost");
+    if (hard_state_->state().snapshot_created) Wiped("the snapshot store is missing");
   } else if (*found != identity().storage) {
-    Wiped(absl::StrFormat("the hard state names storage %016x, the snapshot store %016x", identity().storage.value(),
-                          found->value()));
+    Wiped(absl::StrFormat("the hard state belongs to storage %016x, but the snapshot store to storage %016x",
+                          identity().storage.value(), found->value()));
   }
 }
 
@@ -213,7 +215,7 @@ absl::Status DataDirectory::SnapshotCreated() {
 }
 
 absl::Status DataDirectory::SaveFounding(EnsembleId ensemble_id, const consensus::Configuration& configuration) {
-  if (ensemble_id.value() == 0) return absl::InvalidArgumentError("an ensemble has an id other than 0");
+  if (ensemble_id.value() == 0) return absl::InvalidArgumentError("the ensemble id must not be 0");
   if (ensemble().value() != 0 && ensemble() != ensemble_id) {
     return absl::FailedPreconditionError(absl::StrFormat("this server belongs to ensemble %016x, not to %016x",
                                                          ensemble().value(), ensemble_id.value()));

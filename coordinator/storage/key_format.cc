@@ -64,7 +64,8 @@ std::string EncodeCurrent(const CurrentFile& current) {
 absl::StatusOr<CurrentFile> DecodeCurrent(std::string_view bytes) {
   ByteReader in(bytes);
   CurrentFile current;
-  if (in.Take(kCurrentMagic.size()) != kCurrentMagic) return absl::DataLossError("snapshot CURRENT: no magic");
+  if (in.Take(kCurrentMagic.size()) != kCurrentMagic)
+    return absl::DataLossError("snapshot CURRENT: wrong magic number");
   if (in.U8() != kCurrentVersion) return absl::DataLossError("snapshot CURRENT: unknown version");
   current.identity.storage = StorageId(in.U64());
   current.identity.ensemble = EnsembleId(in.U64());

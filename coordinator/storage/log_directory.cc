@@ -88,8 +88,9 @@ absl::StatusOr<ScannedLog> ScanLogDirectory(FileSystem* fs, const std::string& d
   SYNOD_ASSIGN_OR_RETURN(out.identity, LogIdentity::Decode(out.identity_slots->body()));
   if (out.identity.storage != stored.identity.storage) {
     return absl::FailedPreconditionError(
-        absl::StrFormat("the log in %s belongs to storage %016x, the hard state to %016x", directory,
-                        out.identity.storage.value(), stored.identity.storage.value()));
+        absl::StrFormat("the log in %s belongs to storage %016x, but the hard state belongs to storage %016x; check "
+                        "that dataDir and dataLogDir are those of the same server",
+                        directory, out.identity.storage.value(), stored.identity.storage.value()));
   }
   SYNOD_RETURN_IF_ERROR(ScanRepairs(fs, directory, stored, writable, &out));
   SYNOD_ASSIGN_OR_RETURN(std::vector<std::string> names, ListChecked(fs, directory));
@@ -109,13 +110,12 @@ absl::StatusOr<ScannedLog> ScanLogDirectory(FileSystem* fs, const std::string& d
   if (out.identity.highest_segment >= stored.base_segment && highest < out.identity.highest_segment) {
     return absl::DataLossError(absl::StrCat("the last log segment ", directory, "/",
                                             SegmentName(out.identity.highest_segment),
-                                            " is missing, and nothing tells what this server acknowledged in it"));
+                                            " is missing, so the entries that this server acknowledged are unknown"));
   }
   for (const ScannedSegment& segment : out.segments) {
     if (!LostItsEnd(out, segment)) continue;
-    return absl::DataLossError(
-        absl::StrCat("the log segment ", directory, "/", SegmentName(segment.number),
-                     " has lost its end, and nothing tells what this server acknowledged in it"));
+    return absl::DataLossError(absl::StrCat("the log segment ", directory, "/", SegmentName(segment.number),
+                                            " is truncated, so the entries that this server acknowledged are unknown"));
   }
   return out;
 }

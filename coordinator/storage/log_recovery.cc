@@ -97,7 +97,8 @@ class Recoverer {
       bool fits = b.previous_term == a.term && (b.previous_checksum == 0 || b.previous_checksum == a.content_checksum);
       if (fits) continue;
       bad.push_back(a.cut_counter < b.cut_counter ? it->first : next->first);
-      Note("entry ", bad.back(), " does not fit its neighbour");
+      Note("entry ", bad.back(),
+           " does not match the term or checksum of the adjacent entry and is treated as damaged");
     }
     for (LogIndex index : bad) out_.good.erase(index);
   }
@@ -134,7 +135,21 @@ class Recoverer {
     out_.end = {snapshot_.term, snapshot_.index};
     out_.log.commit = snapshot_.index;
     if (!live_.empty())
-      Note("the log does not reach or fit the snapshot at ", snapshot_.index, ": it starts anew behind it");
+      Note("the log ends before the snapshot at index ", snapshot_.index,
+           " or conflicts with it; discarding the log and continuing after the snapshot");
+  }
+
+  // One note for each run of consecutive entries: a missing segment has many thousands.
+  void NoteDamaged() {
+    const std::vector<LogIndex>& damaged = out_.log.damaged;
+    for (size_t first = 0, last = 0; first < damaged.size(); first = ++last) {
+      while (last + 1 < damaged.size() && damaged[last + 1] == damaged[last] + 1) ++last;
+      if (first == last) {
+        Note("entry ", damaged[first], " is damaged or missing");
+      } else {
+        Note("entries ", damaged[first], " to ", damaged[last], " are damaged or missing");
+      }
+    }
   }
 
   // D5. Up to the mark a bad record is damage; above it the first bad one ends the log.
@@ -147,7 +162,9 @@ class Recoverer {
     for (size_t i : live_) {
       if (Header(i).kind == RecordKind::kEntry && Header(i).index > out_.log.last) out_.torn_from = index;
     }
-    if (out_.torn_from) Note("torn tail: cut at ", index, ", behind the synced mark ", mark_.index);
+    if (out_.torn_from)
+      Note("incomplete write at the end of the log: truncating from entry ", index,
+           "; the last entry known to be synced is ", mark_.index);
     auto last = out_.good.find(out_.log.last);
     if (last != out_.good.end()) {
       out_.end = {Header(last->second).term, out_.log.last};
@@ -160,7 +177,7 @@ class Recoverer {
     for (const auto& [index, i] : out_.good) {
       if (index <= out_.log.last) out_.end = std::max(out_.end, LogEnd{Header(i).term, index});
     }
-    for (LogIndex damaged : out_.log.damaged) Note("entry ", damaged, " is damaged or missing");
+    NoteDamaged();
     LogIndex commit = snapshot_.index;
     for (size_t i : live_) commit = std::max(commit, Header(i).commit);
     // Beyond a damaged entry nothing can be applied; the leader tells again how far it is.
@@ -224,7 +241,7 @@ class Recoverer {
           consensus::Configuration::Decode(records_[i].configuration);
       if (!configuration.ok()) {
         return absl::DataLossError(absl::StrCat("the configuration in entry ", index.value(),
-                                                " does not decode: ", configuration.status().message()));
+                                                " cannot be decoded: ", configuration.status().message()));
       }
       out_.log.configurations.emplace_back(index, *std::move(configuration));
     }

@@ -116,14 +116,14 @@ absl::Status RocksDbSnapshotStore::ReadCurrent() {
   const StoreIdentity& found = current->identity;
   const StoreIdentity& wanted = options_.identity;
   if (found.storage != wanted.storage) {
-    return absl::FailedPreconditionError(absl::StrCat("the snapshot in ", options_.directory, " belongs to storage ",
-                                                      absl::Hex(found.storage.value()), ", this data directory is ",
-                                                      absl::Hex(wanted.storage.value())));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the snapshot in ", options_.directory, " belongs to storage ", absl::Hex(found.storage.value()),
+                     ", but this data directory is storage ", absl::Hex(wanted.storage.value())));
   }
   if (found.ensemble != wanted.ensemble && found.ensemble != EnsembleId(0)) {
-    return absl::FailedPreconditionError(absl::StrCat("the snapshot in ", options_.directory, " belongs to ensemble ",
-                                                      absl::Hex(found.ensemble.value()), ", this data directory to ",
-                                                      absl::Hex(wanted.ensemble.value())));
+    return absl::FailedPreconditionError(
+        absl::StrCat("the snapshot in ", options_.directory, " belongs to ensemble ", absl::Hex(found.ensemble.value()),
+                     ", but this data directory belongs to ensemble ", absl::Hex(wanted.ensemble.value())));
   }
   current_ = *current;
   if (found.ensemble != wanted.ensemble) {
@@ -175,8 +175,8 @@ absl::Status RocksDbSnapshotStore::OpenLive() {
     return record.status();
   }
   if (damage_.ok() && current_.floor && (!meta_ || meta_->index < *current_.floor)) {
-    damage_ = absl::DataLossError(absl::StrCat("snapshot: the database holds ", meta_ ? meta_->index.value() : 0,
-                                               ", it held ", current_.floor->value(), " before"));
+    damage_ = absl::DataLossError(absl::StrCat("the snapshot database is at index ", meta_ ? meta_->index.value() : 0,
+                                               ", but it had already reached index ", current_.floor->value()));
   }
   if (!damage_.ok()) meta_.reset();
   return absl::OkStatus();
@@ -199,7 +199,7 @@ std::shared_ptr<Database> RocksDbSnapshotStore::live() const {
 
 absl::Status RocksDbSnapshotStore::NotLive() const {
   absl::Status why = damage();
-  return why.ok() ? absl::AbortedError("snapshot: the database is being reopened") : why;
+  return why.ok() ? absl::AbortedError("the snapshot database is being reopened") : why;
 }
 
 uint64_t RocksDbSnapshotStore::bytes_on_disk() const {
@@ -257,8 +257,9 @@ absl::Status RocksDbSnapshotStore::ReopenIfStopped() {
       if (error.ok()) return absl::OkStatus();
       if (absl::IsDataLoss(error)) return Fail(error);
       if (live_.use_count() > 1)
-        return absl::AbortedError(absl::StrCat(error.message(), "; a transfer still reads it"));
-      SLOG_WARN("reopening after a background error: {}", std::string(error.message()));
+        return absl::AbortedError(
+            absl::StrCat(error.message(), "; the database cannot be reopened while a snapshot is being sent from it"));
+      SLOG_WARN_LIMITED("reopening the snapshot database after a background error: {}", std::string(error.message()));
       stopped = std::move(live_);
     }
   }
@@ -280,9 +281,11 @@ absl::Status RocksDbSnapshotStore::WriteOne(Job* job) {
   {
     std::lock_guard lock(mutex_);
     SYNOD_RETURN_IF_ERROR(failed_);
-    if (current_.database != job->database) return absl::AbortedError("snapshot: replaced by an install");
+    if (current_.database != job->database)
+      return absl::AbortedError("the snapshot was superseded by one received from a peer");
     SYNOD_RETURN_IF_ERROR(damage_);
-    if (meta_ && job->meta.index < meta_->index) return absl::InvalidArgumentError("snapshot: going back");
+    if (meta_ && job->meta.index < meta_->index)
+      return absl::InvalidArgumentError("the new snapshot is older than the stored one");
     database = live_;
     current = current_;
     batch = next_batch_++;
@@ -310,7 +313,10 @@ absl::Status RocksDbSnapshotStore::WriteOne(Job* job) {
   std::lock_guard lock(mutex_);
   if (ingested && absl::IsAborted(status)) {
     // The snapshot is durable. The floor is only a check on it, and the next write raises it.
-    SLOG_WARN("the snapshot is written, but its index could not be recorded: {}", std::string(status.message()));
+    SLOG_WARN(
+        "the snapshot is durable, but its index could not be recorded in the CURRENT file; the next snapshot will do "
+        "that: {}",
+        std::string(status.message()));
   } else if (!status.ok()) {
     return ingested || !MayPass(status) ? Fail(status) : status;
   }
@@ -352,7 +358,7 @@ absl::StatusOr<std::unique_ptr<interfaces::SnapshotReader>> RocksDbSnapshotStore
   StorageId storage;
   {
     std::lock_guard lock(mutex_);
-    if (!meta_) return absl::NotFoundError("snapshot: none yet");
+    if (!meta_) return absl::NotFoundError("no snapshot has been taken yet");
     storage = current_.identity.storage;
   }
   SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<RocksDbSnapshotReader> reader,

@@ -108,7 +108,7 @@ absl::StatusOr<std::unique_ptr<SlotPair>> SlotPair::Load(FileSystem* fs, Name na
   }
   if (!any_file) return absl::NotFoundError(absl::StrCat(pair->Path(0), " and ", pair->Path(1), " do not exist"));
   if (!slots[0] && !slots[1])
-    return absl::DataLossError(absl::StrCat("both copies ", pair->Path(0), " and .b are damaged"));
+    return absl::DataLossError(absl::StrCat("both copies, ", pair->Path(0), " and ", pair->Path(1), ", are damaged"));
   int best = !slots[0] || (slots[1] && slots[1]->generation > slots[0]->generation) ? 1 : 0;
   int other = 1 - best;
   pair->body_ = slots[best]->body;
@@ -132,7 +132,8 @@ absl::Status SlotPair::Mend(int good) {
 absl::Status SlotPair::Save(std::string body) {
   if (!failed_.ok()) return failed_;
   if (body.size() > kMaxBody) {
-    return absl::InvalidArgumentError(absl::StrCat(Path(0), ": ", body.size(), " bytes are more than a slot takes"));
+    return absl::InvalidArgumentError(
+        absl::StrCat(Path(0), ": ", body.size(), " bytes exceed the capacity of the file"));
   }
   std::string bytes = Encode(generation_ + 1, body);
   for (int slot : {0, 1}) {

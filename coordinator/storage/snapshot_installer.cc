@@ -51,8 +51,10 @@ absl::Status RocksDbSnapshotInstaller::Begin(StorageId storage) {
 }
 
 absl::Status RocksDbSnapshotInstaller::Add(std::string_view key, std::string_view value) {
-  if (finished_ || broken_) return absl::FailedPreconditionError("snapshot install: already ended");
-  if (count_ > 0 && key <= last_key_) return absl::InvalidArgumentError("snapshot install: keys must ascend");
+  if (finished_ || broken_)
+    return absl::FailedPreconditionError("the snapshot installation has already finished or failed");
+  if (count_ > 0 && key <= last_key_)
+    return absl::InvalidArgumentError("the keys of the received snapshot are not in ascending order");
   absl::Status status = files_.Put(RecordKey(key), value);
   broken_ = !status.ok();
   SYNOD_RETURN_IF_ERROR(status);
@@ -63,7 +65,8 @@ absl::Status RocksDbSnapshotInstaller::Add(std::string_view key, std::string_vie
 }
 
 absl::Status RocksDbSnapshotInstaller::Finish() {
-  if (finished_ || broken_) return absl::FailedPreconditionError("snapshot install: already ended");
+  if (finished_ || broken_)
+    return absl::FailedPreconditionError("the snapshot installation has already finished or failed");
   finished_ = true;
   SYNOD_RETURN_IF_ERROR(Build());
   SYNOD_RETURN_IF_ERROR(Verify());
@@ -83,7 +86,8 @@ absl::Status RocksDbSnapshotInstaller::Verify() {
   Counter found;
   SYNOD_RETURN_IF_ERROR(DeliverRecords(database_->db(), &found));
   if (found.count != count_ || found.checksum != checksum_) {
-    return absl::DataLossError(absl::StrCat("snapshot install: wrote ", count_, " records, read back ", found.count));
+    return absl::DataLossError(absl::StrCat("the received snapshot failed verification: wrote ", count_,
+                                            " records but read back ", found.count));
   }
   return absl::OkStatus();
 }

@@ -36,7 +36,7 @@ std::unique_ptr<rocksdb::Iterator> RocksDbSnapshotReader::NewIterator() const {
 
 absl::StatusOr<interfaces::SnapshotChunk> RocksDbSnapshotReader::ReadChunk(uint64_t number, size_t bytes) {
   while (number >= starts_.size()) {
-    if (complete_) return absl::InvalidArgumentError("snapshot: no such chunk");
+    if (complete_) return absl::InvalidArgumentError("the requested chunk is beyond the end of the snapshot");
     SYNOD_RETURN_IF_ERROR(ReadKnown(starts_.size() - 1, bytes).status());
   }
   return ReadKnown(number, bytes);

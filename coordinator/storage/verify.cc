@@ -25,7 +25,7 @@ class Verifier {
                            ServerNumber(s.identity.server), s.identity.storage.value(), s.ensemble.value(),
                            s.vote.term.value(), ServerNumber(s.vote.voted_for), (*state)->generation()));
       if ((*state)->one_copy_was_behind()) {
-        Line("hard state: one of the two copies is a generation behind, as a kill between their writes leaves it");
+        Line("hard state: one of the two copies is a generation behind, which is normal after a crash");
       } else if ((*state)->one_copy_was_bad()) {
         Bad("hard state: one of the two copies is damaged or missing; the other is good");
       }

@@ -82,7 +82,7 @@ class PosixFile : public File {
         moved = true;
       }
       skip += left;
-      if (!moved) return ErrnoStatus(ENOSPC, "write nothing to", path_);
+      if (!moved) return ErrnoStatus(ENOSPC, "write", path_);
     }
     return absl::OkStatus();
   }
