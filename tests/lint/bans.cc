@@ -17,6 +17,7 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/storage/files/sync_",
     "coordinator/storage/rocksdb_",
     "coordinator/storage/directory_lock",
+    "coordinator/net/",
     "coordinator/transport/",
     "coordinator/frontdoor/",
     "coordinator/client/",
