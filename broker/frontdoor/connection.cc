@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "broker/handlers/api_versions.h"
 #include "broker/protocol/headers.h"
 
@@ -68,7 +69,10 @@ void Connection::BeginRequests() {
     Begin(*frame);
     frames_.Pop();
   }
-  if (frames_.broken()) Finish("the size of a request is negative or beyond socket.request.max.bytes");
+  if (frames_.broken()) {
+    Finish(absl::StrCat("the request size is negative or exceeds socket.request.max.bytes=", limits_->request_bytes_max,
+                        "; check that the client uses the plaintext Kafka protocol, or raise the limit"));
+  }
 }
 
 bool Connection::MayBegin(std::string_view frame) const {

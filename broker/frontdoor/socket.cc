@@ -1,115 +1,63 @@
 #include "broker/frontdoor/socket.h"
 
-#include <asio/buffer.hpp>
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "coordinator/base/log.h"
+
 namespace synod::broker::frontdoor {
 
-using asio::ip::tcp;
-
-Socket::Socket(tcp::socket socket, uint64_t number, SocketOwner* owner, const ConnectionLimits* limits,
-               handlers::Dispatch* dispatch, handlers::Client client)
-    : socket_(std::move(socket)),
-      number_(number),
-      owner_(owner),
-      client_host_(client.host),
-      active_at_(owner->Now()),
+Socket::Socket(std::unique_ptr<net::ByteStream> stream, const Clock* clock, absl::Duration idle_max,
+               const ConnectionLimits* limits, handlers::Dispatch* dispatch, handlers::Client client)
+    : BufferedConnection(std::move(stream)),
+      clock_(clock),
+      idle_max_(idle_max),
+      active_at_(clock->Monotonic()),
       connection_(limits, dispatch, std::move(client), this) {}
 
 void Socket::Wake() {
-  if (!open_ || std::exchange(touched_, true)) return;
-  active_at_ = owner_->Now();
-  owner_->Touched(this);
+  if (!open() || flush_scheduled()) return;
+  active_at_ = clock_->Monotonic();
+  ScheduleFlush();
 }
 
-void Socket::EndTurn() {
-  touched_ = false;
-  if (!open_) return;
-  connection_.Continue();
-  if (!writing_) Write();
-  if (open_) WaitReadable();
+void Socket::OnInput(absl::Span<char> buffer, size_t bytes) {
+  active_at_ = clock_->Monotonic();
+  connection_.Received(buffer, bytes);
 }
 
-// ---- reading ----
-
-void Socket::WaitReadable() {
-  if (reading_ || !connection_.wants_input()) return;
-  reading_ = true;
-  socket_.async_wait(tcp::socket::wait_read, [self = shared_from_this()](const asio::error_code& error) {
-    self->reading_ = false;
-    if (!error && self->open_) self->OnReadable();
-  });
+size_t Socket::PendingOutput(absl::Span<std::string_view> pieces) {
+  if (connection_.unsent_bytes() == 0) return 0;
+  const std::vector<std::string_view> unsent = connection_.Unsent();
+  const size_t count = std::min(unsent.size(), pieces.size());
+  std::copy_n(unsent.begin(), count, pieces.begin());
+  return count;
 }
 
-void Socket::OnReadable() {
-  if (!connection_.wants_input()) return;  // once it does again it waits again
-  const absl::Span<char> room = connection_.Room(owner_->scratch());
-  asio::error_code error;
-  const size_t bytes = socket_.receive(asio::buffer(room.data(), room.size()), 0, error);
-  if (error == asio::error::would_block) return WaitReadable();
-  if (error) return Close();
-  active_at_ = owner_->Now();
-  connection_.Received(room, bytes);
-  WaitReadable();
+void Socket::OnWritten(size_t bytes) {
+  active_at_ = clock_->Monotonic();
+  connection_.Sent(bytes);
 }
 
-// ---- writing ----
-
-void Socket::Write() {
-  while (connection_.unsent_bytes() > 0) {
-    std::vector<asio::const_buffer> pieces;
-    size_t wanted = 0;
-    for (const std::string_view piece : connection_.Unsent()) {
-      pieces.emplace_back(piece.data(), piece.size());
-      wanted += piece.size();
-    }
-    asio::error_code error;
-    const size_t bytes = socket_.send(pieces, 0, error);
-    if (error && error != asio::error::would_block) return Close();
-    if (bytes > 0) {
-      active_at_ = owner_->Now();
-      connection_.Sent(bytes);
-    }
-    if (bytes < wanted) return WaitWritable();
-  }
-  if (connection_.finished()) return CloseGently();
+void Socket::AfterWrite() {
+  if (connection_.unsent_bytes() > 0) return;
+  if (connection_.finished()) return CloseGracefully();
   // A request may have waited for the client to read its answers.
   if (connection_.CanContinue()) Wake();
 }
 
-void Socket::WaitWritable() {
-  writing_ = true;
-  socket_.async_wait(tcp::socket::wait_write, [self = shared_from_this()](const asio::error_code& error) {
-    self->writing_ = false;
-    if (error || !self->open_) return;
-    self->Write();
-    if (self->open_) self->WaitReadable();
-  });
-}
-
-// ---- the end ----
-
-// A close with received bytes unread would reset the connection, and the client might lose the last answers.
-void Socket::CloseGently() {
-  asio::error_code error;
-  socket_.shutdown(tcp::socket::shutdown_send, error);
-  const absl::Span<char> scratch = owner_->scratch();
-  constexpr int kReadsMax = 4;  // whoever sends on and on has it reset
-  for (int i = 0; i < kReadsMax && !error; ++i) socket_.receive(asio::buffer(scratch.data(), scratch.size()), 0, error);
+void Socket::OnDeadline(absl::Duration now) {
+  const absl::Duration deadline = (connection_.idle() ? active_at_ : now) + idle_max_;
+  if (!connection_.idle() || deadline > now) return SetDeadline(deadline);
+  SLOG_DEBUG("closing the connection from {}: idle for {} (connections.max.idle.ms)", stream().PeerName(),
+             absl::FormatDuration(now - active_at_));
   Close();
 }
 
-void Socket::Stop() {
-  if (open_ && !writing_) Write();
-  Close();
-}
-
-void Socket::Close() {
-  if (!std::exchange(open_, false)) return;
-  asio::error_code ignored;
-  socket_.close(ignored);
-  owner_->Closed(this);
+void Socket::OnClosed(std::error_code) {
+  if (connection_.why().empty()) return;
+  SLOG_WARN_LIMITED("closed the connection from {}: {}", stream().PeerName(), connection_.why());
 }
 
 }  // namespace synod::broker::frontdoor
