@@ -76,7 +76,7 @@ absl::Status GrpcConnections::Admit(int socket, size_t others) {
   const std::string address = RemoteAddressOf(socket);
   if (address.empty()) return absl::UnavailableError("the client has closed the connection");
   auto refusal = [&](const std::string& why) {
-    return absl::ResourceExhaustedError(absl::StrCat("a gRPC connection from ", address, " is refused: ", why));
+    return absl::ResourceExhaustedError(absl::StrCat("refused a gRPC connection from ", address, ": ", why));
   };
   if (!HasRoom(others)) {
     return refusal(absl::StrCat(
