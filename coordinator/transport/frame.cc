@@ -90,11 +90,11 @@ void EncodeHandshake(const Handshake& handshake, FrameQueue* out) {
 
 absl::StatusOr<Handshake> DecodeHandshake(std::string_view payload) {
   ByteReader in(payload);
-  if (in.Take(kMagic.size()) != kMagic) return absl::InvalidArgumentError("not a Synod peer");
+  if (in.Take(kMagic.size()) != kMagic) return absl::InvalidArgumentError("the sender is not a Synod server");
   uint8_t version = in.U8();
   if (in.ok() && version != kVersion) {
     return absl::InvalidArgumentError(
-        absl::StrCat("speaks version ", version, " of the peer protocol, this server ", kVersion));
+        absl::StrCat("the sender uses peer protocol version ", version, ", but the receiver uses version ", kVersion));
   }
   Handshake handshake;
   interfaces::PeerHello& hello = handshake.hello;
@@ -137,13 +137,13 @@ absl::StatusOr<Frame> ReadFrame(std::string_view input, size_t max_bytes) {
   uint32_t length = header.U32();
   uint32_t checksum = header.U32();
   if (length == 0 || length > max_bytes - kFrameHeaderBytes) {
-    return absl::DataLossError(
-        absl::StrCat("peer frame of ", length, " bytes, at most ", max_bytes - kFrameHeaderBytes));
+    return absl::DataLossError(absl::StrCat("invalid peer frame length ", length, "; expected 1 to ",
+                                            max_bytes - kFrameHeaderBytes, " bytes"));
   }
   frame.needed = kFrameHeaderBytes + length;
   if (input.size() < frame.needed) return frame;
   std::string_view body = input.substr(kFrameHeaderBytes, length);
-  if (Crc32c(body) != checksum) return absl::DataLossError("peer frame: wrong checksum");
+  if (Crc32c(body) != checksum) return absl::DataLossError("peer frame checksum mismatch");
   frame.kind = static_cast<FrameKind>(static_cast<uint8_t>(body[0]));
   frame.payload = body.substr(1);
   frame.bytes = frame.needed;

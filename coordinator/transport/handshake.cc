@@ -12,25 +12,27 @@ absl::Status CheckHandshake(const HandshakeView& view, const Handshake& handshak
   const uint32_t peer_id = ServerNumber(peer.identity.server);
   if (peer.identity == own.identity) {
     return absl::PermissionDeniedError(
-        absl::StrCat("server ", own_id, " was connected to itself: check the addresses"));
+        absl::StrCat("server ", own_id, " connected to itself; check the server.N addresses"));
   }
-  if (peer_id == own_id) return absl::PermissionDeniedError(absl::StrCat("two servers have the id ", own_id));
+  if (peer_id == own_id)
+    return absl::PermissionDeniedError(absl::StrCat("two servers have the id ", own_id, "; check their myid files"));
   if (handshake.to != own.identity.server) {
-    return absl::PermissionDeniedError(absl::StrCat("server ", peer_id, " looked for server ",
-                                                    ServerNumber(handshake.to), " and found server ", own_id));
+    return absl::PermissionDeniedError(absl::StrCat("server ", peer_id, " expected server ", ServerNumber(handshake.to),
+                                                    " but reached server ", own_id, "; check the server.N addresses"));
   }
   if (view.expected != ServerId(0) && peer.identity.server != view.expected) {
-    return absl::PermissionDeniedError(absl::StrCat("server ", own_id, " looked for server ",
-                                                    ServerNumber(view.expected), " and found server ", peer_id));
+    return absl::PermissionDeniedError(absl::StrCat("server ", own_id, " expected server ", ServerNumber(view.expected),
+                                                    " but reached server ", peer_id, "; check the server.N addresses"));
   }
   if (!view.sender_known)
-    return absl::PermissionDeniedError(absl::StrCat("server ", own_id, " knows no server ", peer_id));
+    return absl::PermissionDeniedError(
+        absl::StrCat("server ", peer_id, " is not in the configuration of server ", own_id));
   if (peer.identity.storage == StorageId(0))
     return absl::PermissionDeniedError(absl::StrCat("server ", peer_id, " has no storage id"));
   if (own.ensemble != EnsembleId(0) && peer.ensemble != EnsembleId(0) && own.ensemble != peer.ensemble) {
-    return absl::PermissionDeniedError(absl::StrCat("server ", peer_id, " belongs to ensemble ",
-                                                    absl::Hex(peer.ensemble.value()), ", server ", own_id,
-                                                    " to ensemble ", absl::Hex(own.ensemble.value())));
+    return absl::PermissionDeniedError(absl::StrCat(
+        "server ", peer_id, " belongs to ensemble ", absl::Hex(peer.ensemble.value()), ", but server ", own_id,
+        " belongs to ensemble ", absl::Hex(own.ensemble.value()), "; check dataDir and the server.N addresses"));
   }
   return absl::OkStatus();
 }

@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <asio/post.hpp>
-#include <asio/write.hpp>
 #include <cstring>
 #include <utility>
 
-#include "coordinator/base/absl_view.h"
+#include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 
 namespace synod::transport {
@@ -18,19 +17,11 @@ constexpr size_t kUrgentWriteBytes = 1 << 20;
 // What the lower lanes may put in front of the next urgent frame in one write.
 constexpr size_t kBulkWriteBytes = 256 << 10;
 
-// asio's own condition cuts every write into system calls of 64 KB.
-size_t WriteAll(const asio::error_code& error, size_t) { return error ? 0 : kMaxFrameBytes; }
-
 }  // namespace
 
-PeerConnection::PeerConnection(asio::ip::tcp::socket socket, const ConnectionLimits& limits, Owner* owner)
-    : socket_(std::move(socket)),
-      deadline_(socket_.get_executor()),
-      keep_alive_(socket_.get_executor()),
-      limits_(limits),
-      owner_(owner) {
-  asio::error_code ignored;
-  socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
+PeerConnection::PeerConnection(asio::io_context* context, std::unique_ptr<net::ByteStream> stream,
+                               const ConnectionLimits& limits, Owner* owner)
+    : stream_(std::move(stream)), deadline_(*context), keep_alive_(*context), limits_(limits), owner_(owner) {
   in_.resize(kFirstBufferBytes);
 }
 
@@ -40,7 +31,8 @@ void PeerConnection::Start() {
   deadline_.expires_after(absl::ToChronoNanoseconds(limits_.handshake_timeout));
   deadline_.async_wait([self = shared_from_this()](const asio::error_code& error) {
     if (error || !self->open_ || self->established_) return;
-    self->Fail(absl::DeadlineExceededError("no handshake in time"));
+    self->Fail(absl::DeadlineExceededError(
+        absl::StrCat("the handshake timed out after ", absl::FormatDuration(self->limits_.handshake_timeout))));
   });
   Read();
 }
@@ -56,7 +48,9 @@ void PeerConnection::KeepAlive() {
   keep_alive_.async_wait([self = shared_from_this()](const asio::error_code& error) {
     if (error || !self->open_) return;
     if (++self->silent_intervals_ > self->limits_.silent_intervals_max) {
-      return self->Fail(absl::DeadlineExceededError("nothing heard from it for too long"));
+      const absl::Duration silence = self->limits_.keep_alive_interval * self->limits_.silent_intervals_max;
+      return self->Fail(absl::DeadlineExceededError(absl::StrCat("received nothing for ", absl::FormatDuration(silence),
+                                                                 "; the peer is stalled or unreachable")));
     }
     if (!std::exchange(self->sent_in_interval_, false)) {
       EncodeEmpty(FrameKind::kKeepAlive, self->lane(Lane::kUrgent));
@@ -68,19 +62,15 @@ void PeerConnection::KeepAlive() {
 }
 
 void PeerConnection::Read() {
-  socket_.async_read_some(
-      asio::buffer(in_.data() + end_, in_.size() - end_),
-      [self = shared_from_this()](const asio::error_code& error, size_t bytes) { self->OnRead(error, bytes); });
+  stream_->AsyncRead({in_.data() + end_, in_.size() - end_},
+                     [self = shared_from_this()](net::IoResult result) { self->OnRead(result); });
 }
 
-void PeerConnection::OnRead(const asio::error_code& error, size_t bytes) {
+void PeerConnection::OnRead(net::IoResult result) {
   if (!open_ || draining_) return;
-  if (error) {
-    return Fail(
-        absl::UnavailableError(error == asio::error::eof ? std::string("closed by the peer") : error.message()));
-  }
+  if (result.error) return Fail(net::StreamErrorToStatus(result.error));
   silent_intervals_ = 0;
-  end_ += bytes;
+  end_ += result.bytes;
   Parse();
   if (open_ && !draining_) Read();
 }
@@ -126,24 +116,22 @@ void PeerConnection::Flush() {
     if (draining_) {
       // What the peer sent meanwhile is not read: a close with it unread would reset the connection and lose our last
       // words.
-      asio::error_code ignored;
-      socket_.shutdown(asio::ip::tcp::socket::shutdown_send, ignored);
+      stream_->ShutdownWrite();
     }
     return;
   }
   sent_in_interval_ = true;
-  std::vector<asio::const_buffer> buffers;
-  buffers.reserve(writing_.size());
-  for (const FrameQueue::Piece& piece : writing_) buffers.emplace_back(piece.view().data(), piece.view().size());
-  asio::async_write(socket_, std::move(buffers), WriteAll,
-                    [self = shared_from_this()](const asio::error_code& error, size_t) { self->OnWritten(error); });
+  writing_views_.clear();
+  for (const FrameQueue::Piece& piece : writing_) writing_views_.push_back(piece.view());
+  stream_->AsyncWriteAll(absl::MakeSpan(writing_views_),
+                         [self = shared_from_this()](std::error_code error) { self->OnWritten(error); });
 }
 
-void PeerConnection::OnWritten(const asio::error_code& error) {
+void PeerConnection::OnWritten(std::error_code error) {
   writing_.clear();
   writing_bytes_ = 0;
   if (!open_) return;
-  if (error) return Fail(absl::UnavailableError(Sv(error.message())));
+  if (error) return Fail(net::StreamErrorToStatus(error));
   Flush();
 }
 
@@ -159,8 +147,7 @@ void PeerConnection::CloseAfterFlush() {
 void PeerConnection::Close() {
   if (!std::exchange(open_, false)) return;
   owner_ = nullptr;
-  asio::error_code ignored;
-  socket_.close(ignored);
+  stream_->Close();
   deadline_.cancel();
   keep_alive_.cancel();
   for (FrameQueue& lane : lanes_) lane = FrameQueue();
@@ -175,7 +162,7 @@ void PeerConnection::Fail(const absl::Status& why) {
 
 void PeerConnection::FailLater(absl::Status why) {
   if (std::exchange(failing_, true)) return;
-  asio::post(socket_.get_executor(), [self = shared_from_this(), why = std::move(why)] { self->Fail(why); });
+  asio::post(deadline_.get_executor(), [self = shared_from_this(), why = std::move(why)] { self->Fail(why); });
 }
 
 }  // namespace synod::transport

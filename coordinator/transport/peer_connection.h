@@ -1,16 +1,19 @@
-// One TCP connection to another server: frames in, lanes of frames out. It knows nothing of who may talk to whom
+// One connection to another server: frames in, lanes of frames out. It knows nothing of who may talk to whom
 // (peer_transport does).
 #pragma once
 
 #include <array>
-#include <asio/ip/tcp.hpp>
+#include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <system_error>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "coordinator/net/byte_stream.h"
 #include "coordinator/transport/message_codec.h"
 
 namespace synod::transport {
@@ -38,7 +41,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
     virtual void OnClosed(PeerConnection* connection, const absl::Status& why) = 0;
   };
 
-  PeerConnection(asio::ip::tcp::socket socket, const ConnectionLimits& limits, Owner* owner);
+  PeerConnection(asio::io_context* context, std::unique_ptr<net::ByteStream> stream, const ConnectionLimits& limits,
+                 Owner* owner);
   ~PeerConnection();
 
   // Begins reading and the handshake's deadline.
@@ -62,20 +66,22 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void CloseAfterFlush();
   // Closes and tells the owner, from the loop, not within this call.
   void FailLater(absl::Status why);
+  // The remote address, for the log.
+  std::string PeerName() const { return stream_->PeerName(); }
   bool open() const { return open_; }
   // Whether encoding more makes sense: open and not about to fail.
   bool accepting() const { return open_ && !failing_; }
 
  private:
   void Read();
-  void OnRead(const asio::error_code& error, size_t bytes);
+  void OnRead(net::IoResult result);
   void Parse();
   void MakeRoom(size_t needed);
-  void OnWritten(const asio::error_code& error);
+  void OnWritten(std::error_code error);
   void KeepAlive();
   void Fail(const absl::Status& why);
 
-  asio::ip::tcp::socket socket_;
+  const std::unique_ptr<net::ByteStream> stream_;
   asio::steady_timer deadline_;
   asio::steady_timer keep_alive_;
   const ConnectionLimits limits_;
@@ -92,7 +98,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   size_t end_ = 0;
 
   std::array<FrameQueue, kLanes> lanes_;
-  std::vector<FrameQueue::Piece> writing_;  // being written; empty: no write in progress
+  std::vector<FrameQueue::Piece> writing_;       // being written; empty: no write in progress
+  std::vector<std::string_view> writing_views_;  // of `writing_`, for the stream
   size_t writing_bytes_ = 0;
 };
 

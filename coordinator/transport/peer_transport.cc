@@ -16,11 +16,10 @@ namespace {
 using interfaces::PeerHello;
 using interfaces::PeerMessage;
 
-constexpr absl::Duration kRefusalLogInterval = absl::Seconds(10);
 constexpr absl::Duration kHeldForAWhile = absl::Seconds(1);  // then the next dialling starts with the shortest backoff
 constexpr absl::Duration kOwnNameTimeout = absl::Seconds(10);
 constexpr uint64_t kLogEveryListenAttempts = 10;
-constexpr absl::Duration kAcceptRetry = absl::Milliseconds(100);
+constexpr int kPeerBacklog = 64;
 
 }  // namespace
 
@@ -32,18 +31,14 @@ PeerTransport::PeerTransport(process::Loop* loop, const Clock* clock, Random ran
       options_(std::move(options)),
       incarnation_(random_.Next()),
       hello_(hello),
-      resolver_(&loop->context(), options_.look_up) {}
+      resolver_(&loop->context(), options_.look_up),
+      flush_queue_(loop, [](const auto& batch) {
+        for (const ConnectionPtr& connection : batch) connection->Flush();
+      }) {}
 
 PeerTransport::~PeerTransport() {
-  alive_.reset();
+  scope_.Cancel();
   for (auto& [raw, session] : sessions_) session.connection->Close();
-}
-
-template <typename Function>
-void PeerTransport::PostAlive(Function function) {
-  loop_->Post([alive = std::weak_ptr<bool>(alive_), function = std::move(function)]() mutable {
-    if (!alive.expired()) function();
-  });
 }
 
 absl::Status PeerTransport::Start(interfaces::TransportListener* listener) {
@@ -54,62 +49,48 @@ absl::Status PeerTransport::Start(interfaces::TransportListener* listener) {
   if (not_numeric) {
     ListenAtName(own.first, 0);
   } else {
-    SYNOD_RETURN_IF_ERROR(ListenAt({numeric, listen_port_}));
+    SYNOD_RETURN_IF_ERROR(ListenAt(own.first, numeric));
   }
   listener_ = listener;
   for (auto& [id, peer] : peers_) ScheduleDial(id, absl::ZeroDuration());
   return absl::OkStatus();
 }
 
-absl::Status PeerTransport::ListenAt(const asio::ip::tcp::endpoint& endpoint) {
-  SYNOD_ASSIGN_OR_RETURN(asio::ip::tcp::acceptor acceptor,
-                         Listen(&loop_->context(), endpoint, options_.listen_address));
-  acceptor_ = std::make_unique<asio::ip::tcp::acceptor>(std::move(acceptor));
-  Accept();
+absl::Status PeerTransport::ListenAt(const std::string& host, const asio::ip::address& address) {
+  const net::ListenOptions options{"peer port", host, listen_port_, kPeerBacklog};
+  auto accept = [this](net::AcceptedSocket socket) { OnAccepted(std::move(socket)); };
+  SYNOD_ASSIGN_OR_RETURN(acceptor_, net::Acceptor::ListenOn(loop_, address, options, accept));
   return absl::OkStatus();
 }
 
 // The name of a Kubernetes pod is published some time after the pod starts, or only once it is ready.
 void PeerTransport::ListenAtName(const std::string& host, uint64_t attempt) {
   auto listen = [this, host, attempt](absl::StatusOr<process::NameResolver::Endpoints> endpoints) {
-    const absl::Status status = endpoints.ok() ? ListenAt(endpoints->front()) : endpoints.status();
+    const absl::Status status = endpoints.ok() ? ListenAt(host, endpoints->front().address()) : endpoints.status();
     if (status.ok()) {
-      if (attempt > 0) SLOG_INFO("listening for peers at {}", options_.listen_address);
+      if (attempt > 0) SLOG_INFO("listening for peers on {}", options_.listen_address);
       return;
     }
     if (attempt % kLogEveryListenAttempts == 0) {
       SLOG_WARN(
-          "peer port: {}; retrying. If this lasts, correct this server's server.N line or set "
+          "peer port: {}; retrying. If this persists, correct this server's server.N line or set "
           "quorumListenOnAllIPs=true",
           std::string(status.message()));
     }
-    loop_->PostAfter(options_.listen_retry, [this, host, attempt, alive = std::weak_ptr<bool>(alive_)] {
-      if (!alive.expired()) ListenAtName(host, attempt + 1);
-    });
+    loop_->PostAfter(options_.listen_retry, scope_.Bind([this, host, attempt] { ListenAtName(host, attempt + 1); }));
   };
   resolver_.Resolve(host, listen_port_, kOwnNameTimeout, std::move(listen));
 }
 
-uint16_t PeerTransport::port() const {
-  asio::error_code ignored;
-  return acceptor_ == nullptr ? listen_port_ : acceptor_->local_endpoint(ignored).port();
-}
+uint16_t PeerTransport::port() const { return acceptor_ == nullptr ? listen_port_ : acceptor_->port(); }
 
-void PeerTransport::Accept() {
-  acceptor_->async_accept(
-      [this, alive = std::weak_ptr<bool>(alive_)](const asio::error_code& error, asio::ip::tcp::socket socket) {
-        if (alive.expired()) return;
-        if (error) {
-          // Out of file descriptors, most likely: the others go on, and so does this when some are free again.
-          SLOG_WARN("cannot accept a peer's connection: {}", error.message());
-          loop_->PostAfter(kAcceptRetry, [this, alive] {
-            if (!alive.expired()) Accept();
-          });
-          return;
-        }
-        if (Strangers() < options_.max_strangers) Adopt(std::move(socket), /*dialled=*/false, ServerId(0));
-        Accept();
-      });
+void PeerTransport::OnAccepted(net::AcceptedSocket socket) {
+  if (Strangers() >= options_.max_strangers) {
+    SLOG_WARN_LIMITED("peer port: refused a connection from {}: {} others have not completed their handshake",
+                      socket.peer().address().to_string(), options_.max_strangers);
+  } else if (auto stream = net::MakeTcpStream(&loop_->context(), std::move(socket))) {
+    Adopt(std::move(stream), /*dialled=*/false, ServerId(0));
+  }
 }
 
 size_t PeerTransport::Strangers() const {
@@ -118,9 +99,9 @@ size_t PeerTransport::Strangers() const {
   }));
 }
 
-void PeerTransport::Adopt(asio::ip::tcp::socket socket, bool dialled, ServerId peer) {
+void PeerTransport::Adopt(std::unique_ptr<net::ByteStream> stream, bool dialled, ServerId peer) {
   PeerConnection::Owner* owner = this;
-  auto connection = std::make_shared<PeerConnection>(std::move(socket), options_.limits, owner);
+  auto connection = std::make_shared<PeerConnection>(&loop_->context(), std::move(stream), options_.limits, owner);
   Session& session = sessions_[connection.get()];
   session.connection = connection;
   session.dialled = dialled;
@@ -151,11 +132,10 @@ void PeerTransport::ScheduleDial(ServerId id, absl::Duration delay) {
   if (id > hello_.identity.server && delay == absl::ZeroDuration()) delay = options_.lower_id_delay;
   peer.dial_pending = true;
   uint64_t dial = ++peer.dial;
-  loop_->PostAfter(delay, [this, alive = std::weak_ptr<bool>(alive_), id, dial] {
-    if (alive.expired()) return;
+  loop_->PostAfter(delay, scope_.Bind([this, id, dial] {
     auto found = peers_.find(id);
     if (found != peers_.end() && found->second.dial == dial) DialNow(id);
-  });
+  }));
 }
 
 void PeerTransport::DialNow(ServerId id) {
@@ -164,20 +144,17 @@ void PeerTransport::DialNow(ServerId id) {
     peer.dial_pending = false;
     return;
   }
-  uint64_t dial = peer.dial;
-  Dial(&loop_->context(), &resolver_, peer.address, options_.connect_timeout,
-       [this, alive = std::weak_ptr<bool>(alive_), id, dial](absl::StatusOr<asio::ip::tcp::socket> socket) {
-         if (alive.expired()) return;
-         auto found = peers_.find(id);
-         if (found == peers_.end() || found->second.dial != dial) return;
-         Peer& peer = found->second;
-         peer.dial_pending = false;
-         if (peer.live != nullptr) return;
-         if (socket.ok()) return Adopt(*std::move(socket), /*dialled=*/true, id);
-         if (absl::IsInvalidArgument(socket.status()) || absl::IsNotFound(socket.status()))
-           LogRefusal(id, std::string(socket.status().message()));
-         ScheduleDial(id, Backoff(id, &peer));
-       });
+  auto done = [this, id, dial = peer.dial](absl::StatusOr<std::unique_ptr<net::ByteStream>> stream) {
+    auto found = peers_.find(id);
+    if (found == peers_.end() || found->second.dial != dial) return;
+    Peer& peer = found->second;
+    peer.dial_pending = false;
+    if (peer.live != nullptr) return;
+    if (stream.ok()) return Adopt(*std::move(stream), /*dialled=*/true, id);
+    LogConnectFailure(id, std::string(stream.status().message()));
+    ScheduleDial(id, Backoff(id, &peer));
+  };
+  Dial(&loop_->context(), &resolver_, peer.address, options_.connect_timeout, scope_.Bind(done));
 }
 
 // ---- Handshake ----
@@ -197,11 +174,9 @@ void PeerTransport::OnFrame(PeerConnection* connection, const Frame& frame) {
   const consensus::Identity from = session->handshake.hello.identity;
   absl::StatusOr<PeerMessage> message = DecodeMessage(frame.kind, frame.payload, from, hello_.identity.server);
   if (!message.ok()) {
-    SLOG_WARN("server {} sent a malformed message, its connection is closed: {}", ServerNumber(from.server),
-              message.status().ToString());
-    ConnectionPtr keep = session->connection;
-    keep->Close();
-    return OnClosed(connection, message.status());
+    connection->Close();
+    return Disconnected(connection,
+                        absl::DataLossError(absl::StrCat("it sent a malformed message: ", message.status().message())));
   }
   listener_->OnPeerMessage(from, *std::move(message));
 }
@@ -211,12 +186,11 @@ void PeerTransport::OnHandshakeFrame(Session* session, const Frame& frame) {
   if (frame.kind == FrameKind::kHello && session->phase == Session::Phase::kExpectHello) return OnHello(session, frame);
   if (frame.kind == FrameKind::kReady && session->phase == Session::Phase::kExpectReady) return Established(session);
   if (frame.kind == FrameKind::kRefused && session->dialled) {
-    LogRefusal(session->peer, DecodeRefused(frame.payload));
-    ConnectionPtr keep = session->connection;
-    keep->Close();
-    return OnClosed(connection, absl::PermissionDeniedError("refused"));
+    connection->Close();
+    return OnClosed(connection, absl::PermissionDeniedError(
+                                    absl::StrCat("it refused the handshake: ", DecodeRefused(frame.payload))));
   }
-  Refuse(connection, session->peer, absl::InvalidArgumentError("not a handshake of the peer protocol"));
+  Refuse(connection, session->peer, absl::InvalidArgumentError("received a frame that is not part of the handshake"));
 }
 
 void PeerTransport::OnHello(Session* session, const Frame& frame) {
@@ -236,11 +210,15 @@ void PeerTransport::OnHello(Session* session, const Frame& frame) {
 
 void PeerTransport::Refuse(PeerConnection* connection, ServerId peer, const absl::Status& why) {
   std::string reason(why.message());
-  LogRefusal(peers_.contains(peer) ? peer : ServerId(0), reason);
+  if (peers_.contains(peer)) {
+    LogConnectFailure(peer, absl::StrCat("this server refused the handshake: ", reason));
+  } else {
+    SLOG_WARN_LIMITED("peer port: refused a connection from {}: {}", connection->PeerName(), reason);
+  }
   ConnectionPtr keep = sessions_.at(connection).connection;
   EncodeRefused(reason, keep->lane(Lane::kUrgent));
   keep->CloseAfterFlush();
-  OnClosed(connection, why);
+  Disconnected(connection, why);
 }
 
 void PeerTransport::Established(Session* session) {
@@ -273,8 +251,9 @@ void PeerTransport::Established(Session* session) {
     connection->Flush();
   }
   connection->Establish();
-  refusals_.erase(id);
-  SLOG_INFO("server {} is connected", ServerNumber(id));
+  peer.failures.Reset();
+  SLOG_INFO_LIMITED("connected to server {} at {}{}", ServerNumber(id), peer.address,
+                    peer_restarted ? "; it has restarted" : "");
   const PeerHello hello = peer.hello;
   if (peer_restarted) listener_->OnPeerDown(id);
   listener_->OnPeerUp(hello);
@@ -286,7 +265,7 @@ void PeerTransport::OnNewHello(Session* session, const Frame& frame) {
   if (!handshake.ok() || handshake->hello.identity != old.identity || handshake->hello.ensemble != old.ensemble) {
     ConnectionPtr keep = session->connection;
     keep->Close();
-    return OnClosed(keep.get(), absl::InvalidArgumentError("it changed its identity within a connection"));
+    return Disconnected(keep.get(), absl::InvalidArgumentError("it changed its identity on an open connection"));
   }
   session->handshake.hello = handshake->hello;
   peers_.at(session->peer).hello = handshake->hello;
@@ -308,6 +287,22 @@ void PeerTransport::Forget(PeerConnection* connection) {
 
 void PeerTransport::OnClosed(PeerConnection* connection, const absl::Status& why) {
   auto found = sessions_.find(connection);
+  if (found != sessions_.end() && found->second.phase != Session::Phase::kEstablished) {
+    const std::string reason(why.message());
+    if (found->second.dialled) {
+      LogConnectFailure(found->second.peer, reason);
+    } else if (absl::IsDataLoss(why)) {
+      SLOG_WARN_LIMITED("peer port: closed the connection from {}, which is not a Synod server: {}",
+                        connection->PeerName(), reason);
+    } else {
+      SLOG_DEBUG("peer port: no handshake from {}: {}", connection->PeerName(), reason);
+    }
+  }
+  Disconnected(connection, why);
+}
+
+void PeerTransport::Disconnected(PeerConnection* connection, const absl::Status& why) {
+  auto found = sessions_.find(connection);
   if (found == sessions_.end()) return;
   ServerId id = found->second.peer;
   const bool was_live = found->second.phase == Session::Phase::kEstablished;
@@ -317,41 +312,33 @@ void PeerTransport::OnClosed(PeerConnection* connection, const absl::Status& why
   auto peer = peers_.find(id);
   if (peer == peers_.end() || (!was_live && !was_dialled)) return;
   if (was_live) {
-    SLOG_INFO("server {} is disconnected: {}", ServerNumber(id), std::string(why.message()));
+    SLOG_WARN_LIMITED("lost the connection to server {}: {}; reconnecting", ServerNumber(id),
+                      std::string(why.message()));
     if (clock_->Monotonic() - peer->second.since >= kHeldForAWhile) peer->second.attempts = 0;
   }
   ScheduleDial(id, Backoff(id, &peer->second));
   if (was_live) listener_->OnPeerDown(id);
 }
 
-void PeerTransport::Drop(ServerId id) {
+void PeerTransport::Drop(ServerId id, const char* reason) {
   auto peer = peers_.find(id);
   if (peer == peers_.end() || peer->second.live == nullptr) return;
+  SLOG_INFO("closed the connection to server {}: {}", ServerNumber(id), reason);
   CloseQuietly(peer->second.live);
   listener_->OnPeerDown(id);
 }
 
-void PeerTransport::LogRefusal(ServerId peer, const std::string& reason) {
-  absl::Duration now = clock_->Monotonic();
-  auto [last, first] = refusals_.try_emplace(peer);
-  // A stranger can make up reasons, so those of strangers count as one.
-  bool same = last->second.reason == reason || peer == ServerId(0);
-  if (!first && same && now - last->second.at < kRefusalLogInterval) return;
-  last->second = {reason, now};
-  SLOG_WARN("no connection with {}: {}",
-            peer == ServerId(0) ? std::string("a stranger") : absl::StrCat("server ", ServerNumber(peer)), reason);
+void PeerTransport::LogConnectFailure(ServerId id, const std::string& reason) {
+  auto peer = peers_.find(id);
+  if (peer == peers_.end() || !peer->second.failures.Admit(reason)) return;
+  SLOG_WARN_LIMITED("cannot connect to server {} at {}: {}; retrying", ServerNumber(id), peer->second.address, reason);
 }
 
 // ---- Transport ----
 
 void PeerTransport::FlushLater(const ConnectionPtr& connection) {
-  if (dirty_.empty()) {
-    loop_->AtEndOfTurn([this, alive = std::weak_ptr<bool>(alive_)] {
-      if (alive.expired()) return;
-      for (const ConnectionPtr& dirty : std::exchange(dirty_, {})) dirty->Flush();
-    });
-  }
-  if (std::find(dirty_.begin(), dirty_.end(), connection) == dirty_.end()) dirty_.push_back(connection);
+  const auto& pending = flush_queue_.pending();
+  if (std::find(pending.begin(), pending.end(), connection) == pending.end()) flush_queue_.Add(connection);
 }
 
 void PeerTransport::Send(ServerId to, PeerMessage message) {
@@ -360,13 +347,15 @@ void PeerTransport::Send(ServerId to, PeerMessage message) {
   const ConnectionPtr& connection = peer->second.live;
   Lane lane = LaneOf(message);
   if (!EncodeMessage(std::move(message), connection->lane(lane))) {
-    SLOG_ERROR("a message to server {} is larger than {} bytes and was dropped", ServerNumber(to), kMaxFrameBytes);
+    SLOG_ERROR_LIMITED("dropped a message to server {}: it exceeds the frame limit of {} bytes", ServerNumber(to),
+                       kMaxFrameBytes);
     return;
   }
   if (connection->QueueTooLong()) {
     // It does not read, though its kernel acknowledges. What is queued is lost, as messages may be; it starts afresh
     // when it is back.
-    connection->FailLater(absl::ResourceExhaustedError("it reads too slowly"));
+    connection->FailLater(absl::ResourceExhaustedError(
+        absl::StrCat("it reads too slowly: more than ", options_.limits.max_queue_bytes, " bytes are queued")));
     return;
   }
   FlushLater(connection);
@@ -389,13 +378,7 @@ void PeerTransport::SetHello(const PeerHello& hello) {
   bool anew = hello.identity != hello_.identity || hello.ensemble != hello_.ensemble;
   hello_ = hello;
   if (listener_ == nullptr) return;
-  PostAlive([this, anew] {
-    if (anew) {
-      Reconnect();
-    } else {
-      Resay();
-    }
-  });
+  loop_->Post(scope_.Bind([this, anew] { anew ? Reconnect() : Resay(); }));
 }
 
 // They said what no longer holds.
@@ -410,7 +393,7 @@ void PeerTransport::AbortHandshakes() {
 void PeerTransport::Reconnect() {
   AbortHandshakes();
   for (ServerId id : Ids()) {
-    Drop(id);
+    Drop(id, "the identity or ensemble id of this server changed; reconnecting");
     auto found = peers_.find(id);
     if (found == peers_.end()) continue;
     found->second.attempts = 0;
@@ -455,7 +438,7 @@ void PeerTransport::SetPeers(const std::vector<std::pair<ServerId, std::string>>
     }
     ScheduleDial(id, absl::ZeroDuration());
   }
-  PostAlive([this] { DropUnwanted(); });
+  loop_->Post(scope_.Bind([this] { DropUnwanted(); }));
 }
 
 void PeerTransport::DropUnwanted() {
@@ -463,7 +446,7 @@ void PeerTransport::DropUnwanted() {
     auto found = peers_.find(id);
     if (found == peers_.end() || wanted_.contains(id)) continue;
     CloseQuietly(found->second.dialled);
-    Drop(id);
+    Drop(id, "it was removed from the list of peers");
     // The listener, told just now, may have asked for it again.
     if (!wanted_.contains(id)) peers_.erase(id);
   }

@@ -5,7 +5,7 @@
 // not wait to be found.
 #pragma once
 
-#include <asio/ip/tcp.hpp>
+#include <asio/ip/address.hpp>
 #include <map>
 #include <memory>
 #include <set>
@@ -14,7 +14,11 @@
 
 #include "coordinator/base/clock.h"
 #include "coordinator/base/random.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/interfaces/transport.h"
+#include "coordinator/net/acceptor.h"
+#include "coordinator/net/failure_filter.h"
+#include "coordinator/net/flush_queue.h"
 #include "coordinator/process/loop.h"
 #include "coordinator/process/name_resolver.h"
 #include "coordinator/transport/handshake.h"
@@ -67,7 +71,8 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
     ConnectionPtr dialled;  // by us, in its handshake
     uint64_t dial = 0;      // names the latest attempt or timer; older ones count for nothing
     bool dial_pending = false;
-    int attempts = 0;  // since the last connection that held for a while
+    int attempts = 0;             // since the last connection that held for a while
+    net::FailureFilter failures;  // logged since the last connection
   };
   // What we know of one connection.
   struct Session {
@@ -77,19 +82,15 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
     ServerId peer;         // dialled: whom; accepted: 0 until its hello
     Handshake handshake;   // the peer's
   };
-  struct LastRefusal {
-    std::string reason;
-    absl::Duration at;
-  };
 
   // PeerConnection::Owner
   void OnFrame(PeerConnection* connection, const Frame& frame) override;
   void OnClosed(PeerConnection* connection, const absl::Status& why) override;
 
-  absl::Status ListenAt(const asio::ip::tcp::endpoint& endpoint);
+  absl::Status ListenAt(const std::string& host, const asio::ip::address& address);
   void ListenAtName(const std::string& host, uint64_t attempt);
-  void Accept();
-  void Adopt(asio::ip::tcp::socket socket, bool dialled, ServerId peer);
+  void OnAccepted(net::AcceptedSocket socket);
+  void Adopt(std::unique_ptr<net::ByteStream> stream, bool dialled, ServerId peer);
   size_t Strangers() const;
   void ScheduleDial(ServerId id, absl::Duration delay);
   void DialNow(ServerId id);
@@ -103,20 +104,21 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   void Established(Session* session);
   void OnNewHello(Session* session, const Frame& frame);
 
+  // Forgets a connection that is closed or closing, dials again if need be, and tells the listener if it was live.
+  void Disconnected(PeerConnection* connection, const absl::Status& why);
   // Takes the connection out of all tables without a word to the listener.
   void Forget(PeerConnection* connection);
   void CloseQuietly(ConnectionPtr connection);
   // Closes the peer's live connection, if any, and tells the listener.
-  void Drop(ServerId id);
+  void Drop(ServerId id, const char* reason);
   void AbortHandshakes();
   void Reconnect();     // after identity or ensemble changed
   void Resay();         // after anything else of the hello changed
   void DropUnwanted();  // after the list of peers changed
   std::vector<ServerId> Ids() const;
-  void LogRefusal(ServerId peer, const std::string& reason);
+  // Once for each reason until the peer is connected again.
+  void LogConnectFailure(ServerId id, const std::string& reason);
   void FlushLater(const ConnectionPtr& connection);
-  template <typename Function>
-  void PostAlive(Function function);
 
   process::Loop* const loop_;
   const Clock* const clock_;
@@ -127,13 +129,12 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   interfaces::PeerHello hello_;
   process::NameResolver resolver_;
   uint16_t listen_port_ = 0;  // as configured
-  std::unique_ptr<asio::ip::tcp::acceptor> acceptor_;
+  std::unique_ptr<net::Acceptor> acceptor_;
   std::map<ServerId, Peer> peers_;
-  std::set<ServerId> wanted_;                                   // the latest list; peers not in it go at the next task
-  std::map<const PeerConnection*, Session> sessions_;           // never iterated for anything that is sent
-  std::vector<ConnectionPtr> dirty_;                            // to flush at the end of the turn
-  std::map<ServerId, LastRefusal> refusals_;                    // by peer, 0 for strangers
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // tasks on the loop hold it weakly
+  std::set<ServerId> wanted_;                          // the latest list; peers not in it go at the next task
+  std::map<const PeerConnection*, Session> sessions_;  // never iterated for anything that is sent
+  net::FlushQueue<PeerConnection> flush_queue_;
+  TaskScope scope_;
 };
 
 }  // namespace synod::transport

@@ -68,9 +68,9 @@ TEST_F(PeerTransportTest, StrangersTwinsAndMisdirectedConnectionsAreRefusedWithA
     const char* reason;
   };
   for (const Case& c :
-       {Case{{MakeHello(4, 5), ServerId(1), 1}, "knows no server 4"}, Case{{MakeHello(1, 5), ServerId(1), 1}, "itself"},
-        Case{{MakeHello(1, 5, 999), ServerId(1), 1}, "two servers"},
-        Case{{MakeHello(2, 5), ServerId(3), 1}, "looked for server 3"}}) {
+       {Case{{MakeHello(4, 5), ServerId(1), 1}, "server 4 is not in the configuration"},
+        Case{{MakeHello(1, 5), ServerId(1), 1}, "itself"}, Case{{MakeHello(1, 5, 999), ServerId(1), 1}, "two servers"},
+        Case{{MakeHello(2, 5), ServerId(3), 1}, "expected server 3"}}) {
     RawPeer peer(this);
     peer.Hello(c.handshake);
     auto answer = peer.Read();
