@@ -1,13 +1,12 @@
 #include "broker/peers/link.h"
 
 #include <algorithm>
-#include <asio/connect.hpp>
-#include <asio/read.hpp>
-#include <asio/write.hpp>
 #include <cstring>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "broker/protocol/headers.h"
+#include "coordinator/net/tcp_stream.h"
 
 namespace synod::broker::peers {
 namespace {
@@ -15,104 +14,87 @@ namespace {
 constexpr size_t kFirstBufferBytes = 64 << 10;
 constexpr size_t kKeptBufferBytes = 2 << 20;  // one that grew beyond is given back when answers are small again
 constexpr size_t kMaxAnswerBytes = 256 << 20;
-constexpr size_t kNoLimit = SIZE_MAX / 2;
-
-// asio's own conditions cut everything into system calls of 64 KB.
-size_t WriteAll(const asio::error_code& error, size_t) { return error ? 0 : kNoLimit; }
-size_t FillBuffer(const asio::error_code& error, size_t) { return error ? 0 : kNoLimit; }
-
-absl::Status Unavailable(const asio::error_code& error) { return absl::UnavailableError(error.message()); }
 
 }  // namespace
 
-Link::Link(asio::io_context* context, process::NameResolver* resolver, PeerFetches::Address address)
-    : socket_(*context),
+Link::Link(asio::io_context* context, process::NameResolver* resolver, PeerFetches::Address address, Observer observer)
+    : context_(context),
       resolver_(resolver),
       deadline_(*context),
       address_(std::move(address)),
+      observer_(std::move(observer)),
       in_(new char[kFirstBufferBytes]),
       in_size_(kFirstBufferBytes) {}
 
 void Link::Begin(absl::Duration timeout, Take take) {
   take_ = std::move(take);
   deadline_.expires_after(absl::ToChronoNanoseconds(timeout));
-  deadline_.async_wait([self = shared_from_this(), turn = ++turn_](const asio::error_code& error) {
-    if (!error && turn == self->turn_) self->Fail(absl::DeadlineExceededError("no answer in time"));
+  deadline_.async_wait([self = shared_from_this(), turn = ++turn_, timeout](const asio::error_code& error) {
+    if (error || turn != self->turn_) return;
+    self->Fail(absl::DeadlineExceededError(absl::StrCat("no response within ", absl::FormatDuration(timeout))));
   });
-  connected_ ? Send() : Connect(timeout);
+  stream_ != nullptr ? Send() : Connect(timeout);
 }
 
 void Link::Connect(absl::Duration timeout) {
-  auto connect = [self = shared_from_this()](absl::StatusOr<process::NameResolver::Endpoints> endpoints) {
+  auto connected = [self = shared_from_this()](absl::StatusOr<std::unique_ptr<net::ByteStream>> stream) {
     if (self->closed_) return;
-    if (!endpoints.ok()) return self->Fail(absl::UnavailableError(endpoints.status().message()));
-    asio::async_connect(self->socket_, *endpoints, [self](const asio::error_code& error, const auto&) {
-      if (self->closed_) return;
-      if (error) return self->Fail(Unavailable(error));
-      asio::error_code ignored;
-      self->socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
-      self->connected_ = true;
-      self->Send();
-    });
+    if (!stream.ok()) return self->Fail(absl::UnavailableError(stream.status().message()));
+    self->stream_ = *std::move(stream);
+    self->Send();
   };
-  resolver_->Resolve(address_.host, address_.port, timeout, std::move(connect));
+  net::ConnectTcp(context_, resolver_, address_.host, address_.port, timeout, std::move(connected));
 }
 
 void Link::Send() {
-  asio::async_write(socket_, asio::buffer(out_), WriteAll,
-                    [self = shared_from_this()](const asio::error_code& error, size_t) {
-                      if (self->closed_) return;
-                      if (error) return self->Fail(Unavailable(error));
-                      self->ReadBegin();
-                    });
+  unsent_ = out_;
+  stream_->AsyncWriteAll({&unsent_, 1}, [self = shared_from_this()](std::error_code error) {
+    if (self->closed_) return;
+    if (error) return self->Fail(net::StreamErrorToStatus(error));
+    self->in_used_ = 0;
+    self->Read(self->in_size_);  // most answers are small, and come whole with the first read
+  });
 }
 
-// Most answers are small, and come whole with the first read.
-void Link::ReadBegin() {
-  const auto has_size = [](const asio::error_code& error, size_t bytes) {
-    return error || bytes >= protocol::kFrameSizeBytes ? 0 : kNoLimit;
-  };
-  asio::async_read(socket_, asio::buffer(in_.get(), in_size_), has_size,
-                   [self = shared_from_this()](const asio::error_code& error, size_t bytes) {
-                     if (self->closed_) return;
-                     if (error) return self->Fail(Unavailable(error));
-                     self->ReadRest(bytes);
-                   });
+void Link::Read(size_t end) {
+  stream_->AsyncRead({in_.get() + in_used_, end - in_used_},
+                     [self = shared_from_this()](net::IoResult result) { self->OnRead(result); });
 }
 
-void Link::ReadRest(size_t have) {
-  const int64_t size = protocol::FrameSize({in_.get(), have});
+void Link::OnRead(net::IoResult result) {
+  if (closed_) return;
+  if (result.error) return Fail(net::StreamErrorToStatus(result.error));
+  in_used_ += result.bytes;
+  if (in_used_ < protocol::kFrameSizeBytes) return Read(in_size_);
+  const int64_t size = protocol::FrameSize({in_.get(), in_used_});
   const size_t whole = protocol::kFrameSizeBytes + static_cast<size_t>(std::max<int64_t>(size, 0));
-  if (size < 0 || whole > kMaxAnswerBytes || have > whole)
-    return Fail(absl::DataLossError("not the answer to a fetch"));
-  if (have == whole) return OnAnswer(whole);
+  if (size < 0 || whole > kMaxAnswerBytes || in_used_ > whole) {
+    return Fail(absl::DataLossError(
+        absl::StrCat("invalid response size ", size, "; check advertised.listeners of that broker")));
+  }
+  if (in_used_ == whole) return OnAnswer(whole);
   if (whole > in_size_) {
     std::unique_ptr<char[]> larger(new char[whole]);
-    std::memcpy(larger.get(), in_.get(), have);
+    std::memcpy(larger.get(), in_.get(), in_used_);
     in_ = std::move(larger);
     in_size_ = whole;
   }
-  asio::async_read(socket_, asio::buffer(in_.get() + have, whole - have), FillBuffer,
-                   [self = shared_from_this(), whole](const asio::error_code& error, size_t) {
-                     if (self->closed_) return;
-                     if (error) return self->Fail(Unavailable(error));
-                     self->OnAnswer(whole);
-                   });
+  Read(whole);
 }
 
 void Link::OnAnswer(size_t bytes) {
   const std::string_view frame(in_.get() + protocol::kFrameSizeBytes, bytes - protocol::kFrameSizeBytes);
   if (protocol::CorrelationIdOf(frame) != correlation_id_) {
-    return Fail(absl::DataLossError("the answer to another request"));
+    return Fail(absl::DataLossError("the correlation id of the response does not match the request"));
   }
   ++turn_;
   deadline_.cancel();
   Take take = std::exchange(take_, nullptr);
   if (!take(frame)) {
-    Close();
-    take(absl::DataLossError("not the answer to what was asked"));
-    return;
+    take_ = std::move(take);
+    return Fail(absl::DataLossError("the response cannot be decoded"));
   }
+  if (!closed_ && !std::exchange(answered_, true)) observer_(absl::OkStatus());
   if (in_size_ > kKeptBufferBytes && bytes <= kFirstBufferBytes) {
     in_.reset(new char[kFirstBufferBytes]);
     in_size_ = kFirstBufferBytes;
@@ -122,6 +104,7 @@ void Link::OnAnswer(size_t bytes) {
 void Link::Fail(absl::Status status) {
   Take take = std::exchange(take_, nullptr);
   Close();
+  observer_(status);
   if (take) take(std::move(status));
 }
 
@@ -129,8 +112,7 @@ void Link::Close() {
   if (std::exchange(closed_, true)) return;
   ++turn_;
   take_ = nullptr;
-  asio::error_code ignored;
-  socket_.close(ignored);
+  if (stream_ != nullptr) stream_->Close();
   deadline_.cancel();
 }
 

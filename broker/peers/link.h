@@ -1,7 +1,7 @@
 // One connection to another broker, for one request at a time.
 #pragma once
 
-#include <asio/ip/tcp.hpp>
+#include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 #include <cstdint>
 #include <memory>
@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "broker/peers/peer_fetches.h"
 #include "broker/protocol/headers.h"
+#include "coordinator/net/byte_stream.h"
 #include "coordinator/process/name_resolver.h"
 
 namespace synod::broker::peers {
@@ -23,8 +24,11 @@ namespace synod::broker::peers {
 // closed.
 class Link : public std::enable_shared_from_this<Link> {
  public:
+  // Told OK when the first answer has come, and the reason when the link fails. Never called after Close.
+  using Observer = absl::AnyInvocable<void(const absl::Status&)>;
+
   // `resolver` outlives every call of Ask.
-  Link(asio::io_context* context, process::NameResolver* resolver, PeerFetches::Address address);
+  Link(asio::io_context* context, process::NameResolver* resolver, PeerFetches::Address address, Observer observer);
 
   const PeerFetches::Address& address() const { return address_; }
   bool idle() const { return !closed_ && !take_; }
@@ -53,23 +57,28 @@ class Link : public std::enable_shared_from_this<Link> {
   void Begin(absl::Duration timeout, Take take);
   void Connect(absl::Duration timeout);
   void Send();
-  void ReadBegin();
-  void ReadRest(size_t have);
+  // Reads into [in_used_, end) of the buffer.
+  void Read(size_t end);
+  void OnRead(net::IoResult result);
   void OnAnswer(size_t bytes);
   void Fail(absl::Status status);
 
-  asio::ip::tcp::socket socket_;
+  asio::io_context* const context_;
   process::NameResolver* const resolver_;
   asio::steady_timer deadline_;
   const PeerFetches::Address address_;
-  bool connected_ = false;
+  Observer observer_;
+  std::unique_ptr<net::ByteStream> stream_;  // null until connected
+  bool answered_ = false;                    // at least once
   bool closed_ = false;
   uint64_t turn_ = 0;  // counts the requests: a deadline of an earlier one means nothing
   Take take_;
   int32_t correlation_id_ = 0;
   std::string out_;
+  std::string_view unsent_;     // of `out_`, for the stream
   std::unique_ptr<char[]> in_;  // as large as the largest answer so far
   size_t in_size_ = 0;
+  size_t in_used_ = 0;  // by the current answer
 };
 
 }  // namespace synod::broker::peers

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/peers/link.h"
+#include "coordinator/base/log.h"
 
 namespace synod::broker::peers {
 
@@ -11,8 +12,8 @@ PeerFetches::PeerFetches(process::Loop* loop, std::function<std::optional<Addres
     : loop_(loop), address_of_(std::move(address_of)), resolver_(&loop->context(), std::move(look_up)) {}
 
 PeerFetches::~PeerFetches() {
-  for (const auto& [broker, links] : links_) {
-    for (const auto& link : links) link->Close();
+  for (const auto& [broker, peer] : peers_) {
+    for (const auto& link : peer.links) link->Close();
   }
 }
 
@@ -29,20 +30,35 @@ void PeerFetches::ListOffsets(BrokerId leader, const protocol::ListOffsetsReques
 template <typename Request, typename Done>
 void PeerFetches::Ask(BrokerId broker, const Request& request, int16_t version, absl::Duration timeout, Done done) {
   if (const std::shared_ptr<Link> link = LinkTo(broker)) return link->Ask(request, version, timeout, std::move(done));
-  loop_->Post([done = std::move(done)]() mutable { done(absl::UnavailableError("it is not registered")); });
+  loop_->Post([done = std::move(done)]() mutable { done(absl::UnavailableError("the broker is not registered")); });
 }
 
 std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {
   const std::optional<Address> address = address_of_(broker);
   if (!address.has_value()) return nullptr;
-  std::vector<std::shared_ptr<Link>>& links = links_[broker];
+  std::vector<std::shared_ptr<Link>>& links = peers_[broker].links;
   std::erase_if(links, [&](const std::shared_ptr<Link>& link) {
     if (link->idle() && link->address() != *address) link->Close();
     return link->closed();
   });
   const auto idle = std::find_if(links.begin(), links.end(), [&](const auto& link) { return link->idle(); });
-  return idle != links.end() ? *idle
-                             : links.emplace_back(std::make_shared<Link>(&loop_->context(), &resolver_, *address));
+  if (idle != links.end()) return *idle;
+  auto observer = [this, broker, at = *address](const absl::Status& status) { LogChange(broker, at, status); };
+  return links.emplace_back(std::make_shared<Link>(&loop_->context(), &resolver_, *address, std::move(observer)));
+}
+
+void PeerFetches::LogChange(BrokerId broker, const Address& address, const absl::Status& status) {
+  Peer& peer = peers_.at(broker);
+  const bool was_reachable = std::exchange(peer.reachable, status.ok());
+  const std::string at = net::FormatHostPort(address.host, address.port);
+  const std::string reason(status.message());
+  if (status.ok()) {
+    peer.failures.Reset();
+    if (!was_reachable) SLOG_INFO_LIMITED("connected to broker {} at {}", broker.value(), at);
+  } else if (peer.failures.Admit(reason)) {
+    SLOG_WARN_LIMITED("{} broker {} at {}: {}", was_reachable ? "lost the connection to" : "cannot connect to",
+                      broker.value(), at, reason);
+  }
 }
 
 }  // namespace synod::broker::peers

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/replication/fetch_source.h"
+#include "coordinator/net/failure_filter.h"
 #include "coordinator/process/loop.h"
 #include "coordinator/process/name_resolver.h"
 
@@ -39,6 +40,14 @@ class PeerFetches final : public replication::FetchSource {
                    absl::AnyInvocable<void(Offsets)> done) override;
 
  private:
+  struct Peer {
+    std::vector<std::shared_ptr<Link>> links;
+    bool reachable = false;       // as last logged
+    net::FailureFilter failures;  // logged since it was last reachable
+  };
+
+  // Logs the outcome of a connection if it changes what is known about the broker.
+  void LogChange(BrokerId broker, const Address& address, const absl::Status& status);
   // An idle connection to the broker, perhaps a new one. Null: it is not registered.
   std::shared_ptr<Link> LinkTo(BrokerId broker);
   template <typename Request, typename Done>
@@ -47,7 +56,7 @@ class PeerFetches final : public replication::FetchSource {
   process::Loop* const loop_;
   const std::function<std::optional<Address>(BrokerId)> address_of_;
   process::NameResolver resolver_;
-  std::map<BrokerId, std::vector<std::shared_ptr<Link>>> links_;
+  std::map<BrokerId, Peer> peers_;
 };
 
 }  // namespace synod::broker::peers
