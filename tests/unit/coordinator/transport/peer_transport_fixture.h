@@ -52,7 +52,7 @@ struct Server {
   uint16_t port = 0;
 };
 
-class PeerTransportTest : public testing::Test {
+class PeerTransportTest : public ::testing::Test {
  protected:
   // Starts server `id` (again, at its old port, if it ran before).
   void Start(uint32_t id, uint64_t ensemble = 5, uint64_t storage = 0) {
