@@ -61,7 +61,7 @@ void LeaderDuties::RunSettings(Propose propose) {
     auto proposed = settings_proposed_.find(name);
     if (proposed != settings_proposed_.end() && proposed->second == value) continue;
     if (!propose(Encoded(statemachine::SetSettingOp{name, value}))) return;
-    SLOG_INFO("setting {} of the ensemble differs from this server's configuration: setting it", name);
+    SLOG_INFO("updating the ensemble setting {} to the value in this server's configuration", name);
     settings_proposed_[name] = value;
     ++stats_->settings_proposed;
   }

@@ -53,10 +53,10 @@ std::string EncodeAck(const LivenessAck& ack) {
 }
 
 absl::StatusOr<LivenessKind> PeekLivenessKind(std::string_view bytes) {
-  if (bytes.empty()) return absl::DataLossError("service message: empty");
+  if (bytes.empty()) return absl::DataLossError("the service message is empty");
   auto kind = static_cast<LivenessKind>(bytes[0]);
   if (kind != LivenessKind::kReport && kind != LivenessKind::kAck)
-    return absl::InvalidArgumentError("service message: unknown kind");
+    return absl::InvalidArgumentError("the service message has an unknown type");
   return kind;
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/log.h"
 #include "coordinator/service/credentials.h"
 #include "coordinator/tree/path.h"
 
@@ -68,8 +69,11 @@ WatchStreamId WatchStreams::Open(WatchStream* door, WatchStreamRequest request) 
     ++stats_->auth_failed;
     return refuse(WatchEnd::kAuthFailed);
   }
-  if (streams_.size() >= options_.max_streams || table_.memory_bytes() >= options_.table_bytes_max)
+  if (streams_.size() >= options_.max_streams || table_.memory_bytes() >= options_.table_bytes_max) {
+    SLOG_WARN_LIMITED("refused a watch stream: {} are open (limit {}) and their watches hold {} bytes (limit {})",
+                      streams_.size(), options_.max_streams, table_.memory_bytes(), options_.table_bytes_max);
     return refuse(WatchEnd::kOverloaded);
+  }
   const Cursor begin = state_machine_->window().begin();
   const Cursor cursor = request.after.value_or(Cursor{state_machine_->last_zxid(), Cursor::kAll});
   if (cursor < begin) {
@@ -144,8 +148,7 @@ void WatchStreams::Schedule(Stream* stream) {
 // One slice per turn whatever the number of streams, so that they hold up nobody else.
 void WatchStreams::PostNext() {
   if (reading_.empty() || std::exchange(posted_, true)) return;
-  loop_->Post([this, watch = std::weak_ptr<bool>(alive_)] {
-    if (!watch.lock()) return;
+  loop_->Post(scope_.Bind([this] {
     posted_ = false;
     Stream* stream = nullptr;
     while (stream == nullptr && !reading_.empty()) {  // some may be gone
@@ -157,7 +160,7 @@ void WatchStreams::PostNext() {
       if (stream->phase == Stream::Phase::kReading) ReadSlice(stream);
     }
     PostNext();
-  });
+  }));
 }
 
 void WatchStreams::ReadSlice(Stream* stream) {
@@ -306,7 +309,13 @@ void WatchStreams::OnInstalled() {
 }
 
 void WatchStreams::Sweep(absl::Duration now, absl::Duration leader_age) {
-  if (leader_age >= kLeaderUnheard) return EndAll(WatchEnd::kNoQuorum);
+  if (leader_age >= kLeaderUnheard) {
+    if (!streams_.empty()) {
+      SLOG_WARN_LIMITED("closing {} watch streams: no contact with a leader for at least {} ms", streams_.size(),
+                        absl::ToInt64Milliseconds(kLeaderUnheard));
+    }
+    return EndAll(WatchEnd::kNoQuorum);
+  }
   std::vector<Stream*> due;
   for (auto& [id, stream] : streams_) {
     if (stream->phase != Stream::Phase::kFull && now - stream->last_told >= stream->progress)

@@ -12,6 +12,7 @@
 #include "coordinator/access/caller.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/service/status.h"
 #include "coordinator/service/watch_stream.h"
 #include "coordinator/statemachine/state_machine.h"
@@ -101,7 +102,7 @@ class WatchStreams {
   const Clock* const clock_;
   const statemachine::StateMachine* const state_machine_;
   ServiceStats* const stats_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // posted slices hold it weakly
+  TaskScope scope_;
 
   absl::btree_map<WatchStreamId, std::unique_ptr<Stream>> streams_;
   absl::btree_set<std::pair<Zxid, WatchStreamId>> ahead_;  // what they wait for
