@@ -6,6 +6,7 @@ void SessionExpirer::Update(bool leading_and_caught_up, Term term, const session
                             absl::Duration now) {
   if (!leading_and_caught_up) {
     if (active_) queue_.Clear();
+    disconnected_.clear();
     active_ = false;
     return;
   }
@@ -13,10 +14,12 @@ void SessionExpirer::Update(bool leading_and_caught_up, Term term, const session
   active_ = true;
   term_ = term;
   queue_.Reset(now, sessions);
+  disconnected_.clear();
 }
 
 void SessionExpirer::OnGranted(const statemachine::SessionGrant& grant, absl::Duration now) {
   if (!active_) return;
+  disconnected_.erase(grant.session);
   queue_.Set(grant.session, grant.generation, absl::Milliseconds(grant.timeout_ms),
              absl::Milliseconds(grant.disconnect_grace_ms), now);
 }
@@ -24,7 +27,9 @@ void SessionExpirer::OnGranted(const statemachine::SessionGrant& grant, absl::Du
 bool SessionExpirer::OnReport(const LivenessReport& report, absl::Duration now) {
   if (!active_) return false;
   for (const OwnedSession& s : report.heard) queue_.Touch(s.session, s.generation, now);
-  for (const OwnedSession& s : report.disconnected) queue_.Disconnected(s.session, s.generation, now);
+  for (const OwnedSession& s : report.disconnected) {
+    if (queue_.Disconnected(s.session, s.generation, now)) disconnected_.insert(s.session);
+  }
   return true;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
 #include "coordinator/service/liveness_codec.h"
@@ -30,7 +31,10 @@ class SessionExpirer {
 
   // From apply. Attaching is a sign of life, and ends a running grace and an expiry proposed before it.
   void OnGranted(const statemachine::SessionGrant& grant, absl::Duration now);
-  void OnEnded(SessionId session) { queue_.Remove(session); }
+  void OnEnded(SessionId session) {
+    queue_.Remove(session);
+    disconnected_.erase(session);
+  }
 
   // A server's report: touches the sessions and starts graces. To be acknowledged only after a read barrier *started
   // after this* has confirmed a quorum, with what Judge says then. False: not active, nothing was done and nothing may
@@ -47,9 +51,12 @@ class SessionExpirer {
 
   // Whom to expire now, each under the generation seen. Names one again if nothing came of it within its timeout.
   std::vector<sessions::ExpiryQueue::Due> Due(absl::Duration now);
+  // Whether the session's disconnect grace period has started (S8).
+  bool Disconnected(SessionId session) const { return disconnected_.contains(session); }
 
  private:
   sessions::ExpiryQueue queue_;
+  absl::btree_set<SessionId> disconnected_;
   bool active_ = false;
   Term term_;
 };

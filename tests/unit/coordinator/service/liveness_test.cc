@@ -243,6 +243,20 @@ TEST_F(Expirer, GraceRunsOnlyWhereAskedForAndEndsWithAnAttach) {
   EXPECT_THAT(DueUntil(&now, At(1100)), ElementsAre(kY));
 }
 
+// The log names the reason for an expiry from this.
+TEST_F(Expirer, RemembersADisconnectUntilTheSessionIsAttachedOrTheTermEnds) {
+  const LivenessReport disconnects{1, 1, {}, {{kX, kG}, {kY, kG}}};
+  Lead(1, At(0));
+  expirer.OnReport(disconnects, At(0));
+  EXPECT_TRUE(expirer.Disconnected(kX));
+  EXPECT_FALSE(expirer.Disconnected(kY)) << "it has no grace period";
+  Lead(2, At(0));
+  EXPECT_FALSE(expirer.Disconnected(kX));
+  expirer.OnReport(disconnects, At(0));
+  expirer.OnGranted({kX, "", kG + 1, 1000, 200, Sequence(0)}, At(0));
+  EXPECT_FALSE(expirer.Disconnected(kX));
+}
+
 // S5: what clients sent while the leader itself hung was not read; everybody gets one more timeout.
 TEST_F(Expirer, StallGrantsAnExtraTimeout) {
   absl::Duration now = At(0);
