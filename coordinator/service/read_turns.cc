@@ -1,107 +1,97 @@
-// Reads that wait for their turn, so that no client stalls the others (L12).
-//
-// A small read never waits for other clients, unless its own client was just answered a whole slice. A large one is
-// answered in one piece, from one state, when ReadScheduler lets it.
-#include <algorithm>
-#include <memory>
-#include <utility>
+#include "coordinator/service/read_turns.h"
 
+#include "coordinator/base/check.h"
 #include "coordinator/service/read_cost.h"
-#include "coordinator/service/service_impl.h"
 
 namespace synod::service {
 
-std::optional<uint64_t> Service::Impl::AdmitRead(Link* link, const Operation& operation) {
-  const uint64_t cost = EstimateCost(operation, deps.state_machine->tree());
-  if (std::exchange(link->turn, Link::Turn::kNone) == Link::Turn::kGranted) return cost;
-  if (burst < config.read_slice && (IsSmallRead(cost) || read_line.idle())) return cost;
-  JoinLine(link, std::max(cost, burst));
+uint64_t ReadTurns::Estimate(const Operation& operation) const {
+  return EstimateCost(operation, deps_.host.state_machine->tree());
+}
+
+std::optional<uint64_t> ReadTurns::Admit(ClientConnection& connection, const Operation& operation) {
+  const uint64_t cost = Estimate(operation);
+  if (std::exchange(connection.session().turn.state, ReadTurn::State::kNone) == ReadTurn::State::kGranted) return cost;
+  if (WithinSlice() && (IsSmall(cost) || scheduler_.idle())) return cost;
+  Queue(connection, std::max(cost, burst_));
   return std::nullopt;
 }
 
-void Service::Impl::AnswerAdmitted(Link* link, const SessionQueue::Item& item, const Operation& operation,
-                                   uint64_t cost, absl::Duration now) {
-  const bool timed = !IsSmallRead(cost) && !serving_line;  // ServeLine accounts for whole turns
-  const absl::Duration began = timed ? Now() : now;
-  const uint64_t before = burst;
-  if (item.kind == SessionQueue::Kind::kWrite || item.kind == SessionQueue::Kind::kRepeat) {
-    AnswerFromTable(link, item, item.kind == SessionQueue::Kind::kRepeat);
-  } else if (link->read_only) {
-    AnswerReadOnly(link, item, operation, now);
-  } else {
-    AnswerRead(link, item, operation, now);
+bool ReadTurns::Grant(ClientConnection& connection) {
+  ReadTurn& turn = connection.session().turn;
+  if (!std::exchange(turn.drained, false) && !connection.client().HasRoomForReplay()) {
+    turn.state = ReadTurn::State::kClientFull;
+    turn.full_since = Now();
+    return false;
   }
-  burst = std::max(burst, before + cost);
-  if (!timed) return;
-  read_line.Spend(burst - before, Now() - began);
-  PauseReadsIfDue();
+  turn.state = ReadTurn::State::kGranted;
+  return true;
 }
 
-void Service::Impl::AdmitUnaryRead(UnaryCall* call) {
-  const uint64_t cost = EstimateCost(call->call.request.operation, deps.state_machine->tree());
-  if (IsSmallRead(cost)) return AnswerUnaryRead(call);
-  const absl::Duration now = Now();
-  if (read_line.idle()) {
-    burst = 0;
-    AnswerUnaryRead(call);
-    read_line.Spend(std::max(cost, burst), Now() - now);
-  } else {
-    call->waiting = UnaryCall::Waiting::kTurn;
-    call->deadline = now + config.unary_read_wait;
-    read_line.AddCall(call->number, call->call.address, cost);
-  }
-  PauseReadsIfDue();
+void ReadTurns::OnClientDrained(ClientConnection& connection) {
+  ActiveSession& session = connection.session();
+  if (session.turn.state != ReadTurn::State::kClientFull) return;
+  SYNOD_CHECK(!session.queue.empty());
+  session.turn.drained = true;
+  Queue(connection, Estimate(session.queue.Front().operation));
 }
 
-void Service::Impl::JoinLine(Link* link, uint64_t cost) {
-  link->turn = Link::Turn::kInLine;
-  read_line.AddConnection(link->id, cost, &link->read_tag);
-  PauseReadsIfDue();
+bool ReadTurns::RunOrQueueCall(uint64_t call, const CallRequest& request, absl::FunctionRef<void()> answer) {
+  const uint64_t cost = Estimate(request.request.operation);
+  if (IsSmall(cost)) {
+    answer();
+    return true;
+  }
+  const bool idle = scheduler_.idle();
+  if (idle) {
+    const absl::Duration began = Now();
+    BeginBurst();
+    answer();
+    scheduler_.Spend(std::max(cost, burst_), Now() - began);
+  } else {
+    scheduler_.AddCall(call, request.address, cost);
+  }
+  PauseIfDue();
+  return idle;
+}
+
+void ReadTurns::RunQueuedCall(const CallRequest& request, absl::FunctionRef<void()> answer) {
+  SYNOD_CHECK(serving_);
+  const uint64_t cost = Estimate(request.request.operation);
+  answer();
+  burst_ = std::max(burst_, cost);
+}
+
+void ReadTurns::Queue(ClientConnection& connection, uint64_t cost) {
+  ReadTurn& turn = connection.session().turn;
+  turn.state = ReadTurn::State::kQueued;
+  scheduler_.AddConnection(connection.id(), cost, &turn.tag);
+  PauseIfDue();
 }
 
 // A timer rather than a posted task: the loop flushes its sockets only when it runs out of tasks or has run many.
-void Service::Impl::PauseReadsIfDue() {
-  const std::optional<absl::Duration> pause = serving_line ? std::nullopt : read_line.BeginPause();
+void ReadTurns::PauseIfDue() {
+  const std::optional<absl::Duration> pause = serving_ ? std::nullopt : scheduler_.BeginPause();
   if (!pause) return;
-  Task resume = [this, watch = std::weak_ptr<bool>(alive)] {
-    if (watch.lock()) ServeLine();
-  };
+  Task resume = deps_.scope.Bind([this] { ServeQueue(); });
   if (*pause > absl::ZeroDuration()) {
-    deps.loop->PostAfter(*pause, std::move(resume));
+    deps_.host.loop->PostAfter(*pause, std::move(resume));
   } else {
-    deps.loop->Post(std::move(resume));
+    deps_.host.loop->Post(std::move(resume));
   }
 }
 
-void Service::Impl::ServeLine() {
-  read_line.EndPause();
-  serving_line = true;
-  while (const std::optional<ReadScheduler::Reader> reader = read_line.Next()) {
+void ReadTurns::ServeQueue() {
+  scheduler_.EndPause();
+  serving_ = true;
+  while (const std::optional<ReadScheduler::Reader> reader = scheduler_.Next()) {
     const absl::Duration began = Now();
-    burst = 0;
-    if (Link* link = FindLink(reader->connection)) {
-      GiveTurn(link);
-    } else if (const auto call = calls.find(reader->call); call != calls.end()) {
-      const uint64_t cost = EstimateCost(call->second->call.request.operation, deps.state_machine->tree());
-      AnswerUnaryRead(call->second.get());
-      burst = std::max(burst, cost);
-    }
-    read_line.Spend(burst, Now() - began);
+    BeginBurst();
+    on_turn_(*reader);
+    scheduler_.Spend(burst_, Now() - began);
   }
-  serving_line = false;
-  PauseReadsIfDue();
-}
-
-// Replies are not made faster than their client reads them.
-void Service::Impl::GiveTurn(Link* link) {
-  if (!std::exchange(link->drained, false) && !link->door->HasRoomForReplay()) {
-    link->turn = Link::Turn::kClientFull;
-    link->full_since = Now();
-    return;
-  }
-  link->turn = Link::Turn::kGranted;
-  Advance(link);
-  UpdateFlow(link);
+  serving_ = false;
+  PauseIfDue();
 }
 
 }  // namespace synod::service

@@ -1,22 +1,19 @@
+// Composes the parts of the service and passes each call and event to them, in the order that matters.
 #include "coordinator/service/service.h"
 
-#include <algorithm>
-#include <cstring>
 #include <utility>
 
-#include "coordinator/base/check.h"
-#include "coordinator/base/log.h"
-#include "coordinator/service/service_impl.h"
+#include "coordinator/base/task_scope.h"
+#include "coordinator/service/admin_operations.h"
+#include "coordinator/service/apply_dispatcher.h"
+#include "coordinator/service/liveness_exchange.h"
+#include "coordinator/service/random_number.h"
+#include "coordinator/service/status_reporter.h"
 
 namespace synod::service {
 namespace {
 
-uint64_t NumberFrom(const std::string& bytes) {
-  SYNOD_CHECK_EQ(bytes.size(), sizeof(uint64_t));
-  uint64_t number;
-  std::memcpy(&number, bytes.data(), sizeof number);
-  return number;
-}
+constexpr absl::Duration kSweepInterval = absl::Milliseconds(50);
 
 Liveness::Options LivenessOptions(const ServiceConfig& config, uint64_t incarnation) {
   Liveness::Options options;
@@ -34,218 +31,217 @@ WatchStreams::Options StreamOptions(const ServiceConfig& config) {
   return options;
 }
 
-LeaderDuties::Options DutyOptions(const ServiceConfig& config) {
-  return {{config.container_idle, config.removals_per_minute}, config.settings};
-}
-
 }  // namespace
 
-Service::Impl::Impl(const ServiceConfig& c, ServiceDependencies dependencies)
-    : config(c),
-      deps(std::move(dependencies)),
-      incarnation(NumberFrom(deps.secure_bytes(sizeof(uint64_t)))),
-      liveness(LivenessOptions(c, incarnation)),
-      expirer(c.expiry_tick),
-      streams(StreamOptions(c), deps.loop, deps.clock, deps.state_machine, &stats),
-      duties(DutyOptions(c), deps.state_machine, &stats),
-      read_line(c.read_slice) {}
+// A part depends only on parts declared before it, and none knows Impl. The one call in the other direction is the
+// callback by which ReadTurns announces a turn.
+struct Service::Impl {
+  Impl(ServiceConfig service_config, ServiceDependencies dependencies)
+      : config(std::move(service_config)), host(std::move(dependencies)) {}
 
-void Service::Impl::Start(NodePort* port) {
-  node = port;
-  leader_lost_at = last_sweep = last_expiry = leader_age_at = Now();
-  leader_age = absl::InfiniteDuration();
-  ScheduleTick();
+  void ScheduleTick(absl::Duration last_expiry, absl::Duration last_sweep);
+  void Sweep(absl::Duration now);
+  void OnLeaderLost(absl::Duration now);
+  void OnReadTurn(const ReadScheduler::Reader& reader);
+
+  const ServiceConfig config;
+  const ServiceDependencies host;
+  const Clock& clock = *host.clock;
+  const statemachine::StateMachine& state = *host.state_machine;
+  const uint64_t incarnation = SecureRandomNumber(host);
+  TaskScope scope;  // of the timers and read barriers of all parts; cancelled by Stop
+
+  ServiceMetrics metrics{config.slow_operation, host.on_slow_operation};
+  ConnectionTable connections;
+  Liveness liveness{LivenessOptions(config, incarnation)};
+  FlowControl flow{{config, metrics, connections, liveness}};
+  LeaderChannel leader{{incarnation, scope, metrics, liveness, flow}};
+  QuorumMonitor quorum{{config, state, leader}};
+  WatchStreams streams{StreamOptions(config), host.loop, &clock, &state, &metrics.counters()};
+  SessionWatches watches{{config, state, metrics, connections, streams}};
+  ConnectionLifecycle lifecycle{{config, host, metrics, connections, liveness, flow, leader, watches}};
+  WriteEncoder encoder{{config, state, metrics}};
+  ReadTurns turns{{config, host, scope}, [this](const ReadScheduler::Reader& reader) { OnReadTurn(reader); }};
+  SessionResponder responder{{state, metrics, quorum, watches, lifecycle, turns}};
+  SessionWriter writer{{config, clock, state, metrics, flow, leader, lifecycle, encoder}};
+  SessionPipeline pipeline{
+      {config, clock, state, metrics, connections, liveness, flow, leader, lifecycle, turns, responder, writer}};
+  WatchRestorer restorer{{*host.loop, state, scope, metrics, connections, watches, lifecycle, turns, pipeline}};
+  Handshake handshake{{config, host, state, metrics, connections, liveness, flow, leader, quorum, lifecycle, restorer}};
+  UnaryCalls calls{{config, clock, state, metrics, flow, leader, quorum, encoder, turns}};
+  LeaderTasks leader_tasks{{config, clock, state, metrics, leader}};
+  LivenessExchange exchange{{clock, connections, liveness, leader, lifecycle, pipeline, leader_tasks}};
+  ConnectionDispatcher all_connections{{connections, leader, pipeline, handshake}};
+  ApplyDispatcher applied{{clock, state, metrics, connections, liveness, leader, streams, watches, lifecycle, pipeline,
+                           handshake, calls, leader_tasks, all_connections}};
+  AdminOperations admin{{clock, scope, leader}};
+  StatusReporter reporter{
+      {clock, state, metrics, connections, liveness, flow, leader, quorum, streams, watches, leader_tasks}};
+};
+
+void Service::Impl::ScheduleTick(absl::Duration last_expiry, absl::Duration last_sweep) {
+  const auto tick = [this, last_expiry, last_sweep] {
+    connections.FreeClosed();
+    const absl::Duration now = clock.Monotonic();
+    leader_tasks.Update(now);
+    leader.ReportLiveness(now);
+    const bool expiry_due = now - last_expiry >= config.expiry_tick;
+    if (expiry_due) leader_tasks.Run(now);
+    const bool sweep_due = now - last_sweep >= kSweepInterval;
+    if (sweep_due) Sweep(now);
+    ScheduleTick(expiry_due ? now : last_expiry, sweep_due ? now : last_sweep);
+  };
+  host.loop->PostAfter(config.tick, scope.Bind(tick));
 }
 
-void Service::Impl::Stop() {
-  if (stopping) return;
-  stopping = true;
-  for (ConnectionId id : LinkIds()) {
-    if (Link* link = FindLink(id)) Close(link, CloseReason::kShutdown);
-  }
-  while (!calls.empty()) {
-    const UnaryCall& call = *calls.begin()->second;
-    FailUnary(call.number, ErrorCode::kNoQuorum,
-              call.waiting == UnaryCall::Waiting::kOutcome ? Effect::kMayHaveBeenDone : Effect::kNotDone,
-              "the server stops");
-  }
-  streams.EndAll(WatchEnd::kShutdown);
-  for (Transfer& transfer : transfers) transfer.done(absl::UnavailableError("the server stops"));
-  transfers.clear();
-  alive.reset();
+void Service::Impl::Sweep(absl::Duration now) {
+  quorum.Update(leader.node().Status(), now);
+  streams.Sweep(now, quorum.StateAge(now));
+  exchange.CloseUnacknowledged(now);
+  all_connections.CheckTimeouts(now);
+  handshake.ResumeCatchingUp(now);
+  calls.ResumeCatchingUp(now);
+  calls.CheckTimeouts(now);
+  quorum.Probe(now);
+  admin.CheckTimeouts(now);
 }
 
-uint64_t Service::Impl::RandomNumber() { return NumberFrom(deps.secure_bytes(sizeof(uint64_t))); }
-
-ConnectionId Service::Impl::Open(Connection* connection, const ConnectionOptions& options) {
-  if (stopping || node == nullptr || links.size() >= config.max_connections || over_budget) {
-    ++stats.connections_refused;
-    return ConnectionId(0);
-  }
-  ConnectionId id(RandomNumber() >> (64 - watches::kWatcherIdBits) | 1);  // it is a watcher, too
-  auto [it, inserted] = links.try_emplace(id, std::make_unique<Link>());
-  SYNOD_CHECK(inserted) << "a random id came twice";
-  Link* link = it->second.get();
-  link->id = id;
-  link->door = connection;
-  link->options = options;
-  link->since = Now();
-  Stir(link);
-  ++stats.connections_opened;
-  return id;
+void Service::Impl::OnLeaderLost(absl::Duration now) {
+  leader.MarkUnavailable(now);
+  calls.OnLeaderChanged(now);
 }
 
-Link* Service::Impl::FindLink(ConnectionId id) {
-  auto it = links.find(id);
-  return it == links.end() ? nullptr : it->second.get();
-}
-
-Link* Service::Impl::ServingLink(SessionId session) {
-  auto it = serving.find(session);
-  return it == serving.end() ? nullptr : it->second;
-}
-
-std::vector<ConnectionId> Service::Impl::LinkIds() const {
-  std::vector<ConnectionId> ids;
-  ids.reserve(links.size());
-  for (const auto& [id, link] : links) ids.push_back(id);
-  return ids;
-}
-
-void Service::Impl::ConnectionClosed(ConnectionId id, bool by_peer) {
-  Link* link = FindLink(id);
-  if (link == nullptr) return;
-  ++stats.connections_dropped;
-  // S8: only what the other side closed is reported, under the generation of this connection.
-  bool report = by_peer && link->phase == Link::Phase::kServing && !link->closing && link->grace > absl::ZeroDuration();
-  Forget(link);
-  if (!report) return;
-  absl::Duration now = Now();
-  liveness.Disconnected(link->session, link->generation, link->timeout, now);
-  MaybeReport(now);
-}
-
-void Service::Impl::Close(Link* link, CloseReason reason, std::string_view message) {
-  if (link->phase == Link::Phase::kClosed) return;
-  ++stats.connections_closed[static_cast<size_t>(reason)];
-  SLOG_DEBUG("connection of session {} closed: {}", link->session.value(), CloseReasonName(reason));
-  Connection* door = link->door;
-  Forget(link);
-  door->OnClose(reason, message.empty() ? CloseReasonName(reason) : message);
-}
-
-// What it had submitted may still be applied; nobody sends it again (S2).
-void Service::Impl::Forget(Link* link) {
-  if (link->phase == Link::Phase::kServing) {
-    if (!link->read_only) {
-      serving.erase(link->session);
-      liveness.Detach(link->session);
-      link->liveness = nullptr;
-    }
-    if (link->has_watches) watch_table.RemoveWatcher(watches::WatcherId(link->id.value()));
-  }
-  if (link->grant_number != 0) grants.erase(link->grant_number);
-  if (link->phase == Link::Phase::kBehind) std::erase(behind, link->id);
-  link->rearming.reset();
-  busy_links -= link->counted_items == 0 ? 0 : 1;
-  outstanding -= link->counted_items;
-  outstanding_bytes -= link->counted_bytes;
-  link->counted_items = link->counted_bytes = 0;
-  if (link->paused) --paused_links;
-  link->phase = Link::Phase::kClosed;
-  auto it = links.find(link->id);
-  SYNOD_CHECK(it != links.end());
-  graveyard.push_back(std::move(it->second));
-  links.erase(it);
-  if (over_budget && !OverBudget()) UpdateAllFlow();
-}
-
-// Lifts only well below the limit, so that it does not flutter.
-bool Service::Impl::OverBudget() {
-  over_budget = outstanding_bytes > (over_budget ? config.total_bytes_max / 4 * 3 : config.total_bytes_max);
-  return over_budget;
-}
-
-uint64_t Service::Impl::Share() const {
-  constexpr uint64_t kAtLeast = 4;
-  const uint64_t share = std::max(config.total_outstanding_max / std::max<uint64_t>(busy_links, 1), kAtLeast);
-  return std::min<uint64_t>(share, config.max_outstanding);
-}
-
-void Service::Impl::UpdateFlow(Link* link) {
-  if (link->phase != Link::Phase::kServing) return;
-  if (!link->queue.empty()) Stir(link);
-  busy_links += link->queue.empty() ? 0 : 1;
-  busy_links -= link->counted_items == 0 ? 0 : 1;
-  outstanding += link->queue.size() - link->counted_items;
-  outstanding_bytes += link->queue.bytes() - link->counted_bytes;
-  link->counted_items = link->queue.size();
-  link->counted_bytes = link->queue.bytes();
-  bool was_over = over_budget;
-  if (OverBudget() != was_over) return UpdateAllFlow();
-  // S3: whose replies wait for confirmation may have it behind requests that are not read yet.
-  const uint64_t scale = link->paused && !link->capped_since ? 2 : 1;
-  const uint64_t limit = link->capped_since ? config.max_outstanding : Share() / scale;
-  bool own = link->queue.size() > limit || link->queue.bytes() > config.connection_bytes_max / scale;
-  own |= link->pings_received - link->pings_answered > kPingsWaitingMax;
-  bool pause = own || (!link->read_only && (node_full || over_budget));
-  if (pause == link->paused) return;
-  link->paused = pause;
-  // L11: counts as heard while its connection stands.
-  if (!link->read_only) liveness.SetStanding(link->liveness, pause);
-  if (pause) {
-    ++paused_links;
-    ++stats.flow_pauses;
-    link->door->OnFlowPause();
+void Service::Impl::OnReadTurn(const ReadScheduler::Reader& reader) {
+  if (reader.call != 0) {
+    calls.OnReadTurn(reader.call);
   } else {
-    --paused_links;
-    link->door->OnFlowResume();
+    pipeline.OnReadTurn(reader.connection);
   }
 }
-
-void Service::Impl::UpdateAllFlow() {
-  for (auto& [id, link] : links) UpdateFlow(link.get());
-}
-
-// ---- the face ----
 
 Service::Service(const ServiceConfig& config, ServiceDependencies dependencies)
     : impl_(std::make_unique<Impl>(config, std::move(dependencies))) {}
-Service::~Service() { impl_->Stop(); }
-void Service::Start(NodePort* node) { impl_->Start(node); }
-void Service::Stop() { impl_->Stop(); }
+Service::~Service() { Stop(); }
+
+void Service::Start(NodePort* node) {
+  const absl::Duration now = impl_->clock.Monotonic();
+  impl_->leader.Start(node, now);
+  impl_->ScheduleTick(now, now);
+}
+
+void Service::Stop() {
+  if (impl_->leader.stopped()) return;
+  impl_->leader.Stop();
+  impl_->lifecycle.CloseAll(CloseReason::kShutdown);
+  impl_->calls.FailAllForShutdown();
+  impl_->streams.EndAll(WatchEnd::kShutdown);
+  impl_->admin.FailAllForShutdown();
+  impl_->scope.Cancel();
+}
+
+void Service::CheckInvariants() const {
+  impl_->connections.CheckInvariants();
+  impl_->flow.CheckInvariants(impl_->calls.SumBytes());
+  impl_->quorum.CheckInvariants();
+}
+
+// ---- listeners ----
+
 ConnectionId Service::Open(Connection* connection, const ConnectionOptions& options) {
-  return impl_->Open(connection, options);
+  return impl_->lifecycle.Open(connection, options);
 }
-void Service::Connect(ConnectionId id, ConnectRequest request) { impl_->Connect(id, std::move(request)); }
+void Service::Connect(ConnectionId id, ConnectRequest request) { impl_->handshake.Connect(id, std::move(request)); }
 void Service::Submit(ConnectionId id, absl::Span<Request> requests, Sequence confirmed_below) {
-  impl_->Submit(id, requests, confirmed_below);
+  impl_->pipeline.Submit(id, requests, confirmed_below);
 }
-void Service::Ping(ConnectionId id, uint64_t ping) { impl_->Ping(id, ping); }
-void Service::ConnectionClosed(ConnectionId id, bool by_peer) { impl_->ConnectionClosed(id, by_peer); }
-void Service::Call(CallRequest call, CallDone done) { impl_->Call(std::move(call), std::move(done)); }
+void Service::Ping(ConnectionId id, uint64_t ping) { impl_->pipeline.Ping(id, ping); }
+void Service::ConnectionClosed(ConnectionId id, bool by_peer) { impl_->lifecycle.OnDisconnected(id, by_peer); }
+void Service::ContinueReplay(ConnectionId id) { impl_->restorer.Continue(id); }
+void Service::Call(CallRequest call, CallDone done) { impl_->calls.Start(std::move(call), std::move(done)); }
+
 WatchStreamId Service::OpenWatch(WatchStream* stream, WatchStreamRequest request) {
-  return impl_->OpenWatch(stream, std::move(request));
+  if (impl_->leader.running()) return impl_->streams.Open(stream, std::move(request));
+  stream->OnEnd(WatchEnd::kShutdown, {});
+  return WatchStreamId(0);
 }
-void Service::ContinueReplay(ConnectionId id) { impl_->ContinueReplay(id); }
 void Service::ResumeWatch(WatchStreamId id) { impl_->streams.Resume(id); }
 void Service::CloseWatch(WatchStreamId id) { impl_->streams.Close(id); }
-void Service::OnRoleChange(const consensus::RoleChange& change) { impl_->OnRoleChange(change); }
-void Service::OnResubmit() { impl_->OnResubmit(); }
-void Service::OnServiceMessage(ServerId from, const std::string& bytes) { impl_->OnServiceMessage(from, bytes); }
+
+// ---- operators ----
+
+ServiceStats Service::Stats() const { return impl_->reporter.Stats(); }
+ServerStatus Service::Status() const { return impl_->reporter.Status(); }
+std::vector<MemberStatus> Service::Members() const { return impl_->reporter.Members(); }
+DigestStatus Service::Digest() const { return impl_->reporter.Digest(); }
+std::vector<SessionStatus> Service::Sessions() const { return impl_->reporter.Sessions(); }
+std::vector<EphemeralsOfSession> Service::Ephemerals() const { return impl_->reporter.Ephemerals(); }
+std::vector<WatchesOfSession> Service::Watches() const { return impl_->watches.List(); }
+void Service::ResetStats() { impl_->metrics.Reset(); }
+void Service::TransferLeadership(ServerId target, absl::AnyInvocable<void(absl::StatusOr<ServerId>)> done) {
+  impl_->admin.TransferLeadership(target, std::move(done));
+}
+void Service::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<SnapshotDone>)> done) {
+  impl_->admin.TakeSnapshot(std::move(done));
+}
+
+// ---- node::NodeObserver ----
+
+void Service::OnRoleChange(const consensus::RoleChange& change) {
+  const absl::Duration now = impl_->clock.Monotonic();
+  const bool leader_changed = impl_->leader.OnRoleChange(change, now);
+  if (!impl_->leader.running()) return;
+  impl_->leader_tasks.Update(now);
+  if (leader_changed) {
+    impl_->OnLeaderLost(now);
+    // Nothing was dropped on the way to a leader that is found again, so the node does not call OnResubmit for it.
+    if (impl_->leader.SameLeaderAsBefore()) OnResubmit();
+  }
+  impl_->admin.OnLeader(change.leader);
+}
+
+void Service::OnResubmit() {
+  if (!impl_->leader.running()) return;
+  const absl::Duration now = impl_->clock.Monotonic();
+  impl_->leader.MarkAvailable();
+  if (impl_->quorum.OnLeaderAvailable()) impl_->lifecycle.CloseReadOnlySessions();
+  if (impl_->flow.node_queue_full()) {
+    impl_->flow.OnNodeQueueDrained();
+    impl_->flow.UpdateAll();
+  }
+  impl_->leader_tasks.Restart(now);
+  impl_->calls.OnLeaderChanged(now);
+  impl_->all_connections.OnLeaderAvailable(now);
+  impl_->calls.OnLeaderAvailable();
+  impl_->calls.CheckTimeouts(now);  // retries the failed read barriers
+  impl_->leader.ReportLiveness(now);
+  impl_->quorum.Probe(now);
+}
+
+void Service::OnServiceMessage(ServerId from, const std::string& bytes) { impl_->exchange.OnMessage(from, bytes); }
 void Service::OnPeerUp(ServerId) {}  // OnResubmit comes when it matters
-void Service::OnPeerDown(ServerId peer) { impl_->OnPeerDown(peer); }
-void Service::OnQueueDrained() { impl_->OnQueueDrained(); }
+void Service::OnPeerDown(ServerId peer) {
+  if (impl_->leader.running() && impl_->leader.OnPeerDown(peer)) impl_->OnLeaderLost(impl_->clock.Monotonic());
+}
+
+void Service::OnQueueDrained() {
+  if (!impl_->leader.running()) return;
+  impl_->flow.OnNodeQueueDrained();
+  impl_->all_connections.SendHeldBack();
+  if (!impl_->flow.node_queue_full()) impl_->flow.UpdateAll();
+}
+
+// ---- statemachine::ApplyObserver ----
+
 void Service::OnCommand(const statemachine::Command& command, const statemachine::Outcome& outcome,
                         const std::vector<tree::Event>& events) {
-  impl_->OnCommand(command, outcome, events);
+  impl_->applied.OnCommand(command, outcome, events);
 }
 void Service::OnSessionGranted(const statemachine::SessionGrant& grant, uint64_t connection) {
-  impl_->OnSessionGranted(grant, connection);
+  impl_->applied.OnSessionGranted(grant, ConnectionId(connection));
 }
-void Service::OnSessionClosing(SessionId session, bool expired) { impl_->OnSessionClosing(session, expired); }
-void Service::OnQuotaExceeded(const tree::QuotaExcess& excess) { impl_->OnQuotaExceeded(excess); }
-void Service::OnSessionEnded(SessionId session, bool expired) { impl_->OnSessionEnded(session, expired); }
-void Service::OnInstalled() { impl_->OnInstalled(); }
+void Service::OnSessionClosing(SessionId session, bool expired) { impl_->applied.OnSessionClosing(session, expired); }
+void Service::OnQuotaExceeded(const tree::QuotaExcess& excess) { impl_->applied.OnQuotaExceeded(excess); }
+void Service::OnSessionEnded(SessionId session, bool expired) { impl_->applied.OnSessionEnded(session, expired); }
+void Service::OnInstalled() { impl_->applied.OnInstalled(); }
 
 }  // namespace synod::service

@@ -162,6 +162,10 @@ class Service final : public node::NodeObserver, public statemachine::ApplyObser
   };
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<SnapshotDone>)> done);
 
+  // Recomputes the indexes and totals and aborts on a mismatch. Visits every connection, so it is meant for tests and
+  // the simulator. Must not be called from a callback of the service.
+  void CheckInvariants() const;
+
   // ---- node::NodeObserver ----
   void OnRoleChange(const consensus::RoleChange& change) override;
   void OnResubmit() override;

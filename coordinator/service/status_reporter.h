@@ -1,0 +1,42 @@
+// Collects the values of status.h for operators.
+#pragma once
+
+#include <vector>
+
+#include "coordinator/service/leader_tasks.h"
+#include "coordinator/service/quorum_monitor.h"
+#include "coordinator/service/session_watches.h"
+#include "coordinator/service/status.h"
+
+namespace synod::service {
+
+// Only reads. The methods are those of Service.
+class StatusReporter {
+ public:
+  struct Dependencies {
+    const Clock& clock;
+    const statemachine::StateMachine& state;
+    const ServiceMetrics& metrics;
+    const ConnectionTable& connections;
+    const Liveness& liveness;
+    const FlowControl& flow;
+    const LeaderChannel& leader;
+    const QuorumMonitor& quorum;
+    const WatchStreams& streams;
+    const SessionWatches& watches;
+    const LeaderTasks& leader_tasks;
+  };
+  explicit StatusReporter(const Dependencies& deps) : deps_(deps) {}
+
+  ServiceStats Stats() const;
+  ServerStatus Status() const;
+  std::vector<MemberStatus> Members() const;
+  DigestStatus Digest() const;
+  std::vector<SessionStatus> Sessions() const;
+  std::vector<EphemeralsOfSession> Ephemerals() const;
+
+ private:
+  const Dependencies deps_;
+};
+
+}  // namespace synod::service
