@@ -412,6 +412,7 @@ RunCounts SimServer::Counts() const {
 }
 
 std::string SimServer::BeyondBounds() const {
+  parts_->service->CheckInvariants();
   if (const size_t past = parts_->state_machine->window().bytes(); past > options_.watch_window_bytes)
     return absl::StrCat("server ", id_.value(), " keeps ", past, " bytes of past events (W3)");
   // Clients are refused at the bound; each follower may send what it has credit for, and one command beyond.

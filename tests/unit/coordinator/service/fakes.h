@@ -242,6 +242,7 @@ class World {
     machine.SetObserver(&service);
     service.Start(&node);
   }
+  ~World() { service.CheckInvariants(); }
 
   // ---- leadership ----
   void Follow(uint32_t leader, uint64_t term = 0) {
