@@ -61,7 +61,11 @@ absl::Status Applier::Apply(const interfaces::BatchTimes& times, std::string_vie
               .enforce_quota = state_->settings().enforce_quota};
   tree_deletes_left_ = kMaxTreeDelete;
   deleted_path_bytes_left_ = kMaxDeletedPathBytes;
-  if (!JudgeServerCommand()) Judge();
+  if (TraitsOf(command_.operation).actor == Actor::kServer) {
+    Execute();
+  } else {
+    Judge();
+  }
   Finish();
   return absl::OkStatus();
 }
@@ -83,20 +87,6 @@ void Applier::Finish() {
 void Applier::SetCaller(const access::IdentitySet& identities) {
   identities_ = &identities;
   context_.caller = state_->CallerOf(identities);
-}
-
-bool Applier::JudgeServerCommand() {
-  return std::visit(Overloaded{
-                        [this](const CreateSessionOp& op) { return ApplyCreateSession(op), true; },
-                        [this](const AttachSessionOp& op) { return ApplyAttachSession(op), true; },
-                        [this](const ExpireSessionOp& op) { return ApplyExpireSession(op), true; },
-                        [this](const ContinueCloseOp& op) { return ApplyContinueClose(op), true; },
-                        [this](const RemoveIdleOp& op) { return ApplyRemoveIdle(op), true; },
-                        [this](const RaiseVersionOp& op) { return ApplyRaiseVersion(op), true; },
-                        [this](const SetSettingOp& op) { return ApplySetSetting(op), true; },
-                        [](const auto&) { return false; },
-                    },
-                    command_.operation);
 }
 
 void Applier::Judge() {
@@ -145,19 +135,20 @@ void Applier::AnswerAgain(const sessions::Session& session) {
 
 void Applier::Execute() {
   std::visit(Overloaded{
-                 [this](const CreateOp& op) { ApplySingle(op); },
-                 [this](const DeleteOp& op) { ApplySingle(op); },
-                 [this](const SetDataOp& op) { ApplySingle(op); },
-                 [this](const CheckOp& op) { ApplySingle(op); },
-                 [this](const SetAclOp& op) { ApplySingle(op); },
-                 [this](const DeleteTreeOp& op) { ApplySingle(op); },
+                 [this](const TreeOperation auto& op) { this->ApplySingle(op); },
                  [this](const MultiOp& op) { ApplyAll(op.ops); },
                  [this](const TxnOp& op) { ApplyTxn(op); },
                  [this](const AuthenticateOp& op) { ApplyAuthenticate(op); },
                  [](const SyncOp&) {},  // being applied is all
                  [this](const RefusedOp& op) { outcome_.error = op.error; },
                  [this](const CloseSessionOp&) { ApplyCloseSession(); },
-                 [](const auto&) { SYNOD_CHECK(false) << "a server's command"; },
+                 [this](const CreateSessionOp& op) { ApplyCreateSession(op); },
+                 [this](const AttachSessionOp& op) { ApplyAttachSession(op); },
+                 [this](const ExpireSessionOp& op) { ApplyExpireSession(op); },
+                 [this](const ContinueCloseOp& op) { ApplyContinueClose(op); },
+                 [this](const RemoveIdleOp& op) { ApplyRemoveIdle(op); },
+                 [this](const RaiseVersionOp& op) { ApplyRaiseVersion(op); },
+                 [this](const SetSettingOp& op) { ApplySetSetting(op); },
              },
              command_.operation);
 }

@@ -32,9 +32,7 @@ class Applier {
  private:
   // Steps 3 to 5 of state_machine.h.
   void Judge();
-  // A command of the server's, not of a session's.
-  bool JudgeServerCommand();
-  // Executes the operation of a command that its session (if any) may run now.
+  // Executes the operation of a server's command, or of one that its session (if any) may run now.
   void Execute();
   void AnswerAgain(const sessions::Session& session);
 

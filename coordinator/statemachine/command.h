@@ -1,18 +1,70 @@
 // What the log carries: commands that hold all that their outcome needs (L4). Plain values; command_codec writes and
 // reads them.
+//
+// Each operation describes itself (docs/adding_an_operation.md):
+//   kTraits    see OperationTraits
+//   Fields     passes its fields to `visit` in the order of the log format, which must never change. The codec, the
+//              size limits and the range checks handle each field by its type. Operations of a multi unpack themselves
+//              with a structured binding, so that a field which is left out does not compile.
+//   kPathRule  operations of a multi only; see PathRule
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
 #include "coordinator/access/acl.h"
 #include "coordinator/base/ids.h"
+#include "coordinator/base/variant_traits.h"
 #include "coordinator/tree/error.h"
 
 namespace synod::statemachine {
+
+enum class Actor : uint8_t {
+  kClient,  // checked against the session, generation and sequence number in the command's header
+  kServer,  // the header's session is ignored
+};
+
+// Whether the operation adds data, and is therefore refused when memory or disk space is short.
+enum class Growth : uint8_t {
+  kNever,
+  kAlways,
+  kConditional,  // the operation's Grows() decides
+};
+
+// Has a constructor so that no value can be left out.
+struct OperationTraits {
+  constexpr OperationTraits(uint8_t kind, std::string_view name, Actor actor, Growth growth)
+      : kind(kind), name(name), actor(actor), growth(growth) {}
+
+  uint8_t kind;           // its number in the log (docs/formats/command.md); never reused
+  std::string_view name;  // in logs and metrics
+  Actor actor;
+  Growth growth;
+};
+
+// What the server requires of `path` before it logs the operation. For creates and deletes, ZooKeeper reports a missing
+// parent or permission before other defects of the path, so these are left to the state machine.
+enum class PathRule : uint8_t {
+  kValid,              // tree::IsValidPath
+  kAbsolute,           // begins with "/" and contains no NUL
+  kAbsoluteNotSystem,  // as kAbsolute, and not a system znode
+};
+
+// Marks a field that is stored in eight bytes instead of a varint.
+template <typename Number>
+struct Fixed64 {
+  explicit Fixed64(Number& field) : field(field) {}
+  Number& field;
+};
+
+template <typename Op, typename Function>
+void ForEachField(Op& op, Function&& function) {
+  Op::Fields(op, [&](auto&&... fields) { (function(fields), ...); });
+}
 
 // ---- operations on the tree ----
 
@@ -51,25 +103,61 @@ struct CreateOp {
   WantedAcl acl;
   uint64_t ttl_ms = 0;                         // modes with TTL: 1 to kMaxTtlMs; others: 0
   OnExisting on_existing = OnExisting::kFail;  // not kFail: not with a sequential mode
+
+  static constexpr OperationTraits kTraits{1, "create", Actor::kClient, Growth::kAlways};
+  static constexpr PathRule kPathRule = PathRule::kAbsolute;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, data, mode, acl, ttl_ms, on_existing] = op;
+    visit(path, data, mode, acl, ttl_ms, on_existing);
+  }
 };
 struct DeleteOp {
   std::string path;
   int32_t version = -1;     // -1: any
   bool missing_ok = false;  // delete-if-there: no such node (or parent) is a success
+
+  static constexpr OperationTraits kTraits{2, "delete", Actor::kClient, Growth::kNever};
+  static constexpr PathRule kPathRule = PathRule::kAbsoluteNotSystem;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, version, missing_ok] = op;
+    visit(path, version, missing_ok);
+  }
 };
 struct SetDataOp {
   std::string path;
   NodeData data;
   int32_t version = -1;
+
+  static constexpr OperationTraits kTraits{3, "setData", Actor::kClient, Growth::kAlways};
+  static constexpr PathRule kPathRule = PathRule::kValid;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, data, version] = op;
+    visit(path, data, version);
+  }
 };
 struct CheckOp {  // in a multi, or alone
   std::string path;
   int32_t version = -1;  // -1: it exists
+
+  static constexpr OperationTraits kTraits{4, "check", Actor::kClient, Growth::kNever};
+  static constexpr PathRule kPathRule = PathRule::kValid;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, version] = op;
+    visit(path, version);
+  }
 };
 struct SetAclOp {
   std::string path;
   WantedAcl acl;
   int32_t version = -1;  // the aversion expected
+
+  static constexpr OperationTraits kTraits{8, "setAcl", Actor::kClient, Growth::kConditional};
+  static constexpr PathRule kPathRule = PathRule::kValid;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, acl, version] = op;
+    visit(path, acl, version);
+  }
+  bool Grows() const { return acl.has_value(); }
 };
 // A node and all below it. OpResult::deleted and remaining tell.
 struct DeleteTreeOp {
@@ -77,12 +165,25 @@ struct DeleteTreeOp {
   int32_t version = -1;    // of the node itself
   uint32_t max_nodes = 0;  // 0 or more than kMaxTreeDelete: kMaxTreeDelete
   bool partial = false;    // more than max_nodes, or kMaxDeletedPathBytes: delete what fits, instead of kTooLarge
+
+  static constexpr OperationTraits kTraits{9, "deleteTree", Actor::kClient, Growth::kNever};
+  static constexpr PathRule kPathRule = PathRule::kAbsoluteNotSystem;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, version, max_nodes, partial] = op;
+    visit(path, version, max_nodes, partial);
+  }
 };
 using TreeOp = std::variant<CreateOp, DeleteOp, SetDataOp, CheckOp, SetAclOp, DeleteTreeOp>;
+template <typename Op>
+concept TreeOperation = AlternativeOf<Op, TreeOp>;
 
 // All or nothing: one zxid, one time (section 12 of the protocol sheet).
 struct MultiOp {
   std::vector<TreeOp> ops;
+
+  static constexpr OperationTraits kTraits{5, "multi", Actor::kClient, Growth::kConditional};
+  static void Fields(auto& op, auto&& visit) { visit(op.ops); }
+  bool Grows() const;
 };
 
 // One condition of a transaction. Needs READ on the node (a missing one: nothing). Of a node that is missing every
@@ -111,20 +212,42 @@ struct Compare {
   Relation relation = Relation::kEqual;
   int64_t number = 1;
   NodeData value;  // kValue
+
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, target, relation, number, value] = op;
+    visit(path, target, relation, number, value);
+  }
 };
+
+// The highest value of each enum that is a field of an operation.
+constexpr CreateMode MaxValue(CreateMode) { return CreateMode::kPersistentSequentialTtl; }
+constexpr OnExisting MaxValue(OnExisting) { return OnExisting::kSet; }
+constexpr Compare::Target MaxValue(Compare::Target) { return Compare::Target::kValue; }
+constexpr Compare::Relation MaxValue(Compare::Relation) { return Compare::Relation::kGreaterOrEqual; }
+
 // If all conditions hold the one list, otherwise the other, as a multi: all or nothing under one zxid.
 struct TxnOp {
   std::vector<Compare> compares;
   std::vector<TreeOp> then_ops;
   std::vector<TreeOp> else_ops;
+
+  static constexpr OperationTraits kTraits{10, "txn", Actor::kClient, Growth::kConditional};
+  static void Fields(auto& op, auto&& visit) { visit(op.compares, op.then_ops, op.else_ops); }
+  bool Grows() const;
 };
 // A write barrier that changes nothing; answered when applied.
 struct SyncOp {
   std::string path;
+
+  static constexpr OperationTraits kTraits{6, "sync", Actor::kClient, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.path); }
 };
 // What a door or the leader refused, logged under its number so that no gap arises (S2).
 struct RefusedOp {
   tree::Error error = tree::Error::kBadArguments;
+
+  static constexpr OperationTraits kTraits{7, "refused", Actor::kClient, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.error); }
 };
 
 // ---- sessions (section 3 of the architecture) ----
@@ -132,6 +255,9 @@ struct RefusedOp {
 // Adds identities that the session's connection has proved, for its later writes and reads. A new owner brings its own.
 struct AuthenticateOp {
   access::IdentitySet identities;
+
+  static constexpr OperationTraits kTraits{20, "authenticate", Actor::kClient, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.identities); }
 };
 
 // Creates a session. Outcome: its id, password, generation 1.
@@ -142,6 +268,11 @@ struct CreateSessionOp {
   uint64_t connection = 0;           // the connection that owns generation 1
   bool native = true;                // numbers its own writes; false: the serving server does (ZooKeeper connections)
   access::IdentitySet identities;    // of the connection
+
+  static constexpr OperationTraits kTraits{16, "createSession", Actor::kServer, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) {
+    visit(op.timeout_ms, op.disconnect_grace_ms, op.password, Fixed64(op.connection), op.native, op.identities);
+  }
 };
 // S4. Refused with kSessionMoved if the generation moved on from `seen`, unless by this very connection (then answered
 // the same).
@@ -154,19 +285,34 @@ struct AttachSessionOp {
   uint32_t disconnect_grace_ms = 0;
   bool clear_replies = false;  // S3: a ZooKeeper connection's attach
   access::IdentitySet identities;
+
+  static constexpr OperationTraits kTraits{17, "attachSession", Actor::kServer, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) {
+    visit(op.session, op.seen, Fixed64(op.connection), op.password, op.timeout_ms, op.disconnect_grace_ms,
+          op.clear_replies, op.identities);
+  }
 };
 // The client's own goodbye. With more than kEphemeralsPerCommand ephemerals the session is *closing* afterwards: it can
 // do nothing any more, and ContinueCloseOp takes the rest, so that no command holds the loop for long.
-struct CloseSessionOp {};
+struct CloseSessionOp {
+  static constexpr OperationTraits kTraits{18, "closeSession", Actor::kClient, Growth::kNever};
+  static void Fields(auto&, auto&& visit) { visit(); }
+};
 // S5: by the leader. Does nothing if the generation moved on.
 struct ExpireSessionOp {
   SessionId session;
   OwnerGeneration seen;
+
+  static constexpr OperationTraits kTraits{19, "expireSession", Actor::kServer, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.session, op.seen); }
 };
 
 // Goes on with a session that is closing; by the leader. kSessionExpired: it is gone.
 struct ContinueCloseOp {
   SessionId session;
+
+  static constexpr OperationTraits kTraits{21, "continueClose", Actor::kServer, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.session); }
 };
 // A container or TTL node whose time is over; by the leader. Does nothing if it is another node by now, was changed, or
 // has children.
@@ -174,6 +320,9 @@ struct RemoveIdleOp {
   std::string path;
   Zxid czxid;
   Zxid mzxid;
+
+  static constexpr OperationTraits kTraits{22, "removeIdle", Actor::kServer, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.path, op.czxid, op.mzxid); }
 };
 
 // ---- settings of the ensemble (settings.h) ----
@@ -181,15 +330,27 @@ struct RemoveIdleOp {
 // L6. Proposed by the leader when every member knows `version`.
 struct RaiseVersionOp {
   uint32_t version = 0;
+
+  static constexpr OperationTraits kTraits{32, "raiseVersion", Actor::kServer, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.version); }
 };
 struct SetSettingOp {
   std::string name;
   std::string value;
+
+  static constexpr OperationTraits kTraits{33, "setSetting", Actor::kServer, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.name, op.value); }
 };
 
-using Operation = std::variant<CreateOp, DeleteOp, SetDataOp, CheckOp, SetAclOp, DeleteTreeOp, MultiOp, TxnOp, SyncOp,
-                               RefusedOp, AuthenticateOp, CreateSessionOp, AttachSessionOp, CloseSessionOp,
-                               ExpireSessionOp, ContinueCloseOp, RemoveIdleOp, RaiseVersionOp, SetSettingOp>;
+using Operation =
+    ExtendedVariant<TreeOp, MultiOp, TxnOp, SyncOp, RefusedOp, AuthenticateOp, CreateSessionOp, AttachSessionOp,
+                    CloseSessionOp, ExpireSessionOp, ContinueCloseOp, RemoveIdleOp, RaiseVersionOp, SetSettingOp>;
+
+const OperationTraits& TraitsOf(const Operation& operation);
+// Null if this version knows no operation of that kind.
+const OperationTraits* FindTraits(uint8_t kind);
+// Whether the operation adds data; see Growth.
+bool Grows(const Operation& operation);
 
 // Who waits for the outcome. Only that server looks at it; it has no part in the outcome.
 struct Origin {

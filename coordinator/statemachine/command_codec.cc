@@ -1,8 +1,5 @@
 #include "coordinator/statemachine/command_codec.h"
 
-#include <algorithm>
-#include <utility>
-
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/statemachine/operation_codec.h"
@@ -12,7 +9,7 @@ namespace {
 
 void WriteHeader(const Command& c, ByteWriter* out) {
   out->U8(static_cast<uint8_t>(c.version));
-  out->U8(static_cast<uint8_t>(KindOf(c.operation)));
+  out->U8(TraitsOf(c.operation).kind);
   WriteSession(c.session, out);
   out->Varint(c.generation.value());
   out->Varint(c.sequence.value());
@@ -25,11 +22,11 @@ void WriteHeader(const Command& c, ByteWriter* out) {
 }
 
 // Reads up to the body; the kind may be unknown.
-absl::Status ReadHeader(ByteReader* in, Command* c, OperationKind* kind) {
+absl::Status ReadHeader(ByteReader* in, Command* c, uint8_t* kind) {
   c->version = in->U8();
   if (in->ok() && c->version == 0) return absl::DataLossError("command: version 0");
   if (in->ok() && c->version > kVersionKnown) return VersionUnknown(c->version, kVersionKnown);
-  *kind = static_cast<OperationKind>(in->U8());
+  *kind = in->U8();
   c->session = ReadSession(in);
   c->generation = OwnerGeneration(in->Varint());
   c->sequence = Sequence(in->Varint());
@@ -41,15 +38,6 @@ absl::Status ReadHeader(ByteReader* in, Command* c, OperationKind* kind) {
   c->origin.request = in->Varint();
   if (!in->ok()) return absl::DataLossError("command: truncated or malformed header");
   return absl::OkStatus();
-}
-
-bool Grows(const TreeOp& op) {
-  if (const auto* set = std::get_if<SetAclOp>(&op)) return set->acl.has_value();
-  return std::holds_alternative<CreateOp>(op) || std::holds_alternative<SetDataOp>(op);
-}
-
-bool Grows(const std::vector<TreeOp>& ops) {
-  return std::any_of(ops.begin(), ops.end(), [](const TreeOp& op) { return Grows(op); });
 }
 
 }  // namespace
@@ -68,7 +56,7 @@ std::string EncodeCommand(const Command& command) {
 
 absl::Status DecodeCommandInto(std::string_view bytes, Command* command) {
   ByteReader in(bytes);
-  OperationKind kind;
+  uint8_t kind = 0;
   SYNOD_RETURN_IF_ERROR(ReadHeader(&in, command, &kind));
   SYNOD_RETURN_IF_ERROR(DecodeOperation(kind, &in, &command->operation));
   return in.Finish("command");
@@ -83,27 +71,18 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
 CommandGrowth PeekGrowth(std::string_view bytes) {
   if (bytes.size() < 2 || PeekVersion(bytes) == 0 || PeekVersion(bytes) > kVersionKnown)
     return CommandGrowth::kMalformed;
-  const OperationKind kind = static_cast<OperationKind>(bytes[1]);
-  if (kind == OperationKind::kCreate || kind == OperationKind::kSetData) return CommandGrowth::kGrows;
-  if (kind != OperationKind::kMulti && kind != OperationKind::kTxn && kind != OperationKind::kSetAcl)
-    return CommandGrowth::kNone;
+  const OperationTraits* traits = FindTraits(static_cast<uint8_t>(bytes[1]));
+  if (traits == nullptr || traits->growth == Growth::kNever) return CommandGrowth::kNone;
+  if (traits->growth == Growth::kAlways) return CommandGrowth::kGrows;
   absl::StatusOr<Command> command = DecodeCommand(bytes);
   if (!command.ok()) return CommandGrowth::kMalformed;
-  bool grows = false;
-  if (const auto* multi = std::get_if<MultiOp>(&command->operation)) {
-    grows = Grows(multi->ops);
-  } else if (const auto* txn = std::get_if<TxnOp>(&command->operation)) {
-    grows = Grows(txn->then_ops) || Grows(txn->else_ops);  // which of them runs is known at apply only
-  } else {
-    grows = Grows(TreeOp(std::get<SetAclOp>(std::move(command->operation))));
-  }
-  return grows ? CommandGrowth::kGrows : CommandGrowth::kNone;
+  return Grows(command->operation) ? CommandGrowth::kGrows : CommandGrowth::kNone;
 }
 
 std::optional<std::string> EncodeRefusalOf(std::string_view bytes, tree::Error error) {
   ByteReader in(bytes);
   Command command;
-  OperationKind kind;
+  uint8_t kind = 0;
   if (!ReadHeader(&in, &command, &kind).ok()) return std::nullopt;
   command.operation = RefusedOp{error};
   command.version = 1;

@@ -1,36 +1,23 @@
 #include "coordinator/statemachine/limits.h"
 
 #include <algorithm>
-#include <type_traits>
+#include <variant>
 
 namespace synod::statemachine {
 namespace {
 
 constexpr size_t kAclEntryBytes = 4;
 
-size_t BytesOf(const NodeData& data) { return data ? data->size() : 0; }
-
-size_t BytesOf(const WantedAcl& acl) {
-  size_t bytes = 0;
-  if (!acl) return bytes;
-  for (const access::AclEntry& entry : *acl) bytes += kAclEntryBytes + entry.scheme.size() + entry.id.size();
-  return bytes;
-}
-
 }  // namespace
 
 void OperationBytes::Add(const TreeOp& op) {
-  std::visit(
-      [this](const auto& one) {
-        using Op = std::decay_t<decltype(one)>;
-        data += one.path.size();
-        if constexpr (std::is_same_v<Op, CreateOp> || std::is_same_v<Op, SetDataOp>) data += BytesOf(one.data);
-        if constexpr (std::is_same_v<Op, CreateOp> || std::is_same_v<Op, SetAclOp>) acl += BytesOf(one.acl);
-      },
-      op);
+  std::visit([this](const auto& one) { this->Add(one); }, op);
 }
 
-void OperationBytes::Add(const Compare& compare) { data += compare.path.size() + BytesOf(compare.value); }
+void OperationBytes::AddField(const WantedAcl& wanted) {
+  if (!wanted) return;
+  for (const access::AclEntry& entry : *wanted) acl += kAclEntryBytes + entry.scheme.size() + entry.id.size();
+}
 
 size_t MultiOpsMax(uint32_t max_data_bytes, uint32_t version) {
   if (version < kLargeMultiVersion) return kMaxMultiOps;

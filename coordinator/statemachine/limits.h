@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <type_traits>
 
 #include "coordinator/statemachine/command.h"
 #include "coordinator/statemachine/command_codec.h"
@@ -22,11 +23,23 @@ struct OperationBytes {
   size_t acl = 0;
 
   void Add(const TreeOp& op);
-  void Add(const Compare& compare);
+  // One alternative of TreeOp, or a Compare.
+  void Add(const auto& op) {
+    ForEachField(op, [this](const auto& field) { this->AddField(field); });
+  }
   // From kLargeMultiVersion on, ACLs may also use the room that paths and data leave.
   bool TooLarge(uint32_t max_data_bytes, uint32_t version = 1) const {
     const size_t room = size_t{max_data_bytes} + kMaxPathBytes;
     return data > room || (acl > kMaxAclBytes && (version < kLargeMultiVersion || data + acl > room));
+  }
+
+ private:
+  void AddField(const std::string& path) { data += path.size(); }
+  void AddField(const NodeData& value) { data += value ? value->size() : 0; }
+  void AddField(const WantedAcl& wanted);
+  template <typename Number>
+  void AddField(const Number&) {
+    static_assert(std::is_scalar_v<Number>, "OperationBytes needs an overload for a field of this type");
   }
 };
 

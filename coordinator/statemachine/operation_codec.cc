@@ -1,57 +1,26 @@
 #include "coordinator/statemachine/operation_codec.h"
 
+#include <iterator>
+#include <optional>
+#include <string>
 #include <type_traits>
-#include <utility>
+#include <variant>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/base/status_macros.h"
+#include "coordinator/base/error_table.h"
 #include "coordinator/statemachine/command_codec.h"
 
 namespace synod::statemachine {
 namespace {
 
-using Kind = OperationKind;
+// The least that an element of a list takes: an operation has a kind and two fields or more, a compare five fields.
+constexpr size_t kTreeOpBytesMin = 3;
+constexpr size_t kCompareBytesMin = 5;
 
-template <typename>
-constexpr Kind kKindOf = Kind(0);
-template <>
-constexpr Kind kKindOf<CreateOp> = Kind::kCreate;
-template <>
-constexpr Kind kKindOf<DeleteOp> = Kind::kDelete;
-template <>
-constexpr Kind kKindOf<SetDataOp> = Kind::kSetData;
-template <>
-constexpr Kind kKindOf<CheckOp> = Kind::kCheck;
-template <>
-constexpr Kind kKindOf<MultiOp> = Kind::kMulti;
-template <>
-constexpr Kind kKindOf<SyncOp> = Kind::kSync;
-template <>
-constexpr Kind kKindOf<RefusedOp> = Kind::kRefused;
-template <>
-constexpr Kind kKindOf<SetAclOp> = Kind::kSetAcl;
-template <>
-constexpr Kind kKindOf<DeleteTreeOp> = Kind::kDeleteTree;
-template <>
-constexpr Kind kKindOf<TxnOp> = Kind::kTxn;
-template <>
-constexpr Kind kKindOf<CreateSessionOp> = Kind::kCreateSession;
-template <>
-constexpr Kind kKindOf<AttachSessionOp> = Kind::kAttachSession;
-template <>
-constexpr Kind kKindOf<CloseSessionOp> = Kind::kCloseSession;
-template <>
-constexpr Kind kKindOf<ExpireSessionOp> = Kind::kExpireSession;
-template <>
-constexpr Kind kKindOf<AuthenticateOp> = Kind::kAuthenticate;
-template <>
-constexpr Kind kKindOf<ContinueCloseOp> = Kind::kContinueClose;
-template <>
-constexpr Kind kKindOf<RemoveIdleOp> = Kind::kRemoveIdle;
-template <>
-constexpr Kind kKindOf<RaiseVersionOp> = Kind::kRaiseVersion;
-template <>
-constexpr Kind kKindOf<SetSettingOp> = Kind::kSetSetting;
+#define SYNOD_ROW(name, proto, grpc, zookeeper) tree::Error::k##name,
+constexpr tree::Error kAllErrors[] = {SYNOD_OPERATION_ERRORS(SYNOD_ROW)};
+#undef SYNOD_ROW
 
 // ---- writing ----
 
@@ -73,104 +42,56 @@ void WriteAcl(const WantedAcl& acl, ByteWriter* out) {
   }
 }
 
-struct WriteBody {
-  ByteWriter* out;
-  void operator()(const CreateOp& op) {
-    out->Blob(op.path);
-    WriteData(op.data, out);
-    out->U8(static_cast<uint8_t>(op.mode));
-    WriteAcl(op.acl, out);
-    out->Varint(op.ttl_ms);
-    out->U8(static_cast<uint8_t>(op.on_existing));
-  }
-  void operator()(const DeleteOp& op) {
-    PathAndVersion(op.path, op.version);
-    out->Bool(op.missing_ok);
-  }
-  void operator()(const SetDataOp& op) {
-    out->Blob(op.path);
-    WriteData(op.data, out);
-    out->SignedVarint(op.version);
-  }
-  void operator()(const CheckOp& op) { PathAndVersion(op.path, op.version); }
-  void operator()(const SetAclOp& op) {
-    out->Blob(op.path);
-    WriteAcl(op.acl, out);
-    out->SignedVarint(op.version);
-  }
-  void operator()(const DeleteTreeOp& op) {
-    PathAndVersion(op.path, op.version);
-    out->Varint(op.max_nodes);
-    out->Bool(op.partial);
-  }
-  void operator()(const MultiOp& op) { Ops(op.ops); }
-  void operator()(const TxnOp& op) {
-    out->Varint(op.compares.size());
-    for (const Compare& compare : op.compares) (*this)(compare);
-    Ops(op.then_ops);
-    Ops(op.else_ops);
-  }
-  void operator()(const Compare& compare) {
-    out->Blob(compare.path);
-    out->U8(static_cast<uint8_t>(compare.target));
-    out->U8(static_cast<uint8_t>(compare.relation));
-    out->SignedVarint(compare.number);
-    WriteData(compare.value, out);
-  }
-  void operator()(const SyncOp& op) { out->Blob(op.path); }
-  void operator()(const RefusedOp& op) { out->U8(static_cast<uint8_t>(op.error)); }
-  void operator()(const AuthenticateOp& op) { access::EncodeIdentities(op.identities, out); }
-  void operator()(const CreateSessionOp& op) {
-    out->Varint(op.timeout_ms);
-    out->Varint(op.disconnect_grace_ms);
-    out->Blob(op.password);
-    out->U64(op.connection);
-    out->Bool(op.native);
-    access::EncodeIdentities(op.identities, out);
-  }
-  void operator()(const AttachSessionOp& op) {
-    WriteSession(op.session, out);
-    out->Varint(op.seen.value());
-    out->U64(op.connection);
-    out->Blob(op.password);
-    out->Varint(op.timeout_ms);
-    out->Varint(op.disconnect_grace_ms);
-    out->Bool(op.clear_replies);
-    access::EncodeIdentities(op.identities, out);
-  }
-  void operator()(const CloseSessionOp&) {}
-  void operator()(const ExpireSessionOp& op) {
-    WriteSession(op.session, out);
-    out->Varint(op.seen.value());
-  }
-  void operator()(const ContinueCloseOp& op) { WriteSession(op.session, out); }
-  void operator()(const RemoveIdleOp& op) {
-    out->Blob(op.path);
-    out->SignedVarint(op.czxid.value());
-    out->SignedVarint(op.mzxid.value());
-  }
-  void operator()(const RaiseVersionOp& op) { out->Varint(op.version); }
-  void operator()(const SetSettingOp& op) {
-    out->Blob(op.name);
-    out->Blob(op.value);
+// One overload per type of field. Each takes a pointer, so that a field of a new type is not converted silently.
+class FieldWriter {
+ public:
+  explicit FieldWriter(ByteWriter* out) : out_(out) {}
+
+  void WriteFields(const auto& op) {
+    ForEachField(op, [this](const auto& field) { this->Write(&field); });
   }
 
-  void Ops(const std::vector<TreeOp>& ops) {
-    out->Varint(ops.size());
-    for (const TreeOp& one : ops) {
-      std::visit(
-          [this](const auto& body) {
-            out->U8(static_cast<uint8_t>(kKindOf<std::decay_t<decltype(body)>>));
-            (*this)(body);
-          },
-          one);
-    }
+ private:
+  void Write(const bool* field) { out_->Bool(*field); }
+  void Write(const int32_t* field) { out_->SignedVarint(*field); }
+  void Write(const int64_t* field) { out_->SignedVarint(*field); }
+  void Write(const uint32_t* field) { out_->Varint(*field); }
+  void Write(const uint64_t* field) { out_->Varint(*field); }
+  void Write(const Fixed64<const uint64_t>* fixed) { out_->U64(fixed->field); }
+  void Write(const Zxid* field) { out_->SignedVarint(field->value()); }
+  void Write(const SessionId* field) { WriteSession(*field, out_); }
+  void Write(const OwnerGeneration* field) { out_->Varint(field->value()); }
+  void Write(const std::string* field) { out_->Blob(*field); }
+  void Write(const NodeData* field) { WriteData(*field, out_); }
+  void Write(const WantedAcl* field) { WriteAcl(*field, out_); }
+  void Write(const access::IdentitySet* field) { access::EncodeIdentities(*field, out_); }
+  template <typename Enum>
+  void Write(const Enum* field) {
+    static_assert(std::is_enum_v<Enum>, "the log format has no encoding for a field of this type");
+    out_->U8(static_cast<uint8_t>(*field));
   }
-  void PathAndVersion(const std::string& path, int32_t version) {
-    out->Blob(path);
-    out->SignedVarint(version);
-  }
+  void Write(const std::vector<Compare>* compares);
+  void Write(const std::vector<TreeOp>* ops);
+
+  ByteWriter* const out_;
 };
+
+void FieldWriter::Write(const std::vector<Compare>* compares) {
+  out_->Varint(compares->size());
+  for (const Compare& compare : *compares) WriteFields(compare);
+}
+
+void FieldWriter::Write(const std::vector<TreeOp>* ops) {
+  out_->Varint(ops->size());
+  const auto write = [this]<typename Op>(const Op& op) {
+    Op::Fields(op, [](const auto&... fields) {
+      static_assert(1 + sizeof...(fields) >= kTreeOpBytesMin, "an operation of a multi needs two fields or more");
+    });
+    out_->U8(Op::kTraits.kind);
+    this->WriteFields(op);
+  };
+  for (const TreeOp& op : *ops) std::visit(write, op);
+}
 
 // ---- reading ----
 
@@ -216,89 +137,6 @@ void ReadAcl(ByteReader* in, WantedAcl* out) {
   }
 }
 
-struct ReadBody {
-  ByteReader* in;
-  void operator()(CreateOp* op) {
-    ReadString(in, &op->path);
-    ReadData(in, &op->data);
-    op->mode = ReadEnum(in, CreateMode::kPersistentSequentialTtl);
-    ReadAcl(in, &op->acl);
-    op->ttl_ms = in->Varint();
-    op->on_existing = ReadEnum(in, OnExisting::kSet);
-  }
-  void operator()(DeleteOp* op) {
-    PathAndVersion(&op->path, &op->version);
-    op->missing_ok = in->Bool();
-  }
-  void operator()(SetDataOp* op) {
-    ReadString(in, &op->path);
-    ReadData(in, &op->data);
-    op->version = ReadI32(in);
-  }
-  void operator()(CheckOp* op) { PathAndVersion(&op->path, &op->version); }
-  void operator()(SetAclOp* op) {
-    ReadString(in, &op->path);
-    ReadAcl(in, &op->acl);
-    op->version = ReadI32(in);
-  }
-  void operator()(DeleteTreeOp* op) {
-    PathAndVersion(&op->path, &op->version);
-    op->max_nodes = ReadU32(in);
-    op->partial = in->Bool();
-  }
-  void operator()(Compare* compare) {
-    ReadString(in, &compare->path);
-    compare->target = ReadEnum(in, Compare::Target::kValue);
-    compare->relation = ReadEnum(in, Compare::Relation::kGreaterOrEqual);
-    compare->number = in->SignedVarint();
-    ReadData(in, &compare->value);
-  }
-  void operator()(SyncOp* op) { ReadString(in, &op->path); }
-  void operator()(RefusedOp* op) {
-    op->error = ReadError(in);
-    if (op->error == tree::Error::kOk) in->Fail();
-  }
-  void operator()(AuthenticateOp* op) { access::DecodeIdentities(in, &op->identities); }
-  void operator()(CreateSessionOp* op) {
-    op->timeout_ms = ReadU32(in);
-    op->disconnect_grace_ms = ReadU32(in);
-    ReadString(in, &op->password);
-    op->connection = in->U64();
-    op->native = in->Bool();
-    access::DecodeIdentities(in, &op->identities);
-  }
-  void operator()(AttachSessionOp* op) {
-    op->session = ReadSession(in);
-    op->seen = OwnerGeneration(in->Varint());
-    op->connection = in->U64();
-    ReadString(in, &op->password);
-    op->timeout_ms = ReadU32(in);
-    op->disconnect_grace_ms = ReadU32(in);
-    op->clear_replies = in->Bool();
-    access::DecodeIdentities(in, &op->identities);
-  }
-  void operator()(CloseSessionOp*) {}
-  void operator()(ExpireSessionOp* op) {
-    op->session = ReadSession(in);
-    op->seen = OwnerGeneration(in->Varint());
-  }
-  void operator()(ContinueCloseOp* op) { op->session = ReadSession(in); }
-  void operator()(RemoveIdleOp* op) {
-    ReadString(in, &op->path);
-    op->czxid = Zxid(in->SignedVarint());
-    op->mzxid = Zxid(in->SignedVarint());
-  }
-  void operator()(RaiseVersionOp* op) { op->version = ReadU32(in); }
-  void operator()(SetSettingOp* op) {
-    ReadString(in, &op->name);
-    ReadString(in, &op->value);
-  }
-  void PathAndVersion(std::string* path, int32_t* version) {
-    ReadString(in, path);
-    *version = ReadI32(in);
-  }
-};
-
 // The alternative T of `variant`; the old one's memory is kept if it is already a T.
 template <typename T, typename Variant>
 T* Become(Variant* variant) {
@@ -306,60 +144,74 @@ T* Become(Variant* variant) {
   return &variant->template emplace<T>();
 }
 
-absl::Status UnknownOperation(Kind kind) {
-  return absl::UnimplementedError(absl::StrCat("command: unknown operation ", static_cast<int>(kind),
-                                               "; this server knows version ", kVersionKnown));
-}
+// The counterpart of FieldWriter. Malformed input fails the ByteReader.
+class FieldReader {
+ public:
+  explicit FieldReader(ByteReader* in) : in_(in) {}
 
-absl::Status ReadTreeOp(ByteReader* in, TreeOp* op) {
-  Kind kind = static_cast<Kind>(in->U8());
-  if (!in->ok()) return absl::OkStatus();
-  ReadBody body{in};
-  switch (kind) {
-    case Kind::kCreate:
-      body(Become<CreateOp>(op));
-      break;
-    case Kind::kDelete:
-      body(Become<DeleteOp>(op));
-      break;
-    case Kind::kSetData:
-      body(Become<SetDataOp>(op));
-      break;
-    case Kind::kCheck:
-      body(Become<CheckOp>(op));
-      break;
-    case Kind::kSetAcl:
-      body(Become<SetAclOp>(op));
-      break;
-    case Kind::kDeleteTree:
-      body(Become<DeleteTreeOp>(op));
-      break;
-    default:
-      return UnknownOperation(kind);
+  // Makes `operation` the alternative that has this kind, and reads its fields.
+  template <typename... Ops>
+  void ReadOperation(uint8_t kind, std::variant<Ops...>* operation) {
+    if ((ReadIfKind<Ops>(kind, operation) || ...)) return;
+    unknown_kind_ = kind;
+    in_->Fail();
   }
-  return absl::OkStatus();
+
+  // The kind at which reading stopped, if no operation has it.
+  std::optional<uint8_t> unknown_kind() const { return unknown_kind_; }
+
+ private:
+  template <typename Op, typename Variant>
+  bool ReadIfKind(uint8_t kind, Variant* operation) {
+    if (kind != Op::kTraits.kind) return false;
+    ReadFields(Become<Op>(operation));
+    return true;
+  }
+  void ReadFields(auto* op) {
+    ForEachField(*op, [this](auto& field) { this->Read(&field); });
+  }
+
+  void Read(bool* field) { *field = in_->Bool(); }
+  void Read(int32_t* field) { *field = ReadI32(in_); }
+  void Read(int64_t* field) { *field = in_->SignedVarint(); }
+  void Read(uint32_t* field) { *field = ReadU32(in_); }
+  void Read(uint64_t* field) { *field = in_->Varint(); }
+  void Read(Fixed64<uint64_t>* fixed) { fixed->field = in_->U64(); }
+  void Read(Zxid* field) { *field = Zxid(in_->SignedVarint()); }
+  void Read(SessionId* field) { *field = ReadSession(in_); }
+  void Read(OwnerGeneration* field) { *field = OwnerGeneration(in_->Varint()); }
+  void Read(std::string* field) { ReadString(in_, field); }
+  void Read(NodeData* field) { ReadData(in_, field); }
+  void Read(WantedAcl* field) { ReadAcl(in_, field); }
+  void Read(access::IdentitySet* field) { access::DecodeIdentities(in_, field); }
+  // The reason for a refusal, which cannot be kOk.
+  void Read(tree::Error* field) {
+    *field = ReadError(in_);
+    if (*field == tree::Error::kOk) in_->Fail();
+  }
+  template <typename Enum>
+  void Read(Enum* field) {
+    *field = ReadEnum(in_, MaxValue(Enum()));
+  }
+  void Read(std::vector<Compare>* compares);
+  void Read(std::vector<TreeOp>* ops);
+
+  ByteReader* const in_;
+  std::optional<uint8_t> unknown_kind_;
+};
+
+void FieldReader::Read(std::vector<Compare>* compares) {
+  compares->resize(ReadCount(in_, kCompareBytesMin));
+  for (Compare& compare : *compares) ReadFields(&compare);
 }
 
-absl::Status ReadOps(ByteReader* in, std::vector<TreeOp>* ops) {
-  ops->resize(ReadCount(in, 3));
+void FieldReader::Read(std::vector<TreeOp>* ops) {
+  ops->resize(ReadCount(in_, kTreeOpBytesMin));
   for (TreeOp& op : *ops) {
-    SYNOD_RETURN_IF_ERROR(ReadTreeOp(in, &op));
-    if (!in->ok()) break;
+    const uint8_t kind = in_->U8();
+    if (!in_->ok()) return;
+    ReadOperation(kind, &op);
   }
-  return absl::OkStatus();
-}
-
-absl::Status ReadTxn(ByteReader* in, TxnOp* txn) {
-  txn->compares.resize(ReadCount(in, 5));
-  for (Compare& compare : txn->compares) ReadBody{in}(&compare);
-  SYNOD_RETURN_IF_ERROR(ReadOps(in, &txn->then_ops));
-  return ReadOps(in, &txn->else_ops);
-}
-
-template <typename T>
-absl::Status ReadInto(ByteReader* in, Operation* operation) {
-  ReadBody{in}(Become<T>(operation));
-  return absl::OkStatus();
 }
 
 }  // namespace
@@ -382,56 +234,18 @@ SessionId ReadSession(ByteReader* in) {
   return SessionId(static_cast<int64_t>(v));
 }
 
-tree::Error ReadError(ByteReader* in) { return ReadEnum(in, tree::Error::kReplyLost); }
+tree::Error ReadError(ByteReader* in) { return ReadEnum(in, *std::rbegin(kAllErrors)); }
 
-OperationKind KindOf(const Operation& operation) {
-  return std::visit([](const auto& op) { return kKindOf<std::decay_t<decltype(op)>>; }, operation);
+void EncodeOperation(const Operation& operation, ByteWriter* out) {
+  std::visit([out](const auto& op) { FieldWriter(out).WriteFields(op); }, operation);
 }
 
-void EncodeOperation(const Operation& operation, ByteWriter* out) { std::visit(WriteBody{out}, operation); }
-
-absl::Status DecodeOperation(OperationKind kind, ByteReader* in, Operation* operation) {
-  switch (kind) {
-    case Kind::kMulti:
-      return ReadOps(in, &Become<MultiOp>(operation)->ops);
-    case Kind::kTxn:
-      return ReadTxn(in, Become<TxnOp>(operation));
-    case Kind::kCreate:
-      return ReadInto<CreateOp>(in, operation);
-    case Kind::kDelete:
-      return ReadInto<DeleteOp>(in, operation);
-    case Kind::kSetData:
-      return ReadInto<SetDataOp>(in, operation);
-    case Kind::kCheck:
-      return ReadInto<CheckOp>(in, operation);
-    case Kind::kSync:
-      return ReadInto<SyncOp>(in, operation);
-    case Kind::kRefused:
-      return ReadInto<RefusedOp>(in, operation);
-    case Kind::kSetAcl:
-      return ReadInto<SetAclOp>(in, operation);
-    case Kind::kDeleteTree:
-      return ReadInto<DeleteTreeOp>(in, operation);
-    case Kind::kCreateSession:
-      return ReadInto<CreateSessionOp>(in, operation);
-    case Kind::kAttachSession:
-      return ReadInto<AttachSessionOp>(in, operation);
-    case Kind::kCloseSession:
-      return ReadInto<CloseSessionOp>(in, operation);
-    case Kind::kExpireSession:
-      return ReadInto<ExpireSessionOp>(in, operation);
-    case Kind::kAuthenticate:
-      return ReadInto<AuthenticateOp>(in, operation);
-    case Kind::kContinueClose:
-      return ReadInto<ContinueCloseOp>(in, operation);
-    case Kind::kRemoveIdle:
-      return ReadInto<RemoveIdleOp>(in, operation);
-    case Kind::kRaiseVersion:
-      return ReadInto<RaiseVersionOp>(in, operation);
-    case Kind::kSetSetting:
-      return ReadInto<SetSettingOp>(in, operation);
-  }
-  return UnknownOperation(kind);
+absl::Status DecodeOperation(uint8_t kind, ByteReader* in, Operation* operation) {
+  FieldReader reader(in);
+  reader.ReadOperation(kind, operation);
+  if (!reader.unknown_kind()) return absl::OkStatus();
+  return absl::UnimplementedError(absl::StrCat("command: unknown operation ", static_cast<int>(*reader.unknown_kind()),
+                                               "; this server supports state-machine version ", kVersionKnown));
 }
 
 }  // namespace synod::statemachine
