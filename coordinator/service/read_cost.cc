@@ -38,20 +38,32 @@ uint64_t MultiReadCost(const MultiRead& multi, const tree::DataTree& tree) {
   return cost;
 }
 
+struct ListCostVisitor {
+  const tree::DataTree& tree;
+
+  std::optional<uint64_t> operator()(const GetChildren& op) const { return ChildCount(op.path, tree); }
+  std::optional<uint64_t> operator()(const MultiRead& op) const { return MultiReadCost(op, tree); }
+  std::optional<uint64_t> operator()(const SetWatches& op) const { return op.watches.size() * kLookupCost; }
+  std::optional<uint64_t> operator()(const List& op) const {
+    const uint64_t entries = std::min<uint64_t>(ChildCount(op.path, tree), PageLimit(op.limit));
+    return op.with_stat || op.with_data ? entries * kLookupCost : entries;
+  }
+  // Upper bounds: nodes that are hidden from the caller are visited too.
+  std::optional<uint64_t> operator()(const GetEphemerals& op) const {
+    return op.all_sessions ? std::min(tree.node_count(), kEphemeralsVisitedMax) : tree.ephemeral_count();
+  }
+  template <typename Op>
+  std::optional<uint64_t> operator()(const Op&) const {
+    constexpr ResultKind kResult = RequestTraitsOf<Op>().result;
+    static_assert(kResult != ResultKind::kPage && kResult != ResultKind::kWholeList,
+                  "an operation that returns a list needs an estimate of its cost");
+    return std::nullopt;
+  }
+};
+
 // nullopt: the operation returns no list.
 std::optional<uint64_t> ListCost(const Operation& operation, const tree::DataTree& tree) {
-  if (const auto* children = std::get_if<GetChildren>(&operation)) return ChildCount(children->path, tree);
-  if (const auto* multi = std::get_if<MultiRead>(&operation)) return MultiReadCost(*multi, tree);
-  if (const auto* set = std::get_if<SetWatches>(&operation)) return set->watches.size() * kLookupCost;
-  if (const auto* page = std::get_if<List>(&operation)) {
-    const uint64_t entries = std::min<uint64_t>(ChildCount(page->path, tree), PageLimit(page->limit));
-    return page->with_stat || page->with_data ? entries * kLookupCost : entries;
-  }
-  if (const auto* ephemerals = std::get_if<GetEphemerals>(&operation)) {
-    // Upper bounds: nodes that are hidden from the caller are visited too.
-    return ephemerals->all_sessions ? std::min(tree.node_count(), kEphemeralsVisitedMax) : tree.ephemeral_count();
-  }
-  return std::nullopt;
+  return std::visit(ListCostVisitor{tree}, operation);
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <variant>
 
 #include "coordinator/service/request.h"
 #include "coordinator/tree/data_tree.h"
@@ -11,9 +10,7 @@ namespace synod::service {
 
 inline constexpr uint64_t kBytesPerUnit = 256;
 
-inline bool ReadsOneNode(const Operation& operation) {
-  return std::holds_alternative<GetData>(operation) || std::holds_alternative<Exists>(operation);
-}
+inline bool ReadsOneNode(const Operation& operation) { return ResultKindOf(operation) == ResultKind::kNode; }
 
 // Before a read runs; at least 1. Only reads that return lists are looked into, so the others pay no second lookup.
 uint64_t EstimateCost(const Operation& operation, const tree::DataTree& tree);

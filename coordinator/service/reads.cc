@@ -146,7 +146,7 @@ class Reader {
     reply_->message = op.message;
     return op.error;
   }
-  template <typename Write>
+  template <WriteOperation Write>
   Error operator()(const Write&) {
     return Error::kUnimplemented;  // writes go through the log
   }

@@ -1,40 +1,60 @@
 #include "coordinator/service/request.h"
 
+#include <array>
+#include <variant>
+
+#include "coordinator/base/error_table.h"
+
 namespace synod::service {
+namespace {
+
+template <typename... Ops>
+constexpr auto CollectRequestTraits(const std::variant<Ops...>*) {
+  return std::array{RequestTraitsOf<Ops>()...};
+}
+// In the order of Operation's alternatives.
+constexpr auto kAllRequestTraits = CollectRequestTraits(static_cast<const Operation*>(nullptr));
+
+}  // namespace
+
+size_t SetWatches::Bytes() const {
+  size_t bytes = watches.size() * sizeof(WatchSet);
+  for (const WatchSet& set : watches) bytes += set.path.size();
+  return bytes;
+}
+
+size_t MultiRead::Bytes() const {
+  size_t bytes = ops.size() * sizeof(ReadOp);
+  for (const ReadOp& op : ops) bytes += std::visit([](const auto& one) { return one.Bytes(); }, op);
+  return bytes;
+}
+
+ResultKind ResultKindOf(const Operation& operation) { return kAllRequestTraits[operation.index()].result; }
 
 bool IsWrite(const Operation& operation) {
   if (const auto* unintelligible = std::get_if<Unintelligible>(&operation)) return unintelligible->write;
-  return operation.index() <= Operation(CloseSession{}).index();
+  return ResultKindOf(operation) == ResultKind::kWrite;
 }
 
 std::string_view OperationName(const Operation& operation) { return OperationName(operation.index()); }
 
 std::string_view OperationName(size_t index) {
-  static constexpr std::string_view kNames[] = {
-      "create",        "delete", "setData",      "check",        "setAcl",        "deleteTree",
-      "multi",         "txn",    "authenticate", "closeSession", "exists",        "getData",
-      "getChildren",   "getAcl", "list",         "multiRead",    "getEphemerals", "countDescendants",
-      "whoAmI",        "sync",   "addWatch",     "removeWatch",  "checkWatch",    "setWatches",
-      "unintelligible"};
-  static_assert(std::size(kNames) == std::variant_size_v<Operation>);
-  return index < std::size(kNames) ? kNames[index] : std::string_view("?");
+  return index < kAllRequestTraits.size() ? kAllRequestTraits[index].name : std::string_view("?");
 }
 
 std::string_view ErrorCodeName(ErrorCode code) {
   switch (code) {
-    case ErrorCode::kNoQuorum:
-      return "NoQuorum";
-    case ErrorCode::kOverloaded:
-      return "Overloaded";
-    case ErrorCode::kMalformed:
-      return "Malformed";
-    case ErrorCode::kInternal:
-      return "Internal";
+#define SYNOD_ROW(name, proto, grpc, zookeeper) \
+  case ErrorCode::k##name:                      \
+    return #name;
+    SYNOD_SERVER_ERRORS(SYNOD_ROW)
+#undef SYNOD_ROW
     case ErrorCode::kNotReadOnly:
       return "NotReadOnly";
-    default:
-      return tree::ErrorName(static_cast<tree::Error>(code));
+    case ErrorCode::kOk:
+      break;
   }
+  return tree::ErrorName(ToTreeError(code));
 }
 
 std::string_view CloseReasonName(CloseReason reason) {

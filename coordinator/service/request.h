@@ -1,7 +1,8 @@
 // What the doors ask of the service and get back: plain values, no wire type. Both doors (gRPC, ZooKeeper's own) build
 // the same requests.
 //
-// Numbers of enums that reach clients equal those of proto/synod/v1/coordination.proto, so that a door may cast them.
+// Enums that reach clients have the numbers of proto/synod/v1/coordination.proto; frontdoor/grpc/wire_enums.h checks
+// it.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +15,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
+#include "coordinator/base/variant_traits.h"
 #include "coordinator/statemachine/command.h"
 #include "coordinator/statemachine/event_window.h"
 #include "coordinator/statemachine/outcome.h"
@@ -53,41 +55,81 @@ enum class ReadStrength : uint8_t {
 
 // ---- operations. Writes are the state machine's own; these are the service's. ----
 
-struct CloseSession {};  // a write: numbered
+// What the reply to an operation holds.
+enum class ResultKind : uint8_t {
+  kWrite,      // the outcome of a command; every operation of the state machine has this kind
+  kNoContent,  // nothing of the tree
+  kNode,       // the Stat and perhaps the data of one znode
+  kSummary,    // other facts of bounded size about one znode
+  kPage,       // a list that the caller can read in pages
+  kWholeList,  // a list whose size the limits of one znode do not bound
+};
+
+// Each operation below describes itself (docs/adding_an_operation.md) with kTraits, and with Bytes(): what it holds on
+// the heap, for memory budgets.
+struct RequestTraits {
+  constexpr RequestTraits(std::string_view name, ResultKind result) : name(name), result(result) {}
+
+  std::string_view name;  // in logs and metrics
+  ResultKind result;
+};
+
+using CloseSession = statemachine::CloseSessionOp;
 struct Exists {
   std::string path;
   bool watch = false;  // set also when the node is missing
+
+  static constexpr RequestTraits kTraits{"exists", ResultKind::kNode};
+  size_t Bytes() const { return path.size(); }
 };
 struct GetData {
   std::string path;
   bool watch = false;  // set only if the node exists
+
+  static constexpr RequestTraits kTraits{"getData", ResultKind::kNode};
+  size_t Bytes() const { return path.size(); }
 };
 struct GetChildren {
   std::string path;
   bool watch = false;  // set only if the node exists
   bool with_stat = false;
+
+  static constexpr RequestTraits kTraits{"getChildren", ResultKind::kWholeList};
+  size_t Bytes() const { return path.size(); }
 };
 // Answered once everything that was committed anywhere before it came is applied here. Holds back the session's later
 // writes (L3).
 struct Sync {
   std::string path;  // echoed by the door, if its protocol does
+
+  static constexpr RequestTraits kTraits{"sync", ResultKind::kNoContent};
+  size_t Bytes() const { return path.size(); }
 };
 // kPersistent or kPersistentRecursive.
 struct AddWatch {
   std::string path;
   WatchKind kind = WatchKind::kPersistent;
+
+  static constexpr RequestTraits kTraits{"addWatch", ResultKind::kNoContent};
+  size_t Bytes() const { return path.size(); }
 };
 // kNoWatcher if this connection has none.
 struct RemoveWatch {
   std::string path;
   WatchKind kind = WatchKind::kData;
   bool any = false;  // of whatever kind: all of them on this path
+
+  static constexpr RequestTraits kTraits{"removeWatch", ResultKind::kNoContent};
+  size_t Bytes() const { return path.size(); }
 };
 // NoWatcher if this connection has none.
 struct CheckWatch {
   std::string path;
   WatchKind kind = WatchKind::kData;
   bool any = false;  // of whatever kind
+
+  static constexpr RequestTraits kTraits{"checkWatch", ResultKind::kNoContent};
+  size_t Bytes() const { return path.size(); }
 };
 struct WatchSet {
   std::string path;
@@ -100,6 +142,9 @@ struct WatchSet {
 // its reply. Persistent watches are just set (13.5).
 struct SetWatches {
   std::vector<WatchSet> watches;
+
+  static constexpr RequestTraits kTraits{"setWatches", ResultKind::kNoContent};
+  size_t Bytes() const;
 };
 // What proves an identity (access/schemes.h).
 struct Credential {
@@ -109,9 +154,15 @@ struct Credential {
 // A write on a session: the identity counts for what comes after it. kAuthFailed.
 struct Authenticate {
   Credential credential;
+
+  static constexpr RequestTraits kTraits{"authenticate", ResultKind::kWrite};
+  size_t Bytes() const { return credential.scheme.size() + credential.credential.size(); }
 };
 struct GetAcl {
   std::string path;
+
+  static constexpr RequestTraits kTraits{"getAcl", ResultKind::kSummary};
+  size_t Bytes() const { return path.size(); }
 };
 inline constexpr uint32_t kPageDefault = 1000;
 inline constexpr uint32_t kPageMax = 10'000;
@@ -123,12 +174,18 @@ struct List {
   uint32_t limit = 0;  // 0: kPageDefault
   bool with_stat = false;
   bool with_data = false;
+
+  static constexpr RequestTraits kTraits{"list", ResultKind::kPage};
+  size_t Bytes() const { return path.size() + after.size() + prefix.size(); }
 };
 // On one state, each with its own error; watch flags are ignored.
 using ReadOp = std::variant<Exists, GetData, GetChildren, GetAcl>;
 struct MultiRead {
   std::vector<ReadOp> ops;
   bool large = false;  // the reply need not fit a gRPC message: the higher limits of reads.h apply
+
+  static constexpr RequestTraits kTraits{"multiRead", ResultKind::kWholeList};
+  size_t Bytes() const;
 };
 struct GetEphemerals {
   SessionId session;  // 0: the caller's own
@@ -137,24 +194,53 @@ struct GetEphemerals {
   uint32_t limit = 0;
   bool all_sessions = false;  // at or below the path `prefix`, in the order of the tree
   bool whole = false;         // of the caller's own: all at once; limit and after are not looked at
+
+  static constexpr RequestTraits kTraits{"getEphemerals", ResultKind::kPage};
+  size_t Bytes() const { return prefix.size() + after.size(); }
 };
 struct CountDescendants {
   std::string path;
+
+  static constexpr RequestTraits kTraits{"countDescendants", ResultKind::kSummary};
+  size_t Bytes() const { return path.size(); }
 };
-struct WhoAmI {};
+struct WhoAmI {
+  static constexpr RequestTraits kTraits{"whoAmI", ResultKind::kNoContent};
+  size_t Bytes() const { return 0; }
+};
 // The door could not make sense of the operation (unknown, or fields out of range). A write of that kind keeps its
 // number: it is logged as a refusal (S2, counterexample 14).
 struct Unintelligible {
   tree::Error error = tree::Error::kBadArguments;
   bool write = false;  // it was, or has to count as, a write
   std::string message;
+
+  static constexpr RequestTraits kTraits{"unintelligible", ResultKind::kNoContent};
+  size_t Bytes() const { return 0; }
 };
 
-using Operation =
-    std::variant<CreateOp, DeleteOp, SetDataOp, CheckOp, SetAclOp, DeleteTreeOp, MultiOp, TxnOp, Authenticate,
-                 CloseSession, Exists, GetData, GetChildren, GetAcl, List, MultiRead, GetEphemerals, CountDescendants,
-                 WhoAmI, Sync, AddWatch, RemoveWatch, CheckWatch, SetWatches, Unintelligible>;
+using Operation = ExtendedVariant<TreeOp, MultiOp, TxnOp, Authenticate, CloseSession, Exists, GetData, GetChildren,
+                                  GetAcl, List, MultiRead, GetEphemerals, CountDescendants, WhoAmI, Sync, AddWatch,
+                                  RemoveWatch, CheckWatch, SetWatches, Unintelligible>;
 
+// An operation that goes into the log as it is.
+template <typename Op>
+concept LoggedOperation = AlternativeOf<Op, statemachine::Operation>;
+
+template <typename Op>
+constexpr RequestTraits RequestTraitsOf() {
+  if constexpr (LoggedOperation<Op>) {
+    return {Op::kTraits.name, ResultKind::kWrite};
+  } else {
+    return Op::kTraits;
+  }
+}
+template <typename Op>
+concept WriteOperation = (RequestTraitsOf<Op>().result == ResultKind::kWrite);
+template <typename Op>
+concept NonWriteOperation = !WriteOperation<Op>;
+
+ResultKind ResultKindOf(const Operation& operation);
 bool IsWrite(const Operation& operation);
 // "create" and so on, for logs and metrics.
 std::string_view OperationName(const Operation& operation);
@@ -179,6 +265,8 @@ enum class ErrorCode : uint8_t {
   kNotReadOnly = 104,  // of a read-only connection: it needs a quorum (never over gRPC)
 };
 constexpr ErrorCode ToErrorCode(tree::Error error) { return static_cast<ErrorCode>(error); }
+// REQUIRES a code below 100.
+constexpr tree::Error ToTreeError(ErrorCode code) { return static_cast<tree::Error>(code); }
 std::string_view ErrorCodeName(ErrorCode code);
 
 // Whether a failed write may have taken effect.

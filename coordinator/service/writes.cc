@@ -1,9 +1,12 @@
 #include "coordinator/service/writes.h"
 
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <type_traits>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
@@ -15,14 +18,9 @@
 namespace synod::service {
 namespace {
 
+using statemachine::PathRule;
+using statemachine::TreeOperation;
 using tree::Error;
-
-size_t DataSize(const NodeData& data) { return data ? data->size() : 0; }
-
-std::optional<Error> SizeRefusal(const std::string& path, size_t data_bytes, uint32_t max_data_bytes) {
-  if (path.size() > statemachine::kMaxPathBytes || data_bytes > max_data_bytes) return Error::kTooLarge;
-  return std::nullopt;
-}
 
 // Sheet section 9: the rules that come before any look at the tree.
 bool HopelessName(const std::string& path) {
@@ -38,30 +36,38 @@ bool HopelessAcl(const WantedAcl& acl) {
   });
 }
 
-size_t AclBytes(const WantedAcl& acl) {
-  size_t bytes = 0;
-  if (acl) {
-    for (const access::AclEntry& entry : *acl) bytes += entry.scheme.size() + entry.id.size() + sizeof(uint32_t);
+bool Satisfies(const std::string& path, PathRule rule) {
+  switch (rule) {
+    case PathRule::kValid:
+      return tree::IsValidPath(path);
+    case PathRule::kAbsolute:
+      return !HopelessName(path);
+    case PathRule::kAbsoluteNotSystem:
+      return !HopelessName(path) && !tree::IsSystemPath(path);
   }
-  return bytes;
+  return false;
 }
 
-template <typename Op>
-size_t TreeOpBytes(const Op& op) {
-  if constexpr (requires { op.data; }) {
-    return op.path.size() + DataSize(op.data);
-  } else {
-    return op.path.size();
-  }
-}
+// The limits that the fields of a tree operation exceed.
+struct FieldDefects {
+  bool too_large = false;
+  bool invalid_acl = false;
+};
 
-template <typename Op>
-size_t AclBytesOf(const Op& op) {
-  if constexpr (requires { op.acl; }) {
-    return AclBytes(op.acl);
-  } else {
-    return 0;
-  }
+FieldDefects DefectsOf(const auto& op, uint32_t max_data_bytes) {
+  FieldDefects defects;
+  statemachine::ForEachField(op, [&]<typename Field>(const Field& field) {
+    if constexpr (std::is_same_v<Field, std::string>) {
+      defects.too_large |= statemachine::IsTooLarge(field);
+    } else if constexpr (std::is_same_v<Field, NodeData>) {
+      defects.too_large |= field && field->size() > max_data_bytes;
+    } else if constexpr (std::is_same_v<Field, WantedAcl>) {
+      defects.invalid_acl |= HopelessAcl(field);
+    } else {
+      static_assert(std::is_scalar_v<Field>, "DefectsOf needs a check for a field of this type");
+    }
+  });
+  return defects;
 }
 
 // Of a list of operations or conditions.
@@ -96,50 +102,31 @@ bool IsTooLarge(const std::vector<Compare>& compares, uint32_t max_data_bytes) {
 }
 
 // A value that no command can carry: a server that read it from the log would stop (L6), and so would all others.
-template <typename Op>
-bool OutOfRange(const Op& op) {
-  if constexpr (std::is_same_v<Op, CreateOp>) {
-    return op.mode > CreateMode::kPersistentSequentialTtl || op.on_existing > OnExisting::kSet;
-  } else {
-    return false;
-  }
+bool OutOfRange(const auto& op) {
+  bool out_of_range = false;
+  statemachine::ForEachField(op, [&]<typename Field>(const Field& field) {
+    if constexpr (std::is_enum_v<Field>) out_of_range |= field > statemachine::MaxValue(field);
+  });
+  return out_of_range;
 }
 bool AnyOutOfRange(const std::vector<TreeOp>& ops) {
   return std::any_of(ops.begin(), ops.end(),
                      [](const TreeOp& op) { return std::visit([](const auto& one) { return OutOfRange(one); }, op); });
 }
 bool AnyOutOfRange(const std::vector<Compare>& compares) {
-  return std::any_of(compares.begin(), compares.end(), [](const Compare& compare) {
-    return compare.target > Compare::Target::kValue || compare.relation > Compare::Relation::kGreaterOrEqual;
-  });
+  return std::any_of(compares.begin(), compares.end(), [](const Compare& compare) { return OutOfRange(compare); });
 }
 
 struct Refuser {
   uint32_t max_data_bytes;
 
-  std::optional<Error> operator()(const CreateOp& op) const {
+  template <TreeOperation Op>
+  std::optional<Error> operator()(const Op& op) const {
     if (OutOfRange(op)) return Error::kBadArguments;
-    if (auto refusal = SizeRefusal(op.path, DataSize(op.data), max_data_bytes)) return refusal;
-    if (HopelessName(op.path)) return Error::kBadArguments;
-    if (HopelessAcl(op.acl)) return Error::kInvalidAcl;
-    return std::nullopt;
-  }
-  std::optional<Error> operator()(const DeleteOp& op) const { return RefuseDelete(op.path); }
-  std::optional<Error> operator()(const DeleteTreeOp& op) const { return RefuseDelete(op.path); }
-  std::optional<Error> operator()(const SetDataOp& op) const {
-    if (auto refusal = SizeRefusal(op.path, DataSize(op.data), max_data_bytes)) return refusal;
-    if (!tree::IsValidPath(op.path)) return Error::kBadArguments;
-    return std::nullopt;
-  }
-  std::optional<Error> operator()(const CheckOp& op) const {
-    if (auto refusal = SizeRefusal(op.path, 0, max_data_bytes)) return refusal;
-    if (!tree::IsValidPath(op.path)) return Error::kBadArguments;
-    return std::nullopt;
-  }
-  std::optional<Error> operator()(const SetAclOp& op) const {
-    if (auto refusal = SizeRefusal(op.path, 0, max_data_bytes)) return refusal;
-    if (!tree::IsValidPath(op.path)) return Error::kBadArguments;
-    if (HopelessAcl(op.acl)) return Error::kInvalidAcl;
+    const FieldDefects defects = DefectsOf(op, max_data_bytes);
+    if (defects.too_large) return Error::kTooLarge;
+    if (!Satisfies(op.path, Op::kPathRule)) return Error::kBadArguments;
+    if (defects.invalid_acl) return Error::kInvalidAcl;
     return std::nullopt;
   }
   // Malformed paths inside a multi are the state machine's to judge: each operation gets its own result.
@@ -161,16 +148,44 @@ struct Refuser {
   std::optional<Error> operator()(const Unintelligible& op) const {
     return op.error == Error::kOk ? Error::kBadArguments : op.error;
   }
-  template <typename Other>
-  std::optional<Error> operator()(const Other&) const {
+  std::optional<Error> operator()(const CloseSession&) const { return std::nullopt; }
+  template <NonWriteOperation Op>
+  std::optional<Error> operator()(const Op&) const {
     return std::nullopt;
   }
+};
 
- private:
-  std::optional<Error> RefuseDelete(const std::string& path) const {
-    if (auto refusal = SizeRefusal(path, 0, max_data_bytes)) return refusal;
-    if (HopelessName(path) || tree::IsSystemPath(path)) return Error::kBadArguments;
-    return std::nullopt;
+struct CommandConverter {
+  template <LoggedOperation Op>
+  statemachine::Operation operator()(Op& op) const {
+    return std::move(op);
+  }
+  statemachine::Operation operator()(Authenticate& op) const {
+    std::optional<access::IdentitySet> proved = Prove(op.credential);
+    if (!proved) return statemachine::RefusedOp{Error::kAuthFailed};
+    return statemachine::AuthenticateOp{*std::move(proved)};
+  }
+  statemachine::Operation operator()(Unintelligible& op) const { return statemachine::RefusedOp{op.error}; }
+  template <NonWriteOperation Op>
+  statemachine::Operation operator()(Op&) const {
+    SYNOD_CHECK(false) << "a read cannot be logged: " << Op::kTraits.name;
+    return statemachine::RefusedOp{};
+  }
+};
+
+struct ByteCounter {
+  template <TreeOperation Op>
+  size_t operator()(const Op& op) const {
+    statemachine::OperationBytes bytes;
+    bytes.Add(op);
+    return bytes.data + bytes.acl;
+  }
+  size_t operator()(const MultiOp& op) const { return Held(op.ops); }
+  size_t operator()(const TxnOp& op) const { return Held(op.compares) + Held(op.then_ops) + Held(op.else_ops); }
+  size_t operator()(const CloseSession&) const { return 0; }
+  template <typename Op>
+  size_t operator()(const Op& op) const {
+    return op.Bytes();
   }
 };
 
@@ -240,58 +255,9 @@ std::string Explain(Limit limit) {
   return {};
 }
 
-statemachine::Operation ToCommandOperation(Operation operation) {
-  return std::visit(
-      [](auto&& op) -> statemachine::Operation {
-        using Op = std::decay_t<decltype(op)>;
-        if constexpr (std::is_same_v<Op, CloseSession>) {
-          return statemachine::CloseSessionOp{};
-        } else if constexpr (std::is_same_v<Op, Unintelligible>) {
-          return statemachine::RefusedOp{op.error};
-        } else if constexpr (std::is_same_v<Op, Authenticate>) {
-          std::optional<access::IdentitySet> proved = Prove(op.credential);
-          if (!proved) return statemachine::RefusedOp{Error::kAuthFailed};
-          return statemachine::AuthenticateOp{*std::move(proved)};
-        } else if constexpr (std::is_constructible_v<statemachine::Operation, Op&&>) {
-          return statemachine::Operation(std::move(op));
-        } else {
-          SYNOD_CHECK(false) << "a read is no command";
-          return statemachine::RefusedOp{};
-        }
-      },
-      std::move(operation));
-}
+statemachine::Operation ToCommandOperation(Operation operation) { return std::visit(CommandConverter(), operation); }
 
-size_t BytesOf(const Operation& operation) {
-  return std::visit(
-      [](const auto& op) -> size_t {
-        using Op = std::decay_t<decltype(op)>;
-        if constexpr (std::is_same_v<Op, MultiOp>) {
-          return Held(op.ops);
-        } else if constexpr (std::is_same_v<Op, TxnOp>) {
-          return Held(op.compares) + Held(op.then_ops) + Held(op.else_ops);
-        } else if constexpr (std::is_same_v<Op, MultiRead>) {
-          size_t bytes = op.ops.size() * sizeof(ReadOp);
-          for (const ReadOp& one : op.ops) bytes += std::visit([](const auto& o) { return o.path.size(); }, one);
-          return bytes;
-        } else if constexpr (std::is_same_v<Op, SetWatches>) {
-          size_t bytes = op.watches.size() * sizeof(WatchSet);
-          for (const WatchSet& set : op.watches) bytes += set.path.size();
-          return bytes;
-        } else if constexpr (std::is_same_v<Op, List>) {
-          return op.path.size() + op.after.size() + op.prefix.size();
-        } else if constexpr (std::is_same_v<Op, GetEphemerals>) {
-          return op.prefix.size() + op.after.size();
-        } else if constexpr (std::is_same_v<Op, Authenticate>) {
-          return op.credential.scheme.size() + op.credential.credential.size();
-        } else if constexpr (requires { op.path; }) {
-          return TreeOpBytes(op) + AclBytesOf(op);
-        } else {
-          return 0;
-        }
-      },
-      operation);
-}
+size_t BytesOf(const Operation& operation) { return std::visit(ByteCounter(), operation); }
 
 size_t ReplyBytes(const statemachine::Outcome& outcome) {
   constexpr size_t kFixed = 17, kPerResult = 44;  // zxid, flags and framing; a Stat and counts in varints

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 #include <utility>
-#include <variant>
 
 namespace synod::frontdoor {
 namespace {
@@ -12,8 +11,7 @@ constexpr size_t kReadsPerSlice = 4;
 
 // The size limit of one znode does not bound these replies.
 bool MayHaveHugeReply(const service::Operation& operation) {
-  return std::holds_alternative<service::GetChildren>(operation) ||
-         std::holds_alternative<service::MultiRead>(operation);
+  return service::ResultKindOf(operation) == service::ResultKind::kWholeList;
 }
 
 }  // namespace

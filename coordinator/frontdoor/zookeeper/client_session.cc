@@ -27,11 +27,8 @@ void GiveBack(std::string* buffer) { std::string().swap(*buffer); }
 
 // Whether the answer shows the tree, so that linearizableReads concerns it.
 bool ReadsTree(const service::Operation& operation) {
-  return std::holds_alternative<service::GetData>(operation) || std::holds_alternative<service::Exists>(operation) ||
-         std::holds_alternative<service::GetChildren>(operation) ||
-         std::holds_alternative<service::GetAcl>(operation) || std::holds_alternative<service::MultiRead>(operation) ||
-         std::holds_alternative<service::GetEphemerals>(operation) ||
-         std::holds_alternative<service::CountDescendants>(operation);
+  const service::ResultKind result = service::ResultKindOf(operation);
+  return result != service::ResultKind::kWrite && result != service::ResultKind::kNoContent;
 }
 
 // What failed on the way to an outcome has no number in ZooKeeper: the client is to learn nothing but that the

@@ -1,5 +1,7 @@
 #include "coordinator/frontdoor/zookeeper/protocol.h"
 
+#include "coordinator/base/error_table.h"
+
 namespace synod::frontdoor::zookeeper {
 
 std::string_view ShortName(OpCode op) {
@@ -67,60 +69,28 @@ std::string_view ShortName(OpCode op) {
 
 ErrorNumber ToNumber(tree::Error error) {
   switch (error) {
-    case tree::Error::kOk:
-      return ErrorNumber::kOk;
-    case tree::Error::kNoNode:
-      return ErrorNumber::kNoNode;
-    case tree::Error::kNodeExists:
-      return ErrorNumber::kNodeExists;
-    case tree::Error::kBadVersion:
-      return ErrorNumber::kBadVersion;
-    case tree::Error::kNotEmpty:
-      return ErrorNumber::kNotEmpty;
-    case tree::Error::kNoChildrenForEphemerals:
-      return ErrorNumber::kNoChildrenForEphemerals;
-    case tree::Error::kBadArguments:
-    case tree::Error::kTooLarge:
-      return ErrorNumber::kBadArguments;
-    case tree::Error::kInvalidAcl:
-      return ErrorNumber::kInvalidAcl;
-    case tree::Error::kNoAuth:
-      return ErrorNumber::kNoAuth;
-    // A session that moved has its connection closed; a reply that names it is never read (section 10).
-    case tree::Error::kSessionExpired:
-    case tree::Error::kSessionMoved:
-      return ErrorNumber::kSessionExpired;
-    case tree::Error::kQuotaExceeded:
-      return ErrorNumber::kQuotaExceeded;
-    case tree::Error::kUnimplemented:
-      return ErrorNumber::kUnimplemented;
-    case tree::Error::kRuntimeInconsistency:
-      return ErrorNumber::kRuntimeInconsistency;
-    case tree::Error::kNoWatcher:
-      return ErrorNumber::kNoWatcher;
-    case tree::Error::kAuthFailed:
-      return ErrorNumber::kAuthFailed;
-    case tree::Error::kRefusedMemory:
-    case tree::Error::kRefusedDisk:
-    case tree::Error::kReplyLost:
-      break;
+#define SYNOD_ROW(name, proto, grpc, zookeeper) \
+  case tree::Error::k##name:                    \
+    return ErrorNumber::zookeeper;
+    SYNOD_OPERATION_ERRORS(SYNOD_ROW)
+#undef SYNOD_ROW
   }
   return ErrorNumber::kSystemError;
 }
 
 ErrorNumber ToNumber(service::ErrorCode error) {
   switch (error) {
+#define SYNOD_ROW(name, proto, grpc, zookeeper) \
+  case service::ErrorCode::k##name:             \
+    return ErrorNumber::zookeeper;
+    SYNOD_SERVER_ERRORS(SYNOD_ROW)
+#undef SYNOD_ROW
     case service::ErrorCode::kNotReadOnly:
       return ErrorNumber::kNotReadOnly;
-    case service::ErrorCode::kMalformed:
-      return ErrorNumber::kMarshallingError;
-    case service::ErrorCode::kNoQuorum:
-    case service::ErrorCode::kOverloaded:
-    case service::ErrorCode::kInternal:
-      return ErrorNumber::kSystemError;
-    default:
-      return ToNumber(static_cast<tree::Error>(error));
+    case service::ErrorCode::kOk:
+      break;
   }
+  return ToNumber(service::ToTreeError(error));
 }
 
 }  // namespace synod::frontdoor::zookeeper
