@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_format.h"
 #include "coordinator/base/server_number.h"
+#include "coordinator/frontdoor/grpc/wire_enums.h"
 
 namespace synod::frontdoor {
 
@@ -13,14 +14,13 @@ service::Request FromProto(v1::Request* in) {
   request.id = in->id();
   request.sequence = Sequence(in->sequence());
   const bool write = in->sequence() != 0;
-  if (in->strength() < v1::SESSION || in->strength() > v1::LOCAL) {
+  if (!ParseWire(in->strength(), &request.strength)) {
     service::Unintelligible unknown;
     unknown.write = write;
     unknown.message = "unknown read strength";
     request.operation = std::move(unknown);
     return request;
   }
-  request.strength = static_cast<service::ReadStrength>(in->strength());
   request.operation = OperationFromProto(in, write);
   return request;
 }
@@ -45,9 +45,10 @@ std::optional<service::ConnectRequest> FromProto(v1::Connect* in) {
   request.credentials = FromProto(in->mutable_credentials());
   request.rearm.reserve(static_cast<size_t>(in->rearm_size()));
   for (v1::WatchSet& watch : *in->mutable_rearm()) {
-    if (watch.kind() < v1::DATA || watch.kind() > v1::WATCH_PERSISTENT_RECURSIVE) return std::nullopt;
-    request.rearm.push_back({std::move(*watch.mutable_path()), static_cast<service::WatchKind>(watch.kind()),
-                             service::Cursor{Zxid(watch.since_zxid()), watch.since_ordinal()}});
+    service::WatchKind kind = {};
+    if (!ParseWire(watch.kind(), &kind)) return std::nullopt;
+    request.rearm.push_back(
+        {std::move(*watch.mutable_path()), kind, service::Cursor{Zxid(watch.since_zxid()), watch.since_ordinal()}});
   }
   return request;
 }

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "coordinator/frontdoor/grpc/convert.h"
+#include "coordinator/frontdoor/grpc/wire_enums.h"
 
 namespace synod::frontdoor {
 namespace {
@@ -39,21 +40,12 @@ service::WantedAcl TakeAcl(Message* in) {
   return acl;
 }
 
-// False: a value that this version does not know. An enum of proto3 holds any number.
-template <typename Mine, typename Theirs>
-bool TakeEnum(Theirs in, Theirs last, Mine* out) {
-  if (in < 0 || in > last) return false;
-  *out = static_cast<Mine>(in);
-  return true;
-}
-
 bool Take(v1::Create* in, service::CreateOp* out) {
   out->path = TakePath(in);
   out->data = TakeData(in);
   out->acl = TakeAcl(in);
   out->ttl_ms = in->ttl_ms();
-  return TakeEnum(in->mode(), v1::PERSISTENT_SEQUENTIAL_TTL, &out->mode) &&
-         TakeEnum(in->on_existing(), v1::SET, &out->on_existing);
+  return ParseWire(in->mode(), &out->mode) && ParseWire(in->on_existing(), &out->on_existing);
 }
 service::DeleteOp Take(v1::Delete* in) { return {TakePath(in), in->version(), in->missing_ok()}; }
 service::SetDataOp Take(v1::SetData* in) { return {TakePath(in), TakeData(in), in->version()}; }
@@ -102,8 +94,7 @@ bool Take(v1::Compare* in, service::Compare* out) {
   out->path = TakePath(in);
   out->number = in->number();
   if (in->has_value()) out->value = std::move(*in->mutable_value()->mutable_value());
-  return TakeEnum(in->target(), v1::Compare::VALUE, &out->target) &&
-         TakeEnum(in->relation(), v1::Compare::GREATER_OR_EQUAL, &out->relation);
+  return ParseWire(in->target(), &out->target) && ParseWire(in->relation(), &out->relation);
 }
 
 Operation TakeCreate(v1::Create* in) {
@@ -195,7 +186,7 @@ template <typename Mine, typename Theirs>
 Operation TakeWatch(Theirs* in) {
   Mine operation;
   operation.path = TakePath(in);
-  if (!TakeEnum(in->kind(), v1::WATCH_PERSISTENT_RECURSIVE, &operation.kind)) {
+  if (!ParseWire(in->kind(), &operation.kind)) {
     return NotUnderstood(false, "unknown kind of watch");
   }
   return operation;

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/frontdoor/grpc/convert.h"
+#include "coordinator/frontdoor/grpc/wire_enums.h"
 
 namespace synod::frontdoor {
 namespace {
@@ -16,7 +17,7 @@ bool Empty(const service::OpResult& result) {
 }
 
 void ResultToProto(service::OpResult& result, v1::OpResult* out) {
-  out->set_error(static_cast<v1::ErrorCode>(result.error));
+  out->set_error(ToWire(service::ToErrorCode(result.error)));
   out->set_path(std::move(result.path));
   if (result.stat.czxid.value() != 0) ToProto(result.stat, out->mutable_stat());
   out->set_created(result.created);
@@ -43,7 +44,7 @@ void FoundToProto(service::Reply& reply, v1::Reply* out) {
     added->set_scheme(std::move(entry.scheme));
     added->set_id(std::move(entry.id));
   }
-  out->set_mode(static_cast<v1::CreateMode>(reply.mode));
+  out->set_mode(ToWire(reply.mode));
   out->set_ttl_ms(reply.ttl_ms);
   out->mutable_entries()->Reserve(static_cast<int>(reply.entries.size()));
   for (service::ListEntry& entry : reply.entries) EntryToProto(entry, out->add_entries());
@@ -65,7 +66,7 @@ void ToProto(service::Reply reply, v1::Reply* out) {
   out->set_id(reply.id);
   out->set_sequence(reply.sequence.value());
   out->set_zxid(reply.zxid.value());
-  out->set_error(static_cast<v1::ErrorCode>(reply.error));
+  out->set_error(ToWire(reply.error));
   out->set_repeated_reply(reply.repeated);
   out->set_succeeded(reply.succeeded);
   if (!reply.message.empty()) out->set_message(std::move(reply.message));
@@ -92,14 +93,14 @@ void ToProto(const tree::Stat& stat, v1::Stat* out) {
 }
 
 void ToProto(const service::Notification& notification, v1::WatchEvent* out) {
-  out->set_type(static_cast<v1::WatchEvent::Type>(notification.type));
+  out->set_type(ToWire(notification.type));
   out->set_path(notification.path);
   out->set_zxid(notification.zxid.value());
   out->set_ordinal(notification.ordinal);
 }
 
 void ToProto(service::WatchStreamEvent event, v1::WatchStreamEvent* out) {
-  out->set_type(static_cast<v1::WatchEvent::Type>(event.type));
+  out->set_type(ToWire(event.type));
   out->set_path(std::move(event.path));
   out->set_zxid(event.zxid.value());
   out->set_ordinal(event.ordinal);

@@ -1,8 +1,10 @@
 #include "coordinator/frontdoor/grpc/status_map.h"
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/base/bytes.h"
+#include "coordinator/base/error_table.h"
+#include "coordinator/frontdoor/grpc/wire_enums.h"
 #include "synod/v1/coordination.pb.h"
+#include "synod/v1/rpc_status.pb.h"
 
 namespace synod::frontdoor {
 namespace {
@@ -29,66 +31,30 @@ grpc::StatusCode CodeOf(service::CloseReason reason) {
   return grpc::StatusCode::INTERNAL;
 }
 
-grpc::StatusCode CodeOf(service::ErrorCode code) {
-  switch (code) {
-    case service::ErrorCode::kOk:
-      return grpc::StatusCode::OK;
-    case service::ErrorCode::kNoQuorum:
-    case service::ErrorCode::kNotReadOnly:  // never over gRPC
-      return grpc::StatusCode::UNAVAILABLE;
-    case service::ErrorCode::kOverloaded:
-      return grpc::StatusCode::RESOURCE_EXHAUSTED;
-    case service::ErrorCode::kMalformed:
-      return grpc::StatusCode::INVALID_ARGUMENT;
-    case service::ErrorCode::kInternal:
-      return grpc::StatusCode::INTERNAL;
+grpc::StatusCode CodeOf(tree::Error error) {
+  switch (error) {
+#define SYNOD_ROW(name, proto, grpc_code, zookeeper) \
+  case tree::Error::k##name:                         \
+    return grpc::StatusCode::grpc_code;
+    SYNOD_OPERATION_ERRORS(SYNOD_ROW)
+#undef SYNOD_ROW
   }
-  switch (static_cast<tree::Error>(code)) {
-    case tree::Error::kNoNode:
-    case tree::Error::kNoWatcher:
-      return grpc::StatusCode::NOT_FOUND;
-    case tree::Error::kNodeExists:
-      return grpc::StatusCode::ALREADY_EXISTS;
-    case tree::Error::kBadArguments:
-    case tree::Error::kInvalidAcl:
-    case tree::Error::kTooLarge:
-      return grpc::StatusCode::INVALID_ARGUMENT;
-    case tree::Error::kNoAuth:
-      return grpc::StatusCode::PERMISSION_DENIED;
-    case tree::Error::kAuthFailed:
-    case tree::Error::kSessionExpired:
-      return grpc::StatusCode::UNAUTHENTICATED;
-    case tree::Error::kSessionMoved:
-      return grpc::StatusCode::ABORTED;
-    case tree::Error::kQuotaExceeded:
-    case tree::Error::kRefusedMemory:
-    case tree::Error::kRefusedDisk:
-      return grpc::StatusCode::RESOURCE_EXHAUSTED;
-    case tree::Error::kUnimplemented:
-      return grpc::StatusCode::UNIMPLEMENTED;
-    default:
-      return grpc::StatusCode::FAILED_PRECONDITION;
-  }
+  return grpc::StatusCode::FAILED_PRECONDITION;
 }
 
-// google.rpc.Status {int32 code = 1; string message = 2; repeated Any details = 3}, Any {string type_url = 1; bytes
-// value = 2}: written by hand, since Debian has no package of the googleapis messages. A protobuf varint and a
-// length-delimited field are those of ByteWriter.
-std::string RpcStatus(int code, const std::string& message, const v1::Error& error) {
-  constexpr uint8_t kVarint1 = 0x08, kBytes1 = 0x0a, kBytes2 = 0x12, kBytes3 = 0x1a;
-  ByteWriter any;
-  any.U8(kBytes1);
-  any.Blob("type.googleapis.com/synod.v1.Error");
-  any.U8(kBytes2);
-  any.Blob(error.SerializeAsString());
-  ByteWriter status;
-  status.U8(kVarint1);
-  status.Varint(static_cast<uint64_t>(code));
-  status.U8(kBytes2);
-  status.Blob(message);
-  status.U8(kBytes3);
-  status.Blob(any.bytes());
-  return status.Take();
+grpc::StatusCode CodeOf(service::ErrorCode code) {
+  switch (code) {
+#define SYNOD_ROW(name, proto, grpc_code, zookeeper) \
+  case service::ErrorCode::k##name:                  \
+    return grpc::StatusCode::grpc_code;
+    SYNOD_SERVER_ERRORS(SYNOD_ROW)
+#undef SYNOD_ROW
+    case service::ErrorCode::kNotReadOnly:  // never over gRPC
+      return grpc::StatusCode::UNAVAILABLE;
+    case service::ErrorCode::kOk:
+      break;
+  }
+  return CodeOf(service::ToTreeError(code));
 }
 
 }  // namespace
@@ -127,13 +93,17 @@ grpc::Status ToStatus(service::WatchEnd reason) {
 
 grpc::Status ToStatus(const service::Reply& reply) {
   v1::Error error;
-  error.set_code(static_cast<v1::ErrorCode>(reply.error));
-  error.set_effect(static_cast<v1::Effect>(reply.effect));
+  error.set_code(ToWire(reply.error));
+  error.set_effect(ToWire(reply.effect));
   std::string text(ErrorCodeName(reply.error));
   if (!reply.message.empty()) absl::StrAppend(&text, ": ", reply.message);
   error.set_message(text);
   grpc::StatusCode code = CodeOf(reply.error);
-  return grpc::Status(code, text, RpcStatus(code, text, error));
+  v1::RpcStatus details;
+  details.set_code(code);
+  details.set_message(text);
+  details.add_details()->PackFrom(error);
+  return grpc::Status(code, text, details.SerializeAsString());
 }
 
 grpc::Status ToStatus(const absl::Status& status) {
