@@ -13,6 +13,7 @@
 #include "coordinator/client/session.h"
 #include "coordinator/client/stream_loop.h"
 #include "coordinator/client/unary_calls.h"
+#include "coordinator/client/wire_enums.h"
 
 namespace synod::client {
 namespace {
@@ -187,10 +188,11 @@ void Client::Delete(std::string path, DeleteOptions options, Callback<Deleted> d
   impl_->Submit(DeleteRequest(std::move(path), options), nullptr, Handler(std::move(done), &DeletedFrom));
 }
 void Client::DeleteTree(std::string path, DeleteTreeOptions options, Callback<Deleted> done) {
-  impl_->Submit(DeleteTreeRequest(std::move(path), options), nullptr, Handler(std::move(done), &DeletedFrom));
+  impl_->Submit(WriteRequest(Operation::DeleteTree(std::move(path), options)), nullptr,
+                Handler(std::move(done), &DeletedFrom));
 }
 void Client::SetAcl(std::string path, Acl acl, int32_t version, Callback<Written> done) {
-  impl_->Submit(SetAclRequest(std::move(path), std::move(acl), version), nullptr,
+  impl_->Submit(WriteRequest(Operation::SetAcl(std::move(path), std::move(acl), version)), nullptr,
                 Handler(std::move(done), &WrittenFrom));
 }
 void Client::Delete(std::string path, int32_t version, Callback<Written> done) {
@@ -200,7 +202,8 @@ void Client::Set(std::string path, Data data, int32_t version, Callback<Written>
   impl_->Submit(SetRequest(std::move(path), std::move(data), version), nullptr, Handler(std::move(done), &WrittenFrom));
 }
 void Client::Check(std::string path, int32_t version, Callback<Written> done) {
-  impl_->Submit(CheckRequest(std::move(path), version), nullptr, Handler(std::move(done), &WrittenFrom));
+  impl_->Submit(WriteRequest(Operation::Check(std::move(path), version)), nullptr,
+                Handler(std::move(done), &WrittenFrom));
 }
 void Client::Multi(std::vector<Operation> operations, Callback<MultiOutcome> done) {
   impl_->Submit(MultiRequest(std::move(operations)), nullptr, Handler(std::move(done), &MultiFrom));
@@ -267,15 +270,13 @@ void Client::AddWatch(std::string path, PersistentWatchKind kind, WatchCallback 
   impl_->Submit(AddWatchRequest(std::move(path), kind), std::move(watch), Handler(std::move(done), &ZxidFrom));
 }
 void Client::RemoveWatch(std::string path, PersistentWatchKind kind, Callback<int64_t> done) {
-  RemoveWatch(std::move(path), static_cast<WatchKind>(kind), std::move(done));
+  RemoveWatch(std::move(path), FromWire<WatchKind>(ToWire(kind)), std::move(done));
 }
 void Client::RemoveWatch(std::string path, WatchKind kind, Callback<int64_t> done) {
-  impl_->Submit(RemoveWatchRequest(std::move(path), static_cast<v1::WatchKind>(kind)), nullptr,
-                Handler(std::move(done), &ZxidFrom));
+  impl_->Submit(RemoveWatchRequest(std::move(path), ToWire(kind)), nullptr, Handler(std::move(done), &ZxidFrom));
 }
 void Client::CheckWatch(std::string path, WatchKind kind, Callback<int64_t> done) {
-  impl_->Submit(CheckWatchRequest(std::move(path), static_cast<v1::WatchKind>(kind)), nullptr,
-                Handler(std::move(done), &ZxidFrom));
+  impl_->Submit(CheckWatchRequest(std::move(path), ToWire(kind)), nullptr, Handler(std::move(done), &ZxidFrom));
 }
 void Client::Close(Callback<int64_t> done) {
   impl_->Submit(CloseRequest(), nullptr, Handler(std::move(done), &ZxidFrom));

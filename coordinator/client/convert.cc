@@ -1,11 +1,13 @@
 #include "coordinator/client/convert.h"
 
 #include <google/protobuf/any.pb.h>
-#include <google/protobuf/io/coded_stream.h>
 
 #include <iterator>
 #include <utility>
 #include <vector>
+
+#include "coordinator/client/wire_enums.h"
+#include "synod/v1/rpc_status.pb.h"
 
 namespace synod::client {
 namespace {
@@ -44,7 +46,7 @@ void FillOutcome(const Error& error, v1::Reply& reply, MultiOutcome* out) {
   out->zxid = reply.zxid();
   out->repeated_reply = reply.repeated_reply();
   for (v1::OpResult& result : *reply.mutable_results()) {
-    out->results.push_back({static_cast<ErrorCode>(result.error()), std::move(*result.mutable_path()),
+    out->results.push_back({FromWire<ErrorCode>(result.error()), std::move(*result.mutable_path()),
                             FromProto(result.stat()), result.created(), result.deleted(), result.remaining()});
   }
 }
@@ -65,7 +67,7 @@ void StripChroot(const Chroot& chroot, v1::Request::OperationCase operation, v1:
 
 Error ErrorOf(const v1::Reply& reply) {
   if (reply.error() == v1::OK) return {};
-  Error error{static_cast<ErrorCode>(reply.error()), Effect::kNotDone, reply.message()};
+  Error error{FromWire<ErrorCode>(reply.error()), Effect::kNotDone, reply.message()};
   if (reply.error() == v1::REPLY_LOST || reply.error() == v1::INTERNAL) error.effect = Effect::kMayHaveBeenDone;
   return error;
 }
@@ -76,25 +78,12 @@ Stat FromProto(const v1::Stat& s) {
 }
 
 bool ErrorFromDetails(const std::string& details, Error* out) {
-  // google.rpc.Status: code = 1 (varint), message = 2 (bytes), details = 3 (repeated google.protobuf.Any).
-  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(details.data()),
-                                            static_cast<int>(details.size()));
-  while (uint32_t tag = in.ReadTag()) {
-    std::string bytes;
-    uint64_t number = 0;
-    uint32_t length = 0;
-    if ((tag & 7) == 0) {
-      if (!in.ReadVarint64(&number)) return false;
-      continue;
-    }
-    if ((tag & 7) != 2 || !in.ReadVarint32(&length) || length > details.size() ||
-        !in.ReadString(&bytes, static_cast<int>(length))) {
-      return false;
-    }
-    google::protobuf::Any any;
+  v1::RpcStatus status;
+  if (!status.ParseFromString(details)) return false;
+  for (const google::protobuf::Any& any : status.details()) {
     v1::Error error;
-    if (tag >> 3 != 3 || !any.ParseFromString(bytes) || !any.UnpackTo(&error)) continue;
-    out->code = static_cast<ErrorCode>(error.code());
+    if (!any.UnpackTo(&error)) continue;
+    out->code = FromWire<ErrorCode>(error.code());
     out->effect = error.effect() == v1::NOT_DONE ? Effect::kNotDone : Effect::kMayHaveBeenDone;
     out->message = error.message();
     return !out->ok();
@@ -174,7 +163,7 @@ Result<NodeAcl> NodeAclFrom(const Error& error, v1::Reply& reply) {
   FillRead(reply, &out);
   out.acl = AclFrom(*reply.mutable_acl());
   out.stat = FromProto(reply.stat());
-  out.mode = static_cast<CreateMode>(reply.mode());
+  out.mode = FromWire<CreateMode>(reply.mode());
   out.ttl = absl::Milliseconds(static_cast<int64_t>(reply.ttl_ms()));
   return out;
 }
@@ -202,12 +191,12 @@ Result<ReadResults> ReadResultsFrom(const Error& error, v1::Reply& reply) {
   FillRead(reply, &out);
   for (v1::Reply& read : *reply.mutable_reads()) {
     ReadResult& to = out.results.emplace_back();
-    to.error = static_cast<ErrorCode>(read.error());
+    to.error = FromWire<ErrorCode>(read.error());
     if (read.has_stat()) to.stat = FromProto(read.stat());
     if (read.has_data()) to.data = std::move(*read.mutable_data()->mutable_value());
     to.children = Texts(read.mutable_children());
     to.acl = AclFrom(*read.mutable_acl());
-    to.mode = static_cast<CreateMode>(read.mode());
+    to.mode = FromWire<CreateMode>(read.mode());
     to.ttl = absl::Milliseconds(static_cast<int64_t>(read.ttl_ms()));
   }
   return out;

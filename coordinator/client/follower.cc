@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/client/convert.h"
 #include "coordinator/client/requests.h"
+#include "coordinator/client/wire_enums.h"
 
 namespace synod::client {
 namespace {
@@ -146,7 +147,7 @@ void Follower::OnResponse(uint64_t attempt, v1::WatchResponse& response, absl::D
     if (cursor_.has_value() && at <= *cursor_) continue;
     cursor_ = at;
     FollowEvent& out = events.emplace_back();
-    out.type = static_cast<WatchEvent::Type>(event.type());
+    out.type = FromWire<WatchEvent::Type>(event.type());
     out.path = servers_.chroot.Strip(event.path());
     out.zxid = event.zxid();
     out.ordinal = event.ordinal();

@@ -13,14 +13,13 @@
 namespace synod::client {
 
 // ---- the requests, without id and sequence ----
+// Any operation of a multi, sent alone.
+v1::Request WriteRequest(Operation operation);
 v1::Request CreateRequest(std::string path, Data data, CreateOptions options);
 v1::Request CreateRequest(std::string path, Data data, CreateMode mode);
 v1::Request DeleteRequest(std::string path, DeleteOptions options);
 v1::Request DeleteRequest(std::string path, int32_t version);
-v1::Request DeleteTreeRequest(std::string path, DeleteTreeOptions options);
 v1::Request SetRequest(std::string path, Data data, int32_t version);
-v1::Request SetAclRequest(std::string path, Acl acl, int32_t version);
-v1::Request CheckRequest(std::string path, int32_t version);
 v1::Request MultiRequest(std::vector<Operation> operations);
 v1::Request TxnRequest(std::vector<Compare> compares, std::vector<Operation> then_operations,
                        std::vector<Operation> else_operations);
@@ -39,6 +38,7 @@ v1::Request SyncRequest(std::string path);
 v1::Request AddWatchRequest(std::string path, PersistentWatchKind kind);
 v1::Request RemoveWatchRequest(std::string path, v1::WatchKind kind);
 v1::Request CheckWatchRequest(std::string path, v1::WatchKind kind);
+void FillOperations(std::vector<Operation> operations, google::protobuf::RepeatedPtrField<v1::MultiOperation>* out);
 void FillCredential(const Credential& credential, v1::Credential* out);
 
 // ---- what they are ----

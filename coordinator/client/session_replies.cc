@@ -5,6 +5,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/client/convert.h"
 #include "coordinator/client/session.h"
+#include "coordinator/client/wire_enums.h"
 
 namespace synod::client {
 
@@ -111,8 +112,7 @@ void Session::OnEvent(const v1::WatchEvent& event) {
   last_zxid_ = std::max(last_zxid_, event.zxid());
   auto callbacks = watches_.Fire(event.type(), event.path(), {event.zxid(), event.ordinal()});
   if (callbacks.empty()) return;
-  WatchEvent out{static_cast<WatchEvent::Type>(event.type()), chroot_.Strip(event.path()), event.zxid(),
-                 event.ordinal()};
+  WatchEvent out{FromWire<WatchEvent::Type>(event.type()), chroot_.Strip(event.path()), event.zxid(), event.ordinal()};
   for (auto& callback : callbacks) {
     deliveries_.push_back([callback = std::move(callback), out] { (*callback)(out); });
   }

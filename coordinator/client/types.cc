@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/error_table.h"
 
 namespace synod::client {
 namespace {
@@ -46,116 +47,14 @@ absl::StatusOr<Cursor> Cursor::Parse(std::string_view text) {
       absl::StrCat("bad cursor \"", std::string(text), "\": one looks like 4711-2, 0x1267-2 or 4711-all"));
 }
 
-Operation Operation::Create(std::string path, Data data, CreateMode mode) {
-  Operation operation;
-  operation.kind = Kind::kCreate;
-  operation.path = std::move(path);
-  operation.data = std::move(data);
-  operation.mode = mode;
-  return operation;
-}
-Operation Operation::Create(std::string path, Data data, CreateOptions options) {
-  Operation operation = Create(std::move(path), std::move(data), options.mode);
-  operation.acl = std::move(options.acl);
-  operation.ttl = options.ttl;
-  operation.on_existing = options.on_existing;
-  return operation;
-}
-Operation Operation::Put(std::string path, Data data) {
-  Operation operation = Create(std::move(path), std::move(data));
-  operation.on_existing = OnExisting::kSet;
-  return operation;
-}
-Operation Operation::Delete(std::string path, int32_t version, bool missing_ok) {
-  Operation operation;
-  operation.kind = Kind::kDelete;
-  operation.path = std::move(path);
-  operation.version = version;
-  operation.missing_ok = missing_ok;
-  return operation;
-}
-Operation Operation::Set(std::string path, Data data, int32_t version) {
-  Operation operation;
-  operation.kind = Kind::kSet;
-  operation.path = std::move(path);
-  operation.data = std::move(data);
-  operation.version = version;
-  return operation;
-}
-Operation Operation::Check(std::string path, int32_t version) {
-  Operation operation;
-  operation.path = std::move(path);
-  operation.version = version;
-  return operation;
-}
-Operation Operation::SetAcl(std::string path, Acl acl, int32_t version) {
-  Operation operation;
-  operation.kind = Kind::kSetAcl;
-  operation.path = std::move(path);
-  operation.acl = std::move(acl);
-  operation.version = version;
-  return operation;
-}
-Operation Operation::DeleteTree(std::string path, DeleteTreeOptions options) {
-  Operation operation;
-  operation.kind = Kind::kDeleteTree;
-  operation.path = std::move(path);
-  operation.version = options.version;
-  operation.max_nodes = options.max_nodes;
-  operation.partial = options.partial;
-  return operation;
-}
-
 std::string_view ErrorCodeName(ErrorCode code) {
   switch (code) {
-    case ErrorCode::kOk:
-      return "Ok";
-    case ErrorCode::kNoNode:
-      return "NoNode";
-    case ErrorCode::kNodeExists:
-      return "NodeExists";
-    case ErrorCode::kBadVersion:
-      return "BadVersion";
-    case ErrorCode::kNotEmpty:
-      return "NotEmpty";
-    case ErrorCode::kNoChildrenForEphemerals:
-      return "NoChildrenForEphemerals";
-    case ErrorCode::kBadArguments:
-      return "BadArguments";
-    case ErrorCode::kInvalidAcl:
-      return "InvalidAcl";
-    case ErrorCode::kNoAuth:
-      return "NoAuth";
-    case ErrorCode::kSessionExpired:
-      return "SessionExpired";
-    case ErrorCode::kSessionMoved:
-      return "SessionMoved";
-    case ErrorCode::kQuotaExceeded:
-      return "QuotaExceeded";
-    case ErrorCode::kUnimplemented:
-      return "Unimplemented";
-    case ErrorCode::kRuntimeInconsistency:
-      return "RuntimeInconsistency";
-    case ErrorCode::kTooLarge:
-      return "TooLarge";
-    case ErrorCode::kRefusedMemory:
-      return "RefusedMemory";
-    case ErrorCode::kRefusedDisk:
-      return "RefusedDisk";
-    case ErrorCode::kNoWatcher:
-      return "NoWatcher";
-    case ErrorCode::kAuthFailed:
-      return "AuthFailed";
-    case ErrorCode::kReplyLost:
-      return "ReplyLost";
-    case ErrorCode::kNoQuorum:
-      return "NoQuorum";
-    case ErrorCode::kOverloaded:
-      return "Overloaded";
-    case ErrorCode::kMalformed:
-      return "Malformed";
-    case ErrorCode::kInternal:
-      return "Internal";
+#define SYNOD_ROW(name, proto, grpc, zookeeper) \
+  case ErrorCode::k##name:                      \
+    return #name;
+    SYNOD_OPERATION_ERRORS(SYNOD_ROW)
+    SYNOD_SERVER_ERRORS(SYNOD_ROW)
+#undef SYNOD_ROW
     case ErrorCode::kTimeout:
       return "Timeout";
     case ErrorCode::kUnavailable:

@@ -38,7 +38,7 @@ UnaryCalls::UnaryCalls(StreamLoop* loop, ServerList servers, std::vector<Credent
       server_(random_.Below(servers_.addresses.size())) {}
 
 UnaryCalls::~UnaryCalls() {
-  *alive_ = false;
+  scope_.Cancel();
   for (auto& [at, pending] : waiting_) Fail(*pending, {ErrorCode::kClosed, Effect::kNotDone, "the client was closed"});
 }
 
@@ -86,17 +86,18 @@ void UnaryCalls::Send(std::shared_ptr<Pending> pending, absl::Duration now) {
   request.set_last_zxid(last_zxid_);
   for (const Credential& credential : credentials_) FillCredential(credential, request.add_credentials());
   const absl::Duration left = std::max(pending->deadline - now, absl::Milliseconds(1));
-  loop_->Call(servers_.addresses[pending->server], kCallMethod, request.SerializeAsString(),
-              std::min(times_.connect_timeout, left), left, [this, alive = alive_, pending](CallOutcome outcome) {
-                if (!*alive) {
-                  const bool unknown = pending->write && outcome.sent;
-                  v1::Reply none;
-                  return pending->done({ErrorCode::kClosed, unknown ? Effect::kMayHaveBeenDone : Effect::kNotDone,
-                                        "the client was closed"},
-                                       none);
-                }
-                OnOutcome(pending, std::move(outcome), MonotonicNow());
-              });
+  loop_->Call(
+      servers_.addresses[pending->server], kCallMethod, request.SerializeAsString(),
+      std::min(times_.connect_timeout, left), left, [this, token = scope_.token(), pending](CallOutcome outcome) {
+        if (token.cancelled()) {
+          const bool unknown = pending->write && outcome.sent;
+          v1::Reply none;
+          return pending->done(
+              {ErrorCode::kClosed, unknown ? Effect::kMayHaveBeenDone : Effect::kNotDone, "the client was closed"},
+              none);
+        }
+        OnOutcome(pending, std::move(outcome), MonotonicNow());
+      });
 }
 
 void UnaryCalls::OnOutcome(const std::shared_ptr<Pending>& pending, CallOutcome outcome, absl::Duration now) {

@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "coordinator/base/random.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/client/backoff.h"
 #include "coordinator/client/server_list.h"
 #include "coordinator/client/session.h"
@@ -46,7 +47,7 @@ class UnaryCalls {
   int64_t last_zxid_ = 0;  // of everything shown: a later read does not go back (S9)
   std::multimap<absl::Duration, std::shared_ptr<Pending>> waiting_;
   // Lets a call that ends after this object is gone find out.
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::client

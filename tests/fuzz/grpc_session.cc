@@ -318,12 +318,12 @@ std::vector<v1::Request> Writes() {
           client::CreateRequest("/a/e", {}, client::CreateMode::kEphemeralSequential),
           client::CreateRequest("/t", "", with_ttl),
           client::SetRequest("/a", "y", 0),
-          client::SetAclRequest("/a", {{31, "auth", ""}, {1, "ip", "10.0.0.0/8"}}, -1),
-          client::CheckRequest("/a", 5),
+          client::WriteRequest(client::Operation::SetAcl("/a", {{31, "auth", ""}, {1, "ip", "10.0.0.0/8"}}, -1)),
+          client::WriteRequest(client::Operation::Check("/a", 5)),
           client::MultiRequest({Operation::Put("/m", "1"), Operation::Delete("/m", 7)}),
           client::TxnRequest({Compare::Exists("/a"), Compare::Value("/a", Compare::Relation::kLess, "z")},
                              {Operation::Create("/a/b", "2"), Operation::Set("/a", "3")}, {Operation::Check("/a")}),
-          client::DeleteTreeRequest("/t", {})};
+          client::WriteRequest(client::Operation::DeleteTree("/t", {}))};
 }
 
 std::vector<v1::Request> Reads() {

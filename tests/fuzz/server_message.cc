@@ -165,7 +165,7 @@ class LibraryUser {
   void SubmitWrites() {
     using client::Operation;
     Submit(client::CreateRequest("/a", "x", client::CreateMode::kEphemeral), &client::CreatedFrom);
-    Submit(client::DeleteTreeRequest("/b", {}), &client::DeletedFrom);
+    Submit(client::WriteRequest(client::Operation::DeleteTree("/b", {})), &client::DeletedFrom);
     Submit(client::SetRequest("/a", "y", 0), &client::WrittenFrom);
     Submit(client::MultiRequest({Operation::Create("/m", "1"), Operation::Delete("/m")}), &client::MultiFrom);
     Submit(client::TxnRequest({}, {Operation::Check("/a")}, {}), &client::TxnFrom);

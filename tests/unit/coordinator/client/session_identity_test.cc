@@ -85,11 +85,11 @@ TEST_F(SessionIdentityTest, EveryWriteIsNumberedAndTellsIfItMayHaveBeenDone) {
       {"create", CreateRequest("/a", "x", CreateOptions{CreateMode::kPersistentTtl, {}, absl::Seconds(1)})},
       {"delete", DeleteRequest("/a", DeleteOptions{-1, true})},
       {"set", SetRequest("/a", "x", -1)},
-      {"check", CheckRequest("/a", -1)},
+      {"check", WriteRequest(Operation::Check("/a", -1))},
       {"multi", MultiRequest({Operation::Put("/a", "x")})},
       {"txn", TxnRequest({Compare::Exists("/a")}, {}, {Operation::Delete("/a")})},
-      {"acl", SetAclRequest("/a", OpenAcl(), -1)},
-      {"tree", DeleteTreeRequest("/a", {})},
+      {"acl", WriteRequest(Operation::SetAcl("/a", OpenAcl(), -1))},
+      {"tree", WriteRequest(Operation::DeleteTree("/a", {}))},
       {"auth", AuthenticateRequest(kMe)},
   };
   const std::vector<std::pair<const char*, v1::Request>> reads = {
