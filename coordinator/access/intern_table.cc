@@ -136,7 +136,7 @@ template <typename Traits>
 void InternTable<Traits>::Release(Id id) {
   if (IsFixed(id)) return;
   Entry* entry = FindEntry(id);
-  SYNOD_CHECK(entry != nullptr && entry->references > 0) << "nobody refers to " << Traits::kPrefix << id;
+  SYNOD_CHECK(entry != nullptr && entry->references > 0) << "no reference to " << Traits::kPrefix << id;
   if (--entry->references == 0) unused_.insert(id.value());
 }
 
@@ -148,7 +148,7 @@ void InternTable<Traits>::Collect() {
 
 template <typename Traits>
 void InternTable<Traits>::CloseChanges() {
-  SYNOD_CHECK(!CutOpen()) << "the last cut is neither written nor reopened";
+  SYNOD_CHECK(!CutOpen()) << "the previous checkpoint was neither written nor abandoned";
   SYNOD_CHECK(unused_.empty()) << "a value without reference was not collected";
   closed_.clear();
   closed_.swap(changed_);
@@ -195,13 +195,14 @@ absl::Status InternTable<Traits>::LoadRecord(std::string_view key, std::string_v
   const std::string name = absl::StrCat("record '", std::string(1, Traits::kPrefix), "'");
   if (!IsKey(key) || key.size() != kKeyBytes) return absl::DataLossError(absl::StrCat(name, ": malformed key"));
   const uint32_t id = ReadBigEndian(key.substr(1));
-  if (id == kNoId) return absl::DataLossError(absl::StrCat(name, ": id ", id, " is never given"));
-  if (id < fixed_) return absl::DataLossError(absl::StrCat(name, ": id ", id, " is a fixed one"));
-  if (entries_.contains(id)) return absl::DataLossError(absl::StrCat(name, ": id ", id, " twice"));
+  if (id == kNoId) return absl::DataLossError(absl::StrCat(name, ": id ", id, " is reserved"));
+  if (id < fixed_) return absl::DataLossError(absl::StrCat(name, ": id ", id, " is reserved for a built-in value"));
+  if (entries_.contains(id)) return absl::DataLossError(absl::StrCat(name, ": id ", id, " occurs twice"));
   SYNOD_ASSIGN_OR_RETURN(Value decoded, Traits::Decode(value));
   std::string bytes = Traits::Encode(decoded);
   if (bytes != value) return absl::DataLossError(absl::StrCat(name, ": id ", id, " is not in its shortest form"));
-  if (by_bytes_.contains(bytes)) return absl::DataLossError(absl::StrCat(name, ": the value of id ", id, " twice"));
+  if (by_bytes_.contains(bytes))
+    return absl::DataLossError(absl::StrCat(name, ": the value of id ", id, " occurs twice"));
   Add(id, std::move(bytes), std::move(decoded));
   return absl::OkStatus();
 }
@@ -210,7 +211,7 @@ template <typename Traits>
 absl::Status InternTable<Traits>::FinishLoading() {
   if (unused_.empty()) return absl::OkStatus();
   return absl::DataLossError(
-      absl::StrCat("record '", std::string(1, Traits::kPrefix), "': nobody refers to id ", *unused_.begin()));
+      absl::StrCat("record '", std::string(1, Traits::kPrefix), "': no reference to id ", *unused_.begin()));
 }
 
 template <typename Traits>

@@ -12,7 +12,7 @@ namespace {
 // Calls `start` with a callback and waits until it was called.
 template <typename T, typename Start>
 Result<T> Await(const Client& client, Start start) {
-  SYNOD_CHECK(!client.OnCallbackThread()) << "a blocking call inside a callback of the same client";
+  SYNOD_CHECK(!client.OnCallbackThread()) << "a blocking call inside a callback of the same client would deadlock";
   std::promise<Result<T>> promise;
   std::future<Result<T>> future = promise.get_future();
   start([&promise](Result<T> result) { promise.set_value(std::move(result)); });

@@ -67,7 +67,8 @@ struct Client::Impl : StreamHandler {
     if (!TextsAreUtf8(&submission.request)) {
       loop->Post([done = std::move(submission.done)]() mutable {
         v1::Reply none;
-        done({ErrorCode::kBadArguments, Effect::kNotDone, "a path or name is not UTF-8"}, none);
+        done({ErrorCode::kBadArguments, Effect::kNotDone, "a path or name is not UTF-8; only znode data may be binary"},
+             none);
       });
       return;
     }
@@ -125,7 +126,7 @@ struct Client::Impl : StreamHandler {
   void OnMessage(std::string_view bytes) override {
     v1::ServerMessage message;
     if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      session->OnEnded(attempt, absl::InternalError("bytes that are no message"), MonotonicNow());
+      session->OnEnded(attempt, absl::InternalError("the server sent a malformed message"), MonotonicNow());
       return;  // the next step connects again, which ends this stream
     }
     session->OnMessage(attempt, message, MonotonicNow());
@@ -163,7 +164,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Create(ClientOptions options) {
     return absl::InvalidArgumentError("request and connect timeouts must be positive");
   }
   for (const Credential& credential : options.credentials) {
-    if (!IsUtf8(credential.scheme)) return absl::InvalidArgumentError("the scheme of a credential is not UTF-8");
+    if (!IsUtf8(credential.scheme)) return absl::InvalidArgumentError("the scheme of a credential must be valid UTF-8");
   }
   const uint64_t seed = options.seed != 0 ? options.seed : DrawSeed();
   return std::unique_ptr<Client>(new Client(std::make_unique<Impl>(std::move(options), std::move(servers), seed)));
@@ -266,7 +267,7 @@ void Client::Sync(std::string path, Callback<int64_t> done) {
   impl_->Submit(SyncRequest(std::move(path)), nullptr, Handler(std::move(done), &ZxidFrom));
 }
 void Client::AddWatch(std::string path, PersistentWatchKind kind, WatchCallback watch, Callback<int64_t> done) {
-  SYNOD_CHECK(watch != nullptr) << "a persistent watch without a callback";
+  SYNOD_CHECK(watch != nullptr) << "AddWatch needs a watch callback";
   impl_->Submit(AddWatchRequest(std::move(path), kind), std::move(watch), Handler(std::move(done), &ZxidFrom));
 }
 void Client::RemoveWatch(std::string path, PersistentWatchKind kind, Callback<int64_t> done) {

@@ -27,7 +27,7 @@ struct EnsembleClient::Impl {
                   Reply reply;
                   if (!outcome.status.ok()) return promise->set_value(std::move(outcome.status));
                   if (!reply.ParseFromString(outcome.reply))
-                    return promise->set_value(absl::InternalError("an answer that is no message"));
+                    return promise->set_value(absl::InternalError("the server sent a malformed message"));
                   promise->set_value(std::move(reply));
                 });
     });

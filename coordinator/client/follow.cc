@@ -59,7 +59,7 @@ struct Follow::Impl : StreamHandler {
   void OnMessage(std::string_view bytes) override {
     v1::WatchResponse response;
     if (!response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      follower.OnEnded(attempt, absl::InternalError("bytes that are no message"), MonotonicNow());
+      follower.OnEnded(attempt, absl::InternalError("the server sent a malformed message"), MonotonicNow());
       return;  // the next step connects again, which ends this stream
     }
     follower.OnResponse(attempt, response, MonotonicNow());
@@ -82,17 +82,17 @@ struct Follow::Impl : StreamHandler {
 };
 
 absl::StatusOr<std::unique_ptr<Follow>> Follow::Start(FollowOptions options, FollowCallbacks callbacks) {
-  SYNOD_CHECK(callbacks.on_events != nullptr) << "a Follow without on_events";
+  SYNOD_CHECK(callbacks.on_events != nullptr) << "Follow::Start needs the on_events callback";
   SYNOD_ASSIGN_OR_RETURN(ServerList servers, ServerList::Parse(options.servers));
   if (!IsUtf8(options.path)) return absl::InvalidArgumentError("the path is not UTF-8");
   if (!std::all_of(options.except.begin(), options.except.end(), [](const auto& path) { return IsUtf8(path); })) {
     return absl::InvalidArgumentError("a path of `except` is not UTF-8");
   }
   if (!options.except.empty() && !options.recursive) {
-    return absl::InvalidArgumentError("`except` goes with `recursive`");
+    return absl::InvalidArgumentError("`except` requires `recursive`");
   }
   for (const Credential& credential : options.credentials) {
-    if (!IsUtf8(credential.scheme)) return absl::InvalidArgumentError("the scheme of a credential is not UTF-8");
+    if (!IsUtf8(credential.scheme)) return absl::InvalidArgumentError("the scheme of a credential must be valid UTF-8");
   }
   if (options.progress < absl::Milliseconds(100) || options.progress > absl::Minutes(1)) {
     return absl::InvalidArgumentError("progress must be between 100 ms and 1 min");

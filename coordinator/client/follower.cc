@@ -64,9 +64,9 @@ void Follower::OnDelivered(absl::Duration now) {
 
 void Follower::OnTick(absl::Duration now) {
   if ((phase_ == Phase::kConnecting || phase_ == Phase::kStreaming) && now >= deadline_) {
-    Break(
-        absl::DeadlineExceededError(phase_ == Phase::kConnecting ? "no connection in time" : "the server went silent"),
-        true, false, now);
+    Break(absl::DeadlineExceededError(phase_ == Phase::kConnecting ? "timed out while connecting"
+                                                                   : "the server stopped responding"),
+          true, false, now);
   }
   if (phase_ == Phase::kWaiting && now >= retry_at_) StartConnecting(now);
 }
@@ -137,7 +137,7 @@ void Follower::OnResponse(uint64_t attempt, v1::WatchResponse& response, absl::D
   deadline_ = now + options_.progress * kSilentIntervals;
   if (response.has_oldest()) {
     return Refused({response.oldest().zxid(), response.oldest().ordinal()},
-                   absl::OutOfRangeError("events after the cursor are gone"), true, now);
+                   absl::OutOfRangeError("the server no longer has the events after the cursor"), true, now);
   }
   if (!response.has_cursor() && response.events_size() == 0) return;
   std::vector<FollowEvent> events;

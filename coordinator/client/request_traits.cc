@@ -198,7 +198,7 @@ const char* NeedsSession(const v1::Request& request) {
   }
   if (request.has_get_ephemerals() && request.get_ephemerals().session_id() == 0 &&
       !request.get_ephemerals().all_sessions()) {
-    return "there is no session to list the ephemerals of: name one, or ask for all";
+    return "this client has no session; to list ephemeral nodes, give a session id or ask for all sessions";
   }
   return nullptr;
 }

@@ -33,8 +33,9 @@ absl::StatusOr<ServerList> ServerList::Parse(std::string_view text) {
     text = text.substr(0, slash);
     if (root == "/") root.clear();
     if (!root.empty() && (root.back() == '/' || root.find("//") != std::string::npos)) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "bad chroot \"", root, "\" in the server list: it looks like /a/b, without empty names or a last /"));
+      return absl::InvalidArgumentError(
+          absl::StrCat("bad chroot \"", root,
+                       "\" in the server list: expected a path like /a/b, without empty components or a trailing /"));
     }
   }
   ServerList list;
@@ -46,7 +47,7 @@ absl::StatusOr<ServerList> ServerList::Parse(std::string_view text) {
     if (part.empty() || colon == absl::string_view::npos || colon == 0 ||
         !absl::SimpleAtoi(part.substr(colon + 1), &port) || port < 1 || port > 65535) {
       return absl::InvalidArgumentError(absl::StrCat(
-          "bad server \"", part, "\": a list looks like host:port,host:port or host:port,host:port/chroot"));
+          "bad server \"", part, "\": expected a list like host:port,host:port or host:port,host:port/chroot"));
     }
     list.addresses.emplace_back(part);
   }

@@ -120,7 +120,8 @@ void Session::OnTick(absl::Duration now) {
     lost_by_silence_ = true;
   }
   if ((phase_ == Phase::kConnecting || phase_ == Phase::kAttaching) && now >= attempt_deadline_) {
-    Break(absl::DeadlineExceededError(phase_ == Phase::kConnecting ? "no connection in time" : "not attached in time"),
+    Break(absl::DeadlineExceededError(phase_ == Phase::kConnecting ? "timed out while connecting"
+                                                                   : "timed out while establishing the session"),
           true, false, now);
   }
   if (phase_ == Phase::kWaiting && now >= retry_at_) StartConnecting(now);
@@ -132,14 +133,15 @@ void Session::CheckLost(absl::Duration now) {
   SetState(SessionState::kLost);
   // This server has not shown that a quorum knows of us; another may.
   if (phase_ == Phase::kOpen)
-    Break(absl::UnavailableError("pings unanswered for two thirds of the timeout"), true, false, now);
+    Break(absl::UnavailableError("the server did not answer pings for two thirds of the session timeout"), true, false,
+          now);
 }
 
 void Session::CheckStall(absl::Duration now) {
   if (now < StallAt()) return;
   absl::Duration silent_since = heard_at_;
   if (!pings_.empty()) silent_since = std::max(silent_since, pings_.front().sent_at);
-  Break(absl::UnavailableError("the server went silent"), true, false, now);
+  Break(absl::UnavailableError("the server stopped responding"), true, false, now);
   ++stalls_in_row_;
   // S8: what the server's side saw may be as old as the first ping it did not answer.
   broke_at_ = std::min(broke_at_, silent_since);
@@ -155,7 +157,7 @@ void Session::CheckRequestDeadlines(absl::Duration now) {
     if (it == requests_.end() || it->id != id || it->done == nullptr) continue;
     it->deadline = absl::InfiniteDuration();
     Error error{ErrorCode::kTimeout, it->write && it->ever_sent ? Effect::kMayHaveBeenDone : Effect::kNotDone,
-                "no answer in time"};
+                "the request timed out"};
     if (std::string tried = LastErrors(); !tried.empty()) error.message += "; servers tried: " + tried;
     Answer(*it, error, {});
     // A request that was sent keeps its place: replies are matched by order, and a number must not be skipped.
@@ -281,7 +283,9 @@ void Session::Submit(Submission submission, absl::Duration now) {
                   {});
   }
   if (requests_.size() >= times_.max_pending_requests) {
-    return Answer(pending, {ErrorCode::kOverloaded, Effect::kNotDone, "too many unanswered requests in this client"},
+    return Answer(pending,
+                  {ErrorCode::kOverloaded, Effect::kNotDone,
+                   "this client has too many pending requests; wait for replies or raise max_pending_requests"},
                   {});
   }
   if (submission.request.ByteSizeLong() > kMaxRequestBytes ||
@@ -289,7 +293,7 @@ void Session::Submit(Submission submission, absl::Duration now) {
     return Answer(pending,
                   {ErrorCode::kTooLarge, Effect::kNotDone,
                    max_data_bytes_ > 0 ? absl::StrCat("the limit is ", max_data_bytes_, " bytes of data per node")
-                                       : "the request is larger than any server takes"},
+                                       : "the request exceeds the maximum request size; send less data"},
                   {});
   }
   pending.id = next_id_++;
@@ -363,7 +367,7 @@ void Session::Finish(SessionState state, const Error& unsent, const Error& sent)
   phase_ = Phase::kFinished;
   connect_.reset();
   end_ = unsent;
-  if (state == SessionState::kExpired) end_.message = "the session expired: make a new client";
+  if (state == SessionState::kExpired) end_.message = "the session expired; create a new client";
   SetState(state);
   std::deque<Pending> requests = std::move(requests_);
   requests_.clear();

@@ -21,11 +21,12 @@ void Session::OnMessage(uint64_t attempt, v1::ServerMessage& message, absl::Dura
     backoff_.Reset();
   }
   if (message.has_connected()) {
-    if (phase_ != Phase::kAttaching) return Break(absl::InternalError("connected twice"), true, true, now);
+    if (phase_ != Phase::kAttaching)
+      return Break(absl::InternalError("the server confirmed the session twice"), true, true, now);
     OnConnected(message.connected(), now);
   }
   if (phase_ != Phase::kOpen && message.items_size() > 0) {
-    return Break(absl::InternalError("answers before the session was attached"), true, true, now);
+    return Break(absl::InternalError("the server replied before the session was established"), true, true, now);
   }
   for (v1::Item& item : *message.mutable_items()) {
     switch (item.item_case()) {
@@ -75,7 +76,7 @@ void Session::OnConnected(const v1::Connected& connected, absl::Duration now) {
 
 bool Session::OnReply(v1::Reply& reply, absl::Duration now) {
   if (sent_ == 0 || requests_.front().id != reply.id()) {
-    Break(absl::InternalError("a reply out of order"), true, true, now);
+    Break(absl::InternalError("the server sent a reply out of order"), true, true, now);
     return false;
   }
   Pending pending = std::move(requests_.front());

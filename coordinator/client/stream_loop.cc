@@ -298,7 +298,7 @@ struct StreamLoop::Impl::UnaryCall {
   }
   void StateChanged(bool) {
     if (MonotonicNow() >= connect_until && kept->channel->GetState(false) != GRPC_CHANNEL_READY)
-      return Fail("no connection in time");
+      return Fail("timed out while connecting");
     Begin();
   }
   void Send() {

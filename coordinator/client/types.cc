@@ -44,7 +44,7 @@ absl::StatusOr<Cursor> Cursor::Parse(std::string_view text) {
   }
   if (ok) return cursor;
   return absl::InvalidArgumentError(
-      absl::StrCat("bad cursor \"", std::string(text), "\": one looks like 4711-2, 0x1267-2 or 4711-all"));
+      absl::StrCat("bad cursor \"", std::string(text), "\": expected a form like 4711-2, 0x1267-2 or 4711-all"));
 }
 
 std::string_view ErrorCodeName(ErrorCode code) {

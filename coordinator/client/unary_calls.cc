@@ -52,7 +52,7 @@ void UnaryCalls::Authenticate(Submission& submission) {
   v1::Reply reply;
   if (!access::Authenticate(credential.scheme(), credential.credential())) {
     return submission.done({ErrorCode::kAuthFailed, Effect::kNotDone,
-                            absl::StrCat("scheme \"", credential.scheme(), "\" takes no such credential")},
+                            absl::StrCat("the credential is not valid for scheme \"", credential.scheme(), "\"")},
                            reply);
   }
   credentials_.push_back({credential.scheme(), credential.credential()});
@@ -134,7 +134,7 @@ void UnaryCalls::OnOutcome(const std::shared_ptr<Pending>& pending, CallOutcome 
     waiting_.emplace(at, pending);
     return;
   }
-  error.message = "no server could do it in time; servers tried:";
+  error.message = "no server completed the request before the timeout; servers tried:";
   for (const auto& [server, why] : pending->errors) absl::StrAppend(&error.message, " ", server, " (", why, ")");
   Fail(*pending, error);
 }

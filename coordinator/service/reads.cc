@@ -120,7 +120,7 @@ class Reader {
   Error operator()(const AddWatch& op) {
     if (Error e = NeedWatches(true); e != Error::kOk) return e;
     if (op.kind != WatchKind::kPersistent && op.kind != WatchKind::kPersistentRecursive)
-      return Bad("a one-shot watch is set by a read");
+      return Bad("addWatch sets only persistent watches; set a one-shot watch with a read");
     if (!context_.lenient_paths && !tree::IsValidPath(op.path)) return Bad("malformed path");
     Watch(WatchName(op.path), op.kind);
     return Error::kOk;
@@ -141,7 +141,7 @@ class Reader {
     return has ? Error::kOk : Error::kNoWatcher;
   }
   // Their events go before the reply, so a connection's are RearmWatches' business.
-  Error operator()(const SetWatches&) { return Bad("watches are set again by a session's connection"); }
+  Error operator()(const SetWatches&) { return Bad("setWatches needs a session"); }
   Error operator()(const Unintelligible& op) {
     reply_->message = op.message;
     return op.error;
@@ -158,7 +158,7 @@ class Reader {
     return Error::kBadArguments;
   }
   Error NeedWatches(bool wanted) {
-    return wanted && context_.watches == nullptr ? Bad("a watch needs a session's connection") : Error::kOk;
+    return wanted && context_.watches == nullptr ? Bad("a watch needs a session") : Error::kOk;
   }
   // Of a lookup, whose kBadArguments means a malformed path.
   Error Lenient(Error e) const { return e == Error::kBadArguments && context_.lenient_paths ? Error::kNoNode : e; }
@@ -198,7 +198,7 @@ Error Reader::operator()(const MultiRead& op) {
     bytes += BytesOfReply(part);
     if (bytes > bytes_max && reply_->reads.size() > 1) {
       reply_->reads.clear();
-      reply_->message = "the results together are too large; read them in smaller parts";
+      reply_->message = "the combined results are too large; split the multiRead into smaller ones";
       return Error::kTooLarge;
     }
   }
@@ -216,11 +216,12 @@ Error Reader::operator()(const GetEphemerals& op) {
     return e;
   }
   const SessionId owner = op.session == SessionId(0) ? context_.session : op.session;
-  if (owner == SessionId(0)) return Bad("a call without session has no ephemerals of its own; name a session");
+  if (owner == SessionId(0))
+    return Bad("this call has no session; give the id of the session whose ephemeral nodes to list");
   const bool blank = op.prefix.find_first_not_of(" \t\r\n") == std::string::npos || op.prefix == "/";
   std::string_view prefix = blank ? std::string_view() : std::string_view(op.prefix);
   if (op.whole) {
-    if (owner != context_.session) return Bad("another session's ephemerals are read page by page");
+    if (owner != context_.session) return Bad("the ephemeral nodes of another session can only be listed in pages");
     reply_->children = tree().Ephemerals(owner, prefix);
     return Error::kOk;
   }

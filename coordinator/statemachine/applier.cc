@@ -48,8 +48,8 @@ absl::Status Applier::Apply(const interfaces::BatchTimes& times, std::string_vie
   const auto* raise = std::get_if<RaiseVersionOp>(&command_.operation);
   if (raise != nullptr && raise->version > options_.version_known) {
     return absl::UnimplementedError(absl::StrCat("the ensemble raised its state-machine version to ", raise->version,
-                                                 "; this server knows ", options_.version_known,
-                                                 ": install the newer release here"));
+                                                 "; this server supports ", options_.version_known,
+                                                 ": upgrade this server"));
   }
   observer_ = observer;
   ++state_->counters.zxid;

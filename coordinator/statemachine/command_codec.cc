@@ -44,7 +44,7 @@ absl::Status ReadHeader(ByteReader* in, Command* c, uint8_t* kind) {
 
 absl::Status VersionUnknown(uint32_t needed, uint32_t known) {
   return absl::UnimplementedError(
-      absl::StrCat("command: needs state-machine version ", needed, "; this server knows ", known));
+      absl::StrCat("command: needs state-machine version ", needed, "; this server supports ", known));
 }
 
 std::string EncodeCommand(const Command& command) {

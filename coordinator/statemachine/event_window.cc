@@ -240,7 +240,7 @@ bool EventWindow::CutOpen() const {
 }
 
 void EventWindow::CloseChanges() {
-  SYNOD_CHECK(!CutOpen()) << "the last cut is neither written nor reopened";
+  SYNOD_CHECK(!CutOpen()) << "the previous checkpoint was neither written nor abandoned";
   if (open_) Seal();
   closed_header_changed_ = std::exchange(header_changed_, false);
   if (closed_header_changed_) {
@@ -306,7 +306,7 @@ absl::Status EventWindow::LoadRecord(std::string_view key, std::string_view valu
 }
 
 absl::Status EventWindow::LoadHeader(std::string_view value) {
-  if (has_header_) return absl::DataLossError("event window header: twice");
+  if (has_header_) return absl::DataLossError("event window header: duplicate record");
   ByteReader in(value);
   const uint8_t version = in.U8();
   if (version != kHeaderVersion && version != kHeaderVersionWithoutChecksum)
@@ -326,7 +326,7 @@ absl::Status EventWindow::LoadBlock(std::string_view key, std::string_view value
   const auto bad = [](std::string_view what) {
     return absl::DataLossError(absl::StrCat("event window block: ", absl::string_view(what.data(), what.size())));
   };
-  if (!has_header_) return bad("without header");
+  if (!has_header_) return bad("the header record is missing");
   const uint64_t zxid = ReadBigEndian(key.substr(1, 8));
   const uint64_t number = ReadBigEndian(key.substr(9));
   if (zxid > static_cast<uint64_t>(INT64_MAX) || number >= kNumberMax) return bad("malformed key");
@@ -334,7 +334,7 @@ absl::Status EventWindow::LoadBlock(std::string_view key, std::string_view value
   const Cursor before = blocks_.empty() ? begin_ : After(blocks_.back()->last);
   // It goes on with the command in which the one before it ended, or begins with a later one.
   const bool follows = number == 0 ? first.zxid > before.zxid : before == After({first.zxid, first.number - 1});
-  if (!follows) return bad("does not follow the one before");
+  if (!follows) return bad("does not continue the previous block");
   if (value.size() < 2 || static_cast<uint8_t>(value[0]) != kBlockVersion) return bad("unknown version, or empty");
   value.remove_prefix(1);
 
@@ -360,10 +360,10 @@ absl::Status EventWindow::LoadBlock(std::string_view key, std::string_view value
 
 absl::Status EventWindow::FinishLoading(Zxid zxid) {
   if (begin_.zxid > zxid || (!blocks_.empty() && blocks_.back()->last.zxid > zxid)) {
-    return absl::DataLossError("event window: goes beyond the state");
+    return absl::DataLossError("event window: contains events newer than the snapshot");
   }
   if (stored_checksum_ && *stored_checksum_ != Checksum()) {
-    return absl::DataLossError("event window: a record is missing, or not as it was written");
+    return absl::DataLossError("event window: a record is missing or corrupt");
   }
   last_ = zxid;
   if (!has_header_) BeginAfter(zxid);

@@ -59,7 +59,7 @@ size_t State::memory_bytes() const {
 }
 
 void State::CloseChanges() {
-  SYNOD_CHECK(closed_small_.empty()) << "the last cut is neither written nor reopened";
+  SYNOD_CHECK(closed_small_.empty()) << "the previous checkpoint was neither written nor abandoned";
   tree->CloseChanges();
   sessions.CloseChanges();
   acls.CloseChanges();
@@ -145,12 +145,12 @@ absl::Status State::FinishTables() {
 absl::Status State::FinishLoading(const interfaces::SnapshotMeta& meta, uint32_t version_known) {
   if (meta.state_machine_version > version_known) {
     return absl::FailedPreconditionError(absl::StrCat("snapshot of state-machine version ", meta.state_machine_version,
-                                                      "; this server knows ", version_known,
-                                                      ": install the newer release here"));
+                                                      "; this server supports ", version_known,
+                                                      ": upgrade this server"));
   }
   if (meta.digest_version != kDigestVersion) {
     return absl::FailedPreconditionError(
-        absl::StrCat("snapshot with digest version ", meta.digest_version, "; this server knows ", kDigestVersion));
+        absl::StrCat("snapshot with digest version ", meta.digest_version, "; this server supports ", kDigestVersion));
   }
   if (!has_counters_) return absl::DataLossError("snapshot: the counters are missing");
   SYNOD_RETURN_IF_ERROR(tree->FinishLoading());
@@ -158,11 +158,11 @@ absl::Status State::FinishLoading(const interfaces::SnapshotMeta& meta, uint32_t
   SYNOD_RETURN_IF_ERROR(FinishTables());
   SYNOD_RETURN_IF_ERROR(window.FinishLoading(counters.zxid));
   if (counters.version != meta.state_machine_version || counters.log_clock_us != meta.log_clock_us) {
-    return absl::DataLossError("snapshot: the counters are not those of its meta record");
+    return absl::DataLossError("snapshot: the counters do not match the metadata record");
   }
   if (digest() != meta.digest) {
-    return absl::DataLossError(
-        absl::StrCat("snapshot: digest ", absl::Hex(digest()), ", its meta record says ", absl::Hex(meta.digest)));
+    return absl::DataLossError(absl::StrCat("snapshot: the digest of its contents is ", absl::Hex(digest()),
+                                            ", but the metadata record says ", absl::Hex(meta.digest)));
   }
   return absl::OkStatus();
 }

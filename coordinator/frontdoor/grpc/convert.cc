@@ -17,7 +17,7 @@ service::Request FromProto(v1::Request* in) {
   if (!ParseWire(in->strength(), &request.strength)) {
     service::Unintelligible unknown;
     unknown.write = write;
-    unknown.message = "unknown read strength";
+    unknown.message = "unknown consistency level in the field \"strength\"";
     request.operation = std::move(unknown);
     return request;
   }

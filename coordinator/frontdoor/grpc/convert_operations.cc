@@ -194,7 +194,7 @@ Operation TakeWatch(Theirs* in) {
 
 Operation TakeAddWatch(v1::AddWatch* in) {
   if (in->kind() != v1::WATCH_PERSISTENT && in->kind() != v1::WATCH_PERSISTENT_RECURSIVE) {
-    return NotUnderstood(false, "add_watch takes a persistent kind");
+    return NotUnderstood(false, "add_watch requires the kind WATCH_PERSISTENT or WATCH_PERSISTENT_RECURSIVE");
   }
   return TakeWatch<service::AddWatch>(in);
 }

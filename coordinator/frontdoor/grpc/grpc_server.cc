@@ -62,8 +62,9 @@ class GrpcServerImpl final : public GrpcServer {
     builder.RegisterService(&ensemble_);
     server_ = builder.BuildAndStart();
     if (server_ == nullptr || (config.listen && port_ == 0))
-      return absl::UnavailableError(absl::StrCat("gRPC: cannot listen on ", config.address,
-                                                 ": the port is taken, or the address is not one of this machine"));
+      return absl::UnavailableError(
+          absl::StrCat("gRPC: cannot listen on ", config.address,
+                       ": the port is in use, or the address does not belong to this machine"));
     server_->GetHealthCheckService()->SetServingStatus("live", true);
     SetReady(false);
     return absl::OkStatus();

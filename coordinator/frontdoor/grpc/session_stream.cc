@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/log.h"
 #include "coordinator/frontdoor/grpc/convert.h"
 #include "coordinator/frontdoor/grpc/peer_address.h"
 #include "coordinator/frontdoor/grpc/status_map.h"
@@ -67,8 +68,10 @@ void SessionStream::CountOut() {
 
 void SessionStream::Open() {
   if (!CountIn()) {
+    SLOG_WARN_LIMITED("rejected a gRPC session from {}: the address already has {} connections (maxClientCnxns)",
+                      address_, env_->streams_per_address_max);
     End(ToStatus(service::CloseReason::kOverloaded,
-                 absl::StrCat("this server takes no more than ", env_->streams_per_address_max, " connections from ",
+                 absl::StrCat("this server accepts at most ", env_->streams_per_address_max, " connections from ",
                               address_, " (maxClientCnxns)")));
     return;
   }
@@ -76,7 +79,8 @@ void SessionStream::Open() {
   options.address = address_;
   id_ = env_->service->Open(this, options);
   if (id_.value() == 0) {
-    End(ToStatus(service::CloseReason::kOverloaded, "this server takes no more connections"));
+    End(ToStatus(service::CloseReason::kOverloaded,
+                 "this server has reached its connection limit; try another server"));
     return;
   }
   open_ = true;
@@ -122,14 +126,15 @@ void SessionStream::TakeMessage(size_t bytes) {
 
 void SessionStream::TakeConnect() {
   if (!incoming_.has_connect() || incoming_.requests_size() != 0) {
-    return Close(ProtocolError("the first message must hold connect and nothing else"), /*by_peer=*/false);
+    return Close(ProtocolError("the first message must contain only the field \"connect\""), /*by_peer=*/false);
   }
   if (const size_t wanted = incoming_.connect().max_reply_bytes(); wanted != 0) {
     reply_bytes_max_ = std::min(wanted, kReplyBytesMax);
   }
   std::optional<service::ConnectRequest> connect = FromProto(incoming_.mutable_connect());
   if (!connect) {
-    return Close(ProtocolError("a watch to set again is of a kind that this server does not know"), /*by_peer=*/false);
+    return Close(ProtocolError("a watch in the field \"rearm\" has a kind that this server does not support"),
+                 /*by_peer=*/false);
   }
   if (env_->authorizer != nullptr && env_->authorizer->policy().enforced()) {
     identities_ = service::IdentitiesOf(connect->credentials, address_).value_or(access::IdentitySet());
@@ -285,6 +290,9 @@ void SessionStream::FlushAtEndOfTurn() {
 
 void SessionStream::Flush() {
   if (too_slow_ && open_) {
+    SLOG_WARN_LIMITED(
+        "closing the gRPC session stream of {}: the client reads too slowly and more than {} bytes are unsent",
+        address_, env_->unsent_bytes_max);
     {
       // Nothing unacknowledged is lost: the client re-sends under the same numbers. So that asking again makes
       // progress, an idle client gets all that fits, and any other the next message: gRPC may report the end of a write
@@ -375,6 +383,8 @@ void SessionStream::End(grpc::Status status) {
   absl::MutexLock lock(&mutex_);
   if (ending_) return;
   ending_ = true;
+  SLOG_DEBUG("gRPC session stream of {} ends with status {}: {}", address_, static_cast<int>(status.error_code()),
+             status.error_message());
   final_status_ = std::move(status);
   if (writing_ == nullptr) SendGathered();
 }

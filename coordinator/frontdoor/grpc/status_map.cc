@@ -72,21 +72,22 @@ grpc::Status ToStatus(service::WatchEnd reason) {
   switch (reason) {
     case service::WatchEnd::kEventsLost:
       return {grpc::StatusCode::OUT_OF_RANGE,
-              "the cursor is older than the oldest event this server holds: read again what was cached, and watch from "
-              "now"};
+              "the cursor is older than the oldest event on this server; reload the cached data and watch without a "
+              "cursor"};
     case service::WatchEnd::kBadArguments:
       return {grpc::StatusCode::INVALID_ARGUMENT, "the path or an option is malformed"};
     case service::WatchEnd::kAuthFailed:
-      return {grpc::StatusCode::UNAUTHENTICATED, "a credential was refused"};
+      return {grpc::StatusCode::UNAUTHENTICATED, "a credential was rejected"};
     case service::WatchEnd::kOverloaded:
-      return {grpc::StatusCode::RESOURCE_EXHAUSTED, "this server takes no more Watch streams"};
+      return {grpc::StatusCode::RESOURCE_EXHAUSTED,
+              "this server has reached its limit of Watch streams; try another server"};
     case service::WatchEnd::kNoQuorum:
       return {grpc::StatusCode::UNAVAILABLE,
-              "no leader that a majority confirms: go on with the last cursor elsewhere"};
+              "this server has no quorum; resume from the last cursor on another server"};
     case service::WatchEnd::kResume:
-      return {grpc::StatusCode::UNAVAILABLE, "the server jumped to a newer snapshot: go on with the last cursor"};
+      return {grpc::StatusCode::UNAVAILABLE, "the server installed a snapshot; resume from the last cursor"};
     case service::WatchEnd::kShutdown:
-      return {grpc::StatusCode::UNAVAILABLE, "server stopping: go on with the last cursor elsewhere"};
+      return {grpc::StatusCode::UNAVAILABLE, "server stopping; resume from the last cursor on another server"};
   }
   return {grpc::StatusCode::INTERNAL, "unknown reason"};
 }

@@ -5,6 +5,7 @@
 
 #include "absl/types/span.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/log.h"
 #include "coordinator/frontdoor/commands/words.h"
 #include "coordinator/frontdoor/zookeeper/big_endian.h"
 #include "coordinator/frontdoor/zookeeper/encode.h"
@@ -152,13 +153,20 @@ void ClientSession::TakeOddFrame(std::string_view length) {
     if (!answer.empty()) Out()->append(answer);
   } else if (granted_ && claimed > 0) {
     ++workspace_->counters.large_requests_rejected;
+    SLOG_WARN_LIMITED(
+        "closing the connection of session 0x{:x} from {}: a request of {} bytes exceeds the limit of {} "
+        "(jute.maxbuffer)",
+        session_.value(), address_, claimed, options_->frame_bytes_max);
   }
   Finish();
 }
 
 void ClientSession::TakeConnect(std::string_view payload) {
   std::optional<ConnectFrame> frame = DecodeConnect(payload);
-  if (!frame) return Finish();
+  if (!frame) {
+    SLOG_DEBUG("closing the connection from {}: malformed connect request", address_);
+    return Finish();
+  }
   ++received_;
   if (!host_->AdmitConnect()) return Finish();
   service::ConnectionOptions options;
@@ -210,6 +218,10 @@ void ClientSession::EnforceAuthentication(DecodedRequest* request) {
   }
   const std::string opcode = std::to_string(static_cast<int32_t>(request->shape.op));
   if (options_->policy.Decide(access::Channel::kZooKeeperOpcode, opcode, {}) == access::Decision::kAllow) return;
+  SLOG_WARN_LIMITED(
+      "closing the connection of session 0x{:x} from {}: authentication is required and the client has no accepted "
+      "identity",
+      session_.value(), address_);
   request->shape.more = std::make_unique<Shape::More>();
   request->shape.more->answer = ErrorNumber::kSessionClosedRequireSaslAuth;
   request->shape.more->close_after = true;
@@ -245,7 +257,12 @@ void ClientSession::Appended(size_t before) {
   size_t unsent = output_.size() - sent_;
   if (unsent > options_->unsent_bytes_pause) output_paused_ = true;
   // One reply may be as large as it is; whoever lets it lie and has more coming is too slow.
-  if (unsent > options_->unsent_bytes_max + largest_) Cut();
+  if (unsent > options_->unsent_bytes_max + largest_) {
+    SLOG_WARN_LIMITED(
+        "closing the connection of session 0x{:x} from {}: the client reads too slowly and {} bytes are unsent",
+        session_.value(), address_, unsent);
+    Cut();
+  }
 }
 
 void ClientSession::Sent(size_t bytes) {

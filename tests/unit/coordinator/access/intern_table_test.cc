@@ -281,7 +281,7 @@ using InternTableDeath = testing::Test;
 TEST(InternTableDeath, EndsTheProcessWhenAnInvariantIsBroken) {
   AclTable table;
   const AclId ann = table.Intern(AclOf("ann"));
-  EXPECT_DEATH(table.Release(ann), "nobody refers");
+  EXPECT_DEATH(table.Release(ann), "no reference to");
   EXPECT_DEATH(table.CloseChanges(), "not collected");
   EXPECT_DEATH(table.Get(AclId(9)), "no value");
   EXPECT_DEATH(table.AddReference(AclId(9)), "no value");

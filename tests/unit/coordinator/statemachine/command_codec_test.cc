@@ -130,7 +130,7 @@ TEST(CommandCodec, ANewerVersionIsAnErrorThatSaysSo) {  // L6
   bytes[0] = 3;
   absl::Status status = DecodeCommand(bytes).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(status.message(), "command: needs state-machine version 3; this server knows 2");
+  EXPECT_EQ(status.message(), "command: needs state-machine version 3; this server supports 2");
 }
 
 TEST(CommandCodec, AnUnknownOperationIsAnErrorThatSaysSo) {  // L6
@@ -138,7 +138,7 @@ TEST(CommandCodec, AnUnknownOperationIsAnErrorThatSaysSo) {  // L6
   bytes[1] = 99;
   absl::Status status = DecodeCommand(bytes).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(status.message(), "command: unknown operation 99; this server knows version 2");
+  EXPECT_EQ(status.message(), "command: unknown operation 99; this server supports state-machine version 2");
 }
 
 TEST(CommandCodec, EveryTruncationAndAnythingBehindItIsDataLoss) {
