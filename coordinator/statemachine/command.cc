@@ -5,6 +5,8 @@
 #include <variant>
 #include <vector>
 
+#include "coordinator/statemachine/command_codec.h"
+
 namespace synod::statemachine {
 namespace {
 
@@ -24,6 +26,12 @@ constexpr bool KindsAreUnique() {
   return true;
 }
 static_assert(KindsAreUnique(), "two operations have the same kind");
+
+constexpr bool VersionsAreKnown() {
+  return std::all_of(kAllTraits.begin(), kAllTraits.end(),
+                     [](const OperationTraits& traits) { return traits.version <= kVersionKnown; });
+}
+static_assert(VersionsAreKnown(), "an operation needs a version above kVersionKnown");
 
 template <typename Op>
 bool OperationGrows(const Op& op) {

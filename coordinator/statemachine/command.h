@@ -37,11 +37,12 @@ enum class Growth : uint8_t {
 
 // Has a constructor so that no value can be left out.
 struct OperationTraits {
-  constexpr OperationTraits(uint8_t kind, std::string_view name, Actor actor, Growth growth)
-      : kind(kind), name(name), actor(actor), growth(growth) {}
+  constexpr OperationTraits(uint8_t kind, std::string_view name, uint32_t version, Actor actor, Growth growth)
+      : kind(kind), name(name), version(version), actor(actor), growth(growth) {}
 
   uint8_t kind;           // its number in the log (docs/formats/command.md); never reused
   std::string_view name;  // in logs and metrics
+  uint32_t version;       // the first state-machine version that has it; older servers would stop on reading it
   Actor actor;
   Growth growth;
 };
@@ -104,7 +105,7 @@ struct CreateOp {
   uint64_t ttl_ms = 0;                         // modes with TTL: 1 to kMaxTtlMs; others: 0
   OnExisting on_existing = OnExisting::kFail;  // not kFail: not with a sequential mode
 
-  static constexpr OperationTraits kTraits{1, "create", Actor::kClient, Growth::kAlways};
+  static constexpr OperationTraits kTraits{1, "create", /*version=*/1, Actor::kClient, Growth::kAlways};
   static constexpr PathRule kPathRule = PathRule::kAbsolute;
   static void Fields(auto& op, auto&& visit) {
     auto& [path, data, mode, acl, ttl_ms, on_existing] = op;
@@ -116,7 +117,7 @@ struct DeleteOp {
   int32_t version = -1;     // -1: any
   bool missing_ok = false;  // delete-if-there: no such node (or parent) is a success
 
-  static constexpr OperationTraits kTraits{2, "delete", Actor::kClient, Growth::kNever};
+  static constexpr OperationTraits kTraits{2, "delete", /*version=*/1, Actor::kClient, Growth::kNever};
   static constexpr PathRule kPathRule = PathRule::kAbsoluteNotSystem;
   static void Fields(auto& op, auto&& visit) {
     auto& [path, version, missing_ok] = op;
@@ -128,7 +129,7 @@ struct SetDataOp {
   NodeData data;
   int32_t version = -1;
 
-  static constexpr OperationTraits kTraits{3, "setData", Actor::kClient, Growth::kAlways};
+  static constexpr OperationTraits kTraits{3, "setData", /*version=*/1, Actor::kClient, Growth::kAlways};
   static constexpr PathRule kPathRule = PathRule::kValid;
   static void Fields(auto& op, auto&& visit) {
     auto& [path, data, version] = op;
@@ -139,7 +140,7 @@ struct CheckOp {  // in a multi, or alone
   std::string path;
   int32_t version = -1;  // -1: it exists
 
-  static constexpr OperationTraits kTraits{4, "check", Actor::kClient, Growth::kNever};
+  static constexpr OperationTraits kTraits{4, "check", /*version=*/1, Actor::kClient, Growth::kNever};
   static constexpr PathRule kPathRule = PathRule::kValid;
   static void Fields(auto& op, auto&& visit) {
     auto& [path, version] = op;
@@ -151,7 +152,7 @@ struct SetAclOp {
   WantedAcl acl;
   int32_t version = -1;  // the aversion expected
 
-  static constexpr OperationTraits kTraits{8, "setAcl", Actor::kClient, Growth::kConditional};
+  static constexpr OperationTraits kTraits{8, "setAcl", /*version=*/1, Actor::kClient, Growth::kConditional};
   static constexpr PathRule kPathRule = PathRule::kValid;
   static void Fields(auto& op, auto&& visit) {
     auto& [path, acl, version] = op;
@@ -166,7 +167,7 @@ struct DeleteTreeOp {
   uint32_t max_nodes = 0;  // 0 or more than kMaxTreeDelete: kMaxTreeDelete
   bool partial = false;    // more than max_nodes, or kMaxDeletedPathBytes: delete what fits, instead of kTooLarge
 
-  static constexpr OperationTraits kTraits{9, "deleteTree", Actor::kClient, Growth::kNever};
+  static constexpr OperationTraits kTraits{9, "deleteTree", /*version=*/1, Actor::kClient, Growth::kNever};
   static constexpr PathRule kPathRule = PathRule::kAbsoluteNotSystem;
   static void Fields(auto& op, auto&& visit) {
     auto& [path, version, max_nodes, partial] = op;
@@ -181,7 +182,7 @@ concept TreeOperation = AlternativeOf<Op, TreeOp>;
 struct MultiOp {
   std::vector<TreeOp> ops;
 
-  static constexpr OperationTraits kTraits{5, "multi", Actor::kClient, Growth::kConditional};
+  static constexpr OperationTraits kTraits{5, "multi", /*version=*/1, Actor::kClient, Growth::kConditional};
   static void Fields(auto& op, auto&& visit) { visit(op.ops); }
   bool Grows() const;
 };
@@ -231,7 +232,7 @@ struct TxnOp {
   std::vector<TreeOp> then_ops;
   std::vector<TreeOp> else_ops;
 
-  static constexpr OperationTraits kTraits{10, "txn", Actor::kClient, Growth::kConditional};
+  static constexpr OperationTraits kTraits{10, "txn", /*version=*/1, Actor::kClient, Growth::kConditional};
   static void Fields(auto& op, auto&& visit) { visit(op.compares, op.then_ops, op.else_ops); }
   bool Grows() const;
 };
@@ -239,14 +240,14 @@ struct TxnOp {
 struct SyncOp {
   std::string path;
 
-  static constexpr OperationTraits kTraits{6, "sync", Actor::kClient, Growth::kNever};
+  static constexpr OperationTraits kTraits{6, "sync", /*version=*/1, Actor::kClient, Growth::kNever};
   static void Fields(auto& op, auto&& visit) { visit(op.path); }
 };
 // What a door or the leader refused, logged under its number so that no gap arises (S2).
 struct RefusedOp {
   tree::Error error = tree::Error::kBadArguments;
 
-  static constexpr OperationTraits kTraits{7, "refused", Actor::kClient, Growth::kNever};
+  static constexpr OperationTraits kTraits{7, "refused", /*version=*/1, Actor::kClient, Growth::kNever};
   static void Fields(auto& op, auto&& visit) { visit(op.error); }
 };
 
@@ -256,7 +257,7 @@ struct RefusedOp {
 struct AuthenticateOp {
   access::IdentitySet identities;
 
-  static constexpr OperationTraits kTraits{20, "authenticate", Actor::kClient, Growth::kNever};
+  static constexpr OperationTraits kTraits{20, "authenticate", /*version=*/1, Actor::kClient, Growth::kNever};
   static void Fields(auto& op, auto&& visit) { visit(op.identities); }
 };
 
@@ -269,7 +270,7 @@ struct CreateSessionOp {
   bool native = true;                // numbers its own writes; false: the serving server does (ZooKeeper connections)
   access::IdentitySet identities;    // of the connection
 
-  static constexpr OperationTraits kTraits{16, "createSession", Actor::kServer, Growth::kNever};
+  static constexpr OperationTraits kTraits{16, "createSession", /*version=*/1, Actor::kServer, Growth::kNever};
   static void Fields(auto& op, auto&& visit) {
     visit(op.timeout_ms, op.disconnect_grace_ms, op.password, Fixed64(op.connection), op.native, op.identities);
   }
@@ -286,7 +287,7 @@ struct AttachSessionOp {
   bool clear_replies = false;  // S3: a ZooKeeper connection's attach
   access::IdentitySet identities;
 
-  static constexpr OperationTraits kTraits{17, "attachSession", Actor::kServer, Growth::kNever};
+  static constexpr OperationTraits kTraits{17, "attachSession", /*version=*/1, Actor::kServer, Growth::kNever};
   static void Fields(auto& op, auto&& visit) {
     visit(op.session, op.seen, Fixed64(op.connection), op.password, op.timeout_ms, op.disconnect_grace_ms,
           op.clear_replies, op.identities);
@@ -295,7 +296,7 @@ struct AttachSessionOp {
 // The client's own goodbye. With more than kEphemeralsPerCommand ephemerals the session is *closing* afterwards: it can
 // do nothing any more, and ContinueCloseOp takes the rest, so that no command holds the loop for long.
 struct CloseSessionOp {
-  static constexpr OperationTraits kTraits{18, "closeSession", Actor::kClient, Growth::kNever};
+  static constexpr OperationTraits kTraits{18, "closeSession", /*version=*/1, Actor::kClient, Growth::kNever};
   static void Fields(auto&, auto&& visit) { visit(); }
 };
 // S5: by the leader. Does nothing if the generation moved on.
@@ -303,7 +304,7 @@ struct ExpireSessionOp {
   SessionId session;
   OwnerGeneration seen;
 
-  static constexpr OperationTraits kTraits{19, "expireSession", Actor::kServer, Growth::kNever};
+  static constexpr OperationTraits kTraits{19, "expireSession", /*version=*/1, Actor::kServer, Growth::kNever};
   static void Fields(auto& op, auto&& visit) { visit(op.session, op.seen); }
 };
 
@@ -311,7 +312,7 @@ struct ExpireSessionOp {
 struct ContinueCloseOp {
   SessionId session;
 
-  static constexpr OperationTraits kTraits{21, "continueClose", Actor::kServer, Growth::kNever};
+  static constexpr OperationTraits kTraits{21, "continueClose", /*version=*/1, Actor::kServer, Growth::kNever};
   static void Fields(auto& op, auto&& visit) { visit(op.session); }
 };
 // A container or TTL node whose time is over; by the leader. Does nothing if it is another node by now, was changed, or
@@ -321,7 +322,7 @@ struct RemoveIdleOp {
   Zxid czxid;
   Zxid mzxid;
 
-  static constexpr OperationTraits kTraits{22, "removeIdle", Actor::kServer, Growth::kNever};
+  static constexpr OperationTraits kTraits{22, "removeIdle", /*version=*/1, Actor::kServer, Growth::kNever};
   static void Fields(auto& op, auto&& visit) { visit(op.path, op.czxid, op.mzxid); }
 };
 
@@ -331,14 +332,14 @@ struct RemoveIdleOp {
 struct RaiseVersionOp {
   uint32_t version = 0;
 
-  static constexpr OperationTraits kTraits{32, "raiseVersion", Actor::kServer, Growth::kNever};
+  static constexpr OperationTraits kTraits{32, "raiseVersion", /*version=*/1, Actor::kServer, Growth::kNever};
   static void Fields(auto& op, auto&& visit) { visit(op.version); }
 };
 struct SetSettingOp {
   std::string name;
   std::string value;
 
-  static constexpr OperationTraits kTraits{33, "setSetting", Actor::kServer, Growth::kNever};
+  static constexpr OperationTraits kTraits{33, "setSetting", /*version=*/1, Actor::kServer, Growth::kNever};
   static void Fields(auto& op, auto&& visit) { visit(op.name, op.value); }
 };
 

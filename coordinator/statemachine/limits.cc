@@ -2,11 +2,27 @@
 
 #include <algorithm>
 #include <variant>
+#include <vector>
 
 namespace synod::statemachine {
 namespace {
 
 constexpr size_t kAclEntryBytes = 4;
+
+uint32_t HighestVersion(const std::vector<TreeOp>& ops) {
+  uint32_t version = 1;
+  for (const TreeOp& op : ops) {
+    version = std::max(version, std::visit([]<typename Op>(const Op&) { return Op::kTraits.version; }, op));
+  }
+  return version;
+}
+
+bool IsLargeMulti(const MultiOp& multi, uint32_t max_data_bytes) {
+  if (multi.ops.size() > kMaxMultiOps) return true;
+  OperationBytes bytes;
+  for (const TreeOp& op : multi.ops) bytes.Add(op);
+  return bytes.TooLarge(max_data_bytes);
+}
 
 }  // namespace
 
@@ -25,12 +41,13 @@ size_t MultiOpsMax(uint32_t max_data_bytes, uint32_t version) {
 }
 
 uint32_t VersionNeeded(const Operation& operation, uint32_t max_data_bytes) {
-  const auto* multi = std::get_if<MultiOp>(&operation);
-  if (multi == nullptr) return 1;
-  if (multi->ops.size() > kMaxMultiOps) return kLargeMultiVersion;
-  OperationBytes bytes;
-  for (const TreeOp& op : multi->ops) bytes.Add(op);
-  return bytes.TooLarge(max_data_bytes) ? kLargeMultiVersion : 1;
+  if (const auto* multi = std::get_if<MultiOp>(&operation)) {
+    return std::max(HighestVersion(multi->ops), IsLargeMulti(*multi, max_data_bytes) ? kLargeMultiVersion : 1);
+  }
+  if (const auto* txn = std::get_if<TxnOp>(&operation)) {
+    return std::max(HighestVersion(txn->then_ops), HighestVersion(txn->else_ops));
+  }
+  return TraitsOf(operation).version;
 }
 
 }  // namespace synod::statemachine

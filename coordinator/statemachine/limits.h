@@ -46,7 +46,8 @@ struct OperationBytes {
 // How many operations a multi of that state-machine version may have.
 size_t MultiOpsMax(uint32_t max_data_bytes, uint32_t version);
 
-// The version for a command with this operation: 1, unless it is a multi beyond the limits of version 1.
+// The version for a command with this operation: the highest in the traits of the operation and its parts, and at least
+// kLargeMultiVersion for a multi beyond the limits of version 1.
 uint32_t VersionNeeded(const Operation& operation, uint32_t max_data_bytes);
 
 }  // namespace synod::statemachine
