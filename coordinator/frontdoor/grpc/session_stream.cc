@@ -71,7 +71,7 @@ void SessionStream::Open() {
     SLOG_WARN_LIMITED("rejected a gRPC session from {}: the address already has {} connections (maxClientCnxns)",
                       address_, env_->streams_per_address_max);
     End(ToStatus(service::CloseReason::kOverloaded,
-                 absl::StrCat("this server accepts at most ", env_->streams_per_address_max, " connections from ",
+                 absl::StrCat("this server accepts no more than ", env_->streams_per_address_max, " connections from ",
                               address_, " (maxClientCnxns)")));
     return;
   }
