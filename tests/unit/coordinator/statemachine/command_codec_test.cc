@@ -4,6 +4,13 @@
 
 #include <random>
 #include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "coordinator/statemachine/operation_codec.h"
 
 namespace synod::statemachine {
 namespace {
@@ -81,6 +88,44 @@ TEST(CommandCodec, EveryCommandComesBackAsItWent) {  // L4
 TEST(CommandCodec, EveryOperationIsCovered) {  // a new one without a row fails here
   std::set<size_t> covered;
   for (const Command& command : OneOfEach()) covered.insert(command.operation.index());
+  EXPECT_EQ(covered.size(), std::variant_size_v<Operation>);
+}
+
+// A round trip cannot tell if the order or the type of an operation's fields changes, but existing logs can.
+TEST(CommandCodec, TheKindAndBodyOfEveryOperationAreStable) {
+  const access::Acl acl = {{31, "s", "i"}};
+  const access::IdentitySet who = {{"s", "i"}};
+  const std::vector<std::pair<Operation, std::string>> samples = {
+      {CreateOp{"/a", "d", CreateMode::kPersistentTtl, acl, 300, OnExisting::kSet}, "01022f61026405021f01730169ac0202"},
+      {DeleteOp{"/a", -2, true}, "02022f610301"},
+      {SetDataOp{"/a", "d", 3}, "03022f61026406"},
+      {CheckOp{"/a", 3}, "04022f6106"},
+      {SetAclOp{"/a", acl, 3}, "08022f61021f0173016906"},
+      {DeleteTreeOp{"/a", 3, 4, true}, "09022f61060401"},
+      {MultiOp{{CheckOp{"/a"}, SetDataOp{"/b"}}}, "050204022f610103022f620001"},
+      {TxnOp{{{"/a", Compare::Target::kValue, Compare::Relation::kLess, -3, "v"}}, {CheckOp{"/b"}}, {}},
+       "0a01022f6107020502760104022f620100"},
+      {SyncOp{"/a"}, "06022f61"},
+      {RefusedOp{tree::Error::kReplyLost}, "0713"},
+      {AuthenticateOp{who}, "140101730169"},
+      {CreateSessionOp{3, 4, "p", 5, true, who}, "10030401700500000000000000010101730169"},
+      {AttachSessionOp{SessionId(3), OwnerGeneration(4), 5, "p", 6, 7, true, who},
+       "110304050000000000000001700607010101730169"},
+      {CloseSessionOp{}, "12"},
+      {ExpireSessionOp{SessionId(3), OwnerGeneration(4)}, "130304"},
+      {ContinueCloseOp{SessionId(3)}, "1503"},
+      {RemoveIdleOp{"/a", Zxid(3), Zxid(4)}, "16022f610608"},
+      {RaiseVersionOp{2}, "2002"},
+      {SetSettingOp{"n", "v"}, "21016e0176"},
+  };
+  std::set<size_t> covered;
+  for (const auto& [operation, hex] : samples) {
+    ByteWriter out;
+    out.U8(TraitsOf(operation).kind);
+    EncodeOperation(operation, &out);
+    EXPECT_EQ(absl::BytesToHexString(out.Take()), hex) << TraitsOf(operation).name;
+    covered.insert(operation.index());
+  }
   EXPECT_EQ(covered.size(), std::variant_size_v<Operation>);
 }
 

@@ -6,6 +6,8 @@
 #include <map>
 #include <string>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "synod/v1/coordination.pb.h"
 
 namespace synod::frontdoor {
@@ -67,31 +69,21 @@ TEST(StatusMapTest, AFailedCallCarriesTheErrorAndItsEffect) {
   EXPECT_THAT(error.message(), HasSubstr("try again"));
 }
 
-TEST(StatusMapTest, TheNumbersOfErrorsAreThoseOfTheApi) {
-  EXPECT_EQ(static_cast<int>(service::ErrorCode::kNoQuorum), v1::NO_QUORUM);
-  EXPECT_EQ(static_cast<int>(service::ErrorCode::kInternal), v1::INTERNAL);
-  const std::map<tree::Error, v1::ErrorCode> kNumbers = {
-      {tree::Error::kNoNode, v1::NO_NODE},
-      {tree::Error::kNodeExists, v1::NODE_EXISTS},
-      {tree::Error::kBadVersion, v1::BAD_VERSION},
-      {tree::Error::kNotEmpty, v1::NOT_EMPTY},
-      {tree::Error::kNoChildrenForEphemerals, v1::NO_CHILDREN_FOR_EPHEMERALS},
-      {tree::Error::kBadArguments, v1::BAD_ARGUMENTS},
-      {tree::Error::kInvalidAcl, v1::INVALID_ACL},
-      {tree::Error::kNoAuth, v1::NO_AUTH},
-      {tree::Error::kSessionExpired, v1::SESSION_EXPIRED},
-      {tree::Error::kSessionMoved, v1::SESSION_MOVED},
-      {tree::Error::kQuotaExceeded, v1::QUOTA_EXCEEDED},
-      {tree::Error::kUnimplemented, v1::UNIMPLEMENTED},
-      {tree::Error::kRuntimeInconsistency, v1::RUNTIME_INCONSISTENCY},
-      {tree::Error::kTooLarge, v1::TOO_LARGE},
-      {tree::Error::kRefusedMemory, v1::REFUSED_MEMORY},
-      {tree::Error::kRefusedDisk, v1::REFUSED_DISK},
-      {tree::Error::kNoWatcher, v1::NO_WATCHER},
-      {tree::Error::kAuthFailed, v1::AUTH_FAILED},
-      {tree::Error::kReplyLost, v1::REPLY_LOST},
-  };
-  for (const auto& [error, number] : kNumbers) EXPECT_EQ(static_cast<int>(error), number);
+// The compiler checks that every row of the error table is in the proto. This is the other direction.
+TEST(StatusMapTest, EveryErrorOfTheProtoIsInTheErrorTable) {
+  const google::protobuf::EnumDescriptor* codes = v1::ErrorCode_descriptor();
+  for (int i = 0; i < codes->value_count(); ++i) {
+    const std::string name(service::ErrorCodeName(static_cast<service::ErrorCode>(codes->value(i)->number())));
+    EXPECT_EQ(absl::AsciiStrToUpper(name), absl::StrReplaceAll(codes->value(i)->name(), {{"_", ""}}));
+  }
+}
+
+TEST(StatusMapTest, TheDetailsHaveTheWireFormatOfGoogleRpcStatus) {
+  service::Reply reply;
+  reply.error = service::ToErrorCode(tree::Error::kNoNode);
+  // code = 1, message = 2, details = 3; in the Any, type_url = 1 and value = 2.
+  EXPECT_EQ(ToStatus(reply).error_details(),
+            "\x08\x05\x12\x06NoNode\x1a\x30\x0a\x22type.googleapis.com/synod.v1.Error\x12\x0a\x08\x01\x1a\x06NoNode");
 }
 
 TEST(StatusMapTest, OutcomesHaveTheirUsualCodes) {
