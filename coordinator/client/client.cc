@@ -13,6 +13,7 @@
 #include "coordinator/client/session.h"
 #include "coordinator/client/stream_loop.h"
 #include "coordinator/client/unary_calls.h"
+#include "coordinator/client/wire_enums.h"
 
 namespace synod::client {
 namespace {
@@ -66,7 +67,8 @@ struct Client::Impl : StreamHandler {
     if (!TextsAreUtf8(&submission.request)) {
       loop->Post([done = std::move(submission.done)]() mutable {
         v1::Reply none;
-        done({ErrorCode::kBadArguments, Effect::kNotDone, "a path or name is not UTF-8"}, none);
+        done({ErrorCode::kBadArguments, Effect::kNotDone, "a path or name is not UTF-8; only znode data may be binary"},
+             none);
       });
       return;
     }
@@ -124,7 +126,7 @@ struct Client::Impl : StreamHandler {
   void OnMessage(std::string_view bytes) override {
     v1::ServerMessage message;
     if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      session->OnEnded(attempt, absl::InternalError("bytes that are no message"), MonotonicNow());
+      session->OnEnded(attempt, absl::InternalError("the server sent a malformed message"), MonotonicNow());
       return;  // the next step connects again, which ends this stream
     }
     session->OnMessage(attempt, message, MonotonicNow());
@@ -162,7 +164,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Create(ClientOptions options) {
     return absl::InvalidArgumentError("request and connect timeouts must be positive");
   }
   for (const Credential& credential : options.credentials) {
-    if (!IsUtf8(credential.scheme)) return absl::InvalidArgumentError("the scheme of a credential is not UTF-8");
+    if (!IsUtf8(credential.scheme)) return absl::InvalidArgumentError("the scheme of a credential must be valid UTF-8");
   }
   const uint64_t seed = options.seed != 0 ? options.seed : DrawSeed();
   return std::unique_ptr<Client>(new Client(std::make_unique<Impl>(std::move(options), std::move(servers), seed)));
@@ -187,10 +189,11 @@ void Client::Delete(std::string path, DeleteOptions options, Callback<Deleted> d
   impl_->Submit(DeleteRequest(std::move(path), options), nullptr, Handler(std::move(done), &DeletedFrom));
 }
 void Client::DeleteTree(std::string path, DeleteTreeOptions options, Callback<Deleted> done) {
-  impl_->Submit(DeleteTreeRequest(std::move(path), options), nullptr, Handler(std::move(done), &DeletedFrom));
+  impl_->Submit(WriteRequest(Operation::DeleteTree(std::move(path), options)), nullptr,
+                Handler(std::move(done), &DeletedFrom));
 }
 void Client::SetAcl(std::string path, Acl acl, int32_t version, Callback<Written> done) {
-  impl_->Submit(SetAclRequest(std::move(path), std::move(acl), version), nullptr,
+  impl_->Submit(WriteRequest(Operation::SetAcl(std::move(path), std::move(acl), version)), nullptr,
                 Handler(std::move(done), &WrittenFrom));
 }
 void Client::Delete(std::string path, int32_t version, Callback<Written> done) {
@@ -200,7 +203,8 @@ void Client::Set(std::string path, Data data, int32_t version, Callback<Written>
   impl_->Submit(SetRequest(std::move(path), std::move(data), version), nullptr, Handler(std::move(done), &WrittenFrom));
 }
 void Client::Check(std::string path, int32_t version, Callback<Written> done) {
-  impl_->Submit(CheckRequest(std::move(path), version), nullptr, Handler(std::move(done), &WrittenFrom));
+  impl_->Submit(WriteRequest(Operation::Check(std::move(path), version)), nullptr,
+                Handler(std::move(done), &WrittenFrom));
 }
 void Client::Multi(std::vector<Operation> operations, Callback<MultiOutcome> done) {
   impl_->Submit(MultiRequest(std::move(operations)), nullptr, Handler(std::move(done), &MultiFrom));
@@ -263,19 +267,17 @@ void Client::Sync(std::string path, Callback<int64_t> done) {
   impl_->Submit(SyncRequest(std::move(path)), nullptr, Handler(std::move(done), &ZxidFrom));
 }
 void Client::AddWatch(std::string path, PersistentWatchKind kind, WatchCallback watch, Callback<int64_t> done) {
-  SYNOD_CHECK(watch != nullptr) << "a persistent watch without a callback";
+  SYNOD_CHECK(watch != nullptr) << "AddWatch needs a watch callback";
   impl_->Submit(AddWatchRequest(std::move(path), kind), std::move(watch), Handler(std::move(done), &ZxidFrom));
 }
 void Client::RemoveWatch(std::string path, PersistentWatchKind kind, Callback<int64_t> done) {
-  RemoveWatch(std::move(path), static_cast<WatchKind>(kind), std::move(done));
+  RemoveWatch(std::move(path), FromWire<WatchKind>(ToWire(kind)), std::move(done));
 }
 void Client::RemoveWatch(std::string path, WatchKind kind, Callback<int64_t> done) {
-  impl_->Submit(RemoveWatchRequest(std::move(path), static_cast<v1::WatchKind>(kind)), nullptr,
-                Handler(std::move(done), &ZxidFrom));
+  impl_->Submit(RemoveWatchRequest(std::move(path), ToWire(kind)), nullptr, Handler(std::move(done), &ZxidFrom));
 }
 void Client::CheckWatch(std::string path, WatchKind kind, Callback<int64_t> done) {
-  impl_->Submit(CheckWatchRequest(std::move(path), static_cast<v1::WatchKind>(kind)), nullptr,
-                Handler(std::move(done), &ZxidFrom));
+  impl_->Submit(CheckWatchRequest(std::move(path), ToWire(kind)), nullptr, Handler(std::move(done), &ZxidFrom));
 }
 void Client::Close(Callback<int64_t> done) {
   impl_->Submit(CloseRequest(), nullptr, Handler(std::move(done), &ZxidFrom));

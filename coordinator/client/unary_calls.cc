@@ -38,7 +38,7 @@ UnaryCalls::UnaryCalls(StreamLoop* loop, ServerList servers, std::vector<Credent
       server_(random_.Below(servers_.addresses.size())) {}
 
 UnaryCalls::~UnaryCalls() {
-  *alive_ = false;
+  scope_.Cancel();
   for (auto& [at, pending] : waiting_) Fail(*pending, {ErrorCode::kClosed, Effect::kNotDone, "the client was closed"});
 }
 
@@ -52,7 +52,7 @@ void UnaryCalls::Authenticate(Submission& submission) {
   v1::Reply reply;
   if (!access::Authenticate(credential.scheme(), credential.credential())) {
     return submission.done({ErrorCode::kAuthFailed, Effect::kNotDone,
-                            absl::StrCat("scheme \"", credential.scheme(), "\" takes no such credential")},
+                            absl::StrCat("the credential is not valid for scheme \"", credential.scheme(), "\"")},
                            reply);
   }
   credentials_.push_back({credential.scheme(), credential.credential()});
@@ -86,17 +86,18 @@ void UnaryCalls::Send(std::shared_ptr<Pending> pending, absl::Duration now) {
   request.set_last_zxid(last_zxid_);
   for (const Credential& credential : credentials_) FillCredential(credential, request.add_credentials());
   const absl::Duration left = std::max(pending->deadline - now, absl::Milliseconds(1));
-  loop_->Call(servers_.addresses[pending->server], kCallMethod, request.SerializeAsString(),
-              std::min(times_.connect_timeout, left), left, [this, alive = alive_, pending](CallOutcome outcome) {
-                if (!*alive) {
-                  const bool unknown = pending->write && outcome.sent;
-                  v1::Reply none;
-                  return pending->done({ErrorCode::kClosed, unknown ? Effect::kMayHaveBeenDone : Effect::kNotDone,
-                                        "the client was closed"},
-                                       none);
-                }
-                OnOutcome(pending, std::move(outcome), MonotonicNow());
-              });
+  loop_->Call(
+      servers_.addresses[pending->server], kCallMethod, request.SerializeAsString(),
+      std::min(times_.connect_timeout, left), left, [this, token = scope_.token(), pending](CallOutcome outcome) {
+        if (token.cancelled()) {
+          const bool unknown = pending->write && outcome.sent;
+          v1::Reply none;
+          return pending->done(
+              {ErrorCode::kClosed, unknown ? Effect::kMayHaveBeenDone : Effect::kNotDone, "the client was closed"},
+              none);
+        }
+        OnOutcome(pending, std::move(outcome), MonotonicNow());
+      });
 }
 
 void UnaryCalls::OnOutcome(const std::shared_ptr<Pending>& pending, CallOutcome outcome, absl::Duration now) {
@@ -133,7 +134,7 @@ void UnaryCalls::OnOutcome(const std::shared_ptr<Pending>& pending, CallOutcome 
     waiting_.emplace(at, pending);
     return;
   }
-  error.message = "no server could do it in time; servers tried:";
+  error.message = "no server completed the request before the timeout; servers tried:";
   for (const auto& [server, why] : pending->errors) absl::StrAppend(&error.message, " ", server, " (", why, ")");
   Fail(*pending, error);
 }

@@ -1,36 +1,39 @@
 #include "coordinator/statemachine/limits.h"
 
 #include <algorithm>
-#include <type_traits>
+#include <variant>
+#include <vector>
 
 namespace synod::statemachine {
 namespace {
 
 constexpr size_t kAclEntryBytes = 4;
 
-size_t BytesOf(const NodeData& data) { return data ? data->size() : 0; }
+uint32_t HighestVersion(const std::vector<TreeOp>& ops) {
+  uint32_t version = 1;
+  for (const TreeOp& op : ops) {
+    version = std::max(version, std::visit([]<typename Op>(const Op&) { return Op::kTraits.version; }, op));
+  }
+  return version;
+}
 
-size_t BytesOf(const WantedAcl& acl) {
-  size_t bytes = 0;
-  if (!acl) return bytes;
-  for (const access::AclEntry& entry : *acl) bytes += kAclEntryBytes + entry.scheme.size() + entry.id.size();
-  return bytes;
+bool IsLargeMulti(const MultiOp& multi, uint32_t max_data_bytes) {
+  if (multi.ops.size() > kMaxMultiOps) return true;
+  OperationBytes bytes;
+  for (const TreeOp& op : multi.ops) bytes.Add(op);
+  return bytes.TooLarge(max_data_bytes);
 }
 
 }  // namespace
 
 void OperationBytes::Add(const TreeOp& op) {
-  std::visit(
-      [this](const auto& one) {
-        using Op = std::decay_t<decltype(one)>;
-        data += one.path.size();
-        if constexpr (std::is_same_v<Op, CreateOp> || std::is_same_v<Op, SetDataOp>) data += BytesOf(one.data);
-        if constexpr (std::is_same_v<Op, CreateOp> || std::is_same_v<Op, SetAclOp>) acl += BytesOf(one.acl);
-      },
-      op);
+  std::visit([this](const auto& one) { this->Add(one); }, op);
 }
 
-void OperationBytes::Add(const Compare& compare) { data += compare.path.size() + BytesOf(compare.value); }
+void OperationBytes::AddField(const WantedAcl& wanted) {
+  if (!wanted) return;
+  for (const access::AclEntry& entry : *wanted) acl += kAclEntryBytes + entry.scheme.size() + entry.id.size();
+}
 
 size_t MultiOpsMax(uint32_t max_data_bytes, uint32_t version) {
   if (version < kLargeMultiVersion) return kMaxMultiOps;
@@ -38,12 +41,13 @@ size_t MultiOpsMax(uint32_t max_data_bytes, uint32_t version) {
 }
 
 uint32_t VersionNeeded(const Operation& operation, uint32_t max_data_bytes) {
-  const auto* multi = std::get_if<MultiOp>(&operation);
-  if (multi == nullptr) return 1;
-  if (multi->ops.size() > kMaxMultiOps) return kLargeMultiVersion;
-  OperationBytes bytes;
-  for (const TreeOp& op : multi->ops) bytes.Add(op);
-  return bytes.TooLarge(max_data_bytes) ? kLargeMultiVersion : 1;
+  if (const auto* multi = std::get_if<MultiOp>(&operation)) {
+    return std::max(HighestVersion(multi->ops), IsLargeMulti(*multi, max_data_bytes) ? kLargeMultiVersion : 1);
+  }
+  if (const auto* txn = std::get_if<TxnOp>(&operation)) {
+    return std::max(HighestVersion(txn->then_ops), HighestVersion(txn->else_ops));
+  }
+  return TraitsOf(operation).version;
 }
 
 }  // namespace synod::statemachine
