@@ -6,6 +6,8 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdio>
 #include <ctime>
@@ -13,8 +15,11 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
+#include "coordinator/base/log_control.h"
 #include "coordinator/base/log_reopen.h"
 #include "coordinator/base/printable.h"
 
@@ -22,6 +27,14 @@ namespace synod {
 namespace {
 
 constexpr char kTime[] = "%Y-%m-%dT%H:%M:%S.%e";
+
+// Indexed by spdlog's level.
+constexpr std::array<std::string_view, 5> kLevelNames = {"trace", "debug", "info", "warn", "error"};
+
+std::string_view LevelName(spdlog::level::level_enum level) {
+  const auto index = static_cast<size_t>(level);
+  return index < kLevelNames.size() ? kLevelNames[index] : "off";
+}
 
 // Replaces spdlog's %v, so that one event is one line whatever a client put into it.
 class EscapedMessage final : public spdlog::custom_flag_formatter {
@@ -31,6 +44,69 @@ class EscapedMessage final : public spdlog::custom_flag_formatter {
     line.append(text.data(), text.data() + text.size());
   }
   std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<EscapedMessage>(); }
+};
+
+// Printable leaves valid UTF-8 without control characters, in which JSON requires only two characters to be escaped.
+// This folder is part of the client library, which does not depend on a JSON library.
+std::string JsonEscaped(std::string_view text) {
+  return absl::StrReplaceAll(Printable(text), {{"\\", "\\\\"}, {"\"", "\\\""}});
+}
+
+// Writes the fields that follow the time in a JSON line.
+class JsonFields final : public spdlog::custom_flag_formatter {
+ public:
+  explicit JsonFields(std::string node) : node_(std::move(node)) {}
+
+  void format(const spdlog::details::log_msg& message, const std::tm& /*time*/, spdlog::memory_buf_t& line) override {
+    const std::string text =
+        fmt::format(R"("level":"{}","node":"{}","message":"{}")", LevelName(message.level), JsonEscaped(node_),
+                    JsonEscaped({message.payload.data(), message.payload.size()}));
+    line.append(text.data(), text.data() + text.size());
+  }
+  std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<JsonFields>(node_); }
+
+ private:
+  const std::string node_;
+};
+
+// The format and the prefix, from which the formatter of the log is made. Thread-safe.
+class LineLayout {
+ public:
+  // Never destroyed: other threads may outlive main.
+  static LineLayout& Get() {
+    static auto* const kLayout = new LineLayout;
+    return *kLayout;
+  }
+
+  void SetFormat(LogFormat format) {
+    const std::lock_guard lock(mutex_);
+    format_ = format;
+    Apply();
+  }
+
+  void SetPrefix(const std::string& prefix) {
+    const std::lock_guard lock(mutex_);
+    prefix_ = prefix;
+    Apply();
+  }
+
+ private:
+  // REQUIRES mutex_.
+  void Apply() const {
+    const bool json = format_ == LogFormat::kJson;
+    auto formatter = std::make_unique<spdlog::pattern_formatter>(json ? spdlog::pattern_time_type::utc
+                                                                      : spdlog::pattern_time_type::local);
+    if (json) {
+      formatter->add_flag<JsonFields>('v', prefix_).set_pattern(fmt::format(R"({{"time":"{}Z",%v}})", kTime));
+    } else {
+      formatter->add_flag<EscapedMessage>('v').set_pattern(fmt::format("{} {} %l %v", kTime, prefix_));
+    }
+    spdlog::set_formatter(std::move(formatter));
+  }
+
+  std::mutex mutex_;
+  LogFormat format_ = LogFormat::kText;  // guarded by mutex_
+  std::string prefix_ = "-";             // guarded by mutex_
 };
 
 // Appends to a file, and can open it again under the same name. Thread-safe.
@@ -107,7 +183,7 @@ void InitLogging(const std::string& level, const std::string& file) {
   auto logger = std::make_shared<spdlog::async_logger>("synod", std::move(sink), spdlog::thread_pool(),
                                                        spdlog::async_overflow_policy::overrun_oldest);
   logger->set_level(spdlog::level::from_str(level));
-  logger->flush_on(spdlog::level::info);
+  logger->flush_on(spdlog::level::trace);
   spdlog::set_default_logger(std::move(logger));
   SetLogPrefix("-");
 }
@@ -118,10 +194,17 @@ void ReopenLogFile() {
   if (const std::shared_ptr<ReopenableFileSink> sink = current.sink.lock()) sink->Reopen();
 }
 
-void SetLogPrefix(const std::string& prefix) {
-  auto formatter = std::make_unique<spdlog::pattern_formatter>();
-  formatter->add_flag<EscapedMessage>('v').set_pattern(fmt::format("{} {} %l %v", kTime, prefix));
-  spdlog::set_formatter(std::move(formatter));
+void SetLogPrefix(const std::string& prefix) { LineLayout::Get().SetPrefix(prefix); }
+
+void SetLogFormat(LogFormat format) { LineLayout::Get().SetFormat(format); }
+
+std::string_view GetLogLevel() { return LevelName(spdlog::default_logger_raw()->level()); }
+
+bool SetLogLevel(std::string_view name) {
+  const auto found = std::find(kLevelNames.begin(), kLevelNames.end(), name);
+  if (found == kLevelNames.end()) return false;
+  spdlog::default_logger_raw()->set_level(static_cast<spdlog::level::level_enum>(found - kLevelNames.begin()));
+  return true;
 }
 
 void internal::WriteLogLine(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args arguments) {
