@@ -155,6 +155,39 @@ class ReopenableFileSink final : public spdlog::sinks::base_sink<std::mutex> {
   std::unique_ptr<spdlog::details::file_helper> file_;  // guarded by mutex_
 };
 
+// Passes lines on to another sink, and adds a warning where the full queue has dropped some.
+class DropReportingSink final : public spdlog::sinks::sink {
+ public:
+  // Lines arrive on the only thread of `queue`.
+  DropReportingSink(std::shared_ptr<spdlog::sinks::sink> next, spdlog::details::thread_pool* queue)
+      : next_(std::move(next)), queue_(queue) {}
+
+  void log(const spdlog::details::log_msg& message) override {
+    const size_t dropped = queue_->overrun_counter() - reported_;
+    // While the queue overflows, a warning for every gap would double the output.
+    if (dropped > 0 && (message.time - reported_at_ >= std::chrono::seconds(1) || queue_->queue_size() == 0)) {
+      reported_ += dropped;
+      reported_at_ = message.time;
+      const std::string text = fmt::format(
+          "dropped {} log lines because the log output could not keep up; check it, or log less with a higher level",
+          dropped);
+      next_->log(spdlog::details::log_msg(message.time, {}, message.logger_name, spdlog::level::warn, text));
+    }
+    next_->log(message);
+  }
+  void flush() override { next_->flush(); }
+  void set_pattern(const std::string& pattern) override { next_->set_pattern(pattern); }
+  void set_formatter(std::unique_ptr<spdlog::formatter> formatter) override {
+    next_->set_formatter(std::move(formatter));
+  }
+
+ private:
+  const std::shared_ptr<spdlog::sinks::sink> next_;
+  spdlog::details::thread_pool* const queue_;
+  size_t reported_ = 0;
+  spdlog::log_clock::time_point reported_at_;
+};
+
 struct CurrentFileSink {
   std::mutex mutex;
   std::weak_ptr<ReopenableFileSink> sink;  // guarded by mutex
@@ -180,6 +213,7 @@ void InitLogging(const std::string& level, const std::string& file) {
     current.sink = file_sink;
     sink = std::move(file_sink);
   }
+  sink = std::make_shared<DropReportingSink>(std::move(sink), spdlog::thread_pool().get());
   auto logger = std::make_shared<spdlog::async_logger>("synod", std::move(sink), spdlog::thread_pool(),
                                                        spdlog::async_overflow_policy::overrun_oldest);
   logger->set_level(spdlog::level::from_str(level));
