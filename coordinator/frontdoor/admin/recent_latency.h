@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "coordinator/service/status.h"
+#include "coordinator/base/latency_stats.h"
 
 namespace synod::frontdoor {
 
@@ -17,12 +17,12 @@ class RecentLatency {
 
   // `now` by the monotonic clock; `total` since start or reset. What came since the latest time that is kWindow ago, or
   // else since the first time it was shown; the first time all of it. min_us is 0, max_us that of `total`.
-  service::LatencyStats Since(absl::Duration now, const service::LatencyStats& total);
+  LatencyStats Since(absl::Duration now, const LatencyStats& total);
 
  private:
   // At least so far apart.
   static constexpr absl::Duration kBetween = absl::Seconds(10);
-  std::deque<std::pair<absl::Duration, service::LatencyStats>> shown_;  // oldest first; the first is the base
+  std::deque<std::pair<absl::Duration, LatencyStats>> shown_;  // oldest first; the first is the base
 };
 
 }  // namespace synod::frontdoor

@@ -18,7 +18,7 @@ struct Summary {
   // Estimated within the buckets of LatencyStats (powers of two), so at most a factor of two off; 0 while count is 0.
   double p50 = 0, p90 = 0, p95 = 0, p99 = 0, p999 = 0;
 };
-Summary Summarize(const service::LatencyStats& stats);
+Summary Summarize(const LatencyStats& stats);
 
 struct Figure {
   enum class Type : uint8_t { kText, kGauge, kCounter, kSummary };

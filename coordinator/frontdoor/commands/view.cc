@@ -42,8 +42,8 @@ bool Synced(const service::MemberStatus& member, const service::ServerStatus& le
 }
 
 Latency LatencyOf(const service::ServiceStats& stats) {
-  const service::LatencyStats& reads = stats.read_latency;
-  const service::LatencyStats& writes = stats.write_latency;
+  const LatencyStats& reads = stats.read_latency;
+  const LatencyStats& writes = stats.write_latency;
   uint64_t count = reads.count + writes.count;
   if (count == 0) return {};
   uint64_t min_us = reads.count == 0    ? writes.min_us

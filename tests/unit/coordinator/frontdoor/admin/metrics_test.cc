@@ -32,12 +32,12 @@ TEST(MetricsTest, FiguresKeepTheirNamesAndTypes) {
 
 // As ZooKeeper's own provider has them.
 TEST(MetricsTest, LatenciesAreSummariesInMilliseconds) {
-  service::LatencyStats stats;
+  LatencyStats stats;
   for (int i = 0; i < 10; ++i) stats.Add(absl::Milliseconds(2));
   Measured measured;
   measured.figures = {{"updatelatency", commands::Summarize(stats), Figure::Type::kSummary, "Time of a write, ms"},
                       {"readlatency", commands::Summary(), Figure::Type::kSummary, "Time of a read, ms"}};
-  SetRecentQuantiles(service::LatencyStats(), stats, &measured.figures);
+  SetRecentQuantiles(LatencyStats(), stats, &measured.figures);
   std::string text = Text(measured);
   EXPECT_THAT(text, HasSubstr("# TYPE updatelatency summary\nupdatelatency_count 10\nupdatelatency_sum 20\n"));
   for (const char* quantile : {"0.5", "0.9", "0.99"}) {
@@ -48,7 +48,7 @@ TEST(MetricsTest, LatenciesAreSummariesInMilliseconds) {
 }
 
 TEST(MetricsTest, QuantilesAreThoseOfWhatIsRecent) {
-  service::LatencyStats all, recent;
+  LatencyStats all, recent;
   for (int i = 0; i < 100; ++i) all.Add(absl::Milliseconds(500));
   all.Add(absl::Milliseconds(2));
   recent.Add(absl::Milliseconds(2));

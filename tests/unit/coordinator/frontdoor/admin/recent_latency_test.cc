@@ -9,9 +9,9 @@ namespace {
 
 class RecentLatencyTest : public ::testing::Test {
  protected:
-  service::LatencyStats At(absl::Duration now) { return recent_.Since(now, total_); }
+  LatencyStats At(absl::Duration now) { return recent_.Since(now, total_); }
 
-  service::LatencyStats total_;
+  LatencyStats total_;
   RecentLatency recent_;
 };
 
@@ -24,7 +24,7 @@ TEST_F(RecentLatencyTest, TheFirstTimeAllOfItIsRecent) {
 TEST_F(RecentLatencyTest, WhatIsOlderThanTheWindowIsForgotten) {
   // One request each minute, looked at just before it.
   for (int minute = 0; minute < 60; ++minute) {
-    service::LatencyStats recent = At(absl::Minutes(minute));
+    LatencyStats recent = At(absl::Minutes(minute));
     EXPECT_EQ(recent.count, std::min(minute, 10)) << minute;
     EXPECT_EQ(recent.sum_us, recent.count * 3000);
     EXPECT_EQ(recent.buckets[12], recent.count);

@@ -225,7 +225,7 @@ TEST_F(MonitorTest, WhatTheDoorCountsIsShown) {
 }
 
 TEST(SummaryTest, QuantilesLieWithinTheirBuckets) {
-  service::LatencyStats stats;
+  LatencyStats stats;
   EXPECT_EQ(Summarize(stats).p99, 0);
   for (int i = 0; i < 90; ++i) stats.Add(absl::Microseconds(1000));
   for (int i = 0; i < 10; ++i) stats.Add(absl::Microseconds(40000));
@@ -243,7 +243,7 @@ TEST(SummaryTest, QuantilesLieWithinTheirBuckets) {
 }
 
 TEST(SummaryTest, TheLastBucketIsOpen) {
-  service::LatencyStats stats;
+  LatencyStats stats;
   stats.Add(absl::Seconds(1000));
   EXPECT_DOUBLE_EQ(Summarize(stats).p50, 1'000'000);
 }
