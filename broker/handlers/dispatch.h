@@ -15,9 +15,9 @@
 #include "absl/time/time.h"
 #include "broker/handlers/api_versions.h"
 #include "broker/handlers/handler.h"
-#include "broker/model/latency.h"
 #include "broker/protocol/headers.h"
 #include "coordinator/base/clock.h"
+#include "coordinator/base/latency_stats.h"
 
 namespace synod::broker::handlers {
 
@@ -48,7 +48,7 @@ struct ApiFigures {
   uint64_t errors = 0;  // an error code at the top or for a part; not served; not well-formed
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
-  Latency latency;  // from the frame to the answer; of a Fetch with the time that it was asked to wait
+  LatencyStats latency;  // from the frame to the answer; of a Fetch with the time that it was asked to wait
 };
 
 // One request until its answer. Destroyed without one it closes the connection. May be destroyed after the Dispatch,

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/model/ids.h"
-#include "broker/model/latency.h"
+#include "coordinator/base/latency_stats.h"
 
 namespace synod::broker::node {
 
@@ -38,7 +38,7 @@ struct RequestCounts {
   uint64_t errors = 0;  // answered with an error code at the top, or for one partition or more
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
-  Latency latency;  // from the frame to the answer; of Fetch with the time that it was asked to wait
+  LatencyStats latency;  // from the frame to the answer; of Fetch with the time that it was asked to wait
 };
 
 // One committed offset of a group that this broker coordinates.

@@ -29,15 +29,6 @@ std::string_view RoleName(const node::NodeStatus& status) {
 
 }  // namespace
 
-void LatencyStats::Add(absl::Duration d) {
-  uint64_t us = static_cast<uint64_t>(std::max<int64_t>(absl::ToInt64Microseconds(d), 0));
-  min_us = count == 0 ? us : std::min(min_us, us);
-  max_us = std::max(max_us, us);
-  ++count;
-  sum_us += us;
-  ++buckets[std::min<size_t>(static_cast<size_t>(std::bit_width(us)), kBuckets - 1)];
-}
-
 void Service::Impl::ReportIfSlow(absl::Duration took, uint8_t operation, std::string_view path, SessionId session) {
   if (!deps.on_slow_operation) return;
   deps.on_slow_operation({OperationName(operation), path, took, session});

@@ -7,23 +7,12 @@
 
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
+#include "coordinator/base/latency_stats.h"
 
 namespace synod::service {
 
 // Counts since start, except where "now" is said. Durations are of whole requests: from Submit to the reply, as this
 // server sees them.
-struct LatencyStats {
-  uint64_t count = 0;
-  uint64_t sum_us = 0;
-  uint64_t min_us = 0;  // 0 while count is 0
-  uint64_t max_us = 0;
-  // Requests that took less than 2^i microseconds (and not less than 2^(i-1)); the last bucket holds the rest.
-  static constexpr size_t kBuckets = 24;
-  uint64_t buckets[kBuckets] = {};
-
-  void Add(absl::Duration d);
-};
-
 struct ServiceStats {
   uint64_t packets_received = 0;  // requests, connects and pings
   uint64_t packets_sent = 0;      // replies, events, pongs and connect answers
