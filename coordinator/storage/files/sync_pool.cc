@@ -14,8 +14,8 @@ struct SyncPool::Round {
   std::chrono::steady_clock::time_point begun;
 };
 
-SyncPool::SyncPool(Executor* loop, std::function<void(absl::Duration)> on_time, size_t threads)
-    : loop_(loop), on_time_(std::move(on_time)), max_threads_(threads) {}
+SyncPool::SyncPool(Executor* loop, std::function<void(absl::Duration)> on_time, size_t threads, StallTracker* stalls)
+    : loop_(loop), on_time_(std::move(on_time)), max_threads_(threads), stalls_(stalls) {}
 
 SyncPool::~SyncPool() {
   {
@@ -68,7 +68,7 @@ void SyncPool::Loop() {
     Job job = std::move(jobs_.front());
     jobs_.pop_front();
     lock.unlock();
-    absl::Status status = job.work();
+    absl::Status status = RunTracked(stalls_, job.work);
     job.work = nullptr;
     lock.lock();
     if (job.round->status.ok()) job.round->status = std::move(status);

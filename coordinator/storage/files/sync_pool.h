@@ -11,6 +11,7 @@
 
 #include "absl/time/time.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/stall_tracker.h"
 #include "coordinator/storage/files/sync_runner.h"
 
 namespace synod::storage {
@@ -23,8 +24,9 @@ class SyncPool : public SyncRunner {
   // needed.
   static constexpr size_t kThreads = 16;
 
-  // `on_time`, if given, is told on the loop how long each round took.
-  explicit SyncPool(Executor* loop, std::function<void(absl::Duration)> on_time = nullptr, size_t threads = kThreads);
+  // `on_time`, if given, is told on the loop how long each round took. `stalls`, if given, tracks each work.
+  explicit SyncPool(Executor* loop, std::function<void(absl::Duration)> on_time = nullptr, size_t threads = kThreads,
+                    StallTracker* stalls = nullptr);
   // Waits for the works that run; what has not begun is dropped.
   ~SyncPool() override;
   SyncPool(const SyncPool&) = delete;
@@ -45,6 +47,7 @@ class SyncPool : public SyncRunner {
   Executor* const loop_;
   const std::function<void(absl::Duration)> on_time_;
   const size_t max_threads_;
+  StallTracker* const stalls_;
   std::mutex mutex_;  // guards the following
   std::condition_variable wake_;
   std::deque<Job> jobs_;

@@ -4,8 +4,8 @@
 
 namespace synod::storage {
 
-SyncThread::SyncThread(Executor* loop, std::function<void(absl::Duration)> on_time)
-    : loop_(loop), on_time_(std::move(on_time)), thread_([this] { Loop(); }) {}
+SyncThread::SyncThread(Executor* loop, std::function<void(absl::Duration)> on_time, StallTracker* stalls)
+    : loop_(loop), on_time_(std::move(on_time)), stalls_(stalls), thread_([this] { Loop(); }) {}
 
 SyncThread::~SyncThread() {
   {
@@ -33,7 +33,7 @@ void SyncThread::Loop() {
     jobs_.pop_front();
     lock.unlock();
     const auto begun = std::chrono::steady_clock::now();
-    absl::Status status = job.work();
+    absl::Status status = RunTracked(stalls_, job.work);
     const absl::Duration took = absl::FromChrono(std::chrono::steady_clock::now() - begun);
     // By value: this object may be gone when it runs, as `done` allows for.
     loop_->Post([done = std::move(job.done), status = std::move(status), on_time = on_time_, took]() mutable {

@@ -10,6 +10,7 @@
 
 #include "absl/time/time.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/stall_tracker.h"
 #include "coordinator/storage/files/sync_runner.h"
 
 namespace synod::storage {
@@ -17,8 +18,9 @@ namespace synod::storage {
 // Run is called on the loop; `work` runs on the thread, `done` is posted to `loop`, which must outlive this object.
 class SyncThread : public SyncRunner {
  public:
-  // `on_time`, if given, is told on the loop how long each work took.
-  explicit SyncThread(Executor* loop, std::function<void(absl::Duration)> on_time = nullptr);
+  // `on_time`, if given, is told on the loop how long each work took. `stalls`, if given, tracks each work.
+  explicit SyncThread(Executor* loop, std::function<void(absl::Duration)> on_time = nullptr,
+                      StallTracker* stalls = nullptr);
   // Waits for the work that runs; what has not begun is dropped.
   ~SyncThread() override;
   SyncThread(const SyncThread&) = delete;
@@ -34,6 +36,7 @@ class SyncThread : public SyncRunner {
 
   Executor* const loop_;
   const std::function<void(absl::Duration)> on_time_;
+  StallTracker* const stalls_;
   std::mutex mutex_;  // guards the following
   std::condition_variable wake_;
   std::deque<Job> jobs_;
