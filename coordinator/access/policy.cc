@@ -34,7 +34,7 @@ constexpr OperationGroup kOperationTable[] = {
      "get_ephemerals count_descendants sync add_watch remove_watch check_watch who_am_i"},
 
     {Channel::kHttpRoute, Requirement::kNone, "/live /ready /metrics /status"},
-    {Channel::kHttpRoute, Requirement::kIdentity, "/slow"},
+    {Channel::kHttpRoute, Requirement::kIdentity, "/log/level /slow"},
 
     // What is open shows no znode path, session or client address, and changes nothing.
     {Channel::kAdminCommand, Requirement::kNone,

@@ -173,7 +173,7 @@ TEST_F(EnforcedAuthTest, EveryAdminRouteAndCommandIsCovered) {
   EXPECT_THAT(denied, ::testing::ElementsAre("/commands/connection_stat_reset", "/commands/connections",
                                              "/commands/dump", "/commands/initial_configuration",
                                              "/commands/stat_reset", "/commands/system_properties", "/commands/watches",
-                                             "/commands/watches_by_path", "/slow"));
+                                             "/commands/watches_by_path", "/log/level", "/slow"));
   EXPECT_EQ(HttpStatus("/commands/wchc"), 401);
   EXPECT_EQ(HttpStatus("/commands/wchc", "digest bob:wrong"), 401);
   EXPECT_EQ(HttpStatus("/commands/wchc", "digest bob:right"), 200);
