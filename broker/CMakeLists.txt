@@ -23,7 +23,7 @@ synod_library(peers DEPS protocol replication model coordinator/process coordina
 synod_library(handlers DEPS protocol group controller replication log cluster model coordinator/storage/files coordinator/base)
 synod_library(frontdoor DEPS handlers protocol model coordinator/process coordinator/base)
 synod_library(node DEPS handlers group controller replication log cluster model coordinator/storage/files coordinator/base)
-synod_library(server DEPS node frontdoor peers coordination protocol log cluster model coordinator/storage/files coordinator/process coordinator/base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
+synod_library(server DEPS node frontdoor peers coordination protocol log cluster model coordinator/storage/files coordinator/http coordinator/process coordinator/base LIBS nlohmann_json::nlohmann_json)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/server/main.cc)
   synod_binary(synod-broker server)
   target_link_libraries(synod-broker PRIVATE synod_build_version)

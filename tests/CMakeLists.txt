@@ -20,7 +20,7 @@ synod_test_library(broker_test_support SOURCES support/memory_ensemble.cc suppor
 # CI runs the tests of every folder with the address sanitizer, where searches get a tenth of their seeds. These run in more trees:
 # with threads of their own, or called from several
 set(tsan_folders coordinator/base coordinator/process coordinator/storage coordinator/transport coordinator/frontdoor/grpc
-  coordinator/frontdoor/admin coordinator/client coordinator/recipes coordinator/server broker/coordination broker/server)
+  coordinator/frontdoor/admin coordinator/http coordinator/client coordinator/recipes coordinator/server broker/coordination broker/server)
 # with searches that CI runs in full, or with limits on memory that a sanitizer would distort
 set(release_folders coordinator/consensus coordinator/tree coordinator/storage coordinator/frontdoor/zookeeper broker/log broker/controller
   broker/group)

@@ -12,6 +12,8 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/base/system_",
     "coordinator/base/log.",
     "coordinator/base/log_rate_limiter.",
+    "coordinator/base/stall_tracker.",
+    "coordinator/http/",
     "coordinator/process/",
     "coordinator/storage/files/posix_",
     "coordinator/storage/files/sync_",

@@ -20,6 +20,7 @@ const Plan& FloorPlan() {
       {"coordinator/base", {}},
       {"coordinator/process", {}},
       {"coordinator/consensus", {}},
+      {"coordinator/http", {}},
       {"coordinator/access", {}},
       {"coordinator/tree", {"coordinator/access"}},
       {"coordinator/sessions", {}},
@@ -38,7 +39,8 @@ const Plan& FloorPlan() {
       {"coordinator/frontdoor/grpc", {"coordinator/service", "coordinator/tree", "coordinator/access", "proto"}},
       {"coordinator/frontdoor/commands", {"coordinator/service", "coordinator/tree", "coordinator/access"}},
       {"coordinator/frontdoor/admin",
-       {"coordinator/frontdoor/commands", "coordinator/service", "coordinator/tree", "coordinator/access"}},
+       {"coordinator/frontdoor/commands", "coordinator/service", "coordinator/tree", "coordinator/access",
+        "coordinator/http"}},
       {"coordinator/frontdoor/zookeeper",
        {"coordinator/frontdoor/commands", "coordinator/process", "coordinator/service", "coordinator/statemachine",
         "coordinator/watches", "coordinator/tree", "coordinator/access"}},
@@ -64,7 +66,8 @@ const Plan& FloorPlan() {
       {"broker/node",
        {"broker/handlers", "broker/group", "broker/controller", "broker/replication", "broker/log", "broker/cluster",
         "broker/model", "coordinator/storage/files"}},
-      {"broker/server", {kAll, "coordinator/process", "coordinator/storage/files", "coordinator/client"}},
+      {"broker/server",
+       {kAll, "coordinator/http", "coordinator/process", "coordinator/storage/files", "coordinator/client"}},
   };
   return *kPlan;
 }
@@ -113,8 +116,8 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"asio.hpp", "asio/", "boost/asio"},
        {"coordinator/process", "coordinator/transport", "coordinator/frontdoor/grpc", "coordinator/frontdoor/admin",
         "coordinator/frontdoor/zookeeper", "coordinator/server", "broker/peers", "broker/frontdoor", "broker/server"}},
-      {"cpp-httplib", {"httplib.h"}, {"coordinator/frontdoor/admin", "broker/server"}},
-      {"Prometheus", {"prometheus/"}, {"coordinator/frontdoor/admin", "coordinator/server", "broker/server"}},
+      {"cpp-httplib", {"httplib.h"}, {"coordinator/http"}},
+      {"Prometheus", {"prometheus/"}, {"coordinator/http"}},
       {"spdlog", {"spdlog/"}, {"coordinator/base"}},
       {"isa-l", {"isa-l.h", "isa-l/", "crc.h"}, {"coordinator/base"}},
       {"readline", {"readline/"}, {"coordinator/cli"}},
@@ -126,9 +129,9 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"coordinator/frontdoor/grpc", "coordinator/client", "coordinator/cli", "coordinator/server"}},
       {"sockets",
        {"sys/socket.h", "netinet/", "arpa/inet.h", "netdb.h", "sys/epoll.h"},
-       {"coordinator/transport", "coordinator/frontdoor/grpc", "coordinator/frontdoor/admin",
-        "coordinator/frontdoor/zookeeper", "coordinator/server", "coordinator/client", "coordinator/cli",
-        "broker/peers", "broker/frontdoor", "broker/server"}},
+       {"coordinator/transport", "coordinator/frontdoor/grpc", "coordinator/http", "coordinator/frontdoor/zookeeper",
+        "coordinator/server", "coordinator/client", "coordinator/cli", "broker/peers", "broker/frontdoor",
+        "broker/server"}},
   };
   return *kGroups;
 }
