@@ -374,7 +374,7 @@ CommandAnswer RunCommand(std::string_view name, const CommandContext& context) {
   const Command* command = FindCommand(name);
   if (command == nullptr) return Error(404, name, absl::StrCat("Unknown command: ", std::string(name)));
   if (command->run == nullptr) {
-    return Error(501, command->name, absl::StrCat("Not offered by Synod: ", std::string(command->name)));
+    return Error(501, command->name, absl::StrCat("Not supported by Synod: ", std::string(command->name)));
   }
   if (!context.Allows(access::Channel::kAdminCommand, command->name))
     return Error(401, command->name, kCredentialsNeeded);
@@ -384,7 +384,7 @@ CommandAnswer RunCommand(std::string_view name, const CommandContext& context) {
   return Answer(200, command->name, command->run(context));
 }
 
-CommandAnswer CommandWithoutLoop(std::string_view name) { return Error(503, name, "the loop does not answer"); }
+CommandAnswer CommandWithoutLoop(std::string_view name) { return Error(503, name, "the event loop is not responding"); }
 
 std::vector<std::string> CommandNames() {
   std::vector<std::string> names;

@@ -12,20 +12,20 @@
 namespace synod::frontdoor::commands {
 namespace {
 
-constexpr char kResponseBytes[] = "bytes, -1: none yet";
-constexpr char kProposalBytes[] = "Bytes of a command proposed by this leader, -1: none yet";
+constexpr char kResponseBytes[] = " response to a ZooKeeper client, in bytes; -1 if there was none";
+constexpr char kProposalBytes[] = " command proposed by this leader, in bytes; -1 if there was none";
 
 // Estimated: evenly spread within its bucket.
-double Quantile(const service::LatencyStats& stats, double quantile) {
+double Quantile(const LatencyStats& stats, double quantile) {
   if (stats.count == 0) return 0;
   const double rank = quantile * static_cast<double>(stats.count);
   double below = 0;
   double us = static_cast<double>(stats.max_us);
-  for (size_t i = 0; i + 1 < service::LatencyStats::kBuckets; ++i) {
+  for (size_t i = 0; i + 1 < LatencyStats::kBuckets; ++i) {
     double in_bucket = static_cast<double>(stats.buckets[i]);
     if (in_bucket > 0 && below + in_bucket >= rank) {
-      double low = i == 0 ? 0 : static_cast<double>(uint64_t{1} << (i - 1));
-      double high = static_cast<double>(uint64_t{1} << i);
+      double low = i == 0 ? 0 : static_cast<double>(LatencyStats::UpperBoundUs(i - 1));
+      double high = static_cast<double>(LatencyStats::UpperBoundUs(i));
       us = low + (high - low) * (rank - below) / in_bucket;
       break;
     }
@@ -49,7 +49,7 @@ class List {
   void Counter(std::string_view name, std::string_view help, uint64_t value) {
     Add(name, static_cast<int64_t>(value), Figure::Type::kCounter, help);
   }
-  void Distribution(std::string_view name, std::string_view help, const service::LatencyStats& stats) {
+  void Distribution(std::string_view name, std::string_view help, const LatencyStats& stats) {
     Add(name, Summarize(stats), Figure::Type::kSummary, help);
   }
   std::vector<Figure> Take() { return std::move(figures_); }
@@ -83,21 +83,23 @@ void AddServer(const Look& look, const ProcessFacts& process, List* out) {
   const service::ServiceStats& stats = look.stats;
   const service::ServerStatus& status = look.status;
   Latency latency = LatencyOf(stats);
-  out->Average("avg_latency", "Mean time of a request, ms", latency.average_ms);
-  out->Gauge("max_latency", "Longest time of a request, ms", latency.max_ms);
-  out->Gauge("min_latency", "Shortest time of a request, ms", latency.min_ms);
-  out->Counter("packets_received", "Requests, connects and pings received", stats.packets_received);
-  out->Counter("packets_sent", "Replies, events, pongs and connect answers sent", stats.packets_sent);
-  out->Gauge("num_alive_connections", "Client connections of this server", status.connections);
-  out->Gauge("outstanding_requests", "Requests received and not answered", stats.outstanding);
-  out->Gauge("uptime", "Time since the start of the process, ms", process.uptime_ms);
-  out->Gauge("znode_count", "Znodes, the root twice", NodeCount(status));
-  out->Gauge("watch_count", "Watches of this server's connections", status.watches);
-  out->Gauge("ephemerals_count", "Ephemeral znodes", status.ephemerals);
-  out->Gauge("approximate_data_size", "Bytes of all paths and data", status.approximate_data_bytes);
-  out->Gauge("global_sessions", "Sessions of the ensemble", status.sessions);
+  out->Average("avg_latency", "Average request latency, in milliseconds", latency.average_ms);
+  out->Gauge("max_latency", "Maximum request latency, in milliseconds", latency.max_ms);
+  out->Gauge("min_latency", "Minimum request latency, in milliseconds", latency.min_ms);
+  out->Counter("packets_received", "Packets received from clients: requests, connect requests and pings",
+               stats.packets_received);
+  out->Counter("packets_sent", "Packets sent to clients: responses and watch events", stats.packets_sent);
+  out->Gauge("num_alive_connections", "Open client connections on this server", status.connections);
+  out->Gauge("outstanding_requests", "Requests received but not yet answered", stats.outstanding);
+  out->Gauge("uptime", "Time since the process started, in milliseconds", process.uptime_ms);
+  out->Gauge("znode_count", "Number of znodes; the root counts twice, as in ZooKeeper", NodeCount(status));
+  out->Gauge("watch_count", "Watches set by the clients of this server", status.watches);
+  out->Gauge("ephemerals_count", "Number of ephemeral znodes", status.ephemerals);
+  out->Gauge("approximate_data_size", "Total size of all znode paths and data, in bytes",
+             status.approximate_data_bytes);
+  out->Gauge("global_sessions", "Open sessions in the whole ensemble", status.sessions);
   out->Gauge("open_file_descriptor_count", "Open file descriptors", process.open_files);
-  out->Gauge("max_file_descriptor_count", "Limit of open file descriptors", process.max_files);
+  out->Gauge("max_file_descriptor_count", "Maximum number of open file descriptors", process.max_files);
 }
 
 void AddMembers(const Look& look, const std::vector<service::MemberStatus>& members, List* out) {
@@ -112,49 +114,56 @@ void AddMembers(const Look& look, const std::vector<service::MemberStatus>& memb
     synced_followers += voter && synced ? 1 : 0;
     synced_observers += !voter && synced ? 1 : 0;
   }
-  out->Gauge("quorum_size", "Voters of the ensemble", voters);
+  out->Gauge("quorum_size", "Voting servers in the ensemble", voters);
   if (!look.leads()) return;
-  out->Gauge("learners", "Other servers that follow this leader", learners);
-  out->Gauge("followers", "Of these the voters", followers);
-  out->Gauge("synced_followers", "Of these the ones that keep up", synced_followers);
-  out->Gauge("synced_observers", "Servers without a vote that keep up", synced_observers);
-  out->Gauge("leader_uptime", "Time since this leader was elected, ms",
+  out->Gauge("learners", "Followers and observers connected to this leader", learners);
+  out->Gauge("followers", "Voting followers connected to this leader", followers);
+  out->Gauge("synced_followers", "Voting followers that are in sync with this leader", synced_followers);
+  out->Gauge("synced_observers", "Non-voting servers that are in sync with this leader", synced_observers);
+  out->Gauge("leader_uptime", "Time since this leader was elected, in milliseconds",
              absl::ToInt64Milliseconds(look.status.leader_uptime));
   Sizes sizes = ProposalSizes(look.stats);
-  out->Gauge("last_proposal_size", kProposalBytes, sizes.last);
-  out->Gauge("max_proposal_size", kProposalBytes, sizes.max);
-  out->Gauge("min_proposal_size", kProposalBytes, sizes.min);
+  out->Gauge("last_proposal_size", absl::StrCat("Size of the last", kProposalBytes), sizes.last);
+  out->Gauge("max_proposal_size", absl::StrCat("Size of the largest", kProposalBytes), sizes.max);
+  out->Gauge("min_proposal_size", absl::StrCat("Size of the smallest", kProposalBytes), sizes.min);
 }
 
 void AddDoor(const DoorCounters& counters, List* out) {
   Sizes sizes = ResponseSizes(counters);
-  out->Gauge("last_client_response_size", absl::StrCat("Last response, ", kResponseBytes), sizes.last);
-  out->Gauge("max_client_response_size", absl::StrCat("Largest response, ", kResponseBytes), sizes.max);
-  out->Gauge("min_client_response_size", absl::StrCat("Smallest response, ", kResponseBytes), sizes.min);
-  out->Counter("connection_rejected", "Connections over maxClientCnxns or maxCnxns", counters.rejected);
-  out->Counter("sessionless_connections_expired", "Connections closed for want of a connect request",
+  out->Gauge("last_client_response_size", absl::StrCat("Size of the last", kResponseBytes), sizes.last);
+  out->Gauge("max_client_response_size", absl::StrCat("Size of the largest", kResponseBytes), sizes.max);
+  out->Gauge("min_client_response_size", absl::StrCat("Size of the smallest", kResponseBytes), sizes.min);
+  out->Counter("connection_rejected", "Connections rejected because of maxClientCnxns or maxCnxns", counters.rejected);
+  out->Counter("sessionless_connections_expired", "Connections closed because no connect request arrived in time",
                counters.sessionless_expired);
-  out->Counter("bytes_received_count", "Bytes from clients", counters.bytes_received);
-  out->Counter("large_requests_rejected", "Requests over a limit of size", counters.large_requests_rejected);
+  out->Counter("bytes_received_count", "Bytes received from ZooKeeper clients", counters.bytes_received);
+  out->Counter("large_requests_rejected", "Requests rejected because they exceeded a size limit",
+               counters.large_requests_rejected);
 }
 
 void AddCounters(const service::ServiceStats& stats, const ProcessFacts& process, List* out) {
   constexpr auto kNoQuorum = static_cast<size_t>(service::CloseReason::kNoQuorum);
-  out->Gauge("pending_syncs", "Syncs and linearizable reads of this server that wait for a quorum",
+  out->Gauge("pending_syncs", "Sync requests and linearizable reads on this server that are waiting for a quorum",
              stats.pending_syncs);
-  out->Counter("connection_drop_count", "Connections that clients closed or that broke", stats.connections_dropped);
-  out->Counter("connection_revalidate_count", "Sessions that came back over a new connection", stats.revalidations);
-  out->Counter("cnxn_closed_without_zk_server_running", "Connections closed for want of a quorum",
+  out->Counter("connection_drop_count", "Connections closed by the client or by a network error",
+               stats.connections_dropped);
+  out->Counter("connection_revalidate_count", "Sessions resumed on a new connection", stats.revalidations);
+  out->Counter("cnxn_closed_without_zk_server_running", "Connections closed because this server had no quorum",
                stats.connections_closed[kNoQuorum]);
-  out->Counter("stale_sessions_expired", "Sessions expired by this server as leader", stats.sessions_expired);
+  out->Counter("stale_sessions_expired", "Sessions that this server expired while it was the leader",
+               stats.sessions_expired);
   // In Prometheus the sums of ZooKeeper's summaries of the same names; how many events are behind them nobody counts.
-  out->Counter("node_created_watch_count_sum", "Watches fired by a creation", stats.created_notifications);
-  out->Counter("node_deleted_watch_count_sum", "Watches fired by a deletion", stats.deleted_notifications);
-  out->Counter("node_changed_watch_count_sum", "Watches fired by a change of data", stats.changed_notifications);
-  out->Counter("node_children_watch_count_sum", "Watches fired by a change of children", stats.children_notifications);
-  out->Distribution("readlatency", "Time of a read, ms", stats.read_latency);
-  out->Distribution("updatelatency", "Time of a write, ms", stats.write_latency);
-  out->Distribution("fsynctime", "Time of a sync of the log, ms", process.sync_times);
+  out->Counter("node_created_watch_count_sum", "Watches triggered by the creation of a znode",
+               stats.created_notifications);
+  out->Counter("node_deleted_watch_count_sum", "Watches triggered by the deletion of a znode",
+               stats.deleted_notifications);
+  out->Counter("node_changed_watch_count_sum", "Watches triggered by a change to a znode's data",
+               stats.changed_notifications);
+  out->Counter("node_children_watch_count_sum", "Watches triggered by a change to a znode's children",
+               stats.children_notifications);
+  out->Distribution("readlatency", "Read latency, in milliseconds", stats.read_latency);
+  out->Distribution("updatelatency", "Write latency, in milliseconds", stats.write_latency);
+  out->Distribution("fsynctime", "Time to sync the transaction log to disk, in milliseconds", process.sync_times);
 }
 
 void AddSummaryLines(const std::string& name, const Summary& summary, std::vector<MonitorLine>* out) {
@@ -173,7 +182,7 @@ void AddSummaryLines(const std::string& name, const Summary& summary, std::vecto
 
 }  // namespace
 
-Summary Summarize(const service::LatencyStats& stats) {
+Summary Summarize(const LatencyStats& stats) {
   Summary out;
   out.count = stats.count;
   out.sum = static_cast<double>(stats.sum_us) / 1000;

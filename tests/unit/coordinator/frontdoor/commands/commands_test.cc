@@ -329,7 +329,7 @@ TEST_F(CommandsTest, WhatZooKeeperHasAndSynodHasNotIsToldApart) {
       {"snapshot", "snap"},       {"restore", "rest"},        {"observer_connection_stat_reset", "orst"}};
   for (const auto& [name, alias] : kMissing) {
     EXPECT_EQ(Run(alias, 501), Run(name, 501));
-    EXPECT_EQ(Json::parse(Run(name, 501), nullptr, false)["error"], absl::StrCat("Not offered by Synod: ", name));
+    EXPECT_EQ(Json::parse(Run(name, 501), nullptr, false)["error"], absl::StrCat("Not supported by Synod: ", name));
     EXPECT_THAT(CommandNames(), Not(Contains(name)));
   }
 }
@@ -345,7 +345,7 @@ TEST(CommandNamesTest, AreThoseOfZooKeeperThatAreOffered) {
 TEST(CommandsWithoutLoopTest, AreUnavailable) {
   EXPECT_EQ(CommandWithoutLoop("ruok").status, 503);
   EXPECT_EQ(CommandWithoutLoop("ruok").body,
-            "{\n  \"command\" : \"ruok\",\n  \"error\" : \"the loop does not answer\"\n}");
+            "{\n  \"command\" : \"ruok\",\n  \"error\" : \"the event loop is not responding\"\n}");
 }
 
 TEST(JsonTextTest, BytesThatAreNoTextAreReplaced) {
