@@ -1,0 +1,36 @@
+// HTTP requests and responses as plain values, so that handlers do not depend on the HTTP library.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <string_view>
+
+namespace synod::http {
+
+struct Request {
+  std::string method;
+  std::string path;                                         // decoded, without the query
+  std::string peer_address;                                 // numeric; from the socket, never from a header
+  std::map<std::string, std::string, std::less<>> headers;  // by lower-case name
+  std::string body;
+
+  // Empty if the header is absent.
+  std::string_view Header(std::string_view name) const;
+};
+
+struct Response {
+  int status = 200;
+  std::string body;
+  std::string content_type = "application/json";
+  std::map<std::string, std::string> headers = {};
+};
+
+// Indented JSON in pure ASCII, so that text from clients cannot control a terminal. Invalid UTF-8 becomes U+FFFD.
+Response JsonResponse(int status, const nlohmann::ordered_json& body);
+
+// {"error": message}
+Response ErrorResponse(int status, std::string_view message);
+
+}  // namespace synod::http
