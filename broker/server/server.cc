@@ -25,8 +25,10 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_clock.h"
 #include "coordinator/base/system_random.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/process/loop.h"
 #include "coordinator/process/process_info.h"
+#include "coordinator/process/stall_detector.h"
 #include "coordinator/process/worker_thread.h"
 #include "coordinator/storage/files/posix_file.h"
 #include "coordinator/storage/files/sync_pool.h"
@@ -62,7 +64,7 @@ struct Server::Impl {
     if (!hooks.fatal) hooks.fatal = [](absl::Status why) { process::EndProcess(why); };
   }
   ~Impl() {
-    alive.reset();
+    scope.Cancel();
     admin.reset();
     // What runs there may use any part.
     worker.Stop();
@@ -94,8 +96,6 @@ struct Server::Impl {
   void OnRegistered(const Registration& registration);
   void CheckAdvertised();
   node::Figures Figures() const;
-  template <typename Function>
-  void After(absl::Duration delay, Function function);
   void ReturnMemory();
 
   // ---- leaving ----
@@ -106,11 +106,12 @@ struct Server::Impl {
   const BrokerConfig config;
   BrokerOptions options;  // with the id that was found
   ServerHooks hooks;
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  TaskScope scope;
   SystemClock clock;
   storage::PosixFileSystem files;
   process::Loop loop;
-  storage::SyncPool syncs{&loop};
+  StallTracker sync_stalls = process::NewSyncTracker(&clock);
+  storage::SyncPool syncs{&loop, nullptr, storage::SyncPool::kThreads, &sync_stalls};
   process::WorkerThread worker;
   process::WorkerThread disk_reads;
   process::WorkerThread validation;
@@ -125,7 +126,7 @@ struct Server::Impl {
   std::vector<cluster::Endpoint> endpoints;  // with the ports that the listeners got
   std::unique_ptr<coordination::Registrar> registrar;
   std::string id_taken;  // who has it
-  std::unique_ptr<AdminDoor> admin;
+  std::unique_ptr<http::Server> admin;
   bool session_lost = false;
   bool advertised_checked = false;
   bool leaving = false;
@@ -158,12 +159,12 @@ void Server::Impl::OpenAdmin() {
   source.complete = [this](std::function<void(node::Figures)> done) {
     node == nullptr ? done(Figures()) : node->AskEndOffsets(Figures(), std::move(done));
   };
-  absl::StatusOr<std::unique_ptr<AdminDoor>> door =
-      AdminDoor::Open({config.admin_address, config.admin_port}, &loop, std::move(source));
-  if (door.ok()) {
-    admin = *std::move(door);
+  auto started = http::Server::Start({config.admin_address, config.admin_port}, &loop, AdminRoutes(std::move(source)));
+  if (started.ok()) {
+    admin = *std::move(started);
   } else {
-    SLOG_WARN("no admin door: {}; synod.admin.port names another one", door.status().ToString());
+    SLOG_WARN("running without the admin listener: {}; set synod.admin.port to a free port",
+              std::string(started.status().message()));
   }
 }
 
@@ -179,9 +180,9 @@ bool Server::Impl::Await(absl::Duration within, Ready ready) {
 
 absl::Status Server::Impl::NoEnsemble(absl::string_view what) const {
   SYNOD_RETURN_IF_ERROR(ensemble->refusal());
-  return absl::UnavailableError(absl::StrCat("the ensemble at ", config.ensemble, " ", what, " within ",
-                                             absl::FormatDuration(config.ensemble_within),
-                                             ": does it run, and does zookeeper.connect name its client ports?"));
+  return absl::UnavailableError(absl::StrCat(
+      "the ensemble at ", config.ensemble, " ", what, " within ", absl::FormatDuration(config.ensemble_within),
+      "; check that it is running and that zookeeper.connect lists its client ports"));
 }
 
 template <typename T, typename Ask>
@@ -190,7 +191,7 @@ absl::StatusOr<T> Server::Impl::AskEnsemble(Ask ask) {
   while (true) {
     auto answer = std::make_shared<std::optional<absl::StatusOr<T>>>();
     ask([answer](absl::StatusOr<T> found) { *answer = std::move(found); });
-    if (!Await(deadline - clock.Monotonic(), [&] { return answer->has_value(); })) return NoEnsemble("does not answer");
+    if (!Await(deadline - clock.Monotonic(), [&] { return answer->has_value(); })) return NoEnsemble("did not respond");
     if (!absl::IsUnavailable((*answer)->status())) return **answer;
     SYNOD_RETURN_IF_ERROR(ensemble->refusal());
     Await(kAskAgain, [] { return false; });
@@ -214,7 +215,7 @@ absl::Status Server::Impl::FindCluster() {
     SYNOD_ASSIGN_OR_RETURN(options.id, AskEnsemble<BrokerId>([&](auto done) {
                              coordination::DrawBrokerId(ensemble.get(), config.reserved_broker_max_id, std::move(done));
                            }));
-    SLOG_INFO("the ensemble gave this broker the id {}", options.id.value());
+    SLOG_INFO("the ensemble assigned broker ID {}", options.id.value());
   }
   SetLogPrefix(absl::StrCat("broker ", options.id.value()));
   image.ExpectClusterId(cluster_id);
@@ -256,7 +257,8 @@ absl::Status Server::Impl::FollowCluster() {
   SYNOD_ASSIGN_OR_RETURN(
       watcher, coordination::ImageWatcher::Start(how, &image, &loop,
                                                  [this](const cluster::ImageDelta& delta) { OnImage(delta); }));
-  if (!Await(config.ensemble_within, [&] { return image.zxid() > 0; })) return NoEnsemble("does not show its cluster");
+  if (!Await(config.ensemble_within, [&] { return image.zxid() > 0; }))
+    return NoEnsemble("did not return the cluster metadata");
   return absl::OkStatus();
 }
 
@@ -294,29 +296,27 @@ absl::Status Server::Impl::Register() {
   const bool decided = Await(kStrangerWait + config.ensemble_within,
                              [&] { return registrar->registration().has_value() || !id_taken.empty(); });
   if (!id_taken.empty()) return absl::FailedPreconditionError(id_taken);
-  return decided ? absl::OkStatus() : NoEnsemble("does not register this broker");
+  return decided ? absl::OkStatus() : NoEnsemble("did not register this broker");
 }
 
 // ---- running ----
 
-template <typename Function>
-void Server::Impl::After(absl::Duration delay, Function function) {
-  loop.PostAfter(delay, [function = std::move(function), watch = std::weak_ptr<bool>(alive)]() mutable {
-    if (!watch.expired()) function();
-  });
-}
-
 void Server::Impl::ReturnMemory() {
   worker.Post([] { process::ReturnFreedMemory(); });
-  After(kMemoryInterval, [this] { ReturnMemory(); });
+  loop.PostAfter(kMemoryInterval, scope.Bind([this] { ReturnMemory(); }));
 }
 
 // B7. A session that was kept brings its registration back; another session is worth something once this broker is
 // registered by it.
 void Server::Impl::OnSession(SessionState state) {
   if (leaving) return;
-  SLOG_INFO("session with the ensemble: {}", coordination::SessionStateName(state));
   const bool ends = state == SessionState::kLost || state == SessionState::kExpired;
+  if (ends) {
+    SLOG_WARN("the state of the session with the ensemble changed to {}; check that the ensemble at {} is reachable",
+              coordination::SessionStateName(state), config.ensemble);
+  } else {
+    SLOG_INFO("the state of the session with the ensemble changed to {}", coordination::SessionStateName(state));
+  }
   if (ends && !std::exchange(session_lost, true) && node != nullptr) node->OnSessionLost();
   if (registrar == nullptr) return;
   if (state == SessionState::kExpired) registrar->OnSessionEnded();
@@ -364,7 +364,10 @@ node::Figures Server::Impl::Figures() const {
 
 void Server::Impl::Leave() {
   if (std::exchange(leaving, true)) return;
-  if (!config.controlled_shutdown || !registrar->registration()) return Farewell();
+  const bool controlled = config.controlled_shutdown && registrar->registration();
+  SLOG_INFO("shutting down {}",
+            controlled ? "after moving leaderships to other brokers" : "without moving leaderships");
+  if (!controlled) return Farewell();
   // The controller moves what this broker leads; clients are served until they are told of another leader.
   registrar->Leave();
   node->WhenReleased(kHandOverWithin, [this] { Farewell(); });
@@ -379,13 +382,13 @@ void Server::Impl::Farewell() {
     if (!std::exchange(*once, true)) CloseLogs();
   };
   ensemble->Close(go_on);
-  After(kFarewellWithin, go_on);
+  loop.PostAfter(kFarewellWithin, scope.Bind(go_on));
 }
 
 void Server::Impl::CloseLogs() {
   node->CloseCleanly([this](const absl::Status& status) {
     if (!status.ok())
-      SLOG_ERROR("the logs were not closed in order, the next start looks at them: {}", status.ToString());
+      SLOG_ERROR("cannot close the partition logs cleanly, so the next start will recover them: {}", status.ToString());
     loop.Stop();
   });
 }
@@ -402,6 +405,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const BrokerConfig& config
 }
 
 void Server::Run() {
+  const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
   impl_->loop.Run();
   SLOG_INFO("stopped");
 }

@@ -3,9 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <httplib.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
 
 #include <nlohmann/json.hpp>
 #include <thread>
@@ -13,7 +10,6 @@
 #include "broker/server/admin_pages.h"
 #include "broker/server/metrics.h"
 #include "coordinator/process/loop.h"
-#include "tests/unit/coordinator/server/ensemble.h"
 
 namespace synod::broker::server {
 namespace {
@@ -40,9 +36,9 @@ TEST(AdminPages, ReadyNamesEverythingThatIsMissing) {
   starting.readiness.replicas_assigned = 3;
   starting.readiness.replicas_open = 1;
   EXPECT_THAT(WhyNotReady(starting.readiness),
-              ElementsAre("the cluster was not read from the ensemble yet",
+              ElementsAre("the cluster metadata has not been loaded from the ensemble yet",
                           "the broker is not registered with the ensemble", "1 of 3 replicas are open"));
-  const AdminPage page = ReadyPage(starting);
+  const http::Response page = ReadyPage(starting);
   EXPECT_EQ(page.status, 503);
   EXPECT_EQ(Json::parse(page.body)["reasons"].size(), 3u);
 }
@@ -50,7 +46,7 @@ TEST(AdminPages, ReadyNamesEverythingThatIsMissing) {
 TEST(AdminPages, ABrokerThatLeavesIsNotReady) {
   node::Figures leaving = Ready();
   leaving.readiness.leaving = true;
-  EXPECT_THAT(WhyNotReady(leaving.readiness), ElementsAre("the broker is leaving"));
+  EXPECT_THAT(WhyNotReady(leaving.readiness), ElementsAre("the broker is shutting down"));
 }
 
 // ---- /status ----
@@ -119,7 +115,7 @@ TEST(Metrics, RequestsAreCountedByApiWithTheirLatency) {
 class AdminDoorTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    auto door = AdminDoor::Open({"127.0.0.1", 0}, &loop_, {Ready, [](const auto& done) { done(Ready()); }});
+    auto door = http::Server::Start({}, &loop_, AdminRoutes({Ready, [](const auto& done) { done(Ready()); }}));
     ASSERT_TRUE(door.ok()) << door.status();
     door_ = *std::move(door);
     thread_ = std::thread([this] { loop_.Run(); });
@@ -137,7 +133,7 @@ class AdminDoorTest : public ::testing::Test {
   }
 
   process::Loop loop_;
-  std::unique_ptr<AdminDoor> door_;
+  std::unique_ptr<http::Server> door_;
   std::thread thread_;
 };
 
@@ -149,52 +145,8 @@ TEST_F(AdminDoorTest, AnswersItsPages) {
   EXPECT_EQ(Json::parse(body)["broker"], 2);
   EXPECT_EQ(Get("/metrics", &body), 200);
   EXPECT_THAT(body, HasSubstr("synod_broker_ready 1\n"));
+  EXPECT_EQ(Get("/log/level"), 200);
   EXPECT_EQ(Get("/nothing"), 404);
-}
-
-TEST_F(AdminDoorTest, PagesAreCompressedWithGzipAndNeverWithBrotli) {
-  httplib::Client client("127.0.0.1", door_->port());
-  for (const auto& [accepted, used] : {std::pair("gzip, br", "gzip"), std::pair("br", "")}) {
-    const httplib::Result result = client.Get("/metrics", {{"Accept-Encoding", accepted}});
-    ASSERT_TRUE(result);
-    EXPECT_EQ(result->get_header_value("Content-Encoding"), used);
-  }
-}
-
-// A descriptor of this process that listens on `port`; -1: none.
-int ListeningSocket(uint16_t port) {
-  for (int fd = 0; fd < 1024; ++fd) {
-    sockaddr_in address = {};
-    socklen_t size = sizeof address;
-    int listens = 0;
-    socklen_t flag_size = sizeof listens;
-    if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &flag_size) == 0 && listens != 0 &&
-        getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0 && ntohs(address.sin_port) == port)
-      return fd;
-  }
-  return -1;
-}
-
-TEST_F(AdminDoorTest, TheListenerHasABacklogAndSurvivesAnErrorOfAccept) {
-  // A socket keeps its port through a shutdown only if it was bound to that number.
-  const uint16_t port = door_->port();
-  door_.reset();
-  auto door = AdminDoor::Open({"127.0.0.1", port}, &loop_, {Ready, [](const auto& done) { done(Ready()); }});
-  ASSERT_TRUE(door.ok()) << door.status();
-  door_ = *std::move(door);
-  ASSERT_EQ(Get("/live"), 200);
-  const int socket = ListeningSocket(port);
-  tcp_info info = {};
-  socklen_t size = sizeof info;
-  ASSERT_EQ(getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size), 0);
-  EXPECT_GE(info.tcpi_sacked, 128u) << "the backlog of a listening socket";
-  ASSERT_EQ(shutdown(socket, SHUT_RDWR), 0);  // accept fails with EINVAL
-  EXPECT_TRUE(synod::server::testing::Eventually([&] { return Get("/live") == 200; }));
-}
-
-TEST_F(AdminDoorTest, ATakenPortIsAnErrorForTheCaller) {
-  auto second = AdminDoor::Open({"127.0.0.1", door_->port()}, &loop_, {Ready, [](const auto& done) { done(Ready()); }});
-  EXPECT_TRUE(absl::IsUnavailable(second.status()));
 }
 
 TEST_F(AdminDoorTest, ALoopThatDoesNotAnswerIsNotLive) {

@@ -153,8 +153,8 @@ TEST_F(ServerTest, WithoutAnEnsembleItSaysWhereItLooked) {
   RunningBroker broker(config);
   EXPECT_EQ(broker.status().message(),
             absl::StrCat("the ensemble at ", config.ensemble,
-                         " does not answer within 300ms: does it run, and does zookeeper.connect name its "
-                         "client ports?"));
+                         " did not respond within 300ms; check that it is running and that zookeeper.connect "
+                         "lists its client ports"));
 }
 
 TEST_F(ServerTest, ALogDirectoryBelongsToOneCluster) {
