@@ -91,7 +91,8 @@ class Opener {
     SYNOD_RETURN_IF_ERROR(disk_.snapshots->Load(&sink));
     SYNOD_RETURN_IF_ERROR(loader->Finish(*meta));
     disk_.state_machine->Install(std::move(loader), *meta);
-    SLOG_INFO("snapshot of index {} loaded, {} znodes", meta->index.value(), disk_.state_machine->tree().node_count());
+    SLOG_INFO("loaded the snapshot at index {} with {} znodes", meta->index.value(),
+              disk_.state_machine->tree().node_count());
     return absl::OkStatus();
   }
 
@@ -111,15 +112,15 @@ class Opener {
   }
 
   absl::Status StartOver(const absl::Status& damage) {
-    std::string what = damage.ok() ? absl::StrCat("this server's data was lost in part: ",
+    std::string what = damage.ok() ? absl::StrCat("part of this server's data is missing: ",
                                                   absl::StrJoin(disk_.directory->notes(), "; "))
                                    : absl::StrCat("the snapshot is damaged: ", damage.message());
     if (OnlyVoter() && !config_.form_without_peers) {
       return absl::FailedPreconditionError(
-          absl::StrCat(what, ". There is no other server to get it from. Restore ", config_.data_dir,
-                       "/synod from a backup, or give all data up: set formWithoutPeers=true for one start"));
+          absl::StrCat(what, ". There is no other voter to recover it from. Restore ", config_.data_dir,
+                       "/synod from a backup, or discard all data by setting formWithoutPeers=true for one start"));
     }
-    SLOG_ERROR("{}: starting over with an empty storage; what is left is kept as {}/synod.wiped-N", what,
+    SLOG_ERROR("{}. Starting with empty storage; the remaining files are kept in {}/synod.wiped-N", what,
                config_.data_dir);
     disk_.snapshots.reset();
     if (scan_.valid()) (void)scan_.get();  // of the files that are moved aside now
@@ -150,7 +151,8 @@ class Opener {
     options.retain_bytes = config_.log_retain_bytes;
     options.on_disk_full = [reserve = directory.reserve()] {
       bool released = reserve->Release();
-      if (released) SLOG_WARN("the disk is full: the reserve is let go");
+      if (released)
+        SLOG_WARN("the disk is full, so the reserve file was deleted to keep the log writable; free some disk space");
       return released;
     };
     absl::StatusOr<storage::ScannedLog> scan = scan_.get();
@@ -160,16 +162,16 @@ class Opener {
     if (absl::IsDataLoss(log.status())) {
       return absl::DataLossError(
           OnlyVoter()
-              ? absl::StrCat(log.status().message(), ". Restore the file: there is no other voter to get it from")
+              ? absl::StrCat(log.status().message(), ". Restore the file: there is no other voter to recover it from")
               : absl::StrCat(log.status().message(), ". Restore the file, or move ", directory.log_directory(),
-                             " away and start again: this server then gets everything from the others"));
+                             " away and restart; the server then copies all data from the leader"));
     }
     SYNOD_RETURN_IF_ERROR(log.status());
     disk_.log = *std::move(log);
     for (const std::string& note : disk_.log->notes()) SLOG_WARN("log: {}", note);
     const consensus::RecoveredLog& found = disk_.log->recovered();
-    SLOG_INFO("log of entries {} to {}, committed at least to {}", found.first.value(), found.last.value(),
-              found.commit.value());
+    SLOG_INFO("opened the log with entries {} to {}, committed at least up to {}", found.first.value(),
+              found.last.value(), found.commit.value());
     return absl::OkStatus();
   }
 

@@ -136,10 +136,12 @@ absl::Status Doors::OpenZooKeeper(const ServerConfig& config) {
   return absl::OkStatus();
 }
 
-std::unique_ptr<frontdoor::AdminServer> Doors::OpenAdmin(const frontdoor::AdminConfig& config) {
-  auto started = frontdoor::AdminServer::Start(config, deps_.loop, &context_, deps_.slow, deps_.admin_process);
+std::unique_ptr<http::Server> Doors::OpenAdmin(const frontdoor::AdminConfig& config) {
+  auto started = frontdoor::StartAdminServer(config, deps_.loop, &context_, deps_.slow, deps_.admin_process);
   if (started.ok()) return *std::move(started);
-  SLOG_WARN("{}; going on without", std::string(started.status().message()));
+  SLOG_WARN("running without the {} listener: {}; set {} to a free port", config.metrics_only ? "metrics" : "admin",
+            std::string(started.status().message()),
+            config.metrics_only ? "metricsProvider.httpPort" : "admin.serverPort");
   return nullptr;
 }
 

@@ -63,7 +63,7 @@ class Doors {
   absl::Status OpenGrpc(const ServerConfig& config);
   absl::Status OpenZooKeeper(const ServerConfig& config);
   void TakeGrpcConnection(int socket, std::string_view read, bool from_client_port);
-  std::unique_ptr<frontdoor::AdminServer> OpenAdmin(const frontdoor::AdminConfig& config);
+  std::unique_ptr<http::Server> OpenAdmin(const frontdoor::AdminConfig& config);
 
   const DoorsDependencies deps_;
   frontdoor::commands::ServerFacts facts_;
@@ -73,8 +73,8 @@ class Doors {
   std::unique_ptr<GrpcListener> grpc_listener_;
   absl::Duration refusal_logged_at_ = -absl::InfiniteDuration();
   std::unique_ptr<frontdoor::zookeeper::Door> zookeeper_;
-  std::unique_ptr<frontdoor::AdminServer> admin_;
-  std::unique_ptr<frontdoor::AdminServer> metrics_;
+  std::unique_ptr<http::Server> admin_;
+  std::unique_ptr<http::Server> metrics_;
 };
 
 }  // namespace synod::server

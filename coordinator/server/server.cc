@@ -14,10 +14,12 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_clock.h"
 #include "coordinator/base/system_random.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/frontdoor/admin/slow_log.h"
 #include "coordinator/node/node.h"
 #include "coordinator/process/loop.h"
 #include "coordinator/process/process_info.h"
+#include "coordinator/process/stall_detector.h"
 #include "coordinator/process/worker_thread.h"
 #include "coordinator/server/disk.h"
 #include "coordinator/server/doors.h"
@@ -103,7 +105,7 @@ absl::Status CheckDirectories(const ServerConfig& config) {
     std::error_code error;
     if (std::filesystem::is_directory(directory, error)) continue;
     return absl::FailedPreconditionError(
-        absl::StrCat(directory, " is no directory, and datadir.autocreate says that none is made"));
+        absl::StrCat(directory, " is not a directory; create it, or set datadir.autocreate=true"));
   }
   return absl::OkStatus();
 }
@@ -134,7 +136,7 @@ struct Server::Impl {
   }
 
   ~Impl() {
-    alive.reset();
+    scope.Cancel();
     if (leaving.joinable()) leaving.join();
     doors.reset();
     node.reset();
@@ -171,15 +173,16 @@ struct Server::Impl {
 
   const ServerConfig config;
   ServerHooks hooks;
-  std::shared_ptr<bool> alive = std::make_shared<bool>(true);
+  TaskScope scope;
   SystemClock clock;
   const absl::Duration started = clock.Monotonic();
   Random random{SystemRandom()};
   SpareDescriptorFileSystem fs;
   frontdoor::SlowLog slow;
   process::Loop loop;
-  service::LatencyStats sync_times;
-  storage::SyncThread syncs{&loop, [this](absl::Duration took) { sync_times.Add(took); }};
+  LatencyStats sync_times;
+  StallTracker sync_stalls = process::NewSyncTracker(&clock);
+  storage::SyncThread syncs{&loop, [this](absl::Duration took) { sync_times.Add(took); }, &sync_stalls};
   process::WorkerThread worker;
   Disk disk;
   std::unique_ptr<service::Service> service;
@@ -326,33 +329,33 @@ frontdoor::commands::ProcessFacts Server::Impl::CommandProcess() const {
 
 // A walk through directories is nothing for the loop.
 void Server::Impl::RefreshDiskUse() {
-  worker.Post([this, snapshots = disk.directory->snapshot_directory(), log = disk.directory->log_directory()] {
-    DiskUse use = ReadDiskUse(snapshots, log);
-    loop.Post([this, use, watch = std::weak_ptr<bool>(alive)] {
-      if (!watch.expired()) disk_use = use;
-    });
+  auto store = scope.Bind([this](const DiskUse& use) { disk_use = use; });
+  worker.Post([this, store, snapshots = disk.directory->snapshot_directory(), log = disk.directory->log_directory()] {
+    loop.Post([store = store, use = ReadDiskUse(snapshots, log)]() mutable { store(use); });
   });
 }
 
 template <typename Function>
 void Server::Impl::Every(absl::Duration interval, Function function) {
-  loop.PostAfter(interval, [this, interval, function, watch = std::weak_ptr<bool>(alive)] {
-    if (watch.expired()) return;
+  auto repeat = [this, interval, function] {
     function();
     Every(interval, function);
-  });
+  };
+  loop.PostAfter(interval, scope.Bind(repeat));
 }
 
 void Server::Impl::ShowReady() {
   bool ready = !stopping && service->Status().ready;
   if (ready_shown != ready) doors->SetReady(ready);
+  if (ready_shown.value_or(false) != ready) {
+    SLOG_INFO("{}", ready ? "ready: a quorum confirms the leader, and this server is up to date"
+                          : "not ready: no leader is confirmed by a quorum, or this server is catching up");
+  }
   ready_shown = ready;
   if (ready && hooks.ready) std::exchange(hooks.ready, nullptr)();
   // Who starts a server waits for this: looked at often until it is so for the first time.
   absl::Duration interval = hooks.ready ? kFirstReadyInterval : kReadyInterval;
-  loop.PostAfter(interval, [this, watch = std::weak_ptr<bool>(alive)] {
-    if (!watch.expired()) ShowReady();
-  });
+  loop.PostAfter(interval, scope.Bind([this] { ShowReady(); }));
 }
 
 // L11. The reserve comes back by itself once twice its size is free.
@@ -360,14 +363,16 @@ void Server::Impl::CheckDisk() {
   storage::DiskReserve* reserve = disk.directory->reserve();
   absl::Status restored = node->SnapshotLacksRoom() ? absl::OkStatus() : reserve->Restore();
   if (!restored.ok() && !std::exchange(reserve_failed, true))
-    SLOG_WARN("the disk reserve cannot be made: {}", restored.ToString());
+    SLOG_WARN("cannot create the disk reserve file; free some disk space: {}", restored.ToString());
   bool low = reserve->Low();
   if (low != disk_low) {
     disk_low = low;
     if (low) {
-      SLOG_WARN("the disk is nearly full: writes that grow are refused while a majority of servers says so");
+      SLOG_WARN(
+          "the disk is nearly full; free some space: while a majority of servers is low on space, writes that add data "
+          "are rejected");
     } else {
-      SLOG_INFO("the disk has room again");
+      SLOG_INFO("the disk has enough free space again");
     }
   }
   node->SetDiskLow(low);
@@ -375,6 +380,7 @@ void Server::Impl::CheckDisk() {
 
 void Server::Impl::Leave() {
   if (std::exchange(stopping, true)) return;
+  SLOG_INFO("shutting down");
   doors->SetReady(false);
   ready_shown = false;
   node->PrepareStop([this] { LeaveDoors(); });
@@ -401,12 +407,14 @@ Server::~Server() = default;
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerConfig& config, ServerHooks hooks) {
   auto impl = std::make_unique<Impl>(config, std::move(hooks));
   SYNOD_RETURN_IF_ERROR(impl->Build());
-  SLOG_INFO("data in {}, storage {:016x}", config.data_dir, impl->disk.directory->identity().storage.value());
+  SLOG_INFO("using data directory {} with storage ID {:016x}", config.data_dir,
+            impl->disk.directory->identity().storage.value());
   return std::unique_ptr<Server>(new Server(std::move(impl)));
 }
 
 void Server::Run() {
   impl_->ran = true;
+  const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
   impl_->loop.Run();
   SLOG_INFO("stopped");
 }

@@ -360,7 +360,7 @@ TEST_F(DamagedFiles, TheOnlyVoterIsNotAdvisedToGiveItsLogUp) {
     files::remove(*segments.rbegin());
     return Opened(Damaged(), 2, others).status.ToString();
   };
-  EXPECT_THAT(advice(consensus::MemberRole::kVoter), testing::HasSubstr("gets everything from the others"));
+  EXPECT_THAT(advice(consensus::MemberRole::kVoter), testing::HasSubstr("copies all data from the leader"));
   EXPECT_THAT(advice(consensus::MemberRole::kLearner), testing::HasSubstr("there is no other voter"));
 }
 

@@ -5,6 +5,7 @@
 //   /status   this server's view of itself and the ensemble, JSON
 //   /metrics  Prometheus text; ZooKeeper's names where they mean the same
 //   /slow     the latest slow operations, JSON, newest first
+//   /log/level  the log level; PUT changes it
 //   /commands and /commands/NAME  ZooKeeper's AdminServer commands, JSON (docs/operations.md)
 //
 // The access policy of the context's facts applies. A caller is known by its address and its Authorization header.
@@ -21,7 +22,7 @@
 #include "coordinator/base/executor.h"
 #include "coordinator/frontdoor/admin/slow_log.h"
 #include "coordinator/frontdoor/commands/facts.h"
-#include "coordinator/service/service.h"
+#include "coordinator/http/server.h"
 
 namespace synod::frontdoor {
 
@@ -32,7 +33,7 @@ struct AdminConfig {
   // admin.idleTimeout. A connection that stops in the middle of its request is closed after so long, at the latest, as
   // one that sends nothing at all, after a second: each holds one of few threads.
   absl::Duration idle_timeout = absl::Seconds(30);
-  // Only /metrics: for the port of metricsProvider.httpPort, which is a second AdminServer beside the first.
+  // Only /metrics: for the port of metricsProvider.httpPort, which is a second server beside the first.
   bool metrics_only = false;
 };
 
@@ -49,18 +50,11 @@ struct AdminProcess {
   uint64_t max_files = 0;
 };
 
-class AdminServer {
- public:
-  virtual ~AdminServer() = default;
-  // Answers on threads of its own; what it shows is read on `loop`: `context` is used there only and outlives this.
-  // `process` is called on any thread. Unavailable: the address is taken or not ours (a warning for the caller, no
-  // reason to stop a server).
-  static absl::StatusOr<std::unique_ptr<AdminServer>> Start(const AdminConfig& config, Executor* loop,
-                                                            const commands::CommandContext* context,
-                                                            const SlowLog* slow, std::function<AdminProcess()> process);
-  virtual uint16_t port() const = 0;
-  // Not on the loop, which must still run.
-  virtual void Stop() = 0;
-};
+// What the pages show is read on `loop`: `context` is used there only. It and `slow` outlive the server. `process` is
+// called on any thread. The errors are those of http::Server::Start.
+absl::StatusOr<std::unique_ptr<http::Server>> StartAdminServer(const AdminConfig& config, Executor* loop,
+                                                               const commands::CommandContext* context,
+                                                               const SlowLog* slow,
+                                                               std::function<AdminProcess()> process);
 
 }  // namespace synod::frontdoor

@@ -93,7 +93,7 @@ TEST_F(OneServer, WithoutAutocreateNoDirectoryIsMade) {  // datadir.autocreate
   ServerConfig config = Config();
   config.make_directories = false;
   config.data_log_dir += "/log";
-  EXPECT_THAT(StartError(config, absl::StatusCode::kFailedPrecondition), HasSubstr("/log is no directory"));
+  EXPECT_THAT(StartError(config, absl::StatusCode::kFailedPrecondition), HasSubstr("/log is not a directory"));
   EXPECT_FALSE(std::filesystem::exists(config.data_log_dir));
   config.make_directories = true;
   EXPECT_TRUE(Running(config).status().ok());
@@ -165,7 +165,7 @@ TEST_F(OneServer, ALostDirectoryOfALoneServerIsNotReplacedByAnEmptyOne) {  // D1
   }
   std::filesystem::remove_all(directory_.path() + "/synod/snapshot");
   std::string error = StartError(Config(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_THAT(error, HasSubstr("There is no other server to get it from"));
+  EXPECT_THAT(error, HasSubstr("There is no other voter to recover it from"));
   EXPECT_FALSE(VerifyData(directory_.path(), "").ok);
   ServerConfig config = Config();
   config.form_without_peers = true;

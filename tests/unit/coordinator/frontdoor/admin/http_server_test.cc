@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "coordinator/access/schemes.h"
 #include "tests/support/lone_service.h"
 
 namespace synod::frontdoor {
@@ -53,7 +54,7 @@ class AdminTest : public ::testing::Test {
   void Restart(AdminConfig config) {
     if (admin_ != nullptr) admin_->Stop();
     config.port = 0;
-    auto started = AdminServer::Start(config, &lone_.loop(), &context_, &slow_, [] {
+    auto started = StartAdminServer(config, &lone_.loop(), &context_, &slow_, [] {
       AdminProcess process;
       process.version = "1.2.3";
       process.resident_bytes = 4096;
@@ -83,7 +84,7 @@ class AdminTest : public ::testing::Test {
   FakeConnections connections_;
   commands::CommandContext context_;
   SlowLog slow_;
-  std::unique_ptr<AdminServer> admin_;
+  std::unique_ptr<http::Server> admin_;
   std::unique_ptr<httplib::Client> client_;
 };
 
@@ -104,7 +105,7 @@ TEST_F(AdminTest, LiveSaysSoWhenTheLoopHangs) {
   std::promise<void> go;
   lone_.loop().Post([&] { go.get_future().wait(); });
   EXPECT_EQ(Get("/live", 503)["live"], false);
-  EXPECT_EQ(Get("/ready", 503)["reason"], "the loop does not answer");
+  EXPECT_EQ(Get("/ready", 503)["reason"], "the event loop is not responding");
   go.set_value();
   EXPECT_EQ(Get("/live")["live"], true);
 }
@@ -187,7 +188,7 @@ TEST_F(AdminTest, CommandsAreForGet) {
 TEST_F(AdminTest, CommandsSaySoWhenTheLoopHangs) {
   std::promise<void> go;
   lone_.loop().Post([&] { go.get_future().wait(); });
-  EXPECT_EQ(Get("/commands/ruok", 503)["error"], "the loop does not answer");
+  EXPECT_EQ(Get("/commands/ruok", 503)["error"], "the event loop is not responding");
   go.set_value();
 }
 
@@ -220,6 +221,7 @@ TEST_F(AdminTest, APortOfItsOwnHasTheMetricsOnly) {
   EXPECT_THAT(Page("/metrics"), HasSubstr("\nznode_count 5\n"));
   Page("/commands/ruok", 404);
   Page("/live", 404);
+  Page("/log/level", 404);
 }
 
 // admin.idleTimeout
@@ -242,14 +244,6 @@ TEST_F(AdminTest, AConnectionThatStopsInItsRequestIsClosed) {
   close(fd);
 }
 
-TEST_F(AdminTest, PagesAreNeverCompressedWithBrotli) {
-  for (const auto& [accepted, used] : {std::pair("gzip, deflate, br", "gzip"), std::pair("br", "")}) {
-    const httplib::Result answer = client_->Get("/metrics", {{"Accept-Encoding", accepted}});
-    ASSERT_TRUE(answer);
-    EXPECT_EQ(answer->get_header_value("Content-Encoding"), used);
-  }
-}
-
 TEST_F(AdminTest, TextFromUsersIsEscaped) {
   slow_.Add(1, {"get", "/a\xc2\x9b", absl::Seconds(1), SessionId(1)});
   EXPECT_THAT(Page("/slow"), HasSubstr("/a\\u009b"));
@@ -259,12 +253,26 @@ TEST_F(AdminTest, TextFromUsersIsEscaped) {
   EXPECT_THAT(Page("/%3Cb%3E"), HasSubstr("href=\"/&lt;b&gt;/ruok\""));
 }
 
-TEST_F(AdminTest, ATakenPortIsUnavailable) {
-  absl::Status taken = AdminServer::Start({"127.0.0.1", admin_->port()}, &lone_.loop(), &context_, &slow_, [] {
-                         return AdminProcess();
-                       }).status();
-  EXPECT_EQ(taken.code(), absl::StatusCode::kUnavailable);
-  EXPECT_THAT(std::string(taken.message()), HasSubstr("cannot listen on 127.0.0.1"));
+TEST_F(AdminTest, ChangingTheLogLevelFollowsThePolicy) {
+  const auto put = [this](const std::string& host, const std::string& authorization) {
+    const httplib::Result answer = client_->Put("/log/level", {{"Host", host}, {"Authorization", authorization}},
+                                                R"({"level": "info"})", "application/json");
+    return answer ? answer->status : 0;
+  };
+  const auto enforce = [this](std::vector<access::Identity> allowed) {
+    admin_->Stop();
+    facts_.policy = {.schemes = {"digest"}, .allowed = std::move(allowed)};
+    Restart({});
+  };
+  EXPECT_EQ(put("localhost", ""), 200);
+  EXPECT_EQ(put("zk.example.com", "digest bob:right"), 403);
+  enforce({});
+  EXPECT_EQ(put("localhost", ""), 401);
+  EXPECT_EQ(put("localhost", "digest any:body"), 200);
+  EXPECT_EQ(put("zk.example.com", "digest any:body"), 403);
+  enforce({{"digest", access::DigestId("bob:right")}});
+  EXPECT_EQ(put("localhost", "digest bob:wrong"), 401);
+  EXPECT_EQ(put("zk.example.com", "digest bob:right"), 200);
 }
 
 TEST(SlowLogTest, OnlyTheLatestAreKept) {
