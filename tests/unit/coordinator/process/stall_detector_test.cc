@@ -53,8 +53,8 @@ void BlockTheLoop() {
 
 TEST(StallDetectorDeathTest, WarnsOnlyAboutALateHeartbeat) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
-  EXPECT_EXIT(RunAndExit(BlockTheLoop), testing::ExitedWithCode(0),
-              testing::MatchesRegex("[^\n]* warning the event loop stalled for 1300 ms;[^\n]*\n"));
+  EXPECT_EXIT(RunAndExit(BlockTheLoop), ::testing::ExitedWithCode(0),
+              ::testing::MatchesRegex("[^\n]* warning the event loop stalled for 1300 ms;[^\n]*\n"));
 }
 
 void HangASync() {
@@ -70,10 +70,10 @@ void HangASync() {
 
 TEST(StallDetectorDeathTest, WarnsAboutAHangingSyncEveryFiveSecondsAndWhenItEnds) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
-  EXPECT_EXIT(RunAndExit(HangASync), testing::ExitedWithCode(0),
-              testing::MatchesRegex("[^\n]* a disk sync has been stalled for 5000 ms;[^\n]*\n"
-                                    "[^\n]* a disk sync has been stalled for 10000 ms;[^\n]*\n"
-                                    "[^\n]* a disk sync stalled for 11000 ms;[^\n]*\n"));
+  EXPECT_EXIT(RunAndExit(HangASync), ::testing::ExitedWithCode(0),
+              ::testing::MatchesRegex("[^\n]* a disk sync has been stalled for 5000 ms;[^\n]*\n"
+                                      "[^\n]* a disk sync has been stalled for 10000 ms;[^\n]*\n"
+                                      "[^\n]* a disk sync stalled for 11000 ms;[^\n]*\n"));
 }
 
 }  // namespace
