@@ -107,10 +107,7 @@ void Doors::TakeGrpcConnection(int socket, std::string_view read, bool from_clie
   const absl::Status admitted = grpc_connections_->Admit(socket, others);
   if (admitted.ok()) return grpc_->TakeConnection(socket, read);
   close(socket);
-  const absl::Duration now = deps_.clock->Monotonic();
-  if (!absl::IsResourceExhausted(admitted) || now - refusal_logged_at_ < absl::Seconds(10)) return;
-  refusal_logged_at_ = now;
-  SLOG_WARN("{}", std::string(admitted.message()));
+  if (absl::IsResourceExhausted(admitted)) SLOG_WARN_LIMITED("{}", std::string(admitted.message()));
 }
 
 absl::Status Doors::OpenZooKeeper(const ServerConfig& config) {

@@ -71,7 +71,6 @@ class Doors {
   std::unique_ptr<frontdoor::GrpcServer> grpc_;
   std::unique_ptr<GrpcConnections> grpc_connections_;
   std::unique_ptr<GrpcListener> grpc_listener_;
-  absl::Duration refusal_logged_at_ = -absl::InfiniteDuration();
   std::unique_ptr<frontdoor::zookeeper::Door> zookeeper_;
   std::unique_ptr<http::Server> admin_;
   std::unique_ptr<http::Server> metrics_;

@@ -380,7 +380,6 @@ void Server::Impl::CheckDisk() {
 
 void Server::Impl::Leave() {
   if (std::exchange(stopping, true)) return;
-  SLOG_INFO("shutting down");
   doors->SetReady(false);
   ready_shown = false;
   node->PrepareStop([this] { LeaveDoors(); });
