@@ -107,10 +107,7 @@ void Doors::TakeGrpcConnection(int socket, std::string_view read, bool from_clie
   const absl::Status admitted = grpc_connections_->Admit(socket, others);
   if (admitted.ok()) return grpc_->TakeConnection(socket, read);
   close(socket);
-  const absl::Duration now = deps_.clock->Monotonic();
-  if (!absl::IsResourceExhausted(admitted) || now - refusal_logged_at_ < absl::Seconds(10)) return;
-  refusal_logged_at_ = now;
-  SLOG_WARN("{}", std::string(admitted.message()));
+  if (absl::IsResourceExhausted(admitted)) SLOG_WARN_LIMITED("{}", std::string(admitted.message()));
 }
 
 absl::Status Doors::OpenZooKeeper(const ServerConfig& config) {
@@ -136,10 +133,12 @@ absl::Status Doors::OpenZooKeeper(const ServerConfig& config) {
   return absl::OkStatus();
 }
 
-std::unique_ptr<frontdoor::AdminServer> Doors::OpenAdmin(const frontdoor::AdminConfig& config) {
-  auto started = frontdoor::AdminServer::Start(config, deps_.loop, &context_, deps_.slow, deps_.admin_process);
+std::unique_ptr<http::Server> Doors::OpenAdmin(const frontdoor::AdminConfig& config) {
+  auto started = frontdoor::StartAdminServer(config, deps_.loop, &context_, deps_.slow, deps_.admin_process);
   if (started.ok()) return *std::move(started);
-  SLOG_WARN("{}; going on without", std::string(started.status().message()));
+  SLOG_WARN("running without the {} listener: {}; set {} to a free port", config.metrics_only ? "metrics" : "admin",
+            std::string(started.status().message()),
+            config.metrics_only ? "metricsProvider.httpPort" : "admin.serverPort");
   return nullptr;
 }
 
