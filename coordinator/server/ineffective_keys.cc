@@ -77,7 +77,7 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"autopurge.purgeInterval", "0", kOneSnapshot},
     {"autopurge.*", "", kOneSnapshot},
     {"forceSync", "yes|true", "every write is synced before it is acknowledged; this cannot be turned off"},
-    {"fsync.warningthresholdms", "", "slowOperationMs sets the threshold for slow operations"},
+    {"fsync.warningthresholdms", "", "a sync that takes 1 s or more is always logged"},
     {"flushDelay", "0", kSync},
     {"maxWriteQueuePollTime", "", kSync},
     {"maxBatchSize", "", kSync},

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <regex>
 #include <string>
 #include <vector>
 
@@ -145,8 +146,10 @@ TEST_F(StandaloneTest, ItServesOnFreePortsAndKeepsItsDataAcrossAStopAndAKill) {
 TEST_F(StandaloneTest, TheLineIsAllThatItPrintsAndNamesThePorts) {
   Process process(directory_.path(), Words());
   ASSERT_NE(WaitPort(process), 0) << process.Output();
+  // Whether the disk or the loop stalls depends on the machine's load.
+  const std::regex stall_warning(".* warning .*(stalled for|sync has not finished).*\n");
   EXPECT_THAT(
-      process.Output(),
+      std::regex_replace(process.Output(), stall_warning, ""),
       ::testing::MatchesRegex("server 1 serves clients on 127\\.0\\.0\\.1:[0-9]+ \\(gRPC\\) and 127\\.0\\.0\\.1:[0-9]+ "
                               "\\(ZooKeeper\\), admin http://127\\.0\\.0\\.1:[0-9]+\n"));
 }
