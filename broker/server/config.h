@@ -49,7 +49,7 @@ struct BrokerConfig {
   std::string admin_address = "127.0.0.1";  // synod.admin.address
   uint16_t admin_port = 8090;               // synod.admin.port; 0: any free one
   std::string message_level = "info";       // synod.messages.level
-  std::string message_format = "text";      // synod.log.format
+  std::string message_format = "text";      // synod.messages.format
   std::string message_file;                 // synod.messages.file; default standard error
   // Keys and values in force, by key; secrets are left out. For operators.
   std::vector<std::pair<std::string, std::string>> given;

@@ -85,7 +85,7 @@ void AddDoors(BrokerConfig* c, Setters* setters) {
       {"synod.admin.address", Text(&c->admin_address)},
       {"synod.admin.port", Integer(&c->admin_port, 0, runtime::kMaxPort)},
       {"synod.messages.level", runtime::LogLevelName(&c->message_level)},
-      {"synod.log.format", runtime::LogFormatName(&c->message_format)},
+      {"synod.messages.format", runtime::LogFormatName(&c->message_format)},
       {"synod.messages.file", Text(&c->message_file)},
   });
 }

@@ -193,7 +193,7 @@ TEST(BrokerConfig, EveryHonouredKeyChangesItsOption) {
       {"synod.admin.address=::1", [](const BrokerConfig& c) { return c.admin_address == "::1"; }},
       {"synod.admin.port=9", [](const BrokerConfig& c) { return c.admin_port == 9; }},
       {"synod.messages.level=warn", [](const BrokerConfig& c) { return c.message_level == "warn"; }},
-      {"synod.log.format=json", [](const BrokerConfig& c) { return c.message_format == "json"; }},
+      {"synod.messages.format=json", [](const BrokerConfig& c) { return c.message_format == "json"; }},
       {"synod.messages.file=/tmp/x", [](const BrokerConfig& c) { return c.message_file == "/tmp/x"; }},
   };
   const absl::StatusOr<BrokerConfig> silent = Parse("");
