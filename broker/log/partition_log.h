@@ -41,6 +41,13 @@ struct TimeMatch {
   LeaderEpoch epoch = kNoEpoch;
 };
 
+// What one retention check deleted.
+struct DeletedSegments {
+  size_t count = 0;
+  int64_t bytes = 0;
+  const char* cause = "";  // the limit that the newest of them had passed
+};
+
 class LogFiles;
 
 // Loop thread only, except where said. After an error of a write or sync the object is dead and the broker ends (D12):
@@ -137,7 +144,7 @@ class PartitionLog {
   virtual const TopicId& topic_id() const = 0;
   // Closes the segment when its time has come and removes those past retention; only data below `high_watermark`. Cheap
   // when there is nothing to do. Unlinking large files happens on `worker`.
-  virtual absl::Status Retain(int64_t high_watermark, int64_t now_ms) = 0;
+  virtual absl::StatusOr<DeletedSegments> Retain(int64_t high_watermark, int64_t now_ms) = 0;
   // Work for a thread beside the loop that rewrites closed segments by cleanup.policy=compact; nullopt: nothing is
   // worth it now. Run `run` on any thread, then `finish` on the loop with its result. At most one at a time.
   struct Compaction {

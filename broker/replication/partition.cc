@@ -165,8 +165,9 @@ int64_t Partition::low_watermark() const {
 
 void Partition::Retain() {
   const int64_t start = log_->start_offset();
-  absl::Status status = log_->Retain(high_watermark_, surroundings_->clock->WallMillis());
-  if (!status.ok()) return FatalUnlessShortage(std::move(status));
+  const absl::StatusOr<log::DeletedSegments> deleted =
+      log_->Retain(high_watermark_, surroundings_->clock->WallMillis());
+  if (!deleted.ok()) return FatalUnlessShortage(deleted.status());
   if (log_->start_offset() != start) Notify(PartitionObserver::Change::kStart);
   if (std::exchange(checkpointed_end_, log_->end_offset()) == log_->end_offset()) return;
   log_->WantCheckpoint();

@@ -1,22 +1,25 @@
-// Looking up records by time.
+#include "broker/log/time_lookup.h"
+
 #include <algorithm>
+#include <memory>
+#include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/log/compression.h"
-#include "broker/log/disk_log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
 namespace {
 
-// Release e9708d2 stored the batches of some producers without max_timestamp, so the index knows nothing of their
-// times. They are found by their first timestamps, which are taken to rise.
+// Release e9708d2 stored the batches of some producers without max_timestamp, so the index lacks their times. They are
+// found by their first timestamps, which are assumed to increase.
 int64_t KnownTime(const BatchHeader& batch) {
   return batch.max_timestamp >= 0 ? batch.max_timestamp : batch.base_timestamp;
 }
 
-// KnownTime of the batch at `position`; -1 if it is damaged.
+// KnownTime of the batch at `position`; -1 if it is corrupt.
 absl::StatusOr<int64_t> KnownTimeAt(storage::Readable* file, uint64_t position, uint64_t end) {
   BatchScanner scanner(file, position, end, BatchScanner::Depth::kHeaders);
   if (scanner.Next()) return KnownTime(scanner.header());
@@ -54,13 +57,13 @@ absl::StatusOr<uint64_t> SearchStart(const SegmentIndex& index, storage::Readabl
 
 }  // namespace
 
-TimeMatch DiskLog::FindInBatch(const BatchScanner& scanner, int64_t timestamp, int64_t limit_offset) const {
+TimeMatch TimeLookup::FindInBatch(const BatchScanner& scanner, int64_t timestamp, int64_t limit_offset) const {
   const BatchHeader& batch = scanner.header();
-  const int64_t from = std::max(batch.base_offset, state_.start_offset);
+  const int64_t from = std::max(batch.base_offset, segments_.state().start_offset);
   std::string unpacked;
   std::string_view records;
   if (!UnpackRecords(scanner.batch(), &unpacked, &records).ok()) {
-    // Too early is right as well: nothing is skipped.
+    // An earlier offset is a safe answer: the client skips no record.
     return from < limit_offset ? TimeMatch{batch.max_timestamp, from, LeaderEpoch(batch.leader_epoch)} : TimeMatch{};
   }
   RecordReader reader(records);
@@ -74,9 +77,9 @@ TimeMatch DiskLog::FindInBatch(const BatchScanner& scanner, int64_t timestamp, i
   return {};
 }
 
-absl::StatusOr<TimeMatch> DiskLog::FindTimeIn(size_t i, uint64_t position, int64_t timestamp, int64_t limit_offset) {
-  const Segment& segment = state_.segments[i];
-  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(segment));
+absl::StatusOr<TimeMatch> TimeLookup::FindTimeIn(size_t i, uint64_t position, int64_t timestamp, int64_t limit_offset) {
+  const Segment& segment = segments_[i];
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
   LoopRead reads(std::move(file), &missing_);
   BatchScanner headers(&reads, position, segment.bytes, BatchScanner::Depth::kHeaders);
   using Range = std::pair<uint64_t, uint64_t>;  // of one batch in the file; empty: none
@@ -90,7 +93,7 @@ absl::StatusOr<TimeMatch> DiskLog::FindTimeIn(size_t i, uint64_t position, int64
   while (headers.Next() && headers.header().base_offset < limit_offset) {
     const BatchHeader& batch = headers.header();
     const Range range(headers.position(), headers.next_position());
-    if (batch.last_offset() < state_.start_offset || KnownTime(batch) < 0) continue;
+    if (batch.last_offset() < segments_.state().start_offset || KnownTime(batch) < 0) continue;
     if (KnownTime(batch) < timestamp) {
       if (batch.max_timestamp < 0) untimed = range;
       continue;
@@ -104,27 +107,27 @@ absl::StatusOr<TimeMatch> DiskLog::FindTimeIn(size_t i, uint64_t position, int64
   return find_in(untimed);
 }
 
-absl::StatusOr<TimeMatch> DiskLog::FindTime(int64_t timestamp_ms, int64_t limit_offset) {
+absl::StatusOr<TimeMatch> TimeLookup::FindTime(int64_t timestamp_ms, int64_t limit_offset) {
   missing_.Begin();
   std::vector<size_t> untimed;  // the segments in which no batch has max_timestamp
-  for (size_t i = 0; i < state_.segments.size(); ++i) {
-    if (state_.segments[i].bytes > 0 && state_.segments[i].largest_timestamp < 0) untimed.push_back(i);
+  for (size_t i = 0; i < segments_.size(); ++i) {
+    if (segments_[i].bytes > 0 && segments_[i].largest_timestamp < 0) untimed.push_back(i);
   }
   const auto first_time = [&](size_t n) -> absl::StatusOr<int64_t> {
-    const Segment& segment = state_.segments[untimed[n]];
-    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(segment));
+    const Segment& segment = segments_[untimed[n]];
+    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(untimed[n]));
     LoopRead reads(std::move(file), &missing_);
     return KnownTimeAt(&reads, 0, segment.bytes);
   };
   SYNOD_ASSIGN_OR_RETURN(const size_t earlier, CountEarlier(untimed.size(), timestamp_ms, first_time));
   const size_t first_untimed = earlier == 0 ? 0 : untimed[earlier - 1];
-  for (size_t i = 0; i < state_.segments.size() && state_.segments[i].base_offset < limit_offset; ++i) {
-    const Segment& segment = state_.segments[i];
+  for (size_t i = 0; i < segments_.size() && segments_[i].base_offset < limit_offset; ++i) {
+    const Segment& segment = segments_[i];
     const bool may_match = segment.largest_timestamp < 0 ? segment.bytes > 0 && i >= first_untimed
                                                          : segment.largest_timestamp >= timestamp_ms;
     if (!may_match) continue;
-    SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, IndexOf(i, false));
-    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(segment));
+    SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i, &missing_));
+    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
     LoopRead reads(std::move(file), &missing_);
     SYNOD_ASSIGN_OR_RETURN(const uint64_t position, SearchStart(index, &reads, segment.bytes, timestamp_ms));
     SYNOD_ASSIGN_OR_RETURN(const TimeMatch match, FindTimeIn(i, position, timestamp_ms, limit_offset));
@@ -133,34 +136,34 @@ absl::StatusOr<TimeMatch> DiskLog::FindTime(int64_t timestamp_ms, int64_t limit_
   return TimeMatch{};
 }
 
-absl::StatusOr<int64_t> DiskLog::LargestTimeIn(size_t i, int64_t limit_offset) {
-  const Segment& segment = state_.segments[i];
+absl::StatusOr<int64_t> TimeLookup::LargestTimeIn(size_t i, int64_t limit_offset) {
+  const Segment& segment = segments_[i];
   const int64_t known = segment.largest_timestamp_offset;
-  if (known >= state_.start_offset && state_.EndOf(i) <= limit_offset) return segment.largest_timestamp;
-  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, Open(segment));
+  if (known >= segments_.state().start_offset && segments_.EndOf(i) <= limit_offset) return segment.largest_timestamp;
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
   LoopRead reads(std::move(file), &missing_);
   BatchScanner scanner(&reads, 0, segment.bytes, BatchScanner::Depth::kHeaders);
   int64_t largest = -1;
   while (scanner.Next() && scanner.header().last_offset() < limit_offset) {
-    if (scanner.header().last_offset() >= state_.start_offset)
+    if (scanner.header().last_offset() >= segments_.state().start_offset)
       largest = std::max(largest, scanner.header().max_timestamp);
   }
   if (!scanner.status().ok()) return scanner.status();
   return largest;
 }
 
-absl::StatusOr<TimeMatch> DiskLog::FindLargestTime(int64_t limit_offset) {
+absl::StatusOr<TimeMatch> TimeLookup::FindLargestTime(int64_t limit_offset) {
   missing_.Begin();
   int64_t largest = -1;
   size_t where = 0;
-  for (size_t i = 0; i < state_.segments.size() && state_.segments[i].base_offset < limit_offset; ++i) {
+  for (size_t i = 0; i < segments_.size() && segments_[i].base_offset < limit_offset; ++i) {
     SYNOD_ASSIGN_OR_RETURN(const int64_t here, LargestTimeIn(i, limit_offset));
     if (here <= largest) continue;
     largest = here;
     where = i;
   }
   if (largest < 0) return TimeMatch{};
-  SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, IndexOf(where, false));
+  SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(where, &missing_));
   return FindTimeIn(where, index.ForTime(largest).position, largest, limit_offset);
 }
 

@@ -1,0 +1,156 @@
+#include "broker/log/log_compactor.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/log/recovery.h"
+#include "broker/log/shortage.h"
+#include "coordinator/base/absl_view.h"
+#include "coordinator/base/log.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::broker::log {
+
+size_t LogCompactor::CountCompactable(int64_t high_watermark, int64_t now_ms) {
+  size_t n = 0;
+  for (; n < segments_.size(); ++n) {
+    const int64_t end = segments_.EndOf(n);
+    if (n + 1 < segments_.size()) {
+      // A committed record must follow, and recovery must find the checkpoint's last segment unchanged.
+      if (end >= high_watermark || end > syncer_.checkpoint_tail()) break;
+    } else {
+      // max.compaction.lag.ms applies even if no write ever rolls the active segment. Its last batch is kept.
+      const bool overdue =
+          segments_.active_sealed() && now_ms - segments_[n].created_ms >= settings_.max_compaction_lag_ms;
+      if (!overdue || end > high_watermark || end != syncer_.checkpoint_offset()) break;
+    }
+    if (end > syncer_.synced_offset() ||
+        (!segments_.state().damage.empty() && segments_.state().damage.front().from < end))
+      break;
+    if (settings_.min_compaction_lag_ms > 0 && !retention_.IsOlderThan(n, settings_.min_compaction_lag_ms - 1, now_ms))
+      break;
+  }
+  return n;
+}
+
+std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t high_watermark, int64_t now_ms) {
+  if (!settings_.compact || now_ms < retry_after_ms_) return std::nullopt;
+  const size_t n = CountCompactable(high_watermark, now_ms);
+  const bool expired = tombstones_expire_ms_ >= 0 && tombstones_expire_ms_ <= now_ms;
+  if (n == 0 || (segments_.EndOf(n - 1) <= segments_.state().cleaned_offset && !expired)) return std::nullopt;
+  auto plan = std::make_shared<CompactionPlan>();
+  double dirty = 0;
+  double all = 0;
+  bool overdue = expired;
+  for (size_t i = 0; i < n; ++i) {
+    const Segment& segment = segments_[i];
+    const auto bytes = static_cast<double>(segment.bytes);
+    all += bytes;
+    if (segments_.EndOf(i) > segments_.state().cleaned_offset) {
+      dirty += bytes;
+      overdue = overdue || now_ms - segment.created_ms >= settings_.max_compaction_lag_ms;
+    }
+    // Small adjacent segments are merged as long as the result cannot exceed segment.bytes.
+    const bool joins =
+        !plan->groups.empty() && segments_.EndOf(i) - plan->groups.back().from() <= INT32_MAX &&
+        plan->groups.back().merged.bytes + segment.bytes <= static_cast<uint64_t>(settings_.segment_bytes);
+    if (!joins) plan->groups.emplace_back();
+    plan->groups.back().segments.push_back(segment);
+    plan->groups.back().merged.bytes += segment.bytes;
+    plan->groups.back().to = segments_.EndOf(i);
+  }
+  if (dirty < settings_.min_cleanable_dirty_ratio * all && !overdue) return std::nullopt;
+  plan->file_system = directory_.files()->file_system();
+  plan->groups.back().keeps_last_batch = n == segments_.size();
+  plan->path = directory_.path();
+  plan->topic_id = segments_.state().topic_id;
+  plan->cleaned_offset = segments_.state().cleaned_offset;
+  plan->now_ms = now_ms;
+  plan->delete_retention_ms = settings_.delete_retention_ms;
+  plan->index_interval_bytes = settings_.index_interval_bytes;
+  return PartitionLog::Compaction{[plan] { return plan->Run(); },
+                                  [this, plan](const absl::Status& status) { return Finish(*plan, status); }};
+}
+
+absl::Status LogCompactor::Finish(const CompactionPlan& plan, const absl::Status& ran) {
+  if (plan.directory_sync_failed) return ran;
+  const absl::Status status = ran.ok() ? CheckCanInstall() : ran;
+  if (status.ok()) return AsFatal(Install(plan));
+  // The log is unchanged. A later pass may succeed once there is space or the replica is repaired.
+  for (const CompactionGroup& group : plan.groups) {
+    directory_.file_system()->Remove(PathOf(group, kCleanedSuffix)).IgnoreError();
+  }
+  const int64_t pause_minutes = absl::IsDataLoss(status) ? 60 : 1;
+  SLOG_WARN_LIMITED("{}: compaction failed; retrying in {} min: {}", directory_.path(), pause_minutes,
+                    std::string(status.message()));
+  retry_after_ms_ = plan.now_ms + pause_minutes * 60'000;
+  return absl::OkStatus();
+}
+
+absl::Status LogCompactor::CheckCanInstall() {
+  SYNOD_RETURN_IF_ERROR(directory_.CheckDescriptors());
+  SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
+  // The index in the checkpoint may become that of a compacted segment.
+  if (directory_.files()->space()->MakeRoom(segments_.state().Encode().size() +
+                                            SegmentIndex::kMaxEntries * sizeof(SegmentIndex::Entry))) {
+    return absl::OkStatus();
+  }
+  return absl::ResourceExhaustedError("the disk has no room for a checkpoint");
+}
+
+absl::Status LogCompactor::Install(const CompactionPlan& plan) {
+  std::vector<const CompactionGroup*> swapped;
+  int64_t cleaned = plan.cleaned_offset;
+  for (const CompactionGroup& group : plan.groups) {
+    if (!group.changed) continue;
+    SYNOD_ASSIGN_OR_RETURN(const bool done, Swap(group));
+    if (done) swapped.push_back(&group);
+    if (!done && group.to > segments_.state().start_offset) cleaned = std::min(cleaned, group.from());
+  }
+  segments_.RaiseCleanedOffset(cleaned);
+  // A tombstone that had expired before this pass is in a batch that must stay, and must not trigger further passes.
+  tombstones_expire_ms_ = plan.tombstones_expire_ms >= plan.now_ms ? plan.tombstones_expire_ms : -1;
+  syncer_.OnChanged();
+  if (swapped.empty()) return absl::OkStatus();
+  // The checkpoint must have the new sizes before the .swap names, which tell recovery about the swap, are renamed.
+  SYNOD_RETURN_IF_ERROR(syncer_.SyncNow());
+  SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint());
+  for (const CompactionGroup* group : swapped) {
+    SYNOD_RETURN_IF_ERROR(
+        directory_.file_system()->Rename(PathOf(*group, kSwapSuffix), directory_.PathOf(group->merged.LogName())));
+    const absl::Status indexed = WriteFile(directory_.file_system(), directory_.PathOf(group->merged.IndexName()),
+                                           group->index.Encode(group->merged.bytes));
+    if (!IsShortage(indexed)) SYNOD_RETURN_IF_ERROR(indexed);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> LogCompactor::Swap(const CompactionGroup& group) {
+  const std::vector<Segment>& all = segments_.state().segments;
+  const auto found = std::find_if(all.begin(), all.end(), [&group](const Segment& segment) {
+    return segment.file_id == group.segments[0].file_id;
+  });
+  const auto first = static_cast<size_t>(found - all.begin());
+  const size_t end = first + group.segments.size();
+  const bool unchanged =
+      end <= all.size() && segments_.EndOf(end - 1) == group.to &&
+      (end < all.size() || (group.keeps_last_batch && syncer_.checkpoint_offset() == group.to)) &&
+      std::equal(group.segments.begin(), group.segments.end(), found,
+                 [](const Segment& a, const Segment& b) { return a.file_id == b.file_id && a.bytes == b.bytes; });
+  if (!unchanged) {
+    SYNOD_RETURN_IF_ERROR(directory_.file_system()->Remove(PathOf(group, kCleanedSuffix)));
+    return false;
+  }
+  SYNOD_RETURN_IF_ERROR(directory_.file_system()->Rename(PathOf(group, kCleanedSuffix), PathOf(group, kSwapSuffix)));
+  segments_.ReplaceWithCompacted(first, group);
+  return true;
+}
+
+std::string LogCompactor::PathOf(const CompactionGroup& group, std::string_view suffix) const {
+  return absl::StrCat(directory_.PathOf(CleanedName(group.from(), group.to)), Sv(suffix));
+}
+
+}  // namespace synod::broker::log

@@ -1,0 +1,178 @@
+#include "broker/log/log_reader.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/log/batch_scanner.h"
+#include "coordinator/base/log.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::broker::log {
+
+absl::StatusOr<uint64_t> LogReader::FindPosition(size_t i, int64_t offset) {
+  const Segment& segment = segments_[i];
+  if (offset <= segment.base_offset) return uint64_t{0};
+  const PositionCache::Place place = segments_.NearestPosition(i, offset);
+  if (place.offset == offset) return place.position;
+  SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i, &missing_));
+  const SegmentIndex::Entry entry = index.ForOffset(offset - segment.base_offset);
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
+  LoopRead reads(std::move(file), &missing_);
+  BatchScanner scanner(&reads, std::max<uint64_t>(place.position, entry.position), segment.bytes,
+                       BatchScanner::Depth::kHeaders);
+  while (scanner.Next()) {
+    if (scanner.header().last_offset() >= offset) return scanner.position();
+  }
+  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
+  return scanner.next_position();  // the end, or corruption that the read will find
+}
+
+LogReader::Run LogReader::Validate(const Place& place, std::string_view bytes, int64_t limit_offset) const {
+  const uint64_t left = segments_[place.segment].bytes - place.position;
+  Run run;
+  run.next_offset = place.offset;
+  while (bytes.size() - run.bytes >= kBatchHeaderBytes) {
+    const std::string_view rest = bytes.substr(run.bytes);
+    const BatchHeader batch = BatchHeader::Decode(rest);
+    if (!segments_.IsPlausible(place.segment, batch) || !segments_.Follows(batch, run.next_offset, run.bytes == 0) ||
+        batch.size_bytes() > left - run.bytes) {
+      run.damaged = true;
+      break;
+    }
+    if (batch.size_bytes() > rest.size() || batch.last_offset() >= limit_offset) break;
+    if (!segments_.IsTrusted(place.segment, batch) && !ChecksumMatches(rest.substr(0, batch.size_bytes()))) {
+      run.damaged = true;
+      break;
+    }
+    run.bytes += batch.size_bytes();
+    run.next_offset = batch.next_offset();
+  }
+  return run;
+}
+
+absl::StatusOr<LogReader::Run> LogReader::ReadSegment(const Place& place, int64_t limit_offset, size_t max_bytes,
+                                                      bool at_least_one, std::string* out) {
+  const Segment& segment = segments_[place.segment];
+  const size_t before = out->size();
+  const uint64_t left = segment.bytes - place.position;
+  size_t want = std::min<uint64_t>(left, at_least_one ? std::max(max_bytes, kBatchHeaderBytes) : max_bytes);
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(place.segment));
+  while (true) {
+    out->resize(before + want);
+    absl::StatusOr<size_t> got = missing_.Read(file, place.position, want, out->data() + before);
+    // An unreadable sector and a shortened file both count as corruption.
+    if (!got.ok() && !absl::IsDataLoss(got.status())) {
+      out->resize(before);
+      return got.status();
+    }
+    const std::string_view bytes = std::string_view(*out).substr(before, got.ok() ? *got : 0);
+    Run run = Validate(place, bytes, limit_offset);
+    if (run.bytes == 0 && !run.damaged && at_least_one && bytes.size() >= kBatchHeaderBytes) {
+      const BatchHeader first = BatchHeader::Decode(bytes);
+      if (first.last_offset() < limit_offset && first.size_bytes() > want) {
+        want = first.size_bytes();
+        continue;
+      }
+    }
+    run.damaged = run.damaged || bytes.size() < want;
+    run.ends_segment = run.bytes == left;
+    out->resize(before + run.bytes);
+    return run;
+  }
+}
+
+absl::Status LogReader::RecordDamage(const Place& place) {
+  const size_t i = place.segment;
+  // If the header is consistent with the next one, only this batch is lost; otherwise the rest of the segment.
+  Damage damage{place.offset, segments_.EndOf(i)};
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
+  BatchScanner scanner(file.get(), place.position, segments_[i].bytes, BatchScanner::Depth::kHeaders);
+  if (scanner.Next() && segments_.IsPlausible(i, scanner.header()) &&
+      segments_.Follows(scanner.header(), place.offset, true)) {
+    const BatchHeader batch = scanner.header();
+    damage.from = std::max(batch.base_offset, segments_.state().start_offset);
+    if (scanner.Next() && scanner.header().base_offset >= batch.next_offset() &&
+        segments_.IsPlausible(i, scanner.header())) {
+      damage.to = scanner.header().base_offset;
+    }
+  }
+  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
+  SLOG_ERROR("{}: offsets {} to {} are corrupt", directory_.PathOf(segments_[i].LogName()), damage.from, damage.to - 1);
+  segments_.AddDamage(damage);
+  syncer_.OnChanged();
+  syncer_.WantCheckpoint();
+  return DamageStatus(damage);
+}
+
+absl::Status LogReader::DamageStatus(const Damage& damage) const {
+  return absl::DataLossError(
+      absl::StrCat(directory_.path(), ": offsets ", damage.from, " to ", damage.to - 1, " are corrupt"));
+}
+
+absl::StatusOr<size_t> LogReader::Read(int64_t offset, int64_t limit_offset, size_t max_bytes, bool at_least_one,
+                                       std::string* out) {
+  if (offset < segments_.state().start_offset || offset > segments_.state().end_offset) {
+    return absl::OutOfRangeError(absl::StrCat(directory_.path(), ": offset ", offset, " is outside the range ",
+                                              segments_.state().start_offset, " to ", segments_.state().end_offset));
+  }
+  limit_offset = std::min(limit_offset, segments_.state().end_offset);
+  for (const Damage& damage : segments_.state().damage) {
+    if (offset >= damage.from && offset < damage.to) return DamageStatus(damage);
+    if (damage.from > offset) limit_offset = std::min(limit_offset, damage.from);
+  }
+  if (offset >= limit_offset) return size_t{0};
+  missing_.Begin();
+  const size_t before = out->size();
+  const absl::Status status = ReadSegments(offset, limit_offset, max_bytes, at_least_one, out);
+  // Return what was in the page cache. The next read starts at the first batch that was not.
+  if (status.ok() || (absl::IsUnavailable(status) && out->size() > before)) return out->size() - before;
+  out->resize(before);
+  return status;
+}
+
+absl::Status LogReader::ReadSegments(int64_t offset, int64_t limit_offset, size_t max_bytes, bool at_least_one,
+                                     std::string* out) {
+  size_t got = 0;
+  for (size_t i = segments_.Locate(offset); i < segments_.size(); ++i) {
+    if (segments_[i].base_offset >= limit_offset || (got >= max_bytes && (got > 0 || !at_least_one))) break;
+    SYNOD_ASSIGN_OR_RETURN(const uint64_t position, FindPosition(i, offset));
+    const Place place{i, position, offset};
+    const size_t room = max_bytes - std::min(max_bytes, got);
+    SYNOD_ASSIGN_OR_RETURN(const Run run, ReadSegment(place, limit_offset, room, at_least_one && got == 0, out));
+    // Corruption after valid batches is reported by the next read, which starts there.
+    if (run.damaged && got + run.bytes == 0) return RecordDamage(place);
+    got += run.bytes;
+    if (run.bytes > 0) {
+      offset = run.next_offset;  // the client will probably continue here
+      segments_.NoteReadPosition({segments_[i].base_offset, offset, position + run.bytes});
+    }
+    if (!run.ends_segment) break;
+  }
+  return absl::OkStatus();
+}
+
+uint64_t LogReader::EstimatePosition(size_t i, int64_t offset) const {
+  const Segment& segment = segments_[i];
+  const int64_t end = segments_.EndOf(i);
+  if (offset >= end) return segment.bytes;
+  const PositionCache::Place place = segments_.NearestPosition(i, offset);
+  if (place.offset >= offset) return place.position;
+  // Assume that all records after the known position have the same size.
+  const double share = static_cast<double>(offset - place.offset) / static_cast<double>(end - place.offset);
+  return place.position + static_cast<uint64_t>(share * static_cast<double>(segment.bytes - place.position));
+}
+
+size_t LogReader::ReadableBytes(int64_t offset, int64_t limit_offset) const {
+  limit_offset = std::min(limit_offset, segments_.state().end_offset);
+  if (offset >= limit_offset || segments_.empty()) return 0;
+  const size_t first = segments_.Locate(offset);
+  const size_t last = segments_.Locate(limit_offset - 1);
+  uint64_t bytes = EstimatePosition(last, limit_offset);
+  for (size_t i = first; i < last; ++i) bytes += segments_[i].bytes;
+  const uint64_t skipped = EstimatePosition(first, offset);
+  return bytes > skipped ? bytes - skipped : 1;
+}
+
+}  // namespace synod::broker::log

@@ -1,0 +1,65 @@
+// Reads the batches of one partition by offset, and records the corruption that it finds.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "broker/log/log_syncer.h"
+#include "broker/log/loop_reads.h"
+#include "broker/log/partition_directory.h"
+#include "broker/log/segment_list.h"
+
+namespace synod::broker::log {
+
+// Loop thread only. Invariant: a read returns only whole batches that passed the checks of SegmentList.
+class LogReader {
+ public:
+  // All must outlive it. `missing` records what a read did not find in the page cache.
+  LogReader(const PartitionDirectory* directory, SegmentList* segments, LogSyncer* syncer, MissingBytes* missing)
+      : directory_(*directory), segments_(*segments), syncer_(*syncer), missing_(*missing) {}
+
+  // See PartitionLog.
+  absl::StatusOr<size_t> Read(int64_t offset, int64_t limit_offset, size_t max_bytes, bool at_least_one,
+                              std::string* out);
+  size_t ReadableBytes(int64_t offset, int64_t limit_offset) const;
+
+ private:
+  // Where a read starts: the batch at `position` of the segment holds `offset`, or is the first one after it.
+  struct Place {
+    size_t segment = 0;
+    uint64_t position = 0;
+    int64_t offset = 0;
+  };
+  // Consecutive valid batches.
+  struct Run {
+    size_t bytes = 0;
+    int64_t next_offset = 0;
+    bool ends_segment = false;
+    bool damaged = false;  // the data after them is corrupt
+  };
+
+  // The position of the batch that holds `offset`, or of the next one; the end of the segment if there is none.
+  absl::StatusOr<uint64_t> FindPosition(size_t i, int64_t offset);
+  uint64_t EstimatePosition(size_t i, int64_t offset) const;
+  // The valid batches at the start of `bytes`, which were read at `place`, that end before `limit_offset`.
+  Run Validate(const Place& place, std::string_view bytes, int64_t limit_offset) const;
+  // After an error `out` holds what was read before it.
+  absl::Status ReadSegments(int64_t offset, int64_t limit_offset, size_t max_bytes, bool at_least_one,
+                            std::string* out);
+  absl::StatusOr<Run> ReadSegment(const Place& place, int64_t limit_offset, size_t max_bytes, bool at_least_one,
+                                  std::string* out);
+  // Records the corruption at `place` and returns DataLoss.
+  absl::Status RecordDamage(const Place& place);
+  absl::Status DamageStatus(const Damage& damage) const;
+
+  const PartitionDirectory& directory_;
+  SegmentList& segments_;
+  LogSyncer& syncer_;
+  MissingBytes& missing_;
+};
+
+}  // namespace synod::broker::log

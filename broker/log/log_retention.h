@@ -1,0 +1,39 @@
+// Applies retention.ms, retention.bytes and segment.ms to one partition's log.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "absl/status/statusor.h"
+#include "broker/log/log_truncator.h"
+#include "broker/log/partition_directory.h"
+#include "broker/log/partition_log.h"
+#include "broker/log/segment_list.h"
+#include "broker/model/topic_settings.h"
+
+namespace synod::broker::log {
+
+// Loop thread only. Invariant: only the oldest segments are deleted, and only sealed ones below the high watermark.
+class LogRetention {
+ public:
+  // All must outlive it.
+  LogRetention(const PartitionDirectory* directory, const TopicSettings* settings, SegmentList* segments,
+               LogTruncator* truncator)
+      : directory_(*directory), settings_(*settings), segments_(*segments), truncator_(*truncator) {}
+
+  absl::StatusOr<DeletedSegments> Apply(int64_t high_watermark, int64_t now_ms);
+  // Whether every record of segment i is more than `age_ms` old. One without a timestamp is as old as its write.
+  bool IsOlderThan(size_t i, int64_t age_ms, int64_t now_ms);
+
+ private:
+  bool IsExpired(size_t i, int64_t now_ms);
+  // Whether a batch without a timestamp follows the one with the largest timestamp in segment i.
+  absl::StatusOr<bool> EndsUntimed(size_t i);
+
+  const PartitionDirectory& directory_;
+  const TopicSettings& settings_;
+  SegmentList& segments_;
+  LogTruncator& truncator_;
+};
+
+}  // namespace synod::broker::log

@@ -1,0 +1,178 @@
+#include "broker/log/log_syncer.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "broker/log/recovery.h"
+#include "broker/log/shortage.h"
+#include "coordinator/base/check.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::broker::log {
+namespace {
+
+// Recovery reads at most this much of a partition. Each checkpoint costs one more file to sync.
+constexpr uint64_t kCheckpointBytes = 16 << 20;
+
+}  // namespace
+
+LogSyncer::LogSyncer(PartitionDirectory* directory, SegmentList* segments, int64_t synced_offset,
+                     int64_t checkpoint_offset)
+    : directory_(directory),
+      segments_(segments),
+      synced_offset_(synced_offset),
+      checkpoint_{.end_offset = checkpoint_offset} {
+  const LogState& state = segments_->state();
+  // Recovery found records after the checkpoint.
+  if (state.end_offset != std::max<int64_t>(checkpoint_offset, 0)) OnChanged();
+  if (checkpoint_offset < 0) {
+    checkpoint_wanted_ = !CheckpointIsCurrent();
+    return;
+  }
+  const ptrdiff_t tail = state.SegmentOf(checkpoint_offset - 1);
+  if (tail >= 0) checkpoint_.tail = state.segments[static_cast<size_t>(tail)].base_offset;
+  UnloadIndexIfIdle();
+}
+
+int64_t LogSyncer::RecoveryTail() const {
+  if (checkpoint_.end_offset >= 0) return checkpoint_.tail;
+  return checkpoint_pending_ ? pending_.tail : INT64_MAX;
+}
+
+void LogSyncer::OnTruncated() {
+  ++generation_;
+  directory_->MarkDirectoryUnsynced();
+  synced_offset_ = std::min(synced_offset_, segments_->state().end_offset);
+}
+
+void LogSyncer::UnloadIndexIfIdle() {
+  if (CheckpointIsCurrent()) segments_->UnloadActiveIndex();
+}
+
+LogSyncer::Checkpoint LogSyncer::CheckpointOf(const LogState& state) const {
+  return {state.end_offset, state.segments.empty() ? -1 : state.segments.back().base_offset, version_};
+}
+
+void LogSyncer::SetCheckpoint(const Checkpoint& checkpoint) {
+  SYNOD_CHECK_GE(checkpoint.version, checkpoint_.version);
+  checkpoint_ = checkpoint;
+}
+
+bool LogSyncer::CheckpointIsDue() const {
+  return bytes_since_checkpoint_ >= kCheckpointBytes || (checkpoint_wanted_ && !CheckpointIsCurrent());
+}
+
+void LogSyncer::CollectFiles(PartitionLog::SyncWork* work) const {
+  const SegmentList& segments = *segments_;
+  for (size_t i = segments.size(); i > 0 && segments.EndOf(i - 1) > synced_offset_; --i) {
+    const Segment& segment = segments[i - 1];
+    // A sync holds at most one descriptor for each log.
+    std::shared_ptr<storage::File> file = i == segments.size() ? directory_->files()->Find(segment.file_id) : nullptr;
+    if (file != nullptr) {
+      work->files.push_back(std::move(file));
+    } else {
+      work->paths.push_back(directory_->PathOf(segment.LogName()));
+    }
+  }
+  work->paths.insert(work->paths.end(), directory_->unsynced_indexes().begin(), directory_->unsynced_indexes().end());
+}
+
+absl::Status LogSyncer::CollectNames(PartitionLog::SyncWork* work) const {
+  return directory_->CollectNames(segments_->state().topic_id, checkpoint_.end_offset >= 0, work);
+}
+
+absl::Status LogSyncer::BeginCheckpoint(PartitionLog::SyncWork* work) {
+  SYNOD_RETURN_IF_ERROR(segments_->LoadActiveIndex());
+  std::string path = directory_->PathOf(kCheckpointName) + ".new";
+  SYNOD_RETURN_IF_ERROR(WriteFile(directory_->file_system(), path, segments_->state().Encode()));
+  work->paths.push_back(std::move(path));
+  work->checkpoint = checkpoint_pending_ = true;
+  pending_ = CheckpointOf(segments_->state());
+  checkpoint_wanted_ = false;
+  bytes_since_checkpoint_ = 0;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<PartitionLog::SyncWork> LogSyncer::BeginSync() {
+  PartitionLog::SyncWork work;
+  work.file_system = directory_->files()->file_system();
+  work.end_offset = segments_->state().end_offset;
+  work.cut = generation_;
+  CollectFiles(&work);
+  if (work.empty() && !CheckpointIsDue()) return work;
+  SYNOD_RETURN_IF_ERROR(CollectNames(&work));
+  if (CheckpointIsDue()) {
+    // Records do not wait for a checkpoint that does not fit: it stays due.
+    const absl::Status status = BeginCheckpoint(&work);
+    if (!IsShortage(status)) SYNOD_RETURN_IF_ERROR(status);
+  }
+  directory_->MarkCollected();
+  return work;
+}
+
+absl::Status LogSyncer::FinishSync(const PartitionLog::SyncWork& work) {
+  const bool checkpoint = std::exchange(checkpoint_pending_, false) && work.checkpoint;
+  if (work.cut != generation_) return absl::OkStatus();
+  synced_offset_ = std::max(synced_offset_, work.end_offset);
+  if (!checkpoint) return absl::OkStatus();
+  // If a crash loses the rename, the previous checkpoint is still valid.
+  const std::string path = directory_->PathOf(kCheckpointName);
+  const absl::Status renamed = directory_->file_system()->Rename(path + ".new", path);
+  if (IsShortage(renamed)) {
+    checkpoint_wanted_ = true;
+    return absl::OkStatus();
+  }
+  SYNOD_RETURN_IF_ERROR(renamed);
+  SetCheckpoint(pending_);
+  directory_->MarkNamesUnsynced();
+  return absl::OkStatus();
+}
+
+absl::Status LogSyncer::SyncNow() {
+  storage::FileSystem* const file_system = directory_->file_system();
+  directory_->MarkDirectoryUnsynced();
+  PartitionLog::SyncWork work;
+  CollectFiles(&work);
+  SYNOD_RETURN_IF_ERROR(CollectNames(&work));
+  for (const std::shared_ptr<storage::File>& file : work.files) SYNOD_RETURN_IF_ERROR(AsFatal(file->Sync()));
+  work.files.clear();
+  for (const std::string& path : work.paths) SYNOD_RETURN_IF_ERROR(SyncPath(file_system, path));
+  for (const std::string& directory : work.directories) SYNOD_RETURN_IF_ERROR(file_system->SyncDirectory(directory));
+  directory_->MarkCollected();
+  // This supersedes a sync in flight.
+  ++generation_;
+  synced_offset_ = segments_->state().end_offset;
+  return absl::OkStatus();
+}
+
+absl::Status LogSyncer::WriteCheckpoint() {
+  SYNOD_RETURN_IF_ERROR(segments_->LoadActiveIndex());
+  return WriteCheckpoint(segments_->state());
+}
+
+absl::Status LogSyncer::WriteCheckpoint(const LogState& state) {
+  // This overwrites the file of a checkpoint that is being synced.
+  if (std::exchange(checkpoint_pending_, false)) checkpoint_wanted_ = true;
+  const std::string path = directory_->PathOf(kCheckpointName);
+  const std::string bytes = state.Encode();
+  absl::Status status = ReplaceFile(directory_->file_system(), path, bytes, true);
+  if (absl::IsResourceExhausted(status) && directory_->files()->space()->ReleaseBallast()) {
+    status = ReplaceFile(directory_->file_system(), path, bytes, true);
+  }
+  SYNOD_RETURN_IF_ERROR(status);
+  SetCheckpoint(CheckpointOf(state));
+  checkpoint_wanted_ = false;
+  bytes_since_checkpoint_ = 0;
+  return absl::OkStatus();
+}
+
+absl::Status LogSyncer::Close() {
+  if (synced_offset_ < segments_->state().end_offset || !directory_->unsynced_indexes().empty()) {
+    SYNOD_RETURN_IF_ERROR(SyncNow());
+  }
+  return CheckpointIsCurrent() ? absl::OkStatus() : WriteCheckpoint();
+}
+
+}  // namespace synod::broker::log

@@ -1,0 +1,85 @@
+// Makes one partition's log durable: collects what a sync must cover, and writes the checkpoint.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "broker/log/log_state.h"
+#include "broker/log/partition_directory.h"
+#include "broker/log/partition_log.h"
+#include "broker/log/segment_list.h"
+
+namespace synod::broker::log {
+
+// Loop thread only. Invariants:
+// - Everything below synced_offset() is on the disk.
+// - A sync that began before a truncation advances nothing: other data may have replaced what it covered.
+// - The checkpoint on the disk only moves to later versions of the state. Whoever changes the state calls OnChanged.
+class LogSyncer {
+ public:
+  // Both pointers must outlive it. The offsets are those that recovery found.
+  LogSyncer(PartitionDirectory* directory, SegmentList* segments, int64_t synced_offset, int64_t checkpoint_offset);
+  LogSyncer(const LogSyncer&) = delete;
+
+  int64_t synced_offset() const { return synced_offset_; }
+  // The end of the log when the checkpoint on the disk was written; -1 without a checkpoint.
+  int64_t checkpoint_offset() const { return checkpoint_.end_offset; }
+  // The base offset of that checkpoint's last segment; -1 if it has none.
+  int64_t checkpoint_tail() const { return checkpoint_.tail; }
+  // The base offset of the segment that recovery would look for first; INT64_MAX if there is no checkpoint.
+  int64_t RecoveryTail() const;
+
+  void OnChanged() { ++version_; }
+  void OnAppended(size_t bytes) {
+    OnChanged();
+    bytes_since_checkpoint_ += bytes;
+  }
+  // After a truncation that deleted no segment: leaves the rest of the work to the next sync.
+  void OnTruncated();
+  // The next sync writes a checkpoint if the state has changed.
+  void WantCheckpoint() { checkpoint_wanted_ = true; }
+  // Frees the active index if the checkpoint holds a current copy.
+  void UnloadIndexIfIdle();
+
+  // ---- syncing on another thread: see PartitionLog ----
+  absl::StatusOr<PartitionLog::SyncWork> BeginSync();
+  absl::Status FinishSync(const PartitionLog::SyncWork& work);
+
+  // ---- syncing on the calling thread ----
+  absl::Status SyncNow();
+  // Of the present state, or of one that is about to be applied.
+  absl::Status WriteCheckpoint();
+  absl::Status WriteCheckpoint(const LogState& state);
+  // Leaves nothing for recovery to do.
+  absl::Status Close();
+
+ private:
+  struct Checkpoint {
+    int64_t end_offset = -1;
+    int64_t tail = -1;
+    uint64_t version = 0;
+  };
+
+  Checkpoint CheckpointOf(const LogState& state) const;
+  void SetCheckpoint(const Checkpoint& checkpoint);
+  bool CheckpointIsCurrent() const { return checkpoint_.version == version_; }
+  bool CheckpointIsDue() const;
+  absl::Status BeginCheckpoint(PartitionLog::SyncWork* work);
+  void CollectFiles(PartitionLog::SyncWork* work) const;
+  absl::Status CollectNames(PartitionLog::SyncWork* work) const;
+
+  PartitionDirectory* const directory_;
+  SegmentList* const segments_;
+  int64_t synced_offset_;
+  uint64_t generation_ = 0;  // a sync counts only in the generation in which it began
+  uint64_t version_ = 0;     // counts changes of the state
+  Checkpoint checkpoint_;    // on the disk
+  Checkpoint pending_;       // in checkpoint.new, while checkpoint_pending_
+  bool checkpoint_pending_ = false;
+  bool checkpoint_wanted_ = false;
+  uint64_t bytes_since_checkpoint_ = 0;
+};
+
+}  // namespace synod::broker::log

@@ -1,0 +1,194 @@
+#include "broker/log/log_truncator.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "broker/log/batch_scanner.h"
+#include "broker/log/shortage.h"
+#include "coordinator/base/check.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::broker::log {
+namespace {
+
+// How much of the end of the log is scanned for producers. A producer without a batch there is treated as new. Reading
+// the headers takes about 10 ms.
+constexpr uint64_t kProducersWithin = 64 << 20;
+
+std::vector<Damage> DamageBefore(std::vector<Damage> damage, int64_t offset) {
+  while (!damage.empty() && damage.back().from >= offset) damage.pop_back();
+  if (!damage.empty()) damage.back().to = std::min(damage.back().to, offset);
+  return damage;
+}
+
+}  // namespace
+
+absl::Status LogTruncator::TruncateTo(int64_t offset) {
+  offset = std::max(offset, segments_.state().start_offset);
+  std::vector<Damage> damage = segments_.ExchangeDamage(DamageBefore(segments_.state().damage, offset));
+  const bool repairs_damage = !damage.empty() && damage.back().to > offset;
+  absl::StatusOr<std::optional<LogState>> prepared = Prepare(offset, repairs_damage);
+  if (!prepared.ok()) {
+    segments_.ExchangeDamage(std::move(damage));
+    return prepared.status();
+  }
+  std::optional<LogState> next = *std::move(prepared);
+  return next ? AsFatal(Apply(*std::move(next))) : absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<LogState>> LogTruncator::Prepare(int64_t offset, bool repairs_damage) {
+  if (repairs_damage) {
+    syncer_.OnChanged();
+    SYNOD_RETURN_IF_ERROR(syncer_.SyncNow());
+  }
+  if (offset >= segments_.state().end_offset || segments_.empty()) {
+    segments_.DropEmptyEpochs();
+    if (repairs_damage) SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint());
+    return std::optional<LogState>();
+  }
+  SYNOD_RETURN_IF_ERROR(directory_.CheckDescriptors());
+  SYNOD_ASSIGN_OR_RETURN(LogState next, StateTruncatedTo(offset));
+  // The checkpoint must not cover data that is about to be removed. After a crash halfway, recovery finds some of that
+  // data after the checkpoint, as if the truncation had not begun. If no segment remains, only the checkpoint has the
+  // next offset.
+  const bool needed = repairs_damage || syncer_.checkpoint_offset() > next.end_offset || next.segments.empty();
+  syncer_.OnChanged();
+  if (needed) SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint(next));
+  return std::optional<LogState>(std::move(next));
+}
+
+absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
+  LogState next = segments_.state();
+  const size_t last = segments_.Locate(offset);
+  const Segment& segment = segments_[last];
+  SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(last));
+  const SegmentIndex::Entry entry = next.index.ForOffset(offset - segment.base_offset);
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(last));
+  BatchScanner scanner(file.get(), entry.position, segment.bytes, BatchScanner::Depth::kHeaders);
+  uint64_t position = entry.position;
+  int64_t largest_timestamp = entry.max_timestamp;
+  int64_t end = segment.base_offset + entry.offset;  // of the last batch that stays
+  bool more = false;
+  while ((more = scanner.Next()) && scanner.header().last_offset() < offset &&
+         segments_.Follows(scanner.header(), end, false)) {
+    position = scanner.next_position();
+    largest_timestamp = std::max(largest_timestamp, scanner.header().max_timestamp);
+    end = scanner.header().next_offset();
+  }
+  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
+  // A batch is removed whole. If none holds the offset, compaction left a gap. Nothing after corruption can be kept.
+  if (!segments_.state().gaps || (more ? !segments_.IsPlausible(last, scanner.header()) : !scanner.status().ok())) {
+    next.end_offset = end;
+  } else {
+    next.end_offset = more ? std::min(offset, scanner.header().base_offset) : offset;
+  }
+  next.segments.resize(last + 1);
+  next.segments[last].bytes = position;
+  next.segments[last].largest_timestamp = largest_timestamp;
+  if (next.segments[last].largest_timestamp_offset >= end) next.segments[last].largest_timestamp_offset = -1;
+  next.index.CutAt(static_cast<uint32_t>(position));
+  if (next.end_offset <= next.start_offset) {
+    next.end_offset = next.start_offset;
+    next.segments.clear();
+    next.index.Clear();
+  } else if (position == 0) {
+    next.segments.pop_back();  // the previous segment becomes the active one
+    if (last > 0) {
+      SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(last - 1));
+    }
+  }
+  next.epochs.CutFrom(next.end_offset);
+  next.producers.CutFrom(next.end_offset);
+  next.cleaned_offset = std::min(next.cleaned_offset, next.end_offset);
+  return next;
+}
+
+absl::Status LogTruncator::RestoreProducers() {
+  if (!segments_.state().producers.AnyLost()) return absl::OkStatus();
+  size_t i = segments_.size();
+  uint64_t bytes = 0;  // from the start of segments[i] on
+  while (i > 0 && bytes < kProducersWithin) bytes += segments_[--i].bytes;
+  ProducerTable found;
+  for (bool first = true; i < segments_.size(); ++i, first = false) {
+    uint64_t position = 0;
+    if (first && bytes > kProducersWithin) {
+      SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i));
+      for (const SegmentIndex::Entry& entry : index.entries()) {
+        if (entry.position <= bytes - kProducersWithin) position = entry.position;
+      }
+    }
+    SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
+    BatchScanner scanner(file.get(), position, segments_[i].bytes, BatchScanner::Depth::kHeaders);
+    while (scanner.Next()) found.Append(scanner.header(), 0);
+    if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
+  }
+  segments_.RestoreProducers(found);
+  return absl::OkStatus();
+}
+
+absl::Status LogTruncator::Apply(LogState next) {
+  const bool deletes_segments = next.segments.size() < segments_.size();
+  SYNOD_RETURN_IF_ERROR(segments_.Truncate(std::move(next)));
+  SYNOD_RETURN_IF_ERROR(RestoreProducers());
+  if (deletes_segments) return syncer_.SyncNow();
+  // A leader failure truncates thousands of partitions at once, so nothing is synced here that can wait.
+  syncer_.OnTruncated();
+  return absl::OkStatus();
+}
+
+absl::Status LogTruncator::ResetTo(int64_t offset) {
+  LogState next;
+  next.topic_id = segments_.state().topic_id;
+  next.start_offset = next.end_offset = next.cleaned_offset = offset;
+  SYNOD_RETURN_IF_ERROR(directory_.CheckDescriptors());
+  // After a crash, recovery deletes the old segments because the checkpoint does not list them.
+  SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint(next));
+  segments_.Reset(std::move(next));
+  return AsFatal(syncer_.SyncNow());
+}
+
+absl::Status LogTruncator::RaiseStart(int64_t offset) {
+  offset = std::min(offset, segments_.state().end_offset);
+  if (offset <= segments_.state().start_offset) return absl::OkStatus();
+  segments_.RaiseStart(offset);
+  size_t count = 0;
+  while (count + 1 < segments_.size() && segments_.EndOf(count) <= offset) ++count;
+  return DeleteFirst(count);
+}
+
+absl::Status LogTruncator::DeleteOldest(size_t count) {
+  SYNOD_CHECK(count > 0 && count <= segments_.size());
+  segments_.RaiseStart(segments_.EndOf(count - 1));
+  return DeleteFirst(count);
+}
+
+absl::Status LogTruncator::DeleteFirst(size_t count) {
+  syncer_.WantCheckpoint();
+  syncer_.OnChanged();
+  // Recovery needs the segment in which the checkpoint ends; with no segment at all, it needs the checkpoint's offset.
+  const int64_t tail = syncer_.RecoveryTail();
+  const auto needs_checkpoint = [&] {
+    return count > 0 && (count == segments_.size() || segments_[count - 1].base_offset >= tail);
+  };
+  if (needs_checkpoint()) {
+    const absl::Status status = CheckpointWithoutFirst(count);
+    if (!IsShortage(status)) SYNOD_RETURN_IF_ERROR(status);
+    // Deleting the older segments makes room for the next attempt.
+    while (!status.ok() && needs_checkpoint()) --count;
+  }
+  segments_.DeleteFirst(count);
+  return absl::OkStatus();
+}
+
+absl::Status LogTruncator::CheckpointWithoutFirst(size_t count) {
+  SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
+  SYNOD_RETURN_IF_ERROR(syncer_.SyncNow());
+  LogState next = segments_.state();
+  next.segments.erase(next.segments.begin(), next.segments.begin() + static_cast<ptrdiff_t>(count));
+  if (next.segments.empty()) next.index.Clear();
+  return syncer_.WriteCheckpoint(next);
+}
+
+}  // namespace synod::broker::log

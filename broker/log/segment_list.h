@@ -1,0 +1,118 @@
+// The segments of one partition with their indexes. Every change of the LogState goes through this class, together
+// with the matching change of the segment files. LogSyncer makes the changes durable.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/types/span.h"
+#include "broker/log/compaction.h"
+#include "broker/log/log_state.h"
+#include "broker/log/loop_reads.h"
+#include "broker/log/partition_directory.h"
+#include "broker/log/position_cache.h"
+#include "broker/model/record_batch.h"
+#include "broker/model/topic_settings.h"
+
+namespace synod::broker::log {
+
+// Loop thread only. The last segment is the active one. Invariants:
+// - Offsets only grow at the end, and a new segment starts where the previous one ends.
+// - The active index is in memory whenever a batch is added. It is unloaded only while the checkpoint holds a copy.
+// - Cached positions refer to the present files: whatever shortens or rewrites a segment clears them.
+class SegmentList {
+ public:
+  // Both pointers must outlive it.
+  SegmentList(PartitionDirectory* directory, const TopicSettings* settings, LogState state);
+  SegmentList(const SegmentList&) = delete;
+  ~SegmentList() { CloseFiles(); }
+
+  const LogState& state() const { return state_; }
+  size_t size() const { return state_.segments.size(); }
+  bool empty() const { return state_.segments.empty(); }
+  const Segment& operator[](size_t i) const { return state_.segments[i]; }
+  const Segment& active() const { return state_.segments.back(); }
+  int64_t EndOf(size_t i) const { return state_.EndOf(i); }
+  // The segment whose range holds `offset`; the first one for an offset before all segments.
+  size_t Locate(int64_t offset) const { return static_cast<size_t>(std::max<ptrdiff_t>(state_.SegmentOf(offset), 0)); }
+  int64_t size_bytes() const;
+  absl::StatusOr<std::shared_ptr<storage::File>> Open(size_t i) const { return directory_->Open(state_.segments[i]); }
+  void CloseFiles();
+
+  // ---- appending ----
+  // Both write batches, and Add must follow for each of them. After a shortage the log is unchanged.
+  absl::Status WriteToActive(absl::Span<const std::string_view> parts);
+  absl::Status WriteToNewSegment(int64_t base_offset, absl::Span<const std::string_view> parts);
+  void Add(const BatchHeader& batch, int64_t now_ms);
+  // The next batch must start a new segment, whatever its size.
+  void SealActive() { active_sealed_ = true; }
+  bool active_sealed() const { return active_sealed_; }
+
+  // ---- indexes and positions ----
+  // Requires a checkpoint of the present state. An idle partition then takes 2 KB of memory instead of 18 KB.
+  void UnloadActiveIndex();
+  absl::Status LoadActiveIndex();
+  // Rebuilds a missing or corrupt index. With `missing` it returns Unavailable instead of waiting for the disk.
+  absl::StatusOr<SegmentIndex> IndexOf(size_t i, MissingBytes* missing = nullptr);
+  // The nearest known position at or before `offset`, found without the index.
+  PositionCache::Place NearestPosition(size_t i, int64_t offset) const;
+  void NoteReadPosition(const PositionCache::Place& place) { read_.Note(place); }
+
+  // ---- checking batches that were read ----
+  // The checksum covers neither the base offset nor the leader epoch, so they are compared with the state.
+  bool IsPlausible(size_t i, const BatchHeader& batch) const;
+  // Whether `batch` can be the one that continues at `offset`. The `first` batch of a read may start earlier.
+  bool Follows(const BatchHeader& batch, int64_t offset, bool first) const;
+  // This process wrote the batch to the active segment, so it is in the page cache and needs no second checksum.
+  bool IsTrusted(size_t i, const BatchHeader& batch) const {
+    return i + 1 == size() && batch.base_offset >= trusted_from_;
+  }
+
+  // ---- removing data ----
+  // Deletes the segments that `next` lacks, and truncates and syncs the last remaining one.
+  absl::Status Truncate(LogState next);
+  // Deletes all segments; `next` has none.
+  void Reset(LogState next);
+  // Moves the start offset forward without deleting a segment.
+  void RaiseStart(int64_t offset);
+  void DeleteFirst(size_t count);
+  // Deletes the segments of `group`, which start at index `first`, and lists the compacted segment in their place.
+  void ReplaceWithCompacted(size_t first, const CompactionGroup& group);
+
+  // ---- other parts of the state ----
+  void BeginEpoch(LeaderEpoch epoch) { state_.epochs.Begin(epoch, state_.end_offset); }
+  // Forgets the last epochs if they have no records.
+  void DropEmptyEpochs() { state_.epochs.CutFrom(state_.end_offset); }
+  void AddDamage(const Damage& damage) { state_.AddDamage(damage); }
+  std::vector<Damage> ExchangeDamage(std::vector<Damage> damage) {
+    return std::exchange(state_.damage, std::move(damage));
+  }
+  void RestoreProducers(const ProducerTable& found) { state_.producers.RestoreLost(found); }
+  void ExpireProducers(int64_t now_ms) { state_.producers.Expire(now_ms, settings_->producer_id_expiration_ms); }
+  void RaiseCleanedOffset(int64_t offset) {
+    state_.cleaned_offset = std::clamp(offset, state_.cleaned_offset, state_.end_offset);
+  }
+  void SetUntimedWriteTime(size_t i, int64_t time_ms) { state_.segments[i].untimed_write_ms = time_ms; }
+
+ private:
+  absl::Status BuildIndex(size_t i, SegmentIndex* index) const;
+  void ClearPositions();
+
+  PartitionDirectory* const directory_;
+  const TopicSettings* const settings_;
+  LogState state_;
+  bool index_unloaded_ = false;  // state_.index is empty, and the checkpoint has it
+  bool active_sealed_ = false;
+  int64_t trusted_from_;
+  PositionCache written_;
+  PositionCache read_;
+};
+
+}  // namespace synod::broker::log
