@@ -9,9 +9,8 @@ void GuardedStore::Commit(std::vector<Write> writes, absl::AnyInvocable<void(Wri
   WriteOutcome refused;
   refused.result = WriteResult::kNotDone;
   refused.message = absl::StrCat("/cluster/id does not hold this broker's cluster id ", image_->expected_cluster_id());
-  loop_->Post([alive = std::weak_ptr<bool>(alive_), refused = std::move(refused), done = std::move(done)]() mutable {
-    if (!alive.expired()) done(std::move(refused));
-  });
+  loop_->Post(
+      scope_.Bind([refused = std::move(refused), done = std::move(done)]() mutable { done(std::move(refused)); }));
 }
 
 }  // namespace synod::broker::cluster

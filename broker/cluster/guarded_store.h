@@ -2,7 +2,6 @@
 // rebuild parts of a tree that an operator is about to restore, nor write into another cluster's tree.
 #pragma once
 
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +10,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::cluster {
 
@@ -33,7 +33,7 @@ class GuardedStore final : public Store {
   Store* const store_;
   const ClusterImage* const image_;
   Executor* const loop_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::cluster

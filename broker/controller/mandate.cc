@@ -18,31 +18,27 @@ Mandate::Mandate(cluster::Store* store, Executor* executor, const Appointment& a
 
 void Mandate::Commit(std::vector<Write> writes, absl::AnyInvocable<void(const WriteOutcome&)> done) {
   SYNOD_CHECK_LE(writes.size(), kMaxWrites);
-  if (!*in_office_) return;
+  if (!in_office_) return;
   writes.insert(writes.begin(), Write::Check(std::string(cluster::kControllerEpochPath), appointment_.epoch_version));
-  auto answered = [this, in_office = std::weak_ptr(in_office_), done = std::move(done)](WriteOutcome outcome) mutable {
-    const std::shared_ptr<bool> holds = in_office.lock();
-    if (holds == nullptr || !*holds) return;
+  auto answered = [this, done = std::move(done)](WriteOutcome outcome) mutable {
+    if (!in_office_) return;
     if (outcome.result == WriteResult::kConflict && outcome.failed == 0) {
-      *holds = false;
+      in_office_ = false;
       // Not from here: it ends the duty whose callback this is.
-      executor_->Post([in_office, fenced = fenced_] {
-        if (!in_office.expired()) fenced();
-      });
+      executor_->Post(scope_.Bind(fenced_));
       return;
     }
     --outcome.failed;
     if (!outcome.versions.empty()) outcome.versions.erase(outcome.versions.begin());
     done(outcome);
   };
-  store_->Commit(std::move(writes), std::move(answered));
+  store_->Commit(std::move(writes), scope_.Bind(std::move(answered)));
 }
 
 void Mandate::After(absl::Duration delay, Task task) {
-  executor_->PostAfter(delay, [in_office = std::weak_ptr(in_office_), task = std::move(task)]() mutable {
-    const std::shared_ptr<bool> holds = in_office.lock();
-    if (holds != nullptr && *holds) std::move(task)();
-  });
+  executor_->PostAfter(delay, scope_.Bind([this, task = std::move(task)]() mutable {
+    if (in_office_) std::move(task)();
+  }));
 }
 
 }  // namespace synod::broker::controller

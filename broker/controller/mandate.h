@@ -3,7 +3,6 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -11,6 +10,7 @@
 #include "broker/cluster/store.h"
 #include "broker/controller/seat.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::controller {
 
@@ -34,7 +34,8 @@ class Mandate {
   Executor* const executor_;
   const Appointment appointment_;
   std::function<void()> fenced_;
-  std::shared_ptr<bool> in_office_ = std::make_shared<bool>(true);
+  bool in_office_ = true;
+  TaskScope scope_;
 };
 
 // How long a duty waits before it tries again what the ensemble did not do, or did without telling.

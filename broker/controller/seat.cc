@@ -78,10 +78,9 @@ void Seat::Run() {
   writes.back().ephemeral = true;
   writes.push_back(controller.epoch_version < 0 ? Write::Create(epoch_path, epoch)
                                                 : Write::Set(epoch_path, epoch, controller.epoch_version));
-  store_->Commit(std::move(writes),
-                 [this, attempt = ++attempt_, alive = std::weak_ptr(alive_)](const WriteOutcome& outcome) {
-                   if (!alive.expired() && attempt == attempt_) OnOutcome(outcome);
-                 });
+  store_->Commit(std::move(writes), scope_.Bind([this, attempt = ++attempt_](const WriteOutcome& outcome) {
+    if (attempt == attempt_) OnOutcome(outcome);
+  }));
 }
 
 void Seat::OnOutcome(const WriteOutcome& outcome) {
@@ -100,15 +99,15 @@ void Seat::OnOutcome(const WriteOutcome& outcome) {
 // (specification 22.3).
 void Seat::AskWhoWon() {
   stage_ = Stage::kAsking;
-  const auto done = [this, attempt = attempt_, alive = std::weak_ptr(alive_)](const Store::Values& values) {
-    if (alive.expired() || attempt != attempt_) return;
+  const auto done = scope_.Bind([this, attempt = attempt_](const Store::Values& values) {
+    if (attempt != attempt_) return;
     if (!values.has_value()) return TryLater();
     const std::optional<cluster::Value>& seat = (*values)[0];
     const std::optional<cluster::Value>& epoch = (*values)[1];
     const bool won = seat.has_value() && seat->data == claim_ && epoch.has_value() && epoch->mzxid == seat->czxid;
     if (!won) return TryLater();
     Appoint(epoch->version, seat->czxid);
-  };
+  });
   store_->Read({std::string(cluster::kControllerPath), std::string(cluster::kControllerEpochPath)}, done);
 }
 
@@ -134,11 +133,10 @@ void Seat::Leave() {
 void Seat::TryLater() {
   stage_ = Stage::kWaiting;
   if (std::exchange(pausing_, true)) return;
-  executor_->PostAfter(absl::Milliseconds(random_.Between(20, 60)), [this, alive = std::weak_ptr(alive_)] {
-    if (alive.expired()) return;
+  executor_->PostAfter(absl::Milliseconds(random_.Between(20, 60)), scope_.Bind([this] {
     pausing_ = false;
     OnImage();
-  });
+  }));
 }
 
 }  // namespace synod::broker::controller

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 
 #include "broker/cluster/cluster_image.h"
@@ -13,6 +12,7 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::controller {
 
@@ -73,7 +73,7 @@ class Seat {
   uint64_t attempt_ = 0;  // answers for earlier ones are void
   std::string claim_;     // what this attempt writes into /controller
   Appointment appointment_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::controller

@@ -74,15 +74,13 @@ absl::StatusOr<std::unique_ptr<Ensemble>> Ensemble::Start(EnsembleOptions option
 Ensemble::Ensemble(EnsembleOptions options, Executor* loop, OnSession on_session)
     : options_(std::move(options)), chroot_(options_.chroot), loop_(loop), on_session_(std::move(on_session)) {}
 
-Ensemble::~Ensemble() { alive_.reset(); }
+Ensemble::~Ensemble() { scope_.Cancel(); }
 
 // Made on the loop, called on the client's thread; there only the executor is touched.
 template <typename Result, typename Done>
 auto Ensemble::OnLoop(Done done) {
-  return [loop = loop_, alive = std::weak_ptr<bool>(alive_), done = std::move(done)](Result result) mutable {
-    loop->Post([alive, done = std::move(done), result = std::move(result)]() mutable {
-      if (!alive.expired()) done(std::move(result));
-    });
+  return [loop = loop_, done = scope_.Bind(std::move(done))](Result result) mutable {
+    loop->Post([done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); });
   };
 }
 
@@ -114,9 +112,9 @@ absl::Status Ensemble::Connect() {
   options.seed = options_.seed;
   options.credentials = options_.credentials;
   options.on_session = [this, loop = loop_, generation = ++generation_,
-                        alive = std::weak_ptr<bool>(alive_)](client::SessionState state) {
-    loop->Post([this, generation, alive, state] {
-      if (!alive.expired()) OnState(generation, state);
+                        token = scope_.token()](client::SessionState state) {
+    loop->Post([this, generation, token, state] {
+      if (!token.cancelled()) OnState(generation, state);
     });
   };
   SYNOD_ASSIGN_OR_RETURN(client_, client::Client::Create(std::move(options)));
@@ -152,11 +150,11 @@ void Ensemble::OnState(uint64_t generation, client::SessionState state) {
       return Tell(SessionState::kExpired);
     case client::SessionState::kClosed:
       OnRefused("it grants no session");
-      loop_->PostAfter(kRefusedPause, [this, generation, alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired() || generation != generation_ || closing_) return;
+      loop_->PostAfter(kRefusedPause, scope_.Bind([this, generation] {
+        if (generation != generation_ || closing_) return;
         Renew();
         Tell(SessionState::kExpired);
-      });
+      }));
       return Tell(SessionState::kLost);
   }
 }

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "broker/cluster/store.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/client/client.h"
 #include "coordinator/client/server_list.h"
 
@@ -90,7 +91,7 @@ class Ensemble final : public cluster::Store {
   bool closing_ = false;
   bool chroot_made_ = false;
   uint64_t generation_ = 0;  // counts clients
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
   std::unique_ptr<client::Client> client_;
 };
 

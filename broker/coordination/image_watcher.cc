@@ -45,9 +45,9 @@ ImageWatcher::ImageWatcher(ImageWatcherOptions options, cluster::ClusterImage* i
 ImageWatcher::~ImageWatcher() { watch_.reset(); }
 
 auto ImageWatcher::Poster() {
-  return [loop = loop_, watch = std::weak_ptr<bool>(watch_)](Task task) {
+  return [loop = loop_, watch = watch_->token()](Task task) {
     loop->Post([watch, task = std::move(task)]() mutable {
-      if (!watch.expired()) task();
+      if (!watch.cancelled()) task();
     });
   };
 }
@@ -55,7 +55,7 @@ auto ImageWatcher::Poster() {
 // ---- watching ----
 
 absl::Status ImageWatcher::Begin() {
-  watch_ = std::make_shared<bool>(true);
+  watch_.emplace();
   feed_.Restart();
   reading_ = connected_ = false;
   client::ClientOptions reader;
@@ -110,14 +110,13 @@ client::FollowCallbacks ImageWatcher::Callbacks() {
 
 void ImageWatcher::BeginAgain(absl::Duration delay) {
   connected_ = false;
-  watch_.reset();
-  loop_->PostAfter(delay, [this, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  watch_->Cancel();
+  loop_->PostAfter(delay, scope_.Bind([this] {
     follow_.reset();
     reader_.reset();
     const absl::Status status = Begin();
     if (!status.ok()) SLOG_ERROR("cannot follow the cluster: {}", std::string(status.message()));
-  });
+  }));
 }
 
 // ---- the image ----
@@ -133,9 +132,7 @@ void ImageWatcher::Read() {
     post([this, read = std::move(read)]() mutable {
       if (read.ok()) return Moved(feed_.OnTree(std::move(read.value().nodes), read->newest));
       SLOG_WARN("cannot read the cluster: {}", read.error().ToString());
-      loop_->PostAfter(kAgain, [this, watch = std::weak_ptr<bool>(watch_)] {
-        if (!watch.expired()) Read();
-      });
+      loop_->PostAfter(kAgain, watch_->Bind([this] { Read(); }));
     });
   });
 }
@@ -155,9 +152,7 @@ void ImageWatcher::WhenAt(int64_t zxid, Task then) {
     waiting_.emplace(zxid, std::move(then));
     return;
   }
-  loop_->Post([alive = std::weak_ptr<bool>(alive_), then = std::move(then)]() mutable {
-    if (!alive.expired()) then();
-  });
+  loop_->Post(scope_.Bind(std::move(then)));
 }
 
 }  // namespace synod::broker::coordination

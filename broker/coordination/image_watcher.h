@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/coordination/image_feed.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/client/client.h"
 #include "coordinator/client/follow.h"
 
@@ -72,8 +74,8 @@ class ImageWatcher {
   bool reading_ = false;  // the tree, or it was read
   bool connected_ = false;
   std::multimap<int64_t, Task> waiting_;  // by zxid
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  std::shared_ptr<bool> watch_;  // goes with the present watch
+  TaskScope scope_;
+  std::optional<TaskScope> watch_;  // goes with the present watch
   std::unique_ptr<client::Client> reader_;
   std::unique_ptr<client::Follow> follow_;
 };

@@ -33,15 +33,15 @@ Registrar::~Registrar() = default;
 
 template <typename Argument, typename Step>
 auto Registrar::IfCurrent(Step step) {
-  return [this, attempt = attempt_, alive = std::weak_ptr<bool>(alive_), step = std::move(step)](Argument argument) {
-    if (!alive.expired() && attempt == attempt_) step(std::move(argument));
-  };
+  return scope_.Bind([this, attempt = attempt_, step = std::move(step)](Argument argument) {
+    if (attempt == attempt_) step(std::move(argument));
+  });
 }
 
 void Registrar::After(absl::Duration delay, void (Registrar::*step)()) {
-  loop_->PostAfter(delay, [this, attempt = attempt_, alive = std::weak_ptr<bool>(alive_), step] {
-    if (!alive.expired() && attempt == attempt_) (this->*step)();
-  });
+  loop_->PostAfter(delay, scope_.Bind([this, attempt = attempt_, step] {
+    if (attempt == attempt_) (this->*step)();
+  }));
 }
 
 std::string Registrar::Content() const { return cluster::EncodeBroker(options_.broker, clock_->WallMillis()); }

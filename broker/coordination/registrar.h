@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 
@@ -13,6 +12,7 @@
 #include "broker/cluster/store.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::coordination {
 
@@ -86,7 +86,7 @@ class Registrar {
   bool told_leaving_ = false;  // the node was made with `leaving`
   bool suspended_ = false;     // /cluster/id is lost
   uint64_t attempt_ = 0;       // answers to earlier ones are void
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::coordination

@@ -43,11 +43,10 @@ GroupCoordinator::GroupCoordinator(const BrokerOptions* options, const cluster::
 }
 
 void GroupCoordinator::ExpireLater() {
-  executor_->PostAfter(kExpiryInterval, [this, alive = std::weak_ptr(alive_)] {
-    if (alive.expired()) return;
+  executor_->PostAfter(kExpiryInterval, scope_.Bind([this] {
     slots_.Expire();
     ExpireLater();
-  });
+  }));
 }
 
 // ---- members ----
@@ -108,14 +107,14 @@ void GroupCoordinator::FetchOffsets(const std::string& group, OffsetsReply reply
   SlotClaim claim;
   if (const ErrorCode error = slots_.Locate(group, &claim); error != ErrorCode::kNone) return reply(error, nullptr);
   auto open = std::make_shared<OffsetsReply>(std::move(reply));
-  executor_->PostAfter(kPatience, [open, alive = std::weak_ptr(alive_)] {
-    if (!alive.expired() && *open) std::exchange(*open, nullptr)(ErrorCode::kCoordinatorNotAvailable, nullptr);
-  });
+  executor_->PostAfter(kPatience, scope_.Bind([open] {
+    if (*open) std::exchange(*open, nullptr)(ErrorCode::kCoordinatorNotAvailable, nullptr);
+  }));
   // Another broker may have the slot already, and have acknowledged commits that are not here, while this image stands
   // still (counterexample 13).
   store_->Read({cluster::GroupSlotPath(claim.slot)},
-               [this, alive = std::weak_ptr(alive_), claim, group, open](const cluster::Store::Values& values) {
-                 if (alive.expired() || !*open) return;
+               scope_.Bind([this, claim, group, open](const cluster::Store::Values& values) {
+                 if (!*open) return;
                  OffsetsReply reply = std::exchange(*open, nullptr);
                  if (!values) return reply(ErrorCode::kCoordinatorNotAvailable, nullptr);
                  if (!values->front() || values->front()->version != claim.version)
@@ -123,7 +122,7 @@ void GroupCoordinator::FetchOffsets(const std::string& group, OffsetsReply reply
                  slots_.With(group, [reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
                    reply(error, live == nullptr ? nullptr : &live->offsets());
                  });
-               });
+               }));
 }
 
 void GroupCoordinator::RemoveOffsets(const std::string& group, std::vector<TopicPartition> partitions,

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstddef>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,6 +23,7 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::group {
 
@@ -90,7 +90,7 @@ class GroupCoordinator {
   WriteQueue queue_;
   const GroupWorld world_;
   Slots slots_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::group

@@ -79,9 +79,9 @@ Slots::Slot* Slots::Held(const Tenure& tenure) {
 }
 
 void Slots::Later(absl::Duration delay, const Tenure& tenure, absl::AnyInvocable<void()> task) {
-  world_->executor->PostAfter(delay, [this, tenure, task = std::move(task), alive = std::weak_ptr(alive_)]() mutable {
-    if (!alive.expired() && Held(tenure) != nullptr) task();
-  });
+  world_->executor->PostAfter(delay, scope_.Bind([this, tenure, task = std::move(task)]() mutable {
+    if (Held(tenure) != nullptr) task();
+  }));
 }
 
 // ---- reading ----
@@ -103,13 +103,12 @@ void Slots::Confirm(const Tenure& tenure) {
 void Slots::ListSoon(const Tenure& tenure) {
   to_list_.push_back(tenure);
   if (to_list_.size() > 1) return;
-  world_->executor->Post([this, alive = std::weak_ptr(alive_)] {
-    if (alive.expired()) return;
+  world_->executor->Post(scope_.Bind([this] {
     store_->List(std::string(cluster::kGroupsPath), false,
-                 [this, tenures = std::exchange(to_list_, {}), alive](const cluster::Store::Children& names) {
-                   if (!alive.expired()) SeatGroups(tenures, names);
-                 });
-  });
+                 scope_.Bind([this, tenures = std::exchange(to_list_, {})](const cluster::Store::Children& names) {
+                   SeatGroups(tenures, names);
+                 }));
+  }));
 }
 
 void Slots::SeatGroups(const std::vector<Tenure>& tenures, const cluster::Store::Children& names) {
@@ -149,12 +148,11 @@ void Slots::Read(const Tenure& tenure, const std::string& group) {
   if (it == slot->seats.end() || it->second.group != nullptr || it->second.is_reading) return;
   it->second.is_reading = true;
   ++reads_;
-  ReadGroup(store_, group, [this, tenure, group, alive = std::weak_ptr(alive_)](std::unique_ptr<StoredGroup> stored) {
-    if (alive.expired()) return;
+  ReadGroup(store_, group, scope_.Bind([this, tenure, group](std::unique_ptr<StoredGroup> stored) {
     --reads_;
     TakeSeat(tenure, group, std::move(stored));
     ReadMore();
-  });
+  }));
 }
 
 void Slots::TakeSeat(const Tenure& tenure, const std::string& name, std::unique_ptr<StoredGroup> stored) {

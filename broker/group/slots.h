@@ -22,6 +22,7 @@
 #include "broker/group/write_queue.h"
 #include "broker/model/error_code.h"
 #include "broker/model/ids.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::group {
 
@@ -102,7 +103,7 @@ class Slots {
   std::vector<Tenure> to_list_;
   std::deque<std::pair<Tenure, std::string>> to_read_;
   size_t reads_ = 0;  // groups that are being read
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::group

@@ -44,11 +44,10 @@ void WriteQueue::Add(SlotClaim claim, std::vector<Write> writes, Done done, size
 void WriteQueue::SendSoon() {
   if (is_out_ || timer_ || waiting_.empty()) return;
   timer_ = true;
-  Task send = [this, alive = std::weak_ptr(alive_)] {
-    if (alive.expired()) return;
+  Task send = scope_.Bind([this] {
     timer_ = false;
     Send();
-  };
+  });
   const absl::Duration wait = next_send_ - clock_->Monotonic();
   if (wait <= absl::ZeroDuration()) {
     executor_->Post(std::move(send));
@@ -90,9 +89,7 @@ void WriteQueue::Send() {
   is_out_ = true;
   next_send_ = clock_->Monotonic() + interval_;
   ++transactions_;
-  store_->Commit(std::move(writes), [this, alive = std::weak_ptr(alive_)](const cluster::WriteOutcome& outcome) {
-    if (!alive.expired()) Finish(outcome);
-  });
+  store_->Commit(std::move(writes), scope_.Bind([this](const cluster::WriteOutcome& outcome) { Finish(outcome); }));
 }
 
 void WriteQueue::Finish(const cluster::WriteOutcome& outcome) {

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <memory>
 #include <utility>
 #include <vector>
 
@@ -16,6 +15,7 @@
 #include "broker/model/error_code.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::group {
 
@@ -85,7 +85,7 @@ class WriteQueue {
   uint64_t transactions_ = 0;
   uint64_t entries_ = 0;
   // Callbacks and timers hold it weakly, and do nothing once this object is gone.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::group

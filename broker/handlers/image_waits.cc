@@ -11,12 +11,10 @@ void ImageWaits::Until(const std::string& topic, absl::Duration timeout, std::fu
   if (reached()) return done(true);
   const Key key(topic, next_++);
   waits_.emplace(key, Wait{std::move(reached), std::move(done)});
-  executor_->PostAfter(timeout, [weak = std::weak_ptr(self_), key] {
-    const auto self = weak.lock();
-    if (self == nullptr) return;
-    auto wait = (*self)->waits_.extract(key);
+  executor_->PostAfter(timeout, scope_.Bind([this, key] {
+    auto wait = waits_.extract(key);
     if (!wait.empty()) wait.mapped().done(false);
-  });
+  }));
 }
 
 void ImageWaits::EndWhen(const std::string& topic, std::function<bool()> reached, Done done) {

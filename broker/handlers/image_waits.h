@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -12,6 +11,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/handlers/entry_result.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::handlers {
 
@@ -45,8 +45,7 @@ class ImageWaits {
   Executor* const executor_;
   std::map<Key, Wait> waits_;
   uint64_t next_ = 0;
-  // Timers hold it weakly, and do nothing once this object is gone.
-  const std::shared_ptr<ImageWaits*> self_ = std::make_shared<ImageWaits*>(this);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::handlers

@@ -55,10 +55,9 @@ void LogOffsets::List(const RequestInfo& info, const protocol::ListOffsetsReques
         if (!error.has_value()) {
           // By then the broker may lead other partitions: everything is asked again.
           return LoadMissing(parts_, led.partition->log(), round,
-                             [this, info, request, round, respond = std::move(respond),
-                              alive = std::weak_ptr<bool>(alive_)]() mutable {
-                               if (!alive.expired()) List(info, request, round + 1, std::move(respond));
-                             });
+                             scope_.Bind([this, info, request, round, respond = std::move(respond)]() mutable {
+                               List(info, request, round + 1, std::move(respond));
+                             }));
         }
       }
       found.error_code = static_cast<int16_t>(*error);

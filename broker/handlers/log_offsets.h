@@ -3,12 +3,12 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 
 #include "broker/handlers/data_parts.h"
 #include "broker/handlers/handler.h"
 #include "broker/protocol/messages.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::handlers {
 
@@ -42,7 +42,7 @@ class LogOffsets {
                                         int64_t limit, Found* found) const;
 
   const DataParts parts_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::handlers

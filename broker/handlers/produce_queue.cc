@@ -14,8 +14,8 @@ constexpr size_t kQueuedBatchOverhead = 1 << 10;
 // The half that lives on the validation thread. It shares nothing with the loop: jobs are moved there and back.
 class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
  public:
-  Worker(Executor* loop, Executor* thread, std::weak_ptr<ProduceQueue*> queue, size_t growth_max)
-      : loop_(loop), thread_(thread), queue_(std::move(queue)), growth_max_(growth_max) {}
+  Worker(Executor* loop, Executor* thread, ProduceQueue* queue, TaskScope::Token token, size_t growth_max)
+      : loop_(loop), thread_(thread), queue_(queue), token_(std::move(token)), growth_max_(growth_max) {}
 
   void Add(std::unique_ptr<Job> job) {
     const auto [client, is_new] = clients_.try_emplace(job->client);
@@ -61,20 +61,21 @@ class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
       turns_.emplace(start + job->batch.size() + job->result.bytes_read + kQueuedBatchOverhead, client);
     }
 
-    loop_->Post([queue = queue_, job = std::move(job)]() mutable {
-      if (const auto alive = queue.lock()) (*alive)->OnValidated(std::move(job));
+    loop_->Post([queue = queue_, token = token_, job = std::move(job)]() mutable {
+      if (!token.cancelled()) queue->OnValidated(std::move(job));
     });
     Task next = [self = shared_from_this()] { self->Step(); };
     if (growth_ < growth_max_) return thread_->Post(std::move(next));
     // By way of the loop, so that the thread does not run ahead of it.
-    loop_->Post([queue = queue_, next = std::move(next)]() mutable {
-      if (const auto alive = queue.lock()) (*alive)->thread_->Post(std::move(next));
+    loop_->Post([queue = queue_, token = token_, next = std::move(next)]() mutable {
+      if (!token.cancelled()) queue->thread_->Post(std::move(next));
     });
   }
 
   Executor* const loop_;
   Executor* const thread_;
-  const std::weak_ptr<ProduceQueue*> queue_;
+  ProduceQueue* const queue_;  // used on the loop only, unless token_ is cancelled
+  const TaskScope::Token token_;
   const size_t growth_max_;
   log::BatchValidator validator_;
   Clients clients_;  // those with jobs; each has one entry in turns_
@@ -87,8 +88,7 @@ class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
 ProduceQueue::ProduceQueue(Executor* loop, Executor* thread, ProduceQueueLimits limits)
     : thread_(thread),
       limits_(limits),
-      self_(std::make_shared<ProduceQueue*>(this)),
-      worker_(std::make_shared<Worker>(loop, thread, self_, limits.backlog_bytes)) {}
+      worker_(std::make_shared<Worker>(loop, thread, this, scope_.token(), limits.backlog_bytes)) {}
 
 void ProduceQueue::Add(std::string client, const TopicPartition& partition, std::string_view batch,
                        const TopicSettings& settings, int64_t now_ms, Done done) {

@@ -14,6 +14,7 @@
 #include "broker/model/ids.h"
 #include "broker/model/topic_settings.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::handlers {
 
@@ -66,7 +67,7 @@ class ProduceQueue {
 
   Executor* const thread_;
   const ProduceQueueLimits limits_;
-  const std::shared_ptr<ProduceQueue*> self_;                // results find the queue through a weak pointer to this
+  TaskScope scope_;
   const std::shared_ptr<Worker> worker_;                     // used by tasks on the thread only
   std::map<TopicPartition, std::deque<Queued>> partitions_;  // no deque is empty
   uint64_t next_number_ = 0;

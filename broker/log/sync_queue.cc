@@ -125,9 +125,9 @@ void SyncQueue::Finish(std::list<Round>::iterator round, absl::Status status, bo
   if (failed_) return;
   if (!status.ok()) return Fail(std::move(status));
   if (incomplete) {
-    return loop_->PostAfter(kShortagePause, [this, round, alive = std::weak_ptr<bool>(alive_)] {
-      if (!alive.expired() && !failed_) Run(round);
-    });
+    return loop_->PostAfter(kShortagePause, scope_.Bind([this, round] {
+      if (!failed_) Run(round);
+    }));
   }
   for (Entry& entry : *round) {
     if (entry.log == nullptr) continue;

@@ -16,6 +16,7 @@
 #include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/storage/files/sync_runner.h"
 
 namespace synod::broker::log {
@@ -71,7 +72,7 @@ class SyncQueue {
   bool failed_ = false;
   uint64_t rounds_ = 0;
   uint64_t files_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::log

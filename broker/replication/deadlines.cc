@@ -16,11 +16,10 @@ void Deadlines::Arm() {
   const absl::Duration first = tasks_.begin()->first.first;
   if (armed_ <= first) return;
   armed_ = first;
-  loop_->PostAfter(first - clock_->Monotonic(), [this, first, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  loop_->PostAfter(first - clock_->Monotonic(), scope_.Bind([this, first] {
     if (armed_ == first) armed_ = absl::InfiniteDuration();
     Run();
-  });
+  }));
 }
 
 void Deadlines::Run() {

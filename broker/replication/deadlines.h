@@ -3,13 +3,13 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <utility>
 
 #include "absl/container/btree_map.h"
 #include "absl/time/time.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::replication {
 
@@ -36,7 +36,7 @@ class Deadlines {
   absl::btree_map<Id, Task> tasks_;
   absl::Duration armed_ = absl::InfiniteDuration();  // when the earliest timer of ours fires
   uint64_t next_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::replication

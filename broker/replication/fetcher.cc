@@ -64,11 +64,10 @@ void Fetcher::TellWhenSynced(const Key& key, Followed* followed) {
     return;
   }
   Enter(key, followed, Phase::kSyncing);
-  followed->partition->Sync([this, key, turn = followed->turn, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  followed->partition->Sync(scope_.Bind([this, key, turn = followed->turn] {
     auto found = followed_.find(key);
     if (found != followed_.end() && found->second.turn == turn) TellWhenSynced(key, &found->second);
-  });
+  }));
 }
 
 // ---- throttling ----
@@ -84,9 +83,7 @@ bool Fetcher::TellWithinAllowance(const Key& key, Followed* followed) {
 }
 
 void Fetcher::ReleaseThrottledLater() {
-  parts_.deadlines->After(parts_.throttle->Delay(), [this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) ReleaseThrottled();
-  });
+  parts_.deadlines->After(parts_.throttle->Delay(), scope_.Bind([this] { ReleaseThrottled(); }));
 }
 
 void Fetcher::ReleaseThrottled() {
@@ -107,11 +104,10 @@ void Fetcher::ReleaseThrottled() {
 // Once for all that one turn of the loop brings.
 void Fetcher::SendSoon() {
   if (std::exchange(sending_soon_, true)) return;
-  parts_.loop->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  parts_.loop->Post(scope_.Bind([this] {
     sending_soon_ = false;
     MaybeSend();
-  });
+  }));
 }
 
 void Fetcher::MaybeSend() {
@@ -125,9 +121,7 @@ void Fetcher::MaybeSend() {
   }
   if (now >= earliest) return Send();
   parts_.deadlines->Cancel(wake_);
-  wake_ = parts_.deadlines->After(earliest - now, [this, alive = std::weak_ptr<bool>(alive_)] {
-    if (!alive.expired()) SendSoon();
-  });
+  wake_ = parts_.deadlines->After(earliest - now, scope_.Bind([this] { SendSoon(); }));
 }
 
 void Fetcher::Send() {
@@ -136,11 +130,10 @@ void Fetcher::Send() {
   ++in_flight_;
   sent_at_ = parts_.clock->Monotonic();
   session_epoch_ = session_epoch_ == INT32_MAX ? 1 : session_epoch_ + 1;
-  parts_.source->Fetch(
-      leader_, request, parts_.options->replica_fetch_wait_max + kAnswerTimeout,
-      [this, number, session = session_, alive = std::weak_ptr<bool>(alive_)](FetchSource::Answer answer) {
-        if (!alive.expired()) OnAnswer(number, session, answer);
-      });
+  parts_.source->Fetch(leader_, request, parts_.options->replica_fetch_wait_max + kAnswerTimeout,
+                       scope_.Bind([this, number, session = session_](FetchSource::Answer answer) {
+                         OnAnswer(number, session, answer);
+                       }));
 }
 
 protocol::FetchRequest Fetcher::BuildRequest() {
@@ -227,11 +220,10 @@ void Fetcher::TakeAll(uint64_t number, const protocol::FetchResponse& answer) {
         case Partition::Taken::kRefused:
         case Partition::Taken::kNoRoom:
           Enter(key, &followed, Phase::kPaused);
-          parts_.deadlines->After(pause, [this, key, turn = followed.turn, alive = std::weak_ptr<bool>(alive_)] {
-            if (alive.expired()) return;
+          parts_.deadlines->After(pause, scope_.Bind([this, key, turn = followed.turn] {
             auto paused = followed_.find(key);
             if (paused != followed_.end() && paused->second.turn == turn) TellWhenSynced(key, &paused->second);
-          });
+          }));
           break;
       }
     }

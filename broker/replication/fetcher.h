@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <utility>
 #include <vector>
 
@@ -19,6 +18,7 @@
 #include "broker/replication/partition.h"
 #include "broker/replication/throttle.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::replication {
 
@@ -99,7 +99,7 @@ class Fetcher {
   bool sending_soon_ = false;
   Deadlines::Id wake_;  // when sending is possible again
   uint64_t turns_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::replication

@@ -32,11 +32,11 @@ void InSyncChanges::ScheduleNext() {
 
 void InSyncChanges::Schedule(absl::Duration delay) {
   scheduled_ = true;
-  loop_->PostAfter(delay, [this, number = ++schedules_, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired() || number != schedules_) return;
+  loop_->PostAfter(delay, scope_.Bind([this, number = ++schedules_] {
+    if (number != schedules_) return;
     scheduled_ = false;
     Begin();
-  });
+  }));
 }
 
 void InSyncChanges::Begin() {
@@ -70,16 +70,14 @@ void InSyncChanges::Send(std::vector<Change> changes) {
   if (image_->epoch_floor_version() < 0) writes.clear();
   for (const Change& change : changes) writes.push_back(change.write);
   const size_t checks = writes.size() - changes.size();
-  store_->Commit(std::move(writes), [this, alive = std::weak_ptr<bool>(alive_), checks,
-                                     changes = std::move(changes)](cluster::WriteOutcome outcome) mutable {
-    if (!alive.expired()) OnOutcome(std::move(changes), checks, outcome);
-  });
+  store_->Commit(std::move(writes),
+                 scope_.Bind([this, checks, changes = std::move(changes)](cluster::WriteOutcome outcome) mutable {
+                   OnOutcome(std::move(changes), checks, outcome);
+                 }));
 }
 
 void InSyncChanges::SendLater(std::vector<Change> changes, absl::Duration delay) {
-  loop_->PostAfter(delay, [this, alive = std::weak_ptr<bool>(alive_), changes = std::move(changes)]() mutable {
-    if (!alive.expired()) Send(std::move(changes));
-  });
+  loop_->PostAfter(delay, scope_.Bind([this, changes = std::move(changes)]() mutable { Send(std::move(changes)); }));
 }
 
 void InSyncChanges::OnOutcome(std::vector<Change> changes, size_t checks, const cluster::WriteOutcome& outcome) {

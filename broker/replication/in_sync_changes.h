@@ -3,7 +3,6 @@
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <utility>
 #include <vector>
 
@@ -13,6 +12,7 @@
 #include "broker/cluster/store.h"
 #include "broker/replication/partition.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::replication {
 
@@ -59,7 +59,7 @@ class InSyncChanges {
   bool urgent_ = false;   // a producer waits for one of wanted_
   bool failing_ = false;  // the last write was not done
   bool writing_ = false;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::replication

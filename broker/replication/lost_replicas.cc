@@ -81,20 +81,18 @@ void LostReplicas::WriteMark(const TopicPartition& name) {
     writes.push_back(cluster::Write::Check(std::string(cluster::kEpochFloorPath), image_->epoch_floor_version()));
   writes.push_back(
       cluster::Write::Set(cluster::PartitionStatePath(name), cluster::EncodePartitionState(state), state.version));
-  store_->Commit(std::move(writes), [this, name, anew = state.unused,
-                                     alive = std::weak_ptr<bool>(alive_)](const cluster::WriteOutcome& outcome) {
-    if (alive.expired()) return;
-    if (outcome.result == cluster::WriteResult::kDone) {
-      SLOG_ERROR("{}: this broker's replica is missing or empty; {}", name.ToString(),
-                 anew ? "no other replica has records, so the partition starts empty"
-                      : "it neither leads nor counts as in sync until it has copied the records from a leader");
-    }
-    loop_->PostAfter(kMarkRetry, [this, name, alive] {
-      if (alive.expired()) return;
-      writing_.erase(name);
-      retry_(name);
-    });
-  });
+  store_->Commit(
+      std::move(writes), scope_.Bind([this, name, anew = state.unused](const cluster::WriteOutcome& outcome) {
+        if (outcome.result == cluster::WriteResult::kDone) {
+          SLOG_ERROR("{}: this broker's replica is missing or empty; {}", name.ToString(),
+                     anew ? "no other replica has records, so the partition starts empty"
+                          : "it neither leads nor counts as in sync until it has copied the records from a leader");
+        }
+        loop_->PostAfter(kMarkRetry, scope_.Bind([this, name] {
+          writing_.erase(name);
+          retry_(name);
+        }));
+      }));
 }
 
 }  // namespace synod::broker::replication

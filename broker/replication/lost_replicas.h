@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
@@ -21,6 +20,7 @@
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::replication {
 
@@ -61,7 +61,7 @@ class LostReplicas {
   Registration first_registration_;  // of this process; czxid 0: none yet
   std::map<TopicPartition, Missing> missing_;
   std::set<TopicPartition> writing_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::replication

@@ -220,17 +220,14 @@ void Quarantine::WriteReports() {
   // It stays due until the image shows no difference.
   report_due_ = reporting_ = !writes.empty();
   if (!reporting_) return;
-  parts_.store->Commit(std::move(writes),
-                       [this, alive = std::weak_ptr<bool>(alive_)](const cluster::WriteOutcome& outcome) {
-                         if (alive.expired()) return;
-                         const bool done = outcome.result == cluster::WriteResult::kDone;
-                         if (done) reported_zxid_ = outcome.zxid;
-                         parts_.loop->PostAfter(done ? absl::ZeroDuration() : kReportRetry, [this, alive] {
-                           if (alive.expired()) return;
-                           reporting_ = false;
-                           WriteReports();
-                         });
-                       });
+  parts_.store->Commit(std::move(writes), scope_.Bind([this](const cluster::WriteOutcome& outcome) {
+    const bool done = outcome.result == cluster::WriteResult::kDone;
+    if (done) reported_zxid_ = outcome.zxid;
+    parts_.loop->PostAfter(done ? absl::ZeroDuration() : kReportRetry, scope_.Bind([this] {
+      reporting_ = false;
+      WriteReports();
+    }));
+  }));
 }
 
 }  // namespace synod::broker::replication

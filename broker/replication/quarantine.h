@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +18,7 @@
 #include "broker/model/options.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/storage/files/file.h"
 
 namespace synod::broker::replication {
@@ -76,7 +76,7 @@ class Quarantine {
   bool report_due_ = true;
   bool reporting_ = false;
   int64_t reported_zxid_ = 0;  // the image shows the last write from here on
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 // Moves every replica that names its topic to quarantine. For a log directory without meta.properties: it may have

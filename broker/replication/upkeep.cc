@@ -16,11 +16,10 @@ void Upkeep::Start() {
 }
 
 void Upkeep::Every(absl::Duration interval, void (Upkeep::*work)()) {
-  parts_.loop->PostAfter(interval, [this, interval, work, alive = std::weak_ptr<bool>(alive_)] {
-    if (alive.expired()) return;
+  parts_.loop->PostAfter(interval, scope_.Bind([this, interval, work] {
     (this->*work)();
     Every(interval, work);
-  });
+  }));
 }
 
 void Upkeep::CheckInSync() {
@@ -67,12 +66,11 @@ void Upkeep::Compact() {
     if (compaction.has_value()) running_ = Running{partition, std::move(compaction->finish)};
   });
   if (!compaction.has_value()) return;
-  parts_.worker->Post(
-      [this, loop = parts_.loop, run = std::move(compaction->run), alive = std::weak_ptr<bool>(alive_)]() mutable {
-        loop->Post([this, status = run(), alive = std::move(alive)]() mutable {
-          if (!alive.expired()) Compacted(std::move(status));
-        });
-      });
+  parts_.worker->Post([this, loop = parts_.loop, run = std::move(compaction->run), token = scope_.token()]() mutable {
+    loop->Post([this, status = run(), token = std::move(token)]() mutable {
+      if (!token.cancelled()) Compacted(std::move(status));
+    });
+  });
 }
 
 void Upkeep::Compacted(absl::Status status) {

@@ -16,6 +16,7 @@
 #include "broker/replication/partition.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/storage/files/file.h"
 
 namespace synod::broker::replication {
@@ -39,7 +40,7 @@ class Upkeep {
   Upkeep(const Upkeep&) = delete;
 
   void Start();
-  void Stop() { alive_.reset(); }
+  void Stop() { scope_.Cancel(); }
   // Writes the high watermarks if one has moved since.
   void CheckpointHighWatermarks();
 
@@ -60,7 +61,7 @@ class Upkeep {
     absl::AnyInvocable<absl::Status(absl::Status)> finish;
   };
   std::optional<Running> running_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::replication
