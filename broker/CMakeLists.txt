@@ -13,7 +13,7 @@ synod_library(protocol DEPS model coordinator/base)
 target_sources(broker_protocol PRIVATE ${messages}.cc ${messages}.h)
 target_include_directories(broker_protocol SYSTEM PUBLIC ${PROJECT_BINARY_DIR})
 
-synod_library(log DEPS model coordinator/storage/files coordinator/base LIBS snappy lz4 zstd z)
+synod_library(log DEPS model coordinator/storage/files coordinator/base LIBS snappy lz4 zstd z sodium)
 synod_library(cluster DEPS model coordinator/base LIBS nlohmann_json::nlohmann_json)
 synod_library(replication DEPS protocol log cluster model coordinator/storage/files coordinator/base)
 synod_library(group DEPS cluster model coordinator/base)

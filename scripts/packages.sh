@@ -11,7 +11,7 @@ build=(
   libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev libabsl-dev
   # storage, network, command line, logs, metrics
   librocksdb-dev libasio-dev libcli11-dev libspdlog-dev libfmt-dev nlohmann-json3-dev prometheus-cpp-dev
-  libsnappy-dev liblz4-dev libzstd-dev librdkafka-dev libzookeeper-mt-dev
+  libsnappy-dev liblz4-dev libzstd-dev libsodium-dev librdkafka-dev libzookeeper-mt-dev
   libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev libsystemd-dev
 )
 packaging=(debhelper dpkg-dev)
