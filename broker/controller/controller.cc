@@ -11,17 +11,18 @@
 #include "broker/controller/reassignments.h"
 #include "broker/controller/requested_elections.h"
 #include "broker/controller/topic_deletion.h"
+#include "coordinator/base/log.h"
 
 namespace synod::broker::controller {
 
 // One time in office: all that is known and under way goes with it.
 struct Controller::Term {
-  Term(const Parts& parts, const Appointment& appointment, std::function<void()> fenced)
+  Term(const Parts& parts, EventLog* events, const Appointment& appointment, std::function<void()> fenced)
       : mandate(parts.store, parts.executor, appointment, std::move(fenced)),
         index(parts.image),
-        states(&mandate, parts.image, &index, parts.options),
+        states(&mandate, parts.image, &index, parts.options, events),
         deletion(&mandate, parts.image, parts.options, parts.clock),
-        reassignments(&mandate, parts.image),
+        reassignments(&mandate, parts.image, events),
         elections(&mandate, parts.image, &states),
         slots(&mandate, parts.image),
         balance(&mandate, parts.image, &index, &states, parts.options) {}
@@ -47,9 +48,10 @@ struct Controller::Term {
 
 Controller::Controller(const Parts& parts)
     : parts_(parts),
+      events_(parts.clock, parts.executor),
       seat_(parts.store, parts.image, parts.clock, parts.executor, parts.random, parts.options->id,
             {[this](const Appointment& appointment) {
-               term_ = std::make_unique<Term>(parts_, appointment, [this] { seat_.OnFenced(); });
+               term_ = std::make_unique<Term>(parts_, &events_, appointment, [this] { seat_.OnFenced(); });
              },
              [this] { term_.reset(); }}) {}
 
@@ -58,7 +60,20 @@ Controller::~Controller() = default;
 void Controller::OnImage(const cluster::ImageDelta& delta) {
   const bool continues = acting();
   seat_.OnImage();
-  if (continues && acting()) term_->OnImage(delta);
+  if (!continues || !acting()) return;
+  for (const BrokerId id : delta.brokers) LogBrokerChange(id);
+  term_->OnImage(delta);
+}
+
+void Controller::LogBrokerChange(BrokerId id) const {
+  const cluster::BrokerInfo* const broker = parts_.image->broker(id);
+  if (broker == nullptr) {
+    SLOG_INFO("broker {} left the cluster: its registration ended", id.value());
+  } else if (broker->leaving) {
+    SLOG_INFO("broker {} began a controlled shutdown", id.value());
+  } else {
+    SLOG_INFO("broker {} joined the cluster, broker epoch {}", id.value(), broker->registration.czxid);
+  }
 }
 
 void Controller::OnSessionLost() { seat_.OnSessionLost(); }

@@ -13,6 +13,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "broker/controller/seat.h"
+#include "broker/model/event_log.h"
 #include "broker/model/options.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
@@ -47,7 +48,10 @@ class Controller {
  private:
   struct Term;
 
+  void LogBrokerChange(BrokerId id) const;
+
   const Parts parts_;
+  EventLog events_;
   std::unique_ptr<Term> term_;  // while acting
   Seat seat_;
 };

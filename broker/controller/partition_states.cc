@@ -4,8 +4,11 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/controller/state_change.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::controller {
@@ -30,11 +33,12 @@ constexpr size_t kMaxLooks = 2000;
 }  // namespace
 
 PartitionStates::PartitionStates(Mandate* mandate, const cluster::ClusterImage* image, const PartitionIndex* index,
-                                 const BrokerOptions* options)
+                                 const BrokerOptions* options, EventLog* events)
     : mandate_(mandate),
       image_(image),
       index_(index),
       options_(options),
+      events_(events),
       config_(options, image),
       batch_size_(kMaxStates) {
   for (const auto& [name, topic] : image_->topics()) {
@@ -132,7 +136,14 @@ void PartitionStates::Pump() {
 }
 
 void PartitionStates::Add(const TopicPartition& name, const PartitionState& next, Batch* batch) {
-  const std::optional<PartitionState>& now = image_->partition(name)->state;
+  const PartitionInfo& partition = *image_->partition(name);
+  const std::optional<PartitionState>& now = partition.state;
+  for (LogEvent& event : DescribeStateChange(name, partition, next, image_->brokers()))
+    batch->events.push_back(std::move(event));
+  if (IsUncleanElection(partition, next) &&
+      std::exchange(unclean_logged_.try_emplace(name, kNoBroker).first->second, next.leader) != next.leader) {
+    batch->unclean.push_back(absl::StrCat(name.ToString(), " (broker ", next.leader.value(), ")"));
+  }
   PartitionState state = next;
   state.controller_epoch = mandate_->epoch();
   std::string data = cluster::EncodePartitionState(state);
@@ -144,7 +155,6 @@ void PartitionStates::Add(const TopicPartition& name, const PartitionState& next
   };
   if (now.has_value()) {
     add(Write::Set(path, std::move(data), now->version));
-    batch->leaderless += next.leader == kNoBroker ? 1 : 0;
   } else {
     // Or the state would bring back a topic that somebody removed by hand.
     if (std::exchange(batch->checked_topic, name.topic) != name.topic) {
@@ -158,8 +168,10 @@ void PartitionStates::Add(const TopicPartition& name, const PartitionState& next
 }
 
 void PartitionStates::Send(Batch batch) {
-  if (batch.leaderless > 0) {
-    SLOG_WARN("{} partitions have no leader, because nobody of their in-sync set is there", batch.leaderless);
+  // In full and before the write: this controller may never learn the outcome.
+  if (!batch.unclean.empty()) {
+    SLOG_WARN("starting unclean leader elections, acknowledged records may be lost: {}",
+              absl::StrJoin(batch.unclean, ", "));
   }
   ++in_flight_;
   std::vector<Write> writes = std::exchange(batch.writes, {});
@@ -167,8 +179,24 @@ void PartitionStates::Send(Batch batch) {
                    [this, batch = std::move(batch)](const WriteOutcome& outcome) { OnOutcome(batch, outcome); });
 }
 
+void PartitionStates::LogOutcome(const Batch& batch, const WriteOutcome& outcome) {
+  if (outcome.result == WriteResult::kDone) {
+    for (const LogEvent& event : batch.events) events_->Add(event);
+    for (const TopicPartition& name : batch.partitions) unclean_logged_.erase(name);
+  } else if (outcome.result == WriteResult::kMayBeDone) {
+    for (LogEvent event : batch.events) {
+      event.kind += ", not confirmed by the ensemble";
+      events_->Add(event);
+    }
+  } else if (outcome.result == WriteResult::kNotDone) {
+    SLOG_WARN_LIMITED("cannot write the states of {} partitions, retrying: {}", batch.partitions.size(),
+                      outcome.message);
+  }
+}
+
 void PartitionStates::OnOutcome(const Batch& batch, const WriteOutcome& outcome) {
   --in_flight_;
+  LogOutcome(batch, outcome);
   if (outcome.result == WriteResult::kDone) {
     batch_size_ = std::min(kMaxStates, batch_size_ * 2);
     if (!urgent_.empty() || !queue_.empty()) PumpSoon(absl::ZeroDuration());

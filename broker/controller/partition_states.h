@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -16,6 +17,7 @@
 #include "broker/controller/election.h"
 #include "broker/controller/mandate.h"
 #include "broker/controller/partition_index.h"
+#include "broker/model/event_log.h"
 #include "broker/model/options.h"
 
 namespace synod::broker::controller {
@@ -25,7 +27,7 @@ class PartitionStates {
  public:
   // All must outlive it. Begins with every partition of the image.
   PartitionStates(Mandate* mandate, const cluster::ClusterImage* image, const PartitionIndex* index,
-                  const BrokerOptions* options);
+                  const BrokerOptions* options, EventLog* events);
   void OnImage(const cluster::ImageDelta& delta);
 
   // Gives the partition back to its first replica, if that is in sync when its turn comes.
@@ -44,7 +46,8 @@ class PartitionStates {
     std::vector<cluster::Write> writes;
     std::vector<size_t> owners;  // by write: index of the partition that needs it
     size_t bytes = 0;
-    size_t leaderless = 0;
+    std::vector<LogEvent> events;
+    std::vector<std::string> unclean;  // unclean elections that are not logged yet
     std::string checked_topic;
   };
   void Examine(const TopicPartition& partition, bool urgent);
@@ -54,17 +57,20 @@ class PartitionStates {
   void Pump();
   void Add(const TopicPartition& name, const cluster::PartitionState& next, Batch* batch);
   void Send(Batch batch);
+  void LogOutcome(const Batch& batch, const cluster::WriteOutcome& outcome);
   void OnOutcome(const Batch& batch, const cluster::WriteOutcome& outcome);
 
   Mandate* const mandate_;
   const cluster::ClusterImage* const image_;
   const PartitionIndex* const index_;
   const BrokerOptions* const options_;
+  EventLog* const events_;
   const cluster::TopicConfig config_;
   absl::btree_set<TopicPartition> urgent_;  // without a leader: they come first
   absl::btree_set<TopicPartition> queue_;
   absl::btree_set<TopicPartition> preferred_;
   absl::btree_map<TopicPartition, Hold> holds_;
+  absl::btree_map<TopicPartition, BrokerId> unclean_logged_;  // new leaders, until their write is done
   size_t batch_size_;
   size_t in_flight_ = 0;
   bool pump_due_ = false;

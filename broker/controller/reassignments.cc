@@ -7,7 +7,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/controller/election.h"
-#include "coordinator/base/log.h"
+#include "broker/controller/state_change.h"
 
 namespace synod::broker::controller {
 
@@ -24,7 +24,8 @@ bool Moves(const PartitionInfo& partition) { return !partition.adding.empty() ||
 
 }  // namespace
 
-Reassignments::Reassignments(Mandate* mandate, const cluster::ClusterImage* image) : mandate_(mandate), image_(image) {
+Reassignments::Reassignments(Mandate* mandate, const cluster::ClusterImage* image, EventLog* events)
+    : mandate_(mandate), image_(image), events_(events) {
   for (const auto& [name, topic] : image_->topics()) {
     for (const PartitionInfo& partition : topic.partitions) {
       if (!Moves(partition)) continue;
@@ -59,23 +60,31 @@ void Reassignments::Finish(const std::string& name) {
   if (now == nullptr || now->deleting) return;
   cluster::TopicInfo after = *now;
   std::vector<Write> writes;
+  std::vector<LogEvent> events;
   size_t finished = 0;
   for (size_t i = 0; i < after.partitions.size() && finished < kMaxPartitions; ++i) {
     PartitionInfo& partition = after.partitions[i];
     std::optional<PartitionInfo> done = FinishReassignment(partition, image_->brokers());
     if (!done.has_value()) continue;
     ++finished;
+    const TopicPartition moved{name, static_cast<int32_t>(i)};
+    events.push_back({moved.ToString(), "reassignment completed", "replicas " + ToString(done->replicas)});
     if (done->state != partition.state) {
+      partition.replicas = done->replicas;
+      for (LogEvent& event : DescribeStateChange(moved, partition, *done->state, image_->brokers()))
+        events.push_back(std::move(event));
       done->state->controller_epoch = mandate_->epoch();
-      writes.push_back(Write::Set(cluster::PartitionStatePath({name, static_cast<int32_t>(i)}),
-                                  cluster::EncodePartitionState(*done->state), partition.state->version));
+      writes.push_back(Write::Set(cluster::PartitionStatePath(moved), cluster::EncodePartitionState(*done->state),
+                                  partition.state->version));
     }
     partition = *std::move(done);
   }
   if (finished == 0) return;
   writes.push_back(Write::Set(cluster::TopicPath(name), cluster::EncodeTopic(after), now->version));
-  mandate_->Commit(std::move(writes), [this, name, finished](const WriteOutcome& outcome) {
-    if (outcome.result == WriteResult::kDone) SLOG_INFO("{}: {} partitions reassigned", name, finished);
+  mandate_->Commit(std::move(writes), [this, name, finished, events = std::move(events)](const WriteOutcome& outcome) {
+    if (outcome.result == WriteResult::kDone) {
+      for (const LogEvent& event : events) events_->Add(event);
+    }
     // What is left, or could not be written: a leader may have changed its in-sync set at the same time.
     if (outcome.result != WriteResult::kDone || finished == kMaxPartitions) Look(name);
   });

@@ -9,14 +9,15 @@
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/controller/mandate.h"
+#include "broker/model/event_log.h"
 
 namespace synod::broker::controller {
 
 // Loop thread only.
 class Reassignments {
  public:
-  // Both must outlive it. Begins with every topic of the image.
-  Reassignments(Mandate* mandate, const cluster::ClusterImage* image);
+  // All must outlive it. Begins with every topic of the image.
+  Reassignments(Mandate* mandate, const cluster::ClusterImage* image, EventLog* events);
   void OnImage(const cluster::ImageDelta& delta);
 
  private:
@@ -26,6 +27,7 @@ class Reassignments {
 
   Mandate* const mandate_;
   const cluster::ClusterImage* const image_;
+  EventLog* const events_;
   std::set<std::string> topics_;  // to be looked at together, because a topic's assignment is one znode
   bool due_ = false;
 };

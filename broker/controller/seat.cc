@@ -15,6 +15,8 @@ using cluster::Write;
 using cluster::WriteOutcome;
 using cluster::WriteResult;
 
+constexpr char kClaimLost[] = "/controller was deleted or belongs to another broker";
+
 Seat::Seat(Store* store, const cluster::ClusterImage* image, const Clock* clock, Executor* executor, Random random,
            BrokerId self, Events events)
     : store_(store),
@@ -25,7 +27,18 @@ Seat::Seat(Store* store, const cluster::ClusterImage* image, const Clock* clock,
       self_(self),
       events_(std::move(events)) {}
 
+void Seat::LogOtherController() {
+  const cluster::ControllerInfo& controller = image_->controller();
+  if (std::exchange(logged_czxid_, controller.czxid) == controller.czxid || controller.broker == self_) return;
+  if (controller.broker == kNoBroker) {
+    SLOG_INFO("the controller of epoch {} is gone; electing a new one", controller.epoch);
+  } else {
+    SLOG_INFO("broker {} is the controller, controller epoch {}", controller.broker.value(), controller.epoch);
+  }
+}
+
 void Seat::OnImage() {
+  LogOtherController();
   const cluster::ControllerInfo& controller = image_->controller();
   switch (stage_) {
     case Stage::kWaiting: {
@@ -42,20 +55,21 @@ void Seat::OnImage() {
       break;
     case Stage::kAppointed:
       if (image_->zxid() < appointment_.zxid) break;
-      if (controller.czxid != appointment_.zxid) return Leave();
+      if (controller.czxid != appointment_.zxid) return Leave(kClaimLost);
       stage_ = Stage::kActing;
-      SLOG_INFO("controller of epoch {}", appointment_.epoch);
+      SLOG_INFO("elected controller, controller epoch {}: {} brokers, {} topics", appointment_.epoch,
+                image_->brokers().size(), image_->topics().size());
       events_.taken(appointment_);
       break;
     case Stage::kActing:
-      if (controller.czxid != appointment_.zxid) Leave();
+      if (controller.czxid != appointment_.zxid) Leave(kClaimLost);
       break;
   }
 }
 
 void Seat::OnSessionLost() {
   session_good_ = false;
-  Leave();
+  Leave("the session with the ensemble was lost");
 }
 
 void Seat::OnSessionBack() {
@@ -63,7 +77,7 @@ void Seat::OnSessionBack() {
   OnImage();
 }
 
-void Seat::OnFenced() { Leave(); }
+void Seat::OnFenced() { Leave("a write found a newer controller epoch"); }
 
 void Seat::Run() {
   const cluster::ControllerInfo& controller = image_->controller();
@@ -118,11 +132,11 @@ void Seat::Appoint(int32_t epoch_version, int64_t zxid) {
   OnImage();
 }
 
-void Seat::Leave() {
+void Seat::Leave(const char* reason) {
   ++attempt_;
   const bool acted = std::exchange(stage_, Stage::kWaiting) == Stage::kActing;
   if (acted) {
-    SLOG_INFO("no longer controller (epoch {})", appointment_.epoch);
+    SLOG_INFO("resigned as controller of epoch {}: {}", appointment_.epoch, reason);
     events_.given_up();
   }
   TryLater();

@@ -57,7 +57,8 @@ class Seat {
   void OnOutcome(const cluster::WriteOutcome& outcome);
   void AskWhoWon();
   void Appoint(int32_t epoch_version, int64_t zxid);
-  void Leave();
+  void Leave(const char* reason);
+  void LogOtherController();
   void TryLater();
 
   cluster::Store* const store_;
@@ -73,6 +74,7 @@ class Seat {
   uint64_t attempt_ = 0;  // answers for earlier ones are void
   std::string claim_;     // what this attempt writes into /controller
   Appointment appointment_;
+  int64_t logged_czxid_ = 0;  // of the last /controller that was seen
   TaskScope scope_;
 };
 

@@ -46,6 +46,19 @@ cluster::Store::Values ValuesOf(client::Result<ManyResults> read) {
   return values;
 }
 
+void LogSessionState(SessionState state) {
+  switch (state) {
+    case SessionState::kConnected:
+      return SLOG_INFO("session with the ensemble: connected");
+    case SessionState::kSuspended:
+      return SLOG_WARN("session with the ensemble: suspended; reconnecting");
+    case SessionState::kLost:
+      return SLOG_WARN("session with the ensemble: lost; this broker cannot act as controller or group coordinator");
+    case SessionState::kExpired:
+      return SLOG_WARN("session with the ensemble: expired; opening a new one");
+  }
+}
+
 }  // namespace
 
 const char* SessionStateName(SessionState state) {
@@ -129,7 +142,8 @@ void Ensemble::MakeChroot() {
                  OnLoop<client::Result<client::MultiOutcome>>([this](client::Result<client::MultiOutcome> result) {
                    const client::Error error = result.ok() ? result->error : result.error();
                    chroot_made_ = error.ok();
-                   if (!error.ok()) SLOG_WARN("cannot make the chroot {}: {}", chroot_.root(), error.ToString());
+                   if (error.ok() || !refusal_.ok()) return;
+                   SLOG_WARN_LIMITED("cannot create the chroot {}: {}", chroot_.root(), error.ToString());
                  }));
 }
 
@@ -166,6 +180,8 @@ void Ensemble::Renew() {
 }
 
 void Ensemble::Tell(SessionState state) {
+  // While the ensemble refuses this broker, a session is lost and replaced every second. OnRefused has logged why.
+  if (refusal_.ok()) LogSessionState(state);
   state_ = state;
   if (on_session_ != nullptr) on_session_(state);
 }

@@ -90,18 +90,18 @@ client::FollowCallbacks ImageWatcher::Callbacks() {
   callbacks.on_state = [this, post = Poster()](client::FollowState state, const std::string& why) {
     post([this, connected = state == client::FollowState::kFollowing, why] {
       connected_ = connected;
-      if (!connected) SLOG_WARN("the cluster image stands still: {}", why);
+      if (!connected) LogProblem("cluster metadata updates are interrupted", why);
     });
   };
   callbacks.on_lost = [this, post = Poster()](client::Cursor) {
     post([this] {
-      SLOG_WARN("events of the cluster were missed: reading all of it again");
+      LogProblem("cluster metadata updates were missed", "reloading all metadata");
       BeginAgain(absl::ZeroDuration());
     });
   };
   callbacks.on_failed = [this, post = Poster()](const client::Error& error) {
     post([this, error = error.ToString()] {
-      SLOG_ERROR("the ensemble lets nobody follow the cluster: {}", error);
+      LogProblem("the ensemble refuses to send cluster metadata updates", error);
       BeginAgain(absl::Seconds(1));
     });
   };
@@ -115,8 +115,22 @@ void ImageWatcher::BeginAgain(absl::Duration delay) {
     follow_.reset();
     reader_.reset();
     const absl::Status status = Begin();
-    if (!status.ok()) SLOG_ERROR("cannot follow the cluster: {}", std::string(status.message()));
+    if (!status.ok()) SLOG_ERROR("cannot watch the cluster metadata: {}", std::string(status.message()));
   }));
+}
+
+void ImageWatcher::LogProblem(const std::string& problem, const std::string& cause) {
+  if (logged_problems_.insert(problem).second) {
+    SLOG_WARN("{}: {}", problem, cause);
+  } else {
+    SLOG_DEBUG("{}: {}", problem, cause);
+  }
+}
+
+void ImageWatcher::LogRecovery() {
+  if (logged_problems_.empty() || !following()) return;
+  logged_problems_.clear();
+  SLOG_INFO("cluster metadata updates have resumed");
 }
 
 // ---- the image ----
@@ -131,13 +145,14 @@ void ImageWatcher::Read() {
   ReadTree(reader_.get(), [this, post = Poster()](client::Result<TreeContent> read) {
     post([this, read = std::move(read)]() mutable {
       if (read.ok()) return Moved(feed_.OnTree(std::move(read.value().nodes), read->newest));
-      SLOG_WARN("cannot read the cluster: {}", read.error().ToString());
+      LogProblem("cannot read the cluster metadata", read.error().ToString());
       loop_->PostAfter(kAgain, watch_->Bind([this] { Read(); }));
     });
   });
 }
 
 void ImageWatcher::Moved(const ImageFeed::Delta& delta) {
+  LogRecovery();
   if (!delta.has_value()) return;
   changed_(*delta);
   while (!waiting_.empty() && waiting_.begin()->first <= image_->zxid()) {

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -60,6 +61,9 @@ class ImageWatcher {
   absl::Status Begin();
   client::FollowCallbacks Callbacks();
   void BeginAgain(absl::Duration delay);
+  // Logs each kind of problem once, until the image is followed again.
+  void LogProblem(const std::string& problem, const std::string& cause);
+  void LogRecovery();
   void Read();
   void OnEvents(std::vector<ZnodeEvent> events, int64_t zxid);
   void Moved(const ImageFeed::Delta& delta);
@@ -73,6 +77,7 @@ class ImageWatcher {
   ImageFeed feed_;
   bool reading_ = false;  // the tree, or it was read
   bool connected_ = false;
+  std::set<std::string> logged_problems_;
   std::multimap<int64_t, Task> waiting_;  // by zxid
   TaskScope scope_;
   std::optional<TaskScope> watch_;  // goes with the present watch

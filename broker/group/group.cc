@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "broker/group/subscription.h"
 #include "coordinator/base/check.h"
 
@@ -106,8 +107,9 @@ ErrorCode Group::Leave(const MemberIdentity& identity, absl::Duration now) {
   } else if (const ErrorCode error = members_.Identify(identity, &member); error != ErrorCode::kNone) {
     return error;
   }
-  Drop(member->facts.identity.member_id);
-  MembersWent(now);
+  const std::string id = member->facts.identity.member_id;
+  Drop(id, "left the group");
+  Rebalance("a member left", id, now);
   return ErrorCode::kNone;
 }
 
@@ -133,8 +135,13 @@ void Group::Tick(absl::Duration now) {
   for (const auto& [id, member] : members_.by_id()) {
     if (std::min(member.expires, member.sync_by) <= now) silent.push_back(id);
   }
-  for (const std::string& id : silent) Drop(id);
-  if (!silent.empty()) MembersWent(now);
+  for (const std::string& id : silent) {
+    const Member& member = *members_.Find(id);
+    Drop(id, member.sync_by <= now ? "no SyncGroup within the rebalance timeout"
+             : member.join         ? "its first JoinGroup timed out"
+                                   : "session timed out");
+  }
+  if (!silent.empty()) Rebalance("a member timed out", silent.front(), now);
   LookAtRound(now);
 }
 
@@ -146,22 +153,17 @@ void Group::Hear(Member* member, absl::Duration now) {
   if (!member->join && !member->sync) member->expires = now + member->facts.session_timeout;
 }
 
-// The member's requests are answered; who is left has to be told (MembersWent).
-void Group::Drop(const std::string& member_id) {
+// The member's requests are answered; who is left has to be told (Rebalance).
+void Group::Drop(const std::string& member_id, const char* cause) {
   const std::string id = member_id;  // it may be the member's own
   Member* const member = members_.Find(id);
+  events_.push_back({.kind = absl::StrCat("member removed (", cause, ")"),
+                     .detail = absl::StrCat("member ", id, " at ", member->facts.client_host, ", session timeout ",
+                                            absl::ToInt64Milliseconds(member->facts.session_timeout), " ms")});
   // Without an id: if it is alive after all, it joins as a new one.
   if (member->join) member->join({.error = ErrorCode::kUnknownMemberId});
   if (member->sync) member->sync({.error = ErrorCode::kUnknownMemberId});
   members_.Remove(id);
-}
-
-void Group::MembersWent(absl::Duration now) {
-  if (state_ == GroupState::kPreparingRebalance) {
-    LookAtRound(now);
-  } else {
-    Rebalance(now);
-  }
 }
 
 void Group::Save(Saving saving) {
@@ -191,10 +193,13 @@ void Group::Saved(ErrorCode error, absl::Duration now) {
   if (!saving.assignment || state_ != GroupState::kCompletingRebalance || saving.generation != generation_) return;
   if (error == ErrorCode::kNone) {
     state_ = GroupState::kStable;
+    events_.push_back({.kind = "rebalance completed",
+                       .detail = absl::StrCat("generation ", generation_, ", ", members_.size(), " members, protocol ",
+                                              protocol_, ", leader ", leader_)});
     AnswerSyncs(error, now);
   } else {
     AnswerSyncs(error, now);
-    Rebalance(now);
+    Rebalance("the assignment could not be stored", leader_, now);
   }
 }
 

@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -21,6 +22,7 @@
 #include "broker/group/requests.h"
 #include "broker/group/znodes.h"
 #include "broker/model/error_code.h"
+#include "broker/model/event_log.h"
 #include "broker/model/options.h"
 #include "coordinator/base/random.h"
 
@@ -68,6 +70,9 @@ class Group {
   // kNone: durable. Otherwise it is not, and those who wait for it are told `error`.
   void Saved(ErrorCode error, absl::Duration now);
 
+  // Rebalances and departures of members since the last call, for the log. The owner fills in the subject.
+  std::vector<LogEvent> TakeEvents() { return std::exchange(events_, {}); }
+
   // The group is deleted, or this coordinator is not in charge any more: all who wait are told `error`, and so is
   // everybody after.
   void End(ErrorCode error);
@@ -99,7 +104,8 @@ class Group {
   void JoinAgain(Member* member, JoinRequest request, absl::Duration now, JoinReply reply);
   void Admit(std::string member_id, JoinRequest request, absl::Duration now, JoinReply reply);
   void ReplaceStatic(Member* member, JoinRequest request, absl::Duration now, JoinReply reply);
-  void Rebalance(absl::Duration now);
+  // `cause` and `member_id` are for the log.
+  void Rebalance(const char* cause, const std::string& member_id, absl::Duration now);
   void LookAtRound(absl::Duration now);
   void CompleteRound(absl::Duration now);
   JoinAnswer AnswerFor(const Member& member) const;
@@ -107,8 +113,7 @@ class Group {
 
   void TakeAssignment(const SyncRequest& request);
   void AnswerSyncs(ErrorCode error, absl::Duration now);
-  void Drop(const std::string& member_id);
-  void MembersWent(absl::Duration now);
+  void Drop(const std::string& member_id, const char* cause);
   static void Hear(Member* member, absl::Duration now);
   void Save(Saving saving);
 
@@ -125,6 +130,7 @@ class Group {
   bool assigned_ = false;           // the leader's assignment of this generation is here
   bool unsaved_ = false;
   std::deque<Saving> saving_;
+  std::vector<LogEvent> events_;
 };
 
 }  // namespace synod::broker::group

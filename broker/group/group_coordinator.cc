@@ -35,9 +35,10 @@ GroupCoordinator::GroupCoordinator(const BrokerOptions* options, const cluster::
     : store_(store),
       executor_(executor),
       random_(random),
+      events_(clock, executor),
       queue_(store, clock, executor, options->offset_commit_interval,
              [this](SlotClaim claim, WriteQueue::Trouble trouble) { slots_.OnTrouble(claim, trouble); }),
-      world_{options, image, clock, executor, &random_, &queue_},
+      world_{options, image, clock, executor, &random_, &queue_, &events_},
       slots_(store, &world_) {
   ExpireLater();
 }

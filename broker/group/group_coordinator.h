@@ -18,6 +18,7 @@
 #include "broker/group/slots.h"
 #include "broker/group/write_queue.h"
 #include "broker/model/error_code.h"
+#include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
 #include "coordinator/base/clock.h"
@@ -87,6 +88,7 @@ class GroupCoordinator {
   cluster::Store* const store_;
   Executor* const executor_;
   Random random_;
+  EventLog events_;
   WriteQueue queue_;
   const GroupWorld world_;
   Slots slots_;

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "broker/group/group.h"
 #include "broker/group/subscription.h"
@@ -96,9 +97,10 @@ void Group::Admit(std::string member_id, JoinRequest request, absl::Duration now
   member.is_new = true;
   member.facts.identity = {std::move(member_id), std::move(request.member.instance_id)};
   TakeFacts(std::move(request), &member.facts);
-  Park(members_.Add(std::move(member)), now, std::move(reply));
+  Member* const added = members_.Add(std::move(member));
+  Park(added, now, std::move(reply));
   if (round_) round_->MemberCame();
-  Rebalance(now);
+  Rebalance("a member joined", added->facts.identity.member_id, now);
 }
 
 void Group::JoinAgain(Member* member, JoinRequest request, absl::Duration now, JoinReply reply) {
@@ -112,7 +114,8 @@ void Group::JoinAgain(Member* member, JoinRequest request, absl::Duration now, J
   }
   TakeFacts(std::move(request), &member->facts);
   Park(member, now, std::move(reply));
-  Rebalance(now);
+  Rebalance(same ? "the group leader rejoined" : "a member changed its subscription or metadata",
+            member->facts.identity.member_id, now);
 }
 
 void Group::ReplaceStatic(Member* member, JoinRequest request, absl::Duration now, JoinReply reply) {
@@ -132,7 +135,7 @@ void Group::ReplaceStatic(Member* member, JoinRequest request, absl::Duration no
     // Before the assignment is known a new round is needed: the leader knows the old id, and would give the new one
     // nothing.
     Park(member, now, std::move(reply));
-    return Rebalance(now);
+    return Rebalance("a static member restarted", member->facts.identity.member_id, now);
   }
   Hear(member, now);
   JoinAnswer answer = AnswerFor(*member);
@@ -146,8 +149,10 @@ void Group::ReplaceStatic(Member* member, JoinRequest request, absl::Duration no
   Save({.join = std::move(reply), .answer = std::move(answer)});
 }
 
-void Group::Rebalance(absl::Duration now) {
+void Group::Rebalance(const char* cause, const std::string& member_id, absl::Duration now) {
   if (state_ != GroupState::kPreparingRebalance) {
+    events_.push_back({.kind = absl::StrCat("rebalance started (", cause, ")"),
+                       .detail = absl::StrCat("member ", member_id, ", generation ", generation_)});
     if (state_ == GroupState::kCompletingRebalance) AnswerSyncs(ErrorCode::kRebalanceInProgress, now);
     for (auto& [id, member] : members_.by_id()) member.sync_by = absl::InfiniteDuration();
     const absl::Duration timeout = members_.LongestRebalanceTimeout();
@@ -177,10 +182,11 @@ void Group::CompleteRound(absl::Duration now) {
       missing.push_back(id);  // a static member is away only when its session says so
     }
   }
-  for (const std::string& id : missing) Drop(id);
+  for (const std::string& id : missing) Drop(id, "no JoinGroup within the rebalance timeout");
   if (members_.empty()) {
     round_.reset();
     state_ = GroupState::kEmpty;
+    events_.push_back({.kind = "rebalance completed", .detail = "the group is empty"});
     protocol_.clear();
     leader_.clear();
     if (generation_ == 0) return;  // it never was more than an attempt

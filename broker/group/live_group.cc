@@ -60,6 +60,10 @@ void LiveGroup::Write(std::vector<cluster::Write> writes, WriteQueue::Done done,
 }
 
 void LiveGroup::Settle() {
+  for (LogEvent& event : group_.TakeEvents()) {
+    event.subject = "group " + name_;
+    world_->events->Add(event);
+  }
   if (std::optional<Generation> stored = group_.TakeUnsaved()) {
     empty_since_ms_ = stored->members.empty() ? world_->clock->WallMillis() : 0;
     stored->empty_since_ms = empty_since_ms_;

@@ -16,6 +16,7 @@
 #include "broker/group/stored_group.h"
 #include "broker/group/write_queue.h"
 #include "broker/model/error_code.h"
+#include "broker/model/event_log.h"
 #include "broker/model/options.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
@@ -31,6 +32,7 @@ struct GroupWorld {
   Executor* executor;
   Random* random;
   WriteQueue* queue;
+  EventLog* events;
 };
 
 // Loop thread only. Replies of Join and Sync come in a turn of the loop of their own, others may come inside the call.

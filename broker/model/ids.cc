@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_join.h"
 
 namespace synod::broker {
 
@@ -11,6 +12,10 @@ std::vector<int32_t> Numbers(const std::vector<BrokerId>& brokers) {
   numbers.reserve(brokers.size());
   for (const BrokerId id : brokers) numbers.push_back(id.value());
   return numbers;
+}
+
+std::string ToString(const std::vector<BrokerId>& brokers) {
+  return absl::StrCat("[", absl::StrJoin(Numbers(brokers), ","), "]");
 }
 
 std::string TopicId::ToString() const {

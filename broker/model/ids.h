@@ -25,6 +25,8 @@ inline bool Contains(const std::vector<BrokerId>& brokers, BrokerId id) {
 }
 // As messages carry them.
 std::vector<int32_t> Numbers(const std::vector<BrokerId>& brokers);
+// "[1,2,3]"
+std::string ToString(const std::vector<BrokerId>& brokers);
 
 // Counts the leaderships of one partition; every change of leader or by the controller raises it (B3).
 using LeaderEpoch = StrongInt<struct LeaderEpochTag, int32_t>;

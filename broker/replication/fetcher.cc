@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "coordinator/base/log.h"
-
 namespace synod::broker::replication {
 namespace {
 
@@ -21,7 +19,7 @@ constexpr absl::Duration kAnswerTimeout = absl::Seconds(5);  // beyond the time 
 }  // namespace
 
 Fetcher::Fetcher(const Parts& parts, BrokerId leader, int64_t czxid)
-    : parts_(parts), leader_(leader), czxid_(czxid), back_off_(kFirstBackOff) {}
+    : parts_(parts), leader_(leader), czxid_(czxid), failures_(leader, parts.events), back_off_(kFirstBackOff) {}
 
 void Fetcher::Add(Partition* partition) {
   const Key key = KeyOf(*partition);
@@ -38,6 +36,7 @@ void Fetcher::Remove(Partition* partition) {
   if (found->second.in_session) to_forget_.insert(key);
   Enter(key, &found->second, Phase::kPaused);
   followed_.erase(found);
+  failures_.Forget(key);
 }
 
 void Fetcher::Enter(const Key& key, Followed* followed, Phase phase) {
@@ -178,22 +177,29 @@ protocol::FetchRequest Fetcher::BuildRequest() {
 void Fetcher::OnAnswer(uint64_t number, uint64_t session, const FetchSource::Answer& answer) {
   if (session != session_) return;
   --in_flight_;
-  if (!answer.ok()) {
-    SLOG_DEBUG("fetching from broker {}: {}", leader_.value(), std::string(answer.status().message()));
-    BeginSession();
-    return BackOff();
-  }
+  if (!answer.ok()) return OnRequestFailed(std::string(answer.status().message()));
   const protocol::FetchResponse& response = **answer;
   if (response.error_code != 0) {
-    SLOG_DEBUG("broker {} refuses to be fetched from: error {}", leader_.value(), response.error_code);
-    BeginSession();
-    return BackOff();
+    return OnRequestFailed(std::string(ErrorCodeName(static_cast<ErrorCode>(response.error_code))));
   }
+  failures_.OnRequestSucceeded();
   back_off_ = kFirstBackOff;
   session_id_ = response.session_id;
   TakeAll(number, response);
+  // An incremental response omits a partition without records, so no error is the only sign of recovery.
+  failures_.EndPartitionFailures([&](const Key& key) {
+    const Followed& followed = followed_.at(key);
+    return followed.phase == Phase::kTold && followed.told_in <= number;
+  });
   if (session_id_ == 0) BeginSession();
   SendSoon();
+}
+
+void Fetcher::OnRequestFailed(const std::string& error) {
+  if (!followed_.empty())
+    failures_.OnRequestFailed(error, followed_.size(), followed_.begin()->second.partition->name());
+  BeginSession();
+  BackOff();
 }
 
 void Fetcher::TakeAll(uint64_t number, const protocol::FetchResponse& answer) {
@@ -205,6 +211,11 @@ void Fetcher::TakeAll(uint64_t number, const protocol::FetchResponse& answer) {
       Followed& followed = found->second;
       if (followed.phase != Phase::kTold || followed.told_in > number) continue;
       const Partition::Taken taken = followed.partition->Take(partition);
+      if (partition.error_code == 0) {
+        failures_.OnPartitionSucceeded(key);
+      } else if (taken == Partition::Taken::kRefused) {
+        failures_.OnPartitionFailed(key, followed.partition->name(), static_cast<ErrorCode>(partition.error_code));
+      }
       if (taken != Partition::Taken::kNothing && followed.reserved > 0) {
         const auto received = static_cast<int64_t>(partition.records.value_or("").size());
         parts_.throttle->Charge(received - std::exchange(followed.reserved, 0));

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/time/time.h"
 #include "broker/replication/deadlines.h"
+#include "broker/replication/fetch_failures.h"
 #include "broker/replication/fetch_source.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/throttle.h"
@@ -32,6 +34,7 @@ class Fetcher {
     Deadlines* deadlines = nullptr;
     Throttle* throttle = nullptr;  // shared by all fetchers of the broker
     FetchSource* source = nullptr;
+    EventLog* events = nullptr;
   };
   // `czxid` names the present life of this broker to the leader.
   Fetcher(const Parts& parts, BrokerId leader, int64_t czxid);
@@ -45,7 +48,7 @@ class Fetcher {
   int64_t czxid() const { return czxid_; }
 
  private:
-  using Key = std::pair<TopicId, int32_t>;
+  using Key = FetchFailures::Key;
   enum class Phase : uint8_t {
     kToTell,   // the next request says where it is
     kTold,     // the leader knows, and will send what comes
@@ -68,6 +71,7 @@ class Fetcher {
   protocol::FetchRequest BuildRequest();
   void OnAnswer(uint64_t number, uint64_t session, const FetchSource::Answer& answer);
   void TakeAll(uint64_t number, const protocol::FetchResponse& answer);
+  void OnRequestFailed(const std::string& error);
   void Enter(const Key& key, Followed* followed, Phase phase);
   // Synced, it is told; else when it is.
   void TellWhenSynced(const Key& key, Followed* followed);
@@ -81,6 +85,7 @@ class Fetcher {
   const Parts parts_;
   const BrokerId leader_;
   const int64_t czxid_;
+  FetchFailures failures_;
   absl::btree_map<Key, Followed> followed_;
   absl::btree_set<Key> to_tell_;    // those in kToTell
   absl::btree_set<Key> to_forget_;  // the leader's session has them still

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::replication {
@@ -232,7 +233,33 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
 
 std::optional<cluster::PartitionState> Leadership::BeginChange(int64_t leader_end, absl::Duration now) {
   changing_ = Wanted(leader_end, now);
+  if (!changing_.has_value()) return std::nullopt;
+  removals_.clear();
+  for (const BrokerId id : state_.isr) {
+    if (!Contains(changing_->isr, id)) removals_[id] = ExplainRemoval(id, leader_end, now);
+  }
   return changing_;
+}
+
+Leadership::Removal Leadership::ExplainRemoval(BrokerId id, int64_t leader_end, absl::Duration now) const {
+  if (id == self_) return {"resigned as leader", ""};
+  if (!assignment_.registered.contains(id)) return {"is offline", ""};
+  if (Contains(assignment_.leaving, id)) return {"is shutting down", ""};
+  if (!IsReplica(id)) return {"was reassigned", ""};
+  const auto found = followers_.find(id);
+  if (!IsThere(id) || found == followers_.end()) return {"restarted", ""};
+  const Follower& follower = found->second;
+  if (follower.synced_offset < 0) return {"is lagging", "; it has not fetched in this leader epoch"};
+  const std::string offsets = absl::StrCat("; it is at offset ", follower.synced_offset, " of ", leader_end);
+  if (follower.synced_offset < high_watermark_) return {"lost acknowledged records", offsets};
+  return {"is lagging",
+          absl::StrCat(offsets, " and last caught up ", absl::ToInt64Milliseconds(now - follower.caught_up_at),
+                       " ms ago (replica.lag.time.max.ms is ", absl::ToInt64Milliseconds(lag_time_max_), ")")};
+}
+
+Leadership::Removal Leadership::RemovalOf(BrokerId id) const {
+  const auto removal = removals_.find(id);
+  return removal == removals_.end() ? Removal() : removal->second;
 }
 
 void Leadership::OnChangeDone(int32_t expected_version, int32_t version) {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -90,6 +91,12 @@ class Leadership {
   // members of both sets count until the image moves on.
   void OnChangeDone(int32_t expected_version, int32_t version);
   void OnChangeNotDone(int32_t expected_version);
+  // For the log: why the last change that was begun removes a member.
+  struct Removal {
+    const char* reason = "was removed";  // completes "replica N ..."
+    std::string detail;                  // empty, or begins with a separator
+  };
+  Removal RemovalOf(BrokerId id) const;
 
  private:
   struct Follower {
@@ -116,6 +123,7 @@ class Leadership {
   bool IsReplica(BrokerId id) const;
   bool MayJoin(BrokerId id, const Follower& follower) const;
   bool FellBehind(BrokerId id, int64_t leader_end, absl::Duration now) const;
+  Removal ExplainRemoval(BrokerId id, int64_t leader_end, absl::Duration now) const;
   void Advance();
 
   const BrokerId self_;
@@ -131,6 +139,7 @@ class Leadership {
   int64_t high_watermark_;
   absl::Duration now_;
   std::map<BrokerId, Follower> followers_;
+  std::map<BrokerId, Removal> removals_;
 };
 
 }  // namespace synod::broker::replication

@@ -41,17 +41,41 @@ void Partition::FatalUnlessShortage(absl::Status status) {
   surroundings_->on_fatal(absl::Status(status.code(), absl::StrCat(name_.ToString(), ": ", status.message())));
 }
 
+void Partition::LogInfo(std::string kind, std::string detail) {
+  surroundings_->events->Add({name_.ToString(), std::move(kind), std::move(detail)});
+}
+
+void Partition::LogInSyncChange(const std::vector<BrokerId>& before) {
+  const std::vector<BrokerId>& after = leadership_->state().isr;
+  if (after == before) return;
+  const std::string sets = absl::StrCat("ISR ", ToString(before), " -> ", ToString(after));
+  for (const BrokerId id : before) {
+    if (Contains(after, id)) continue;
+    const Leadership::Removal removal = leadership_->RemovalOf(id);
+    LogInfo(absl::StrCat("ISR shrank (replica ", id.value(), " ", removal.reason, ")"), sets + removal.detail);
+  }
+  for (const BrokerId id : after) {
+    if (!Contains(before, id)) LogInfo(absl::StrCat("ISR expanded (replica ", id.value(), " caught up)"), sets);
+  }
+}
+
 // ---- roles ----
 
 void Partition::Lead(const cluster::PartitionState& state, Assignment assignment) {
   if (role_ == Role::kLeader && epoch_ == state.leader_epoch) {
     leadership_->SetAssignment(std::move(assignment));
+    const std::vector<BrokerId> before = leadership_->state().isr;
     leadership_->OnState(state);
+    LogInSyncChange(before);
     Settle();
     return MaybeWantChange();
   }
   // Who waits for records of an earlier epoch of this broker goes on waiting: they are still in this log.
   log_->BeginEpoch(state.leader_epoch);
+  if (role_ != Role::kLeader) {
+    LogInfo("became leader", absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ",
+                                          log_->end_offset(), ", ISR ", ToString(state.isr)));
+  }
   role_ = Role::kLeader;
   leader_ = state.leader;
   epoch_ = state.leader_epoch;
@@ -75,6 +99,10 @@ void Partition::Follow(const cluster::PartitionState& state) {
   listed_in_sync_ = std::find(state.isr.begin(), state.isr.end(), surroundings_->options->id) != state.isr.end();
   CutDamage();
   if (role_ == Role::kFollower && epoch_ == state.leader_epoch) return;
+  if (leader_ != state.leader) {
+    LogInfo(absl::StrCat("became follower of broker ", state.leader.value()),
+            absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ", log_->end_offset()));
+  }
   role_ = Role::kFollower;
   leader_ = state.leader;
   epoch_ = state.leader_epoch;
@@ -148,6 +176,7 @@ ErrorCode Partition::DeleteBelow(int64_t offset) {
     FatalUnlessShortage(std::move(status));
     return ErrorCode::kKafkaStorageError;
   }
+  LogInfo("deleted records (DeleteRecords request)", absl::StrCat("the log starts at offset ", offset));
   Notify(PartitionObserver::Change::kStart);
   return ErrorCode::kNone;
 }
@@ -168,6 +197,11 @@ void Partition::Retain() {
   const absl::StatusOr<log::DeletedSegments> deleted =
       log_->Retain(high_watermark_, surroundings_->clock->WallMillis());
   if (!deleted.ok()) return FatalUnlessShortage(deleted.status());
+  if (deleted->count > 0) {
+    LogInfo(absl::StrCat("deleted segments (", deleted->cause, ")"),
+            absl::StrCat(deleted->count, " segments, ", deleted->bytes, " bytes; the log starts at offset ",
+                         log_->start_offset()));
+  }
   if (log_->start_offset() != start) Notify(PartitionObserver::Change::kStart);
   if (std::exchange(checkpointed_end_, log_->end_offset()) == log_->end_offset()) return;
   log_->WantCheckpoint();
@@ -256,7 +290,12 @@ std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
   if (!leadership_.has_value()) return std::nullopt;
   const absl::Duration now = surroundings_->clock->Monotonic();
   if (leadership_->WantsToStandAlone(log_->end_offset(), now) && !ProveOldRecords()) return std::nullopt;
-  return leadership_->BeginChange(log_->end_offset(), now);
+  std::optional<cluster::PartitionState> next = leadership_->BeginChange(log_->end_offset(), now);
+  if (next.has_value() && next->leader == kNoBroker) {
+    const char* const cause = log_->damaged_from() >= 0 ? "the log is corrupt" : "the disk is full";
+    surroundings_->events->Add({name_.ToString(), absl::StrCat("resigning as leader (", cause, ")"), "", true});
+  }
+  return next;
 }
 
 // Once it stands alone all of its log counts as replicated, and nobody could go on behind records that its disk has
@@ -285,11 +324,12 @@ bool Partition::ProveOldRecords() {
 
 void Partition::OnInSyncChangeDone(int32_t expected_version, int32_t version) {
   if (!leadership_.has_value()) return;
-  const size_t before = leadership_->state().isr.size();
+  const std::vector<BrokerId> before = leadership_->state().isr;
   leadership_->OnChangeDone(expected_version, version);
+  LogInSyncChange(before);
   const size_t after = leadership_->state().isr.size();
-  if (after < before) ++surroundings_->counts.in_sync_shrinks;
-  if (after > before) ++surroundings_->counts.in_sync_expands;
+  if (after < before.size()) ++surroundings_->counts.in_sync_shrinks;
+  if (after > before.size()) ++surroundings_->counts.in_sync_expands;
   Settle();
   MaybeWantChange();
 }

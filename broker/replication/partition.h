@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -17,6 +18,7 @@
 #include "broker/log/partition_log.h"
 #include "broker/log/sync_queue.h"
 #include "broker/model/error_code.h"
+#include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
 #include "broker/protocol/messages.h"
@@ -53,6 +55,7 @@ struct Surroundings {
   const BrokerOptions* options = nullptr;
   const Clock* clock = nullptr;
   log::SyncQueue* syncs = nullptr;
+  EventLog* events = nullptr;
   absl::AnyInvocable<void(Partition*)> on_wants_change;  // its in-sync set is to be written anew
   absl::AnyInvocable<void(Partition*)> on_moved;         // a follower: the leader is to hear anew where it stands
   absl::AnyInvocable<void(absl::Status)> on_fatal;       // a disk failed: the broker ends (D12)
@@ -165,6 +168,9 @@ class Partition {
   void AnswerUpTo(Waits* waits, int64_t offset, ErrorCode error);
   void AnswerAll(ErrorCode error);
   void StopLeading();
+  void LogInfo(std::string kind, std::string detail);
+  // Logs how the in-sync set differs from `before`.
+  void LogInSyncChange(const std::vector<BrokerId>& before);
   void OnSynced();
   void MaybeWantChange();
   // After a shortage the log is intact, and whoever asked tries again (B12).

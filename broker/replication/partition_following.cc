@@ -1,6 +1,7 @@
 // What a replica does as a follower: where it asks to go on, and what it makes of the answer (specification 15.1).
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "broker/log/shortage.h"
 #include "broker/replication/partition.h"
 #include "coordinator/base/check.h"
@@ -16,7 +17,9 @@ std::optional<int64_t> Partition::Disowned() const {
 void Partition::CutDamage() {
   const int64_t damaged = log_->damaged_from();
   if (damaged < 0 || listed_in_sync_) return;
-  SLOG_WARN("{}: what stands from {} on is damaged and will be fetched again", name_.ToString(), damaged);
+  surroundings_->events->Add({name_.ToString(), "truncating the log (corrupt records)",
+                              absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),
+                              true});
   if (absl::Status status = log_->TruncateTo(damaged); !status.ok()) return FatalUnlessShortage(std::move(status));
   high_watermark_ = std::min(high_watermark_, log_->end_offset());
 }
@@ -68,7 +71,9 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
 }
 
 Partition::Taken Partition::StartAnewAt(int64_t offset) {
-  SLOG_INFO("{}: begins anew at {}, where the leader's log starts", name_.ToString(), offset);
+  LogInfo("deleting the whole log (it does not overlap the leader's)",
+          absl::StrCat("offsets ", log_->start_offset(), " to ", log_->end_offset(),
+                       "; resuming at the leader's start offset ", offset));
   if (absl::Status status = log_->StartAnewAt(offset); !status.ok())
     return FatalUnlessShortage(std::move(status)), Taken::kRefused;
   high_watermark_ = offset;
@@ -78,7 +83,8 @@ Partition::Taken Partition::StartAnewAt(int64_t offset) {
 Partition::Taken Partition::TakeRecords(std::string_view records) {
   absl::Status status = log_->AppendAsFollower(records, surroundings_->clock->WallMillis());
   if (absl::IsInvalidArgument(status)) {
-    SLOG_WARN("{}: what the leader sent is refused: {}", name_.ToString(), std::string(status.message()));
+    SLOG_WARN_LIMITED("{}: rejected records fetched from leader {}: {}", name_.ToString(), leader_.value(),
+                      std::string(status.message()));
     return Taken::kRefused;
   }
   if (log::IsShortage(status)) return Taken::kNoRoom;
@@ -95,8 +101,8 @@ Partition::Taken Partition::TakeDivergence(LeaderEpoch epoch, int64_t end_offset
   const log::EpochEnd own = log_->EndOfEpoch(epoch);
   int64_t to = own.end_offset < 0 ? end_offset : std::min(end_offset, own.end_offset);
   to = std::clamp(to, log_->start_offset(), log_->end_offset());
-  SLOG_INFO("{}: cut from {} to {}: the leader's log is another from there on", name_.ToString(), log_->end_offset(),
-            to);
+  LogInfo("truncating the log (diverged from the leader)",
+          absl::StrCat("from offset ", log_->end_offset(), " to ", to, ", leader ", leader_.value()));
   if (absl::Status status = log_->TruncateTo(to); !status.ok())
     return FatalUnlessShortage(std::move(status)), Taken::kRefused;
   high_watermark_ = std::min(high_watermark_, log_->end_offset());

@@ -47,6 +47,7 @@ Replicas::Replicas(Parts parts)
       surroundings_{.options = parts_.options,
                     .clock = parts_.clock,
                     .syncs = &syncs_,
+                    .events = &events_,
                     .on_wants_change = [this](Partition* partition) { in_sync_changes_.Add(partition->name()); },
                     .on_moved = [this](Partition* partition) { SetFetcher(partition, /*tell_anew=*/true); },
                     .on_fatal = parts_.on_fatal},
@@ -304,7 +305,8 @@ void Replicas::SetFetcher(Partition* partition, bool tell_anew) {
                                                        .loop = parts_.loop,
                                                        .deadlines = &deadlines_,
                                                        .throttle = &follower_throttle_,
-                                                       .source = parts_.fetches},
+                                                       .source = parts_.fetches,
+                                                       .events = &events_},
                                         leader, registration_.czxid);
   }
   fetched_from_[partition] = leader;
@@ -409,7 +411,7 @@ void Replicas::RetryPostponed() {
 void Replicas::Drop(const TopicPartition& name) {
   auto topic = topics_.find(name.topic);
   std::shared_ptr<Partition> partition = std::move(topic->second.partitions[static_cast<size_t>(name.partition)]);
-  SLOG_INFO("{}: no replica of this broker any more", name.ToString());
+  events_.Add({name.ToString(), "replica removed from this broker", "the partition was deleted or reassigned"});
   StopFetching(partition.get());
   by_id_.erase({partition->topic_id(), name.partition});
   partition->Retire();

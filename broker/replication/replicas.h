@@ -21,6 +21,7 @@
 #include "broker/cluster/topic_config.h"
 #include "broker/log/log_files.h"
 #include "broker/log/sync_queue.h"
+#include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
 #include "broker/replication/deadlines.h"
@@ -134,6 +135,7 @@ class Replicas {
   log::LogFiles log_files_;
   log::SyncQueue syncs_;
   Deadlines deadlines_;
+  EventLog events_{parts_.clock, parts_.loop};
   Throttle leader_throttle_{Throttle::Side::kLeader, parts_.options, parts_.image, parts_.clock};
   Throttle follower_throttle_{Throttle::Side::kFollower, parts_.options, parts_.image, parts_.clock};
   Surroundings surroundings_;
