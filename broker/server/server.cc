@@ -315,7 +315,6 @@ void Server::Impl::ReturnMemory() {
 // registered by it.
 void Server::Impl::OnSession(SessionState state) {
   if (leaving) return;
-  SLOG_INFO("session with the ensemble: {}", coordination::SessionStateName(state));
   const bool ends = state == SessionState::kLost || state == SessionState::kExpired;
   if (ends && !std::exchange(session_lost, true) && node != nullptr) node->OnSessionLost();
   if (registrar == nullptr) return;
