@@ -414,7 +414,8 @@ const ClusterImage::Elections& ClusterImage::elections() const { return parts_->
 
 std::vector<std::string> ClusterImage::problems() const {
   std::vector<std::string> lines;
-  if (cluster_id_lost()) lines.push_back(absl::StrCat("/cluster/id: it does not hold the id ", expected_cluster_id()));
+  if (cluster_id_lost())
+    lines.push_back(absl::StrCat("/cluster/id: missing or changed; expected the id ", expected_cluster_id()));
   for (const auto& [path, what] : parts_->problems) lines.push_back(absl::StrCat(path, ": ", what));
   return lines;
 }

@@ -147,16 +147,16 @@ std::optional<std::string> ProblemOfValue(const TopicSetting& setting, absl::str
   }
   const std::optional<std::string> rule = BrokenRule(setting, value);
   if (!rule) return std::nullopt;
-  return absl::StrCat(name, " must be ", *rule, ", not '", value, "'");
+  return absl::StrCat(name, " must be ", *rule, ", got '", value, "'");
 }
 
 std::optional<std::string> ProblemOfTopicConfig(const ConfigText& config) {
   Draft draft;
   for (const auto& [name, value] : config) {
     const TopicSetting* const setting = FindTopicSetting(name);
-    if (setting == nullptr) return absl::StrCat("there is no topic setting '", name, "'");
+    if (setting == nullptr) return absl::StrCat("unknown topic setting '", name, "'");
     if (setting->effect == SettingEffect::kBrokerOnly)
-      return absl::StrCat(name, " is a setting of brokers, not of topics");
+      return absl::StrCat(name, " is a broker setting, not a topic setting");
     if (auto problem = ProblemOfValue(*setting, name, value)) return problem;
     draft.Take(*setting, value);
   }
@@ -168,13 +168,14 @@ std::optional<std::string> ProblemOfBrokerConfig(const ConfigText& config) {
   for (const auto& [name, value] : config) {
     const TopicSetting* const setting = FindTopicSettingOfBroker(name);
     if (setting == nullptr) {
-      return absl::StrCat(
-          "'", name, "' cannot be changed while brokers run: only defaults for topics can, such as log.retention.ms");
+      return absl::StrCat("'", name,
+                          "' cannot be changed at run time: only topic defaults can, such as log.retention.ms");
     }
     if (auto problem = ProblemOfValue(*setting, name, value)) return problem;
     // As a default it has no stored form under which brokers of release e9708d2 keep the records of every topic.
     if (setting->name == "cleanup.policy" && Items(value).empty())
-      return absl::StrCat(name, " cannot be made empty while brokers run: set an empty cleanup.policy on each topic");
+      return absl::StrCat(name,
+                          " cannot be set to an empty value at run time: set an empty cleanup.policy on each topic");
     draft.Take(*setting, value);
   }
   return Contradiction(draft.settings);
@@ -186,7 +187,7 @@ std::vector<std::string> WithoutEffect(const ConfigText& config) {
     const TopicSetting* setting = FindTopicSetting(name);
     if (setting == nullptr) setting = FindTopicSettingOfBroker(name);
     if (setting != nullptr && setting->effect == SettingEffect::kNone) {
-      notes.push_back(absl::StrCat(name, " changes nothing: ", setting->reason));
+      notes.push_back(absl::StrCat(name, " has no effect: ", setting->reason));
     }
   }
   return notes;
@@ -228,7 +229,7 @@ TopicDefaults ReadTopicDefaults(const ConfigText& server_properties) {
     out.used.insert(at->first);
     int64_t number = 0;
     if (!absl::SimpleAtoi(absl::StripAsciiWhitespace(at->second), &number) || number > INT32_MAX) {
-      out.problems.push_back(absl::StrCat(unit.key, " must be a whole number, not '", at->second, "'"));
+      out.problems.push_back(absl::StrCat(unit.key, " must be a whole number, got '", at->second, "'"));
       continue;
     }
     const std::string ms = absl::StrCat(number < 0 ? -1 : number * unit.ms);

@@ -15,7 +15,7 @@ constexpr double kAny = std::numeric_limits<double>::max();
 constexpr absl::string_view kSynced =
     "records are synced to disk before they are acknowledged, unless the broker runs with synod.log.sync=false";
 
-constexpr absl::string_view kNoTiers = "tiered storage is not offered";
+constexpr absl::string_view kNoTiers = "tiered storage is not supported";
 
 struct Range {
   double min = 0;
@@ -49,14 +49,14 @@ TopicSetting Idle(SettingEffect effect, absl::string_view name, ConfigType type,
 std::vector<TopicSetting> Cleanup() {
   return {
       Choice("cleanup.policy", kList, "delete", "log.cleanup.policy", {"delete", "compact"},
-             "delete: old segments go by retention.ms and retention.bytes. compact: each key's last record stays. Or "
-             "both. Empty: everything is kept."),
+             "delete: old segments are deleted by retention.ms and retention.bytes. compact: the latest record of each "
+             "key is kept. Or both. Empty: everything is kept."),
       Number("delete.retention.ms", kLong, "86400000", "log.cleaner.delete.retention.ms",
              &TopicSettings::delete_retention_ms, {0, kAny},
-             "How long a compacted topic keeps the mark of a deleted key (a record without a value)."),
+             "How long a compacted topic keeps a tombstone (a record without a value)."),
       Number("max.compaction.lag.ms", kLong, kMaxLong, "log.cleaner.max.compaction.lag.ms",
              &TopicSettings::max_compaction_lag_ms, {1, kAny},
-             "A record is compacted this long after it was written at the latest."),
+             "Maximum time before a record becomes eligible for compaction."),
       Number("min.cleanable.dirty.ratio", kDouble, "0.5", "log.cleaner.min.cleanable.ratio",
              &TopicSettings::min_cleanable_dirty_ratio, {0, 1},
              "Compaction begins when this share of the log is not compacted yet."),
@@ -64,22 +64,23 @@ std::vector<TopicSetting> Cleanup() {
              &TopicSettings::min_compaction_lag_ms, {0, kAny},
              "A record is not compacted before this time has passed."),
       Number("retention.bytes", kLong, "-1", "log.retention.bytes", &TopicSettings::retention_bytes, {-kAny, kAny},
-             "Size of a partition beyond which its oldest segments go; -1: no limit."),
+             "Partition size above which the oldest segments are deleted; -1: no limit."),
       Number("retention.ms", kLong, "604800000", "log.retention.ms", &TopicSettings::retention_ms, {-1, kAny},
-             "Age of a segment's newest record beyond which the segment goes; -1: no limit."),
-      Idle(kNone, "file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms", "No effect: files go at once.",
-           "files of deleted segments go at once; whoever still reads one can finish"),
+             "A segment is deleted when its newest record is older than this; -1: no limit."),
+      Idle(kNone, "file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms",
+           "No effect: files are deleted immediately.",
+           "segment files are deleted immediately; reads in progress can finish"),
   };
 }
 
 std::vector<TopicSetting> Segments() {
   return {
       Number("index.interval.bytes", kInt, "4096", "log.index.interval.bytes", &TopicSettings::index_interval_bytes,
-             {0, kMaxInt}, "One index entry for so many bytes of log."),
+             {0, kMaxInt}, "Bytes of log between two index entries."),
       Number("segment.bytes", kInt, "1073741824", "log.segment.bytes", &TopicSettings::segment_bytes, {14, kMaxInt},
              "A segment is closed before it grows beyond this size."),
       Number("segment.index.bytes", kInt, "10485760", "log.index.size.max.bytes", {}, {4, kMaxInt},
-             "A segment is closed before an index of it grows beyond this size."),
+             "A segment is closed before its index grows beyond this size."),
       Number("segment.ms", kLong, "604800000", "log.roll.ms", &TopicSettings::segment_ms, {1, kAny},
              "A segment is closed this long after its first record."),
       Number("segment.jitter.ms", kLong, "0", "log.roll.jitter.ms", &TopicSettings::segment_jitter_ms, {0, kAny},
@@ -95,7 +96,7 @@ std::vector<TopicSetting> Segments() {
 std::vector<TopicSetting> Records() {
   TopicSetting producers = Number("producer.id.expiration.ms", kInt, "86400000", "producer.id.expiration.ms",
                                   &TopicSettings::producer_id_expiration_ms, {1, kMaxInt},
-                                  "How long a silent idempotent producer is remembered.");
+                                  "How long an inactive idempotent producer is remembered.");
   producers.effect = kBrokerOnly;
   return {
       Number("max.decompressed.message.bytes", kInt, "2147483639", "max.decompressed.message.bytes",
@@ -111,7 +112,7 @@ std::vector<TopicSetting> Records() {
              "How far a record's timestamp may lie in the past."),
       Choice("message.timestamp.type", kString, "CreateTime", "log.message.timestamp.type",
              {"CreateTime", "LogAppendTime"},
-             "CreateTime: the producer's. LogAppendTime: that of the leader as it appends."),
+             "CreateTime: the producer's timestamp. LogAppendTime: the leader's time at the append."),
       std::move(producers),
   };
 }
@@ -135,7 +136,7 @@ std::vector<TopicSetting> Compression() {
 
 // Settings of features that are not offered, accepted as by a Kafka broker that has them switched off.
 std::vector<TopicSetting> AbsentFeatures() {
-  constexpr absl::string_view kUntiered = "No effect: tiered storage is not offered.";
+  constexpr absl::string_view kUntiered = "No effect: tiered storage is not supported.";
   const auto limit = [&](absl::string_view name, absl::string_view default_value, absl::string_view broker_key,
                          double min) {
     TopicSetting row = Idle(kNone, name, kLong, default_value, broker_key, kUntiered, kNoTiers);
@@ -143,7 +144,7 @@ std::vector<TopicSetting> AbsentFeatures() {
     return row;
   };
   return {
-      Idle(kFixed, "remote.storage.enable", kBoolean, "false", "", "Only false.", kNoTiers),
+      Idle(kFixed, "remote.storage.enable", kBoolean, "false", "", "Must be false.", kNoTiers),
       Idle(kNone, "remote.log.copy.disable", kBoolean, "false", "", kUntiered, kNoTiers),
       Idle(kNone, "remote.log.delete.on.disable", kBoolean, "false", "", kUntiered, kNoTiers),
       limit("local.retention.bytes", "-2", "log.local.retention.bytes", -2),
@@ -151,7 +152,7 @@ std::vector<TopicSetting> AbsentFeatures() {
       limit("remote.copy.lag.bytes", "-1", "log.remote.copy.lag.bytes", -1),
       limit("remote.copy.lag.ms", "0", "log.remote.copy.lag.ms", -1),
       Idle(kNone, "errors.deadletterqueue.group.enable", kBoolean, "false", "",
-           "No effect: share groups are not offered.", "share groups are not offered"),
+           "No effect: share groups are not supported.", "share groups are not supported"),
       Idle(kNone, "message.downconversion.enable", kBoolean, "false", "", "No effect: batches are never converted.",
            "batches are never converted to an older format"),
   };
@@ -160,16 +161,17 @@ std::vector<TopicSetting> AbsentFeatures() {
 std::vector<TopicSetting> Replication() {
   return {
       Choice("follower.replication.throttled.replicas", kList, "", "", {},
-             "Replicas that catch up at follower.replication.throttled.rate at most: PARTITION:BROKER,... or *."),
+             "Followers that are limited to follower.replication.throttled.rate: PARTITION:BROKER,... or *."),
       Choice("leader.replication.throttled.replicas", kList, "", "", {},
-             "Leaders that send to lagging replicas at leader.replication.throttled.rate at most: PARTITION:BROKER,... "
+             "Leaders that are limited to leader.replication.throttled.rate for lagging replicas: PARTITION:BROKER,... "
              "or *."),
       Number("min.insync.replicas", kInt, "1", "min.insync.replicas", &TopicSettings::min_insync_replicas, {1, kMaxInt},
-             "How many replicas must have a record before acks=all is answered. Not set: 2 for three replicas or more, "
-             "else 1."),
+             "How many replicas must have a record before acks=all is acknowledged. Default: 2 with three or more "
+             "replicas, otherwise 1."),
       Number("unclean.leader.election.enable", kBoolean, "false", "unclean.leader.election.enable",
              &TopicSettings::unclean_leader_election, {},
-             "true: if no replica in sync is left another one leads, and acknowledged records may be lost."),
+             "true: an out-of-sync replica is elected if no in-sync replica is available, and acknowledged records may "
+             "be lost."),
   };
 }
 

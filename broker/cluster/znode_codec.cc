@@ -24,7 +24,7 @@ std::string Text(const Json& json) { return json.dump(-1, ' ', false, Json::erro
 
 absl::StatusOr<Parsed> ParseObject(std::string_view data) {
   Parsed json = Parsed::parse(data.begin(), data.end(), nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) return Wrong("no JSON object");
+  if (!json.is_object()) return Wrong("the data is not a JSON object");
   return json;
 }
 
@@ -57,7 +57,7 @@ absl::Status ReadNumber(const Parsed& object, const char* name, Number* out) {
   const Parsed* value = Member(object, name);
   int64_t wide = 0;
   if (value == nullptr || !ToInteger(*value, &wide) || wide != static_cast<Number>(wide)) {
-    return Wrong(absl::StrCat("\"", name, "\" is missing or no number that fits"));
+    return Wrong(absl::StrCat("\"", name, "\" is missing or not an integer in range"));
   }
   *out = static_cast<Number>(wide);
   return absl::OkStatus();
@@ -73,7 +73,7 @@ absl::Status ReadBrokerId(const Parsed& object, const char* name, BrokerId* out)
 absl::Status ReadText(const Parsed& object, const char* name, std::string* out) {
   const Parsed* value = Member(object, name);
   const std::string* text = value == nullptr ? nullptr : value->get_ptr<const std::string*>();
-  if (text == nullptr) return Wrong(absl::StrCat("\"", name, "\" is missing or no text"));
+  if (text == nullptr) return Wrong(absl::StrCat("\"", name, "\" is missing or not a string"));
   *out = *text;
   return absl::OkStatus();
 }
@@ -90,11 +90,11 @@ Json IdList(const std::vector<BrokerId>& brokers) {
 }
 
 absl::Status ReadIdList(const Parsed& list, std::vector<BrokerId>* out) {
-  if (!list.is_array()) return Wrong("a list of brokers is none");
+  if (!list.is_array()) return Wrong("a broker list is not an array");
   for (const Parsed& item : list) {
     int32_t id = 0;
-    if (!ToInt32(item, &id) || id < 0) return Wrong("a broker id is no number from 0");
-    if (std::find(out->begin(), out->end(), BrokerId(id)) != out->end()) return Wrong("a broker is named twice");
+    if (!ToInt32(item, &id) || id < 0) return Wrong("a broker id is not a non-negative integer");
+    if (std::find(out->begin(), out->end(), BrokerId(id)) != out->end()) return Wrong("a broker id appears twice");
     out->push_back(BrokerId(id));
   }
   return absl::OkStatus();
@@ -131,7 +131,7 @@ absl::Status ReadMoves(const Parsed& topic, const char* member, std::vector<Brok
     int64_t index = -1;
     if (!moves->is_object() || !ParseDecimal(move.key(), &index) || index < 0 ||
         index >= static_cast<int64_t>(partitions->size())) {
-      return Wrong(absl::StrCat("\"", member, "\" names no partition of the topic"));
+      return Wrong(absl::StrCat("\"", member, "\" lists a partition that the topic does not have"));
     }
     SYNOD_RETURN_IF_ERROR(ReadIdList(move.value(), &((*partitions)[index].*field)));
   }
@@ -147,9 +147,9 @@ Json PartitionList(const std::set<TopicPartition>& partitions) {
 absl::Status ReadPartitionList(const Parsed& object, const char* name, std::set<TopicPartition>* out) {
   const Parsed* list = Member(object, name);
   if (list == nullptr) return absl::OkStatus();
-  if (!list->is_array()) return Wrong(absl::StrCat("\"", name, "\" is no list"));
+  if (!list->is_array()) return Wrong(absl::StrCat("\"", name, "\" is not an array"));
   for (const Parsed& item : *list) {
-    if (!item.is_object()) return Wrong(absl::StrCat("\"", name, "\" has an entry that is no object"));
+    if (!item.is_object()) return Wrong(absl::StrCat("\"", name, "\" has an entry that is not an object"));
     TopicPartition partition;
     SYNOD_RETURN_IF_ERROR(ReadText(item, "topic", &partition.topic));
     SYNOD_RETURN_IF_ERROR(ReadNumber(item, "partition", &partition.partition));
@@ -163,7 +163,7 @@ Json RegistrationJson(const Registration& registration) {
 }
 
 absl::Status ReadRegistration(const Parsed& object, Registration* out) {
-  if (!object.is_object()) return Wrong("a registration is no object");
+  if (!object.is_object()) return Wrong("a registration is not an object");
   SYNOD_RETURN_IF_ERROR(ReadNumber(object, "czxid", &out->czxid));
   return ReadText(object, "log_dir_id", &out->log_dir_id);
 }
@@ -208,7 +208,8 @@ absl::StatusOr<BrokerInfo> DecodeBroker(std::string_view data, BrokerId id, int6
   broker.registration.czxid = czxid;
   SYNOD_RETURN_IF_ERROR(ReadText(json, "log_dir_id", &broker.registration.log_dir_id));
   const Parsed* endpoints = Member(json, "endpoints");
-  if (endpoints == nullptr || !endpoints->is_array() || endpoints->empty()) return Wrong("no \"endpoints\"");
+  if (endpoints == nullptr || !endpoints->is_array() || endpoints->empty())
+    return Wrong("\"endpoints\" is missing or empty");
   for (const Parsed& item : *endpoints) {
     const std::string* text = item.get_ptr<const std::string*>();
     Endpoint endpoint;
@@ -247,9 +248,10 @@ absl::StatusOr<TopicInfo> DecodeTopic(std::string_view data) {
   TopicInfo topic;
   std::string id;
   SYNOD_RETURN_IF_ERROR(ReadText(json, "topic_id", &id));
-  if (!TopicId::Parse(id, &topic.id)) return Wrong("\"topic_id\" is none");
+  if (!TopicId::Parse(id, &topic.id)) return Wrong("\"topic_id\" is not a valid topic id");
   const Parsed* partitions = Member(json, "partitions");
-  if (partitions == nullptr || !partitions->is_object() || partitions->empty()) return Wrong("no \"partitions\"");
+  if (partitions == nullptr || !partitions->is_object() || partitions->empty())
+    return Wrong("\"partitions\" is missing or invalid");
   topic.partitions.resize(partitions->size());
   for (auto partition = partitions->begin(); partition != partitions->end(); ++partition) {
     int64_t index = -1;
@@ -290,7 +292,7 @@ absl::StatusOr<PartitionState> DecodePartitionState(std::string_view data, int32
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "controller_epoch", &state.controller_epoch));
   state.leader_epoch = LeaderEpoch(epoch);
   const Parsed* isr = Member(json, "isr");
-  if (isr == nullptr) return Wrong("no \"isr\"");
+  if (isr == nullptr) return Wrong("\"isr\" is missing");
   SYNOD_RETURN_IF_ERROR(ReadIdList(*isr, &state.isr));
   if (state.isr.empty()) return Wrong("\"isr\" is empty");
   const Parsed* const unused = Member(json, "unused");
@@ -298,11 +300,11 @@ absl::StatusOr<PartitionState> DecodePartitionState(std::string_view data, int32
   // Missing in what others wrote: then no broker is known to be the one that was in sync.
   const Parsed* registrations = Member(json, "registrations");
   if (registrations == nullptr) return state;
-  if (!registrations->is_object()) return Wrong("\"registrations\" is no object");
+  if (!registrations->is_object()) return Wrong("\"registrations\" is not an object");
   for (auto item = registrations->begin(); item != registrations->end(); ++item) {
     int64_t broker = -1;
     if (!ParseDecimal(item.key(), &broker) || broker != static_cast<int32_t>(broker)) {
-      return Wrong("\"registrations\" names no broker");
+      return Wrong("\"registrations\" has a key that is not a broker id");
     }
     SYNOD_RETURN_IF_ERROR(ReadRegistration(item.value(), &state.registrations[BrokerId(static_cast<int32_t>(broker))]));
   }
@@ -327,7 +329,7 @@ std::string EncodeNumber(int64_t number) { return absl::StrCat(number); }
 
 absl::StatusOr<int64_t> DecodeNumber(std::string_view data) {
   int64_t number = 0;
-  if (!ParseDecimal(data, &number)) return Wrong("no decimal number");
+  if (!ParseDecimal(data, &number)) return Wrong("the data is not a decimal number");
   return number;
 }
 
@@ -386,7 +388,7 @@ absl::StatusOr<QuarantineReport> DecodeQuarantineReport(std::string_view data) {
   SYNOD_RETURN_IF_ERROR(ReadText(json, "topic", &report.topic));
   SYNOD_RETURN_IF_ERROR(ReadText(json, "log_dir_id", &report.log_dir_id));
   const Parsed* partitions = Member(json, "partitions");
-  if (partitions == nullptr || !partitions->is_array()) return Wrong("no \"partitions\"");
+  if (partitions == nullptr || !partitions->is_array()) return Wrong("\"partitions\" is missing or invalid");
   for (const Parsed& item : *partitions) {
     int32_t index = 0;
     int32_t epoch = 0;
@@ -410,11 +412,11 @@ std::string EncodeConfig(const std::map<std::string, std::string>& config) {
 absl::StatusOr<std::map<std::string, std::string>> DecodeConfig(std::string_view data) {
   SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
   const Parsed* values = Member(json, "config");
-  if (values == nullptr || !values->is_object()) return Wrong("no \"config\"");
+  if (values == nullptr || !values->is_object()) return Wrong("\"config\" is missing or not an object");
   std::map<std::string, std::string> config;
   for (auto item = values->begin(); item != values->end(); ++item) {
     const std::string* text = item.value().get_ptr<const std::string*>();
-    if (text == nullptr) return Wrong(absl::StrCat("the value of \"", item.key(), "\" is no text"));
+    if (text == nullptr) return Wrong(absl::StrCat("the value of \"", item.key(), "\" is not a string"));
     config[item.key()] = *text;
   }
   return config;
@@ -450,7 +452,8 @@ absl::StatusOr<ProducerIdBlock> DecodeProducerIdBlock(std::string_view data) {
   SYNOD_RETURN_IF_ERROR(ReadBrokerId(json, "broker", &block.broker));
   SYNOD_RETURN_IF_ERROR(ReadText(json, "block_start", &first));
   SYNOD_RETURN_IF_ERROR(ReadText(json, "block_end", &last));
-  if (!ParseDecimal(first, &block.first) || !ParseDecimal(last, &block.last)) return Wrong("a block has no bounds");
+  if (!ParseDecimal(first, &block.first) || !ParseDecimal(last, &block.last))
+    return Wrong("the bounds of the producer id block are not decimal numbers");
   return block;
 }
 

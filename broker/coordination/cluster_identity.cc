@@ -18,9 +18,10 @@ absl::StatusOr<std::string> Compare(const std::string& known, const cluster::Val
   absl::StatusOr<std::string> id = cluster::DecodeClusterId(value.data);
   if (!id.ok()) return absl::FailedPreconditionError(absl::StrCat("/cluster/id: ", id.status().message()));
   if (known.empty() || known == *id) return id;
-  return absl::FailedPreconditionError(absl::StrCat("the log directory belongs to cluster ", known,
-                                                    " (cluster.id in its meta.properties), the ensemble to ", *id,
-                                                    ": check zookeeper.connect, with its chroot, and log.dirs"));
+  return absl::FailedPreconditionError(
+      absl::StrCat("the log directory belongs to cluster ", known,
+                   " (cluster.id in its meta.properties), but the ensemble belongs to cluster ", *id,
+                   ": check zookeeper.connect, with its chroot, and log.dirs"));
 }
 
 }  // namespace
@@ -30,12 +31,12 @@ void FindClusterId(cluster::Store* store, std::string known, std::string fresh,
   const std::string path(cluster::kClusterIdPath);
   store->Read({path}, [=, known = std::move(known), fresh = std::move(fresh),
                        done = std::move(done)](const cluster::Store::Values& values) mutable {
-    if (!values.has_value()) return done(absl::UnavailableError("the ensemble does not answer"));
+    if (!values.has_value()) return done(absl::UnavailableError("the ensemble did not respond"));
     if (values->front().has_value()) return done(Compare(known, *values->front()));
     if (!known.empty()) {
       return done(absl::FailedPreconditionError(
           absl::StrCat("the log directory belongs to cluster ", known,
-                       " (cluster.id in its meta.properties), and the ensemble knows of no cluster: check "
+                       " (cluster.id in its meta.properties), but the ensemble has no /cluster/id: check "
                        "zookeeper.connect, with its chroot. ",
                        HowToRestoreClusterId(known))));
     }

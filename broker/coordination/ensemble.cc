@@ -163,7 +163,7 @@ void Ensemble::OnState(uint64_t generation, client::SessionState state) {
       Renew();
       return Tell(SessionState::kExpired);
     case client::SessionState::kClosed:
-      OnRefused("it grants no session");
+      OnRefused("the session request was rejected");
       loop_->PostAfter(kRefusedPause, scope_.Bind([this, generation] {
         if (generation != generation_ || closing_) return;
         Renew();

@@ -88,11 +88,11 @@ void Registrar::FoundStranger(const cluster::BrokerInfo& other, const cluster::V
         other.endpoints.empty() ? "" : absl::StrCat(" at ", other.endpoints[0].host, ":", other.endpoints[0].port);
     if (callbacks_.id_taken != nullptr) {
       callbacks_.id_taken(absl::StrCat("broker.id ", options_.broker.id.value(), " is taken: another broker", where,
-                                       " registered as ", options_.broker.id.value(), " and is alive",
+                                       " is running with this id",
                                        other.registration.log_dir_id == options_.broker.registration.log_dir_id
                                            ? ", with a copy of this log directory"
                                            : "",
-                                       ". Give one of the two another broker.id"));
+                                       ". Change the broker.id of one of them"));
     }
   }
   After(kStrangerInterval, &Registrar::Look);
@@ -118,7 +118,7 @@ void Registrar::Create(std::optional<int32_t> stale_version) {
 void Registrar::Created(const cluster::WriteOutcome& outcome) {
   if (outcome.result != WriteResult::kDone) {
     // Somebody was quicker, or nobody knows: what is there now tells.
-    SLOG_WARN("cannot register as broker {} yet: {}", options_.broker.id.value(), outcome.message);
+    SLOG_WARN_LIMITED("cannot register as broker {} yet: {}", options_.broker.id.value(), outcome.message);
     return After(kRetry, &Registrar::Look);
   }
   stranger_.reset();
@@ -136,13 +136,14 @@ void Registrar::OnImage(const cluster::ClusterImage& image) {
           "/cluster/id was deleted or changed: this broker keeps its records and writes nothing to the ensemble. {}",
           HowToRestoreClusterId(image.expected_cluster_id()));
     } else {
-      SLOG_INFO("/cluster/id is back");
+      SLOG_INFO("/cluster/id was restored: this broker writes to the ensemble again");
     }
   }
   if (!registration_.has_value() || image.zxid() < registration_->czxid) return;
   const cluster::BrokerInfo* seen = image.broker(options_.broker.id);
   if (seen != nullptr && seen->registration == *registration_) return;
-  SLOG_WARN("the registration of broker {} was deleted by somebody: registering again", options_.broker.id.value());
+  SLOG_WARN("the registration of broker {} was deleted from the ensemble: registering again",
+            options_.broker.id.value());
   Begin();
 }
 

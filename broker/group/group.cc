@@ -167,7 +167,7 @@ void Group::Drop(const std::string& member_id, const char* cause) {
 }
 
 void Group::Save(Saving saving) {
-  SYNOD_CHECK(!unsaved_) << "what was to be saved before was not taken";
+  SYNOD_CHECK(!unsaved_) << "the previous state was not taken for saving";
   unsaved_ = true;
   saving_.push_back(std::move(saving));
 }

@@ -78,7 +78,7 @@ void LiveGroup::Save(Generation generation) {
   auto first_error = std::make_shared<ErrorCode>(ErrorCode::kNone);
   StateParts::Plan plan;
   if (state.size() > kMaxStateBytes) {
-    SLOG_WARN(
+    SLOG_WARN_LIMITED(
         "group {}: the subscriptions and assignments of its {} members take {} bytes, and the limit is {}: split the "
         "group, or subscribe to fewer topics",
         name_, members, state.size(), kMaxStateBytes);
@@ -201,7 +201,7 @@ void LiveGroup::SettleCommit(OpenCommit* open, int32_t step, ErrorCode error) {
 
 // Somebody else changed our znodes. Those who wait come again, and then the group is read anew.
 ErrorCode LiveGroup::Doubt() {
-  SLOG_WARN("group {}: its znodes are not as this coordinator left them; it reads them again", name_);
+  SLOG_WARN_LIMITED("group {}: its znodes were changed by another writer; reloading the group", name_);
   End(ErrorCode::kCoordinatorNotAvailable);
   standing_ = Standing::kDoubtful;
   return ErrorCode::kCoordinatorNotAvailable;

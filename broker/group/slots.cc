@@ -53,8 +53,9 @@ void Slots::OnTrouble(SlotClaim claim, WriteQueue::Trouble trouble) {
   Slot& slot = slots_[static_cast<size_t>(claim.slot)];
   if (!slot.tenure || slot.tenure->claim != claim) return;
   const bool is_taken = trouble == WriteQueue::Trouble::kTaken;
-  SLOG_INFO("slot {} of groups: {}", claim.slot,
-            is_taken ? "another broker has it" : "what became of the last write is to be read");
+  SLOG_INFO_LIMITED("released group coordinator slot {}: {}", claim.slot,
+                    is_taken ? "it was assigned to another broker"
+                             : "the outcome of the last write is unknown, so its groups are reloaded");
   Release(claim.slot, is_taken ? ErrorCode::kNotCoordinator : ErrorCode::kCoordinatorNotAvailable);
   if (is_taken) slot.taken_version = claim.version;
   Reconcile();

@@ -51,7 +51,7 @@ std::optional<PartsIndex> DecodePartsIndex(std::string_view state) {
   PartsIndex index;
   index.set = in.Varint();
   index.crc = in.U32();
-  if (!in.Finish("index of a group's state").ok()) return std::nullopt;
+  if (!in.Finish("group state index").ok()) return std::nullopt;
   return index;
 }
 

@@ -30,7 +30,8 @@ void TakeGeneration(const ReadingPtr& reading, absl::StatusOr<Generation> genera
     reading->stored->generation = *std::move(generation);
   } else {
     // Its members are told that they are unknown, and join again.
-    SLOG_WARN("group {}: its members are not known: {}", reading->group, generation.status().ToString());
+    SLOG_WARN_LIMITED("group {}: cannot read its stored members, so they must rejoin: {}", reading->group,
+                      generation.status().ToString());
   }
 }
 

@@ -89,8 +89,7 @@ std::string EncodeGeneration(const Generation& generation) {
 absl::StatusOr<Generation> DecodeGeneration(std::string_view data) {
   ByteReader in(data);
   if (const uint8_t version = in.U8(); version != kVersion)
-    return absl::DataLossError(
-        absl::StrCat("generation of a group in version ", version, ", of which nothing is known here"));
+    return absl::DataLossError(absl::StrCat("group generation: unsupported format version ", version));
   Generation generation;
   generation.number = static_cast<int32_t>(in.Varint());
   generation.protocol_type = in.Blob();
@@ -112,13 +111,13 @@ absl::StatusOr<Generation> DecodeGeneration(std::string_view data) {
     }
     member.assignment = in.Blob();
   }
-  if (absl::Status status = in.Finish("generation of a group"); !status.ok()) return status;
+  if (absl::Status status = in.Finish("group generation"); !status.ok()) return status;
   std::set<std::string_view> members;
   std::set<std::string_view> instances;
   for (const MemberFacts& member : generation.members) {
     const bool is_new = members.insert(member.identity.member_id).second &&
                         (!member.identity.instance_id || instances.insert(*member.identity.instance_id).second);
-    if (!is_new) return absl::DataLossError("generation of a group: it names a member twice");
+    if (!is_new) return absl::DataLossError("group generation: a member appears twice");
   }
   return generation;
 }

@@ -28,7 +28,7 @@ std::optional<std::string> ConfigResource::ProblemOf(const cluster::ConfigText& 
     if (!cluster::IsThrottleRate(key)) {
       topic_defaults.emplace(key, value);
     } else if (!cluster::ParseThrottleRate(value)) {
-      return absl::StrCat(key, " must be a whole number of bytes per second, not '", value, "'");
+      return absl::StrCat(key, " must be a whole number of bytes per second, got '", value, "'");
     }
   }
   return cluster::ProblemOfBrokerConfig(topic_defaults);
@@ -40,17 +40,17 @@ EntryResult CheckResource(const AdminParts& parts, int8_t type, const std::strin
       if (auto problem = ProblemOfTopicName(name)) return {ErrorCode::kInvalidTopicException, *std::move(problem)};
       const cluster::TopicInfo* const topic = parts.image->topic(name);
       if (topic != nullptr && !topic->deleting) return {};
-      return {ErrorCode::kUnknownTopicOrPartition, absl::StrCat("there is no topic '", name, "'")};
+      return {ErrorCode::kUnknownTopicOrPartition, absl::StrCat("topic '", name, "' does not exist")};
     }
     case ConfigResource::Type::kBroker: {
       int32_t id = -1;
       const bool is_id = absl::SimpleAtoi(name, &id) && absl::StrCat(id) == name;
       if (name.empty() || (is_id && parts.image->broker(BrokerId(id)) != nullptr)) return {};
-      return {ErrorCode::kInvalidRequest, absl::StrCat("there is no broker '", name, "' now")};
+      return {ErrorCode::kInvalidRequest, absl::StrCat("broker '", name, "' is not registered")};
     }
   }
   return {ErrorCode::kInvalidRequest,
-          absl::StrCat("only topics (2) and brokers (4) have settings here, not resources of type ", type)};
+          absl::StrCat("resource type ", type, " is not supported: use topic (2) or broker (4)")};
 }
 
 }  // namespace synod::broker::handlers

@@ -41,7 +41,8 @@ EntryResult EditList(const std::string& name, const std::string& items, bool app
   const cluster::TopicSetting* setting = cluster::FindTopicSetting(name);
   if (setting == nullptr) setting = cluster::FindTopicSettingOfBroker(name);
   if (setting == nullptr || setting->type != cluster::ConfigType::kList) {
-    return {ErrorCode::kInvalidConfig, absl::StrCat(name, " is no list: nothing can be added to it or taken out")};
+    return {ErrorCode::kInvalidConfig,
+            absl::StrCat(name, " is not a list, so APPEND and SUBTRACT do not apply: use SET")};
   }
   const auto at = config->find(name);
   std::vector<std::string> list =
@@ -73,7 +74,7 @@ EntryResult Apply(const IncrementalChange& change, ConfigText* config) {
     case Operation::kDelete:
       break;
   }
-  return {ErrorCode::kInvalidRequest, absl::StrCat("there is no operation ", change.config_operation, " on settings")};
+  return {ErrorCode::kInvalidRequest, absl::StrCat("unknown config operation ", change.config_operation)};
 }
 
 template <typename Changes>
@@ -183,7 +184,7 @@ void Configs::AlterAll(const Request& request, Respond<typename Request::Respons
             done(std::move(refused));
           } else if (times[named(resource)] > 1 || NamesTwice(resource.configs)) {
             done({ErrorCode::kInvalidRequest,
-                  "the resource, or one of its settings, stands more than once in the request"});
+                  "the resource or one of its settings appears more than once in the request"});
           } else {
             Alter(named(resource), request.validate_only, make_edit(resource), std::move(done));
           }
@@ -195,7 +196,7 @@ void Configs::AlterAll(const Request& request, Respond<typename Request::Respons
 void Configs::Alter(const ConfigResource& resource, bool validate_only, Edit edit, Done done) {
   parts_.store->Read({resource.Path()}, [this, resource, validate_only, edit = std::move(edit),
                                          done = std::move(done)](const cluster::Store::Values& values) mutable {
-    if (!values) return done({ErrorCode::kRequestTimedOut, "the ensemble does not answer"});
+    if (!values) return done({ErrorCode::kRequestTimedOut, "the ensemble did not respond"});
     const std::optional<cluster::Value>& value = values->front();
     // A text that is no JSON is as good as none.
     const ConfigText before =
@@ -220,13 +221,12 @@ void Configs::Write(const ConfigResource& resource, const ConfigText& config, in
                                            done = std::move(done)](const cluster::WriteOutcome& written) mutable {
     if (written.result == cluster::WriteResult::kNotDone) return done(NotWritten(written));
     if (written.result == cluster::WriteResult::kConflict && written.failed == 1) {
-      return done(
-          {ErrorCode::kUnknownTopicOrPartition, absl::StrCat("there is no topic '", resource.name, "' any more")});
+      return done({ErrorCode::kUnknownTopicOrPartition, absl::StrCat("topic '", resource.name, "' no longer exists")});
     }
     // Somebody else was faster, or it is not known whether this was done: look again.
     if (written.result != cluster::WriteResult::kDone) return Alter(resource, false, std::move(edit), std::move(done));
     for (const std::string& note : cluster::WithoutEffect(config)) {
-      SLOG_WARN("{} {}: {}", resource.is_topic() ? "topic" : "broker", resource.name, note);
+      SLOG_WARN_LIMITED("{} {}: {}", resource.is_topic() ? "topic" : "broker", resource.name, note);
     }
     const auto is_seen = [this, resource, zxid = written.zxid] { return parts_.image->zxid() >= zxid; };
     parts_.waits->EndWhen("", is_seen, std::move(done));

@@ -11,7 +11,7 @@ protocol::DescribeClusterResponse DescribeCluster(const cluster::ClusterImage& i
   response.endpoint_type = kBrokers;
   if (request.endpoint_type != kBrokers) {
     response.error_code = static_cast<int16_t>(ErrorCode::kInvalidRequest);
-    response.error_message = "controllers are brokers here: ask for the endpoints of brokers";
+    response.error_message = "Synod has no separate controller endpoints: request the broker endpoints";
     return response;
   }
   const protocol::MetadataResponse cluster = MetadataView(image, info.listener, info.version).Cluster();

@@ -23,18 +23,18 @@ Exchange::Exchange(ApiFigures* figures, const Clock* clock, const protocol::Requ
       answer_(std::move(answer)) {}
 
 Exchange::~Exchange() {
-  if (answer_ != nullptr) answer_({Outcome::Kind::kClose, "a request was given up"});
+  if (answer_ != nullptr) answer_({Outcome::Kind::kClose, "a request was abandoned without a response"});
 }
 
 void Exchange::End(bool error, std::string frame) {
-  SYNOD_CHECK(answer_ != nullptr) << "a request is answered once";
+  SYNOD_CHECK(answer_ != nullptr) << "a request was answered twice";
   figures_->errors += error ? 1 : 0;
   figures_->bytes_out += frame.size();
   figures_->latency.Add(clock_->Monotonic() - begun_);
   Answer answer = std::exchange(answer_, nullptr);
   if (!silent_) return answer({Outcome::Kind::kSend, std::move(frame)});
   if (!error) return answer({Outcome::Kind::kSilence, ""});
-  answer({Outcome::Kind::kClose, "a Produce with acks=0 failed"});
+  answer({Outcome::Kind::kClose, "a Produce request with acks=0 failed"});
 }
 
 // ---- Dispatch ----
@@ -69,16 +69,16 @@ void Dispatch::Close(std::string why, Answer answer) { answer({Outcome::Kind::kC
 
 void Dispatch::Handle(std::string_view frame, const Client& client, Answer answer) {
   const std::optional<protocol::RequestHeader> header = protocol::ParseRequestHeader(frame);
-  if (!header) return Close("a request without a well-formed header", std::move(answer));
+  if (!header) return Close("malformed request header", std::move(answer));
   const auto found = apis_.find(header->api_key);
-  if (found == apis_.end()) return Close(absl::StrCat("a request for API ", header->api_key), std::move(answer));
+  if (found == apis_.end()) return Close(absl::StrCat("unsupported API key ", header->api_key), std::move(answer));
   Api& api = found->second;
   ++api.figures->requests;
   api.figures->bytes_in += frame.size();
   if (api.served.Contains(header->api_version)) return api.decode(*header, client, std::move(answer));
   ++api.figures->errors;
   if (header->api_key != static_cast<int16_t>(protocol::ApiKey::kApiVersions)) {
-    return Close(absl::StrCat("a request for API ", header->api_key, " in version ", header->api_version),
+    return Close(absl::StrCat("unsupported version ", header->api_version, " of API key ", header->api_key),
                  std::move(answer));
   }
   std::string refusal;

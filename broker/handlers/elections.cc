@@ -91,21 +91,24 @@ EntryResult Elections::Judge(Kind kind, const TopicPartition& partition) const {
   const cluster::TopicInfo* const topic = parts_.image->topic(partition.topic);
   const cluster::PartitionInfo* const info = parts_.image->partition(partition);
   if (info == nullptr || topic->deleting) {
-    return {ErrorCode::kUnknownTopicOrPartition, absl::StrCat("there is no partition ", partition.ToString())};
+    return {ErrorCode::kUnknownTopicOrPartition, absl::StrCat("partition ", partition.ToString(), " does not exist")};
   }
-  if (IsElected(kind, partition)) return {ErrorCode::kElectionNotNeeded, "the leader is there already"};
+  if (IsElected(kind, partition))
+    return {ErrorCode::kElectionNotNeeded, "the partition already has the requested leader"};
   if (kind == Kind::kUnclean) {
     const bool any = std::any_of(info->replicas.begin(), info->replicas.end(),
                                  [this](BrokerId id) { return parts_.image->broker(id) != nullptr; });
     if (any) return {};
-    return {ErrorCode::kEligibleLeadersNotAvailable, "none of the brokers that have a replica is there"};
+    return {ErrorCode::kEligibleLeadersNotAvailable, "all replicas of the partition are offline"};
   }
   const BrokerId preferred = info->replicas.front();
   if (parts_.image->broker(preferred) == nullptr) {
-    return {ErrorCode::kPreferredLeaderNotAvailable, absl::StrCat("broker ", preferred.value(), " is not there")};
+    return {ErrorCode::kPreferredLeaderNotAvailable,
+            absl::StrCat("the preferred leader, broker ", preferred.value(), ", is offline")};
   }
   if (info->state && std::count(info->state->isr.begin(), info->state->isr.end(), preferred) == 0) {
-    return {ErrorCode::kPreferredLeaderNotAvailable, absl::StrCat("broker ", preferred.value(), " has not caught up")};
+    return {ErrorCode::kPreferredLeaderNotAvailable,
+            absl::StrCat("the preferred leader, broker ", preferred.value(), ", is not in sync")};
   }
   return {};
 }
@@ -123,7 +126,7 @@ void Elections::Ask(const std::shared_ptr<Request>& request) {
     for (auto& [partition, done] : request->done) done(outcome);
   };
   parts_.store->Read({path}, [this, request, path, end_all](const cluster::Store::Values& values) {
-    if (!values) return end_all({ErrorCode::kRequestTimedOut, "the ensemble does not answer"});
+    if (!values) return end_all({ErrorCode::kRequestTimedOut, "the ensemble did not respond"});
     // What others asked for and the controller has not come to stays.
     const std::optional<cluster::Value>& value = values->front();
     cluster::ClusterImage::Elections elections;
@@ -154,7 +157,7 @@ void Elections::Await(const std::shared_ptr<Request>& request, int64_t zxid) {
           if (outcome.ok() && !IsElected(kind, partition)) {
             outcome = {kind == Kind::kPreferred ? ErrorCode::kPreferredLeaderNotAvailable
                                                 : ErrorCode::kEligibleLeadersNotAvailable,
-                       "the controller found no such replica that could lead"};
+                       "the controller found no eligible replica"};
           }
           done(std::move(outcome));
         });

@@ -28,7 +28,7 @@ struct EntryResult {
 
 // A write that neither happened nor met a condition that does not hold: clients try again after this one.
 inline EntryResult NotWritten(const cluster::WriteOutcome& write) {
-  return {ErrorCode::kRequestTimedOut, "the ensemble did not take the change: " + write.message};
+  return {ErrorCode::kRequestTimedOut, "the ensemble did not confirm the change: " + write.message};
 }
 
 // Ends an entry; called once.
@@ -44,7 +44,7 @@ inline Done Within(Executor* executor, int32_t timeout_ms, Done done) {
   };
   executor->PostAfter(absl::Milliseconds(timeout_ms < 0 ? 0 : timeout_ms), [weak = std::weak_ptr(open), end] {
     const auto open = weak.lock();
-    if (open) end(open.get(), {ErrorCode::kRequestTimedOut, "not done within the time allowed; it goes on"});
+    if (open) end(open.get(), {ErrorCode::kRequestTimedOut, "the request timed out; the operation may still complete"});
   });
   return [open, end](EntryResult outcome) { end(open.get(), std::move(outcome)); };
 }

@@ -33,17 +33,17 @@ Coordinator Find(const cluster::ClusterImage& image, const RequestInfo& info, in
   found.port = -1;
   if (key_type > kTransactionKey) {
     found.error_code = Code(ErrorCode::kInvalidRequest);
-    found.error_message = "this broker has no groups but consumer groups";
+    found.error_message = "only consumer group coordinators are supported";
   } else if (key_type == kTransactionKey && RefusesTransactionsAtLookup(info)) {
     found.error_code = Code(ErrorCode::kUnsupportedVersion);
     found.error_message = kNoTransactions;
   } else if (const cluster::BrokerInfo* const broker = group::CoordinatorOf(image, key); broker == nullptr) {
     found.error_code = Code(ErrorCode::kCoordinatorNotAvailable);
-    found.error_message = "no living broker coordinates this group yet";
+    found.error_message = "the group has no coordinator yet; retry";
   } else if (const cluster::Endpoint* const endpoint = EndpointOf(*broker, listener); endpoint == nullptr) {
     found.error_code = Code(ErrorCode::kCoordinatorNotAvailable);
     found.error_message =
-        absl::StrCat("broker ", broker->id.value(), " coordinates this group, and has no listener ", listener);
+        absl::StrCat("broker ", broker->id.value(), " coordinates this group but has no listener named ", listener);
   } else {
     found.node_id = broker->id.value();
     found.host = endpoint->host;

@@ -19,7 +19,9 @@ void ImageWaits::Until(const std::string& topic, absl::Duration timeout, std::fu
 
 void ImageWaits::EndWhen(const std::string& topic, std::function<bool()> reached, Done done) {
   Until(topic, kNobodyWaits, std::move(reached), [done = std::move(done)](bool in_time) mutable {
-    done(in_time ? EntryResult{} : EntryResult{ErrorCode::kRequestTimedOut, "not seen to be done"});
+    done(in_time ? EntryResult{}
+                 : EntryResult{ErrorCode::kRequestTimedOut,
+                               "timed out waiting for the change to appear in the cluster metadata"});
   });
 }
 

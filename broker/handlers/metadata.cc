@@ -89,7 +89,8 @@ void Metadata::CreateIfMissing(const std::string& name, Question* question) {
   if (parts_.image->quarantined(name)) {
     question->refusals[name] = ErrorCode::kUnknownTopicOrPartition;
     if (std::exchange(last_refused_, name) != name)
-      SLOG_WARN("topic {} is in quarantine and is not created automatically: see `synod topic quarantine`", name);
+      SLOG_WARN_LIMITED("topic {} is in quarantine and is not created automatically: see `synod topic quarantine`",
+                        name);
     return;
   }
   if (!question->budget) question->budget.emplace(parts_);
@@ -99,7 +100,7 @@ void Metadata::CreateIfMissing(const std::string& name, Question* question) {
     question->refusals[name] = plan.outcome.error;
     // Clients ask again and again; the message is for once.
     if (plan.outcome.error != ErrorCode::kInvalidTopicException && std::exchange(last_refused_, name) != name) {
-      SLOG_WARN("topic {} is not created as a client asks for it: {}", name, plan.outcome.message);
+      SLOG_WARN_LIMITED("cannot create topic {} automatically: {}", name, plan.outcome.message);
     }
     return;
   }
@@ -108,7 +109,7 @@ void Metadata::CreateIfMissing(const std::string& name, Question* question) {
   parts_.store->Commit(CreationOf(plan), [this, name](const cluster::WriteOutcome& outcome) {
     creating_.erase(name);
     if (outcome.result == cluster::WriteResult::kDone)
-      SLOG_INFO("topic {} is created because a client asked for it", name);
+      SLOG_INFO("created topic {} automatically (auto.create.topics.enable)", name);
   });
 }
 

@@ -24,7 +24,7 @@ void ProducerIds::Handle(const RequestInfo& info, const protocol::InitProducerId
     protocol::InitProducerIdResponse response;
     response.error_code = half_named ? Code(ErrorCode::kInvalidRequest) : TransactionsErrorCode(info);
     if (!half_named && !std::exchange(logged_transactions_, true))
-      SLOG_WARN("InitProducerId from {} is refused: {}", info.client_host, kNoTransactions);
+      SLOG_WARN("rejected InitProducerId from {}: {}", info.client_host, kNoTransactions);
     return respond(response);
   }
   if (!free_.empty()) {

@@ -45,7 +45,7 @@ void Edit(const cluster::ClusterImage& image, const TopicRequest& request, clust
       outcome = {ErrorCode::kUnknownTopicOrPartition,
                  absl::StrCat("topic '", request.name, "' has no partition ", index)};
     } else if (!seen.insert(index).second) {
-      outcome = {ErrorCode::kInvalidRequest, "the partition stands more than once in the request"};
+      outcome = {ErrorCode::kInvalidRequest, "the partition appears more than once in the request"};
     } else if (const auto& replicas = request.partitions[i].replicas) {
       const Replicas target(replicas->begin(), replicas->end());
       outcome = BeginReassignment(image, target, &topic->partitions[static_cast<size_t>(index)]);
@@ -59,7 +59,7 @@ void Edit(const cluster::ClusterImage& image, const TopicRequest& request, clust
 
 EntryResult BeginReassignment(const cluster::ClusterImage& image, const Replicas& target,
                               cluster::PartitionInfo* partition) {
-  if (target.empty()) return {ErrorCode::kInvalidReplicaAssignment, "a partition must have a replica"};
+  if (target.empty()) return {ErrorCode::kInvalidReplicaAssignment, "a partition must have at least one replica"};
   if (EntryResult bad = CheckPlaces(image, {target}, 0); !bad.ok()) return bad;
   const Replicas original = Less(partition->replicas, partition->adding);
   partition->adding = Less(target, original);
@@ -70,7 +70,8 @@ EntryResult BeginReassignment(const cluster::ClusterImage& image, const Replicas
 }
 
 EntryResult CancelReassignment(cluster::PartitionInfo* partition) {
-  if (!IsMoving(*partition)) return {ErrorCode::kNoReassignmentInProgress, "the partition is not being moved"};
+  if (!IsMoving(*partition))
+    return {ErrorCode::kNoReassignmentInProgress, "no reassignment is in progress for the partition"};
   partition->replicas = Less(partition->replicas, partition->adding);
   partition->adding.clear();
   partition->removing.clear();

@@ -27,7 +27,7 @@ struct Change : std::enable_shared_from_this<Change> {
   void Try() {
     const cluster::TopicInfo* const there = parts.image->topic(name);
     if (there == nullptr || there->deleting) {
-      return done({ErrorCode::kUnknownTopicOrPartition, absl::StrCat("there is no topic '", name, "'")});
+      return done({ErrorCode::kUnknownTopicOrPartition, absl::StrCat("topic '", name, "' does not exist")});
     }
     cluster::TopicInfo topic = *there;
     if (EntryResult refused = edit(&topic); !refused.ok()) return done(std::move(refused));

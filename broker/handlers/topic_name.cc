@@ -14,13 +14,13 @@ bool IsAllowed(char c) {
 }  // namespace
 
 std::optional<std::string> ProblemOfTopicName(std::string_view name) {
-  if (name.empty()) return "a topic must have a name";
-  if (name == "." || name == "..") return "a topic cannot be called '.' or '..'";
+  if (name.empty()) return "the topic name must not be empty";
+  if (name == "." || name == "..") return "the topic name must not be '.' or '..'";
   if (name == "__cluster_metadata") return "__cluster_metadata is reserved";
   if (name.size() > kNameMax)
-    return "the name of a topic has at most 249 characters, not " + std::to_string(name.size());
+    return "the topic name must have at most 249 characters, got " + std::to_string(name.size());
   if (!std::all_of(name.begin(), name.end(), IsAllowed))
-    return "the name of a topic has only letters of ASCII, digits, '.', '_' and '-'";
+    return "the topic name may contain only ASCII letters, digits, '.', '_' and '-'";
   return std::nullopt;
 }
 

@@ -33,13 +33,13 @@ EntryResult CheckName(const AdminParts& parts, const std::string& name) {
   const bool ending = parts.image->deletions().contains(name);
   if (ending || parts.image->topic(name) != nullptr) {
     return {ErrorCode::kTopicAlreadyExists,
-            absl::StrCat("topic '", name, ending ? "' is still being deleted" : "' exists already")};
+            absl::StrCat("topic '", name, ending ? "' is still being deleted" : "' already exists")};
   }
   for (const auto& [other, topic] : parts.image->topics()) {
     if (TopicNamesCollide(name, other)) {
       return {ErrorCode::kInvalidTopicException,
               absl::StrCat("'", name, "' and the existing topic '", other,
-                           "' would be one in metrics, where '.' and '_' are the same")};
+                           "' collide in metric names, which treat '.' and '_' alike")};
     }
   }
   return {};
@@ -47,19 +47,20 @@ EntryResult CheckName(const AdminParts& parts, const std::string& name) {
 
 EntryResult CheckCounts(const AdminParts& parts, int32_t partitions, int32_t replication_factor) {
   if (partitions <= 0) {
-    return {ErrorCode::kInvalidPartitions, absl::StrCat("a topic has 1 partition or more, not ", partitions)};
+    return {ErrorCode::kInvalidPartitions,
+            absl::StrCat("the number of partitions must be at least 1, got ", partitions)};
   }
   if (replication_factor <= 0) {
     return {ErrorCode::kInvalidReplicationFactor,
-            absl::StrCat("the replication factor is 1 or more, not ", replication_factor)};
+            absl::StrCat("the replication factor must be at least 1, got ", replication_factor)};
   }
   const size_t running = parts.image->brokers().size();
   if (static_cast<size_t>(replication_factor) <= running) return {};
   const size_t offline = controller::OfflineBrokers(*parts.image).size();
   if (running == 0 || static_cast<size_t>(replication_factor) > running + offline) {
     return {ErrorCode::kInvalidReplicationFactor,
-            absl::StrCat("replication factor ", replication_factor, " needs as many brokers, and ", running,
-                         " are there now", offline == 0 ? "" : absl::StrCat(", and ", offline, " offline"))};
+            absl::StrCat("replication factor ", replication_factor, " is larger than the number of brokers: ", running,
+                         " online", offline == 0 ? "" : absl::StrCat(", ", offline, " offline"))};
   }
   return {};
 }
@@ -82,7 +83,7 @@ EntryResult OrderPlaces(const std::vector<std::pair<int32_t, controller::Replica
   if (by_partition.size() != assignment.size() || by_partition.begin()->first != 0 ||
       by_partition.rbegin()->first != static_cast<int32_t>(assignment.size()) - 1) {
     return {ErrorCode::kInvalidReplicaAssignment,
-            "the partitions of an assignment are numbered from 0 without gaps, each once"};
+            "the partitions of an assignment must be numbered from 0, without gaps or duplicates"};
   }
   for (auto& [partition, replicas] : by_partition) places->push_back(std::move(replicas));
   return {};
@@ -122,13 +123,13 @@ PartitionBudget::PartitionBudget(const AdminParts& parts)
 
 EntryResult PartitionBudget::Take(size_t partitions, size_t replication_factor) {
   if (partitions * (kBytesOfPartition + kBytesOfReplica * replication_factor) > cluster::Store::kMaxBytes) {
-    return {ErrorCode::kPolicyViolation, absl::StrCat(partitions, " partitions are more than one topic can have")};
+    return {ErrorCode::kPolicyViolation, absl::StrCat(partitions, " partitions exceed the limit for one topic")};
   }
   const int64_t more = static_cast<int64_t>(partitions * replication_factor);
   if (used_ + more > max_) {
     return {ErrorCode::kPolicyViolation,
-            absl::StrCat("the cluster has ", used_, " replicas of partitions, and ", more, " more would be above the ",
-                         max_, " that its brokers may carry (max.broker.partitions for each)")};
+            absl::StrCat("the cluster has ", used_, " partition replicas, and ", more,
+                         " more would exceed its limit of ", max_, ": add brokers or raise max.broker.partitions")};
   }
   used_ += more;
   return {};
@@ -142,10 +143,10 @@ EntryResult CheckPlaces(const cluster::ClusterImage& image, const std::vector<co
     if (replicas.empty() || replicas.size() != replication_factor) {
       return {
           ErrorCode::kInvalidReplicaAssignment,
-          absl::StrCat("every partition must have the same number of replicas, 1 or more; one has ", replicas.size())};
+          absl::StrCat("every partition must have the same number of replicas, at least 1; one has ", replicas.size())};
     }
     if (std::set<BrokerId>(replicas.begin(), replicas.end()).size() != replicas.size()) {
-      return {ErrorCode::kInvalidReplicaAssignment, "a broker stands twice among the replicas of a partition"};
+      return {ErrorCode::kInvalidReplicaAssignment, "a broker appears twice in the replicas of a partition"};
     }
     const bool can_be_led =
         std::any_of(replicas.begin(), replicas.end(), [&image](BrokerId id) { return image.broker(id) != nullptr; });
@@ -153,7 +154,7 @@ EntryResult CheckPlaces(const cluster::ClusterImage& image, const std::vector<co
       if (image.broker(id) != nullptr) continue;
       if (!offline) offline = controller::OfflineBrokers(image);
       if (!can_be_led || !offline->contains(id)) {
-        return {ErrorCode::kInvalidReplicaAssignment, absl::StrCat("broker ", id.value(), " is not there now")};
+        return {ErrorCode::kInvalidReplicaAssignment, absl::StrCat("broker ", id.value(), " is not registered")};
       }
     }
   }
@@ -182,19 +183,19 @@ EntryResult GrowTopic(const AdminParts& parts, int32_t count,
   for (const cluster::PartitionInfo& partition : topic->partitions) {
     if (!partition.adding.empty() || !partition.removing.empty()) {
       return {ErrorCode::kReassignmentInProgress,
-              "partitions of this topic are being moved to other brokers: add more after that"};
+              "a reassignment of this topic is in progress: add partitions after it completes"};
     }
     existing.push_back(partition.replicas);
   }
   const int32_t more = count - static_cast<int32_t>(existing.size());
   if (more <= 0) {
-    return {ErrorCode::kInvalidPartitions, absl::StrCat("the topic has ", existing.size(),
-                                                        " partitions; their number can only grow, not become ", count)};
+    return {ErrorCode::kInvalidPartitions,
+            absl::StrCat("the topic has ", existing.size(), " partitions; the new count must be larger, got ", count)};
   }
   const size_t factor = existing.front().size();
   if (places && places->size() != static_cast<size_t>(more)) {
     return {ErrorCode::kInvalidReplicaAssignment,
-            absl::StrCat("there are ", more, " new partitions, and places for ", places->size())};
+            absl::StrCat("the request adds ", more, " partitions but has assignments for ", places->size())};
   }
   if (places) {
     if (EntryResult bad = CheckPlaces(*parts.image, *places, factor); !bad.ok()) return bad;

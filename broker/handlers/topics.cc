@@ -78,7 +78,7 @@ void Topics::CreateAll(const CreateTopicsRequest& request, Respond<CreateTopicsR
     out.name = topic.name;
     const TopicPlan plan =
         times[topic.name] > 1
-            ? TopicPlan{{ErrorCode::kInvalidRequest, "the topic stands more than once in the request"}}
+            ? TopicPlan{{ErrorCode::kInvalidRequest, "the topic appears more than once in the request"}}
             : Plan(parts_, topic, &budget);
     if (plan.outcome.ok()) Describe(parts_, plan, &out);
     if (!plan.outcome.ok() || request.validate_only) {
@@ -101,10 +101,10 @@ void Topics::CreateOne(const TopicPlan& plan, Done done) {
   parts_.store->Commit(CreationOf(plan), [this, name = plan.name, id = plan.topic.id, config = plan.config,
                                           done = std::move(done)](const cluster::WriteOutcome& written) mutable {
     if (written.result == cluster::WriteResult::kConflict) {
-      return done({ErrorCode::kTopicAlreadyExists, absl::StrCat("topic '", name, "' exists already")});
+      return done({ErrorCode::kTopicAlreadyExists, absl::StrCat("topic '", name, "' already exists")});
     }
     if (written.result == cluster::WriteResult::kNotDone) return done(NotWritten(written));
-    for (const std::string& note : cluster::WithoutEffect(config)) SLOG_WARN("topic {}: {}", name, note);
+    for (const std::string& note : cluster::WithoutEffect(config)) SLOG_WARN_LIMITED("topic {}: {}", name, note);
     const auto is_led = [this, name, id] {
       const cluster::TopicInfo* const topic = parts_.image->topic(name);
       return topic != nullptr && topic->id == id && IsLed(*parts_.image, *topic);
@@ -127,7 +127,7 @@ void Topics::Delete(const RequestInfo& info, const DeleteTopicsRequest& request,
   if (!parts_.options->delete_topics) {
     const EntryResult refused{
         info.version >= kKnowsDeletionDisabled ? ErrorCode::kTopicDeletionDisabled : ErrorCode::kInvalidRequest,
-        "topics are not deleted here: delete.topic.enable=false"};
+        "topic deletion is disabled: delete.topic.enable=false"};
     for (auto& out : answer->response.responses) {
       out.error_code = refused.code();
       out.error_message = refused.text();
@@ -147,7 +147,7 @@ void Topics::DeleteAll(const std::shared_ptr<Gathering<DeleteTopicsResponse>>& a
       answer->Close();
     });
     if (out.name.has_value() != out.topic_id.empty()) {
-      done({ErrorCode::kInvalidRequest, "a topic is named by its name or by its id, one of the two"});
+      done({ErrorCode::kInvalidRequest, "specify either the topic name or the topic id"});
       continue;
     }
     const std::optional<std::string> name_given = out.name;
@@ -168,10 +168,10 @@ void Topics::DeleteOne(const std::optional<std::string>& name_given, const Topic
   std::string name = name_given.value_or("");
   const cluster::TopicInfo* const topic = name_given ? parts_.image->topic(name) : parts_.image->topic(id_given, &name);
   if (topic == nullptr) {
-    return done(name_given
-                    ? EntryResult{ErrorCode::kUnknownTopicOrPartition, absl::StrCat("there is no topic '", name, "'")}
-                    : EntryResult{ErrorCode::kUnknownTopicId,
-                                  absl::StrCat("there is no topic of the id ", id_given.ToString())});
+    return done(
+        name_given ? EntryResult{ErrorCode::kUnknownTopicOrPartition, absl::StrCat("topic '", name, "' does not exist")}
+                   : EntryResult{ErrorCode::kUnknownTopicId,
+                                 absl::StrCat("topic id ", id_given.ToString(), " does not exist")});
   }
   std::vector<cluster::Write> writes = {cluster::Write::Check(cluster::TopicPath(name), -1),
                                         cluster::Write::Create(cluster::DeleteTopicPath(name), "")};
@@ -187,7 +187,7 @@ void Topics::DeleteOne(const std::optional<std::string>& name_given, const Topic
     if (written.result == cluster::WriteResult::kNotDone) return done(NotWritten(written));
     const int32_t failed = written.result == cluster::WriteResult::kConflict ? written.failed : -1;
     if (failed == 0) {
-      return done({ErrorCode::kUnknownTopicOrPartition, absl::StrCat("there is no topic '", name, "' any more")});
+      return done({ErrorCode::kUnknownTopicOrPartition, absl::StrCat("topic '", name, "' no longer exists")});
     }
     // The marker may be there already: then somebody else asked, and we wait for the same end.
     if (failed != 2) return AwaitEnd(name, id, std::move(done));
@@ -224,7 +224,7 @@ void Topics::AddPartitions(const RequestInfo& /*info*/, const CreatePartitionsRe
         answer->Close();
       });
       if (times[names[i]] > 1) {
-        done({ErrorCode::kInvalidRequest, "the topic stands more than once in the request"});
+        done({ErrorCode::kInvalidRequest, "the topic appears more than once in the request"});
       } else {
         AddTo(request.topics[i], request.validate_only, std::move(done));
       }

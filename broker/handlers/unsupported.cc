@@ -87,7 +87,7 @@ void ServeRefusal(Dispatch* dispatch, const UnsupportedFeature& feature, Announc
                                                                 Respond<typename Request::Response> respond) mutable {
     // Some clients show only the error code. Once is enough: monitoring tools ask again and again.
     if (!std::exchange(logged, true))
-      SLOG_WARN("{} from {} is refused: {}", Request::kName, info.client_host, feature.message);
+      SLOG_WARN("rejected {} from {}: {}", Request::kName, info.client_host, feature.message);
     respond(RefusalOf(request, feature));
   });
   if (announce == Announce::kNo) dispatch->Hide(Request::kKey);

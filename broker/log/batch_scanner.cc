@@ -15,13 +15,13 @@ constexpr size_t kWholeChunk = 256 << 10;
 }  // namespace
 
 bool BatchScanner::Fail(std::string_view why) {
-  status_ = absl::DataLossError(absl::StrCat("the batch at byte ", next_, " is damaged: ", Sv(why)));
+  status_ = absl::DataLossError(absl::StrCat("the batch at byte ", next_, " is corrupt: ", Sv(why)));
   return false;
 }
 
 bool BatchScanner::Load(uint64_t position, size_t n) {
   if (position >= buffer_from_ && position + n <= buffer_from_ + buffer_.size()) return true;
-  if (n > end_ - position) return Fail("it is cut short");
+  if (n > end_ - position) return Fail("it is truncated");
   const size_t chunk = depth_ == Depth::kWhole ? kWholeChunk : kHeadersChunk;
   buffer_.resize(std::min<uint64_t>(end_ - position, std::max(n, chunk)));
   buffer_from_ = position;
@@ -32,17 +32,17 @@ bool BatchScanner::Load(uint64_t position, size_t n) {
     return false;
   }
   buffer_.resize(*got);
-  return *got >= n || Fail("it is cut short");
+  return *got >= n || Fail("it is truncated");
 }
 
 bool BatchScanner::Next() {
   if (next_ >= end_ || !status_.ok() || !Load(next_, kBatchHeaderBytes)) return false;
   const BatchHeader header = BatchHeader::Decode(At(next_));
   if (const std::string_view fault = header.Fault(); !fault.empty()) return Fail(fault);
-  if (header.size_bytes() > end_ - next_) return Fail("it is cut short");
+  if (header.size_bytes() > end_ - next_) return Fail("it is truncated");
   if (depth_ == Depth::kWhole) {
     if (!Load(next_, header.size_bytes())) return false;
-    if (!ChecksumMatches(At(next_).substr(0, header.size_bytes()))) return Fail("its checksum is wrong");
+    if (!ChecksumMatches(At(next_).substr(0, header.size_bytes()))) return Fail("its checksum does not match");
   }
   header_ = header;
   position_ = next_;

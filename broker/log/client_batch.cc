@@ -27,11 +27,11 @@ std::optional<Appended> RefuseSize(size_t size, const TopicSettings& settings) {
   const auto bytes = static_cast<int64_t>(size);
   if (bytes > settings.max_message_bytes) {
     return Refuse(ErrorCode::kMessageTooLarge,
-                  absl::StrCat("a batch of ", bytes, " bytes; max.message.bytes is ", settings.max_message_bytes));
+                  absl::StrCat("the batch has ", bytes, " bytes; max.message.bytes is ", settings.max_message_bytes));
   }
   if (bytes > settings.segment_bytes) {
     return Refuse(ErrorCode::kRecordListTooLarge,
-                  absl::StrCat("a batch of ", bytes, " bytes; segment.bytes is ", settings.segment_bytes));
+                  absl::StrCat("the batch has ", bytes, " bytes; segment.bytes is ", settings.segment_bytes));
   }
   return std::nullopt;
 }
@@ -39,19 +39,20 @@ std::optional<Appended> RefuseSize(size_t size, const TopicSettings& settings) {
 // Step 7, and what we do not offer.
 std::optional<Appended> RefuseHeader(const BatchHeader& batch) {
   if ((batch.attributes & BatchHeader::kControl) != 0)
-    return Refuse(ErrorCode::kInvalidRecord, "control batches are the broker's to write");
+    return Refuse(ErrorCode::kInvalidRecord, "clients must not write control batches");
   if ((batch.attributes & BatchHeader::kTransactional) != 0)
-    return Refuse(ErrorCode::kInvalidTxnState, "transactions are not offered");
+    return Refuse(ErrorCode::kInvalidTxnState, "transactions are not supported");
   if ((batch.attributes & BatchHeader::kDeleteHorizon) != 0)
-    return Refuse(ErrorCode::kInvalidRecord, "a delete horizon is the broker's to write");
+    return Refuse(ErrorCode::kInvalidRecord, "clients must not set a delete horizon");
   if (batch.append_time())
-    return Refuse(ErrorCode::kInvalidTimestamp, "the time of appending is the broker's to write");
-  if (batch.base_offset != 0) return Refuse(ErrorCode::kInvalidRecord, "the base offset of a new batch is 0");
+    return Refuse(ErrorCode::kInvalidTimestamp, "clients must not set the timestamp type LogAppendTime");
+  if (batch.base_offset != 0) return Refuse(ErrorCode::kInvalidRecord, "the base offset of a produced batch must be 0");
   if (batch.record_count < 1 || batch.record_count != batch.last_offset_delta + int64_t{1}) {
-    return Refuse(ErrorCode::kInvalidRecord, "a batch has as many records as offsets, and one at least");
+    return Refuse(ErrorCode::kInvalidRecord, "a batch must have at least one record, and as many records as offsets");
   }
   if (batch.producer_id >= 0 && (batch.base_sequence < 0 || batch.producer_epoch < 0)) {
-    return Refuse(ErrorCode::kInvalidRecord, "a batch with a producer id has an epoch and a sequence");
+    return Refuse(ErrorCode::kInvalidRecord,
+                  "a batch with a producer id must have a producer epoch and a sequence number");
   }
   if (const std::string_view fault = batch.Fault(); !fault.empty())
     return Refuse(ErrorCode::kInvalidRecord, std::string(fault));
@@ -62,12 +63,14 @@ std::optional<Appended> RefuseHeader(const BatchHeader& batch) {
 std::optional<Appended> RefuseFraming(std::string_view bytes, const TopicSettings& settings) {
   constexpr size_t kMagicAt = 16;
   if (bytes.size() > kMagicAt && bytes[kMagicAt] != 2)
-    return Refuse(ErrorCode::kInvalidRecord, "only record batches of magic 2 are taken");
-  if (bytes.size() < kBatchHeaderBytes) return Refuse(ErrorCode::kInvalidRecord, "there is no whole batch");
+    return Refuse(ErrorCode::kInvalidRecord, "only record batches with magic 2 are supported");
+  if (bytes.size() < kBatchHeaderBytes)
+    return Refuse(ErrorCode::kInvalidRecord, "the records do not contain a complete batch");
   const BatchHeader batch = BatchHeader::Decode(bytes);
   if (batch.batch_length < 0 || batch.size_bytes() > bytes.size())
-    return Refuse(ErrorCode::kCorruptMessage, "the batch is cut short");
-  if (batch.size_bytes() < bytes.size()) return Refuse(ErrorCode::kInvalidRecord, "one batch per partition is taken");
+    return Refuse(ErrorCode::kCorruptMessage, "the batch is truncated");
+  if (batch.size_bytes() < bytes.size())
+    return Refuse(ErrorCode::kInvalidRecord, "a Produce request must have exactly one batch per partition");
   return RefuseSize(bytes.size(), settings);
 }
 
@@ -191,7 +194,7 @@ std::optional<Appended> RefuseClientBatch(std::string_view bytes, const TopicSet
 ValidatedBatch BatchValidator::Validate(std::string_view bytes, const TopicPartition& partition,
                                         const TopicSettings& settings, int64_t now_ms) {
   if (auto refused = RefuseFraming(bytes, settings)) return Invalid(refused->error, std::move(refused->message));
-  if (!ChecksumMatches(bytes)) return Invalid(ErrorCode::kCorruptMessage, "the checksum is wrong");
+  if (!ChecksumMatches(bytes)) return Invalid(ErrorCode::kCorruptMessage, "the batch checksum does not match");
   const BatchHeader batch = BatchHeader::Decode(bytes);
   if (auto refused = RefuseHeader(batch)) return Invalid(refused->error, std::move(refused->message));
   const std::string_view body = bytes.substr(kBatchHeaderBytes);

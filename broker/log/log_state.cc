@@ -87,10 +87,10 @@ absl::StatusOr<LogState> LogState::Decode(std::string_view bytes) {
   if (bytes.size() < kCrcBytes) return absl::DataLossError("checkpoint: too short");
   const std::string_view covered = bytes.substr(0, bytes.size() - kCrcBytes);
   if (ByteReader(bytes.substr(covered.size())).U32() != Crc32c(covered))
-    return absl::DataLossError("checkpoint: wrong checksum");
+    return absl::DataLossError("checkpoint: checksum mismatch");
   ByteReader in(covered);
   if (in.Take(kCheckpointMagic.size()) != kCheckpointMagic || in.U32() != kCheckpointVersion)
-    return absl::DataLossError("checkpoint: of another version");
+    return absl::DataLossError("checkpoint: unsupported format version");
   LogState state;
   const std::string_view id = in.Take(state.topic_id.bytes.size());
   std::copy(id.begin(), id.end(), state.topic_id.bytes.begin());

@@ -49,17 +49,17 @@ absl::Status PrepareDirectory(LogFiles* files, const std::string& path, const To
     if (named.ok() && *named == topic_id) return absl::OkStatus();
     SYNOD_ASSIGN_OR_RETURN(const TopicId found, StoredTopic(file_system, path));
     if (found == topic_id) {
-      SLOG_WARN("{}: {} is mended from the checkpoint", path, std::string(kMetadataName));
+      SLOG_WARN("{}: repairing {} from the checkpoint", path, std::string(kMetadataName));
       // A full disk may not take it. Then the checkpoint tells again.
       ReplaceFile(file_system, metadata, EncodeMetadata(topic_id), true).IgnoreError();
       return absl::OkStatus();
     }
     if (!found.empty()) {
       return absl::FailedPreconditionError(
-          absl::StrCat(path, " holds data of a topic with the id ", found.ToString(), ", not ", topic_id.ToString()));
+          absl::StrCat(path, " belongs to topic id ", found.ToString(), ", not ", topic_id.ToString()));
     }
     // Neither the metadata nor a checkpoint ever reached the disk, so nobody was told of anything in it.
-    SLOG_INFO("{}: its making was cut short: it begins anew", path);
+    SLOG_INFO_LIMITED("{}: incomplete partition directory; recreating it", path);
     SYNOD_RETURN_IF_ERROR(RemoveTree(file_system, path));
   }
   absl::Status status = file_system->CreateDirectory(path);

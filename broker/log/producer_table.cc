@@ -10,8 +10,7 @@ namespace {
 
 ProducerTable::Verdict OutOfOrder(const BatchHeader& batch, int32_t expected) {
   return {ErrorCode::kOutOfOrderSequenceNumber,
-          absl::StrCat("producer ", batch.producer_id, " sent sequence ", batch.base_sequence, " where ", expected,
-                       " is next"),
+          absl::StrCat("producer ", batch.producer_id, " sent sequence ", batch.base_sequence, "; expected ", expected),
           nullptr};
 }
 
@@ -24,8 +23,8 @@ ProducerTable::Verdict ProducerTable::Check(const BatchHeader& batch) const {
   const Producer& producer = known->second;
   if (batch.producer_epoch < producer.epoch) {
     return {ErrorCode::kInvalidProducerEpoch,
-            absl::StrCat("producer ", batch.producer_id, " has epoch ", producer.epoch, ", not ", batch.producer_epoch,
-                         " any more"),
+            absl::StrCat("producer ", batch.producer_id, " sent the old epoch ", batch.producer_epoch,
+                         "; its current epoch is ", producer.epoch),
             nullptr};
   }
   if (batch.producer_epoch > producer.epoch) return batch.base_sequence == 0 ? Verdict{} : OutOfOrder(batch, 0);

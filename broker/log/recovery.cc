@@ -79,7 +79,8 @@ class Recovery {
     if (!bytes.ok() && !absl::IsDataLoss(bytes.status())) return bytes.status();
     absl::StatusOr<LogState> state = bytes.ok() ? LogState::Decode(*bytes) : bytes.status();
     if (!state.ok()) {
-      SLOG_WARN("{}: {}: all of the log is read instead", path_, std::string(state.status().message()));
+      SLOG_WARN("{}: cannot use the checkpoint, so the whole log is scanned: {}", path_,
+                std::string(state.status().message()));
       return absl::OkStatus();
     }
     out_.state = *std::move(state);
@@ -187,7 +188,7 @@ class Recovery {
   }
 
   void AddDamage(int64_t from, int64_t to) {
-    SLOG_ERROR("{}: offsets {} to {} had been synced and are damaged", path_, from, to - 1);
+    SLOG_ERROR("{}: offsets {} to {} are corrupt although they had been synced", path_, from, to - 1);
     out_.state.AddDamage({from, to});
   }
 
@@ -331,8 +332,8 @@ class Recovery {
     }
     if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
     if (good == bytes) return absl::OkStatus();
-    SLOG_INFO("{}: cut behind offset {}: the last {} bytes had not been synced", path_, state.end_offset - 1,
-              bytes - good);
+    SLOG_INFO("{}: recovery truncated the log to offset {}: the last {} bytes had not been synced", path_,
+              state.end_offset, bytes - good);
     cut_ = true;
     SYNOD_RETURN_IF_ERROR(file->Truncate(good));
     return AsFatal(file->Sync());

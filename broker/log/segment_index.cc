@@ -92,11 +92,11 @@ absl::StatusOr<SegmentIndex> SegmentIndex::Decode(std::string_view bytes, uint64
   if (bytes.size() < kCrcBytes) return absl::DataLossError("index: too short");
   const std::string_view covered = bytes.substr(0, bytes.size() - kCrcBytes);
   if (ByteReader(bytes.substr(covered.size())).U32() != Crc32c(covered))
-    return absl::DataLossError("index: wrong checksum");
+    return absl::DataLossError("index: checksum mismatch");
   ByteReader in(covered);
   if (in.Take(kIndexMagic.size()) != kIndexMagic || in.U32() != kIndexVersion)
-    return absl::DataLossError("index: of another version");
-  if (in.Varint() != log_bytes) return absl::DataLossError("index: of a segment of another size");
+    return absl::DataLossError("index: unsupported format version");
+  if (in.Varint() != log_bytes) return absl::DataLossError("index: does not match the size of the segment");
   SegmentIndex index = DecodeEntries(&in);
   SYNOD_RETURN_IF_ERROR(in.Finish("index"));
   return index;

@@ -178,11 +178,11 @@ int32_t BatchHeader::last_sequence() const {
 
 std::string_view BatchHeader::Fault() const {
   if (magic != 2) return "its format is not magic 2";
-  if (batch_length < kShortestLength) return "its length is less than its header's";
+  if (batch_length < kShortestLength) return "it is shorter than a batch header";
   if (base_offset < 0 || last_offset_delta < 0) return "its offsets are negative";
-  if (base_offset > INT64_MAX - last_offset_delta - 1) return "its offsets are beyond all bounds";
+  if (base_offset > INT64_MAX - last_offset_delta - 1) return "its offsets overflow";
   if (record_count < 0 || record_count > last_offset_delta + int64_t{1}) return "it has more records than offsets";
-  if ((attributes & kCodecMask) > static_cast<int16_t>(Codec::kZstd)) return "its compression is unknown";
+  if ((attributes & kCodecMask) > static_cast<int16_t>(Codec::kZstd)) return "its compression codec is unknown";
   return {};
 }
 

@@ -66,7 +66,7 @@ void AppendResponse(const Response& response, int16_t version, int32_t correlati
 template <typename Response>
 absl::StatusOr<Response> DecodeResponse(std::string_view frame, int16_t version) {
   const std::optional<std::string_view> body = ResponseBody(frame, HasFlexibleResponseHeader<Response>(version));
-  if (!body) return absl::InvalidArgumentError("a response has no well-formed header");
+  if (!body) return absl::InvalidArgumentError("malformed response header");
   return Response::Decode(*body, version);
 }
 

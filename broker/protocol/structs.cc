@@ -10,9 +10,8 @@ void MakeRoom(size_t record_bytes, std::string* out) {
 }
 
 absl::Status Malformed(std::string_view message, int16_t version, bool known) {
-  return absl::InvalidArgumentError(absl::StrCat("a ", absl::string_view(message.data(), message.size()),
-                                                 known ? " is not well-formed, version " : " of unknown version ",
-                                                 version));
+  return absl::InvalidArgumentError(absl::StrCat(
+      known ? "malformed " : "unsupported ", absl::string_view(message.data(), message.size()), ", version ", version));
 }
 
 }  // namespace synod::broker::protocol

@@ -98,7 +98,7 @@ void InSyncChanges::OnOutcome(std::vector<Change> changes, size_t checks, const 
       return SendLater(std::move(changes), kRetryInterval);
     case WriteResult::kNotDone:
       if (changes.front().maybe_done) return SendLater(std::move(changes), kRetryInterval);
-      SLOG_WARN("{} in-sync sets could not be written: {}", changes.size(), outcome.message);
+      SLOG_WARN_LIMITED("cannot write the ISR changes of {} partitions, retrying: {}", changes.size(), outcome.message);
       for (const Change& change : changes) {
         if (Partition* partition = Find(change)) partition->OnInSyncChangeNotDone(change.expected_version);
       }

@@ -73,7 +73,8 @@ Quarantine::Log Quarantine::ReadSummary(const TopicPartition& name, const TopicI
   // Opening a directory that does not name its topic would start it anew.
   const absl::StatusOr<TopicId> found = ReadReplicaTopicId(files_, path);
   absl::Status status = found.status();
-  if (found.ok() && *found != id) status = absl::DataLossError("it does not name the topic id of its folder");
+  if (found.ok() && *found != id)
+    status = absl::DataLossError("its topic id differs from that of its quarantine directory");
   if (status.ok()) {
     TopicSettings settings;
     settings.compact = true;  // the real settings are unknown, and with these a gap between segments cuts nothing
@@ -137,8 +138,10 @@ absl::Status Quarantine::Add(const TopicPartition& name, TopicId id, std::option
   SYNOD_RETURN_IF_ERROR(MoveToQuarantine(files_, log_dir, name, id));
   contents_[{id, name}] = summary.has_value() ? *summary : ReadSummary(name, id);
   report_due_ = true;
-  SLOG_WARN("{}: the cluster neither lists nor deleted this replica; it is kept in {}: see `synod topic quarantine`",
-            name.ToString(), FolderOf(id));
+  SLOG_WARN(
+      "{}: this replica is not in the cluster metadata and its topic was not deleted; moved it to {}: see `synod topic "
+      "quarantine`",
+      name.ToString(), FolderOf(id));
   return absl::OkStatus();
 }
 
@@ -157,7 +160,7 @@ absl::Status Quarantine::Restore(const TopicPartition& name, const TopicId& id) 
   contents_.erase({id, name});
   report_due_ = true;
   files_->RemoveDirectory(FolderOf(id)).IgnoreError();  // it stays while it holds anything
-  SLOG_INFO("{}: back from quarantine", name.ToString());
+  SLOG_INFO("{}: restored from quarantine", name.ToString());
   return absl::OkStatus();
 }
 
@@ -169,7 +172,7 @@ absl::Status Quarantine::EraseDeleted() {
       ++entry;
       continue;
     }
-    SLOG_INFO("{}: erased from quarantine, because the topic id {} was deleted", name.ToString(), id.ToString());
+    SLOG_INFO("{}: deleted from quarantine, because the topic id {} was deleted", name.ToString(), id.ToString());
     deleted.insert(id);
     entry = contents_.erase(entry);
     report_due_ = true;

@@ -259,8 +259,10 @@ void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info)
   } else if (state->leader_epoch < partition->log()->last_epoch()) {
     // The znode was removed or restored. Its leader may lack records, and batches of its epoch would read as damaged.
     if (ImageIsComplete()) {
-      SLOG_ERROR("{} is offline: its state has leader epoch {}, its log {}. See \"Quarantine\" in docs/topics.md",
-                 partition->name().ToString(), state->leader_epoch.value(), partition->log()->last_epoch().value());
+      SLOG_ERROR(
+          "{} is offline: its state znode has leader epoch {}, but its log has the later epoch {}. See \"Quarantine\" "
+          "in docs/topics.md",
+          partition->name().ToString(), state->leader_epoch.value(), partition->log()->last_epoch().value());
     }
     partition->Rest();
   } else if (state->leader == parts_.options->id) {
@@ -392,7 +394,7 @@ void Replicas::OnNotOpened(const TopicPartition& name, absl::Status status) {
   if (!log::IsShortage(status)) return parts_.on_fatal(std::move(status));
   clean_ = false;  // the directory may have come back from quarantine, and then its log needs recovery
   if (postponed_.insert(name).second)
-    SLOG_WARN("{} cannot be opened yet: {}", name.ToString(), std::string(status.message()));
+    SLOG_WARN_LIMITED("cannot open the log of {}, retrying: {}", name.ToString(), std::string(status.message()));
 }
 
 void Replicas::RetryPostponed() {
@@ -445,7 +447,7 @@ void Replicas::OnNotRemoved(absl::Status status) {
     removal_postponed_ = true;
     if (!std::has_single_bit(++failed_removals_)) return;
   }
-  SLOG_ERROR("a replica that the cluster does not list stays in the log directory: {}", std::string(status.message()));
+  SLOG_ERROR("cannot remove an unassigned replica from the log directory: {}", std::string(status.message()));
 }
 
 void Replicas::RemoveStrayDirectories() {

@@ -109,7 +109,7 @@ TEST_F(ClusterImageTest, WhatDoesNotParseIsLeftOutAndNamed) {
   EXPECT_EQ(image_.group_slot(3).broker, kNoBroker);
   EXPECT_EQ(image_.group_slot(3).version, 6) << "or nobody could write it anew";
   EXPECT_EQ(image_.problems().size(), 2u);
-  EXPECT_EQ(image_.problems()[0], "/brokers/ids/1: no JSON object");
+  EXPECT_EQ(image_.problems()[0], "/brokers/ids/1: the data is not a JSON object");
   Apply({Gone("/brokers/ids/1"), Gone(GroupSlotPath(3))});
   EXPECT_TRUE(image_.problems().empty());
 }

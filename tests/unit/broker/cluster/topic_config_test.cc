@@ -157,24 +157,24 @@ TEST_F(TopicConfigTest, ProblemsAreSaidInWords) {
   const auto problem = [](const std::string& name, const std::string& value) {
     return ProblemOfTopicConfig({{name, value}}).value_or("none");
   };
-  EXPECT_EQ(problem("retention.ms", "a week"), "retention.ms must be a whole number of at least -1, not 'a week'");
+  EXPECT_EQ(problem("retention.ms", "a week"), "retention.ms must be a whole number of at least -1, got 'a week'");
   EXPECT_EQ(problem("min.cleanable.dirty.ratio", "2"),
-            "min.cleanable.dirty.ratio must be a number from 0 to 1, not '2'");
-  EXPECT_EQ(problem("cleanup.policy", "archive"), "cleanup.policy must be a list of delete, compact, not 'archive'");
+            "min.cleanable.dirty.ratio must be a number from 0 to 1, got '2'");
+  EXPECT_EQ(problem("cleanup.policy", "archive"), "cleanup.policy must be a list of delete, compact, got 'archive'");
   EXPECT_THAT(problem("retention.ms", "-2"), HasSubstr("at least -1"));
   EXPECT_THAT(problem("segment.bytes", "3000000000"), HasSubstr("whole number"));
   EXPECT_THAT(problem("min.insync.replicas", "0"), HasSubstr("at least 1"));
   EXPECT_THAT(problem("unclean.leader.election.enable", "yes"), HasSubstr("true or false"));
-  EXPECT_THAT(problem("no.such", "1"), HasSubstr("no topic setting 'no.such'"));
-  EXPECT_THAT(problem("producer.id.expiration.ms", "1"), HasSubstr("of brokers"));
+  EXPECT_THAT(problem("no.such", "1"), HasSubstr("unknown topic setting 'no.such'"));
+  EXPECT_THAT(problem("producer.id.expiration.ms", "1"), HasSubstr("is a broker setting"));
   EXPECT_THAT(problem("compression.type", "none"), HasSubstr("one of uncompressed, zstd"));
   EXPECT_EQ(problem("compression.type", "producer"), "none");
   EXPECT_THAT(problem("compression.gzip.level", "0"), HasSubstr("one of -1, 1"));
   EXPECT_THAT(problem("compression.zstd.level", "23"), HasSubstr("to 22"));
-  EXPECT_THAT(problem("remote.storage.enable", "true"), HasSubstr("tiered storage is not offered"));
+  EXPECT_THAT(problem("remote.storage.enable", "true"), HasSubstr("tiered storage is not supported"));
   EXPECT_THAT(ProblemOfTopicConfig({{"min.compaction.lag.ms", "2"}, {"max.compaction.lag.ms", "1"}}).value_or(""),
               HasSubstr("above"));
-  EXPECT_THAT(ProblemOfBrokerConfig({{"num.partitions", "2"}}).value_or(""), HasSubstr("while brokers run"));
+  EXPECT_THAT(ProblemOfBrokerConfig({{"num.partitions", "2"}}).value_or(""), HasSubstr("at run time"));
   EXPECT_EQ(ProblemOfBrokerConfig({{"log.retention.ms", "2"}}), std::nullopt);
   EXPECT_EQ(WithoutEffect({{"flush.ms", "1"}, {"retention.ms", "1"}}).size(), 1u);
 }

@@ -224,7 +224,7 @@ TEST_F(ConnectionTest, AnswersBeforeTheEndStillLeave) {
   Answer("p3");
   Answer("p1");
   EXPECT_TRUE(connection_->finished());
-  EXPECT_THAT(connection_->why(), ::testing::HasSubstr("given up"));
+  EXPECT_THAT(connection_->why(), ::testing::HasSubstr("abandoned"));
   EXPECT_FALSE(connection_->wants_input());
   EXPECT_THAT(Sent(), ElementsAre("p1"));
 }

@@ -93,11 +93,11 @@ TEST_F(DispatchTest, AnAnswerThatIsDroppedClosesTheConnection) {
 
 TEST_F(DispatchTest, WhatCannotBeAnsweredClosesTheConnection) {
   ServeProduce(0);
-  EXPECT_THAT((*Ask(HeartbeatRequest{}, 0))->text, HasSubstr("API 12")) << "not served";
+  EXPECT_THAT((*Ask(HeartbeatRequest{}, 0))->text, HasSubstr("API key 12")) << "not served";
   std::string frame;
   protocol::AppendRequest(ProduceRequest{}, 9, 7, "me", &frame);
   EXPECT_EQ((*AskFrame(frame.substr(4)))->kind, Outcome::Kind::kSilence);
-  EXPECT_THAT((*AskFrame(frame.substr(4, frame.size() - 6)))->text, HasSubstr("not well-formed")) << "cut short";
+  EXPECT_THAT((*AskFrame(frame.substr(4, frame.size() - 6)))->text, HasSubstr("malformed")) << "cut short";
   EXPECT_EQ((*AskFrame(""))->kind, Outcome::Kind::kClose);
   EXPECT_EQ((*AskFrame(std::string(9, '\0')))->kind, Outcome::Kind::kClose) << "Produce 0 is announced, and refused";
   EXPECT_THAT((*Ask(ProduceRequest{}, 10))->text, HasSubstr("version 10"));

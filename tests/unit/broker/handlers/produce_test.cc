@@ -100,7 +100,7 @@ TEST_F(ProduceTest, RefusesWhatIsNotExactlyOneBatchOfTheFormatThatThereIs) {
   old[16] = 1;
   const Entry refused = Ask(old);
   EXPECT_EQ(Error(refused), ErrorCode::kInvalidRecord);
-  EXPECT_EQ(refused.error_message, "only record batches of magic 2 are taken");
+  EXPECT_EQ(refused.error_message, "only record batches with magic 2 are supported");
   EXPECT_EQ(Error(Ask(Batch().substr(0, 65))), ErrorCode::kCorruptMessage);
   std::string torn = Batch();
   torn.back() ^= 1;
