@@ -1,7 +1,9 @@
 #include "broker/coordination/ensemble.h"
 
+#include "broker/coordination/image_watcher.h"
 #include "tests/support/fake_coordination.h"
 #include "tests/unit/broker/coordination/ensemble_fixture.h"
+#include "tests/unit/broker/model/logged_lines.h"
 
 namespace synod::broker::coordination {
 namespace {
@@ -151,6 +153,32 @@ TEST(EnsembleOfThree, TheSessionOutlivesItsServers) {
   ASSERT_TRUE(values.has_value() && (*values)[0].has_value());
   EXPECT_EQ((*values)[0]->czxid, made.zxid);
   EXPECT_EQ(std::count(broker.states.begin(), broker.states.end(), SessionState::kExpired), 0);
+}
+
+// The first base class, so that it outlives the threads of the coordinator.
+class RefusedBroker : public LoggedLines, public WithCoordinator {};
+
+TEST_F(RefusedBroker, LogsTheRefusalOnceHoweverOftenItRetries) {
+  EnsembleOptions options;
+  options.servers = servers();
+  options.credentials = {{"unknown-scheme", "secret"}};
+  sim::TestExecutor loop;
+  int attempts = 0;
+  const auto ensemble =
+      Ensemble::Start(options, &loop, [&](SessionState state) { attempts += state == SessionState::kLost ? 1 : 0; });
+  ASSERT_TRUE(ensemble.ok()) << ensemble.status();
+  ImageWatcherOptions watching;
+  watching.servers = options.servers;
+  watching.credentials = options.credentials;
+  cluster::ClusterImage image;
+  const auto watcher = ImageWatcher::Start(watching, &image, &loop, [](const cluster::ImageDelta&) {});
+  ASSERT_TRUE(watcher.ok()) << watcher.status();
+  ASSERT_TRUE(loop.RunUntil([&] { return !With("refuses to send cluster metadata").empty(); }));
+  attempts = 0;
+  ASSERT_TRUE(loop.RunUntil([&] { return attempts >= 3; }));
+  EXPECT_THAT(With("refuses to send cluster metadata"), ::testing::SizeIs(1));
+  EXPECT_THAT(With("refuses this broker"), ::testing::SizeIs(1));
+  EXPECT_THAT(With("session with the ensemble"), ::testing::IsEmpty());
 }
 
 TEST(EnsembleOptionsTest, NonsenseIsRefused) {

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/unit/broker/group/coordinator_harness.h"
+#include "tests/unit/broker/model/logged_lines.h"
 
 namespace synod::broker::group {
 namespace {
@@ -163,6 +164,20 @@ TEST(GroupCoordinator, B7WithoutTheEnsembleTheRoleEndsAtOnce) {
   t.Run(absl::Milliseconds(50));
   EXPECT_EQ(t.Heartbeat(1, "g", member, 1), ErrorCode::kNone);
   EXPECT_EQ(t.CommitOne(1, "h", "t", 0, 2), ErrorCode::kNone);
+}
+
+TEST(GroupCoordinator, LogShowsRebalancesWithTheirCausesAndMembersThatTimeOut) {
+  const LoggedLines log;
+  TwoBrokers t;
+  const std::string member = t.MakeStable(1, "g");
+  t.Run(absl::Seconds(60));
+  using ::testing::StartsWith;
+  EXPECT_THAT(log.With("group g"),
+              ElementsAre(StartsWith("info group g: rebalance started (a member joined): member " + member),
+                          StartsWith("info group g: rebalance completed: generation 1, 1 members"),
+                          StartsWith("info group g: member removed (session timed out): member " + member),
+                          StartsWith("info group g: rebalance started (a member timed out): member " + member),
+                          "info group g: rebalance completed: the group is empty"));
 }
 
 TEST(GroupCoordinator, B7ANewSessionIsNoOwnerUntilItIsNamed) {
