@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 
 #include "broker/cluster/cluster_image.h"
@@ -13,6 +12,7 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::controller {
 
@@ -57,7 +57,8 @@ class Seat {
   void OnOutcome(const cluster::WriteOutcome& outcome);
   void AskWhoWon();
   void Appoint(int32_t epoch_version, int64_t zxid);
-  void Leave();
+  void Leave(const char* reason);
+  void LogOtherController();
   void TryLater();
 
   cluster::Store* const store_;
@@ -73,7 +74,8 @@ class Seat {
   uint64_t attempt_ = 0;  // answers for earlier ones are void
   std::string claim_;     // what this attempt writes into /controller
   Appointment appointment_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  int64_t logged_czxid_ = 0;  // of the last /controller that was seen
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::controller

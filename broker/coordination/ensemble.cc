@@ -46,6 +46,19 @@ cluster::Store::Values ValuesOf(client::Result<ManyResults> read) {
   return values;
 }
 
+void LogSessionState(SessionState state) {
+  switch (state) {
+    case SessionState::kConnected:
+      return SLOG_INFO("session with the ensemble: connected");
+    case SessionState::kSuspended:
+      return SLOG_WARN("session with the ensemble: suspended; reconnecting");
+    case SessionState::kLost:
+      return SLOG_WARN("session with the ensemble: lost; this broker cannot act as controller or group coordinator");
+    case SessionState::kExpired:
+      return SLOG_WARN("session with the ensemble: expired; opening a new one");
+  }
+}
+
 }  // namespace
 
 const char* SessionStateName(SessionState state) {
@@ -74,15 +87,13 @@ absl::StatusOr<std::unique_ptr<Ensemble>> Ensemble::Start(EnsembleOptions option
 Ensemble::Ensemble(EnsembleOptions options, Executor* loop, OnSession on_session)
     : options_(std::move(options)), chroot_(options_.chroot), loop_(loop), on_session_(std::move(on_session)) {}
 
-Ensemble::~Ensemble() { alive_.reset(); }
+Ensemble::~Ensemble() { scope_.Cancel(); }
 
 // Made on the loop, called on the client's thread; there only the executor is touched.
 template <typename Result, typename Done>
 auto Ensemble::OnLoop(Done done) {
-  return [loop = loop_, alive = std::weak_ptr<bool>(alive_), done = std::move(done)](Result result) mutable {
-    loop->Post([alive, done = std::move(done), result = std::move(result)]() mutable {
-      if (!alive.expired()) done(std::move(result));
-    });
+  return [loop = loop_, done = scope_.Bind(std::move(done))](Result result) mutable {
+    loop->Post([done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); });
   };
 }
 
@@ -114,9 +125,9 @@ absl::Status Ensemble::Connect() {
   options.seed = options_.seed;
   options.credentials = options_.credentials;
   options.on_session = [this, loop = loop_, generation = ++generation_,
-                        alive = std::weak_ptr<bool>(alive_)](client::SessionState state) {
-    loop->Post([this, generation, alive, state] {
-      if (!alive.expired()) OnState(generation, state);
+                        token = scope_.token()](client::SessionState state) {
+    loop->Post([this, generation, token, state] {
+      if (!token.cancelled()) OnState(generation, state);
     });
   };
   SYNOD_ASSIGN_OR_RETURN(client_, client::Client::Create(std::move(options)));
@@ -131,7 +142,8 @@ void Ensemble::MakeChroot() {
                  OnLoop<client::Result<client::MultiOutcome>>([this](client::Result<client::MultiOutcome> result) {
                    const client::Error error = result.ok() ? result->error : result.error();
                    chroot_made_ = error.ok();
-                   if (!error.ok()) SLOG_WARN("cannot make the chroot {}: {}", chroot_.root(), error.ToString());
+                   if (error.ok() || !refusal_.ok()) return;
+                   SLOG_WARN_LIMITED("cannot create the chroot {}: {}", chroot_.root(), error.ToString());
                  }));
 }
 
@@ -151,12 +163,12 @@ void Ensemble::OnState(uint64_t generation, client::SessionState state) {
       Renew();
       return Tell(SessionState::kExpired);
     case client::SessionState::kClosed:
-      OnRefused("it grants no session");
-      loop_->PostAfter(kRefusedPause, [this, generation, alive = std::weak_ptr<bool>(alive_)] {
-        if (alive.expired() || generation != generation_ || closing_) return;
+      OnRefused("the session request was rejected");
+      loop_->PostAfter(kRefusedPause, scope_.Bind([this, generation] {
+        if (generation != generation_ || closing_) return;
         Renew();
         Tell(SessionState::kExpired);
-      });
+      }));
       return Tell(SessionState::kLost);
   }
 }
@@ -168,6 +180,8 @@ void Ensemble::Renew() {
 }
 
 void Ensemble::Tell(SessionState state) {
+  // While the ensemble refuses this broker, a session is lost and replaced every second. OnRefused has logged why.
+  if (refusal_.ok()) LogSessionState(state);
   state_ = state;
   if (on_session_ != nullptr) on_session_(state);
 }

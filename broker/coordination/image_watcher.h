@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/coordination/image_feed.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/client/client.h"
 #include "coordinator/client/follow.h"
 
@@ -58,6 +61,9 @@ class ImageWatcher {
   absl::Status Begin();
   client::FollowCallbacks Callbacks();
   void BeginAgain(absl::Duration delay);
+  // Logs each kind of problem once, until the image is followed again.
+  void LogProblem(const std::string& problem, const std::string& cause);
+  void LogRecovery();
   void Read();
   void OnEvents(std::vector<ZnodeEvent> events, int64_t zxid);
   void Moved(const ImageFeed::Delta& delta);
@@ -71,9 +77,10 @@ class ImageWatcher {
   ImageFeed feed_;
   bool reading_ = false;  // the tree, or it was read
   bool connected_ = false;
+  std::set<std::string> logged_problems_;
   std::multimap<int64_t, Task> waiting_;  // by zxid
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  std::shared_ptr<bool> watch_;  // goes with the present watch
+  TaskScope scope_;
+  std::optional<TaskScope> watch_;  // goes with the present watch
   std::unique_ptr<client::Client> reader_;
   std::unique_ptr<client::Follow> follow_;
 };

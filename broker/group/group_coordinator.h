@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstddef>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,11 +18,13 @@
 #include "broker/group/slots.h"
 #include "broker/group/write_queue.h"
 #include "broker/model/error_code.h"
+#include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::group {
 
@@ -87,10 +88,11 @@ class GroupCoordinator {
   cluster::Store* const store_;
   Executor* const executor_;
   Random random_;
+  EventLog events_;
   WriteQueue queue_;
   const GroupWorld world_;
   Slots slots_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::group

@@ -53,8 +53,9 @@ void Slots::OnTrouble(SlotClaim claim, WriteQueue::Trouble trouble) {
   Slot& slot = slots_[static_cast<size_t>(claim.slot)];
   if (!slot.tenure || slot.tenure->claim != claim) return;
   const bool is_taken = trouble == WriteQueue::Trouble::kTaken;
-  SLOG_INFO("slot {} of groups: {}", claim.slot,
-            is_taken ? "another broker has it" : "what became of the last write is to be read");
+  SLOG_INFO_LIMITED("released group coordinator slot {}: {}", claim.slot,
+                    is_taken ? "it was assigned to another broker"
+                             : "the outcome of the last write is unknown, so its groups are reloaded");
   Release(claim.slot, is_taken ? ErrorCode::kNotCoordinator : ErrorCode::kCoordinatorNotAvailable);
   if (is_taken) slot.taken_version = claim.version;
   Reconcile();
@@ -79,9 +80,9 @@ Slots::Slot* Slots::Held(const Tenure& tenure) {
 }
 
 void Slots::Later(absl::Duration delay, const Tenure& tenure, absl::AnyInvocable<void()> task) {
-  world_->executor->PostAfter(delay, [this, tenure, task = std::move(task), alive = std::weak_ptr(alive_)]() mutable {
-    if (!alive.expired() && Held(tenure) != nullptr) task();
-  });
+  world_->executor->PostAfter(delay, scope_.Bind([this, tenure, task = std::move(task)]() mutable {
+    if (Held(tenure) != nullptr) task();
+  }));
 }
 
 // ---- reading ----
@@ -103,13 +104,12 @@ void Slots::Confirm(const Tenure& tenure) {
 void Slots::ListSoon(const Tenure& tenure) {
   to_list_.push_back(tenure);
   if (to_list_.size() > 1) return;
-  world_->executor->Post([this, alive = std::weak_ptr(alive_)] {
-    if (alive.expired()) return;
+  world_->executor->Post(scope_.Bind([this] {
     store_->List(std::string(cluster::kGroupsPath), false,
-                 [this, tenures = std::exchange(to_list_, {}), alive](const cluster::Store::Children& names) {
-                   if (!alive.expired()) SeatGroups(tenures, names);
-                 });
-  });
+                 scope_.Bind([this, tenures = std::exchange(to_list_, {})](const cluster::Store::Children& names) {
+                   SeatGroups(tenures, names);
+                 }));
+  }));
 }
 
 void Slots::SeatGroups(const std::vector<Tenure>& tenures, const cluster::Store::Children& names) {
@@ -149,12 +149,11 @@ void Slots::Read(const Tenure& tenure, const std::string& group) {
   if (it == slot->seats.end() || it->second.group != nullptr || it->second.is_reading) return;
   it->second.is_reading = true;
   ++reads_;
-  ReadGroup(store_, group, [this, tenure, group, alive = std::weak_ptr(alive_)](std::unique_ptr<StoredGroup> stored) {
-    if (alive.expired()) return;
+  ReadGroup(store_, group, scope_.Bind([this, tenure, group](std::unique_ptr<StoredGroup> stored) {
     --reads_;
     TakeSeat(tenure, group, std::move(stored));
     ReadMore();
-  });
+  }));
 }
 
 void Slots::TakeSeat(const Tenure& tenure, const std::string& name, std::unique_ptr<StoredGroup> stored) {

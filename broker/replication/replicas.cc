@@ -47,6 +47,7 @@ Replicas::Replicas(Parts parts)
       surroundings_{.options = parts_.options,
                     .clock = parts_.clock,
                     .syncs = &syncs_,
+                    .events = &events_,
                     .on_wants_change = [this](Partition* partition) { in_sync_changes_.Add(partition->name()); },
                     .on_moved = [this](Partition* partition) { SetFetcher(partition, /*tell_anew=*/true); },
                     .on_fatal = parts_.on_fatal},
@@ -258,8 +259,10 @@ void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info)
   } else if (state->leader_epoch < partition->log()->last_epoch()) {
     // The znode was removed or restored. Its leader may lack records, and batches of its epoch would read as damaged.
     if (ImageIsComplete()) {
-      SLOG_ERROR("{} is offline: its state has leader epoch {}, its log {}. See \"Quarantine\" in docs/topics.md",
-                 partition->name().ToString(), state->leader_epoch.value(), partition->log()->last_epoch().value());
+      SLOG_ERROR(
+          "{} is offline: its state znode has leader epoch {}, but its log has the later epoch {}. See \"Quarantine\" "
+          "in docs/topics.md",
+          partition->name().ToString(), state->leader_epoch.value(), partition->log()->last_epoch().value());
     }
     partition->Rest();
   } else if (state->leader == parts_.options->id) {
@@ -304,7 +307,8 @@ void Replicas::SetFetcher(Partition* partition, bool tell_anew) {
                                                        .loop = parts_.loop,
                                                        .deadlines = &deadlines_,
                                                        .throttle = &follower_throttle_,
-                                                       .source = parts_.fetches},
+                                                       .source = parts_.fetches,
+                                                       .events = &events_},
                                         leader, registration_.czxid);
   }
   fetched_from_[partition] = leader;
@@ -390,7 +394,7 @@ void Replicas::OnNotOpened(const TopicPartition& name, absl::Status status) {
   if (!log::IsShortage(status)) return parts_.on_fatal(std::move(status));
   clean_ = false;  // the directory may have come back from quarantine, and then its log needs recovery
   if (postponed_.insert(name).second)
-    SLOG_WARN("{} cannot be opened yet: {}", name.ToString(), std::string(status.message()));
+    SLOG_WARN_LIMITED("cannot open the log of {}, retrying: {}", name.ToString(), std::string(status.message()));
 }
 
 void Replicas::RetryPostponed() {
@@ -409,7 +413,7 @@ void Replicas::RetryPostponed() {
 void Replicas::Drop(const TopicPartition& name) {
   auto topic = topics_.find(name.topic);
   std::shared_ptr<Partition> partition = std::move(topic->second.partitions[static_cast<size_t>(name.partition)]);
-  SLOG_INFO("{}: no replica of this broker any more", name.ToString());
+  events_.Add({name.ToString(), "replica removed from this broker", "the partition was deleted or reassigned"});
   StopFetching(partition.get());
   by_id_.erase({partition->topic_id(), name.partition});
   partition->Retire();
@@ -443,7 +447,7 @@ void Replicas::OnNotRemoved(absl::Status status) {
     removal_postponed_ = true;
     if (!std::has_single_bit(++failed_removals_)) return;
   }
-  SLOG_ERROR("a replica that the cluster does not list stays in the log directory: {}", std::string(status.message()));
+  SLOG_ERROR("cannot remove an unassigned replica from the log directory: {}", std::string(status.message()));
 }
 
 void Replicas::RemoveStrayDirectories() {
