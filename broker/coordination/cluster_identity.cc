@@ -54,7 +54,7 @@ void FindClusterId(cluster::Store* store, std::string known, std::string fresh,
 }
 
 std::string HowToRestoreClusterId(const std::string& id) {
-  return absl::StrCat("If the cluster's znodes were lost, restore them, or follow \"Quarantine\" in docs/topics.md ",
+  return absl::StrCat("If the cluster's znodes were lost, restore them, or follow \"Quarantine\" in docs/runbooks.md ",
                       "to create /cluster/id again with ", cluster::EncodeClusterId(id));
 }
 

@@ -261,7 +261,7 @@ void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info)
     if (ImageIsComplete()) {
       SLOG_ERROR(
           "{} is offline: its state znode has leader epoch {}, but its log has the later epoch {}. See \"Quarantine\" "
-          "in docs/topics.md",
+          "in docs/runbooks.md",
           partition->name().ToString(), state->leader_epoch.value(), partition->log()->last_epoch().value());
     }
     partition->Rest();
