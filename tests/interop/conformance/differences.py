@@ -10,7 +10,8 @@ from differences_words import ADMIN, OPERATORS, WORDS
 INTRODUCTION = """
 Synod implements ZooKeeper's client protocol. `tests/interop/conformance` runs the same scripted sessions against ZooKeeper 3.8.0 and Synod,
 with every request type and error, and compares every reply, Stat, error and event except for times and ids. This page lists all differences.
-It is generated from `tests/interop/conformance/differences.py`, and the test fails if an entry is missing or obsolete.
+It is generated from `tests/interop/conformance/differences.py`, and the test fails if a difference that the sessions show is
+missing from it, or no longer occurs. Ids such as S2 refer to the [invariants](rules.md).
 
 Where ZooKeeper 3.9 differs from 3.8, Synod follows 3.9. The Java, C, Go and Python clients, Curator and Kafka depend on none of these
 differences. See also the [tested clients](interop.md) and the [configuration](configuration.md#differences-from-zookeeper).
@@ -92,7 +93,7 @@ DIFFERENCES = [
          ("internal-opcodes", "bob waits for the end", "open", "closed"))),
     # ---- creating ----
     Difference(
-        CREATING, "create and create2 with flag 4", "create a persistent node", "create a container", "What the flag says; in a multi ZooKeeper does so too.",
+        CREATING, "create and create2 with flag 4", "create a persistent node", "create a container", "The flag means a container, and ZooKeeper honours it in a multi.",
         (("containers-of-create", "alice getChildren *", "Ok ['create', 'create2']", "Ok []"),)),
     Difference(
         CREATING, "createContainer with flags 0 to 3", "creates a container, with or without a suffix", "BadArguments",
@@ -146,7 +147,7 @@ DIFFERENCES = [
         WATCHES, "Several kinds of watch of one connection on one path", "the last one replaces the others", "all are kept", AS_3_9,
         (("several-modes-on-one-path", "* sync *", "*Ok /", "event *; Ok /"),)),
     Difference(
-        WATCHES, "checkWatches and removeWatches of type 1 and 2", "match a half of a persistent watch too", "match one-shot watches only", AS_3_9,
+        WATCHES, "checkWatches and removeWatches of type 1 and 2", "also match the data or child part of a persistent watch", "match one-shot watches only", AS_3_9,
         (("halves-of-a-persistent-watch", "alice checkWatches * type=1", "Ok", "NoWatcher"),
          ("halves-of-a-persistent-watch", "alice checkWatches * type=2", "Ok", "NoWatcher"),
          ("halves-of-a-persistent-watch", "alice removeWatches * type=2", "Ok", "NoWatcher"),
@@ -162,7 +163,7 @@ DIFFERENCES = [
             ("checkWatches * type=5 #2", "Ok"), ("removeWatches * type=5 #2", "Ok"), ("removeWatches * type=5 #3", "NoWatcher")))
         + (("types-of-3-9", "alice setData *", "event *", "Ok *"),)),
     Difference(
-        WATCHES, "checkWatches when only another connection watches the path", "Ok", "NoWatcher", "The question is about the caller's watches.",
+        WATCHES, "checkWatches when only another connection watches the path", "Ok", "NoWatcher", "The request concerns only the caller's watches.",
         (("watches-of-another-connection", "alice checkWatches *", "Ok", "NoWatcher"),)),
     Difference(
         WATCHES, "Events of setWatches on a node that the caller may not read", "sent", "not sent", "As for all other events.",
@@ -170,8 +171,8 @@ DIFFERENCES = [
     # ---- multi ----
     Difference(
         MULTI, "A multi of more than 5,000 operations", "done",
-        "done; but the first one is BadArguments while a server is down or runs release e9708d2",
-        "It raises the state-machine version, which every server must know (rule L6)."),
+        "done; but the first one is BadArguments while a server is down or runs the first release (e9708d2)",
+        "It needs a newer log format, which every server must support (rule L6)."),
     Difference(
         MULTI, "A multi of more than 500,000 operations; a multiRead with more than 64 MiB of results", "answered if the heap allows",
         "BadArguments", "Each runs uninterrupted, while other clients wait."),
@@ -200,12 +201,12 @@ DIFFERENCES = [
          ("alone-quota", "order of the zxids", "*", "(no such step)"))),
     Difference(
         QUOTAS, "Usage within a multi", "as before the multi", "as the earlier operations left it",
-        "A multi may not overshoot, and may make room for itself.",
+        "A multi cannot exceed the quota, and can free space for its later operations.",
         (("quotas-within-a-multi", "alice multi [delete *", "Ok | -1 header=Ok Ok | -1 header=QuotaExceeded *", "Ok | 2 header=Ok  | 1 header=Ok *"),
          ("quotas-within-a-multi", "alice delete */a v=-1", "Ok", "NoNode"), ("quotas-within-a-multi", "alice delete */b v=-1", "NoNode", "Ok"),
          ("quotas-within-a-multi", "alice multi [create */d, *", "Ok | 1 header=Ok *", "Ok | -1 header=Ok Ok | -1 header=QuotaExceeded *"))),
     Difference(
-        QUOTAS, "Usage of a quota above another one", "without what is below the other", "with it",
+        QUOTAS, "Usage of a quota with another quota below it", "excludes the nested quota's subtree", "includes it",
         "Usage is computed from the tree. zkCli refuses to nest quotas.",
         (("quota-on-the-deepest-prefix", "alice getData *", "Ok 'count=2,bytes=0' *", "Ok 'count=3,bytes=0' *"),
          ("quota-on-the-deepest-prefix", "alice create */b", "Ok *", "QuotaExceeded"))),
@@ -242,7 +243,7 @@ DIFFERENCES = [
         GUARANTEES, "Pings", "answered by the server alone",
         "answered, in request order, when the leader has confirmed the session with a quorum: requests directly after a ping wait one round trip. "
         "Without a quorum the connection is closed, at two thirds of the timeout at the latest",
-        "A client is not told that its session lives when the server cannot know (rule S6)."),
+        "A client is not told that its session is alive when the server cannot know (rule S6)."),
     Difference(
         GUARANTEES, "A write after another client's setACL that was already answered", "may still pass under the old ACL",
         "is checked against the new ACL", "Checks are made when the write is applied."),
@@ -253,11 +254,11 @@ DIFFERENCES = [
         GUARANTEES, "A connect with a zxid that the server has not reached", "closed at once", "closed unless the server reaches it within a second",
         "The client need not try other servers."),
     Difference(
-        GUARANTEES, "What an isolated server shows in read-only mode after a restart", "all that it has logged", "all that it knows to be committed",
-        "What was never committed may be undone by the others."),
+        GUARANTEES, "What an isolated server shows in read-only mode after a restart", "everything in its log", "everything that it knows to be committed",
+        "Uncommitted writes may be discarded by the other servers."),
     Difference(
         GUARANTEES, "superDigest, skipACL, enforceQuota and extendedTypesEnabled", "of each server, from its own file",
-        "of the ensemble: those of the leader's file, shortly after its election", "Replicas must decide alike (rule L4)."),
+        "of the ensemble: those of the leader's file, shortly after its election", "Replicas must reach the same decision (rule L4)."),
     Difference(
         GUARANTEES, "zxid", "epoch and counter, 32 bits each; an election when the counter is full", "one counter of 64 bits",
         "Clients only compare it. Tools that show its upper half as an epoch show 0."),
