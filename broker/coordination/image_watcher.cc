@@ -58,6 +58,7 @@ absl::Status ImageWatcher::Begin() {
   watch_.emplace();
   feed_.Restart();
   reading_ = connected_ = false;
+  batches_ = 0;
   client::ClientOptions reader;
   reader.servers = options_.servers + options_.chroot;
   reader.session = false;
@@ -90,7 +91,9 @@ client::FollowCallbacks ImageWatcher::Callbacks() {
   callbacks.on_state = [this, post = Poster()](client::FollowState state, const std::string& why) {
     post([this, connected = state == client::FollowState::kFollowing, why] {
       connected_ = connected;
-      if (!connected) LogProblem("cluster metadata updates are interrupted", why);
+      if (connected) return;
+      batches_ = 0;
+      LogProblem("cluster metadata updates are interrupted", why);
     });
   };
   callbacks.on_lost = [this, post = Poster()](client::Cursor) {
@@ -128,7 +131,8 @@ void ImageWatcher::LogProblem(const std::string& problem, const std::string& cau
 }
 
 void ImageWatcher::LogRecovery() {
-  if (logged_problems_.empty() || !following()) return;
+  // A server without a quorum accepts the stream, sends one batch and closes it.
+  if (logged_problems_.empty() || !following() || batches_ < 2) return;
   logged_problems_.clear();
   SLOG_INFO("cluster metadata updates have resumed");
 }
@@ -136,6 +140,7 @@ void ImageWatcher::LogRecovery() {
 // ---- the image ----
 
 void ImageWatcher::OnEvents(std::vector<ZnodeEvent> events, int64_t zxid) {
+  ++batches_;
   // The stream's first word: from here on nothing is missed, so what is read now and what follows make the whole.
   if (!std::exchange(reading_, true)) Read();
   Moved(feed_.OnEvents(std::move(events), zxid));

@@ -77,6 +77,7 @@ class ImageWatcher {
   ImageFeed feed_;
   bool reading_ = false;  // the tree, or it was read
   bool connected_ = false;
+  uint64_t batches_ = 0;  // received on the current stream
   std::set<std::string> logged_problems_;
   std::multimap<int64_t, Task> waiting_;  // by zxid
   TaskScope scope_;
