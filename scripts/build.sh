@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what is missing and builds.
 #   scripts/build.sh [release|asan|tsan] [TARGET...]    -> build/KIND/bin
-# asan is address + undefined behaviour, tsan is threads. Without targets everything is built. The tests are configured, and their
+# asan enables the address and undefined-behaviour sanitizers, tsan the thread sanitizer. Without targets everything is built. The tests are configured, and their
 # packages installed, only once a target needs them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

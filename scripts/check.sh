@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# All that a merge needs. The static checks come first because they are quick; scripts/test.sh includes them too.
+# Runs every check that a change must pass. The static checks come first because they are quick; scripts/test.sh includes them too.
 #   scripts/check.sh [BASE]    BASE has no effect: scripts/lint/exempt.txt decides which files are linted
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

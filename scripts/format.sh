@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Formats every hand-written C++ file in place; --check only tells which are not formatted, and fails.
+# Formats every hand-written C++ file in place; --check only lists the unformatted files, and fails if there are any.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that are missing, as root or through sudo. Quick when all are there.
+# Installs the Debian packages that are missing, as root or through sudo. It returns quickly if all are installed.
 #   scripts/packages.sh [GROUP...]          install these groups (default: all)
 #   scripts/packages.sh --list [GROUP...]   print their packages
 # Groups: build (the three programs), packaging (scripts/package.sh), tests (with the real clients and servers), checks (scripts/lint.sh).

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Runs the tutorial and compares what it prints with what the page says it prints.
-#   scripts/tour.sh [PAGE]    default docs/tutorial.md; of a page with a section "A tour", only that section
+# Runs the tutorial and compares its output with the output shown on the page.
+#   scripts/tour.sh [PAGE]    default docs/tutorial.md; if the page has a section "A tour", only that is run
 # Every fenced block whose language is `console` is run in one shell, in order: a line `$ command` is typed, the
 # lines up to the next command are what it must print. `...` alone on a line stands for any lines, `<...>` inside one for any text.
-# The ensemble is one of its own, started and ended here; nothing else on the machine is touched.
+# The script starts and stops its own cluster, and touches nothing else on the machine.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 export SYNOD_TOUR_ROOT=$root

@@ -246,6 +246,8 @@ Leadership::Removal Leadership::ExplainRemoval(BrokerId id, int64_t leader_end, 
   if (!assignment_.registered.contains(id)) return {"is offline", ""};
   if (Contains(assignment_.leaving, id)) return {"is shutting down", ""};
   if (!IsReplica(id)) return {"was reassigned", ""};
+  const auto member = state_.registrations.find(id);
+  if (member == state_.registrations.end() || member->second.czxid == 0) return {"is not confirmed in sync", ""};
   const auto found = followers_.find(id);
   if (!IsThere(id) || found == followers_.end()) return {"restarted", ""};
   const Follower& follower = found->second;

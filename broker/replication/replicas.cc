@@ -413,7 +413,7 @@ void Replicas::RetryPostponed() {
 void Replicas::Drop(const TopicPartition& name) {
   auto topic = topics_.find(name.topic);
   std::shared_ptr<Partition> partition = std::move(topic->second.partitions[static_cast<size_t>(name.partition)]);
-  events_.Add({name.ToString(), "replica removed from this broker", "the partition was deleted or reassigned"});
+  events_.Add({name.ToString(), "replica removed from this broker", "the cluster metadata does not assign it here"});
   StopFetching(partition.get());
   by_id_.erase({partition->topic_id(), name.partition});
   partition->Retire();

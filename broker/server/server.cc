@@ -407,7 +407,6 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const BrokerConfig& config
 void Server::Run() {
   const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
   impl_->loop.Run();
-  SLOG_INFO("stopped");
 }
 
 void Server::Stop() {

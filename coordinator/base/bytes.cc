@@ -70,7 +70,7 @@ absl::Status ByteReader::Finish(std::string_view what) const {
     return absl::DataLossError(absl::StrCat(absl::string_view(what.data(), what.size()), ": truncated or malformed"));
   if (!in_.empty()) {
     return absl::DataLossError(
-        absl::StrCat(absl::string_view(what.data(), what.size()), ": ", in_.size(), " bytes too many"));
+        absl::StrCat(absl::string_view(what.data(), what.size()), ": ", in_.size(), " unexpected bytes at the end"));
   }
   return absl::OkStatus();
 }

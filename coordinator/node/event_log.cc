@@ -58,9 +58,9 @@ std::string NameCause(const consensus::ElectionCause& cause, Term term) {
   const std::string leader = NameServer(cause.last_leader);
   switch (cause.kind) {
     case Kind::kStartup:
-      return "no leader has been heard since startup";
+      return "no contact with a leader since startup";
     case Kind::kLeaderSilent:
-      return absl::StrCat("the leader, ", leader, ", was not heard within the election timeout");
+      return absl::StrCat("the leader, ", leader, ", sent nothing within the election timeout");
     case Kind::kLeaderDisconnected:
       return absl::StrCat("the connection to the leader, ", leader, ", was lost");
     case Kind::kSteppedDown:
@@ -70,7 +70,7 @@ std::string NameCause(const consensus::ElectionCause& cause, Term term) {
     case Kind::kNoLeaderInTerm:
       break;
   }
-  return absl::StrCat("no leader has been heard in term ", term.value() - 1,
+  return absl::StrCat("no contact with a leader in term ", term.value() - 1,
                       cause.last_leader == ServerId(0) ? "" : absl::StrCat(" (the last leader was ", leader, ")"));
 }
 

@@ -94,7 +94,7 @@ std::string Formation::Obstacle(const Seed& seed) const {
   const auto heard = heard_.find(seed.server);
   if (heard == heard_.end()) return server + " has not answered yet";
   if (!heard->second.empty)
-    return server + " has not joined an ensemble and cannot found one: it lost its data or is about to form one alone";
+    return server + " has no ensemble and cannot help form one: it lost its data or is forming one alone";
   if (heard->second.seed_hash != seed_hash_) return server + " was started with different server.N lines";
   return "";
 }

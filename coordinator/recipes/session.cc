@@ -22,7 +22,7 @@ std::string_view LossName(Loss loss) {
     case Loss::kSessionEnded:
       return "session ended";
     case Loss::kNodeDeleted:
-      return "own node deleted";
+      return "its znode was deleted by another client";
   }
   return "unknown";
 }

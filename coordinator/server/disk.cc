@@ -170,8 +170,12 @@ class Opener {
     disk_.log = *std::move(log);
     for (const std::string& note : disk_.log->notes()) SLOG_WARN("log: {}", note);
     const consensus::RecoveredLog& found = disk_.log->recovered();
-    SLOG_INFO("opened the log with entries {} to {}, committed at least up to {}", found.first.value(),
-              found.last.value(), found.commit.value());
+    if (found.last < found.first) {
+      SLOG_INFO("opened an empty log; its next entry is {}", found.first.value());
+    } else {
+      SLOG_INFO("opened the log with entries {} to {}, committed at least up to {}", found.first.value(),
+                found.last.value(), found.commit.value());
+    }
     return absl::OkStatus();
   }
 

@@ -415,7 +415,6 @@ void Server::Run() {
   impl_->ran = true;
   const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
   impl_->loop.Run();
-  SLOG_INFO("stopped");
 }
 
 void Server::Stop() {

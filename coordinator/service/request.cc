@@ -72,7 +72,7 @@ std::string_view CloseReasonName(CloseReason reason) {
     case CloseReason::kNoQuorum:
       return "no quorum";
     case CloseReason::kBehind:
-      return "server behind the client";
+      return "this server has not yet applied the last zxid that the client saw";
     case CloseReason::kResume:
       return "connect again";
     case CloseReason::kShutdown:

@@ -311,8 +311,7 @@ void WatchStreams::OnInstalled() {
 void WatchStreams::Sweep(absl::Duration now, absl::Duration leader_age) {
   if (leader_age >= kLeaderUnheard) {
     if (!streams_.empty()) {
-      SLOG_WARN_LIMITED("closing {} watch streams: no contact with a leader for at least {} ms", streams_.size(),
-                        absl::ToInt64Milliseconds(kLeaderUnheard));
+      SLOG_WARN_LIMITED("closing {} watch streams: this server has no contact with a leader", streams_.size());
     }
     return EndAll(WatchEnd::kNoQuorum);
   }

@@ -88,7 +88,7 @@ def serve_and_rotate_logs():
         broker.stop()
         coordinator.stop()
         for log in logs:
-            contains(log.read_text(), "stopped")
+            contains(log.read_text(), "shutdown complete")
 
 
 def upgrade_remove_and_purge(packages):

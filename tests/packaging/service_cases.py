@@ -73,8 +73,8 @@ def check_reopening(service, log):
     service.process.send_signal(signal.SIGHUP)
     eventually(lambda: log.exists() and "reopened the log file" in log.read_text(), "a new log file")
     service.stop()
-    contains(log.read_text(), "stopped")
-    check("stopped" not in old.read_text(), "the renamed file still receives lines")
+    contains(log.read_text(), "shutdown complete")
+    check("shutdown complete" not in old.read_text(), "the renamed file still receives lines")
 
 
 def both_servers_reopen_their_log_on_sighup():

@@ -178,7 +178,7 @@ TEST_F(LockTest, TheCommandIsEndedWhenItsNodeIsDeleted) {
   EXPECT_EQ(lives.get(), EOF);
   const Ran ran = running.get();
   EXPECT_EQ(ran.code, 75);
-  EXPECT_THAT(ran.err, HasSubstr("own node deleted"));
+  EXPECT_THAT(ran.err, HasSubstr("its znode was deleted by another client"));
 }
 
 TEST_F(LockTest, SaysWhatIsWrong) {

@@ -43,7 +43,7 @@ TEST_F(EventLogTest, AnElectionNamesItsCauseAndItsVoters) {
             "starting a pre-vote for term 5: the connection to the leader, server 0, was lost; the log ends at index 9 "
             "of term 3");
   EXPECT_EQ(Line(consensus::ElectionStarted{Term(5), {Cause::kLeaderSilent, zero_}, end_, {one_, two_}}),
-            "starting an election for term 5: the leader, server 0, was not heard within the election timeout; the log "
+            "starting an election for term 5: the leader, server 0, sent nothing within the election timeout; the log "
             "ends at index 9 of term 3; pre-vote granted by servers 1, 2");
   EXPECT_EQ(
       Line(consensus::ElectionEnded{Term(5), consensus::ElectionEnded::Result::kTimedOut, {{one_}, {two_}, {zero_}}}),
