@@ -311,12 +311,6 @@ void Server::Impl::ReturnMemory() {
 void Server::Impl::OnSession(SessionState state) {
   if (leaving) return;
   const bool ends = state == SessionState::kLost || state == SessionState::kExpired;
-  if (ends) {
-    SLOG_WARN("the state of the session with the ensemble changed to {}; check that the ensemble at {} is reachable",
-              coordination::SessionStateName(state), config.ensemble);
-  } else {
-    SLOG_INFO("the state of the session with the ensemble changed to {}", coordination::SessionStateName(state));
-  }
   if (ends && !std::exchange(session_lost, true) && node != nullptr) node->OnSessionLost();
   if (registrar == nullptr) return;
   if (state == SessionState::kExpired) registrar->OnSessionEnded();
