@@ -31,11 +31,10 @@ Connection::Connection(const ConnectionLimits* limits, handlers::Dispatch* dispa
       dispatch_(dispatch),
       client_(std::move(client)),
       host_(host),
-      self_(std::make_shared<Connection*>(this)),
       frames_(limits->request_bytes_max) {}
 
 Connection::~Connection() {
-  *self_ = nullptr;
+  scope_.Cancel();
   dispatch_->CountUnsent(-static_cast<ptrdiff_t>(unsent_bytes_));
 }
 
@@ -89,9 +88,8 @@ void Connection::Begin(std::string_view frame) {
   if (last_api_ == static_cast<int16_t>(protocol::ApiKey::kApiVersions)) client_.software = handlers::SoftwareOf(frame);
   pending_.push_back({frame.size() + kRequestOverhead});
   unanswered_bytes_ += pending_.back().bytes;
-  dispatch_->Handle(frame, client_, [self = self_, number](handlers::Outcome outcome) {
-    if (*self != nullptr) (*self)->Answered(number, std::move(outcome));
-  });
+  auto answered = [this, number](handlers::Outcome outcome) { Answered(number, std::move(outcome)); };
+  dispatch_->Handle(frame, client_, scope_.Bind(answered));
 }
 
 void Connection::Answered(uint64_t number, handlers::Outcome outcome) {

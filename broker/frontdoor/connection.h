@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +12,7 @@
 #include "absl/types/span.h"
 #include "broker/frontdoor/frame_reader.h"
 #include "broker/handlers/dispatch.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::frontdoor {
 
@@ -87,8 +87,6 @@ class Connection {
   handlers::Dispatch* const dispatch_;
   handlers::Client client_;
   ConnectionHost* const host_;
-  // Answers find the connection through this; it is null once the connection is gone.
-  const std::shared_ptr<Connection*> self_;
 
   FrameReader frames_;
   bool waiting_ = false;  // the first frame is whole and may not begin yet
@@ -104,6 +102,7 @@ class Connection {
 
   bool finished_ = false;
   std::string why_;
+  TaskScope scope_;  // an answer may come after the connection is destroyed
 };
 
 }  // namespace synod::broker::frontdoor
