@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/peers/link.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::peers {
@@ -50,7 +51,7 @@ std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {
 void PeerFetches::LogChange(BrokerId broker, const Address& address, const absl::Status& status) {
   Peer& peer = peers_.at(broker);
   const bool was_reachable = std::exchange(peer.reachable, status.ok());
-  const std::string at = net::FormatHostPort(address.host, address.port);
+  const std::string at = HostPort(address.host, address.port);
   const std::string reason(status.message());
   if (status.ok()) {
     peer.failures.Reset();

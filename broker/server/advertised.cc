@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/protocol/headers.h"
 #include "broker/server/listeners.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/process/name_resolver.h"
 
 namespace synod::broker::server {

@@ -249,10 +249,6 @@ absl::Status CompleteListeners(std::string_view host_name, RawConfig* raw) {
   return ListenerCompletion(host_name, raw).Run();
 }
 
-std::string HostPort(const std::string& host, uint16_t port) {
-  return absl::StrContains(host, ':') ? absl::StrCat("[", host, "]:", port) : absl::StrCat(host, ":", port);
-}
-
 bool IsAnyAddress(std::string_view address) { return address == "0.0.0.0" || address == "::"; }
 
 bool IsLoopback(std::string_view address) {

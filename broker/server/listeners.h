@@ -17,8 +17,6 @@ namespace synod::broker::server {
 // none for the other brokers.
 absl::Status CompleteListeners(std::string_view host_name, RawConfig* raw);
 
-// "host:9092", "[::1]:9092".
-std::string HostPort(const std::string& host, uint16_t port);
 bool IsAnyAddress(std::string_view address);  // 0.0.0.0, ::
 bool IsLoopback(std::string_view address);    // 127.x.x.x, ::1, localhost
 

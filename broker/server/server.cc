@@ -21,6 +21,7 @@
 #include "broker/server/advertised.h"
 #include "broker/server/listeners.h"
 #include "broker/server/log_directory.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_clock.h"

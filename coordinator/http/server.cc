@@ -17,6 +17,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 
 namespace synod::http {
@@ -225,7 +226,7 @@ class HttplibServer final : public Server {
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options, Executor* loop, Routes routes) {
   std::unique_ptr<Server> server = std::make_unique<HttplibServer>(options, loop, std::move(routes));
   if (server->port() != 0) return server;
-  return absl::UnavailableError(absl::StrCat("cannot listen on ", options.address, ":", options.port,
+  return absl::UnavailableError(absl::StrCat("cannot listen on ", HostPort(options.address, options.port),
                                              " (the port is in use or the address is not local)"));
 }
 

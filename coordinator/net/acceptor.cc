@@ -9,9 +9,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/net/byte_stream.h"
 
 namespace synod::net {
 namespace {
@@ -57,7 +57,7 @@ absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::ListenOn(process::Loop* loop
   std::unique_ptr<Acceptor> acceptor(new Acceptor(loop, options.name, std::move(handler)));
   if (const asio::error_code error = acceptor->Bind({address, options.port}, options.backlog)) {
     return absl::UnavailableError(
-        absl::StrCat("cannot listen on ", FormatHostPort(options.host, options.port), ": ", error.message()));
+        absl::StrCat("cannot listen on ", HostPort(options.host, options.port), ": ", error.message()));
   }
   acceptor->WaitForConnections();
   return acceptor;

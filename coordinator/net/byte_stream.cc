@@ -3,7 +3,7 @@
 #include <asio/error.hpp>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "coordinator/base/host_port.h"
 
 namespace synod::net {
 namespace {
@@ -18,10 +18,6 @@ absl::Span<std::string_view> SkipBytes(absl::Span<std::string_view> pieces, size
 
 absl::Status StreamErrorToStatus(std::error_code error) {
   return absl::UnavailableError(error == asio::error::eof ? "the peer closed the connection" : error.message());
-}
-
-std::string FormatHostPort(const std::string& host, uint16_t port) {
-  return host.find(':') == std::string::npos ? absl::StrCat(host, ":", port) : absl::StrCat("[", host, "]:", port);
 }
 
 void ByteStream::AsyncRead(absl::Span<char> buffer, ReadCallback done) {
@@ -43,7 +39,7 @@ void ByteStream::AsyncWriteAll(absl::Span<std::string_view> pieces, WriteCallbac
 
 std::string ByteStream::PeerName() const {
   const asio::ip::tcp::endpoint endpoint = peer();
-  return FormatHostPort(endpoint.address().to_string(), endpoint.port());
+  return HostPort(endpoint.address().to_string(), endpoint.port());
 }
 
 }  // namespace synod::net

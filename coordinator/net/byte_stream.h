@@ -3,7 +3,6 @@
 
 #include <asio/ip/tcp.hpp>
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,9 +24,6 @@ struct IoResult {
 
 // Unavailable, with the reason for a stream's error.
 absl::Status StreamErrorToStatus(std::error_code error);
-
-// "host:port", or "[host]:port" for an IPv6 address.
-std::string FormatHostPort(const std::string& host, uint16_t port);
 
 // Loop thread only. At most one wait or asynchronous operation may be pending in each direction.
 //

@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/frontdoor/commands/words.h"
-#include "coordinator/server/ports.h"
 #include "coordinator/server/server_facts.h"
 #include "coordinator/service/credentials.h"
 

@@ -5,10 +5,12 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdint>
+#include <string>
 #include <system_error>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::server {
@@ -47,11 +49,6 @@ absl::Status CheckPort(absl::string_view door, const std::string& host, uint16_t
 }
 
 }  // namespace
-
-std::string HostPort(const std::string& host, uint16_t port) {
-  const bool bare_ipv6 = absl::StrContains(host, ":") && !absl::StartsWith(host, "[");
-  return bare_ipv6 ? absl::StrCat("[", host, "]:", port) : absl::StrCat(host, ":", port);
-}
 
 absl::Status CheckPorts(const ServerConfig& config) {
   if (config.seeds.size() > 1) {

@@ -1,16 +1,10 @@
 // Addresses to listen at.
 #pragma once
 
-#include <cstdint>
-#include <string>
-
 #include "absl/status/status.h"
 #include "coordinator/server/config.h"
 
 namespace synod::server {
-
-// "127.0.0.1:2181", "[::1]:2181"; `host` with or without brackets.
-std::string HostPort(const std::string& host, uint16_t port);
 
 // Whether the ports that this server cannot do without - peers, ZooKeeper's clients, a named gRPC port - can be
 // listened at, tried and given back at once: a server that cannot start is to leave no data directory behind. Port 0 is

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
