@@ -52,18 +52,17 @@ std::string JsonEscaped(std::string_view text) {
   return absl::StrReplaceAll(Printable(text), {{"\\", "\\\\"}, {"\"", "\\\""}});
 }
 
-// Writes the fields that follow the time in a JSON line.
-class JsonFields final : public spdlog::custom_flag_formatter {
+// Writes a whole JSON line.
+class JsonEvent final : public spdlog::custom_flag_formatter {
  public:
-  explicit JsonFields(std::string node) : node_(std::move(node)) {}
+  explicit JsonEvent(std::string node) : node_(std::move(node)) {}
 
   void format(const spdlog::details::log_msg& message, const std::tm& /*time*/, spdlog::memory_buf_t& line) override {
-    const std::string text =
-        fmt::format(R"("level":"{}","node":"{}","message":"{}")", LevelName(message.level), JsonEscaped(node_),
-                    JsonEscaped({message.payload.data(), message.payload.size()}));
+    const std::string text = JsonLogLine(absl::FromChrono(message.time), LevelName(message.level), node_,
+                                         {message.payload.data(), message.payload.size()});
     line.append(text.data(), text.data() + text.size());
   }
-  std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<JsonFields>(node_); }
+  std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<JsonEvent>(node_); }
 
  private:
   const std::string node_;
@@ -93,11 +92,9 @@ class LineLayout {
  private:
   // REQUIRES mutex_.
   void Apply() const {
-    const bool json = format_ == LogFormat::kJson;
-    auto formatter = std::make_unique<spdlog::pattern_formatter>(json ? spdlog::pattern_time_type::utc
-                                                                      : spdlog::pattern_time_type::local);
-    if (json) {
-      formatter->add_flag<JsonFields>('v', prefix_).set_pattern(fmt::format(R"({{"time":"{}Z",%v}})", kTime));
+    auto formatter = std::make_unique<spdlog::pattern_formatter>();
+    if (format_ == LogFormat::kJson) {
+      formatter->add_flag<JsonEvent>('v', prefix_).set_pattern("%v");
     } else {
       formatter->add_flag<EscapedMessage>('v').set_pattern(fmt::format("{} {} %l %v", kTime, prefix_));
     }
@@ -231,6 +228,12 @@ void ReopenLogFile() {
 void SetLogPrefix(const std::string& prefix) { LineLayout::Get().SetPrefix(prefix); }
 
 void SetLogFormat(LogFormat format) { LineLayout::Get().SetFormat(format); }
+
+std::string JsonLogLine(absl::Time time, std::string_view level, std::string_view node, std::string_view message) {
+  return fmt::format(R"({{"time":"{}","level":"{}","node":"{}","message":"{}"}})",
+                     absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", time, absl::UTCTimeZone()), level, JsonEscaped(node),
+                     JsonEscaped(message));
+}
 
 std::string_view GetLogLevel() { return LevelName(spdlog::default_logger_raw()->level()); }
 

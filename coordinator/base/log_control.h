@@ -1,7 +1,10 @@
 // Settings of the log of log.h that can change while the process runs. All functions are thread-safe.
 #pragma once
 
+#include <string>
 #include <string_view>
+
+#include "absl/time/time.h"
 
 namespace synod {
 
@@ -12,6 +15,9 @@ enum class LogFormat {
 
 // May be called before or after InitLogging.
 void SetLogFormat(LogFormat format);
+
+// One line in the kJson format, without the newline.
+std::string JsonLogLine(absl::Time time, std::string_view level, std::string_view node, std::string_view message);
 
 // Returns "trace", "debug", "info", "warn" or "error", or "off" if a test has disabled the log.
 std::string_view GetLogLevel();

@@ -11,10 +11,9 @@
 #include <string>
 #include <thread>
 
-#include "absl/strings/str_replace.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "coordinator/base/log_queue.h"
-#include "coordinator/base/printable.h"
 
 namespace synod::process {
 namespace {
@@ -78,14 +77,9 @@ void RaiseFileLimit() {
 }
 
 void PrintFatalError(const std::string& message) {
-  if (fatal_error_format == LogFormat::kText) {
-    std::fprintf(stderr, "%s: %s\n", program_name, message.c_str());
-    return;
-  }
-  const std::string time = absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone());
-  const std::string escaped = absl::StrReplaceAll(Printable(message), {{"\\", "\\\\"}, {"\"", "\\\""}});
-  std::fprintf(stderr, "{\"time\":\"%s\",\"level\":\"error\",\"node\":\"-\",\"message\":\"%s\"}\n", time.c_str(),
-               escaped.c_str());
+  const std::string line = fatal_error_format == LogFormat::kJson ? JsonLogLine(absl::Now(), "error", "-", message)
+                                                                  : absl::StrCat(program_name, ": ", message);
+  std::fprintf(stderr, "%s\n", line.c_str());
 }
 
 void SetFatalErrorFormat(LogFormat format) { fatal_error_format = format; }
