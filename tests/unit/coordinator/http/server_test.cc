@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <cerrno>
@@ -69,7 +70,6 @@ class HttpServerTest : public ::testing::Test {
     const auto on_loop = [this](const Request&, const LoopCaller& loop) {
       return Response{loop.Call([this] { return ran_on_loop_ = true; }) ? 200 : 503, ""};
     };
-    server_.reset();
     auto started = Server::Start({"127.0.0.1", port}, &loop_, {{{"/", page}, {"/loop", on_loop}, LogLevelRoute()}});
     ASSERT_TRUE(started.ok()) << started.status();
     server_ = *std::move(started);
@@ -92,9 +92,20 @@ TEST_F(HttpServerTest, ServesAgainAfterAnErrorOfAccept) {
 }
 
 TEST_F(HttpServerTest, HasABacklogAndListensAgainAfterItsSocketWasShutDown) {
-  Start();
-  const uint16_t port = server_->port();
-  Start(port);  // a socket keeps its port through a shutdown only if it was bound to that number
+  // A socket keeps its port through a shutdown only if it was bound to that number. `reserved` keeps other processes
+  // from being given the port first.
+  const int reserved = ::socket(AF_INET, SOCK_STREAM, 0);
+  const int yes = 1;
+  sockaddr_in address = {};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t address_size = sizeof address;
+  ASSERT_EQ(setsockopt(reserved, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes), 0);
+  ASSERT_EQ(bind(reserved, reinterpret_cast<sockaddr*>(&address), address_size), 0);
+  ASSERT_EQ(getsockname(reserved, reinterpret_cast<sockaddr*>(&address), &address_size), 0);
+  const uint16_t port = ntohs(address.sin_port);
+  ASSERT_NO_FATAL_FAILURE(Start(port));
+  close(reserved);
   ASSERT_EQ(StatusOf(client_->Get("/")), 200);
   const int socket = ListeningSocket(port);
   tcp_info info = {};

@@ -147,7 +147,7 @@ TEST_F(StandaloneTest, TheLineIsAllThatItPrintsAndNamesThePorts) {
   Process process(directory_.path(), Words());
   ASSERT_NE(WaitPort(process), 0) << process.Output();
   // Whether the disk or the loop stalls depends on the machine's load.
-  const std::regex stall_warning(".* warning .*(stalled for|sync has not finished).*\n");
+  const std::regex stall_warning(".* warning .*stalled for.*\n");
   EXPECT_THAT(
       std::regex_replace(process.Output(), stall_warning, ""),
       ::testing::MatchesRegex("server 1 serves clients on 127\\.0\\.0\\.1:[0-9]+ \\(gRPC\\) and 127\\.0\\.0\\.1:[0-9]+ "
