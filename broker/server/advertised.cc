@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/protocol/headers.h"
-#include "broker/server/listeners.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/process/name_resolver.h"
 

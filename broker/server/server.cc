@@ -19,7 +19,6 @@
 #include "broker/peers/peer_fetches.h"
 #include "broker/server/admin.h"
 #include "broker/server/advertised.h"
-#include "broker/server/listeners.h"
 #include "broker/server/log_directory.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
