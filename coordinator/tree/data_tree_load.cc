@@ -39,7 +39,8 @@ absl::Status DataTree::LoadRecord(std::string_view key, std::string_view value) 
   if (key.empty() || key[0] != kZnodeKeyPrefix) return absl::DataLossError("not the key of a znode");
   std::string_view path = key.substr(1);
   if (!IsValidPath(path)) return Damaged(path, "malformed path");
-  impl_->table.Prefetch(path);  // cold for nearly every record
+  const uint64_t hash = ZnodeTable::HashOf(path);
+  impl_->table.Prefetch(hash);  // cold for nearly every record
   ZnodeRecord record;
   if (absl::Status status = DecodeZnode(value, &record); !status.ok()) return Damaged(path, status.message());
   Handle parent = kNoHandle;
@@ -57,7 +58,7 @@ absl::Status DataTree::LoadRecord(std::string_view key, std::string_view value) 
   }
   if (impl_->acls != nullptr && impl_->acls->Find(record.acl) == nullptr)
     return Damaged(path, "refers to an unknown ACL");
-  if (impl_->table.Find(path) != kNoHandle) return Damaged(path, "duplicate record");
+  if (impl_->table.Find(path, hash) != kNoHandle) return Damaged(path, "duplicate record");
   impl_->writer.LoadNode(parent, path, record);
   return absl::OkStatus();
 }

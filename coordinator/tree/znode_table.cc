@@ -18,8 +18,7 @@ uint64_t ZnodeTable::HashOf(std::string_view path) {
 
 Handle ZnodeTable::Find(std::string_view path) const {
   if (path.empty() || path[0] != '/') return kNoHandle;
-  if (path.size() == 1) return root_;
-  return index_.Find(HashOf(path), [&](Handle h) { return store_.PathIs(h, path); });
+  return Find(path, HashOf(path));
 }
 
 Handle ZnodeTable::FindChild(Handle parent, std::string_view name) const {

@@ -25,9 +25,13 @@ class ZnodeTable {
   static uint64_t HashOf(std::string_view path);
   // Returns kNoHandle if there is no such znode or the path is malformed.
   Handle Find(std::string_view path) const;
+  // The same for a well-formed path whose HashOf is known.
+  Handle Find(std::string_view path, uint64_t hash) const {
+    return path.size() == 1 ? root_ : index_.Find(hash, [&](Handle h) { return store_.PathIs(h, path); });
+  }
   Handle FindChild(Handle parent, std::string_view name) const;
-  // Starts to load the index slot of `path` into the processor's cache.
-  void Prefetch(std::string_view path) const { index_.Prefetch(HashOf(path)); }
+  // Starts to load the index slot of a path's hash into the processor's cache.
+  void Prefetch(uint64_t hash) const { index_.Prefetch(hash); }
   // Errors: kBadArguments (malformed path), kNoNode.
   Error Lookup(std::string_view path, Handle* handle) const;
   // As Lookup, and kNoAuth if the znode grants none of the `wanted` permissions.
