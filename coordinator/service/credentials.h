@@ -12,7 +12,7 @@ namespace synod::service {
 
 // The error message for a client whose credentials IdentitiesOf refuses.
 inline constexpr std::string_view kCredentialRejected =
-    "authentication failed: a credential is malformed or has an unknown scheme, or there are too many";
+    "a credential is malformed or has an unknown scheme, or there are too many credentials";
 
 // What one credential proves; maybe nothing new. nullopt: refused, AuthFailed (an unknown scheme, a malformed
 // credential, or an identity longer than an ACL could name).

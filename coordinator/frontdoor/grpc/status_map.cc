@@ -64,7 +64,7 @@ grpc::Status ToStatus(service::CloseReason reason, const std::string& message) {
   if (code == grpc::StatusCode::OK) return grpc::Status::OK;
   std::string_view name = CloseReasonName(reason);
   std::string text(name);
-  if (!message.empty()) absl::StrAppend(&text, ": ", message);
+  if (!message.empty() && message != name) absl::StrAppend(&text, ": ", message);
   return grpc::Status(code, text);
 }
 

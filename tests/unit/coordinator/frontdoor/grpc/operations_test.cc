@@ -297,7 +297,9 @@ TEST_F(OperationsTest, ARefusedCredentialRefusesTheConnection) {
   connect.set_timeout_ms(30000);
   connect.add_credentials()->set_scheme("world");
   EXPECT_FALSE(client.Connect(connect));
-  EXPECT_EQ(client.End().error_code(), grpc::StatusCode::UNAUTHENTICATED);
+  const grpc::Status ended = client.End();
+  EXPECT_EQ(ended.error_code(), grpc::StatusCode::UNAUTHENTICATED);
+  EXPECT_THAT(ended.error_message(), ::testing::StartsWith("authentication failed: a credential is malformed"));
   v1::CallRequest call;
   call.mutable_request()->mutable_exists()->set_path("/");
   *call.add_credentials() = connect.credentials(0);

@@ -31,6 +31,8 @@ TEST(StatusMapTest, AStreamEndsWithTheCodeOfItsReason) {
   };
   for (const auto& [reason, code] : kCodes) EXPECT_EQ(ToStatus(reason, "why").error_code(), code);
   EXPECT_THAT(ToStatus(service::CloseReason::kMoved, "why").error_message(), HasSubstr(": why"));
+  // The service passes the name of the reason when it has nothing to add.
+  EXPECT_EQ(ToStatus(service::CloseReason::kNoQuorum, "no quorum").error_message(), "no quorum");
 }
 
 TEST(StatusMapTest, AWatchStreamEndsWithTheCodeOfItsReason) {
