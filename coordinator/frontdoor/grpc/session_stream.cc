@@ -80,7 +80,7 @@ void SessionStream::Open() {
   id_ = env_->service->Open(this, options);
   if (id_.value() == 0) {
     End(ToStatus(service::CloseReason::kOverloaded,
-                 "this server has reached its connection limit; try another server"));
+                 "this server is at its connection limit, overloaded or shutting down; try another server"));
     return;
   }
   open_ = true;
