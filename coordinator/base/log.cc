@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <ctime>
@@ -27,6 +28,8 @@ namespace synod {
 namespace {
 
 constexpr char kTime[] = "%Y-%m-%dT%H:%M:%S.%e";
+
+std::atomic<LogFormat> line_format = LogFormat::kText;
 
 // Indexed by spdlog's level.
 constexpr std::array<std::string_view, 5> kLevelNames = {"trace", "debug", "info", "warn", "error"};
@@ -55,56 +58,43 @@ std::string JsonEscaped(std::string_view text) {
 // Writes a whole JSON line.
 class JsonEvent final : public spdlog::custom_flag_formatter {
  public:
-  explicit JsonEvent(std::string node) : node_(std::move(node)) {}
-
   void format(const spdlog::details::log_msg& message, const std::tm& /*time*/, spdlog::memory_buf_t& line) override {
-    const std::string text = JsonLogLine(absl::FromChrono(message.time), LevelName(message.level), node_,
+    const std::string text = JsonLogLine(absl::FromChrono(message.time), LevelName(message.level),
+                                         {message.logger_name.data(), message.logger_name.size()},
                                          {message.payload.data(), message.payload.size()});
     line.append(text.data(), text.data() + text.size());
   }
-  std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<JsonEvent>(node_); }
-
- private:
-  const std::string node_;
+  std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<JsonEvent>(); }
 };
 
-// The format and the prefix, from which the formatter of the log is made. Thread-safe.
-class LineLayout {
+// The prefix of the next line. Thread-safe.
+class CurrentPrefix {
  public:
   // Never destroyed: other threads may outlive main.
-  static LineLayout& Get() {
-    static auto* const kLayout = new LineLayout;
-    return *kLayout;
+  static CurrentPrefix& Get() {
+    static auto* const kPrefix = new CurrentPrefix;
+    return *kPrefix;
   }
 
-  void SetFormat(LogFormat format) {
+  std::string value() {
     const std::lock_guard lock(mutex_);
-    format_ = format;
-    Apply();
+    return value_;
   }
-
-  void SetPrefix(const std::string& prefix) {
+  void Set(const std::string& value) {
     const std::lock_guard lock(mutex_);
-    prefix_ = prefix;
-    Apply();
+    value_ = value;
   }
 
  private:
-  // REQUIRES mutex_.
-  void Apply() const {
-    auto formatter = std::make_unique<spdlog::pattern_formatter>();
-    if (format_ == LogFormat::kJson) {
-      formatter->add_flag<JsonEvent>('v', prefix_).set_pattern("%v");
-    } else {
-      formatter->add_flag<EscapedMessage>('v').set_pattern(fmt::format("{} {} %l %v", kTime, prefix_));
-    }
-    spdlog::set_formatter(std::move(formatter));
-  }
-
   std::mutex mutex_;
-  LogFormat format_ = LogFormat::kText;  // guarded by mutex_
-  std::string prefix_ = "-";             // guarded by mutex_
+  std::string value_ = "-";  // guarded by mutex_
 };
+
+// The prefix is queued with the line, as the name of its logger. Changing the formatter instead would relabel the lines
+// that are still queued, and would wait for a blocked sink.
+void Enqueue(spdlog::logger* logger, spdlog::level::level_enum level, const std::string& text) {
+  logger->clone(CurrentPrefix::Get().value())->log(level, spdlog::string_view_t(text));
+}
 
 // Appends to a file, and can open it again under the same name. Thread-safe.
 class ReopenableFileSink final : public spdlog::sinks::base_sink<std::mutex> {
@@ -134,7 +124,7 @@ class ReopenableFileSink final : public spdlog::sinks::base_sink<std::mutex> {
   // REQUIRES mutex_.
   void Report(spdlog::level::level_enum level, const std::string& text) {
     try {
-      sink_it_(spdlog::details::log_msg("synod", level, text));
+      sink_it_(spdlog::details::log_msg(CurrentPrefix::Get().value(), level, text));
       flush_();
     } catch (const spdlog::spdlog_ex& error) {
       std::fprintf(stderr, "%s (%s)\n", text.c_str(), error.what());
@@ -216,6 +206,7 @@ void InitLogging(const std::string& level, const std::string& file) {
   logger->set_level(spdlog::level::from_str(level));
   logger->flush_on(spdlog::level::trace);
   spdlog::set_default_logger(std::move(logger));
+  SetLogFormat(line_format);
   SetLogPrefix("-");
 }
 
@@ -225,9 +216,18 @@ void ReopenLogFile() {
   if (const std::shared_ptr<ReopenableFileSink> sink = current.sink.lock()) sink->Reopen();
 }
 
-void SetLogPrefix(const std::string& prefix) { LineLayout::Get().SetPrefix(prefix); }
+void SetLogPrefix(const std::string& prefix) { CurrentPrefix::Get().Set(prefix); }
 
-void SetLogFormat(LogFormat format) { LineLayout::Get().SetFormat(format); }
+void SetLogFormat(LogFormat format) {
+  line_format = format;
+  auto formatter = std::make_unique<spdlog::pattern_formatter>();
+  if (format == LogFormat::kJson) {
+    formatter->add_flag<JsonEvent>('v').set_pattern("%v");
+  } else {
+    formatter->add_flag<EscapedMessage>('v').set_pattern(fmt::format("{} %n %l %v", kTime));
+  }
+  spdlog::set_formatter(std::move(formatter));
+}
 
 std::string JsonLogLine(absl::Time time, std::string_view level, std::string_view node, std::string_view message) {
   return fmt::format(R"({{"time":"{}","level":"{}","node":"{}","message":"{}"}})",
@@ -246,7 +246,7 @@ bool SetLogLevel(std::string_view name) {
 
 void internal::WriteLogLine(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args arguments) {
   spdlog::logger* const logger = spdlog::default_logger_raw();
-  if (logger->should_log(level)) logger->log(level, spdlog::string_view_t(fmt::vformat(format, arguments)));
+  if (logger->should_log(level)) Enqueue(logger, level, fmt::vformat(format, arguments));
 }
 
 void internal::WriteLimitedLogLine(LogRateLimiter* limiter, spdlog::level::level_enum level, fmt::string_view format,
@@ -259,7 +259,7 @@ void internal::WriteLimitedLogLine(LogRateLimiter* limiter, spdlog::level::level
   if (!suppressed) return;
   std::string line = fmt::vformat(format, arguments);
   if (*suppressed > 0) line += fmt::format(" ({} similar messages were suppressed)", *suppressed);
-  logger->log(level, spdlog::string_view_t(line));
+  Enqueue(logger, level, line);
 }
 
 bool internal::DebugLogEnabled() { return spdlog::default_logger_raw()->should_log(spdlog::level::debug); }

@@ -22,7 +22,10 @@ namespace {
   while (write(ends[1], block, sizeof block) > 0) continue;
   fcntl(ends[1], F_SETFL, 0);
   InitLogging("info", "/dev/fd/" + std::to_string(ends[1]));
-  for (int line = 0; line < 100'000; ++line) SLOG_INFO("line {}", line);
+  for (int line = 0; line < 100'000; ++line) {
+    SLOG_INFO("line {}", line);
+    if (line % 1000 == 0) SetLogPrefix("1F t" + std::to_string(line));
+  }
   _exit(0);
 }
 
@@ -93,6 +96,20 @@ std::string ReadLogUntil(int pipe_end, const std::string& wanted) {
 TEST(LogDeathTest, DebugLinesAreWrittenAndFlushedOnceEnabled) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(EnableDebugLines(), testing::ExitedWithCode(0), "");
+}
+
+[[noreturn]] void ChangeThePrefixOfABlockedLog() {
+  const int log = LogIntoAPipe();
+  SetLogPrefix("1L t3");
+  SLOG_INFO("{}", std::string(1 << 20, 'x'));  // more than the pipe holds
+  SLOG_INFO("stepping down");
+  SetLogPrefix("1F t4");
+  _exit(ReadLogUntil(log, "stepping down").find("1L t3 info stepping down") != std::string::npos ? 0 : 3);
+}
+
+TEST(LogDeathTest, AQueuedLineKeepsItsPrefix) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(ChangeThePrefixOfABlockedLog(), testing::ExitedWithCode(0), "");
 }
 
 [[noreturn]] void OverflowTheQueue() {
