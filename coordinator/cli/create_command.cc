@@ -10,6 +10,7 @@
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"
@@ -148,7 +149,7 @@ int Create(Environment& env, const CreateOptions& o) {
   auto created = client->Create(o.path, std::move(data), std::move(options));
   if (!created.ok()) {
     client::Error error = created.error();
-    if (error.code != client::ErrorCode::kNoNode || !IsValidPath(o.path)) return env.Fail(error, o.path);
+    if (error.code != client::ErrorCode::kNoNode || !PathUsageProblem(o.path).empty()) return env.Fail(error, o.path);
     error.message = "`synod create -p` creates missing parents";
     return env.Fail(error, ParentPath(o.path));
   }

@@ -8,8 +8,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/utf8.h"
-#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/acl_text.h"
+#include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
@@ -83,7 +83,7 @@ absl::StatusOr<ExportLine> ParseNode(const Json& json) {
   const std::string* path = Member<std::string>(json, "path");
   if (path == nullptr) return absl::InvalidArgumentError("\"path\" is missing or is not a string");
   out.path = *path;
-  if (const std::string problem(PathProblem(out.path)); !problem.empty())
+  if (const std::string problem = PathUsageProblem(out.path); !problem.empty())
     return absl::InvalidArgumentError(out.path + ": " + problem);
   absl::Status ok = FillData(json, &out.data);
   if (ok.ok()) ok = FillMode(json, &out);
@@ -132,7 +132,7 @@ absl::StatusOr<ExportLine> ParseExport(std::string_view text) {
     if (version == nullptr || *version != kExportVersion)
       return absl::InvalidArgumentError("the export has a format version that this synod does not support");
     const std::string* root = Member<std::string>(json, "root");
-    if (root == nullptr || !IsValidPath(*root))
+    if (root == nullptr || !PathUsageProblem(*root).empty())
       return absl::InvalidArgumentError("the header line has no valid \"root\"");
     return ExportLine(ExportHead{*root});
   }

@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/printable.h"
+#include "coordinator/base/utf8.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/json_output.h"
 
@@ -100,6 +101,14 @@ std::string EventText(const client::WatchEvent& event, bool json) {
   const std::string name(client::WatchEventName(event.type));
   if (json) return JsonText({{"event", name}, {"path", event.path}, {"zxid", event.zxid}}) + "\n";
   return absl::StrFormat("%-8s %s  zxid=%d\n", name, Printable(event.path), event.zxid);
+}
+
+std::string PathUsageProblem(std::string_view path) {
+  std::string ascii(path);
+  if (IsUtf8(path))
+    std::replace_if(
+        ascii.begin(), ascii.end(), [](char c) { return !absl::ascii_isascii(c); }, '_');
+  return std::string(PathProblem(ascii));
 }
 
 std::string ErrorText(const client::Error& error, std::string_view path_view) {

@@ -28,6 +28,10 @@ std::string StatText(const client::Stat& stat);
 // One line about an event: "changed /a zxid=12".
 std::string EventText(const client::WatchEvent& event, bool json);
 
+// Why `path` is a usage error, or "". A non-ASCII character that ZooKeeper forbids is left for the servers to reject,
+// because scripts rely on their error and on exit code 1.
+std::string PathUsageProblem(std::string_view path);
+
 // What went wrong with `what` ("set /a") and what to do about it.
 std::string ErrorText(const client::Error& error, std::string_view path);
 

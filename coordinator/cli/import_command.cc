@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/export_record.h"
+#include "coordinator/cli/format.h"
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/json_output.h"
@@ -201,7 +201,7 @@ uint64_t CountLines(std::istream& in) {
 }
 
 int Import(Environment& env, const ImportOptions& o) {
-  if (const std::string problem(o.into.empty() ? "" : PathProblem(o.into)); !problem.empty())
+  if (const std::string problem = o.into.empty() ? "" : PathUsageProblem(o.into); !problem.empty())
     return env.UsageError("--into " + o.into + ": " + problem);
   if (!o.zookeeper.empty()) return ImportFromZooKeeper(env, {o.zookeeper, o.into, o.on_existing, o.zookeeper_auth});
   std::ifstream file;

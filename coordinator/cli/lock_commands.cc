@@ -17,8 +17,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/synchronization/notification.h"
-#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
 #include "coordinator/cli/guardian.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"
@@ -226,7 +226,8 @@ int Hold::Run() {
 int HoldAndRun(Environment& env, const HoldOptions& o) {
   const std::string verb = o.elect ? "elect" : "lock";
   if (env.command.empty()) return env.UsageError(verb + " needs a command: synod " + verb + " PATH -- COMMAND ...");
-  if (const std::string problem(PathProblem(o.path)); !problem.empty()) return env.UsageError(o.path + ": " + problem);
+  if (const std::string problem = PathUsageProblem(o.path); !problem.empty())
+    return env.UsageError(o.path + ": " + problem);
   Times times;
   if (!FillTimes(env, o, &times)) return kExitUsage;
   return Hold(env, o, times).Run();

@@ -56,7 +56,7 @@ std::string Culprit(const std::vector<Operation>& operations, const client::Mult
     if (error == ErrorCode::kOk || error == ErrorCode::kRuntimeInconsistency) continue;
     const std::string& path = operations[i].path;
     const bool parent = error == ErrorCode::kNoNode && operations[i].kind == Operation::Kind::kCreate;
-    return parent && IsValidPath(path) ? std::string(ParentPath(path)) : path;
+    return parent && PathUsageProblem(path).empty() ? std::string(ParentPath(path)) : path;
   }
   return what;
 }

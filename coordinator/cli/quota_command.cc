@@ -126,7 +126,8 @@ int Quotas(Environment& env, const QuotaOptions& o, int (*what)(Environment&, co
   if (!chroot.empty())
     return env.UsageError("quotas are stored outside the chroot " + chroot +
                           "; use --servers without the chroot, and give the full path");
-  if (const std::string problem(PathProblem(o.path)); !problem.empty()) return env.UsageError(o.path + ": " + problem);
+  if (const std::string problem = PathUsageProblem(o.path); !problem.empty())
+    return env.UsageError(o.path + ": " + problem);
   return what(env, o);
 }
 

@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "coordinator/base/znode_path.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/client/stream_loop.h"
@@ -186,7 +186,8 @@ class Watcher {
 };
 
 int WatchFromCursor(Environment& env, const WatchOptions& o, std::optional<Cursor>* oldest_cursor) {
-  if (const std::string problem(PathProblem(o.path)); !problem.empty()) return env.UsageError(o.path + ": " + problem);
+  if (const std::string problem = PathUsageProblem(o.path); !problem.empty())
+    return env.UsageError(o.path + ": " + problem);
   auto options = env.FollowOptions();
   if (!options.has_value()) return kExitUsage;
   options->path = o.path;

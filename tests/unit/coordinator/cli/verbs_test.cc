@@ -206,6 +206,12 @@ TEST_F(VerbsTest, QuotasAreKeptWhereZooKeeperKeepsThem) {
   EXPECT_THAT(err_, HasSubstr("chroot"));
 }
 
+TEST_F(VerbsTest, AForbiddenCharacterIsLeftToTheServersButAMalformedPathIsAUsageError) {
+  EXPECT_EQ(Synod({"quota", "get", "/\U0001F600"}), 1);
+  for (const char* path : {"a", "/a/", "/a//b", "/\U0001F600/..", "/a\x01", "/a\xff"})
+    EXPECT_EQ(Synod({"quota", "get", path}), 2) << path;
+}
+
 TEST_F(VerbsTest, MultiKnowsAllOperations) {
   EXPECT_EQ(Synod({"multi", "create /a x --if-absent", "create /a y --or-set", "acl /a world:anyone:r",
                    "delete /none --if-there", "create /b", "create /b/c", "rm -R /b"}),
