@@ -339,7 +339,8 @@ bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found)
     } else {
       entry->error = ErrorCode::kKafkaStorageError;
       if (!absl::IsDataLoss(read.status()))
-        SLOG_ERROR("{}: {}", entry->partition->name().ToString(), std::string(read.status().message()));
+        SLOG_ERROR_LIMITED("{}: cannot read the log for a fetch: {}", entry->partition->name().ToString(),
+                           std::string(read.status().message()));
       // With damage another replica may have to lead, and to mend this one.
       entry->partition->CheckInSync();
     }

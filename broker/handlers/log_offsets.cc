@@ -96,7 +96,8 @@ std::optional<ErrorCode> LogOffsets::AnswerByTime(const Question& question, cons
                                                    : partition.log()->FindTime(question.timestamp, limit);
   if (absl::IsUnavailable(match.status())) return std::nullopt;
   if (!match.ok()) {
-    SLOG_ERROR("{}: {}", partition.name().ToString(), std::string(match.status().message()));
+    SLOG_ERROR_LIMITED("{}: cannot look up an offset by timestamp: {}", partition.name().ToString(),
+                       std::string(match.status().message()));
     return ErrorCode::kKafkaStorageError;
   }
   found->timestamp = match->timestamp_ms;
