@@ -134,7 +134,7 @@ def check_nothing_fetched(kafka, expected):
 
 
 def check_nothing_recovered(cluster, broker):
-    """A broker names a partition's directory in its log only when it repairs, truncates or rebuilds something there."""
+    """A broker logs a path inside its data directory only when it repairs or rebuilds something. Routine lines say only TOPIC-N."""
     data = Path(cluster.broker_data(broker))
     lines = [line for line in (data.parent / "log").read_text(errors="replace").splitlines() if f"{data}/" in line]
     check(not lines, f"broker {broker} did not accept its files as they were:\n" + "\n".join(lines))
