@@ -21,7 +21,7 @@ class Connection {
   // The answer to Connect; before anything else but OnClose.
   virtual void OnConnected(const ConnectResult& result) = 0;
   // In the order of the requests.
-  virtual void OnReply(Reply reply) = 0;
+  virtual void OnReply(Reply&& reply) = 0;
   virtual void OnNotification(const Notification& notification) = 0;
   // The answer to Ping; `zxid` as in a read's reply, or 0 while its watches are still told what they missed.
   virtual void OnPong(uint64_t ping, Zxid zxid) = 0;

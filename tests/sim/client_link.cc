@@ -46,7 +46,7 @@ class NativeLink final : public ClientLink, public service::Connection {
   void OnConnected(const service::ConnectResult& result) override {
     ToClient([result](LinkListener& client) { client.OnConnected(result); });
   }
-  void OnReply(service::Reply reply) override {
+  void OnReply(service::Reply&& reply) override {
     ToClient([reply = std::move(reply)](LinkListener& client) mutable { client.OnReply(std::move(reply)); });
   }
   void OnNotification(const service::Notification& notification) override {

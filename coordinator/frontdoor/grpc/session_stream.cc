@@ -226,7 +226,7 @@ void SessionStream::OnConnected(const service::ConnectResult& result) {
   FlushAtEndOfTurn();
 }
 
-void SessionStream::OnReply(service::Reply reply) {
+void SessionStream::OnReply(service::Reply&& reply) {
   const bool read = reply.sequence == Sequence(0);
   size_t bytes = RoughSize(reply);
   backlog_.OnReply(read, bytes);

@@ -65,7 +65,7 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
 
   // The loop
   void OnConnected(const service::ConnectResult& result) override;
-  void OnReply(service::Reply reply) override;
+  void OnReply(service::Reply&& reply) override;
   void OnNotification(const service::Notification& notification) override;
   void OnPong(uint64_t ping, Zxid zxid) override;
   void OnClose(service::CloseReason reason, std::string_view message) override;

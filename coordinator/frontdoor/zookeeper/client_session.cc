@@ -336,7 +336,7 @@ void ClientSession::OnConnected(const service::ConnectResult& result) {
   host_->InputWanted();
 }
 
-void ClientSession::OnReply(service::Reply reply) {
+void ClientSession::OnReply(service::Reply&& reply) {
   if (finished_) return;
   bool proof = authenticating_ && shapes_.front_position() == proof_position_;
   ShapeQueue::Item item = shapes_.Pop();

@@ -106,7 +106,7 @@ class ClientSession final : public service::Connection {
 
   // service::Connection
   void OnConnected(const service::ConnectResult& result) override;
-  void OnReply(service::Reply reply) override;
+  void OnReply(service::Reply&& reply) override;
   void OnNotification(const service::Notification& notification) override;
   void OnPong(uint64_t ping, Zxid zxid) override;
   void OnClose(service::CloseReason reason, std::string_view message) override;

@@ -154,7 +154,7 @@ class FakeDoor final : public Connection {
     connected = r;
     Log(absl::StrCat("connected g", r.generation.value(), " last", r.last_applied.value()));
   }
-  void OnReply(Reply reply) override {
+  void OnReply(Reply&& reply) override {
     std::string text = absl::StrCat("reply ", reply.id, " ", CodeName(reply.error));
     if (reply.data) absl::StrAppend(&text, " ", *reply.data);
     if (reply.repeated) text += " repeated";
