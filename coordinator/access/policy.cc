@@ -26,7 +26,8 @@ constexpr OperationGroup kOperationTable[] = {
     {Channel::kGrpcMethod, Requirement::kNone, "synod.v1.Coordination.Session"},
     {Channel::kGrpcMethod, Requirement::kIdentity,
      "synod.v1.Coordination.Call synod.v1.Coordination.Watch synod.v1.Ensemble.Status synod.v1.Ensemble.Members "
-     "synod.v1.Ensemble.Transfer synod.v1.Ensemble.Snapshot synod.v1.Ensemble.Digest"},
+     "synod.v1.Ensemble.Digest"},
+    {Channel::kGrpcMethod, Requirement::kOperator, "synod.v1.Ensemble.Transfer synod.v1.Ensemble.Snapshot"},
 
     {Channel::kGrpcRequest, Requirement::kNone, "authenticate close_session"},
     {Channel::kGrpcRequest, Requirement::kIdentity,
@@ -34,27 +35,31 @@ constexpr OperationGroup kOperationTable[] = {
      "get_ephemerals count_descendants sync add_watch remove_watch check_watch who_am_i"},
 
     {Channel::kHttpRoute, Requirement::kNone, "/live /ready /metrics /status"},
-    {Channel::kHttpRoute, Requirement::kIdentity, "/log/level /slow"},
+    {Channel::kHttpRoute, Requirement::kOperator, "/log/level /slow"},
 
     // What is open shows no znode path, session or client address, and changes nothing.
     {Channel::kAdminCommand, Requirement::kNone,
      "configuration dirs environment is_read_only last_snapshot leader monitor observers ruok server_stats stats "
      "voting_view watch_summary zabstate"},
     {Channel::kAdminCommand, Requirement::kIdentity,
-     "connection_stat_reset connections dump initial_configuration stat_reset system_properties watches "
-     "watches_by_path"},
+     "connection_stat_reset initial_configuration stat_reset system_properties"},
+    {Channel::kAdminCommand, Requirement::kOperator, "connections dump watches watches_by_path"},
 
     {Channel::kFourLetterWord, Requirement::kNone, "conf dirs envi isro mntr ruok srvr stat wchs"},
-    {Channel::kFourLetterWord, Requirement::kIdentity, "cons crst dump srst wchc wchp"},
+    {Channel::kFourLetterWord, Requirement::kIdentity, "crst srst"},
+    {Channel::kFourLetterWord, Requirement::kOperator, "cons dump wchc wchp"},
 };
+
+bool IsListed(const std::vector<Identity>& list, const Identity& identity) {
+  const Scheme* scheme = FindScheme(identity.scheme);
+  return scheme != nullptr && std::any_of(list.begin(), list.end(), [&](const Identity& entry) {
+           return entry.scheme == identity.scheme && scheme->matches(identity.id, entry.id);
+         });
+}
 
 bool IsAllowedIdentity(const Policy& policy, const Identity& identity) {
   if (std::find(policy.schemes.begin(), policy.schemes.end(), identity.scheme) == policy.schemes.end()) return false;
-  if (policy.allowed.empty() || IsSuper({identity}, policy.super_digest)) return true;
-  const Scheme* scheme = FindScheme(identity.scheme);
-  return scheme != nullptr && std::any_of(policy.allowed.begin(), policy.allowed.end(), [&](const Identity& entry) {
-           return entry.scheme == identity.scheme && scheme->matches(identity.id, entry.id);
-         });
+  return policy.allowed.empty() || IsListed(policy.allowed, identity);
 }
 
 }  // namespace
@@ -70,11 +75,24 @@ std::optional<Requirement> RequirementOf(Channel channel, std::string_view opera
 }
 
 bool Policy::Accepts(const IdentitySet& identities) const {
-  return !enforced() || std::any_of(identities.begin(), identities.end(),
-                                    [this](const Identity& identity) { return IsAllowedIdentity(*this, identity); });
+  return !enforced() || IsAdministrator(identities) ||
+         std::any_of(identities.begin(), identities.end(),
+                     [this](const Identity& identity) { return IsAllowedIdentity(*this, identity); });
+}
+
+bool Policy::IsAdministrator(const IdentitySet& identities) const {
+  return IsSuper(identities, super_digest) || IsSuper(identities, token_digest) ||
+         std::any_of(identities.begin(), identities.end(),
+                     [this](const Identity& identity) { return IsListed(admin_users, identity); });
+}
+
+bool Policy::NeedsAdministrator(Channel channel, std::string_view operation) const {
+  const std::optional<Requirement> requirement = RequirementOf(channel, operation);
+  return requirement == Requirement::kAdministrator || (requirement == Requirement::kOperator && !admin_users.empty());
 }
 
 Decision Policy::Decide(Channel channel, std::string_view operation, const IdentitySet& identities) const {
+  if (NeedsAdministrator(channel, operation)) return IsAdministrator(identities) ? Decision::kAllow : Decision::kDeny;
   if (!enforced()) return Decision::kAllow;
   const std::optional<Requirement> requirement = RequirementOf(channel, operation);
   if (!requirement) return Decision::kDeny;

@@ -1,4 +1,5 @@
-// Who may use the server at all (enforce.auth.*): one policy for every listener. Znode ACLs are checked separately.
+// Who may use the server at all (enforce.auth.*) and who may administer it (A13): one policy for every listener. Znode
+// ACLs are checked separately.
 #pragma once
 
 #include <cstdint>
@@ -22,8 +23,10 @@ enum class Channel : uint8_t {
 };
 
 enum class Requirement : uint8_t {
-  kNone,      // probes, metrics, status, and authentication itself
-  kIdentity,  // an identity that the policy accepts
+  kNone,           // probes, metrics, status, and authentication itself
+  kIdentity,       // an identity that the policy accepts
+  kOperator,       // as kIdentity, and an administrator once adminUsers is set
+  kAdministrator,  // always an administrator
 };
 
 // nullopt: the operation is not in the table.
@@ -33,15 +36,21 @@ enum class Decision : uint8_t { kAllow, kAllowAndWarn, kDeny };
 
 // A plain value. The default enforces nothing.
 struct Policy {
-  std::vector<std::string> schemes = {};  // enforce.auth.schemes; empty: nothing is enforced
-  std::vector<Identity> allowed = {};     // enforce.auth.identities, written as in an ACL; empty: any identity
-  std::string super_digest = {};          // counts as listed in `allowed`
-  bool grpc_warns_only = false;           // enforce.auth.grpc=warn
+  std::vector<std::string> schemes = {};   // enforce.auth.schemes; empty: nothing is enforced
+  std::vector<Identity> allowed = {};      // enforce.auth.identities, written as in an ACL; empty: any identity
+  std::string super_digest = {};           // counts as listed in `allowed`
+  bool grpc_warns_only = false;            // enforce.auth.grpc=warn
+  std::vector<Identity> admin_users = {};  // adminUsers, written as in an ACL
+  std::string token_digest = {};           // the digest id that the server's token file proves; empty: there is none
 
   bool enforced() const { return !schemes.empty(); }
-  // Whether a caller with these identities may run every operation in the table. A session that is accepted stays
-  // accepted, so its listener need not ask again for each request.
+  // Whether a caller with these identities may run every operation that needs no administrator. A session that is
+  // accepted stays accepted, so its listener need not ask again for each request.
   bool Accepts(const IdentitySet& identities) const;
+  // The super user, an identity in adminUsers, or the holder of the token file. An administrator is always accepted.
+  bool IsAdministrator(const IdentitySet& identities) const;
+  // Whether only an administrator may run the operation.
+  bool NeedsAdministrator(Channel channel, std::string_view operation) const;
   // While authentication is enforced, an operation that is not in the table is denied to everybody.
   Decision Decide(Channel channel, std::string_view operation, const IdentitySet& identities) const;
 };
@@ -49,5 +58,8 @@ struct Policy {
 // How the message of a gRPC status begins when the policy denies a call. Clients use it to tell a denial from an
 // expired session, which has the same status code.
 inline constexpr char kAuthenticationRequired[] = "authentication required";
+
+// The name of the token file in dataDir.
+inline constexpr char kAdminTokenFile[] = "synod-admin.token";
 
 }  // namespace synod::access

@@ -37,7 +37,8 @@ constexpr char kFooter[] =
     "Environment:\n"
     "  SYNOD_SERVERS   default for --servers\n"
     "  SYNOD_BROKERS   default for --brokers\n"
-    "  SYNOD_AUTH      default for --auth; unlike an argument, it is not visible to other users of the machine\n\n"
+    "  SYNOD_AUTH      default for --auth; unlike an argument, it is not visible to other users of the machine\n"
+    "  SYNOD_AUTH_FILE default for --auth-file\n\n"
     "Examples:\n"
     "  synod create /app \"hello\"\n"
     "  synod get /app\n"
@@ -83,6 +84,11 @@ void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
                  "Authenticate with SCHEME:CREDENTIAL, such as digest:USER:PASSWORD; repeatable")
       ->allow_extra_args(false)
       ->envname("SYNOD_AUTH");
+  app.add_option(
+         "--auth-file", settings.auth_files,
+         "Authenticate with the USER:PASSWORD in a file, such as a server's dataDir/synod-admin.token; repeatable")
+      ->allow_extra_args(false)
+      ->envname("SYNOD_AUTH_FILE");
 }
 
 // Parses, with CLI11's exceptions stopped here. Returns -1 to go on, otherwise the exit code.

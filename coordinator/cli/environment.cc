@@ -6,6 +6,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/text_file.h"
 #include "coordinator/cli/acl_text.h"
+#include "coordinator/cli/credential_file.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/json_output.h"
@@ -31,6 +32,14 @@ bool Environment::FillCredentials(std::vector<client::Credential>* out) {
     auto credential = ParseCredential(text);
     if (!credential.ok()) {
       UsageError("--auth: " + std::string(credential.status().message()));
+      return false;
+    }
+    out->push_back(*std::move(credential));
+  }
+  for (const std::string& path : settings.auth_files) {
+    auto credential = ReadCredentialFile(path);
+    if (!credential.ok()) {
+      UsageError("--auth-file " + path + ": " + std::string(credential.status().message()));
       return false;
     }
     out->push_back(*std::move(credential));

@@ -29,6 +29,7 @@ struct Settings {
   bool strength_given = false;
   bool json = false;
   std::vector<std::string> auth;  // SCHEME:CREDENTIAL each
+  std::vector<std::string> auth_files;
 };
 
 struct Streams {

@@ -21,20 +21,38 @@ bool HasSha1Hash(const std::string& digest_id) {
   return absl::Base64Unescape(digest_id.substr(digest_id.find(':') + 1), &hash) && hash.size() == kSha1Bytes;
 }
 
+// `where` names the entry; its text is not repeated, because it may be a password.
+absl::StatusOr<access::Identity> ParseListedIdentity(const std::string& entry, const std::string& where) {
+  const auto [scheme, id] = std::pair<std::string, std::string>(absl::StrSplit(entry, absl::MaxSplits(':', 1)));
+  if ((scheme != "digest" && scheme != "ip") || !access::FindScheme(scheme)->valid_acl_id(id) ||
+      (scheme == "digest" && !HasSha1Hash(id))) {
+    return absl::InvalidArgumentError(absl::StrCat(where,
+                                                   " must be ip:ADDRESS[/BITS] or digest:USER:HASH, where HASH is "
+                                                   "the Base64-encoded SHA-1 of \"user:password\""));
+  }
+  return access::Identity{scheme, id};
+}
+
+absl::Status ParseAdminUsers(const std::string& text, access::Policy* policy) {
+  for (const std::string& entry : runtime::SplitList(text)) {
+    SYNOD_ASSIGN_OR_RETURN(
+        access::Identity identity,
+        ParseListedIdentity(entry, absl::StrCat("adminUsers: entry ", policy->admin_users.size() + 1)));
+    policy->admin_users.push_back(std::move(identity));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ParseAllowedIdentities(const std::string& text, access::Policy* policy) {
   for (const std::string& entry : runtime::SplitList(text)) {
-    const auto [scheme, id] = std::pair<std::string, std::string>(absl::StrSplit(entry, absl::MaxSplits(':', 1)));
+    const std::string scheme = entry.substr(0, entry.find(':'));
     const std::string where = absl::StrCat("enforce.auth.identities: entry ", policy->allowed.size() + 1);
     if (std::find(policy->schemes.begin(), policy->schemes.end(), scheme) == policy->schemes.end()) {
       return absl::InvalidArgumentError(
           absl::StrCat(where, " must begin with a scheme listed in enforce.auth.schemes"));
     }
-    if (!access::FindScheme(scheme)->valid_acl_id(id) || (scheme == "digest" && !HasSha1Hash(id))) {
-      return absl::InvalidArgumentError(absl::StrCat(where,
-                                                     " must be ip:ADDRESS[/BITS] or digest:USER:HASH, where HASH is "
-                                                     "the Base64-encoded SHA-1 of \"user:password\""));
-    }
-    policy->allowed.push_back({scheme, id});
+    SYNOD_ASSIGN_OR_RETURN(access::Identity identity, ParseListedIdentity(entry, where));
+    policy->allowed.push_back(std::move(identity));
   }
   if (policy->allowed.empty())
     return absl::InvalidArgumentError("enforce.auth.identities must list at least one identity");
@@ -45,6 +63,9 @@ absl::Status ParseAllowedIdentities(const std::string& text, access::Policy* pol
 
 absl::Status CompleteAccessPolicy(RawConfig* raw) {
   std::vector<std::string>& warnings = raw->config.warnings;
+  access::Policy& policy = raw->config.policy;
+  policy.super_digest = raw->config.super_digest;
+  SYNOD_RETURN_IF_ERROR(ParseAdminUsers(raw->admin_users, &policy));
   if (!raw->enforce_auth) {
     for (const char* key : {"enforce.auth.schemes", "enforce.auth.identities", "enforce.auth.grpc"}) {
       const auto line = raw->given.find(key);
@@ -54,9 +75,7 @@ absl::Status CompleteAccessPolicy(RawConfig* raw) {
     }
     return absl::OkStatus();
   }
-  access::Policy& policy = raw->config.policy;
   policy.schemes = runtime::SplitList(raw->enforced_schemes);
-  policy.super_digest = raw->config.super_digest;
   policy.grpc_warns_only = raw->grpc_enforcement == "warn";
   if (policy.schemes.empty()) return absl::InvalidArgumentError("enforce.auth.enabled requires enforce.auth.schemes");
   for (const std::string& scheme : policy.schemes) {

@@ -156,6 +156,7 @@ void AddDoors(RawConfig* raw, Setters* setters) {
       {"enforce.auth.enabled", Boolean(&raw->enforce_auth)},
       {"enforce.auth.schemes", Text(&raw->enforced_schemes)},
       {"enforce.auth.identities", Text(&raw->allowed_identities)},
+      {"adminUsers", Text(&raw->admin_users)},
       {"enforce.auth.grpc", runtime::OneOf(&raw->grpc_enforcement, {"enforce", "warn"})},
       {"4lw.commands.whitelist", Whitelist(raw)},
       {"admin.enableServer", Boolean(&c.admin_enabled)},

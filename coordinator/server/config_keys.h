@@ -29,6 +29,7 @@ struct RawConfig {
   bool enforce_auth = false;
   std::string enforced_schemes;
   std::string allowed_identities;
+  std::string admin_users;
   std::string grpc_enforcement = "enforce";
 };
 

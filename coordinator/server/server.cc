@@ -22,6 +22,7 @@
 #include "coordinator/process/process_info.h"
 #include "coordinator/process/stall_detector.h"
 #include "coordinator/process/worker_thread.h"
+#include "coordinator/server/admin_token.h"
 #include "coordinator/server/disk.h"
 #include "coordinator/server/doors.h"
 #include "coordinator/server/own_name.h"
@@ -172,7 +173,7 @@ struct Server::Impl {
   void LeaveDoors();
   void EndLoop(absl::Duration deadline);
 
-  const ServerConfig config;
+  ServerConfig config;  // constant once Build has added the token
   ServerHooks hooks;
   TaskScope scope;
   SystemClock clock;
@@ -213,6 +214,9 @@ absl::Status Server::Impl::Build() {
   deps.random = &random;
   deps.dispose = [this](statemachine::DiscardedState state) { worker.Post([old = std::move(state)] {}); };
   SYNOD_ASSIGN_OR_RETURN(disk, OpenDisk(config, deps));
+  const absl::StatusOr<std::string> token = LoadAdminToken(config.data_dir);
+  if (!token.ok()) SLOG_WARN("the administrator token is disabled: {}", std::string(token.status().message()));
+  config.policy.token_digest = token.value_or("");
   BuildService();
   BuildNode();
   adapter = std::make_unique<service::NodeAdapter>(node.get());

@@ -15,6 +15,8 @@ inline constexpr std::string_view kExtendedTypesSetting = "extended_types";
 // of the command that set it) into /zookeeper/config, as a change of data that keeps version -1 (specs: ZooKeeper
 // protocol, section 17). Empty: the node's data is empty.
 inline constexpr std::string_view kMembershipSetting = "membership";
+// The zxid, in decimal, to which the last restore, recovery or import jumped (K5). Missing: there was none.
+inline constexpr std::string_view kHistoryFloorSetting = "history_floor";
 
 struct Settings {
   std::string super_digest;    // "user:base64": that digest identity bypasses every ACL; empty: nobody does

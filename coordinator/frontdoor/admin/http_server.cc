@@ -58,8 +58,7 @@ http::Handler Guarded(const access::Policy* policy, const std::string& path, htt
 // A policy without enforce.auth.identities accepts any user name and password, which authenticates no operator.
 bool IsListedCaller(const access::Policy& policy, const http::Request& request) {
   const access::IdentitySet caller = HttpCaller(request);
-  return policy.enforced() && policy.Accepts(caller) &&
-         (!policy.allowed.empty() || access::IsSuper(caller, policy.super_digest));
+  return policy.IsAdministrator(caller) || (policy.enforced() && policy.Accepts(caller) && !policy.allowed.empty());
 }
 
 // Thread-safe.

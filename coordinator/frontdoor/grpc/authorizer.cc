@@ -15,6 +15,13 @@ constexpr size_t kLoggedAddressesMax = 10'000;
 grpc::Status Authorizer::Check(access::Channel channel, std::string_view operation,
                                const access::IdentitySet& identities, const std::string& address) {
   const access::Decision decision = policy_.Decide(channel, operation, identities);
+  if (decision == access::Decision::kDeny && policy_.NeedsAdministrator(channel, operation) &&
+      policy_.Accepts(identities)) {
+    return {grpc::StatusCode::PERMISSION_DENIED,
+            absl::StrCat(std::string(operation), " needs an administrator; pass --auth-file DATA_DIR/",
+                         access::kAdminTokenFile,
+                         " with this server's token, or authenticate as the super user or a user in adminUsers")};
+  }
   if (decision == access::Decision::kDeny) {
     return {grpc::StatusCode::UNAUTHENTICATED,
             absl::StrCat(access::kAuthenticationRequired, ": the caller has no identity that this server accepts (",
@@ -32,7 +39,8 @@ grpc::Status Authorizer::Check(access::Channel channel, std::string_view operati
 
 grpc::Status Authorizer::CheckMethod(std::string_view method, const std::vector<service::Credential>& credentials,
                                      const std::string& address) {
-  if (!policy_.enforced()) return grpc::Status::OK;
+  // Call is a request path, and no operation of the Coordination service needs an administrator.
+  if (!policy_.enforced() && method.starts_with("synod.v1.Coordination.")) return grpc::Status::OK;
   return Check(access::Channel::kGrpcMethod, method,
                service::IdentitiesOf(credentials, address).value_or(access::IdentitySet()), address);
 }

@@ -22,8 +22,9 @@ class Authorizer {
   explicit Authorizer(access::Policy policy) : policy_(std::move(policy)) {}
 
   const access::Policy& policy() const { return policy_; }
-  // OK, or UNAUTHENTICATED with a message that begins with access::kAuthenticationRequired. A caller that is admitted
-  // only because of enforce.auth.grpc=warn is logged, once per address.
+  // OK; UNAUTHENTICATED with a message that begins with access::kAuthenticationRequired; or PERMISSION_DENIED for an
+  // accepted caller who is no administrator. A caller that is admitted only because of enforce.auth.grpc=warn is
+  // logged, once per address.
   grpc::Status Check(access::Channel channel, std::string_view operation, const access::IdentitySet& identities,
                      const std::string& address);
   // The same for a method whose request carries the credentials.

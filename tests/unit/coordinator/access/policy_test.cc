@@ -46,5 +46,27 @@ TEST(PolicyTest, TheMigrationSettingRelaxesGrpcOnly) {
   EXPECT_EQ(policy.Decide(Channel::kAdminCommand, "dump", {}), Decision::kDeny);
 }
 
+// A13
+TEST(PolicyTest, AdminUsersRestrictsOperatorsAndNobodyElse) {
+  const Policy policy{.super_digest = DigestId("super:secret"),
+                      .grpc_warns_only = true,
+                      .admin_users = {{"digest", DigestId("ops:right")}},
+                      .token_digest = DigestId("synod-admin:token")};
+  for (const char* administrator : {"super:secret", "ops:right", "synod-admin:token"})
+    EXPECT_EQ(policy.Decide(Channel::kGrpcMethod, "synod.v1.Ensemble.Transfer", UserWith(administrator)),
+              Decision::kAllow);
+  EXPECT_EQ(policy.Decide(Channel::kGrpcMethod, "synod.v1.Ensemble.Transfer", UserWith("ops:wrong")), Decision::kDeny);
+  EXPECT_EQ(policy.Decide(Channel::kFourLetterWord, "wchp", {}), Decision::kDeny);
+  EXPECT_EQ(policy.Decide(Channel::kGrpcMethod, "synod.v1.Ensemble.Status", {}), Decision::kAllow);
+}
+
+TEST(PolicyTest, AnAdministratorIsAcceptedWithoutBeingListed) {
+  const Policy policy{
+      .schemes = {"ip"}, .allowed = {{"ip", "10.0.0.1"}}, .token_digest = DigestId("synod-admin:token")};
+  EXPECT_TRUE(policy.Accepts(UserWith("synod-admin:token")));
+  EXPECT_FALSE(policy.Accepts(UserWith("synod-admin:guess")));
+  EXPECT_FALSE(Policy().IsAdministrator({{"digest", ""}}));
+}
+
 }  // namespace
 }  // namespace synod::access

@@ -1,0 +1,60 @@
+#include "coordinator/server/admin_token.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <fstream>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "coordinator/access/policy.h"
+#include "coordinator/access/schemes.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_random.h"
+
+namespace synod::server {
+namespace {
+
+// Under a temporary name first: a crash must not leave a truncated, guessable token.
+absl::Status CreateAdminToken(const std::string& path) {
+  const std::string text = absl::StrCat("synod-admin:", absl::Hex(SystemRandom(), absl::kZeroPad16),
+                                        absl::Hex(SystemRandom(), absl::kZeroPad16), "\n");
+  const std::string temporary = path + ".new";
+  unlink(temporary.c_str());
+  const int file = open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (file < 0) return absl::ErrnoToStatus(errno, "cannot create " + temporary);
+  const bool done = write(file, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(file) == 0 &&
+                    std::rename(temporary.c_str(), path.c_str()) == 0;
+  const int error = errno;
+  close(file);
+  return done ? absl::OkStatus() : absl::ErrnoToStatus(error, "cannot write " + path);
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> LoadAdminToken(const std::string& data_dir) {
+  const std::string path = absl::StrCat(data_dir, "/", access::kAdminTokenFile);
+  struct stat info = {};
+  if (stat(path.c_str(), &info) != 0) SYNOD_RETURN_IF_ERROR(CreateAdminToken(path));
+  // Group access is allowed: Kubernetes' fsGroup adds it to every file of a volume.
+  if ((info.st_mode & (S_IROTH | S_IWOTH)) != 0) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(path, " is open to every user of this machine; delete it and restart to get a new token"));
+  }
+  std::ifstream in(path);
+  if (!in.is_open()) return absl::ErrnoToStatus(errno, "cannot read " + path);
+  std::string line;
+  std::getline(in, line);
+  if (line.ends_with('\r')) line.pop_back();
+  const size_t colon = line.find(':');
+  if (colon == 0 || colon == std::string::npos || colon + 1 == line.size()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(path, " must contain one line, USER:PASSWORD; delete it and restart to get a new token"));
+  }
+  return access::DigestId(line);
+}
+
+}  // namespace synod::server
