@@ -1,0 +1,6 @@
+# Operators' procedures against real processes: membership changes, backups, restores and the runbooks. Each NAME_test.py is a suite.
+file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
+foreach(script ${scripts})
+  string(REGEX REPLACE "_test\\.py$" "" name ${script})
+  synod_script_test(operations_${name} COMMAND ${script} SERVERS LABELS full COST 40)
+endforeach()
