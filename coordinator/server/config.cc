@@ -70,7 +70,10 @@ class Parser {
 
   absl::Status Take(const std::string& key, const Property& property) {
     raw_.config.given.emplace_back(property.key, runtime::RedactedValue(property));
-    if (key == kDynamicFile) return absl::OkStatus();
+    if (key == kDynamicFile) {
+      raw_.config.dynamic_file = property.value;
+      return absl::OkStatus();
+    }
     if (keys_.HasSetter(key)) return keys_.Set(key, property);
     const auto [verdict, reason] = keys_.Classify(key, property.value);
     if (verdict == Verdict::kUnknown && absl::StartsWith(key, "server.")) return TakeServerLine(property, &raw_);

@@ -26,7 +26,10 @@ struct ServerConfig {
   std::string data_log_dir;                     // dataLogDir; default dataDir
   bool make_directories = true;                 // datadir.autocreate
   std::vector<node::Seed> seeds;                // server.N; a file without them is a single server
-  bool standalone = true;                       // at most one server line, and standaloneEnabled; shown, nothing else
+  bool standalone = true;                       // no server line, or one with standaloneEnabled and no reconfigEnabled
+  bool standalone_enabled = true;               // standaloneEnabled
+  bool reconfig_enabled = false;                // reconfigEnabled
+  std::string dynamic_file;                     // dynamicConfigFile
   bool observer = false;                        // by the own server line
   std::string membership;                       // statemachine::kMembershipSetting; empty: standalone
   std::string peer_listen_address;              // own server.N line (or 0.0.0.0 with quorumListenOnAllIPs)
@@ -93,6 +96,11 @@ struct ServerConfig {
   // and, where there is one, the line; to be logged.
   std::vector<std::string> warnings;
 };
+
+// Whether the file makes this server listen for peers. A single server does so only if it may grow.
+inline bool ListensForPeers(const ServerConfig& config) {
+  return config.seeds.size() > 1 || (config.reconfig_enabled && config.peer_port != 0);
+}
 
 // `text` is the file, `my_id` the content of dataDir/myid (empty if there is none), `dynamic` that of
 // dynamicConfigFile. InvalidArgument with line number and reason for a value that is impossible, contradicts another,

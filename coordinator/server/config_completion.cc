@@ -73,12 +73,8 @@ class Completion {
     }
     SYNOD_RETURN_IF_ERROR(CompleteSeeds());
     c_.observer = self->second.observer;
-    c_.standalone = raw_.servers.size() == 1 && raw_.standalone_enabled;
-    if (!c_.standalone) {
-      for (const auto& [id, line] : raw_.servers) {
-        absl::StrAppend(&c_.membership, c_.membership.empty() ? "" : "\n", MembershipLine(id, line));
-      }
-    }
+    c_.standalone = raw_.servers.size() == 1 && c_.standalone_enabled && !c_.reconfig_enabled;
+    if (!c_.standalone) c_.membership = roster::FormatRoster(raw_.servers);
     c_.peer_port = self->second.peer_port;
     c_.election_port = self->second.election_port;
     c_.peer_listen_address = raw_.listen_on_all ? "0.0.0.0" : self->second.host;
@@ -92,7 +88,7 @@ class Completion {
       node::Seed seed;
       seed.server = ServerWithNumber(id);
       seed.role = line.observer ? consensus::MemberRole::kLearner : consensus::MemberRole::kVoter;
-      seed.address = absl::StrCat(line.host, ":", line.peer_port);
+      seed.address = roster::PeerAddress(line);
       if (!addresses.insert(seed.address).second) {
         return absl::InvalidArgumentError(absl::StrCat("two server.N lines have the same address ", seed.address));
       }
@@ -108,7 +104,7 @@ class Completion {
   }
 
   // As in ZooKeeper, the server line decides.
-  absl::Status CheckPeerType(const ServerLine& self) {
+  absl::Status CheckPeerType(const roster::ServerLine& self) {
     if (raw_.peer_type.empty()) return absl::OkStatus();
     const std::string type = absl::AsciiStrToLower(raw_.peer_type);
     if (type != "observer" && type != "participant")
@@ -129,7 +125,7 @@ class Completion {
 
   absl::Status CompleteClientPort() {
     auto self = raw_.servers.find(ServerNumber(c_.id));
-    const ServerLine line = self == raw_.servers.end() ? ServerLine() : self->second;
+    const roster::ServerLine line = self == raw_.servers.end() ? roster::ServerLine() : self->second;
     c_.client_address = WithoutBrackets(c_.client_address);
     if (line.client_port != 0) {
       if (Given("clientPort") && c_.client_port != line.client_port)

@@ -181,7 +181,8 @@ void AddEnsemble(RawConfig* raw, Setters* setters) {
       {"electionTimeoutMax", Millis(&c.election_timeout_max, 50, 120000)},
       {"formWithoutPeers", Boolean(&c.form_without_peers)},
       {"quorumListenOnAllIPs", Boolean(&raw->listen_on_all)},
-      {"standaloneEnabled", Boolean(&raw->standalone_enabled)},
+      {"standaloneEnabled", Boolean(&c.standalone_enabled)},
+      {"reconfigEnabled", Boolean(&c.reconfig_enabled)},
       {"peerType", Text(&raw->peer_type)},
       {"znode.container.checkIntervalMs", Millis(&c.container_idle, 1, kInt32Max)},
       {"znode.container.maxPerMinute", Integer(&c.removals_per_minute, 1, 100'000'000)},
@@ -248,7 +249,7 @@ absl::Status TakeServerLine(const Property& property, RawConfig* raw) {
   uint32_t id = 0;
   if (!absl::SimpleAtoi(absl::StripPrefix(property.key, "server."), &id) || id > kMaxServerNumber)
     return InvalidProperty(property, absl::StrCat("the N in server.N must be in the range 0..", kMaxServerNumber));
-  absl::StatusOr<ServerLine> line = ParseServerLine(property.value);
+  absl::StatusOr<roster::ServerLine> line = roster::ParseServerLine(property.value);
   if (!line.ok()) return InvalidProperty(property, line.status().message());
   if (line->more_addresses) Warn(property, "has several addresses: only the first is used", raw);
   if (line->secure_client)

@@ -1,14 +1,13 @@
 // The keys that have an effect, and what each takes.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <string>
 
 #include "absl/status/status.h"
+#include "coordinator/roster/roster.h"
 #include "coordinator/runtime/key_table.h"
 #include "coordinator/server/config.h"
-#include "coordinator/server/server_line.h"
 
 namespace synod::server {
 
@@ -20,10 +19,9 @@ inline constexpr char kDynamicFile[] = "dynamicConfigFile";
 // What the lines say, before it is completed (config_completion.h).
 struct RawConfig {
   ServerConfig config;
-  std::map<uint32_t, ServerLine> servers;
+  roster::Roster servers;
   std::map<std::string, int> given;  // canonical keys and their lines
   bool listen_on_all = false;
-  bool standalone_enabled = true;
   std::string peer_type;
   std::string metrics_class;
   bool enforce_auth = false;

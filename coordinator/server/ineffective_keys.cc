@@ -26,8 +26,6 @@ constexpr std::string_view kWatches = "the watch manager is not configurable";
 constexpr std::string_view kNoCache = "responses are built directly from the tree and are not cached";
 constexpr std::string_view kCatchUp = "logRetainMb sets how much log is retained for followers to catch up";
 constexpr std::string_view kLocalSessions = "local sessions are not supported; every session is global";
-constexpr std::string_view kReconfig =
-    "dynamic reconfiguration is not supported; the server.N lines define the membership";
 constexpr std::string_view kTreeDigest = "the tree digest is always computed and compared between servers";
 constexpr std::string_view kNoAudit = "audit logging is not supported";
 constexpr std::string_view kNoJvm = "there is no Java virtual machine";
@@ -47,7 +45,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"electionAlg", "3", "leaders are always elected with Raft"},
     {"leaderServes", "yes|true", "the leader always serves clients"},
     {"syncEnabled", "true|yes", "observers always write to disk"},
-    {"reconfigEnabled", "false|no", kReconfig},
     {"version", "*", ""},
     {"localSessionsEnabled", "false|no", kLocalSessions},
     {"localSessionsUpgradingEnabled", "false|no", kLocalSessions},

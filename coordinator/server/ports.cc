@@ -51,7 +51,7 @@ absl::Status CheckPort(absl::string_view door, const std::string& host, uint16_t
 }  // namespace
 
 absl::Status CheckPorts(const ServerConfig& config) {
-  if (config.seeds.size() > 1) {
+  if (ListensForPeers(config)) {
     SYNOD_RETURN_IF_ERROR(CheckPort("peer port: cannot listen on ", config.peer_listen_address, config.peer_port));
   }
   SYNOD_RETURN_IF_ERROR(CheckPort("clientPort: cannot listen on ", config.client_address, config.client_port));

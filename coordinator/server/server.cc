@@ -154,7 +154,7 @@ struct Server::Impl {
     }
   }
 
-  bool alone() const { return config.seeds.size() == 1; }
+  bool alone() const { return !ListensForPeers(config); }
 
   absl::Status Build();
   void BuildService();

@@ -8,7 +8,7 @@ set(sources connection.cc kafka.cc kafka_frames.cc request.cc targets.cc peer_me
 # Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
 set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc coordinator/server/server_list.cc
   coordinator/server/config.cc coordinator/server/config_completion.cc coordinator/server/config_keys.cc
-  coordinator/server/ineffective_keys.cc coordinator/server/server_line.cc broker/server/config.cc broker/server/config_completion.cc
+  coordinator/server/ineffective_keys.cc broker/server/config.cc broker/server/config_completion.cc
   broker/server/config_keys.cc broker/server/ineffective_keys.cc broker/server/listeners.cc
   coordinator/runtime/config_file.cc coordinator/runtime/config_values.cc coordinator/runtime/key_table.cc
   coordinator/server/config_access.cc broker/server/config_auth_file.cc
@@ -22,7 +22,7 @@ else()
   set(libraries coordinator_server broker_server sim)
 endif()
 synod_test_library(fuzz_targets SOURCES ${sources} DEPS ${libraries} coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc
-  coordinator_client coordinator_storage sim_disk broker_protocol broker_log broker_cluster)
+  coordinator_client coordinator_roster coordinator_storage sim_disk broker_protocol broker_log broker_cluster)
 
 if(SYNOD_FUZZ)
   # Everything below the parsers is watched too: that is where a value that they let through does its harm. -w: g++ is whom the warnings

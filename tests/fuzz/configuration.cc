@@ -13,8 +13,8 @@
 #include "absl/strings/strip.h"
 #include "broker/server/config.h"
 #include "coordinator/base/check.h"
+#include "coordinator/roster/server_line.h"
 #include "coordinator/server/config.h"
-#include "coordinator/server/server_line.h"
 #include "tests/fuzz/one_of.h"
 #include "tests/fuzz/targets.h"
 
@@ -54,9 +54,9 @@ void CheckMembership(const std::string& membership) {
     uint32_t server = 0;
     const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(line, absl::MaxSplits('=', 1));
     SYNOD_CHECK(absl::SimpleAtoi(absl::StripPrefix(parts.first, "server."), &server)) << line;
-    const auto read = server::ParseServerLine(parts.second);
+    const auto read = roster::ParseServerLine(parts.second);
     SYNOD_CHECK(read.ok()) << line << ": " << read.status().ToString();
-    SYNOD_CHECK_EQ(server::MembershipLine(server, *read), line);
+    SYNOD_CHECK_EQ(roster::MembershipLine(server, *read), line);
   }
 }
 

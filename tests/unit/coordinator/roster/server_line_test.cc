@@ -1,11 +1,11 @@
-#include "coordinator/server/server_line.h"
+#include "coordinator/roster/server_line.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
 
-namespace synod::server {
+namespace synod::roster {
 namespace {
 
 using ::testing::HasSubstr;
@@ -94,4 +94,4 @@ TEST(ServerLineTest, WhatIsNoLineIsRefusedWithThePartThatIsWrong) {
 }
 
 }  // namespace
-}  // namespace synod::server
+}  // namespace synod::roster

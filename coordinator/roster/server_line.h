@@ -1,4 +1,4 @@
-// The value of a server.N line (specs: ZooKeeper protocol, section 22):
+// The value of a server.N line:
 //   host:peerPort[:electionPort[:participant|:observer]][|further addresses][;[clientHost:]clientPort[;secure client]]
 #pragma once
 
@@ -8,24 +8,28 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 
-namespace synod::server {
+namespace synod::roster {
 
 struct ServerLine {
   std::string host;  // a name, an IPv4 address, or an IPv6 address in brackets
   uint16_t peer_port = 0;
-  uint16_t election_port = 0;  // 0: not given. For the file's sake: peers use one port for everything
+  uint16_t election_port = 0;  // 0: not given. Only shown: peers use the peer port for elections too
   bool observer = false;
   std::string client_host;
   uint16_t client_port = 0;     // 0: not given
-  bool more_addresses = false;  // further addresses stand there, which are not used
-  bool secure_client = false;   // so does a client part for TLS
+  bool more_addresses = false;  // the line has further addresses, which are not used
+  bool secure_client = false;   // the line has a client part for TLS
+  bool operator==(const ServerLine&) const = default;
 };
 
 // InvalidArgument says which part is wrong.
 absl::StatusOr<ServerLine> ParseServerLine(absl::string_view value);
 
-// The line as it stands in /zookeeper/config (section 17), which ZooKeeper's clients parse: with both ports and the
+// The line as it appears in /zookeeper/config, which ZooKeeper's clients parse: with both ports and the
 // role, with a client part only if the line has one.
 std::string MembershipLine(uint32_t server, const ServerLine& line);
 
-}  // namespace synod::server
+// "host:peerPort", which other servers dial.
+std::string PeerAddress(const ServerLine& line);
+
+}  // namespace synod::roster

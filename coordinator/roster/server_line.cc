@@ -1,4 +1,4 @@
-#include "coordinator/server/server_line.h"
+#include "coordinator/roster/server_line.h"
 
 #include <algorithm>
 #include <utility>
@@ -10,7 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "coordinator/base/status_macros.h"
 
-namespace synod::server {
+namespace synod::roster {
 namespace {
 
 // Splits at colons outside brackets.
@@ -121,4 +121,6 @@ std::string MembershipLine(uint32_t server, const ServerLine& line) {
   return text;
 }
 
-}  // namespace synod::server
+std::string PeerAddress(const ServerLine& line) { return absl::StrCat(line.host, ":", line.peer_port); }
+
+}  // namespace synod::roster
