@@ -1,9 +1,7 @@
 #include "coordinator/node/node.h"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
-#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
@@ -336,128 +334,6 @@ void Node::SetDiskLow(bool low) {
 
 void Node::TellDiskLow() {
   if (digests_.SetDiskLow(DiskLow()) && core_) digests_.ReportToAll();
-}
-
-void Node::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) {
-  if (!core_ || fatal_) return done(absl::UnavailableError("this server has not joined an ensemble yet"));
-  if (scheduler_.running() || receiver_.finishing())
-    return done(absl::UnavailableError("a snapshot is already being written; try again later"));
-  scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), std::move(done));
-}
-
-void Node::SendSnapshot(ServerId peer) {
-  const consensus::CoreStatus status = core_->Status();
-  // A server that lost its disk is known under two identities (D10).
-  for (const consensus::PeerProgress& progress : status.peers) {
-    if (progress.identity.server != peer || !progress.needs_snapshot) continue;
-    const LogIndex at_least = std::max(status.first - 1, progress.next);
-    if (at_least <= scheduler_.durable_index()) {
-      sender_.Begin(peer, at_least, true, Now());
-    } else {
-      // A record has rotted since it was applied (D6). Told of a failure, the core would send all before it again.
-      scheduler_.RequireFor(peer, at_least);
-    }
-  }
-}
-
-void Node::OnSnapshotDurable() {
-  TellDiskLow();
-  for (ServerId peer : scheduler_.TakeWaitingPeers()) SendSnapshot(peer);
-}
-
-void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {
-  absl::StatusOr<LogIndex> first =
-      deps_.log->CompactTo({snapshot.term, snapshot.index}, sender_.KeepFrom().value_or(snapshot.index + 1));
-  if (Durable(first.status()) && first->value() > 1) core_->Compacted(*first - 1);
-}
-
-SnapshotReceiver::Dependencies::Go Node::MayGoLive(LogIndex index) const {
-  using Go = SnapshotReceiver::Dependencies::Go;
-  if (index <= deps_.state_machine->applied_index()) return Go::kNever;
-  return scheduler_.running() ? Go::kNotNow : Go::kYes;
-}
-
-void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<interfaces::StateLoader> state) {
-  Drain();  // nothing of the log as it was may be left to write
-  if (fatal_) return;
-  bool keep_tail = core_->SnapshotInstalled({meta.index, meta.term, meta.configuration});
-  if (!keep_tail && !Durable(deps_.log->ResetTo(meta.index, meta.term))) return;
-  SLOG_INFO("installed the snapshot at index {} of term {}; {}", meta.index.value(), meta.term.value(),
-            keep_tail ? "later log entries are kept" : "the log restarts after it");
-  scheduler_.OnInstalled(meta.index);
-  OnSnapshotDurable();
-  deps_.state_machine->Install(std::move(state), meta);
-  OnDigestChange(digests_.OnSnapshotInstalled(meta.index, core_->configuration()));
-  if (keep_tail) CompactLog(meta);
-  repairs_.OnSnapshotInstalled();
-  ApplyHeld();
-  ScheduleDrain();
-}
-
-void Node::OnPeerMessage(const consensus::Identity& from, interfaces::PeerMessage message) {
-  if (!core_ || fatal_) return;
-  std::visit([&](auto&& m) { Handle(from, std::move(m)); }, std::move(message));
-}
-
-void Node::Handle(const consensus::Identity& from, consensus::Message message) {
-  if (message.from != from) return;  // who speaks is who shook hands
-  if (message.type == consensus::MessageType::kAppend && message.term >= core_->term()) leader_heard_ = Now();
-  core_->Step(std::move(message));
-  ScheduleDrain();
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::Forward forward) {
-  // Meant for a leader of another time: its sender hears of the new one and submits again.
-  if (!LeadingAndCaughtUp() || forward.term != core_->term()) return;
-  const interfaces::Shortage shortage = ShortOf();
-  for (std::string& command : forward.commands) proposer_.Admit(*core_, from.server, std::move(command), shortage);
-  ScheduleDrain();
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::ForwardCredit credit) {
-  if (from.server != leader() && credit.term < core_->term()) return;
-  proposer_.OnCredit(credit);
-  ScheduleDrain();
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::ServiceMessage message) {
-  deps_.observer->OnServiceMessage(from.server, message.bytes);
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::RepairRequest request) {
-  Drain();  // RepairExchange requires it
-  if (fatal_ || repairs_.Answer(*core_, from.server, request, scheduler_.durable_index())) return;
-  // The state may be its last good copy.
-  if (request.index <= deps_.state_machine->applied_index()) scheduler_.Require(request.index);
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::RepairReply reply) {
-  Drain();  // the same
-  if (fatal_) return;
-  const absl::StatusOr<bool> repaired = repairs_.OnReply(*core_, from.server, reply, receiver_.active(Now()));
-  if (Durable(repaired.status()) && *repaired) ScheduleDrain();
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::SnapshotRequest request) {
-  if (request.index <= scheduler_.durable_index()) sender_.Begin(from.server, request.index, false, Now());
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::SnapshotOffer offer) {
-  // A snapshot holds committed commands only, so any peer's will do (D6).
-  receiver_.OnOffer(from, offer, offer.meta.index > deps_.state_machine->applied_index(), Now());
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::SnapshotData data) {
-  receiver_.OnData(from, std::move(data), Now());
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::SnapshotProgress progress) {
-  sender_.OnProgress(from.server, progress, Now());
-}
-
-void Node::Handle(const consensus::Identity& from, interfaces::DigestReport report) {
-  peers_.OnReport(from.server, report);
-  OnDigestChange(digests_.OnReport(from, report, core_->configuration()));
 }
 
 bool Node::Durable(const absl::Status& status) {

@@ -16,7 +16,9 @@ namespace synod::statemachine {
 
 // The state-machine version this code knows (L6). A command carries the version it needs; a server that meets a newer
 // one stops.
-inline constexpr uint32_t kVersionKnown = 2;
+inline constexpr uint32_t kVersionKnown = 3;
+// Version 3 adds online membership changes, restored trees and the zxid jump.
+inline constexpr uint32_t kOperationsVersion = 3;
 
 // Limits of a command, part of state-machine version 1: judged alike on every server, they keep a turn of the loop
 // short (L3). Beyond them: kTooLarge, under the command's number.

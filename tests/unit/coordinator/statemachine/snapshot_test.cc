@@ -109,7 +109,7 @@ TEST(Snapshot, MetaSaysWhatItIs) {
   EXPECT_EQ(meta.state_machine_version, 3u);
   EXPECT_EQ(meta.log_clock_us, a.machine.log_clock_us());
 
-  Harness older;  // L6: a server that does not know version 3 cannot run this state
+  Harness older({.version_known = 2});  // L6: a server that does not know version 3 cannot run this state
   absl::Status status = Load(store, meta, &older.machine);
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_NE(status.message().find("version 3"), std::string::npos);
