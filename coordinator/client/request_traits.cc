@@ -136,6 +136,9 @@ void VisitTexts(v1::Request* request, Visit visit) {
       return VisitPath(request->mutable_remove_watch(), visit);
     case v1::Request::kCheckWatch:
       return VisitPath(request->mutable_check_watch(), visit);
+    case v1::Request::kRaiseSequence:
+      return VisitPath(request->mutable_raise_sequence(), visit);
+    case v1::Request::kJumpZxid:
     case v1::Request::kWhoAmI:
     case v1::Request::kCloseSession:
     case v1::Request::OPERATION_NOT_SET:
@@ -166,6 +169,8 @@ bool IsWrite(v1::Request::OperationCase operation) {
     case v1::Request::kDeleteTree:
     case v1::Request::kTxn:
     case v1::Request::kAuthenticate:
+    case v1::Request::kRaiseSequence:
+    case v1::Request::kJumpZxid:
       return true;
     case v1::Request::kExists:
     case v1::Request::kGetData:

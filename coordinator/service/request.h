@@ -34,10 +34,12 @@ using statemachine::CreateMode;
 using statemachine::CreateOp;
 using statemachine::DeleteOp;
 using statemachine::DeleteTreeOp;
+using statemachine::JumpZxidOp;
 using statemachine::MultiOp;
 using statemachine::NodeData;
 using statemachine::OnExisting;
 using statemachine::OpResult;
+using statemachine::RaiseSequenceOp;
 using statemachine::SetAclOp;
 using statemachine::SetDataOp;
 using statemachine::TreeOp;
@@ -221,7 +223,7 @@ struct Unintelligible {
 
 using Operation = ExtendedVariant<TreeOp, MultiOp, TxnOp, Authenticate, CloseSession, Exists, GetData, GetChildren,
                                   GetAcl, List, MultiRead, GetEphemerals, CountDescendants, WhoAmI, Sync, AddWatch,
-                                  RemoveWatch, CheckWatch, SetWatches, Unintelligible>;
+                                  RemoveWatch, CheckWatch, SetWatches, Unintelligible, RaiseSequenceOp, JumpZxidOp>;
 
 // An operation that goes into the log as it is.
 template <typename Op>

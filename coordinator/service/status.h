@@ -75,6 +75,7 @@ struct ServerStatus {
   bool ready = false;  // a leader that a quorum confirmed lately is known here, and this server is caught up
   LogIndex commit, applied, last, snapshot;
   Zxid zxid;
+  Zxid history_floor;  // K5; 0: no restore, recovery or import has jumped
   uint64_t znodes = 0, sessions = 0, ephemerals = 0, watches = 0, connections = 0;
   uint64_t memory_bytes = 0, log_bytes = 0, snapshot_bytes = 0;
   uint64_t window_bytes = 0;  // of past events (W3)

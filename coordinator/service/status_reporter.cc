@@ -57,6 +57,7 @@ ServerStatus StatusReporter::Status() const {
   out.last = status.core.last;
   out.snapshot = status.snapshot_index;
   out.zxid = state.last_zxid();
+  out.history_floor = Zxid(state.settings().history_floor);
   out.znodes = state.tree().node_count();
   out.sessions = state.sessions().count();
   out.ephemerals = state.tree().ephemeral_count();

@@ -138,6 +138,8 @@ void Applier::Execute() {
                  [this](const TreeOperation auto& op) { this->ApplySingle(op); },
                  [this](const MultiOp& op) { ApplyAll(op.ops); },
                  [this](const TxnOp& op) { ApplyTxn(op); },
+                 [this](const RaiseSequenceOp& op) { this->ApplySingle(op); },
+                 [this](const JumpZxidOp& op) { this->ApplySingle(op); },
                  [this](const AuthenticateOp& op) { ApplyAuthenticate(op); },
                  [](const SyncOp&) {},  // being applied is all
                  [this](const RefusedOp& op) { outcome_.error = op.error; },

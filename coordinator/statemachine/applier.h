@@ -59,6 +59,8 @@ class Applier {
   void ApplyTxn(const TxnOp& txn);
   tree::Error Evaluate(const Compare& compare, bool* holds);
   void ApplyRemoveIdle(const RemoveIdleOp& op);
+  tree::Error Apply(const RaiseSequenceOp& op, OpResult* result);
+  tree::Error Apply(const JumpZxidOp& op, OpResult* result);
 
   void ApplyCreateSession(const CreateSessionOp& op);
   void ApplyAttachSession(const AttachSessionOp& op);

@@ -251,6 +251,22 @@ struct RefusedOp {
   static void Fields(auto& op, auto&& visit) { visit(op.error); }
 };
 
+// ---- imports (K8) ----
+
+// The next sequential child of `path` gets at least the number `next`. Needs ADMIN on the znode.
+struct RaiseSequenceOp {
+  std::string path;
+  uint32_t next = 0;
+
+  static constexpr OperationTraits kTraits{36, "raiseSequence", /*version=*/3, Actor::kClient, Growth::kAlways};
+  static void Fields(auto& op, auto&& visit) { visit(op.path, op.next); }
+};
+// Zxids and session ids jump to the floor (K5) of the leader's clock, unless they are beyond it. Needs ADMIN on "/".
+struct JumpZxidOp {
+  static constexpr OperationTraits kTraits{37, "jumpZxid", /*version=*/3, Actor::kClient, Growth::kNever};
+  static void Fields(auto&, auto&& visit) { visit(); }
+};
+
 // ---- sessions (section 3 of the architecture) ----
 
 // Adds identities that the session's connection has proved, for its later writes and reads. A new owner brings its own.
@@ -343,9 +359,9 @@ struct SetSettingOp {
   static void Fields(auto& op, auto&& visit) { visit(op.name, op.value); }
 };
 
-using Operation =
-    ExtendedVariant<TreeOp, MultiOp, TxnOp, SyncOp, RefusedOp, AuthenticateOp, CreateSessionOp, AttachSessionOp,
-                    CloseSessionOp, ExpireSessionOp, ContinueCloseOp, RemoveIdleOp, RaiseVersionOp, SetSettingOp>;
+using Operation = ExtendedVariant<TreeOp, MultiOp, TxnOp, RaiseSequenceOp, JumpZxidOp, SyncOp, RefusedOp,
+                                  AuthenticateOp, CreateSessionOp, AttachSessionOp, CloseSessionOp, ExpireSessionOp,
+                                  ContinueCloseOp, RemoveIdleOp, RaiseVersionOp, SetSettingOp>;
 
 const OperationTraits& TraitsOf(const Operation& operation);
 // Null if this version knows no operation of that kind.

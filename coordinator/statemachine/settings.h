@@ -1,6 +1,7 @@
 // What the ensemble has agreed on besides the tree (L4): read by apply and by reads, changed by SetSettingOp alone.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -17,12 +18,19 @@ inline constexpr std::string_view kExtendedTypesSetting = "extended_types";
 inline constexpr std::string_view kMembershipSetting = "membership";
 // The zxid, in decimal, to which the last restore, recovery or import jumped (K5). Missing: there was none.
 inline constexpr std::string_view kHistoryFloorSetting = "history_floor";
+// The state of online membership changes. Empty or missing: the configuration files decide.
+inline constexpr std::string_view kRosterSetting = "roster";
+// "ZXID GAP" in decimal: the floor of the last restore or recovery, and the sum of the gaps of all of them (K7).
+inline constexpr std::string_view kRestorePointSetting = "restore_point";
 
 struct Settings {
   std::string super_digest;    // "user:base64": that digest identity bypasses every ACL; empty: nobody does
   bool skip_acl = false;       // "yes": no ACL is looked at
   bool enforce_quota = true;   // "no": hard quotas only warn
   bool extended_types = true;  // "no": TTL nodes are refused with kUnimplemented
+  int64_t history_floor = 0;
+  int64_t restore_zxid = 0;
+  uint64_t restore_gaps = 0;
 
   // Takes the setting over if it is one of these; an unknown name changes nothing here.
   void Set(std::string_view name, std::string_view value);

@@ -33,6 +33,7 @@ void State::SetSetting(const std::string& name, const std::string& value) {
   settings_bytes_ += value.size();
   changed_settings_.insert(name);
   settings_.Set(name, value);
+  if (name == kRestorePointSetting) tree->SetRestorePoint(Zxid(settings_.restore_zxid), settings_.restore_gaps);
 }
 
 access::Caller State::CallerOf(const access::IdentitySet& who) const {

@@ -23,6 +23,7 @@ namespace synod::statemachine {
 
 struct State;  // state.h: all that a snapshot holds
 class Applier;
+struct RestorePlan;  // restore.h
 
 // The state that an Install replaced. With a million znodes its destructor takes a good part of a second: free it off
 // the loop.
@@ -85,6 +86,9 @@ struct StateMachineOptions {
 //                bytes), size, kBadArguments (existence compared with another number than 0 and 1, or by order; path
 //                rules), kNoAuth (READ on a node that is there). Then the branch, as a multi.
 //   authenticate kBadArguments (no session), kTooLarge (more than kMaxIdentities together)
+//   raise sequence  size; kBadArguments (beyond 2,000,000,000; path rules), kNoNode, kNoAuth (ADMIN),
+//                kNoChildrenForEphemerals
+//   jump zxid    kNoAuth (ADMIN on "/"), kBadArguments (the leader's clock is centuries ahead)
 //   sync         none. refused: its own
 //   create session  kBadArguments (password not 16 bytes, timeout or connection 0). Of the same connection
 //                and password as a session of generation 1: that session again (`repeated`)
@@ -121,6 +125,10 @@ class StateMachine final : public interfaces::StateMachine {
   SessionId next_session_id() const;
   std::optional<std::string_view> Setting(std::string_view name) const;
   uint64_t ComputeDigest() const;  // from scratch; equals digest()
+
+  // Turns the state into the first state of a new ensemble (K5 to K7), outside of any log and without telling the
+  // observer. The next snapshot holds the changes. After an error, which is that of CheckRestore, nothing has changed.
+  absl::Status Restore(const RestorePlan& plan);
 
   // ---- interfaces::StateMachine ----
   absl::Status Apply(LogIndex index, Term term, const interfaces::CommandBatch& batch) override;

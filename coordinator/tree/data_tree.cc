@@ -23,10 +23,7 @@ Error DataTree::Create(const ChangeContext& context, const CreateArgs& args, std
   if (parent == kNoHandle) return Error::kNoNode;
   if (!impl_->table.Allows(context.caller, parent, access::kCreate)) return Error::kNoAuth;
   std::string path(args.path);
-  if (args.sequential) {
-    const Directory* d = impl_->table.store().directory(parent);
-    absl::StrAppendFormat(&path, "%010d", d == nullptr ? 0 : d->create_counter);
-  }
+  if (args.sequential) absl::StrAppendFormat(&path, "%010d", impl_->table.store().NextSequence(parent));
   if (!IsValidPath(path)) return Error::kBadArguments;
   if (path == "/" || impl_->table.FindChild(parent, BaseName(path)) != kNoHandle) return Error::kNodeExists;
   if (impl_->table.store().at(parent).kind == NodeKind::kEphemeral) return Error::kNoChildrenForEphemerals;

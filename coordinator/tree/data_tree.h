@@ -103,6 +103,9 @@ class DataTree {
                 int32_t version, Stat* stat);
   // `version` is the aversion expected. kBadArguments, kNoNode, kNoAuth (ADMIN), kBadVersion. No event (13.3).
   Error SetAcl(const ChangeContext& context, std::string_view path, AclId acl, int32_t version, Stat* stat);
+  // K8: the next sequential child of `path` gets at least the number `next`. No event. kBadArguments, kNoNode, kNoAuth
+  // (ADMIN), kNoChildrenForEphemerals.
+  Error RaiseSequence(const ChangeContext& context, std::string_view path, uint64_t next, Stat* stat);
   // kBadArguments, kNoNode, kNoAuth (READ), kBadVersion.
   Error Check(const access::Caller& caller, std::string_view path, int32_t version, Stat* stat) const;
 
@@ -129,6 +132,20 @@ class DataTree {
   // Nodes to be removed by now, at most `max`: containers that had children, and none for `container_idle_us`; TTL
   // nodes without children whose TTL is over. In the order in which they fell due. Costs what it returns.
   std::vector<IdleNode> FindIdle(uint64_t log_clock_us, uint64_t container_idle_us, size_t max) const;
+
+  // ---- restore (K7) ----
+  // The largest gap that overflows no 32-bit version or sequence number, and a znode that sets this limit.
+  struct CounterRoom {
+    uint32_t gap = 0;
+    std::string path;
+  };
+  CounterRoom FindCounterRoom() const;
+  // Counts as a write to every znode, without events: the mzxid becomes the context's, TTLs restart, and versions and
+  // the sequence counters that are in use advance by `gap`. SetRestorePoint covers the other counters.
+  void AdvanceAll(const ChangeContext& context, uint32_t gap);
+  // A znode older than `zxid` shows it as its pzxid at least, and numbers its first child `first_sequence`. This is not
+  // stored per znode, so that leaves stay small and an unused container still counts as unused.
+  void SetRestorePoint(Zxid zxid, uint64_t first_sequence);
 
   // ---- all or nothing ----
   // From Begin on changes can be undone as one; Rollback restores tree, counters, digest, change set and drops the

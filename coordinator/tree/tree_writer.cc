@@ -9,8 +9,9 @@ namespace synod::tree {
 namespace {
 
 // Skips -1, which conditional requests use to match any version.
-int32_t NextVersion(int32_t version) {
-  auto next = static_cast<int32_t>(static_cast<uint32_t>(version) + 1);
+int32_t NextVersion(int32_t version, uint32_t step = 1) {
+  if (step == 0) return version;
+  auto next = static_cast<int32_t>(static_cast<uint32_t>(version) + step);
   return next == -1 ? 0 : next;
 }
 
@@ -114,7 +115,8 @@ Handle TreeWriter::CreateNode(const ChangeContext& context, Handle parent, std::
   node.ctime_ms = node.mtime_ms = context.wall_ms;
   if (kind == NodeKind::kEphemeral) node.ephemeral_owner = args.ephemeral_owner.value();
   table_.Attach(handle);
-  ++d.create_counter;  // after Attach, which would otherwise look for an unused container in the idle index
+  // After Attach, which would otherwise look for an unused container in the idle index.
+  d.create_counter = store_.NextSequence(parent) + 1;
   d.pzxid = context.zxid.value();
   digest_ += store_.FieldsDigest(parent) + Digest(handle);
   delta.node = handle;
@@ -196,6 +198,36 @@ void TreeWriter::SetNodeAcl(Handle handle, AclId acl) {
   fields.aversion = NextVersion(fields.aversion);
   ReplaceBlob(handle, fields);
   digest_ += Digest(handle);
+}
+
+void TreeWriter::SetSequence(const ChangeContext& context, Handle handle, uint64_t next) {
+  SYNOD_CHECK(!transaction_.has_value());
+  changes_.BeforeChange(handle);
+  table_.LeaveIdle(handle);
+  digest_ -= store_.FieldsDigest(handle);
+  Directory& d = store_.EnsureDirectory(handle);
+  d.create_counter = next;
+  d.childless_since = context.log_clock_us;
+  digest_ += store_.FieldsDigest(handle);
+  table_.EnterIdle(handle);
+}
+
+void TreeWriter::AdvanceNode(const ChangeContext& context, Handle handle, uint32_t gap) {
+  SYNOD_CHECK(!transaction_.has_value());
+  changes_.BeforeChange(handle);
+  table_.LeaveIdle(handle);
+  digest_ -= store_.FieldsDigest(handle);
+  Znode& node = store_.at(handle);
+  BlobFields fields = NodeStore::Fields(node);
+  fields.aversion = NextVersion(fields.aversion, gap);
+  fields.renewed_us = context.log_clock_us;
+  ReplaceBlob(handle, fields);
+  if (handle != config_) node.version = NextVersion(node.version, gap);
+  node.mzxid = context.zxid.value();
+  const Directory* d = store_.directory(handle);
+  if (d != nullptr && d->create_counter != 0) node.directory->create_counter += gap;
+  digest_ += store_.FieldsDigest(handle);
+  table_.EnterIdle(handle);
 }
 
 void TreeWriter::Begin() {

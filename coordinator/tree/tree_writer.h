@@ -39,6 +39,9 @@ class TreeWriter {
   void SetNode(const ChangeContext& context, Handle handle, std::string_view path,
                std::optional<std::string_view> data);
   void SetNodeAcl(Handle handle, AclId acl);
+  // These two cannot be part of a transaction.
+  void SetSequence(const ChangeContext& context, Handle handle, uint64_t next);
+  void AdvanceNode(const ChangeContext& context, Handle handle, uint32_t gap);
   void AddQuotaExcess(QuotaExcess excess) { quota_excesses_.push_back(std::move(excess)); }
 
   // Transactions do not nest.

@@ -293,22 +293,20 @@ uint64_t NodeStore::PathHash(Handle handle) const {
 
 Stat NodeStore::StatOf(Handle handle) const {
   const Znode& node = at(handle);
-  const Directory* d = directory(handle);
   BlobFields fields = Fields(node);
   Stat stat;
   stat.czxid = Zxid(node.czxid);
   stat.mzxid = Zxid(node.mzxid);
-  stat.pzxid = Zxid(pzxid(handle));
+  stat.pzxid = Zxid(std::max(pzxid(handle), restore_zxid_));
   stat.ctime_ms = node.ctime_ms;
   stat.mtime_ms = node.mtime_ms;
   stat.version = node.version;
   stat.aversion = fields.aversion;
   stat.ephemeral_owner = SessionId(node.kind == NodeKind::kEphemeral ? node.ephemeral_owner : 0);
   stat.data_length = static_cast<int32_t>(fields.data.size());
-  if (d != nullptr) {
-    stat.num_children = static_cast<int32_t>(d->children.size());
-    stat.cversion = static_cast<int32_t>(static_cast<uint32_t>(2 * d->create_counter - d->children.size()));
-  }
+  const size_t children = child_count(handle);
+  stat.num_children = static_cast<int32_t>(children);
+  stat.cversion = static_cast<int32_t>(static_cast<uint32_t>(2 * NextSequence(handle) - children));
   return stat;
 }
 

@@ -119,6 +119,17 @@ class NodeStore {
     const Directory* d = directory(handle);
     return d == nullptr ? at(handle).czxid : d->pzxid;
   }
+  // See DataTree::SetRestorePoint.
+  void SetRestorePoint(int64_t zxid, uint64_t first_sequence) {
+    restore_zxid_ = zxid;
+    restored_first_sequence_ = first_sequence;
+  }
+  // The number of the next child.
+  uint64_t NextSequence(Handle handle) const {
+    const Directory* d = directory(handle);
+    if (d != nullptr && d->create_counter != 0) return d->create_counter;
+    return at(handle).czxid < restore_zxid_ ? restored_first_sequence_ : 0;
+  }
   void AddChild(Handle parent, Handle child);
   void RemoveChild(Handle parent, Handle child);
   // Children in byte order of their names; kNoHandle: none. They may sort lazily inside, which nobody sees.
@@ -174,6 +185,8 @@ class NodeStore {
   BlobPool blobs_;
   size_t directories_ = 0;
   size_t child_list_bytes_ = 0;  // sum over the directories
+  int64_t restore_zxid_ = 0;
+  uint64_t restored_first_sequence_ = 0;
 };
 
 }  // namespace synod::tree

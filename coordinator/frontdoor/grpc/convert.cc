@@ -106,6 +106,7 @@ void ToProto(const service::ServerStatus& status, v1::StatusReply* out) {
   out->set_znodes(status.znodes);
   out->set_sessions(status.sessions);
   out->set_ephemerals(status.ephemerals);
+  out->set_history_floor(status.history_floor.value());
   out->set_watches(status.watches);
   out->set_connections(status.connections);
   out->set_memory_bytes(status.memory_bytes);

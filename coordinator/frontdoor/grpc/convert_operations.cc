@@ -221,6 +221,10 @@ Operation OperationFromProto(v1::Request* in, bool write) {
       return Take(in->mutable_delete_tree());
     case v1::Request::kTxn:
       return TakeTxn(in->mutable_txn());
+    case v1::Request::kRaiseSequence:
+      return service::RaiseSequenceOp{TakePath(in->mutable_raise_sequence()), in->raise_sequence().next()};
+    case v1::Request::kJumpZxid:
+      return service::JumpZxidOp{};
     case v1::Request::kAuthenticate:
       return TakeAuthenticate(in->mutable_authenticate());
     case v1::Request::kExists:

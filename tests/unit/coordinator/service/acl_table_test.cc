@@ -105,6 +105,14 @@ std::vector<Row> RowsFor<DeleteTreeOp>() {
           {"delete tree in parts", partial, {{kDelete, kDelete}}}};
 }
 template <>
+std::vector<Row> RowsFor<RaiseSequenceOp>() {
+  return {{"raise sequence", RaiseSequenceOp{"/p/n", 50}, {kOnNode(kAdmin)}}};
+}
+template <>
+std::vector<Row> RowsFor<JumpZxidOp>() {  // "/" is open here; statemachine/restore_test.cc closes it
+  return {{"jump zxid", JumpZxidOp{}, {}}};
+}
+template <>
 std::vector<Row> RowsFor<MultiOp>() {
   return {{"multi of nothing", MultiOp{}, {}},
           {"multi of two", MultiOp{{Set("/p/n", "x"), Create("/p/new")}}, {{kWrite, kCreate}}},

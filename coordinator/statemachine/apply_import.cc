@@ -1,0 +1,39 @@
+// K8: what an import needs besides creating znodes.
+#include <algorithm>
+#include <string>
+
+#include "coordinator/statemachine/applier.h"
+#include "coordinator/statemachine/clock_floor.h"
+#include "coordinator/statemachine/limits.h"
+
+namespace synod::statemachine {
+namespace {
+
+// Leaves room below 2^31 for more children and for the gap of a restore.
+constexpr uint32_t kMaxRaisedSequence = 2'000'000'000;
+
+}  // namespace
+
+tree::Error Applier::Apply(const RaiseSequenceOp& op, OpResult* result) {
+  if (IsTooLarge(op.path)) return tree::Error::kTooLarge;
+  if (op.next > kMaxRaisedSequence) return tree::Error::kBadArguments;
+  return state_->tree->RaiseSequence(context_, op.path, op.next, &result->stat);
+}
+
+// The caller does not choose the target, so no client can use up the zxids.
+tree::Error Applier::Apply(const JumpZxidOp&, OpResult*) {
+  AclId acl;
+  bool admin = false;
+  if (state_->tree->GetAcl(context_.caller, "/", &acl, &admin, nullptr) != tree::Error::kOk || !admin)
+    return tree::Error::kNoAuth;
+  const Zxid floor = ClockFloor(context_.wall_ms);
+  if (floor > kMaxFloor) return tree::Error::kBadArguments;
+  Counters& counters = state_->counters;
+  counters.zxid = std::max(counters.zxid, floor);
+  counters.next_session = std::max(counters.next_session, SessionId(counters.zxid.value() + 1));
+  outcome_.zxid = counters.zxid;
+  state_->SetSetting(std::string(kHistoryFloorSetting), std::to_string(counters.zxid.value()));
+  return tree::Error::kOk;
+}
+
+}  // namespace synod::statemachine
