@@ -36,6 +36,8 @@ const Plan& FloorPlan() {
       {"coordinator/storage/files", {}},
       {"coordinator/storage",
        {"coordinator/storage/files", "coordinator/interfaces", "coordinator/consensus", "proto"}},
+      {"coordinator/backup",
+       {"coordinator/statemachine", "coordinator/storage/files", "coordinator/interfaces", "coordinator/consensus"}},
       {"coordinator/transport",
        {"coordinator/net", "coordinator/process", "coordinator/interfaces", "coordinator/consensus", "proto"}},
       {"coordinator/service",
