@@ -63,6 +63,7 @@ install(TARGETS synod-coordinator synod-broker synod RUNTIME COMPONENT programs)
 install(PROGRAMS ${generated}/synod-cluster TYPE BIN COMPONENT programs)
 install(CODE "synod_install_services()" COMPONENT programs)
 install(DIRECTORY docs/ TYPE DOC COMPONENT programs FILES_MATCHING PATTERN "*.md")
+install(DIRECTORY ${templates}/helm ${templates}/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/synod COMPONENT programs)
 
 set(commands synod synod-coordinator synod-broker synod-cluster)
 list(TRANSFORM commands REPLACE "(.+)" "${generated}/man/\\1.1" OUTPUT_VARIABLE manuals)

@@ -18,6 +18,7 @@ def it_installs_into_a_relative_prefix_with_a_space(prefix):
     install("--prefix", prefix.name, cwd=prefix.parent)
     expected = {"etc/synod/zoo.cfg", "etc/synod/server.properties", "etc/logrotate.d/synod", "lib/libsynod_client.a",
                 "lib/cmake/Synod/SynodConfig.cmake", "lib/pkgconfig/synod.pc", "include/synod/coordinator/client/client.h",
+                "share/synod/helm/synod/files/alerts.yml", "share/synod/monitoring/dashboard.json",
                 "share/synod/proto/synod/v1/coordination.proto", *(f"bin/{command}" for command in COMMANDS)}
     equal(expected - files_below(prefix), set(), "missing files")
 

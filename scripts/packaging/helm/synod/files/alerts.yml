@@ -1,0 +1,202 @@
+# Prometheus alert rules for Synod; see operations.md. They expect the jobs `synod-coordinator` and `synod-broker`, and a target label
+# `synod_cluster` if one Prometheus scrapes several clusters. Every selector begins with `job`, where the Helm chart adds its release.
+groups:
+  - name: synod-coordinators
+    rules:
+      - alert: SynodNoQuorum
+        expr: >-
+          max by (synod_cluster) (up{job="synod-coordinator"}) unless on (synod_cluster) (synod_ready{job="synod-coordinator"}
+          == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No coordinator serves clients"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#lost-majority
+      - alert: SynodQuorumAtRisk
+        expr: >-
+          max by (synod_cluster) (synced_followers{job="synod-coordinator"} + 1
+          == floor(quorum_size{job="synod-coordinator"} / 2) + 1 < quorum_size{job="synod-coordinator"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Only {{ $value }} voters are in sync; one more failure stops the ensemble"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-coordinator-is-down
+      - alert: SynodCoordinatorDown
+        expr: up{job="synod-coordinator"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Coordinator {{ $labels.instance }} does not answer"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-coordinator-is-down
+      - alert: SynodCoordinatorNotReady
+        expr: (synod_ready{job="synod-coordinator"} == 0) and on (synod_cluster) (synod_ready{job="synod-coordinator"} == 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Coordinator {{ $labels.instance }} serves no clients, though others do"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-coordinator-is-down
+      - alert: SynodSplitEnsemble
+        expr: count by (synod_cluster) (synod_role{job="synod-coordinator", role="leader"}) > 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} coordinators lead at once, so they belong to different ensembles"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#two-ensembles
+      - alert: SynodFrequentElections
+        expr: max by (synod_cluster) (changes(synod_term{job="synod-coordinator"}[15m])) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "The Raft term changed {{ $value }} times in 15 minutes"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#slow-disks-and-stalls
+      - alert: SynodWritesStopped
+        expr: max by (synod_cluster) (synod_writes_stopped{job="synod-coordinator"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes are stopped because the coordinators' digests differ"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#writes-stopped
+      - alert: SynodCoordinatorRestarting
+        expr: resets(uptime{job="synod-coordinator"}[30m]) > 2
+        labels: {severity: warning}
+        annotations:
+          summary: "Coordinator {{ $labels.instance }} restarted {{ $value }} times in 30 minutes"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-coordinator-does-not-start
+      - alert: SynodGrowthRefused
+        expr: max by (synod_cluster) (synod_refusing_growth{job="synod-coordinator"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Writes that add data are refused for lack of memory or disk space"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#full-disk
+      - alert: SynodDamagedLog
+        expr: synod_damaged_records{job="synod-coordinator"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Coordinator {{ $labels.instance }} has {{ $value }} corrupt log records that no peer has repaired"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#replace-a-disk
+      - alert: SynodSlowSyncs
+        expr: rate(fsynctime_sum{job="synod-coordinator"}[5m]) / rate(fsynctime_count{job="synod-coordinator"}[5m]) > 100
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Log syncs on {{ $labels.instance }} take {{ $value | humanize }} ms on average"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#slow-disks-and-stalls
+      - alert: SynodApplyStalled
+        expr: >-
+          (synod_last_index{job="synod-coordinator"} > synod_applied_index{job="synod-coordinator"})
+          and (changes(synod_applied_index{job="synod-coordinator"}[2m]) == 0) and (synod_leader_known{job="synod-coordinator"}
+          == 1)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Coordinator {{ $labels.instance }} has log entries, but applies none"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#slow-disks-and-stalls
+      - alert: SynodFileDescriptorsLow
+        expr: >-
+          open_file_descriptor_count{job="synod-coordinator"} / max_file_descriptor_count{job="synod-coordinator"} > 0.8
+          or process_open_fds{job="synod-broker"} / process_max_fds{job="synod-broker"} > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#file-descriptors
+      - alert: SynodMembershipChangeStuck
+        expr: >-
+          max by (synod_cluster) (synod_roster_change_in_progress{job="synod-coordinator"} + synod_pending_servers{job="synod-coordinator"}
+          and synod_ready{job="synod-coordinator"} == 1) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A membership change has not finished, or a listed server has not joined"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-membership-change-does-not-finish
+      - alert: SynodCoordinatorSuperseded
+        expr: synod_superseded{job="synod-coordinator"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Coordinator {{ $labels.instance }} belongs to an ensemble that a restore or recovery replaced"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#lost-majority
+      - alert: SynodBackupOld
+        expr: >-
+          time() - max by (synod_cluster) (max_over_time(synod_backup_last_success_timestamp_seconds{job="synod-coordinator"}[26h])) > 25 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup has succeeded for more than a day"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#back-up
+      - alert: SynodArchiveBehind
+        expr: >-
+          time() - (max by (synod_cluster) (max_over_time(synod_archive_timestamp_seconds{job="synod-coordinator"}[1d])) > 0) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The log archive is {{ $value | humanizeDuration }} behind"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#back-up
+  - name: synod-brokers
+    rules:
+      - alert: SynodBrokerDown
+        expr: up{job="synod-broker"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} does not answer"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#replacing-a-broker
+      - alert: SynodBrokerNotReady
+        expr: synod_broker_ready{job="synod-broker"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} is not ready; its /ready page says why"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-broker-is-not-ready
+      - alert: SynodNoController
+        expr: max by (synod_cluster) (synod_broker_controller{job="synod-broker"}) < 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No broker is the controller, so no failed leader is replaced"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-broker-is-not-ready
+      - alert: SynodOfflinePartitions
+        expr: max by (synod_cluster) (synod_broker_offline_partitions{job="synod-broker"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions have no leader"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#partitions-are-offline-or-under-replicated
+      - alert: SynodUnderMinIsr
+        expr: sum by (synod_cluster) (synod_broker_under_min_isr_partitions{job="synod-broker"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions refuse writes with acks=all"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#partitions-are-offline-or-under-replicated
+      - alert: SynodUnderReplicated
+        expr: sum by (synod_cluster) (synod_broker_under_replicated_partitions{job="synod-broker"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions have replicas that are not in sync"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#partitions-are-offline-or-under-replicated
+      - alert: SynodQuarantinedReplicas
+        expr: synod_broker_quarantined_replicas{job="synod-broker"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has {{ $value }} replicas in quarantine"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#quarantine
+      - alert: SynodBrokerDiskFull
+        expr: synod_broker_disk_full{job="synod-broker"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.instance }} refuses writes because its disk is full"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#full-disk
+      - alert: SynodBrokerDiskLow
+        expr: >-
+          synod_broker_disk_free_bytes{job="synod-broker"} < 2^30
+          or predict_linear(synod_broker_disk_free_bytes{job="synod-broker"}[1h], 4 * 3600) < 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of broker {{ $labels.instance }} has less than 1 GiB free, or will be full within four hours"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#full-disk

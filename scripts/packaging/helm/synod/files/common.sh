@@ -1,0 +1,30 @@
+# shellcheck shell=bash
+# What the scripts of the pods share. The replica counts are files of the ConfigMap, so changing them restarts no pod.
+set -euo pipefail
+chart=$(dirname "${BASH_SOURCE[0]}")
+
+log() { echo "${0##*/}: $*" >&2; }
+
+# replicas coordinator|broker
+replicas() { cat "$chart/$1-replicas"; }
+
+# pod_host coordinator|broker ID. The id of a server is its pod's ordinal plus one.
+pod_host() { echo "$CLUSTER_NAME-$1-$(($2 - 1)).$CLUSTER_NAME-$1-headless.$SERVICE_DOMAIN"; }
+
+own_id() { echo $((${POD_NAME##*-} + 1)); }
+
+# Every coordinator, and the Service, which also reaches those that are added later.
+connect_string() {
+  local id
+  for id in $(seq "$(replicas coordinator)"); do printf '%s:2181,' "$(pod_host coordinator "$id")"; done
+  echo "$CLUSTER_NAME-coordinator.$SERVICE_DOMAIN:2181"
+}
+
+# A pod that `kubectl scale` added stays out: Helm would later delete it without removing or draining its server.
+wait_until_counted() {
+  (($(own_id) > $(replicas "$1"))) || return 0
+  log "$POD_NAME waits because $1.replicas is $(replicas "$1"); raise it with helm upgrade"
+  trap 'exit 0' TERM
+  while (($(own_id) > $(replicas "$1"))); do sleep 1; done
+  trap - TERM
+}

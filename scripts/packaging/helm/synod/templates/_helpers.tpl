@@ -1,0 +1,95 @@
+{{/* Short enough for the suffixes of Services, and for the hashes that Kubernetes appends to StatefulSets and CronJobs. */}}
+{{- define "synod.name" -}}
+{{- $name := ternary .Release.Name (printf "%s-synod" .Release.Name) (contains "synod" .Release.Name) -}}
+{{- if gt (len $name) 40 }}{{ fail (printf "the name %s is longer than 40 characters; choose a shorter release name" $name) }}{{ end -}}
+{{- $name -}}
+{{- end }}
+
+{{- define "synod.domain" -}}
+{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* Takes (list $ COMPONENT). Pods carry only these labels, so a new chart version alone restarts nothing. */}}
+{{- define "synod.selector" -}}
+app.kubernetes.io/name: synod
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
+{{- end }}
+
+{{- define "synod.labels" -}}
+{{- $root := first . -}}
+{{ include "synod.selector" . }}
+app.kubernetes.io/managed-by: {{ $root.Release.Service }}
+helm.sh/chart: {{ $root.Chart.Name }}-{{ $root.Chart.Version }}
+{{- end }}
+
+{{/* A map as a properties file. Helm reads numbers as floats, which would print as 1e+06. */}}
+{{- define "synod.properties" -}}
+{{- range $key, $value := . }}
+{{- if not (kindIs "invalid" $value) }}
+{{ $key }}={{ kindIs "string" $value | ternary $value (toJson $value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "synod.coordinator.config" -}}
+reconfigEnabled=true
+standaloneEnabled=false
+clientPort=2181
+admin.serverPort=8080
+{{- include "synod.properties" .Values.coordinator.config }}
+{{- end }}
+
+{{- define "synod.broker.config" -}}
+synod.admin.port=8090
+{{- include "synod.properties" (mergeOverwrite (dict "zookeeper.connection.timeout.ms" 600000) .Values.broker.config) }}
+{{- end }}
+
+{{/* The fields that all pods share. Takes (list $ VALUES), where VALUES has nodeSelector and tolerations. */}}
+{{- define "synod.pod" -}}
+{{- $root := first . -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{- toYaml $root.Values.podSecurityContext | nindent 2 }}
+imagePullSecrets: {{ toJson $root.Values.image.pullSecrets }}
+nodeSelector: {{ toJson (last .).nodeSelector }}
+tolerations: {{ toJson (last .).tolerations }}
+{{- end }}
+
+{{/* The fields that all containers share; `env` is last, so that a caller can add to it. */}}
+{{- define "synod.container" -}}
+{{- $repository := required "set image.repository to an image built from scripts/packaging/Containerfile" .Values.image.repository -}}
+image: {{ printf "%s:%s" $repository (default .Chart.AppVersion .Values.image.tag) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+volumeMounts:
+  - {name: data, mountPath: /var/lib/synod}
+  - {name: scratch, mountPath: /run/synod}
+  - {name: chart, mountPath: /run/synod-chart, readOnly: true}
+  - {name: admin, mountPath: /run/synod-admin, readOnly: true}
+env:
+  - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+  - {name: LISTEN_ADDRESS, value: {{ quote .Values.listenAddress }}}
+  - {name: CLUSTER_NAME, value: {{ include "synod.name" . | quote }}}
+  - {name: SERVICE_DOMAIN, value: {{ include "synod.domain" . | quote }}}
+  - {name: SYNOD_SERVERS, value: "{{ include "synod.name" . }}-coordinator.{{ include "synod.domain" . }}:2181"}
+  - {name: SYNOD_AUTH_FILE, value: /run/synod-admin/token}
+  - {name: TMPDIR, value: /run/synod}
+{{- end }}
+
+{{/* All volumes except `data`. */}}
+{{- define "synod.volumes" -}}
+- name: scratch
+  emptyDir: {}
+- name: chart
+  configMap: {name: {{ include "synod.name" . }}}
+- name: admin
+  secret:
+    secretName: {{ .Values.admin.existingSecret | default (printf "%s-admin" (include "synod.name" .)) | quote }}
+    defaultMode: 288  # 0440
+{{- end }}

@@ -1,0 +1,55 @@
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "synod.name" . }}-shrink
+  labels: {{- include "synod.labels" (list . "shrink") | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-upgrade,pre-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      labels: {{- include "synod.selector" (list . "shrink") | nindent 8 }}
+    spec:
+      {{- include "synod.pod" (list . .Values.jobs) | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: shrink
+          command: [bash, /run/synod-chart/shrink.sh, "{{ int .Values.coordinator.replicas }}", "{{ int .Values.broker.replicas }}"]
+          {{- include "synod.container" . | nindent 10 }}
+          resources: {{- toYaml .Values.jobs.resources | nindent 12 }}
+      volumes:
+        {{- include "synod.volumes" . | nindent 8 }}
+        - name: data
+          emptyDir: {}
+{{- if .Values.backup.enabled }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ include "synod.name" . }}-backup
+  labels: {{- include "synod.labels" (list . "backup") | nindent 4 }}
+spec:
+  schedule: {{ quote .Values.backup.schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      template:
+        metadata:
+          labels: {{- include "synod.selector" (list . "backup") | nindent 12 }}
+        spec:
+          {{- include "synod.pod" (list . .Values.jobs) | nindent 10 }}
+          restartPolicy: Never
+          containers:
+            - name: backup
+              command: [bash, /run/synod-chart/backup.sh, "{{ int .Values.backup.keep }}"]
+              {{- include "synod.container" . | nindent 14 }}
+              resources: {{- toYaml .Values.jobs.resources | nindent 16 }}
+          volumes:
+            {{- include "synod.volumes" . | nindent 12 }}
+            - name: data
+              persistentVolumeClaim:
+                claimName: {{ required "set backup.existingClaim to the claim that receives the backups" .Values.backup.existingClaim | quote }}
+{{- end }}

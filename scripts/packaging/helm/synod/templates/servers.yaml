@@ -1,0 +1,104 @@
+{{- $ports := dict "coordinator" (dict "client" 2181 "grpc" 2281 "peer" 2888 "admin" 8080) "broker" (dict "client" 9092 "admin" 8090) }}
+{{- range $role := list "coordinator" "broker" }}
+{{- $values := get $.Values $role }}
+{{- if gt (int $values.replicas) 0 }}
+{{- $name := printf "%s-%s" (include "synod.name" $) $role }}
+{{- $selector := include "synod.selector" (list $ $role) }}
+{{- $labels := include "synod.labels" (list $ $role) }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-headless
+  labels: {{- $labels | nindent 4 }}
+spec:
+  clusterIP: None
+  # Servers become ready only after they have found each other by these names.
+  publishNotReadyAddresses: true
+  selector: {{- $selector | nindent 4 }}
+  ports:
+    {{- range $port, $number := get $ports $role }}
+    - {name: {{ $port }}, port: {{ $number }}, targetPort: {{ $port }}}
+    {{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{- $labels | nindent 4 }}
+spec:
+  selector: {{- $selector | nindent 4 }}
+  ports:
+    {{- range $port, $number := pick (get $ports $role) "client" "grpc" }}
+    - {name: {{ $port }}, port: {{ $number }}, targetPort: {{ $port }}}
+    {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- $labels | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- $labels | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-headless
+  replicas: {{ int $values.replicas }}
+  # Readiness needs a quorum, so a pod cannot wait for the one before it.
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ eq $role "broker" | ternary (int $values.minReadySeconds) 5 }}
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- $selector | nindent 8 }}
+      annotations:
+        {{- $scripts := print ($.Files.Get "files/common.sh") ($.Files.Get (printf "files/%s.sh" $role)) }}
+        checksum/config: {{ print $scripts (include (printf "synod.%s.config" $role) $) | sha256sum | quote }}
+        {{- with $values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      {{- include "synod.pod" (list $ $values) | nindent 6 }}
+      priorityClassName: {{ quote $values.priorityClassName }}
+      affinity:
+        podAntiAffinity:
+          {{- $term := dict "topologyKey" $values.topologyKey "labelSelector" (dict "matchLabels" (fromYaml $selector)) }}
+          {{- if eq $values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $term }}]
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $term }}}]
+          {{- end }}
+      containers:
+        - name: {{ $role }}
+          command: [bash, /run/synod-chart/{{ $role }}.sh]
+          {{- include "synod.container" $ | nindent 10 }}
+            {{- with $values.ensembleId }}
+            - {name: ENSEMBLE_ID, value: {{ quote . }}}
+            {{- end }}
+          resources: {{- toYaml $values.resources | nindent 12 }}
+          ports:
+            {{- range $port, $number := get $ports $role }}
+            - {name: {{ $port }}, containerPort: {{ $number }}}
+            {{- end }}
+          # Up to 15 minutes to load the data. Liveness never depends on a quorum.
+          startupProbe: {httpGet: {path: /live, port: admin}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 450}
+          livenessProbe: {httpGet: {path: /live, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: /ready, port: admin}, periodSeconds: 3, timeoutSeconds: 3, failureThreshold: 2}
+      volumes: {{- include "synod.volumes" $ | nindent 8 }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote $values.storage.size }}}
+{{- end }}
+{{- end }}

@@ -1,0 +1,91 @@
+# See kubernetes.md in Synod's documentation.
+
+# Build the image from scripts/packaging/Containerfile and push it to your registry.
+image:
+  repository: ""
+  tag: ""  # default: the chart's appVersion
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+clusterDomain: cluster.local
+# The address that clients, probes and Prometheus connect to. $(POD_IP) is the pod's own; use it on an IPv6 cluster.
+listenAddress: 0.0.0.0
+
+admin:
+  # A Secret whose key `token` holds USER:PASSWORD. Default: the chart generates one, and keeps it across `helm upgrade`.
+  existingSecret: ""
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+coordinator:
+  # Change it with `helm upgrade`, not with `kubectl scale`.
+  replicas: 3
+  # Set it after the first start. Pods then never form a new, empty ensemble, even if every volume is lost.
+  ensembleId: ""
+  # Keys of zoo.cfg. Keep memoryLimitMb at about half of the container's memory limit.
+  config:
+    memoryLimitMb: 1024
+  storage:
+    size: 10Gi
+    className: ""
+  resources:
+    requests: {cpu: 500m, memory: 2Gi}
+    limits: {memory: 2Gi}
+  # required: at most one pod per topologyKey. preferred: pods may share one.
+  antiAffinity: required
+  topologyKey: kubernetes.io/hostname
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+  podAnnotations: {}
+
+broker:
+  # 0: an ensemble without brokers.
+  replicas: 3
+  # Keys of server.properties.
+  config:
+    default.replication.factor: 3
+  # In a rolling update, the time that a restarted broker gets to rejoin the in-sync replicas before the next one stops.
+  minReadySeconds: 30
+  storage:
+    size: 50Gi
+    className: ""
+  resources:
+    requests: {cpu: 500m, memory: 2Gi}
+    limits: {memory: 2Gi}
+  antiAffinity: required
+  topologyKey: kubernetes.io/hostname
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+  podAnnotations: {}
+
+# For the Jobs that remove servers and take backups.
+jobs:
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+  nodeSelector: {}
+  tolerations: []
+
+backup:
+  enabled: false
+  schedule: "17 * * * *"
+  # The PersistentVolumeClaim that receives the files.
+  existingClaim: ""
+  keep: 48
+
+# Both objects need the Prometheus Operator.
+monitoring:
+  serviceMonitor: false
+  prometheusRule: false
+  # The labels by which your Prometheus selects them.
+  labels: {}
+  # Where the alerts' runbook links point.
+  docsUrl: file:///usr/share/doc/synod

@@ -1,0 +1,1 @@
+../helm/synod/files/alerts.yml
