@@ -23,8 +23,8 @@ tests=(
   zookeeper python3-kazoo default-jre-headless default-jdk-headless maven
   # Kafka's clients
   kcat python3-kafka python3-snappy python3-lz4 python3-zstandard
-  # the alert rules, the dashboard and the Helm chart
-  prometheus python3-yaml
+  # the alert rules, the dashboard, the Helm chart and the runbooks
+  prometheus python3-yaml jq
 )
 # Debian's npm has hundreds of dependencies, and conflicts with other builds of Node.js. Any npm will do.
 command -v npm >/dev/null || tests+=(nodejs npm)

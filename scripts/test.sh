@@ -30,6 +30,7 @@ phase() {
 
 phase "Debian packages" scripts/packages.sh
 phase "linters" scripts/lint.sh --install
+[[ ${1:-} == --quick ]] || phase "Helm" scripts/helm.sh
 [[ ${1:-} == --quick ]] || phase "clients from Maven and npm" /usr/bin/python3 -B tests/interop/fetch_clients.py build/release/tests/interop
 
 export ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1 UBSAN_OPTIONS=print_stacktrace=1
