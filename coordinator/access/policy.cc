@@ -27,6 +27,8 @@ constexpr OperationGroup kOperationTable[] = {
     {Channel::kGrpcMethod, Requirement::kIdentity,
      "synod.v1.Coordination.Call synod.v1.Coordination.Watch synod.v1.Ensemble.Status synod.v1.Ensemble.Members "
      "synod.v1.Ensemble.Digest"},
+    // Like opcode 16, it then needs an administrator or WRITE on /zookeeper/config, which the service checks.
+    {Channel::kGrpcMethod, Requirement::kIdentity, "synod.v1.Ensemble.Reconfigure"},
     {Channel::kGrpcMethod, Requirement::kOperator, "synod.v1.Ensemble.Transfer synod.v1.Ensemble.Snapshot"},
 
     {Channel::kGrpcRequest, Requirement::kNone, "authenticate close_session"},
