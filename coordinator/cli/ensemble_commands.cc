@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
@@ -52,6 +53,7 @@ std::string StatusJson(const std::string& address, const absl::StatusOr<v1::Stat
                    {"log_bytes", s.log_bytes()},
                    {"snapshot_bytes", s.snapshot_bytes()},
                    {"ensemble_id", s.ensemble_id()},
+                   {"lineage_id", s.lineage_id()},
                    {"storage_id", s.storage_id()},
                    {"version", s.version()},
                    {"state_machine_version", s.state_machine_version()},
@@ -98,6 +100,7 @@ int Status(Environment& env) {
                 "UPTIME"}};
   std::vector<std::string> json;
   std::set<uint32_t> leaders;
+  std::set<std::string> lineages;
   size_t ready = 0;
   uint64_t damaged = 0;
   std::string notes;  // below the table
@@ -110,6 +113,7 @@ int Status(Environment& env) {
     }
     const v1::StatusReply& s = *answers[i];
     if (s.role() == "leader") leaders.insert(s.server_id());
+    if (s.lineage_id().find_first_not_of('0') != std::string::npos) lineages.insert(s.lineage_id());
     ready += s.ready() ? 1 : 0;
     damaged += s.damaged_records();
     rows.push_back({absl::StrCat(s.server_id()), addresses[i], s.role(), absl::StrCat(s.term()),
@@ -117,6 +121,7 @@ int Status(Environment& env) {
                     absl::StrCat(s.znodes()), absl::StrCat(s.sessions()), absl::StrCat(s.watches()),
                     HumanBytes(s.resident_bytes()), absl::FormatDuration(absl::Seconds(s.uptime_ms() / 1000))});
   }
+  if (lineages.size() == 1) notes += "Lineage: ensembleId=" + Printable(*lineages.begin()) + "\n";
   env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows) + notes) << std::flush;
   if (const absl::Status one = CheckOneEnsemble(addresses, answers); !one.ok()) return env.Fail(one);
   if (env.settings.json) return ready > 0 ? kExitOk : kExitUnavailable;

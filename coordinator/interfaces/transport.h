@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coordinator/consensus/message.h"
+#include "coordinator/interfaces/lineage.h"
 #include "coordinator/interfaces/snapshot_store.h"
 
 namespace synod::interfaces {
@@ -63,9 +64,14 @@ struct DigestReport {
   uint32_t state_machine_version_known = 0;  // the highest the sender's code knows (L6)
   bool disk_low = false;                     // the sender's disk reserve is reached (L11)
 };
+// K8: before its last connection ended, the receiver had acknowledged the committed log up to `index`.
+struct Acknowledged {
+  LogIndex index;
+};
 
-using PeerMessage = std::variant<consensus::Message, Forward, ForwardCredit, ServiceMessage, RepairRequest, RepairReply,
-                                 SnapshotOffer, SnapshotData, SnapshotProgress, SnapshotRequest, DigestReport>;
+using PeerMessage =
+    std::variant<consensus::Message, Forward, ForwardCredit, ServiceMessage, RepairRequest, RepairReply, SnapshotOffer,
+                 SnapshotData, SnapshotProgress, SnapshotRequest, DigestReport, Acknowledged>;
 
 // What a server says of itself in the handshake (and while no ensemble exists, D10).
 struct PeerHello {
@@ -78,6 +84,15 @@ struct PeerHello {
   // The configuration in force at the sender (empty: none), so that a founding member that crashed before it wrote
   // anything finds itself in it and forms the same ensemble.
   consensus::Configuration configuration;
+  Lineage lineage;  // of `ensemble`
+};
+
+// What a server tells an offline command that is about to found an ensemble (K4).
+struct ProbeReply {
+  EnsembleId ensemble;
+  Lineage lineage;
+  bool has_quorum = false;
+  consensus::LogEnd last;  // the end that it votes by (D5)
 };
 
 // Told by the transport, on the loop.
@@ -92,6 +107,9 @@ class TransportListener {
   virtual void OnPeerDown(ServerId peer) = 0;
   // `from` is the identity of the handshake, never of the payload.
   virtual void OnPeerMessage(const consensus::Identity& from, PeerMessage message) = 0;
+  // A server of `ensemble` has told a lineage other than the default, even if its handshake is then refused (K4).
+  virtual void OnLineage(EnsembleId /*ensemble*/, const Lineage& /*lineage*/) {}
+  virtual ProbeReply OnProbe() const { return {}; }
 };
 
 // Loop thread only.
@@ -101,7 +119,7 @@ class Transport {
   // Queues for sending; all that one turn of the loop queued to a peer leaves in one write. Dropped if the peer is
   // down. Consensus messages, acknowledgements and votes never wait behind Forward or SnapshotData (L11).
   virtual void Send(ServerId to, PeerMessage message) = 0;
-  // What later handshakes say; open connections are closed and made anew if identity or ensemble changed.
+  // What later handshakes say; open connections are closed and made anew if identity, ensemble or lineage changed.
   virtual void SetHello(const PeerHello& hello) = 0;
   // Where to find the peers, from the file and later from the configuration.
   virtual void SetPeers(const std::vector<std::pair<ServerId, std::string>>& addresses) = 0;

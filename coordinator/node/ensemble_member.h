@@ -30,6 +30,8 @@ class EnsembleMember {
     EnsembleId ensemble;
     bool empty = true;
     bool wiped = false;
+    interfaces::Lineage lineage;
+    FormationGuards guards;
   };
   struct Dependencies {
     interfaces::Transport* transport = nullptr;
@@ -37,12 +39,16 @@ class EnsembleMember {
     EventLog* event_log = nullptr;
     // Makes the ensemble id and the first configuration durable.
     std::function<absl::Status(EnsembleId, const consensus::Configuration&)> save_founding;
+    std::function<absl::Status(const interfaces::Lineage&)> save_lineage;
   };
 
   EnsembleMember(Options options, Dependencies dependencies);
 
   // 0 until an ensemble is formed or joined.
   EnsembleId ensemble() const { return ensemble_; }
+  const interfaces::Lineage& lineage() const { return lineage_; }
+  // Why a superseded server serves no clients; empty for any other.
+  std::string Refusal() const;
   // The connected peers of this ensemble, in ascending order.
   std::vector<ServerId> ConnectedPeers() const;
 
@@ -53,6 +59,8 @@ class EnsembleMember {
 
   void OnPeerUp(const interfaces::PeerHello& hello) { formation_.Heard(hello); }
   void OnPeerDown(ServerId peer) { formation_.Lost(peer); }
+  // Records a successor, durably (K4). An error is that of save_lineage.
+  absl::Status OnLineage(EnsembleId ensemble, const interfaces::Lineage& lineage);
   void OnListened(absl::Duration time) { formation_.Advance(time); }
   // Forms or joins an ensemble if enough is known, and returns the configuration to start from. An error is that of
   // save_founding. REQUIRES that there is no ensemble yet.
@@ -68,6 +76,7 @@ class EnsembleMember {
   const Options options_;
   const Dependencies deps_;
   EnsembleId ensemble_;
+  interfaces::Lineage lineage_;
   Formation formation_;
   MembershipKeeper keeper_;
   bool forming_alone_ = false;  // as the hello says

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "coordinator/base/server_number.h"
+#include "coordinator/consensus/quorum.h"
 
 namespace synod::node {
 namespace {
@@ -58,19 +60,27 @@ EnsembleId FoundingId(const consensus::Configuration& founding) {
 }
 
 Formation::Formation(consensus::Identity self, std::string address, std::vector<Seed> seeds, bool without_peers,
-                     bool wiped)
+                     bool wiped, FormationGuards guards)
     : self_(self),
       address_(std::move(address)),
       seeds_(std::move(seeds)),
       without_peers_(without_peers),
       wiped_(wiped),
+      guards_(guards),
       seed_hash_(SeedHash(seeds_)) {}
 
 void Formation::Heard(const interfaces::PeerHello& hello) {
   heard_[hello.identity.server] = hello;
+  HeardOf(hello.ensemble, hello.lineage);
   for (const Seed& seed : seeds_) {
     if (seed.server == hello.identity.server && IsLowerVoter(seed)) listened_ = absl::ZeroDuration();
   }
+}
+
+void Formation::HeardOf(EnsembleId ensemble, const interfaces::Lineage& lineage) {
+  if (lineage.is_default()) return;
+  Zxid& newest = newest_floors_[lineage.IdOr(ensemble)];
+  newest = std::max(newest, lineage.newest_floor());
 }
 
 void Formation::Lost(ServerId peer) { heard_.erase(peer); }
@@ -99,34 +109,90 @@ std::string Formation::Obstacle(const Seed& seed) const {
   return "";
 }
 
-FormationDecision Formation::Decide() const {
+std::string Formation::ObjectionTo(const interfaces::PeerHello& hello) const {
+  const EnsembleId lineage = hello.lineage.IdOr(hello.ensemble);
+  const uint32_t server = ServerNumber(hello.identity.server);
+  if (guards_.lineage != EnsembleId(0) && guards_.lineage != lineage) {
+    return absl::StrFormat("server %d belongs to lineage %016x, but ensembleId is %016x", server, lineage.value(),
+                           guards_.lineage.value());
+  }
+  const auto newest = newest_floors_.find(lineage);
+  if (newest == newest_floors_.end() || newest->second <= hello.lineage.floor) return "";
+  return absl::StrCat("server ", server, " belongs to an ensemble that a restore or recovery has superseded");
+}
+
+bool Formation::MayHaveQuorum(const interfaces::PeerHello& hello) const {
+  size_t voters = 0;
+  for (const consensus::Member& member : hello.configuration.members) {
+    if (member.role != consensus::MemberRole::kVoter) continue;
+    const ServerId server = member.identity.server;
+    const auto heard = heard_.find(server);
+    const auto is_server = [server](const Seed& seed) { return seed.server == server; };
+    // A server that this one does not dial may be up without being heard.
+    if (heard != heard_.end() ? heard->second.identity == member.identity
+                              : std::none_of(seeds_.begin(), seeds_.end(), is_server)) {
+      ++voters;
+    }
+  }
+  return voters >= consensus::Majority(hello.configuration.VoterCount());
+}
+
+std::optional<FormationDecision> Formation::DecideToJoin() const {
   FormationDecision decision;
-  // An ensemble that exists comes first: forming beside it would be a second one (counterexample 16).
   for (const auto& [server, hello] : heard_) {
-    if (hello.ensemble.value() == 0) continue;
+    if (hello.ensemble.value() == 0 || !ObjectionTo(hello).empty()) continue;
     if (decision.ensemble.value() != 0 && decision.ensemble != hello.ensemble) {
       decision.kind = FormationDecision::Kind::kWait;
-      decision.reason = "the peers belong to different ensembles; check the server.N lines";
+      decision.reason =
+          "the peers belong to different ensembles; check the server.N lines. If --bootstrap ran on several hosts, "
+          "keep one and run --rejoin on the others";
       return decision;
     }
     decision.ensemble = hello.ensemble;
+    decision.lineage = hello.lineage;
     if (hello.configuration.IsMember(self_)) {
       decision.kind = FormationDecision::Kind::kMember;
       decision.configuration = hello.configuration;
-    } else if (decision.kind != FormationDecision::Kind::kMember) {
+    } else if (decision.kind == FormationDecision::Kind::kWait) {
       // A peer that is itself a guest knows no configuration: it cannot tell whether this storage is listed.
       if (hello.configuration.members.empty()) {
         decision.reason = "an ensemble exists, but none of its members has answered yet";
+      } else if (!MayHaveQuorum(hello)) {
+        // K4: joining gains nothing yet, and would tie this directory to an ensemble that may be about to be replaced.
+        decision.reason =
+            "an ensemble exists, but no majority of its voters has answered; start them, or use --recover if their "
+            "data is lost";
       } else {
         decision.kind = FormationDecision::Kind::kGuest;
       }
     }
   }
-  if (decision.ensemble.value() != 0) return decision;
-  if (wiped_ && !without_peers_) {
-    decision.reason = "this server lost its data and can only join an existing ensemble; start the other servers";
-    return decision;
+  return decision.ensemble.value() == 0 ? std::nullopt : std::optional(std::move(decision));
+}
+
+std::string Formation::ObjectionToForming() const {
+  for (const auto& [server, hello] : heard_) {
+    if (hello.ensemble.value() != 0) return ObjectionTo(hello);
   }
+  if (guards_.lineage != EnsembleId(0))
+    return "ensembleId is set, so this server can only join an existing ensemble; start the other servers";
+  if (!newest_floors_.empty()) return "a restored or recovered ensemble exists, but none of its members has answered";
+  if (wiped_ && !without_peers_)
+    return "this server lost its data and can only join an existing ensemble; start the other servers";
+  const auto is_other_voter = [this](const Seed& seed) {
+    return seed.role == consensus::MemberRole::kVoter && seed.server != self_.server;
+  };
+  if (guards_.listen_first && listened_ < TimeToListen() && std::none_of(seeds_.begin(), seeds_.end(), is_other_voter))
+    return "listening for an existing ensemble before forming one alone";
+  return "";
+}
+
+FormationDecision Formation::Decide() const {
+  // An ensemble that exists comes first: forming beside it would be a second one (counterexample 16).
+  if (std::optional<FormationDecision> join = DecideToJoin()) return *std::move(join);
+  FormationDecision decision;
+  decision.reason = ObjectionToForming();
+  if (!decision.reason.empty()) return decision;
 
   consensus::Configuration founding;
   for (const Seed& seed : seeds_) {

@@ -1,10 +1,11 @@
-// When does an empty server form an ensemble, and when does it join one? (D10, D11; counterexamples 16 and 22)
+// When does an empty server form an ensemble, and when does it join one? (D10, D11, M8, K4; counterexamples 16, 22)
 //
 // Pure: it is told what peers say of themselves and answers with a decision.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,8 +36,15 @@ struct FormationDecision {
     kGuest,   // an ensemble exists and does not list this storage: catch up first
   } kind = Kind::kWait;
   EnsembleId ensemble;
+  interfaces::Lineage lineage;             // kMember, kGuest
   consensus::Configuration configuration;  // kForm, kMember
   std::string reason;                      // kWait: what is missing, for the log
+};
+
+// M8: what keeps a server of an ensemble that has grown from forming another one after it lost its disk.
+struct FormationGuards {
+  EnsembleId lineage;         // ensembleId. If it is set, the server never forms and joins no other lineage.
+  bool listen_first = false;  // the server listens before it forms even if its file lists no other voter
 };
 
 class Formation {
@@ -46,9 +54,12 @@ class Formation {
   // listened for 2 s plus 1 s for each voter with a lower id. Of servers that reach each other the lowest forms first,
   // and the others join it.
   Formation(consensus::Identity self, std::string address, std::vector<Seed> seeds, bool without_peers,
-            bool wiped = false);
+            bool wiped = false, FormationGuards guards = {});
 
   void Heard(const interfaces::PeerHello& hello);
+  // A server has told its lineage, whether or not a connection follows. An ensemble that is known to have a successor
+  // is not joined (K4).
+  void HeardOf(EnsembleId ensemble, const interfaces::Lineage& lineage);
   void Lost(ServerId peer);
   // The server has been listening for another `time`.
   void Advance(absl::Duration time) { listened_ += time; }
@@ -59,6 +70,14 @@ class Formation {
   FormationDecision Decide() const;
 
  private:
+  // Empty if no peer has an ensemble that this server may join.
+  std::optional<FormationDecision> DecideToJoin() const;
+  // Why the ensemble of this peer must not be joined; empty if it may.
+  std::string ObjectionTo(const interfaces::PeerHello& hello) const;
+  // Whether the ensemble of this peer may be able to elect the leader that a new member needs.
+  bool MayHaveQuorum(const interfaces::PeerHello& hello) const;
+  // Why this server must not form an ensemble with anybody; empty if it may.
+  std::string ObjectionToForming() const;
   // Why `seed` cannot be a founder now; empty if it can.
   std::string Obstacle(const Seed& seed) const;
   bool IsLowerVoter(const Seed& seed) const;
@@ -69,9 +88,11 @@ class Formation {
   const std::vector<Seed> seeds_;
   const bool without_peers_;
   const bool wiped_;
+  const FormationGuards guards_;
   const uint64_t seed_hash_;
   std::map<ServerId, interfaces::PeerHello> heard_;
-  absl::Duration listened_;  // since the start, or the last hello of a voter with a lower id
+  std::map<EnsembleId, Zxid> newest_floors_;  // by lineage, of those that were restored or recovered
+  absl::Duration listened_;                   // since the start, or the last hello of a voter with a lower id
 };
 
 }  // namespace synod::node

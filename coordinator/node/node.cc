@@ -22,8 +22,8 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
       deps_(std::move(dependencies)),
       start_(std::move(start)),
       member_({config.core.self, config.address, config.seeds, config.form_without_peers, start_.ensemble, start_.empty,
-               start_.wiped},
-              {deps_.transport, &peers_, &event_log_, deps_.save_founding}),
+               start_.wiped, start_.lineage, config.formation_guards},
+              {deps_.transport, &peers_, &event_log_, deps_.save_founding, deps_.save_lineage}),
       writer_(deps_.log, deps_.clock, config.tick * config.core.election_ticks_min,
               [this](const absl::StatusOr<interfaces::SyncDone>& done) { OnSynced(done); }),
       proposer_({self(), config.seeds, config.entry_bytes_max, config.queue_bytes_max, config.forward_credit_bytes},
@@ -59,7 +59,8 @@ Node::~Node() { Stop(); }
 void Node::Start() {
   last_tick_ = leader_heard_ = Now();
   SetLogPrefix(absl::StrCat(ServerNumber(self()), "- t0"));
-  if (member_.ensemble().value() != 0) {
+  if (member_.lineage().superseded()) SLOG_ERROR("not voting or serving: {}", member_.Refusal());
+  if (member_.ensemble().value() != 0 && !member_.lineage().superseded()) {
     MakeCore();
   } else {
     member_.UpdateHello({});
@@ -87,7 +88,7 @@ void Node::PrepareStop(absl::AnyInvocable<void()> done) {
 }
 
 void Node::TryForm() {
-  if (core_ || fatal_) return;
+  if (member_.ensemble().value() != 0 || fatal_) return;
   absl::StatusOr<std::optional<consensus::Configuration>> founding = member_.TryJoin();
   if (!Durable(founding.status()) || !founding->has_value()) return;
   start_.recovered.snapshot_configuration = **std::move(founding);
@@ -107,6 +108,7 @@ void Node::OnPeerUp(const interfaces::PeerHello& hello) {
   const ServerId peer = hello.identity.server;
   peers_.OnConnected(hello);
   member_.OnPeerUp(hello);
+  if (core_) stale_copies_.OnPeerUp(*core_, peer);
   if (!core_) return TryForm();
   if (hello.ensemble != member_.ensemble()) return;
   member_.Introduce(*core_, hello);
@@ -123,6 +125,7 @@ void Node::OnPeerDown(ServerId peer) {
   if (!core_) return;
   if (peer == leader()) proposer_.OnLeaderDisconnected();
   sender_.OnPeerDown(peer);
+  stale_copies_.OnPeerDown(*core_, peer);
   core_->PeerDisconnected(peer);
   deps_.observer->OnPeerDown(peer);
   ScheduleDrain();
@@ -351,6 +354,7 @@ NodeStatus Node::Status() const {
   NodeStatus status;
   status.started = core_ != nullptr;
   status.ensemble = member_.ensemble();
+  status.lineage = member_.lineage();
   status.applied = deps_.state_machine->applied_index();
   status.snapshot_index = scheduler_.durable_index();
   status.log_bytes = deps_.log->bytes_on_disk();

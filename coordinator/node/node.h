@@ -33,6 +33,7 @@
 #include "coordinator/node/snapshot_receiver.h"
 #include "coordinator/node/snapshot_scheduler.h"
 #include "coordinator/node/snapshot_sender.h"
+#include "coordinator/node/stale_copy_check.h"
 
 namespace synod::node {
 
@@ -52,6 +53,7 @@ struct NodeConfig {
   uint64_t digest_every = 4096;     // entries between compared digests (D13)
   uint64_t memory_limit_bytes = 0;  // of the state; 0: none (L11)
   size_t snapshot_chunk_bytes = 256 << 10;
+  FormationGuards formation_guards;
 };
 
 // What the layers above hear from the node, on the loop.
@@ -82,6 +84,10 @@ struct NodeDependencies {
   NodeObserver* observer = nullptr;
   // Makes ensemble id and first configuration durable (D10); an empty configuration: joined as a guest.
   std::function<absl::Status(EnsembleId, const consensus::Configuration&)> save_founding;
+  // Makes the lineage durable (K4).
+  std::function<absl::Status(const interfaces::Lineage&)> save_lineage;
+  // Makes the next start treat the data directory as wiped (K8). May be empty.
+  std::function<absl::Status()> mark_stale_copy;
   // The encoded command that raises the state-machine version (L6).
   std::function<std::string(uint32_t version)> make_raise_version;
   // Lets the disk reserve go (L11); false: there is none. May be empty.
@@ -100,6 +106,7 @@ struct NodeStart {
   bool empty = true;
   bool wiped = false;  // empty because it was lost (D10)
   consensus::RecoveredLog recovered;
+  interfaces::Lineage lineage;
 };
 
 enum class SubmitResult : uint8_t { kQueued, kFull };
@@ -107,6 +114,7 @@ enum class SubmitResult : uint8_t { kQueued, kFull };
 struct NodeStatus {
   bool started = false;  // an ensemble exists
   EnsembleId ensemble;
+  interfaces::Lineage lineage;
   consensus::CoreStatus core;
   LogIndex applied;
   LogIndex snapshot_index;
@@ -121,7 +129,8 @@ struct NodeStatus {
 };
 
 // Wires the parts together and fixes the order of their effects. Invariants: the core exists exactly when an ensemble
-// is known; its Outputs are carried out one at a time; no entry is applied while a received snapshot is made durable.
+// is known and not superseded; its Outputs are carried out one at a time; no entry is applied while a received snapshot
+// is made durable.
 class Node final : public interfaces::TransportListener {
  public:
   Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart start);
@@ -167,6 +176,8 @@ class Node final : public interfaces::TransportListener {
   void OnPeerUp(const interfaces::PeerHello& hello) override;
   void OnPeerDown(ServerId peer) override;
   void OnPeerMessage(const consensus::Identity& from, interfaces::PeerMessage message) override;
+  void OnLineage(EnsembleId ensemble, const interfaces::Lineage& lineage) override;
+  interfaces::ProbeReply OnProbe() const override;
 
  private:
   // The ensemble.
@@ -204,6 +215,7 @@ class Node final : public interfaces::TransportListener {
   void Handle(const consensus::Identity& from, consensus::Message message);
   void Handle(const consensus::Identity& from, interfaces::Forward forward);
   void Handle(const consensus::Identity& from, interfaces::ForwardCredit credit);
+  void Handle(const consensus::Identity& from, interfaces::Acknowledged notice);
   void Handle(const consensus::Identity& from, interfaces::ServiceMessage message);
   void Handle(const consensus::Identity& from, interfaces::RepairRequest request);
   void Handle(const consensus::Identity& from, interfaces::RepairReply reply);
@@ -220,6 +232,7 @@ class Node final : public interfaces::TransportListener {
 
   std::unique_ptr<consensus::Core> core_;  // null until an ensemble exists
   PeerTable peers_;
+  StaleCopyCheck stale_copies_;
   EventLog event_log_;
   EnsembleMember member_;
   LogWriter writer_;

@@ -70,6 +70,7 @@ void Node::Handle(const consensus::Identity& from, interfaces::SnapshotProgress 
 
 void Node::Handle(const consensus::Identity& from, interfaces::DigestReport report) {
   peers_.OnReport(from.server, report);
+  if (const auto notice = stale_copies_.TakeNotice(*core_, peers_, from)) deps_.transport->Send(from.server, *notice);
   OnDigestChange(digests_.OnReport(from, report, core_->configuration()));
 }
 

@@ -77,6 +77,7 @@ struct ServerConfig {
   uint64_t snapshot_every_bytes = 32 << 20;                           // snapSizeLimitInKb
   absl::Duration slow_operation = absl::Milliseconds(500);            // slowOperationMs
   bool form_without_peers = false;                                    // formWithoutPeers (D10)
+  EnsembleId lineage;                                                 // ensembleId (M8); 0: not given
   uint64_t watch_window_bytes = 16 << 20;                             // watchWindowMb
   uint64_t log_cache_bytes = 4 << 20;                                 // logCacheMb
   absl::Duration container_idle = absl::Seconds(60);                  // znode.container.checkIntervalMs

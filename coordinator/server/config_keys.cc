@@ -83,6 +83,29 @@ Setter SuperDigest(std::string* out) {
   };
 }
 
+Setter FormWithoutPeers(RawConfig* raw) {
+  return [=](const Property& property, Dialect dialect) -> absl::Status {
+    SYNOD_RETURN_IF_ERROR(Boolean(&raw->config.form_without_peers)(property, dialect));
+    if (raw->config.form_without_peers)
+      Warn(property, "is deprecated: remove it, and run `synod-coordinator --bootstrap FILE` on one host", raw);
+    return absl::OkStatus();
+  };
+}
+
+// All 16 digits are required, so that an incomplete copy is noticed.
+Setter LineageId(EnsembleId* out) {
+  return [=](const Property& property, Dialect) -> absl::Status {
+    uint64_t id = 0;
+    const std::string& text = property.value;
+    if (text.size() != 16 || text.find_first_not_of("0123456789abcdefABCDEF") != std::string::npos ||
+        !absl::SimpleHexAtoi(text, &id) || id == 0) {
+      return InvalidProperty(property, "must be the 16 hexadecimal digits that `synod ensemble status` shows for it");
+    }
+    *out = EnsembleId(id);
+    return absl::OkStatus();
+  };
+}
+
 // Where the admin door's commands stand.
 Setter UrlPath(std::string* out) {
   return [=](const Property& property, Dialect) -> absl::Status {
@@ -179,7 +202,8 @@ void AddEnsemble(RawConfig* raw, Setters* setters) {
        ShownTicks(raw, &c.sync_limit, "electionTimeoutMin and electionTimeoutMax control failure detection")},
       {"electionTimeoutMin", Millis(&c.election_timeout_min, 50, 60000)},
       {"electionTimeoutMax", Millis(&c.election_timeout_max, 50, 120000)},
-      {"formWithoutPeers", Boolean(&c.form_without_peers)},
+      {"formWithoutPeers", FormWithoutPeers(raw)},
+      {"ensembleId", LineageId(&c.lineage)},
       {"quorumListenOnAllIPs", Boolean(&raw->listen_on_all)},
       {"standaloneEnabled", Boolean(&c.standalone_enabled)},
       {"reconfigEnabled", Boolean(&c.reconfig_enabled)},

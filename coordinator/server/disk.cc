@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -37,6 +38,7 @@ class Opener {
     options.server = config_.id;
     options.reserve_bytes = config_.disk_reserve_bytes;
     SYNOD_ASSIGN_OR_RETURN(disk_.directory, storage::DataDirectory::Open(deps_.fs, options, deps_.random));
+    SYNOD_RETURN_IF_ERROR(CheckLineage());
     if (disk_.directory->state() != storage::DataState::kWiped) SYNOD_RETURN_IF_ERROR(OpenSnapshots());
     absl::Status loaded = absl::OkStatus();
     if (disk_.directory->state() != storage::DataState::kWiped) {
@@ -55,6 +57,18 @@ class Opener {
   }
 
  private:
+  // M8
+  absl::Status CheckLineage() const {
+    const storage::DataDirectory& directory = *disk_.directory;
+    if (config_.lineage == EnsembleId(0) || directory.state() != storage::DataState::kJoined) return absl::OkStatus();
+    const EnsembleId found = directory.lineage().IdOr(directory.ensemble());
+    if (found == config_.lineage) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        absl::StrFormat("ensembleId is %016x, but the data in %s belongs to lineage %016x; correct the key or dataDir, "
+                        "or set the data aside with --rejoin",
+                        config_.lineage.value(), config_.data_dir, found.value()));
+  }
+
   // Leaves the store closed and the directory wiped if the store is gone or another's.
   absl::Status OpenSnapshots() {
     storage::DataDirectory& directory = *disk_.directory;
@@ -115,10 +129,12 @@ class Opener {
     std::string what = damage.ok() ? absl::StrCat("part of this server's data is missing: ",
                                                   absl::StrJoin(disk_.directory->notes(), "; "))
                                    : absl::StrCat("the snapshot is damaged: ", damage.message());
-    if (OnlyVoter() && !config_.form_without_peers) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(what, ". There is no other voter to recover it from. Restore ", config_.data_dir,
-                       "/synod from a backup, or discard all data by setting formWithoutPeers=true for one start"));
+    // With ensembleId it only ever joins, so it may wait for the servers that were added since its file was written.
+    const bool only_joins = config_.lineage != EnsembleId(0) && ListensForPeers(config_);
+    if (OnlyVoter() && !config_.form_without_peers && !only_joins) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          what, ". There is no other voter to recover it from. Restore ", config_.data_dir,
+          "/synod from a backup with --restore, or set it aside with --rejoin and start empty with --bootstrap"));
     }
     SLOG_ERROR("{}. Starting with empty storage; the remaining files are kept in {}/synod.wiped-N", what,
                config_.data_dir);

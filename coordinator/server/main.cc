@@ -15,6 +15,7 @@
 #include "coordinator/runtime/serve.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/config_check.h"
+#include "coordinator/server/founding.h"
 #include "coordinator/server/server.h"
 #include "coordinator/server/standalone.h"
 #include "coordinator/server/verify.h"
@@ -99,6 +100,15 @@ absl::StatusOr<int> CheckConfig(const Arguments& arguments) {
   return Report(report.text, report.accepted);
 }
 
+// Runs `command` with the configuration file that is the value of `option`.
+absl::StatusOr<int> RunOffline(const Arguments& arguments, const std::string& option,
+                               absl::StatusOr<std::string> (*command)(const ServerConfig&)) {
+  SYNOD_RETURN_IF_ERROR(arguments.CheckOperandsAtMost(0));
+  const absl::StatusOr<ServerConfig> config = LoadConfig(arguments.Value(option));
+  const absl::StatusOr<std::string> text = config.ok() ? command(*config) : config.status();
+  return text.ok() ? Report(*text, true) : runtime::Fail(text.status());
+}
+
 std::vector<runtime::Mode> Modes() {
   constexpr auto kValue = runtime::Option::Kind::kValue;
   return {
@@ -107,6 +117,16 @@ std::vector<runtime::Mode> Modes() {
        "Run a single server on loopback without a configuration file, for development and application tests.\n"
        "DIR is created if it does not exist. Port 0 selects any free port.",
        StandaloneOptions(), ServeStandalone},
+      {"--bootstrap FILE",
+       "Create a new ensemble in an empty data directory, and exit. Run it on one host only, then start all\n"
+       "servers. The ensemble serves clients once a majority of the voters in FILE has joined.",
+       {{"--bootstrap", kValue}},
+       [](const Arguments& arguments) { return RunOffline(arguments, "--bootstrap", Bootstrap); }},
+      {"--rejoin FILE",
+       "Move the data of a stopped server to synod.superseded-N, and exit. At its next start the server joins\n"
+       "the ensemble of its peers with an empty directory. Use it on old members after a restore or recovery.",
+       {{"--rejoin", kValue}},
+       [](const Arguments& arguments) { return RunOffline(arguments, "--rejoin", Rejoin); }},
       {"--verify DIR [LOGDIR]",
        "Check the data directory of a stopped server for corruption. LOGDIR is its dataLogDir, if that is set.",
        {{"--verify", kValue}},

@@ -84,6 +84,8 @@ node::NodeConfig NodeConfigOf(const ServerConfig& config, const consensus::Ident
   }
   out.core.log_cache_bytes = config.log_cache_bytes;
   out.form_without_peers = config.form_without_peers;
+  out.formation_guards = {.lineage = config.lineage,
+                          .listen_first = config.reconfig_enabled && ListensForPeers(config)};
   out.snapshot_every_bytes = config.snapshot_every_bytes;
   out.snapshot_every_records = config.snapshot_every_records;
   out.memory_limit_bytes = config.memory_limit_bytes;
@@ -264,6 +266,8 @@ void Server::Impl::BuildNode() {
     SYNOD_RETURN_IF_ERROR(disk.directory->SaveFounding(ensemble, configuration));
     return disk.snapshots->SetEnsemble(ensemble);
   };
+  deps.save_lineage = [this](const interfaces::Lineage& lineage) { return disk.directory->SaveLineage(lineage); };
+  deps.mark_stale_copy = [this] { return disk.directory->MarkStaleCopy(); };
   deps.make_raise_version = [](uint32_t version) {
     statemachine::Command command;
     command.operation = statemachine::RaiseVersionOp{version};
@@ -277,6 +281,7 @@ void Server::Impl::BuildNode() {
   start.ensemble = disk.directory->ensemble();
   start.empty = start.ensemble.value() == 0;
   start.wiped = disk.directory->was_wiped();
+  start.lineage = disk.directory->lineage();
   start.recovered = disk.log->recovered();
   node = std::make_unique<node::Node>(NodeConfigOf(config, hello.identity), std::move(deps), std::move(start));
 }

@@ -1,6 +1,7 @@
 // Composes the parts of the service and passes each call and event to them, in the order that matters.
 #include "coordinator/service/service.h"
 
+#include <optional>
 #include <utility>
 
 #include "coordinator/base/task_scope.h"
@@ -41,6 +42,7 @@ struct Service::Impl {
 
   void ScheduleTick(absl::Duration last_expiry, absl::Duration last_sweep);
   void Sweep(absl::Duration now);
+  void UpdateFoundingGate(const node::NodeStatus& status, absl::Duration now);
   void OnLeaderLost(absl::Duration now);
   void OnReadTurn(const ReadScheduler::Reader& reader);
 
@@ -74,9 +76,10 @@ struct Service::Impl {
   ConnectionDispatcher all_connections{{connections, leader, pipeline, handshake}};
   ApplyDispatcher applied{{clock, state, metrics, connections, liveness, leader, streams, watches, lifecycle, pipeline,
                            handshake, calls, leader_tasks, all_connections}};
+  FoundingGate founding;
   AdminOperations admin{{clock, scope, leader}};
   StatusReporter reporter{
-      {clock, state, metrics, connections, liveness, flow, leader, quorum, streams, watches, leader_tasks}};
+      {clock, state, metrics, connections, liveness, flow, leader, quorum, streams, watches, leader_tasks, founding}};
 };
 
 void Service::Impl::ScheduleTick(absl::Duration last_expiry, absl::Duration last_sweep) {
@@ -104,6 +107,14 @@ void Service::Impl::Sweep(absl::Duration now) {
   calls.CheckTimeouts(now);
   quorum.Probe(now);
   admin.CheckTimeouts(now);
+  UpdateFoundingGate(leader.node().Status(), now);
+}
+
+void Service::Impl::UpdateFoundingGate(const node::NodeStatus& status, absl::Duration now) {
+  const std::string_view setting = status.started ? state.Setting(FoundingGate::kSetting).value_or("") : "";
+  founding.Update(setting, status.configuration.VoterCount(), now);
+  if (!leader.node().LeadingAndCaughtUp()) return;
+  if (std::optional<std::string> command = founding.TakeCommand(now)) leader.Submit(*std::move(command));
 }
 
 void Service::Impl::OnLeaderLost(absl::Duration now) {

@@ -69,7 +69,7 @@ struct ServiceStats {
 // StatusReply of proto/synod/v1/ensemble.proto, as far as the service knows it.
 struct ServerStatus {
   ServerId server;
-  std::string role;  // leader, follower, candidate, learner, starting
+  std::string role;  // leader, follower, candidate, learner, starting, superseded
   Term term;
   ServerId leader;     // 0: unknown
   bool ready = false;  // a leader that a quorum confirmed lately is known here, and this server is caught up
@@ -81,6 +81,10 @@ struct ServerStatus {
   uint64_t window_bytes = 0;  // of past events (W3)
   Zxid window_begin;          // every event after it is in the window
   EnsembleId ensemble;
+  EnsembleId lineage;
+  bool superseded = false;              // K4
+  bool waiting_to_serve = false;        // M7, K6
+  absl::Duration fence_wait_remaining;  // K6
   uint32_t state_machine_version = 0;
   uint64_t damaged_records = 0;
   bool writes_stopped = false;   // D13

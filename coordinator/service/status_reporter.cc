@@ -9,6 +9,7 @@ namespace synod::service {
 namespace {
 
 std::string_view RoleName(const node::NodeStatus& status) {
+  if (status.lineage.superseded()) return "superseded";
   if (!status.started) return "starting";
   switch (status.core.role) {
     case consensus::Role::kLeader:
@@ -69,6 +70,10 @@ ServerStatus StatusReporter::Status() const {
   out.log_bytes = status.log_bytes;
   out.snapshot_bytes = status.snapshot_bytes;
   out.ensemble = status.ensemble;
+  out.lineage = status.lineage.IdOr(status.ensemble);
+  out.superseded = status.lineage.superseded();
+  out.waiting_to_serve = deps_.founding.closed();
+  out.fence_wait_remaining = deps_.founding.Remaining(deps_.clock.Monotonic());
   out.state_machine_version = state.version_in_force();
   out.damaged_records = status.core.damaged.size();
   out.writes_stopped = status.writes_stopped;

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "coordinator/service/founding_gate.h"
 #include "coordinator/service/leader_tasks.h"
 #include "coordinator/service/quorum_monitor.h"
 #include "coordinator/service/session_watches.h"
@@ -25,6 +26,7 @@ class StatusReporter {
     const WatchStreams& streams;
     const SessionWatches& watches;
     const LeaderTasks& leader_tasks;
+    const FoundingGate& founding;
   };
   explicit StatusReporter(const Dependencies& deps) : deps_(deps) {}
 

@@ -58,28 +58,12 @@ absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(FileSystem* f
                                                                    Random* random) {
   if (options.data_log_dir.empty()) options.data_log_dir = options.data_dir;
   auto directory = std::unique_ptr<DataDirectory>(new DataDirectory(fs, std::move(options)));
-  SYNOD_RETURN_IF_ERROR(fs->CreateDirectories(directory->options_.data_dir));
-  SYNOD_RETURN_IF_ERROR(fs->CreateDirectories(directory->options_.data_log_dir));
-  SYNOD_RETURN_IF_ERROR(directory->TakeLocks());
+  const DataPaths paths{directory->options_.data_dir, directory->options_.data_log_dir};
+  SYNOD_ASSIGN_OR_RETURN(directory->locks_, LockDirectories(fs, paths));
   SYNOD_RETURN_IF_ERROR(directory->RefuseForeign());
   SYNOD_RETURN_IF_ERROR(directory->Inspect(random));
   if (directory->state_ != DataState::kWiped) SYNOD_RETURN_IF_ERROR(directory->reserve_.Restore());
   return directory;
-}
-
-absl::Status DataDirectory::TakeLocks() {
-  std::vector<std::string> directories = {options_.data_dir};
-  if (options_.data_log_dir != options_.data_dir) directories.push_back(options_.data_log_dir);
-  for (const std::string& directory : directories) {
-    // Beside what StartOver moves away, so that the lock stays where the next process looks.
-    absl::StatusOr<std::unique_ptr<FileLock>> lock = fs_->Lock(directory + "/synod.lock");
-    if (absl::IsFailedPrecondition(lock.status())) {
-      return absl::FailedPreconditionError(absl::StrCat("another process is using the data directory ", directory));
-    }
-    SYNOD_RETURN_IF_ERROR(lock.status());
-    locks_.push_back(*std::move(lock));
-  }
-  return absl::OkStatus();
 }
 
 absl::Status DataDirectory::RefuseForeign() const {
@@ -164,6 +148,8 @@ absl::Status DataDirectory::Inspect(Random* random) {
     Wiped(absl::StrFormat("the hard state belongs to storage %016x, but the FORMAT file to storage %016x",
                           (*stored)->state().identity.storage.value(), format->storage.value()));
   }
+  if (stored.ok() && (*stored)->state().stale_copy)
+    Wiped("the directory is an old copy that lacks acknowledged entries");
   if (state_ == DataState::kWiped) return absl::OkStatus();
   hard_state_ = *std::move(stored);
   state_ = ensemble().value() == 0 ? DataState::kEmpty : DataState::kJoined;
@@ -226,6 +212,18 @@ absl::Status DataDirectory::SaveFounding(EnsembleId ensemble_id, const consensus
   SYNOD_RETURN_IF_ERROR(hard_state_->Save(state));
   state_ = DataState::kJoined;
   return absl::OkStatus();
+}
+
+absl::Status DataDirectory::SaveLineage(const interfaces::Lineage& lineage) {
+  StoredState state = hard_state_->state();
+  state.lineage = lineage;
+  return hard_state_->Save(state);
+}
+
+absl::Status DataDirectory::MarkStaleCopy() {
+  StoredState state = hard_state_->state();
+  state.stale_copy = true;
+  return hard_state_->Save(state);
 }
 
 absl::Status DataDirectory::StartOver(Random* random) {

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "coordinator/base/random.h"
 #include "coordinator/consensus/types.h"
+#include "coordinator/storage/directory_swap.h"
 #include "coordinator/storage/disk_reserve.h"
 #include "coordinator/storage/files/file.h"
 #include "coordinator/storage/hard_state.h"
@@ -50,6 +51,7 @@ class DataDirectory {
   const consensus::Configuration& founding() const { return hard_state_->state().founding; }
   // Started over after a loss: may join an ensemble as a learner, must not form one (D10).
   bool was_wiped() const { return hard_state_->state().was_wiped; }
+  const interfaces::Lineage& lineage() const { return hard_state_->state().lineage; }
   HardStateStore* hard_state() { return hard_state_.get(); }
 
   // Where the log and the snapshot store live.
@@ -66,6 +68,10 @@ class DataDirectory {
   // empty for one that joins as a guest and hears of the configuration through the log. FailedPrecondition if this
   // server belongs to another one; InvalidArgument: id 0, or a configuration that is too large.
   absl::Status SaveFounding(EnsembleId ensemble, const consensus::Configuration& configuration);
+  // Durable on return (K4).
+  absl::Status SaveLineage(const interfaces::Lineage& lineage);
+  // From the next start on, the directory counts as wiped (K8). Durable on return.
+  absl::Status MarkStaleCopy();
   // A wiped (or any) directory: moves what is there aside, to synod.wiped-N, and starts over with a new storage id that
   // remembers it was wiped. The log and snapshot store must not be open.
   absl::Status StartOver(Random* random);
@@ -74,7 +80,6 @@ class DataDirectory {
   DataDirectory(FileSystem* fs, DataDirectoryOptions options);
   std::string home() const { return options_.data_dir + "/synod"; }
   std::string FormatPath() const { return home() + "/FORMAT"; }
-  absl::Status TakeLocks();
   absl::Status RefuseForeign() const;
   absl::Status Inspect(Random* random);
   absl::Status Initialise(Random* random, bool was_wiped);
@@ -85,7 +90,7 @@ class DataDirectory {
   FileSystem* const fs_;
   const DataDirectoryOptions options_;
   DiskReserve reserve_;
-  std::vector<std::unique_ptr<FileLock>> locks_;
+  DirectoryLocks locks_;
   std::unique_ptr<HardStateStore> hard_state_;
   DataState state_ = DataState::kEmpty;
   std::vector<std::string> notes_;

@@ -11,8 +11,13 @@ constexpr uint8_t kWasWiped = 1;
 constexpr uint8_t kSnapshotCreated = 2;
 constexpr uint8_t kRemembersEnd = 4;
 constexpr uint8_t kHasKeptEnd = 8;
+constexpr uint8_t kHasLineage = 16;
+constexpr uint8_t kStaleCopy = 32;
 
-SlotPair::Name SlotName(const std::string& directory) { return {directory, "hard_state", kHardStateMagic}; }
+SlotPair::Name SlotName(const std::string& directory) { return {directory, "hard_state", kHardStateMagic, 2}; }
+
+// A release that knows only version 1 refuses a slot of version 2. It would take an unknown body for a wiped disk.
+uint32_t SlotVersionOf(const StoredState& state) { return state.lineage.is_default() && !state.stale_copy ? 1 : 2; }
 
 void PutEnd(ByteWriter* w, const consensus::LogEnd& end) {
   w->U64(end.term.value());
@@ -34,7 +39,8 @@ std::string StoredState::Encode() const {
   w.U64(vote.term.value());
   w.U32(vote.voted_for.value());
   w.U8(static_cast<uint8_t>((was_wiped ? kWasWiped : 0) | (snapshot_created ? kSnapshotCreated : 0) |
-                            (remembered_end ? kRemembersEnd : 0) | (kept_end ? kHasKeptEnd : 0)));
+                            (remembered_end ? kRemembersEnd : 0) | (kept_end ? kHasKeptEnd : 0) |
+                            (lineage.is_default() ? 0 : kHasLineage) | (stale_copy ? kStaleCopy : 0)));
   w.U64(cut_counter);
   w.U64(cut_from.value());
   PutEnd(&w, base);
@@ -44,6 +50,7 @@ std::string StoredState::Encode() const {
   if (kept_end) PutEnd(&w, *kept_end);
   w.U64(log_starts);
   w.Blob(founding.members.empty() ? std::string() : founding.Encode());
+  if (!lineage.is_default()) lineage.Put(&w);
   return w.Take();
 }
 
@@ -68,6 +75,8 @@ absl::StatusOr<StoredState> StoredState::Decode(std::string_view bytes) {
   if ((flags & kHasKeptEnd) != 0) s.kept_end = GetEnd(&r);
   s.log_starts = r.U64();
   std::string_view founding = r.Blob();
+  if ((flags & kHasLineage) != 0) s.lineage = interfaces::Lineage::Get(&r);
+  s.stale_copy = (flags & kStaleCopy) != 0;
   SYNOD_RETURN_IF_ERROR(r.Finish("hard state"));
   if (!founding.empty()) {
     SYNOD_ASSIGN_OR_RETURN(s.founding, consensus::Configuration::Decode(founding));
@@ -77,7 +86,8 @@ absl::StatusOr<StoredState> StoredState::Decode(std::string_view bytes) {
 
 absl::StatusOr<std::unique_ptr<HardStateStore>> HardStateStore::Create(FileSystem* fs, const std::string& directory,
                                                                        const StoredState& state) {
-  SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<SlotPair> slots, SlotPair::Create(fs, SlotName(directory), state.Encode()));
+  SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<SlotPair> slots,
+                         SlotPair::Create(fs, SlotName(directory), state.Encode(), SlotVersionOf(state)));
   return std::unique_ptr<HardStateStore>(new HardStateStore(std::move(slots), state));
 }
 
@@ -90,7 +100,7 @@ absl::StatusOr<std::unique_ptr<HardStateStore>> HardStateStore::Load(FileSystem*
 
 absl::Status HardStateStore::Save(const StoredState& state) {
   if (state == state_) return absl::OkStatus();
-  SYNOD_RETURN_IF_ERROR(slots_->Save(state.Encode()));
+  SYNOD_RETURN_IF_ERROR(slots_->Save(state.Encode(), SlotVersionOf(state)));
   state_ = state;
   return absl::OkStatus();
 }

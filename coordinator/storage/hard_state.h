@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/consensus/types.h"
+#include "coordinator/interfaces/lineage.h"
 #include "coordinator/storage/slot_pair.h"
 
 namespace synod::storage {
@@ -42,6 +43,10 @@ struct StoredState {
   // How often the log was opened. In the upper half of the numbers of the segments made since, so that no number is
   // used twice, not even when a crash took a new segment's name and left its records in a file that is used again.
   uint64_t log_starts = 0;
+
+  // These two need version 2 of the format, which is written only while one of them is set (M9).
+  interfaces::Lineage lineage;
+  bool stale_copy = false;  // K8: the directory has lost acknowledged entries, and counts as wiped
 
   bool operator==(const StoredState&) const = default;
   std::string Encode() const;

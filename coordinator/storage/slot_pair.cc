@@ -12,7 +12,6 @@
 namespace synod::storage {
 namespace {
 
-constexpr uint32_t kSlotVersion = 1;
 constexpr size_t kHeaderBytes = 24;
 // Room that later generations overwrite without needing new blocks: the hard state can be saved when the disk is full.
 constexpr uint64_t kPreallocated = 8192;
@@ -20,7 +19,7 @@ constexpr uint64_t kPreallocated = 8192;
 struct Slot {
   uint64_t generation = 0;
   std::string body;
-  bool newer_format = false;
+  uint32_t version = 0;
 };
 
 uint32_t Checksum(uint32_t magic, uint32_t version, uint64_t generation, std::string_view body) {
@@ -43,7 +42,7 @@ std::optional<Slot> Decode(std::string_view bytes, uint32_t expected_magic) {
   if (!r.ok() || magic != expected_magic || length > r.remaining()) return std::nullopt;
   std::string_view body = r.Take(length);
   if (Checksum(magic, version, slot.generation, body) != checksum) return std::nullopt;
-  slot.newer_format = version > kSlotVersion;
+  slot.version = version;
   slot.body = std::string(body);
   return slot;
 }
@@ -54,13 +53,13 @@ std::string SlotPair::Path(int slot, std::string_view suffix) const {
   return absl::StrCat(name_.directory, "/", name_.base, slot == 0 ? ".a" : ".b", Sv(suffix));
 }
 
-std::string SlotPair::Encode(uint64_t generation, const std::string& body) const {
+std::string SlotPair::Encode(uint64_t generation, uint32_t version, const std::string& body) const {
   ByteWriter w;
   w.U32(name_.magic);
-  w.U32(kSlotVersion);
+  w.U32(version);
   w.U64(generation);
   w.U32(static_cast<uint32_t>(body.size()));
-  w.U32(Checksum(name_.magic, kSlotVersion, generation, body));
+  w.U32(Checksum(name_.magic, version, generation, body));
   w.Append(body);
   return w.Take();
 }
@@ -79,11 +78,12 @@ absl::Status SlotPair::CreateSlotFile(int slot, const std::string& bytes) {
   return fs_->SyncDirectory(name_.directory);
 }
 
-absl::StatusOr<std::unique_ptr<SlotPair>> SlotPair::Create(FileSystem* fs, Name name, std::string body) {
+absl::StatusOr<std::unique_ptr<SlotPair>> SlotPair::Create(FileSystem* fs, Name name, std::string body,
+                                                           uint32_t version) {
   auto pair = std::unique_ptr<SlotPair>(new SlotPair(fs, std::move(name)));
   pair->body_ = std::move(body);
   pair->generation_ = 1;
-  std::string bytes = pair->Encode(1, pair->body_);
+  std::string bytes = pair->Encode(1, version, pair->body_);
   for (int slot : {0, 1}) SYNOD_RETURN_IF_ERROR(pair->CreateSlotFile(slot, bytes));
   return pair;
 }
@@ -102,7 +102,7 @@ absl::StatusOr<std::unique_ptr<SlotPair>> SlotPair::Load(FileSystem* fs, Name na
     std::string bytes;
     SYNOD_RETURN_IF_ERROR(ReadChecked(pair->files_[i].get(), pair->Path(i), &bytes));
     slots[i] = Decode(bytes, pair->name_.magic);
-    if (slots[i] && slots[i]->newer_format) {
+    if (slots[i] && slots[i]->version > pair->name_.newest_version) {
       return absl::UnimplementedError(absl::StrCat(pair->Path(i), " was written by a newer version of Synod"));
     }
   }
@@ -113,6 +113,7 @@ absl::StatusOr<std::unique_ptr<SlotPair>> SlotPair::Load(FileSystem* fs, Name na
   int other = 1 - best;
   pair->body_ = slots[best]->body;
   pair->generation_ = slots[best]->generation;
+  pair->version_ = slots[best]->version;
   pair->one_copy_was_bad_ = !slots[other] || slots[other]->generation != pair->generation_;
   pair->one_copy_was_behind_ = slots[other] && slots[other]->generation + 1 == pair->generation_;
   if (!mend) return pair;
@@ -125,17 +126,17 @@ absl::Status SlotPair::Mend(int good) {
   // The good copy may be in the page cache only, from a process that was killed before its sync returned.
   SYNOD_RETURN_IF_ERROR(files_[good]->Sync());
   if (!one_copy_was_bad_) return files_[other]->Sync();
-  std::string bytes = Encode(generation_, body_);
+  std::string bytes = Encode(generation_, version_, body_);
   return files_[other] ? WriteSlot(other, bytes) : CreateSlotFile(other, bytes);
 }
 
-absl::Status SlotPair::Save(std::string body) {
+absl::Status SlotPair::Save(std::string body, uint32_t version) {
   if (!failed_.ok()) return failed_;
   if (body.size() > kMaxBody) {
     return absl::InvalidArgumentError(
         absl::StrCat(Path(0), ": ", body.size(), " bytes exceed the capacity of the file"));
   }
-  std::string bytes = Encode(generation_ + 1, body);
+  std::string bytes = Encode(generation_ + 1, version, body);
   for (int slot : {0, 1}) {
     failed_ = WriteSlot(slot, bytes);
     if (!failed_.ok()) return failed_;

@@ -24,6 +24,12 @@ absl::Status CheckHandshake(const HandshakeView& view, const Handshake& handshak
     return absl::PermissionDeniedError(absl::StrCat("server ", own_id, " expected server ", ServerNumber(view.expected),
                                                     " but reached server ", peer_id, "; check the server.N addresses"));
   }
+  for (const interfaces::PeerHello* hello : {&own, &peer}) {
+    if (!hello->lineage.superseded()) continue;
+    return absl::PermissionDeniedError(absl::StrCat(
+        "the ensemble of server ", ServerNumber(hello->identity.server), " was superseded by ensemble ",
+        absl::Hex(hello->lineage.successor.value(), absl::kZeroPad16), "; stop that server and run --rejoin on it"));
+  }
   if (!view.sender_known)
     return absl::PermissionDeniedError(
         absl::StrCat("server ", peer_id, " is not in the configuration of server ", own_id));

@@ -16,8 +16,8 @@ struct HandshakeView {
 };
 
 // OK, or PermissionDenied with a reason that tells both operators what is wrong: a loop to ourselves, another server
-// than the one meant, a server not in the list, two ensembles. An ensemble of 0 on either side is fine: formation and
-// guests (D10) need to hear it.
+// than the one meant, a server not in the list, two ensembles, a superseded server (K4). An ensemble of 0 on either
+// side is fine: formation and guests (D10) need to hear it.
 absl::Status CheckHandshake(const HandshakeView& view, const Handshake& handshake);
 
 // Two connections of one pair are up: does the new one replace the old? A restarted peer's does, and a second one from

@@ -303,6 +303,14 @@ absl::StatusOr<PeerMessage> GetDigestReport(ByteReader* in) {
   return m;
 }
 
+void Put(interfaces::Acknowledged m, Builder* b) { b->out().Varint(m.index.value()); }
+
+absl::StatusOr<PeerMessage> GetAcknowledged(ByteReader* in) {
+  const interfaces::Acknowledged m{LogIndex(in->Varint())};
+  SYNOD_RETURN_IF_ERROR(in->Finish("acknowledged"));
+  return m;
+}
+
 // One line per alternative of PeerMessage, in its order.
 struct Row {
   FrameKind kind;
@@ -314,7 +322,7 @@ constexpr Row kRows[] = {
     {FrameKind::kRepairRequest, Lane::kUrgent},    {FrameKind::kRepairReply, Lane::kForward},
     {FrameKind::kSnapshotOffer, Lane::kUrgent},    {FrameKind::kSnapshotData, Lane::kSnapshot},
     {FrameKind::kSnapshotProgress, Lane::kUrgent}, {FrameKind::kSnapshotRequest, Lane::kUrgent},
-    {FrameKind::kDigestReport, Lane::kUrgent},
+    {FrameKind::kDigestReport, Lane::kUrgent},     {FrameKind::kAcknowledged, Lane::kUrgent},
 };
 static_assert(std::size(kRows) == std::variant_size_v<PeerMessage>);
 
@@ -359,6 +367,10 @@ absl::StatusOr<PeerMessage> DecodeMessage(FrameKind kind, std::string_view paylo
       return GetSnapshotRequest(&in);
     case FrameKind::kDigestReport:
       return GetDigestReport(&in);
+    case FrameKind::kAcknowledged:
+      return GetAcknowledged(&in);
+    case FrameKind::kLineage:
+    case FrameKind::kProbe:
     case FrameKind::kHello:
     case FrameKind::kReady:
     case FrameKind::kRefused:

@@ -35,6 +35,9 @@ enum class FrameKind : uint8_t {
   kSnapshotProgress = 24,
   kSnapshotRequest = 25,
   kDigestReport = 26,
+  kLineage = 30,
+  kProbe = 31,
+  kAcknowledged = 32,
 };
 
 // Order of precedence on the wire (L11): a lower lane's frames never wait behind a higher one's, but for a write

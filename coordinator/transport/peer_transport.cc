@@ -9,6 +9,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/transport/dialer.h"
+#include "coordinator/transport/lineage_frames.h"
 
 namespace synod::transport {
 namespace {
@@ -160,6 +161,7 @@ void PeerTransport::DialNow(ServerId id) {
 // ---- Handshake ----
 
 void PeerTransport::SayHello(Session* session) {
+  EncodeLineage(hello_, session->connection->lane(Lane::kUrgent));
   EncodeHandshake({hello_, session->peer, incarnation_}, session->connection->lane(Lane::kUrgent));
   session->connection->Flush();
 }
@@ -184,6 +186,8 @@ void PeerTransport::OnFrame(PeerConnection* connection, const Frame& frame) {
 void PeerTransport::OnHandshakeFrame(Session* session, const Frame& frame) {
   PeerConnection* connection = session->connection.get();
   if (frame.kind == FrameKind::kHello && session->phase == Session::Phase::kExpectHello) return OnHello(session, frame);
+  if (frame.kind == FrameKind::kLineage) return OnLineage(session, frame);
+  if (frame.kind == FrameKind::kProbe && !session->dialled) return OnProbe(session);
   if (frame.kind == FrameKind::kReady && session->phase == Session::Phase::kExpectReady) return Established(session);
   if (frame.kind == FrameKind::kRefused && session->dialled) {
     connection->Close();
@@ -197,6 +201,7 @@ void PeerTransport::OnHello(Session* session, const Frame& frame) {
   PeerConnection* connection = session->connection.get();
   absl::StatusOr<Handshake> handshake = DecodeHandshake(frame.payload);
   if (!handshake.ok()) return Refuse(connection, session->peer, handshake.status());
+  handshake->hello.lineage = session->lineage;
   ServerId sender = handshake->hello.identity.server;
   HandshakeView view{hello_, session->dialled ? session->peer : ServerId(0), peers_.contains(sender)};
   absl::Status check = CheckHandshake(view, *handshake);
@@ -216,6 +221,7 @@ void PeerTransport::Refuse(PeerConnection* connection, ServerId peer, const absl
     SLOG_WARN_LIMITED("peer port: refused a connection from {}: {}", connection->PeerName(), reason);
   }
   ConnectionPtr keep = sessions_.at(connection).connection;
+  if (!sessions_.at(connection).dialled) EncodeLineage(hello_, keep->lane(Lane::kUrgent));  // it may fence the peer
   EncodeRefused(reason, keep->lane(Lane::kUrgent));
   keep->CloseAfterFlush();
   Disconnected(connection, why);
@@ -267,6 +273,7 @@ void PeerTransport::OnNewHello(Session* session, const Frame& frame) {
     keep->Close();
     return Disconnected(keep.get(), absl::InvalidArgumentError("it changed its identity on an open connection"));
   }
+  handshake->hello.lineage = session->lineage;
   session->handshake.hello = handshake->hello;
   peers_.at(session->peer).hello = handshake->hello;
   listener_->OnPeerUp(handshake->hello);
@@ -375,7 +382,7 @@ std::vector<ServerId> PeerTransport::Up() const {
 }
 
 void PeerTransport::SetHello(const PeerHello& hello) {
-  bool anew = hello.identity != hello_.identity || hello.ensemble != hello_.ensemble;
+  bool anew = hello.identity != hello_.identity || hello.ensemble != hello_.ensemble || hello.lineage != hello_.lineage;
   hello_ = hello;
   if (listener_ == nullptr) return;
   loop_->Post(scope_.Bind([this, anew] { anew ? Reconnect() : Resay(); }));
@@ -393,7 +400,7 @@ void PeerTransport::AbortHandshakes() {
 void PeerTransport::Reconnect() {
   AbortHandshakes();
   for (ServerId id : Ids()) {
-    Drop(id, "the identity or ensemble id of this server changed; reconnecting");
+    Drop(id, "the identity, ensemble id or lineage of this server changed; reconnecting");
     auto found = peers_.find(id);
     if (found == peers_.end()) continue;
     found->second.attempts = 0;

@@ -78,9 +78,10 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   struct Session {
     enum class Phase { kExpectHello, kExpectReady, kEstablished } phase = Phase::kExpectHello;
     ConnectionPtr connection;
-    bool dialled = false;  // by us
-    ServerId peer;         // dialled: whom; accepted: 0 until its hello
-    Handshake handshake;   // the peer's
+    bool dialled = false;         // by us
+    ServerId peer;                // dialled: whom; accepted: 0 until its hello
+    Handshake handshake;          // the peer's
+    interfaces::Lineage lineage;  // the peer's, which precedes its hello
   };
 
   // PeerConnection::Owner
@@ -100,6 +101,8 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   // The handshake's frames. Each may close and forget the connection.
   void OnHandshakeFrame(Session* session, const Frame& frame);
   void OnHello(Session* session, const Frame& frame);
+  void OnLineage(Session* session, const Frame& frame);
+  void OnProbe(Session* session);
   void Refuse(PeerConnection* connection, ServerId peer, const absl::Status& why);
   void Established(Session* session);
   void OnNewHello(Session* session, const Frame& frame);

@@ -235,6 +235,7 @@ void SimServer::Build() {
   start.ensemble = parts.directory->ensemble();
   start.empty = start.ensemble.value() == 0;
   start.wiped = parts.directory->was_wiped();
+  start.lineage = parts.directory->lineage();
   start.recovered = parts.log->recovered();
   counts_["records to repair"] += start.recovered.damaged.size();
   invariants_->Restarted(config.core.self, parts.state_machine->applied_index());
@@ -290,6 +291,9 @@ node::NodeDependencies SimServer::NodeParts(Parts& parts) {
   deps.save_founding = [directory = parts.directory.get()](EnsembleId ensemble,
                                                            const consensus::Configuration& configuration) {
     return directory->SaveFounding(ensemble, configuration);
+  };
+  deps.save_lineage = [directory = parts.directory.get()](const interfaces::Lineage& lineage) {
+    return directory->SaveLineage(lineage);
   };
   deps.make_raise_version = [](uint32_t version) {
     statemachine::Command command;

@@ -175,6 +175,7 @@ class AdminPages {
                                   {"writes_stopped", s.writes_stopped},
                                   {"refusing_growth", s.refusing_growth},
                                   {"ensemble", absl::StrFormat("%016x", s.ensemble.value())},
+                                  {"lineage_id", absl::StrFormat("%016x", s.lineage.value())},
                                   {"state_machine_version", s.state_machine_version},
                                   {"version", process.version},
                                   {"uptime_ms", process.uptime_ms},

@@ -3,6 +3,7 @@
 #include <limits>
 #include <vector>
 
+#include "absl/strings/str_format.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/http/prometheus_text.h"
 
@@ -41,6 +42,15 @@ void DoorNames(const commands::DoorCounters& door, PrometheusText* out) {
 void OwnNames(const service::ServerStatus& status, const service::ServiceStats& stats, PrometheusText* out) {
   out->Gauge("synod_role", "Always 1; the label is the role of this server").Add(1, {{"role", status.role}});
   out->Gauge("synod_ready", "1 if this server is ready to serve clients").Add(status.ready ? 1 : 0);
+  out->Gauge("synod_ensemble_info", "Always 1; the labels are the IDs of this server's ensemble and its lineage")
+      .Add(1, {{"ensemble_id", absl::StrFormat("%016x", status.ensemble.value())},
+               {"lineage_id", absl::StrFormat("%016x", status.lineage.value())}});
+  out->Gauge("synod_superseded", "1 if a restored or recovered ensemble has replaced that of this server")
+      .Add(status.superseded ? 1 : 0);
+  out->Gauge("synod_waiting_to_serve", "1 if a new ensemble waits for a majority of its voters or for the fence time")
+      .Add(status.waiting_to_serve ? 1 : 0);
+  out->Gauge("synod_fence_wait_remaining_seconds", "Time that a restored ensemble still waits before it serves")
+      .Add(absl::ToDoubleSeconds(status.fence_wait_remaining));
   out->Gauge("synod_leader_id", "ID of the leader; 0 if unknown").Add(ServerNumber(status.leader));
   out->Gauge("synod_leader_known", "1 if a leader is known").Add(status.leader != ServerId(0) ? 1 : 0);
   out->Gauge("synod_term", "Current Raft term").Add(status.term.value());

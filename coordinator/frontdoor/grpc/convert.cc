@@ -113,6 +113,7 @@ void ToProto(const service::ServerStatus& status, v1::StatusReply* out) {
   out->set_log_bytes(status.log_bytes);
   out->set_snapshot_bytes(status.snapshot_bytes);
   out->set_ensemble_id(Hex(status.ensemble.value()));
+  out->set_lineage_id(Hex(status.lineage.value()));
   out->set_state_machine_version(status.state_machine_version);
   out->set_damaged_records(status.damaged_records);
 }

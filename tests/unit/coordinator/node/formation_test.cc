@@ -65,7 +65,7 @@ TEST(Formation, AnotherStorageMakesAnotherEnsemble) {
 TEST(Formation, NeverFormsBesideAnEnsembleThatExists) {
   Formation formation = Make(Id(1, 11));
   interfaces::PeerHello member = Hello(Id(2, 22), EnsembleId(7), false);
-  member.configuration.members = {{Id(1, 99), MemberRole::kVoter, ""}, {Id(2, 22), MemberRole::kVoter, ""}};
+  member.configuration.members = {{Id(2, 22), MemberRole::kVoter, ""}};
   formation.Heard(member);
   formation.Heard(Hello(Id(3, 33)));
   FormationDecision decision = formation.Decide();
@@ -98,6 +98,70 @@ TEST(Formation, WaitsBetweenTwoEnsembles) {
   FormationDecision decision = formation.Decide();
   EXPECT_EQ(decision.kind, FormationDecision::Kind::kWait);
   EXPECT_FALSE(decision.reason.empty());
+}
+
+// A member of an ensemble in which it is the only voter.
+interfaces::PeerHello Founder(uint32_t server, uint64_t ensemble, uint64_t lineage = 0, int64_t floor = 0) {
+  interfaces::PeerHello hello = Hello(Id(server, server), EnsembleId(ensemble), false);
+  hello.configuration.members = {{hello.identity, MemberRole::kVoter, ""}};
+  hello.lineage = {EnsembleId(lineage), Zxid(floor), {}, {}};
+  return hello;
+}
+
+TEST(Formation, PrefersTheSuccessorAndNeverReturnsToItsPredecessor) {  // K4
+  Formation formation = Make(Id(1, 11), true);
+  formation.Heard(Founder(2, 7));
+  formation.Heard(Founder(3, 8, 7, 100));
+  EXPECT_EQ(formation.Decide().ensemble, EnsembleId(8));
+  EXPECT_EQ(formation.Decide().lineage, Founder(3, 8, 7, 100).lineage);
+  formation.Advance(absl::Hours(1));
+  for (const uint32_t lost : {3u, 2u}) {
+    formation.Lost(ServerId(lost));
+    EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kWait);
+  }
+}
+
+TEST(Formation, DoesNotJoinAnEnsembleThatHasNoQuorum) {  // K4
+  Formation formation = Make(Id(1, 11));
+  interfaces::PeerHello survivor = Founder(2, 7);
+  survivor.configuration.members.push_back({Id(3, 3), MemberRole::kVoter, ""});
+  formation.Heard(survivor);
+  formation.Heard(Hello(Id(3, 33)));
+  EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kWait);
+  survivor.identity = Id(3, 3);
+  formation.Heard(survivor);
+  EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kGuest);
+}
+
+TEST(Formation, WithEnsembleIdNeverFormsAndJoinsOnlyThatLineage) {  // M8
+  Formation formation(Id(1, 11), "a", ThreeSeeds(), true, false, {.lineage = EnsembleId(7)});
+  formation.Heard(Hello(Id(2, 22)));
+  formation.Heard(Hello(Id(3, 33)));
+  formation.Advance(absl::Hours(1));
+  EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kWait);
+  formation.Heard(Founder(2, 9));
+  EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kWait);
+  formation.Heard(Founder(3, 8, 7, 100));
+  EXPECT_EQ(formation.Decide().ensemble, EnsembleId(8));
+}
+
+TEST(Formation, ASingleServerThatMayHaveGrownListensBeforeItForms) {  // M8
+  Formation formation(Id(1, 11), "a", {ThreeSeeds()[0]}, false, false, {.lineage = {}, .listen_first = true});
+  formation.Advance(absl::Milliseconds(1999));
+  EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kWait);
+  formation.Advance(absl::Milliseconds(1));
+  EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kForm);
+}
+
+TEST(Lineage, OnlyALaterEnsembleOfTheSameLineageSupersedes) {  // K4
+  const interfaces::Lineage first, second = Founder(1, 8, 7, 100).lineage, third = Founder(1, 9, 7, 200).lineage;
+  const interfaces::Lineage fenced = first.AfterMeeting(EnsembleId(7), EnsembleId(8), second);
+  EXPECT_EQ(fenced.successor, EnsembleId(8));
+  EXPECT_EQ(first.AfterMeeting(EnsembleId(7), EnsembleId(7), fenced), fenced);  // from a fenced fellow member
+  EXPECT_EQ(second.AfterMeeting(EnsembleId(8), EnsembleId(7), fenced), second);
+  EXPECT_EQ(second.AfterMeeting(EnsembleId(8), EnsembleId(9), third).successor, EnsembleId(9));
+  EXPECT_EQ(third.AfterMeeting(EnsembleId(9), EnsembleId(8), second), third);
+  EXPECT_EQ(first.AfterMeeting(EnsembleId(6), EnsembleId(8), second), first);
 }
 
 // D10: wiped is not new

@@ -170,6 +170,21 @@ TEST_F(HardState, SavesOnAFullDisk) {  // L11: it can still vote and step down
   EXPECT_TRUE(store->Save(Example(6)).ok());
 }
 
+TEST_F(HardState, OnlyALineageOrAStaleCopyMakesEarlierReleasesRefuseIt) {  // M9
+  const SlotPair::Name earlier_release{"/d", "hard_state", 0x53485953};
+  StoredState with_lineage = Example(1), stale = Example(1);
+  with_lineage.lineage = {EnsembleId(1), Zxid(2), EnsembleId(3), Zxid(4)};
+  stale.stale_copy = true;
+  for (const StoredState& state : {with_lineage, stale, Example(2)}) {
+    ASSERT_TRUE(HardStateStore::Load(&disk, "/d").value()->Save(state).ok());
+    disk.FlipBit(kA, 30, 0);  // the repaired copy keeps the version
+    EXPECT_EQ(HardStateStore::Load(&disk, "/d").value()->state(), state);
+    disk.FlipBit(kB, 30, 0);
+    EXPECT_EQ(SlotPair::Load(&disk, earlier_release, false).status().code(),
+              state == Example(2) ? absl::StatusCode::kOk : absl::StatusCode::kUnimplemented);
+  }
+}
+
 TEST_F(HardState, SlotOfANewerFormatIsRefusedNotMended) {
   std::string bytes = disk.Contents(kA);
   SlotPair::Name name{"/d", "hard_state", 0x53485953};

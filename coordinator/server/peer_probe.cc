@@ -1,0 +1,74 @@
+#include "coordinator/server/peer_probe.h"
+
+#include <future>
+#include <string_view>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "coordinator/base/server_number.h"
+#include "coordinator/roster/roster.h"
+#include "coordinator/transport/probe.h"
+
+namespace synod::server {
+namespace {
+
+constexpr absl::Duration kPeerProbeTimeout = absl::Seconds(3);
+
+// A line without a client part belongs to a server whose file has clientPort, normally the same as this one.
+std::optional<std::string> ClientAddressOfPeer(const ServerConfig& config, ServerId peer) {
+  const absl::StatusOr<roster::Roster> lines = roster::ParseRoster(config.membership);
+  if (!lines.ok() || !lines->contains(ServerNumber(peer))) return std::nullopt;
+  const roster::ServerLine& line = lines->at(ServerNumber(peer));
+  const bool any_host = line.client_host.empty() || line.client_host == "0.0.0.0" || line.client_host == "[::]";
+  return absl::StrCat(any_host ? line.host : line.client_host, ":",
+                      line.client_port != 0 ? line.client_port : config.client_port);
+}
+
+// `srvr` needs no credentials and cannot be disabled.
+std::optional<bool> HasQuorumBySrvr(const ServerConfig& config, ServerId peer) {
+  const std::optional<std::string> address = ClientAddressOfPeer(config, peer);
+  if (!address) return std::nullopt;
+  const auto until_closed = [](std::string_view) { return false; };
+  const absl::StatusOr<std::string> answer = transport::Exchange(*address, "srvr", until_closed, kPeerProbeTimeout);
+  if (!answer.ok()) return std::nullopt;
+  if (absl::StrContains(*answer, "not currently serving") || absl::StrContains(*answer, "READ-ONLY")) return false;
+  return absl::StrContains(*answer, "\nMode: ") ? std::optional(true) : std::nullopt;
+}
+
+PeerProbe ProbeOnePeer(const ServerConfig& config, const node::Seed& seed) {
+  PeerProbe probe;
+  probe.server = seed.server;
+  probe.address = seed.address;
+  const absl::StatusOr<transport::ProbeResult> result =
+      transport::Probe(seed.address, config.id, seed.server, kPeerProbeTimeout);
+  if (!result.ok()) {
+    probe.error = std::string(result.status().message());
+    return probe;
+  }
+  probe.reachable = true;
+  probe.ensemble = result->reply.ensemble;
+  probe.lineage = result->reply.lineage;
+  if (result->earlier_release) {
+    probe.has_quorum = HasQuorumBySrvr(config, seed.server);
+  } else {
+    probe.has_quorum = result->reply.has_quorum;
+    if (!probe.lineage.superseded()) probe.last = result->reply.last;
+  }
+  return probe;
+}
+
+}  // namespace
+
+std::vector<PeerProbe> ProbePeers(const ServerConfig& config) {
+  std::vector<std::future<PeerProbe>> running;
+  for (const node::Seed& seed : config.seeds) {
+    if (seed.server == config.id) continue;
+    running.push_back(std::async(std::launch::async, [&config, &seed] { return ProbeOnePeer(config, seed); }));
+  }
+  std::vector<PeerProbe> probes;
+  probes.reserve(running.size());
+  for (std::future<PeerProbe>& probe : running) probes.push_back(probe.get());
+  return probes;
+}
+
+}  // namespace synod::server

@@ -1,0 +1,31 @@
+// What the other servers of a configuration file say about themselves, for the commands that found an ensemble (K4).
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "coordinator/consensus/types.h"
+#include "coordinator/interfaces/lineage.h"
+#include "coordinator/server/config.h"
+
+namespace synod::server {
+
+struct PeerProbe {
+  ServerId server;
+  std::string address;  // host:peerPort
+  bool reachable = false;
+  std::string error;    // why it is not
+  EnsembleId ensemble;  // 0: none, or not known
+  interfaces::Lineage lineage;
+  // Empty if the server cannot tell. One that is superseded or of an earlier release does not tell its log end. The
+  // latter tells whether it has a quorum only if its client port can be reached.
+  std::optional<bool> has_quorum;
+  std::optional<consensus::LogEnd> last;
+};
+
+// Asks all servers but this one, in parallel, and returns their answers in the order of config.seeds. The servers'
+// connections, terms and logs are not affected.
+std::vector<PeerProbe> ProbePeers(const ServerConfig& config);
+
+}  // namespace synod::server

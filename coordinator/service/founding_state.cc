@@ -1,0 +1,61 @@
+#include "coordinator/service/founding_state.h"
+
+#include <algorithm>
+#include <memory>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "coordinator/base/status_macros.h"
+#include "coordinator/service/founding_gate.h"
+#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/statemachine/state_machine.h"
+
+namespace synod::service {
+namespace {
+
+absl::Status LoadFoundingState(const FoundingState& state, statemachine::StateMachine* machine) {
+  std::unique_ptr<interfaces::StateLoader> loader = machine->NewLoader();
+  for (const auto& [key, value] : state.records) SYNOD_RETURN_IF_ERROR(loader->Add(key, value));
+  SYNOD_RETURN_IF_ERROR(loader->Finish(state.meta));
+  machine->Install(std::move(loader), state.meta);
+  return absl::OkStatus();
+}
+
+absl::Status ApplyFoundingEntry(const FoundingPlan& plan, statemachine::StateMachine* machine) {
+  const std::pair<std::string_view, std::string> settings[] = {
+      {statemachine::kMembershipSetting, plan.membership},
+      {FoundingGate::kSetting, FoundingGate::Encode(plan.voters_needed, plan.fence_wait)}};
+  std::vector<std::string> commands;
+  for (const auto& [name, value] : settings) {
+    if (machine->Setting(name).value_or("") == value) continue;
+    statemachine::Command command;
+    command.operation = statemachine::SetSettingOp{std::string(name), value};
+    commands.push_back(statemachine::EncodeCommand(command));
+  }
+  interfaces::CommandBatch batch;
+  batch.times = {machine->log_clock_us(), plan.wall_ms};
+  batch.commands.assign(commands.begin(), commands.end());
+  return machine->Apply(machine->applied_index() + 1, std::max(machine->applied_term(), Term(1)), batch);
+}
+
+}  // namespace
+
+absl::StatusOr<FoundingState> MakeFoundingState(FoundingState state, const FoundingPlan& plan) {
+  statemachine::StateMachine machine;
+  if (!state.records.empty()) SYNOD_RETURN_IF_ERROR(LoadFoundingState(state, &machine));
+  SYNOD_RETURN_IF_ERROR(ApplyFoundingEntry(plan, &machine));
+  state.meta = machine.CloseSnapshot();
+  std::vector<interfaces::SnapshotRecord> changes;
+  for (bool done = false; !done;) done = machine.WriteClosed(absl::Seconds(1), &changes);
+  for (interfaces::SnapshotRecord& change : changes) {
+    if (change.value) {
+      state.records[change.key] = *std::move(change.value);
+    } else {
+      state.records.erase(change.key);
+    }
+  }
+  return state;
+}
+
+}  // namespace synod::service

@@ -1,0 +1,31 @@
+// The snapshot from which a bootstrapped, restored or recovered ensemble starts (M7, K3). Pure.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "coordinator/interfaces/snapshot_store.h"
+
+namespace synod::service {
+
+struct FoundingState {
+  interfaces::SnapshotMeta meta;
+  std::map<std::string, std::string> records;
+};
+
+struct FoundingPlan {
+  std::string membership;  // the roster
+  size_t voters_needed = 1;
+  absl::Duration fence_wait;
+  int64_t wall_ms = 0;
+};
+
+// Applies one more entry to `state`, or to a fresh state if it has no records. The entry sets the roster and closes the
+// FoundingGate. The configuration of the result is empty. DataLoss: the records do not match their meta.
+absl::StatusOr<FoundingState> MakeFoundingState(FoundingState state, const FoundingPlan& plan);
+
+}  // namespace synod::service
