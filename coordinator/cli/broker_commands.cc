@@ -8,6 +8,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/cli/reassignment_commands.h"
 
 namespace synod::cli {
 namespace {
@@ -41,12 +42,14 @@ int ListBrokers(Environment& env) {
 }  // namespace
 
 void AddBroker(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("broker", "Inspect the Kafka-protocol brokers");
+  CLI::App* group = app.add_subcommand("broker", "List and drain the Kafka-protocol brokers");
   group->require_subcommand(1);
   group->footer(
-      "Examples:\n  synod broker list\n  synod --brokers 10.0.0.5:9092 broker list\n  synod --json broker list");
+      "Examples:\n  synod broker list\n  synod --brokers 10.0.0.5:9092 broker list\n  synod --json broker list\n"
+      "  synod broker drain 3 --throttle 20M");
   group->add_subcommand("list", "List the live brokers and how many partitions each leads and follows")
       ->callback([&env, &run] { run = [&env] { return ListBrokers(env); }; });
+  AddDrain(*group, env, run);
 }
 
 }  // namespace synod::cli

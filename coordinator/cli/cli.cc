@@ -134,9 +134,10 @@ std::vector<std::string> SubVerbNames(const std::string& verb) {
   if (verb == "ensemble") return {"status", "members", "transfer", "snapshot", "digest"};
   if (verb == "acl") return {"get", "set"};
   if (verb == "quota") return {"get", "set", "rm"};
-  if (verb == "topic") return {"create", "list", "describe", "delete", "alter", "quarantine", "adopt", "purge"};
+  if (verb == "topic")
+    return {"create", "list", "describe", "delete", "alter", "rebalance", "quarantine", "adopt", "purge"};
   if (verb == "group") return {"list", "describe", "reset-offsets", "delete"};
-  if (verb == "broker") return {"list"};
+  if (verb == "broker") return {"list", "drain"};
   return {};
 }
 

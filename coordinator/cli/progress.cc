@@ -50,6 +50,11 @@ void Progress::Set(uint64_t done) {
   drawn_ = true;
 }
 
+void Progress::Retitle(std::string_view what, uint64_t total) {
+  what_ = Printable(what);
+  total_ = total;
+}
+
 void Progress::Wipe() {
   if (drawn_) *out_ << "\r\033[K" << std::flush;
   drawn_ = false;

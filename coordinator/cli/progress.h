@@ -21,6 +21,8 @@ class Progress {
   Progress& operator=(const Progress&) = delete;
   void Advance(uint64_t by) { Set(done_ + by); }
   void Set(uint64_t done);
+  // For work whose description or size changes on the way.
+  void Retitle(std::string_view what, uint64_t total);
   // Before other output: the line goes, and comes again with the next Set.
   void Wipe();
   // The line, for a width of 24 in the bar: "export /app  [########----------------]  33%  1,000 of 3,000, 4,211/s".
@@ -28,8 +30,8 @@ class Progress {
 
  private:
   std::ostream* const out_;
-  const std::string what_;
-  const uint64_t total_;
+  std::string what_;
+  uint64_t total_;
   uint64_t done_ = 0;
   bool drawn_ = false;
   const absl::Duration begin_;

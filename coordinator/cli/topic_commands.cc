@@ -10,6 +10,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/cli/reassignment_commands.h"
 
 namespace synod::cli {
 namespace {
@@ -161,6 +162,7 @@ constexpr char kExamples[] =
     "  synod topic list\n"
     "  synod topic describe orders --settings\n"
     "  synod topic alter orders --partitions 12 --remove-config retention.ms\n"
+    "  synod topic rebalance --dry-run\n"
     "  synod topic delete orders";
 
 }  // namespace
@@ -199,6 +201,7 @@ void AddTopic(CLI::App& app, Environment& env, Run& run) {
   auto [remove, removed] = add("delete", "Delete a topic and its records", &Delete);
   remove->add_flag("--if-there", removed->if_there, "Succeed if the topic does not exist");
   remove->add_flag("-f,--force", removed->force, "Do not ask for confirmation on a terminal");
+  AddRebalance(*group, env, run);
   AddQuarantineVerbs(*group, env, run);
   auto [alter, altered] = add("alter", "Add partitions to a topic, or change its configs", &Alter);
   alter->add_option("-p,--partitions", altered->partitions, "New total number of partitions; it can only increase")

@@ -1,0 +1,23 @@
+// Kafka's DescribeLogDirs request, which librdkafka does not offer.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "coordinator/cli/kafka_client.h"
+
+namespace synod::cli {
+
+struct LogDirUsage {
+  std::map<TopicPartition, int64_t> sizes;  // of each replica, in bytes
+  int64_t free_bytes = -1;                  // -1: unknown
+};
+
+// Asks the broker at host:port. `timeout` limits each step: connecting, sending and every read. Unavailable on any
+// failure.
+absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, absl::Duration timeout);
+
+}  // namespace synod::cli

@@ -1,0 +1,11 @@
+// `broker drain` and `topic rebalance`.
+#pragma once
+
+#include "coordinator/cli/commands.h"
+
+namespace synod::cli {
+
+void AddDrain(CLI::App& broker, Environment& env, Run& run);
+void AddRebalance(CLI::App& topic, Environment& env, Run& run);
+
+}  // namespace synod::cli
