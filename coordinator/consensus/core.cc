@@ -107,6 +107,10 @@ void Core::AddGuest(const Identity& guest) {
   if (std::holds_alternative<Leader>(state_)) TrackPeers();
 }
 
+void Core::RemoveGuest(const Identity& guest) {
+  if (guests_.erase(guest) != 0 && std::holds_alternative<Leader>(state_)) TrackPeers();
+}
+
 bool Core::SnapshotInstalled(const InstalledSnapshot& snapshot) {
   if (snapshot.term > term_) StepDown(SteppedDown::Reason::kSnapshotInstalled, snapshot.term, ServerId(0));
   LogIndex before = log_.commit();
@@ -168,11 +172,12 @@ void Core::ConfigurationChanged() {
 
 void Core::NoticeCommit(LogIndex before) {
   if (log_.commit() == before) return;
-  if (!membership_.At(before).IsMember(config_.self) || membership_.At(log_.commit()).IsMember(config_.self)) return;
-  out_.removed = true;
-  if (!std::holds_alternative<Leader>(state_)) return;
-  // A removed leader leads until the removal is committed (thesis 4.2.2). The others learn that it is, and the best of
-  // them goes on at once.
+  if (membership_.At(before).IsMember(config_.self) && !membership_.At(log_.commit()).IsMember(config_.self)) {
+    out_.removed = true;
+  }
+  if (!std::holds_alternative<Leader>(state_) || SelfIsVoter() || ChangePending()) return;
+  // A removed or demoted leader leads until that is committed (thesis 4.2.2). The others learn that it is, and the best
+  // of them goes on at once.
   SendDue();
   if (!std::holds_alternative<Leader>(state_)) return;
   if (const Identity* next = BestTransferTarget()) Send({.type = MessageType::kTimeoutNow, .to = next->server});
@@ -256,6 +261,10 @@ LogIndex Core::commit() const { return log_.commit(); }
 LogIndex Core::last_index() const { return log_.last(); }
 std::optional<Term> Core::TermAt(LogIndex index) const { return log_.TermAt(index); }
 const Configuration& Core::configuration() const { return membership_.current(); }
+
+bool Core::LosingVote() const {
+  return ChangePending() && !SelfIsVoter() && membership_.At(membership_.current_index() - 1).IsVoter(config_.self);
+}
 
 bool Core::OwnTermCommitted() const {
   auto* leader = std::get_if<Leader>(&state_);

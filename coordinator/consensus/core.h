@@ -103,6 +103,8 @@ class Core {
   // An empty storage that is not in the configuration asks to be caught up (D10): leader tracks it as a guest until the
   // connection drops.
   void AddGuest(const Identity& guest);
+  // It gets the log no longer, unless it is a member.
+  void RemoveGuest(const Identity& guest);
 
   // The transfer to `peer` named by need_snapshot ended; on success the peer's acknowledgement tells how far it is.
   void SnapshotSendEnded(ServerId peer, bool ok);
@@ -137,6 +139,8 @@ class Core {
   const Configuration& configuration() const;
   // The configuration as of the log prefix that ends at `index`, for a snapshot there. Known from the last snapshot on.
   const Configuration& ConfigurationAt(LogIndex index) const { return membership_.At(index); }
+  // Whether the last configuration entry took this server's vote, and is not known to be committed (M4).
+  bool LosingVote() const;
   CoreStatus Status() const;
   // Leader: whether an entry of the own term is committed (L9, S6).
   bool OwnTermCommitted() const;

@@ -12,7 +12,8 @@ namespace synod::consensus {
 // configuration. (Voting is another matter: a vote is counted by the candidate's configuration, which may be newer than
 // ours and name us. If we refused, a server just added, whose leader died before telling it, could not make up the
 // majority with those who know. Thesis 4.2.2.)
-bool Core::MayCampaign() const { return SelfIsVoter() && log_.Whole(); }
+// M4: a server that is losing its vote may be the only one that holds that entry, and then no other can be elected.
+bool Core::MayCampaign() const { return (SelfIsVoter() || LosingVote()) && log_.Whole(); }
 
 // Whether a leader was heard within the minimum election timeout; a leader hears itself while a majority answers it.
 bool Core::HearsLeader() const {

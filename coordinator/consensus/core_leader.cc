@@ -41,6 +41,7 @@ ProposeResult Core::ProposeMembership(const MembershipChange& change) {
   AppendAsLeader(EntryType::kConfiguration, MakeSharedBytes(after->Encode()));
   membership_.Insert(log_.last(), *std::move(after));
   ConfigurationChanged();
+  FinishReadRound();  // it may have been waiting for the voter that is gone now
   return ProposeResult::kAccepted;
 }
 

@@ -50,8 +50,8 @@ void Invariants::CheckCore(const Identity& identity, const Core& core) {
   if (campaigns && (!status.damaged.empty() || status.vote_end.index > status.last)) {
     Violated(identity, "leads or campaigns although entries are damaged or missing (D5)");
   }
-  if (status.role == Role::kCandidate && !core.configuration().IsVoter(identity)) {
-    Violated(identity, "campaigns without being a voter (D10)");
+  if (status.role == Role::kCandidate && !core.configuration().IsVoter(identity) && !core.LosingVote()) {
+    Violated(identity, "campaigns without being a voter (D10, M4)");
   }
 }
 

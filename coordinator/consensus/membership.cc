@@ -44,6 +44,10 @@ std::optional<Configuration> ApplyChange(const Configuration& before, const Memb
       after.members.erase(after.members.begin() + (present - after.members.data()));
       if (after.VoterCount() == 0) return std::nullopt;
       return after;
+    case MembershipChange::Kind::kDemote:
+      if (!same || present->role != MemberRole::kVoter || after.VoterCount() == 1) return std::nullopt;
+      present->role = MemberRole::kLearner;
+      return after;
     case MembershipChange::Kind::kUpdateAddress:
       if (!same || present->address == change.member.address) return std::nullopt;
       present->address = change.member.address;

@@ -12,8 +12,8 @@ namespace synod::consensus {
 
 // One change of membership (thesis 4.1, single-server changes).
 struct MembershipChange {
-  enum class Kind : uint8_t { kAddVoter, kAddLearner, kRemove, kUpdateAddress } kind = Kind::kAddVoter;
-  Member member;  // kRemove: identity only. kAddVoter of a present learner promotes it.
+  enum class Kind : uint8_t { kAddVoter, kAddLearner, kRemove, kUpdateAddress, kDemote } kind = Kind::kAddVoter;
+  Member member;  // kRemove, kDemote: identity only. kAddVoter of a present learner promotes it.
 };
 
 // The configuration after `change`; nullopt if the change does nothing or names somebody it can't: an identity that is

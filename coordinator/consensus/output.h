@@ -49,7 +49,7 @@ struct Output {
   std::optional<RoleChange> role_change;
   // The configuration in force changed (appended, rolled back, installed).
   std::optional<Configuration> configuration;
-  // The core must take part no more: its identity was removed from the configuration by a committed entry.
+  // A committed entry removed this server's identity from the configuration. A later one may add it again (M4).
   bool removed = false;
   // What happened since the last Output, in order. Events ask for no action, so they do not count for Empty() and never
   // cause an Output of their own: they are delivered with the next one.

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "absl/time/time.h"
 #include "coordinator/consensus/types.h"
 #include "coordinator/interfaces/command_batch.h"
+#include "coordinator/interfaces/roster_state.h"
 #include "coordinator/interfaces/snapshot_store.h"
 
 namespace synod::interfaces {
@@ -48,6 +50,13 @@ class StateMachine {
   virtual uint32_t version_known() const = 0;
   // The version that must be in force before this encoded command is logged.
   virtual uint32_t VersionOf(std::string_view /*command*/) const { return 1; }
+
+  // The encoded RosterState; empty before the first online membership change. Good until the next Apply or Install.
+  virtual std::string_view EncodedRoster() const { return {}; }
+  // The command by which a leader logs what became of a change.
+  virtual std::string EncodeChangeResult(Zxid /*change*/, ChangeResult /*result*/) const { return {}; }
+  // The servers that this encoded command removes from the roster or moves to another address.
+  virtual std::vector<ServerId> ServersReplacedBy(std::string_view /*command*/) const { return {}; }
 
   // D7. Closes the set of records changed since the last close, as of applied_index(). Until all of it is written, the
   // first change of a closed record saves its old version. REQUIRES the last cut is written out or abandoned. Fills

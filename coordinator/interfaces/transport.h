@@ -64,6 +64,10 @@ struct DigestReport {
   uint32_t state_machine_version_known = 0;  // the highest the sender's code knows (L6)
   bool disk_low = false;                     // the sender's disk reserve is reached (L11)
 };
+// M6: the newest committed roster that the sender knows. Only for peers that support state-machine version 3.
+struct RosterNotice {
+  std::string state;  // an encoded RosterState
+};
 // K8: before its last connection ended, the receiver had acknowledged the committed log up to `index`.
 struct Acknowledged {
   LogIndex index;
@@ -71,7 +75,7 @@ struct Acknowledged {
 
 using PeerMessage =
     std::variant<consensus::Message, Forward, ForwardCredit, ServiceMessage, RepairRequest, RepairReply, SnapshotOffer,
-                 SnapshotData, SnapshotProgress, SnapshotRequest, DigestReport, Acknowledged>;
+                 SnapshotData, SnapshotProgress, SnapshotRequest, DigestReport, RosterNotice, Acknowledged>;
 
 // What a server says of itself in the handshake (and while no ensemble exists, D10).
 struct PeerHello {
@@ -121,7 +125,8 @@ class Transport {
   virtual void Send(ServerId to, PeerMessage message) = 0;
   // What later handshakes say; open connections are closed and made anew if identity, ensemble or lineage changed.
   virtual void SetHello(const PeerHello& hello) = 0;
-  // Where to find the peers, from the file and later from the configuration.
+  // Whom to dial. The addresses of a server that is listed several times are tried in turn. Servers of the own
+  // ensemble may connect, and stay connected, without being listed (M6).
   virtual void SetPeers(const std::vector<std::pair<ServerId, std::string>>& addresses) = 0;
   // Bytes queued to `to` and not yet handed to the kernel, for snapshot pacing.
   virtual size_t QueuedBytes(ServerId to) const = 0;

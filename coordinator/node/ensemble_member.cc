@@ -5,24 +5,16 @@
 #include "absl/strings/str_format.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
-#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::node {
-namespace {
-
-constexpr absl::Duration kMembershipInterval = absl::Milliseconds(50);
-
-}  // namespace
-
 EnsembleMember::EnsembleMember(Options options, Dependencies dependencies)
     : options_(std::move(options)),
       deps_(std::move(dependencies)),
       ensemble_(options_.ensemble),
       lineage_(ensemble_ == EnsembleId(0) ? interfaces::Lineage() : options_.lineage),
       formation_(options_.self, options_.address, options_.seeds, options_.form_without_peers, options_.wiped,
-                 options_.guards),
-      keeper_(options_.seeds) {}
+                 options_.guards) {}
 
 std::string EnsembleMember::Refusal() const {
   if (!lineage_.superseded()) return "";
@@ -49,14 +41,6 @@ std::vector<ServerId> EnsembleMember::ConnectedPeers() const {
     if (hello.ensemble == ensemble_) connected.push_back(peer);
   }
   return connected;
-}
-
-void EnsembleMember::ConnectToSeeds() {
-  std::vector<std::pair<ServerId, std::string>> addresses;
-  for (const Seed& seed : options_.seeds) {
-    if (seed.server != options_.self.server) addresses.emplace_back(seed.server, seed.address);
-  }
-  deps_.transport->SetPeers(addresses);
 }
 
 void EnsembleMember::UpdateHello(const consensus::Configuration& configuration) {
@@ -90,31 +74,6 @@ absl::StatusOr<std::optional<consensus::Configuration>> EnsembleMember::TryJoin(
   ensemble_ = decision.ensemble;
   lineage_ = decision.lineage;
   return std::optional(std::move(decision.configuration));
-}
-
-void EnsembleMember::Introduce(consensus::Core& core, const interfaces::PeerHello& hello) const {
-  if (hello.ensemble != ensemble_) return;
-  core.PeerConnected(hello.identity);
-  if (core.role() == consensus::Role::kLeader && !core.configuration().IsMember(hello.identity)) {
-    core.AddGuest(hello.identity);
-  }
-}
-
-void EnsembleMember::IntroduceAll(consensus::Core& core) const {
-  for (const auto& [peer, hello] : deps_.peers->connected()) Introduce(core, hello);
-}
-
-void EnsembleMember::KeepMembership(consensus::Core& core, absl::Duration now) {
-  if (now < next_membership_check_) return;
-  next_membership_check_ = now + kMembershipInterval;
-  // A configuration change may have turned a connected peer into a guest.
-  for (const auto& [peer, hello] : deps_.peers->connected()) {
-    if (hello.ensemble == ensemble_ && !core.configuration().IsMember(hello.identity)) core.AddGuest(hello.identity);
-  }
-  const std::optional<consensus::MembershipChange> change = keeper_.Next(core.Status(), core.configuration());
-  if (!change || core.ProposeMembership(*change) != consensus::ProposeResult::kAccepted) return;
-  SLOG_INFO("server {} has caught up: proposing to {}", ServerNumber(change->member.identity.server),
-            change->kind == consensus::MembershipChange::Kind::kRemove ? "remove its previous storage" : "add it");
 }
 
 }  // namespace synod::node

@@ -1,5 +1,4 @@
-// A server's place in its ensemble (D10): forming or joining one, what it says of itself in the handshake, and, as
-// leader, the admission of peers that are not members yet.
+// A server's place in its ensemble (D10): forming or joining one, and what it says of itself in the handshake.
 #pragma once
 
 #include <functional>
@@ -13,7 +12,6 @@
 #include "coordinator/interfaces/transport.h"
 #include "coordinator/node/event_log.h"
 #include "coordinator/node/formation.h"
-#include "coordinator/node/membership_keeper.h"
 #include "coordinator/node/peer_table.h"
 
 namespace synod::node {
@@ -52,8 +50,6 @@ class EnsembleMember {
   // The connected peers of this ensemble, in ascending order.
   std::vector<ServerId> ConnectedPeers() const;
 
-  // Gives the transport the addresses of the other servers.
-  void ConnectToSeeds();
   // Sets what later handshakes say. The configuration is empty while no ensemble exists.
   void UpdateHello(const consensus::Configuration& configuration);
 
@@ -66,21 +62,13 @@ class EnsembleMember {
   // save_founding. REQUIRES that there is no ensemble yet.
   absl::StatusOr<std::optional<consensus::Configuration>> TryJoin();
 
-  // Tells the core of a peer of this ensemble. A leader begins to replicate to one that is not a member.
-  void Introduce(consensus::Core& core, const interfaces::PeerHello& hello) const;
-  void IntroduceAll(consensus::Core& core) const;
-  // For a leader: proposes the next change for a peer that has caught up, if there is one.
-  void KeepMembership(consensus::Core& core, absl::Duration now);
-
  private:
   const Options options_;
   const Dependencies deps_;
   EnsembleId ensemble_;
   interfaces::Lineage lineage_;
   Formation formation_;
-  MembershipKeeper keeper_;
   bool forming_alone_ = false;  // as the hello says
-  absl::Duration next_membership_check_;
 };
 
 }  // namespace synod::node

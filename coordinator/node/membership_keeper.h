@@ -1,5 +1,6 @@
 // What a leader does about guests (D10): an empty storage that has caught up takes the place of the old one, in two
-// changes of membership; an observer, or a seed that has no place yet, is added. Pure.
+// changes of membership; an observer, or a seed that has no place yet, is added. Pure. From the first
+// online membership change on, RosterPlanner takes over.
 #pragma once
 
 #include <optional>

@@ -52,7 +52,8 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
                  },
                  [this](absl::Status status) { Fatal(std::move(status)); }}),
       repairs_(deps_.log, deps_.transport, &peers_),
-      digests_(config.core.self, config.digest_every, deps_.state_machine, deps_.transport, &peers_) {}
+      digests_(config.core.self, config.digest_every, deps_.state_machine, deps_.transport, &peers_),
+      roster_(config.core.self, config.seeds, {deps_.transport, deps_.state_machine, &peers_, &member_, &sender_}) {}
 
 Node::~Node() { Stop(); }
 
@@ -65,7 +66,7 @@ void Node::Start() {
   } else {
     member_.UpdateHello({});
   }
-  member_.ConnectToSeeds();
+  roster_.Start();
   TryForm();
   ScheduleTick();
   ScheduleDrain();
@@ -100,7 +101,7 @@ void Node::MakeCore() {
   SYNOD_CHECK(!core_ && member_.ensemble().value() != 0);
   core_ = std::make_unique<consensus::Core>(config_.core, start_.recovered, deps_.log, deps_.random.Fork());
   last_tick_ = Now();
-  member_.IntroduceAll(*core_);
+  roster_.IntroduceAll(*core_);
   member_.UpdateHello(core_->configuration());
 }
 
@@ -111,7 +112,7 @@ void Node::OnPeerUp(const interfaces::PeerHello& hello) {
   if (core_) stale_copies_.OnPeerUp(*core_, peer);
   if (!core_) return TryForm();
   if (hello.ensemble != member_.ensemble()) return;
-  member_.Introduce(*core_, hello);
+  roster_.Introduce(*core_, hello);
   digests_.ReportTo(peer);
   if (LeadingAndCaughtUp()) proposer_.GrantInitialCredit(peer, core_->term());
   deps_.observer->OnPeerUp(peer);
@@ -158,7 +159,7 @@ void Node::OnTick() {
   if (!Durable(writer_.MaybeWriteMark(now, core_->commit()))) return;
   repairs_.Tick(Now(), *core_);
   sender_.Tick(now);
-  if (LeadingAndCaughtUp()) member_.KeepMembership(*core_, Now());
+  KeepRoster(now);
   if (!receiver_.finishing() && scheduler_.IsDue())
     scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), [](const auto&) {});
   const bool may_stop = !leading() || now >= stop_deadline_;
@@ -166,6 +167,14 @@ void Node::OnTick() {
   if (digests_.diverged() && may_stop)
     return Fatal(absl::DataLossError("this server's state differs from the majority's"));
   Drain();
+}
+
+void Node::KeepRoster(absl::Duration now) {
+  roster_.Tick(*core_, now);
+  if (!LeadingAndCaughtUp()) return;
+  if (std::optional<std::string> command = roster_.Lead(*core_, now)) {
+    proposer_.Admit(*core_, ServerId(0), *std::move(command), interfaces::Shortage::kNone);
+  }
 }
 
 void Node::ScheduleDrain() {
@@ -230,7 +239,6 @@ void Node::CarryOut(consensus::Output output) {
   }
   for (const consensus::ReadReady& ready : output.reads) barriers_.OnReadIndex(ready);
   for (ServerId peer : output.need_snapshot) SendSnapshot(peer);
-  if (output.removed) Fatal(absl::FailedPreconditionError("this server's storage was removed from the ensemble"));
 }
 
 void Node::OnRoleChange(const consensus::RoleChange& change) {
@@ -240,7 +248,7 @@ void Node::OnRoleChange(const consensus::RoleChange& change) {
   const bool was_leader = std::exchange(was_leader_, is_leader);
   proposer_.OnRoleChange(was_leader, is_leader);
   if (is_leader) {
-    member_.IntroduceAll(*core_);
+    roster_.IntroduceAll(*core_);
   } else if (was_leader) {
     scheduler_.ForgetWaitingPeers();
     barriers_.FailUnconfirmed();
@@ -363,6 +371,13 @@ NodeStatus Node::Status() const {
   status.writes_stopped = digests_.writes_stopped();
   status.refusing_growth = ShortOf() != interfaces::Shortage::kNone;
   status.since_leader_heard = leading() ? absl::ZeroDuration() : Now() - leader_heard_;
+  status.roster = roster_.roster();
+  status.removed = roster_.removed();
+  if (status.removed) {
+    status.refusal = "this server is not in the ensemble's roster; connect to another server";
+  } else if (core_ && !core_->configuration().IsMember(config_.core.self)) {
+    status.refusal = "this server is catching up and is not a member of the ensemble yet; connect to another server";
+  }
   if (!core_) return status;
   status.core = core_->Status();
   status.configuration = core_->configuration();

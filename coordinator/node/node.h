@@ -30,6 +30,7 @@
 #include "coordinator/node/proposer.h"
 #include "coordinator/node/read_barriers.h"
 #include "coordinator/node/repair_exchange.h"
+#include "coordinator/node/roster_driver.h"
 #include "coordinator/node/snapshot_receiver.h"
 #include "coordinator/node/snapshot_scheduler.h"
 #include "coordinator/node/snapshot_sender.h"
@@ -126,6 +127,9 @@ struct NodeStatus {
   consensus::Configuration configuration;
   std::vector<ServerId> connected;    // peers of this ensemble whose connection is up, ascending
   absl::Duration since_leader_heard;  // how old a local read may be (W1)
+  RosterView roster;
+  bool removed = false;  // from the roster (M4)
+  std::string refusal;   // why this server serves no clients; empty: it does
 };
 
 // Wires the parts together and fixes the order of their effects. Invariants: the core exists exactly when an ensemble
@@ -187,6 +191,7 @@ class Node final : public interfaces::TransportListener {
   // The loop.
   void ScheduleTick();
   void OnTick();
+  void KeepRoster(absl::Duration now);
   void ScheduleDrain();
   void Drain();
   void CarryOut(consensus::Output output);
@@ -224,6 +229,7 @@ class Node final : public interfaces::TransportListener {
   void Handle(const consensus::Identity& from, interfaces::SnapshotProgress progress);
   void Handle(const consensus::Identity& from, interfaces::SnapshotRequest request);
   void Handle(const consensus::Identity& from, interfaces::DigestReport report);
+  void Handle(const consensus::Identity& from, const interfaces::RosterNotice& notice);
 
   const NodeConfig config_;
   NodeDependencies deps_;
@@ -243,6 +249,7 @@ class Node final : public interfaces::TransportListener {
   SnapshotReceiver receiver_;
   RepairExchange repairs_;
   DigestExchange digests_;
+  RosterDriver roster_;
 
   std::vector<consensus::Entry> held_;  // committed while a snapshot goes live, to be applied behind it
   bool was_leader_ = false;             // at the last role change

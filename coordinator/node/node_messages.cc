@@ -74,4 +74,6 @@ void Node::Handle(const consensus::Identity& from, interfaces::DigestReport repo
   OnDigestChange(digests_.OnReport(from, report, core_->configuration()));
 }
 
+void Node::Handle(const consensus::Identity&, const interfaces::RosterNotice& notice) { roster_.OnNotice(notice); }
+
 }  // namespace synod::node

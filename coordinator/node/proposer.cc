@@ -8,6 +8,7 @@
 
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
+#include "coordinator/node/roster_view.h"
 
 namespace synod::node {
 
@@ -40,23 +41,30 @@ void Proposer::Admit(const consensus::Core& core, ServerId from, std::string com
   interfaces::StateMachine& state_machine = *deps_.state_machine;
   const size_t received = command.size();
   command = state_machine.AdmitCommand(std::move(command), shortage);
-  if (!RaiseVersion(core.configuration(), state_machine.VersionOf(command)))
+  if (!RaiseVersion(core.configuration(), command))
     command = state_machine.AdmitCommand(std::move(command), interfaces::Shortage::kVersion);
   // A refusal is shorter than the command for which the follower spent its credit.
   if (from != ServerId(0) && command.size() < received) proposals_.Refund(from, received - command.size());
   proposals_.Push(from, std::move(command));
 }
 
-// Returns whether a command of `version` may be queued next. The first command that needs a version raises it, so a
+// Returns whether the command may be queued next. The first command that needs a version raises it, so a
 // rollback works until then. Every server must support it, also one that lost its disk and is not a member for the
-// moment: it must not return to a log that it cannot read.
-bool Proposer::RaiseVersion(const consensus::Configuration& configuration, uint32_t version) {
+// moment: it must not return to a log that it cannot read. Only a server that is down and that the command replaces is
+// not asked, or a dead machine could never be replaced (M9).
+bool Proposer::RaiseVersion(const consensus::Configuration& configuration, const std::string& command) {
+  const uint32_t version = deps_.state_machine->VersionOf(command);
   if (version <= deps_.state_machine->version_in_force() || version <= version_proposed_) return true;
   if (version > deps_.state_machine->version_known()) return false;
   std::set<ServerId> others;
-  for (const Seed& seed : options_.seeds) others.insert(seed.server);
+  const RosterView listed = RosterView::Of(deps_.state_machine->EncodedRoster(), options_.seeds);
+  for (const Seed& seed : listed.servers) others.insert(seed.server);
+  for (const Seed& seed : listed.target) others.insert(seed.server);
   for (const consensus::Member& member : configuration.members) others.insert(member.identity.server);
   others.erase(options_.self);
+  for (const ServerId server : deps_.state_machine->ServersReplacedBy(command)) {
+    if (!deps_.peers->connected().contains(server)) others.erase(server);
+  }
   for (const ServerId server : others) {
     const std::optional<uint32_t> supported = deps_.peers->SupportedVersion(server);
     if (!supported) return false;

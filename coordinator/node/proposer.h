@@ -75,7 +75,7 @@ class Proposer {
 
  private:
   void Forward(ServerId leader, Term term);
-  bool RaiseVersion(const consensus::Configuration& configuration, uint32_t version);
+  bool RaiseVersion(const consensus::Configuration& configuration, const std::string& command);
 
   const Options options_;
   const Dependencies deps_;

@@ -44,6 +44,11 @@ class SnapshotSender {
   void Tick(absl::Duration now);
   // The log must keep everything from here on for the transfers in progress; nullopt: they need nothing.
   std::optional<LogIndex> KeepFrom() const;
+  // Of the transfer to `peer`; 0 if there is none.
+  uint64_t ChunksAcknowledged(ServerId peer) const {
+    const auto found = transfers_.find(peer);
+    return found == transfers_.end() ? 0 : found->second.acknowledged;
+  }
   void Stop() { scope_.Cancel(); }
 
  private:

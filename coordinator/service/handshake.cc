@@ -35,6 +35,9 @@ void Handshake::Connect(ConnectionId id, ConnectRequest request) {
   if (connection->if_awaiting_connect() == nullptr) {
     return deps_.lifecycle.Close(*connection, CloseReason::kProtocolError, "the client sent a second connect request");
   }
+  if (!deps_.leader.refusal().empty()) {
+    return deps_.lifecycle.Close(*connection, CloseReason::kNoQuorum, deps_.leader.refusal());
+  }
   std::optional<access::IdentitySet> identities = IdentitiesOf(request.credentials, connection->options().address);
   if (!identities) {
     ++deps_.metrics.counters().auth_failed;

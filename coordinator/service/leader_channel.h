@@ -56,6 +56,10 @@ class LeaderChannel {
   // Whether the leader is the one of the last MarkAvailable, in the same term and over the same connection.
   bool SameLeaderAsBefore() const;
 
+  // Why this server serves no clients, whether it has a leader or not; empty: it does.
+  const std::string& refusal() const { return refusal_; }
+  void set_refusal(std::string refusal) { refusal_ = std::move(refusal); }
+
   bool available() const { return available_; }
   bool writable() const { return available_ && !deps_.flow.node_queue_full(); }
   absl::Duration unavailable_since() const { return unavailable_since_; }
@@ -96,6 +100,7 @@ class LeaderChannel {
   NodePort* node_ = nullptr;
   bool stopped_ = false;
   bool available_ = false;
+  std::string refusal_;
   absl::Duration unavailable_since_;
   absl::Duration leading_since_;
   consensus::RoleChange role_;

@@ -58,6 +58,7 @@ bool LeaderDuties::ContinueClose(SessionId session, absl::Duration now, Propose 
 void LeaderDuties::RunSettings(Propose propose) {
   for (const auto& [name, value] : settings_) {
     if (state_machine_->Setting(name).value_or(std::string_view()) == value) continue;
+    if (name == statemachine::kMembershipSetting && !state_machine_->EncodedRoster().empty()) continue;  // M6
     auto proposed = settings_proposed_.find(name);
     if (proposed != settings_proposed_.end() && proposed->second == value) continue;
     if (!propose(Encoded(statemachine::SetSettingOp{name, value}))) return;

@@ -2,6 +2,7 @@
 #include "coordinator/service/service.h"
 
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "coordinator/base/task_scope.h"
@@ -9,6 +10,8 @@
 #include "coordinator/service/apply_dispatcher.h"
 #include "coordinator/service/liveness_exchange.h"
 #include "coordinator/service/random_number.h"
+#include "coordinator/service/roster_changes.h"
+#include "coordinator/service/roster_status.h"
 #include "coordinator/service/status_reporter.h"
 
 namespace synod::service {
@@ -43,6 +46,8 @@ struct Service::Impl {
   void ScheduleTick(absl::Duration last_expiry, absl::Duration last_sweep);
   void Sweep(absl::Duration now);
   void UpdateFoundingGate(const node::NodeStatus& status, absl::Duration now);
+  void UpdateRefusal(const node::NodeStatus& status);
+  void AnnounceRoster(const node::NodeStatus& status);
   void OnLeaderLost(absl::Duration now);
   void OnReadTurn(const ReadScheduler::Reader& reader);
 
@@ -78,6 +83,8 @@ struct Service::Impl {
                            handshake, calls, leader_tasks, all_connections}};
   FoundingGate founding;
   AdminOperations admin{{clock, scope, leader}};
+  RosterChanges roster_changes{{config, clock, state, connections, leader}};
+  Zxid roster_announced;  // its revision
   StatusReporter reporter{
       {clock, state, metrics, connections, liveness, flow, leader, quorum, streams, watches, leader_tasks, founding}};
 };
@@ -98,7 +105,10 @@ void Service::Impl::ScheduleTick(absl::Duration last_expiry, absl::Duration last
 }
 
 void Service::Impl::Sweep(absl::Duration now) {
-  quorum.Update(leader.node().Status(), now);
+  const node::NodeStatus status = leader.node().Status();
+  quorum.Update(status, now);
+  UpdateRefusal(status);
+  AnnounceRoster(status);
   streams.Sweep(now, quorum.StateAge(now));
   exchange.CloseUnacknowledged(now);
   all_connections.CheckTimeouts(now);
@@ -107,6 +117,7 @@ void Service::Impl::Sweep(absl::Duration now) {
   calls.CheckTimeouts(now);
   quorum.Probe(now);
   admin.CheckTimeouts(now);
+  roster_changes.Sweep(now);
   UpdateFoundingGate(leader.node().Status(), now);
 }
 
@@ -115,6 +126,21 @@ void Service::Impl::UpdateFoundingGate(const node::NodeStatus& status, absl::Dur
   founding.Update(setting, status.configuration.VoterCount(), now);
   if (!leader.node().LeadingAndCaughtUp()) return;
   if (std::optional<std::string> command = founding.TakeCommand(now)) leader.Submit(*std::move(command));
+}
+
+// Clients are disconnected as at a shutdown, so they move to another server and keep their sessions (M4).
+void Service::Impl::UpdateRefusal(const node::NodeStatus& status) {
+  const bool served = leader.refusal().empty();
+  leader.set_refusal(status.refusal);
+  if (!served || leader.refusal().empty()) return;
+  lifecycle.CloseAll(CloseReason::kShutdown);
+  streams.EndAll(WatchEnd::kShutdown);
+}
+
+void Service::Impl::AnnounceRoster(const node::NodeStatus& status) {
+  const Zxid revision = status.roster.state.revision;
+  if (std::exchange(roster_announced, revision) == revision || !host.on_roster) return;
+  host.on_roster(RosterStatusOf(leader.node().self(), status, state));
 }
 
 void Service::Impl::OnLeaderLost(absl::Duration now) {
@@ -137,6 +163,7 @@ Service::~Service() { Stop(); }
 void Service::Start(NodePort* node) {
   const absl::Duration now = impl_->clock.Monotonic();
   impl_->leader.Start(node, now);
+  impl_->UpdateRefusal(node->Status());
   impl_->ScheduleTick(now, now);
 }
 
@@ -147,6 +174,7 @@ void Service::Stop() {
   impl_->calls.FailAllForShutdown();
   impl_->streams.EndAll(WatchEnd::kShutdown);
   impl_->admin.FailAllForShutdown();
+  impl_->roster_changes.FailAllForShutdown();
   impl_->scope.Cancel();
 }
 
@@ -171,8 +199,9 @@ void Service::ContinueReplay(ConnectionId id) { impl_->restorer.Continue(id); }
 void Service::Call(CallRequest call, CallDone done) { impl_->calls.Start(std::move(call), std::move(done)); }
 
 WatchStreamId Service::OpenWatch(WatchStream* stream, WatchStreamRequest request) {
-  if (impl_->leader.running()) return impl_->streams.Open(stream, std::move(request));
-  stream->OnEnd(WatchEnd::kShutdown, {});
+  const bool running = impl_->leader.running();
+  if (running && impl_->leader.refusal().empty()) return impl_->streams.Open(stream, std::move(request));
+  stream->OnEnd(running ? WatchEnd::kNoQuorum : WatchEnd::kShutdown, {});
   return WatchStreamId(0);
 }
 void Service::ResumeWatch(WatchStreamId id) { impl_->streams.Resume(id); }
@@ -183,6 +212,13 @@ void Service::CloseWatch(WatchStreamId id) { impl_->streams.Close(id); }
 ServiceStats Service::Stats() const { return impl_->reporter.Stats(); }
 ServerStatus Service::Status() const { return impl_->reporter.Status(); }
 std::vector<MemberStatus> Service::Members() const { return impl_->reporter.Members(); }
+RosterStatus Service::Roster() const {
+  if (!impl_->leader.started()) return {};
+  return RosterStatusOf(impl_->leader.node().self(), impl_->leader.node().Status(), impl_->state);
+}
+void Service::Reconfigure(ReconfigureRequest request, absl::AnyInvocable<void(ReconfigureResult)> done) {
+  impl_->roster_changes.Start(std::move(request), std::move(done));
+}
 DigestStatus Service::Digest() const { return impl_->reporter.Digest(); }
 std::vector<SessionStatus> Service::Sessions() const { return impl_->reporter.Sessions(); }
 std::vector<EphemeralsOfSession> Service::Ephemerals() const { return impl_->reporter.Ephemerals(); }
@@ -213,6 +249,7 @@ void Service::OnRoleChange(const consensus::RoleChange& change) {
 void Service::OnResubmit() {
   if (!impl_->leader.running()) return;
   const absl::Duration now = impl_->clock.Monotonic();
+  impl_->UpdateRefusal(impl_->leader.node().Status());
   impl_->leader.MarkAvailable();
   if (impl_->quorum.OnLeaderAvailable()) impl_->lifecycle.CloseReadOnlySessions();
   if (impl_->flow.node_queue_full()) {
@@ -223,6 +260,7 @@ void Service::OnResubmit() {
   impl_->calls.OnLeaderChanged(now);
   impl_->all_connections.OnLeaderAvailable(now);
   impl_->calls.OnLeaderAvailable();
+  impl_->roster_changes.OnLeaderAvailable();
   impl_->calls.CheckTimeouts(now);  // retries the failed read barriers
   impl_->leader.ReportLiveness(now);
   impl_->quorum.Probe(now);
@@ -246,6 +284,7 @@ void Service::OnQueueDrained() {
 void Service::OnCommand(const statemachine::Command& command, const statemachine::Outcome& outcome,
                         const std::vector<tree::Event>& events) {
   impl_->applied.OnCommand(command, outcome, events);
+  impl_->roster_changes.OnCommand(command, outcome);
 }
 void Service::OnSessionGranted(const statemachine::SessionGrant& grant, uint64_t connection) {
   impl_->applied.OnSessionGranted(grant, ConnectionId(connection));
@@ -253,6 +292,9 @@ void Service::OnSessionGranted(const statemachine::SessionGrant& grant, uint64_t
 void Service::OnSessionClosing(SessionId session, bool expired) { impl_->applied.OnSessionClosing(session, expired); }
 void Service::OnQuotaExceeded(const tree::QuotaExcess& excess) { impl_->applied.OnQuotaExceeded(excess); }
 void Service::OnSessionEnded(SessionId session, bool expired) { impl_->applied.OnSessionEnded(session, expired); }
-void Service::OnInstalled() { impl_->applied.OnInstalled(); }
+void Service::OnInstalled() {
+  impl_->applied.OnInstalled();
+  impl_->roster_changes.OnSnapshotInstalled();
+}
 
 }  // namespace synod::service

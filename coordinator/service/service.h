@@ -20,6 +20,7 @@
 #include "coordinator/node/node.h"
 #include "coordinator/service/connection.h"
 #include "coordinator/service/node_port.h"
+#include "coordinator/service/reconfigure.h"
 #include "coordinator/service/request.h"
 #include "coordinator/service/status.h"
 #include "coordinator/service/watch_stream.h"
@@ -62,6 +63,8 @@ struct ServiceConfig {
   uint32_t max_watch_streams = 10'000;
   // readonlymode.enabled: a server that has been without a quorum for hold_max serves clients that accept it.
   bool read_only_mode = false;
+  bool reconfig_enabled = false;
+  bool standalone_enabled = true;  // then no change may leave a single voter, as in ZooKeeper
   // What this server's configuration says of the ensemble's settings (statemachine/settings.h): the leader writes into
   // the log what differs.
   std::vector<std::pair<std::string, std::string>> settings;
@@ -82,6 +85,8 @@ struct ServiceDependencies {
   std::function<std::string(size_t)> secure_bytes;
   // Optional.
   std::function<void(const SlowOperation&)> on_slow_operation;
+  // Optional. From the first online membership change on: after the start, and when the roster or its target changes.
+  std::function<void(const RosterStatus&)> on_roster;
 };
 
 struct ConnectionOptions {
@@ -143,6 +148,10 @@ class Service final : public node::NodeObserver, public statemachine::ApplyObser
   ServiceStats Stats() const;
   ServerStatus Status() const;
   std::vector<MemberStatus> Members() const;
+  RosterStatus Roster() const;
+  // Changes the roster, on any server (M5). `done` is called once, maybe inside this call: on success, when every step
+  // is committed except those of pending servers.
+  void Reconfigure(ReconfigureRequest request, absl::AnyInvocable<void(ReconfigureResult)> done);
   DigestStatus Digest() const;
   // Sessions of the ensemble, by id. On the leader with the time until each expires.
   std::vector<SessionStatus> Sessions() const;

@@ -94,6 +94,12 @@ struct ServerStatus {
   bool read_only = false;
   uint64_t approximate_data_bytes = 0;  // of paths and data, as ZooKeeper counts them (6.5)
   absl::Duration leader_uptime;         // leader only: since it was elected
+  std::string refusal;                  // why this server serves no clients; empty: it does
+  uint64_t roster_servers = 0;
+  uint64_t voters = 0;           // in the configuration
+  uint64_t pending_servers = 0;  // listed, but not yet in their role
+  bool roster_changing = false;
+  bool removed = false;
 };
 
 struct MemberStatus {

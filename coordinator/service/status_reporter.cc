@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "coordinator/service/roster_status.h"
+
 namespace synod::service {
 namespace {
 
@@ -52,7 +54,13 @@ ServerStatus StatusReporter::Status() const {
   out.role = std::string(RoleName(status));
   out.term = status.core.term;
   out.leader = status.core.leader;
-  out.ready = !status.writes_stopped && deps_.quorum.Confirmed(deps_.clock.Monotonic());
+  out.refusal = deps_.leader.refusal();
+  out.roster_servers = status.roster.servers.size();
+  out.voters = status.configuration.VoterCount();
+  out.pending_servers = CountPending(status);
+  out.roster_changing = status.roster.state.changing();
+  out.removed = status.removed;
+  out.ready = out.refusal.empty() && !status.writes_stopped && deps_.quorum.Confirmed(deps_.clock.Monotonic());
   out.commit = status.core.commit;
   out.applied = status.applied;
   out.last = status.core.last;
@@ -78,7 +86,7 @@ ServerStatus StatusReporter::Status() const {
   out.damaged_records = status.core.damaged.size();
   out.writes_stopped = status.writes_stopped;
   out.refusing_growth = status.refusing_growth;
-  out.read_only = deps_.quorum.read_only();
+  out.read_only = out.refusal.empty() && deps_.quorum.read_only();
   out.approximate_data_bytes = state.tree().data_bytes();
   if (deps_.leader.node().leading()) out.leader_uptime = deps_.clock.Monotonic() - deps_.leader.leading_since();
   return out;

@@ -29,6 +29,7 @@ void UnaryCalls::Start(CallRequest&& request, CallDone done) {
   call.done = std::move(done);
   call.since = deps_.clock.Monotonic();
   if (!deps_.leader.running()) return Fail(call, ErrorCode::kNoQuorum, "the server is starting or shutting down");
+  if (!deps_.leader.refusal().empty()) return Fail(call, ErrorCode::kNoQuorum, deps_.leader.refusal());
   if (calls_.size() > deps_.config.max_unary_calls || deps_.flow.over_budget()) {
     SLOG_WARN_LIMITED("refused a unary call: {} calls are in progress (limit {}) and unanswered requests hold {} bytes",
                       calls_.size() - 1, deps_.config.max_unary_calls, deps_.flow.outstanding_bytes());

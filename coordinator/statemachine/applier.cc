@@ -151,6 +151,8 @@ void Applier::Execute() {
                  [this](const RemoveIdleOp& op) { ApplyRemoveIdle(op); },
                  [this](const RaiseVersionOp& op) { ApplyRaiseVersion(op); },
                  [this](const SetSettingOp& op) { ApplySetSetting(op); },
+                 [this](const ChangeRosterOp& op) { ApplyChangeRoster(op); },
+                 [this](const SettleRosterOp& op) { ApplySettleRoster(op); },
              },
              command_.operation);
 }

@@ -75,6 +75,13 @@ class Applier {
 
   void ApplyRaiseVersion(const RaiseVersionOp& op);
   void ApplySetSetting(const SetSettingOp& op);
+  // Sets the membership setting and /zookeeper/config.
+  void PublishMembership(const std::string& lines);
+
+  void ApplyChangeRoster(const ChangeRosterOp& op);
+  void ApplySettleRoster(const SettleRosterOp& op);
+  RosterState CurrentRoster() const;
+  void SaveRoster(RosterState state);
 
   State* const state_;
   const ApplierOptions options_;

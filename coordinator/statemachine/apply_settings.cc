@@ -4,6 +4,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/statemachine/applier.h"
 #include "coordinator/statemachine/command_codec.h"
+#include "coordinator/statemachine/config_node.h"
 #include "coordinator/statemachine/settings.h"
 
 namespace synod::statemachine {
@@ -31,17 +32,22 @@ void Applier::ApplySetSetting(const SetSettingOp& op) {
     outcome_.error = tree::Error::kTooLarge;
     return;
   }
-  if (op.name == kMembershipSetting) {
-    const std::string text = ConfigText(op.value, context_.zxid);
-    if (text.size() > command_.max_data_bytes) {
-      outcome_.error = tree::Error::kTooLarge;
-      return;
-    }
-    context_.enforce_quota = false;  // the ensemble's own change
-    const tree::Error error = state_->tree->SetData(context_, "/zookeeper/config", text, -1, nullptr);
-    SYNOD_CHECK(error == tree::Error::kOk) << "the config node is always there";
+  if (op.name != kMembershipSetting) {
+    state_->SetSetting(op.name, op.value);
+  } else if (CurrentRoster().online()) {
+    outcome_.error = tree::Error::kBadVersion;  // M6: a leader proposed its file before it applied the first change
+  } else if (ConfigText(op.value, context_.zxid).size() > command_.max_data_bytes) {
+    outcome_.error = tree::Error::kTooLarge;
+  } else {
+    PublishMembership(op.value);
   }
-  state_->SetSetting(op.name, op.value);
+}
+
+void Applier::PublishMembership(const std::string& lines) {
+  context_.enforce_quota = false;  // the ensemble's own change
+  const tree::Error error = state_->tree->SetData(context_, kConfigPath, ConfigText(lines, context_.zxid), -1, nullptr);
+  SYNOD_CHECK(error == tree::Error::kOk) << "the config node is always there";
+  state_->SetSetting(std::string(kMembershipSetting), lines);
 }
 
 }  // namespace synod::statemachine

@@ -19,6 +19,7 @@
 #include "coordinator/access/acl.h"
 #include "coordinator/base/ids.h"
 #include "coordinator/base/variant_traits.h"
+#include "coordinator/interfaces/roster_state.h"
 #include "coordinator/tree/error.h"
 
 namespace synod::statemachine {
@@ -359,9 +360,35 @@ struct SetSettingOp {
   static void Fields(auto& op, auto&& visit) { visit(op.name, op.value); }
 };
 
-using Operation = ExtendedVariant<TreeOp, MultiOp, TxnOp, RaiseSequenceOp, JumpZxidOp, SyncOp, RefusedOp,
-                                  AuthenticateOp, CreateSessionOp, AttachSessionOp, CloseSessionOp, ExpireSessionOp,
-                                  ContinueCloseOp, RemoveIdleOp, RaiseVersionOp, SetSettingOp>;
+// ---- online membership changes (M1) ----
+
+using interfaces::ChangeResult;
+using interfaces::RosterState;
+
+// Sets the target roster. kBadVersion: the state is not the one that the target was computed from, or another change is
+// in progress. kNoAuth: the caller is no administrator and lacks WRITE on /zookeeper/config.
+struct ChangeRosterOp {
+  std::string target;  // server lines
+  Zxid version;        // of /zookeeper/config
+  Zxid revision;       // of the RosterState
+  bool administrator = false;
+
+  static constexpr OperationTraits kTraits{34, "changeRoster", /*version=*/3, Actor::kClient, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.target, op.version, op.revision, op.administrator); }
+};
+// By the leader: makes the target the roster, drops it, or lets it be superseded. kBadVersion: `change` is over.
+struct SettleRosterOp {
+  Zxid change;
+  ChangeResult result = ChangeResult::kCompleted;
+
+  static constexpr OperationTraits kTraits{35, "settleRoster", /*version=*/3, Actor::kServer, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.change, op.result); }
+};
+
+using Operation =
+    ExtendedVariant<TreeOp, MultiOp, TxnOp, RaiseSequenceOp, JumpZxidOp, SyncOp, RefusedOp, AuthenticateOp,
+                    CreateSessionOp, AttachSessionOp, CloseSessionOp, ExpireSessionOp, ContinueCloseOp, RemoveIdleOp,
+                    RaiseVersionOp, SetSettingOp, ChangeRosterOp, SettleRosterOp>;
 
 const OperationTraits& TraitsOf(const Operation& operation);
 // Null if this version knows no operation of that kind.

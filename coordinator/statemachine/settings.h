@@ -16,10 +16,10 @@ inline constexpr std::string_view kExtendedTypesSetting = "extended_types";
 // of the command that set it) into /zookeeper/config, as a change of data that keeps version -1 (specs: ZooKeeper
 // protocol, section 17). Empty: the node's data is empty.
 inline constexpr std::string_view kMembershipSetting = "membership";
+// An encoded RosterState (M1). Once it is set, only a membership change may set kMembershipSetting.
+inline constexpr std::string_view kRosterSetting = "roster";
 // The zxid, in decimal, to which the last restore, recovery or import jumped (K5). Missing: there was none.
 inline constexpr std::string_view kHistoryFloorSetting = "history_floor";
-// The state of online membership changes. Empty or missing: the configuration files decide.
-inline constexpr std::string_view kRosterSetting = "roster";
 // "ZXID GAP" in decimal: the floor of the last restore or recovery, and the sum of the gaps of all of them (K7).
 inline constexpr std::string_view kRestorePointSetting = "restore_point";
 

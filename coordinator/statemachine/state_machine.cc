@@ -2,10 +2,14 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "coordinator/base/check.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/roster/roster.h"
 #include "coordinator/statemachine/applier.h"
+#include "coordinator/statemachine/config_node.h"
 #include "coordinator/statemachine/state.h"
 
 namespace synod::statemachine {
@@ -141,6 +145,31 @@ std::string StateMachine::AdmitCommand(std::string command, interfaces::Shortage
   const tree::Error refusal =
       shortage == interfaces::Shortage::kDisk ? tree::Error::kRefusedDisk : tree::Error::kRefusedMemory;
   return EncodeRefusalOf(command, refusal).value_or(std::move(command));
+}
+
+std::string StateMachine::EncodeChangeResult(Zxid change, ChangeResult result) const {
+  Command command;
+  command.operation = SettleRosterOp{change, result};
+  command.version = SettleRosterOp::kTraits.version;
+  return EncodeCommand(command);
+}
+
+std::vector<ServerId> StateMachine::ServersReplacedBy(std::string_view command) const {
+  std::vector<ServerId> replaced;
+  const absl::StatusOr<Command> decoded = DecodeCommand(command);
+  const auto* change = decoded.ok() ? std::get_if<ChangeRosterOp>(&decoded->operation) : nullptr;
+  // A change that is bound to fail replaces nobody.
+  if (change == nullptr || change->version != ConfigNodeVersion(tree())) return replaced;
+  const auto before = roster::ParseRoster(Setting(kMembershipSetting).value_or(std::string_view()));
+  const auto after = roster::ParseRoster(change->target);
+  if (!before.ok() || !after.ok()) return replaced;
+  for (const auto& [number, line] : *before) {
+    const auto kept = after->find(number);
+    if (kept == after->end() || roster::PeerAddress(kept->second) != roster::PeerAddress(line)) {
+      replaced.push_back(ServerWithNumber(number));
+    }
+  }
+  return replaced;
 }
 
 }  // namespace synod::statemachine

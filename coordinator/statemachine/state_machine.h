@@ -100,7 +100,7 @@ struct StateMachineOptions {
 //   remove idle  kTooLarge (path), then DataTree::RemoveIdle's: kBadArguments (path rules), kNoNode, kBadVersion (of
 //                czxid or mzxid), kNotEmpty, kBadArguments (not of that kind, never used, or its time is not over)
 //   raise version   none
-//   set setting  kBadArguments (empty name), kTooLarge
+//   set setting  kBadArguments (empty name), kTooLarge, kBadVersion (the membership, after an online change)
 class StateMachine final : public interfaces::StateMachine {
  public:
   explicit StateMachine(StateMachineOptions options = {});
@@ -154,6 +154,9 @@ class StateMachine final : public interfaces::StateMachine {
   // and everything about sessions go on. Shortage::kVersion refuses any command, with kTooLarge.
   std::string AdmitCommand(std::string command, interfaces::Shortage shortage) override;
   uint32_t VersionOf(std::string_view command) const override { return PeekVersion(command); }
+  std::string_view EncodedRoster() const override { return Setting(kRosterSetting).value_or(std::string_view()); }
+  std::string EncodeChangeResult(Zxid change, ChangeResult result) const override;
+  std::vector<ServerId> ServersReplacedBy(std::string_view command) const override;
 
  private:
   std::unique_ptr<Applier> NewApplier();

@@ -303,6 +303,15 @@ absl::StatusOr<PeerMessage> GetDigestReport(ByteReader* in) {
   return m;
 }
 
+void Put(interfaces::RosterNotice m, Builder* b) { b->Moved(std::move(m.state)); }
+
+absl::StatusOr<PeerMessage> GetRosterNotice(ByteReader* in) {
+  interfaces::RosterNotice m;
+  m.state = std::string(in->Blob());
+  SYNOD_RETURN_IF_ERROR(in->Finish("roster notice"));
+  return m;
+}
+
 void Put(interfaces::Acknowledged m, Builder* b) { b->out().Varint(m.index.value()); }
 
 absl::StatusOr<PeerMessage> GetAcknowledged(ByteReader* in) {
@@ -322,7 +331,8 @@ constexpr Row kRows[] = {
     {FrameKind::kRepairRequest, Lane::kUrgent},    {FrameKind::kRepairReply, Lane::kForward},
     {FrameKind::kSnapshotOffer, Lane::kUrgent},    {FrameKind::kSnapshotData, Lane::kSnapshot},
     {FrameKind::kSnapshotProgress, Lane::kUrgent}, {FrameKind::kSnapshotRequest, Lane::kUrgent},
-    {FrameKind::kDigestReport, Lane::kUrgent},     {FrameKind::kAcknowledged, Lane::kUrgent},
+    {FrameKind::kDigestReport, Lane::kUrgent},     {FrameKind::kRosterNotice, Lane::kUrgent},
+    {FrameKind::kAcknowledged, Lane::kUrgent},
 };
 static_assert(std::size(kRows) == std::variant_size_v<PeerMessage>);
 
@@ -367,6 +377,8 @@ absl::StatusOr<PeerMessage> DecodeMessage(FrameKind kind, std::string_view paylo
       return GetSnapshotRequest(&in);
     case FrameKind::kDigestReport:
       return GetDigestReport(&in);
+    case FrameKind::kRosterNotice:
+      return GetRosterNotice(&in);
     case FrameKind::kAcknowledged:
       return GetAcknowledged(&in);
     case FrameKind::kLineage:

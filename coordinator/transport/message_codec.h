@@ -35,6 +35,7 @@ enum class FrameKind : uint8_t {
   kSnapshotProgress = 24,
   kSnapshotRequest = 25,
   kDigestReport = 26,
+  kRosterNotice = 27,
   kLineage = 30,
   kProbe = 31,
   kAcknowledged = 32,

@@ -129,10 +129,11 @@ absl::Duration PeerTransport::Backoff(ServerId id, Peer* peer) {
 
 void PeerTransport::ScheduleDial(ServerId id, absl::Duration delay) {
   Peer& peer = peers_.at(id);
+  if (peer.addresses.empty()) return loop_->Post(scope_.Bind([this] { DropUnlisted(); }));
   if (peer.live != nullptr || peer.dialled != nullptr || peer.dial_pending || listener_ == nullptr) return;
   if (id > hello_.identity.server && delay == absl::ZeroDuration()) delay = options_.lower_id_delay;
   peer.dial_pending = true;
-  uint64_t dial = ++peer.dial;
+  uint64_t dial = peer.dial = ++last_dial_;
   loop_->PostAfter(delay, scope_.Bind([this, id, dial] {
     auto found = peers_.find(id);
     if (found != peers_.end() && found->second.dial == dial) DialNow(id);
@@ -141,10 +142,11 @@ void PeerTransport::ScheduleDial(ServerId id, absl::Duration delay) {
 
 void PeerTransport::DialNow(ServerId id) {
   Peer& peer = peers_.at(id);
-  if (peer.live != nullptr) {
+  if (peer.live != nullptr || peer.addresses.empty()) {
     peer.dial_pending = false;
     return;
   }
+  peer.address = peer.addresses[peer.dials++ % peer.addresses.size()];
   auto done = [this, id, dial = peer.dial](absl::StatusOr<std::unique_ptr<net::ByteStream>> stream) {
     auto found = peers_.find(id);
     if (found == peers_.end() || found->second.dial != dial) return;
@@ -159,6 +161,15 @@ void PeerTransport::DialNow(ServerId id) {
 }
 
 // ---- Handshake ----
+
+// M6: the list may be out of date. It lacks a server that was added while this one was away or had another disk, and a
+// removed server must be able to learn of its removal. CheckHandshake refuses other ensembles.
+bool PeerTransport::Admits(const PeerHello& peer) const {
+  const auto listed = peers_.find(peer.identity.server);
+  if (listed != peers_.end() && !listed->second.addresses.empty()) return true;
+  if (peer.ensemble == EnsembleId(0)) return false;
+  return hello_.ensemble != EnsembleId(0) || peer.configuration.Find(hello_.identity.server) != nullptr;
+}
 
 void PeerTransport::SayHello(Session* session) {
   EncodeLineage(hello_, session->connection->lane(Lane::kUrgent));
@@ -203,7 +214,7 @@ void PeerTransport::OnHello(Session* session, const Frame& frame) {
   if (!handshake.ok()) return Refuse(connection, session->peer, handshake.status());
   handshake->hello.lineage = session->lineage;
   ServerId sender = handshake->hello.identity.server;
-  HandshakeView view{hello_, session->dialled ? session->peer : ServerId(0), peers_.contains(sender)};
+  HandshakeView view{hello_, session->dialled ? session->peer : ServerId(0), Admits(handshake->hello)};
   absl::Status check = CheckHandshake(view, *handshake);
   if (!check.ok()) return Refuse(connection, view.sender_known ? sender : session->peer, check);
   session->handshake = *std::move(handshake);
@@ -230,11 +241,8 @@ void PeerTransport::Refuse(PeerConnection* connection, ServerId peer, const absl
 void PeerTransport::Established(Session* session) {
   ConnectionPtr connection = session->connection;
   ServerId id = session->peer;
-  auto found = peers_.find(id);
-  if (found == peers_.end()) {  // taken off the list between hello and ready
-    return CloseQuietly(connection);
-  }
-  Peer& peer = found->second;
+  if (!Admits(session->handshake.hello)) return CloseQuietly(connection);  // taken off the list since its hello
+  Peer& peer = peers_[id];
   ConnectionOrigin origin{session->handshake.hello.identity, session->handshake.incarnation,
                           session->dialled == (hello_.identity.server > id)};
   bool peer_restarted = false;
@@ -246,7 +254,7 @@ void PeerTransport::Established(Session* session) {
   if (peer.dialled != connection) CloseQuietly(peer.dialled);
   peer.dialled = nullptr;
   peer.dial_pending = false;
-  ++peer.dial;
+  peer.dial = 0;
   peer.live = connection;
   peer.origin = origin;
   peer.hello = session->handshake.hello;
@@ -258,7 +266,8 @@ void PeerTransport::Established(Session* session) {
   }
   connection->Establish();
   peer.failures.Reset();
-  SLOG_INFO_LIMITED("connected to server {} at {}{}", ServerNumber(id), peer.address,
+  SLOG_INFO_LIMITED("connected to server {} at {}{}", ServerNumber(id),
+                    session->dialled ? peer.address : connection->PeerName(),
                     peer_restarted ? "; it has restarted" : "");
   const PeerHello hello = peer.hello;
   if (peer_restarted) listener_->OnPeerDown(id);
@@ -318,7 +327,7 @@ void PeerTransport::Disconnected(PeerConnection* connection, const absl::Status&
   Forget(connection);
   auto peer = peers_.find(id);
   if (peer == peers_.end() || (!was_live && !was_dialled)) return;
-  if (was_live) {
+  if (was_live && !peer->second.addresses.empty()) {
     SLOG_WARN_LIMITED("lost the connection to server {}: {}; reconnecting", ServerNumber(id),
                       std::string(why.message()));
     if (clock_->Monotonic() - peer->second.since >= kHeldForAWhile) peer->second.attempts = 0;
@@ -434,28 +443,32 @@ void PeerTransport::CloseQuietly(ConnectionPtr connection) {
 }
 
 void PeerTransport::SetPeers(const std::vector<std::pair<ServerId, std::string>>& addresses) {
-  wanted_.clear();
+  std::map<ServerId, std::vector<std::string>> listed;
+  for (const auto& [id, peer] : peers_) listed.try_emplace(id);
   for (const auto& [id, address] : addresses) {
-    if (id == hello_.identity.server) continue;
-    wanted_.insert(id);
+    if (id != hello_.identity.server) listed[id].push_back(address);
+  }
+  for (auto& [id, list] : listed) {
     Peer& peer = peers_[id];
-    if (peer.address != address) {
-      peer.address = address;
+    if (peer.addresses != list) {
+      peer.addresses = std::move(list);
+      if (!peer.addresses.empty()) peer.address = peer.addresses.front();
       peer.attempts = 0;
+      peer.dials = 0;
     }
     ScheduleDial(id, absl::ZeroDuration());
   }
-  loop_->Post(scope_.Bind([this] { DropUnwanted(); }));
 }
 
-void PeerTransport::DropUnwanted() {
+void PeerTransport::DropUnlisted() {
   for (ServerId id : Ids()) {
     auto found = peers_.find(id);
-    if (found == peers_.end() || wanted_.contains(id)) continue;
+    if (found == peers_.end() || !found->second.addresses.empty()) continue;
+    if (found->second.live != nullptr && found->second.hello.ensemble != EnsembleId(0)) continue;
     CloseQuietly(found->second.dialled);
     Drop(id, "it was removed from the list of peers");
     // The listener, told just now, may have asked for it again.
-    if (!wanted_.contains(id)) peers_.erase(id);
+    if (peers_.at(id).addresses.empty()) peers_.erase(id);
   }
 }
 

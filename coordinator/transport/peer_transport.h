@@ -8,7 +8,6 @@
 #include <asio/ip/address.hpp>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -63,7 +62,9 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
  private:
   using ConnectionPtr = std::shared_ptr<PeerConnection>;
   struct Peer {
-    std::string address;
+    std::vector<std::string> addresses;  // empty: it is not listed, and is known only while it is connected
+    std::string address;                 // the one that was dialled last
+    size_t dials = 0;
     ConnectionPtr live;       // established
     ConnectionOrigin origin;  // of `live`
     interfaces::PeerHello hello;
@@ -97,6 +98,8 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   void DialNow(ServerId id);
   absl::Duration Backoff(ServerId id, Peer* peer);
 
+  // Whether the server may connect.
+  bool Admits(const interfaces::PeerHello& peer) const;
   void SayHello(Session* session);
   // The handshake's frames. Each may close and forget the connection.
   void OnHandshakeFrame(Session* session, const Frame& frame);
@@ -117,7 +120,7 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   void AbortHandshakes();
   void Reconnect();     // after identity or ensemble changed
   void Resay();         // after anything else of the hello changed
-  void DropUnwanted();  // after the list of peers changed
+  void DropUnlisted();  // forgets unlisted peers, except those of an ensemble that are connected
   std::vector<ServerId> Ids() const;
   // Once for each reason until the peer is connected again.
   void LogConnectFailure(ServerId id, const std::string& reason);
@@ -134,7 +137,7 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   uint16_t listen_port_ = 0;  // as configured
   std::unique_ptr<net::Acceptor> acceptor_;
   std::map<ServerId, Peer> peers_;
-  std::set<ServerId> wanted_;                          // the latest list; peers not in it go at the next task
+  uint64_t last_dial_ = 0;
   std::map<const PeerConnection*, Session> sessions_;  // never iterated for anything that is sent
   net::FlushQueue<PeerConnection> flush_queue_;
   TaskScope scope_;

@@ -10,7 +10,8 @@ constexpr absl::Duration kReconnect = absl::Milliseconds(10);
 bool KeepsOrder(const interfaces::PeerMessage& message) {
   return std::holds_alternative<interfaces::Forward>(message) ||
          std::holds_alternative<interfaces::ForwardCredit>(message) ||
-         std::holds_alternative<interfaces::ServiceMessage>(message);
+         std::holds_alternative<interfaces::ServiceMessage>(message) ||
+         std::holds_alternative<interfaces::RosterNotice>(message);
 }
 
 bool MayMeet(const interfaces::PeerHello& a, const interfaces::PeerHello& b) {

@@ -67,6 +67,14 @@ void OwnNames(const service::ServerStatus& status, const service::ServiceStats& 
       .Add(status.writes_stopped ? 1 : 0);
   out->Gauge("synod_refusing_growth", "1 if writes that add data are rejected because memory or disk space is low")
       .Add(status.refusing_growth ? 1 : 0);
+  out->Gauge("synod_roster_servers", "Servers in the roster").Add(status.roster_servers);
+  out->Gauge("synod_voters", "Servers that have a vote").Add(status.voters);
+  out->Gauge("synod_pending_servers", "Listed servers that have not caught up and taken their role yet")
+      .Add(status.pending_servers);
+  out->Gauge("synod_roster_change_in_progress", "1 while a membership change is in progress")
+      .Add(status.roster_changing ? 1 : 0);
+  out->Gauge("synod_removed", "1 if this server is not in the roster and serves no clients")
+      .Add(status.removed ? 1 : 0);
   out->Gauge("synod_paused_connections", "Connections on which reading is paused for back-pressure")
       .Add(stats.paused_connections);
   out->Counter("synod_resubmitted_commands", "Commands resubmitted after a change of leader or connection")

@@ -62,6 +62,8 @@ std::vector<Command> OneOfEach() {
       RemoveIdleOp{"/a", Zxid(5), Zxid(INT64_MAX)},
       RaiseVersionOp{1},
       SetSettingOp{"name", "value"},
+      ChangeRosterOp{"server.1=h:1:2", Zxid(7), Zxid(9), true},
+      SettleRosterOp{Zxid(9), ChangeResult::kStalled},
   };
   std::vector<Command> out;
   for (Operation& operation : operations) out.push_back(WithHeader(std::move(operation)));
@@ -121,6 +123,8 @@ TEST(CommandCodec, TheKindAndBodyOfEveryOperationAreStable) {
       {RemoveIdleOp{"/a", Zxid(3), Zxid(4)}, "16022f610608"},
       {RaiseVersionOp{2}, "2002"},
       {SetSettingOp{"n", "v"}, "21016e0176"},
+      {ChangeRosterOp{"t", Zxid(3), Zxid(4), true}, "220174060801"},
+      {SettleRosterOp{Zxid(3), ChangeResult::kWithdrawn}, "230601"},
   };
   std::set<size_t> covered;
   for (const auto& [operation, hex] : samples) {

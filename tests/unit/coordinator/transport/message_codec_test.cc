@@ -89,6 +89,7 @@ std::vector<PeerMessage> Samples() {
   out.push_back(interfaces::SnapshotProgress{77, 4, interfaces::SnapshotProgress::State::kRefused});
   out.push_back(interfaces::SnapshotRequest{LogIndex(81)});
   out.push_back(interfaces::DigestReport{LogIndex(90), 0xfeedface, 2, 9, true});
+  out.push_back(interfaces::RosterNotice{"state"});
   out.push_back(interfaces::Acknowledged{LogIndex(91)});
   return out;
 }

@@ -68,7 +68,8 @@ TEST_F(PeerTransportTest, StrangersTwinsAndMisdirectedConnectionsAreRefusedWithA
     const char* reason;
   };
   for (const Case& c :
-       {Case{{MakeHello(4, 5), ServerId(1), 1}, "server 4 is not in the configuration"},
+       {Case{{MakeHello(4, 0), ServerId(1), 1}, "server 4 is not in the configuration"},
+        Case{{MakeHello(4, 6), ServerId(1), 1}, "belongs to ensemble 6"},
         Case{{MakeHello(1, 5), ServerId(1), 1}, "itself"}, Case{{MakeHello(1, 5, 999), ServerId(1), 1}, "two servers"},
         Case{{MakeHello(2, 5), ServerId(3), 1}, "expected server 3"}}) {
     RawPeer peer(this);
@@ -146,14 +147,20 @@ TEST_F(PeerTransportTest, AMalformedFrameClosesOnlyItsOwnConnection) {
   EXPECT_TRUE(recorder(1).up.contains(ServerId(3)));
 }
 
-TEST_F(PeerTransportTest, APeerTakenOffTheListIsDisconnectedAndRefused) {
-  Pair();
-  transport(1).SetPeers({});
-  ASSERT_TRUE(RunUntil([&] { return !recorder(1).up.contains(ServerId(2)) && !recorder(2).up.contains(ServerId(1)); }));
-  RawPeer peer(this);
-  peer.Hello({MakeHello(2, 5), ServerId(1), 1});
-  EXPECT_EQ(peer.Read()->first, FrameKind::kRefused);
-  transport(1).SetPeers({{ServerId(2), "127.0.0.1:1"}});
+TEST_F(PeerTransportTest, AnUnlistedServerIsAcceptedOnlyIfItBelongsToTheEnsemble) {  // M6
+  Start(1);
+  RawPeer empty(this);
+  empty.Hello({MakeHello(2, 0), ServerId(1), 1});
+  EXPECT_EQ(empty.Read()->first, FrameKind::kRefused);
+  Start(2);
+  transport(2).SetPeers({{ServerId(1), Address(1)}});
+  EXPECT_TRUE(RunUntilUp(1, 2));
+}
+
+TEST_F(PeerTransportTest, EachAddressOfAPeerIsDialledInTurn) {  // M6
+  Start(1);
+  Start(2);
+  transport(1).SetPeers({{ServerId(2), "127.0.0.1:1"}, {ServerId(2), Address(2)}});
   EXPECT_TRUE(RunUntilUp(1, 2));
 }
 
