@@ -68,6 +68,23 @@ groups:
         annotations:
           summary: "Writes that add data are refused for lack of memory or disk space"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#full-disk
+      - alert: SynodCoordinatorDiskLow
+        expr: >-
+          synod_disk_free_bytes{job="synod-coordinator"} < 2^30
+          or predict_linear(synod_disk_free_bytes{job="synod-coordinator"}[1h], 4 * 3600) < 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of coordinator {{ $labels.instance }} has less than 1 GiB free, or will be full within four hours"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#full-disk
+      - alert: SynodMemoryLimitNear
+        expr: >-
+          max by (synod_cluster) (synod_state_bytes{job="synod-coordinator"} / (synod_memory_limit_bytes{job="synod-coordinator"} > 0)) > 0.75
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Znodes and sessions use {{ $value | humanizePercentage }} of memoryLimitMb"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#the-memory-limit-is-near
       - alert: SynodDamagedLog
         expr: synod_damaged_records{job="synod-coordinator"} > 0
         for: 5m
@@ -200,3 +217,10 @@ groups:
         annotations:
           summary: "The disk of broker {{ $labels.instance }} has less than 1 GiB free, or will be full within four hours"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#full-disk
+      - alert: SynodUntrustedPartitions
+        expr: max by (synod_cluster) (synod_broker_untrusted_partitions{job="synod-broker"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions wait for a broker's report after the ensemble lost history"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#partitions-are-offline-or-under-replicated
