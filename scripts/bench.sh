@@ -4,6 +4,8 @@
 #       compares Synod with Debian's ZooKeeper, both through the ZooKeeper protocol
 #   scripts/bench.sh kafka [--quick] [--rows LIST] [--help]
 #       measures the brokers: throughput, latency, offset commits, idle cost and failover
+#   scripts/bench.sh backup [--znodes N] [--rounds N] [--seconds N] [--help]
+#       measures backups under write load: duration, write latency and server memory
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -11,6 +13,7 @@ cd "$root"
 case "${1:-}" in
   zookeeper) programs=(synod-coordinator zookeeper_load) ;;
   kafka) programs=(synod-coordinator synod-broker kafka_load) ;;
+  backup) programs=(synod-coordinator synod) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; [[ ${1:-} == -h || ${1:-} == --help ]] && exit 0; exit 2 ;;
 esac
 which=$1

@@ -30,6 +30,8 @@ constexpr OperationGroup kOperationTable[] = {
     // Like opcode 16, it then needs an administrator or WRITE on /zookeeper/config, which the service checks.
     {Channel::kGrpcMethod, Requirement::kIdentity, "synod.v1.Ensemble.Reconfigure"},
     {Channel::kGrpcMethod, Requirement::kOperator, "synod.v1.Ensemble.Transfer synod.v1.Ensemble.Snapshot"},
+    {Channel::kGrpcMethod, Requirement::kAdministrator,
+     "synod.v1.Backup.Begin synod.v1.Backup.ReadChunk synod.v1.Backup.Finish synod.v1.Backup.ReadLog"},
 
     {Channel::kGrpcRequest, Requirement::kNone, "authenticate close_session"},
     {Channel::kGrpcRequest, Requirement::kIdentity,

@@ -52,6 +52,7 @@ void AddWhoAmI(CLI::App& app, Environment& env, Run& run);
 void AddQuota(CLI::App& app, Environment& env, Run& run);   // quota_command.cc
 void AddExport(CLI::App& app, Environment& env, Run& run);  // export_command.cc
 void AddImport(CLI::App& app, Environment& env, Run& run);  // import_command.cc
+void AddBackup(CLI::App& app, Environment& env, Run& run);  // backup_command.cc
 void AddLock(CLI::App& app, Environment& env, Run& run);    // lock_commands.cc
 void AddElect(CLI::App& app, Environment& env, Run& run);
 void AddEnsemble(CLI::App& app, Environment& env, Run& run);    // ensemble_commands.cc

@@ -91,6 +91,7 @@ absl::Status Doors::OpenGrpc(const ServerConfig& config) {
   frontdoor::GrpcServerConfig door;
   door.address = HostPort(config.client_address, grpc_port());
   door.listen = false;
+  door.backups = deps_.backups;
   door.policy = config.policy;
   door.handshake_timeout = config.sessionless_timeout;
   door.unsent_bytes_max = std::max<size_t>(door.unsent_bytes_max, 16 * size_t{config.max_data_bytes});

@@ -27,6 +27,7 @@ namespace synod::server {
 struct DoorsDependencies {
   process::Loop* loop = nullptr;
   service::Service* service = nullptr;
+  backup::Source* backups = nullptr;
   const Clock* clock = nullptr;
   const frontdoor::SlowLog* slow = nullptr;
   std::function<frontdoor::ProcessInfo()> grpc_process;                // any thread

@@ -23,6 +23,7 @@
 #include "coordinator/process/stall_detector.h"
 #include "coordinator/process/worker_thread.h"
 #include "coordinator/server/admin_token.h"
+#include "coordinator/server/backup_source.h"
 #include "coordinator/server/disk.h"
 #include "coordinator/server/doors.h"
 #include "coordinator/server/own_name.h"
@@ -143,6 +144,7 @@ struct Server::Impl {
     scope.Cancel();
     if (leaving.joinable()) leaving.join();
     doors.reset();
+    backups.reset();
     node.reset();
     transport.reset();
     no_peers.reset();
@@ -194,6 +196,7 @@ struct Server::Impl {
   std::unique_ptr<NoPeers> no_peers;
   std::unique_ptr<node::Node> node;
   std::unique_ptr<service::NodeAdapter> adapter;
+  std::unique_ptr<BackupSource> backups;
   DiskUse disk_use;  // of some seconds ago
   std::unique_ptr<Doors> doors;
   std::thread leaving;  // waits for the doors' threads, which need the loop to run
@@ -291,7 +294,9 @@ absl::Status Server::Impl::Listen() {
     absl::Status status = transport->Start(node.get());
     if (!status.ok()) return absl::Status(status.code(), absl::StrCat("peer port: ", status.message()));
   }
+  backups = std::make_unique<BackupSource>(config, &loop, &clock, node.get(), &disk, [this] { return disk_low; });
   DoorsDependencies deps;
+  deps.backups = backups->get();
   deps.loop = &loop;
   deps.service = service.get();
   deps.clock = &clock;
@@ -328,6 +333,9 @@ frontdoor::AdminProcess Server::Impl::AdminProcess() const {
   info.resident_bytes = use.resident_bytes;
   info.open_files = use.open_files;
   info.max_files = use.max_files;
+  info.disk_free_bytes = FreeDiskBytes(config);
+  info.memory_limit_bytes = config.memory_limit_bytes;
+  info.backups = backups->Metrics();
   return info;
 }
 
@@ -397,6 +405,7 @@ void Server::Impl::Leave() {
 
 void Server::Impl::LeaveDoors() {
   service->Stop();
+  backups->get()->Stop();
   doors->CloseClients();
   leaving = std::thread([this] {
     doors->Leave();

@@ -20,6 +20,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/process/process_info.h"
 #include "coordinator/server/config_keys.h"
+#include "coordinator/storage/files/posix_file.h"
 
 namespace synod::server {
 namespace {
@@ -163,6 +164,11 @@ DiskUse ReadDiskUse(const std::string& snapshot_directory, const std::string& lo
   use.open_files = process.open_files;
   use.max_files = process.max_files;
   return use;
+}
+
+uint64_t FreeDiskBytes(const ServerConfig& config) {
+  storage::PosixFileSystem fs;
+  return std::min(fs.FreeSpace(config.data_dir).value_or(0), fs.FreeSpace(config.data_log_dir).value_or(0));
 }
 
 frontdoor::commands::ProcessFacts ProcessFactsOf(const DiskUse& use, uint64_t uptime_ms) {

@@ -26,6 +26,9 @@ struct DiskUse {
 // Any thread. What is gone while it looks counts nothing.
 DiskUse ReadDiskUse(const std::string& snapshot_directory, const std::string& log_directory);
 
+// The lesser of the free space of dataDir and dataLogDir; 0 if it cannot be read. Any thread.
+uint64_t FreeDiskBytes(const ServerConfig& config);
+
 // `use` and what is known at once.
 frontdoor::commands::ProcessFacts ProcessFactsOf(const DiskUse& use, uint64_t uptime_ms);
 

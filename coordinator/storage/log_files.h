@@ -63,6 +63,11 @@ class LogFiles : public interfaces::LogStorage {
   LogIndex synced_index() const { return synced_.index; }
   const std::set<LogIndex>& damaged() const { return damaged_; }
   size_t segment_count() const { return segments_.size(); }
+  // K2: CompactTo keeps the entries from `from` on, unless the log's records exceed `max_bytes`.
+  void RetainForArchive(std::optional<LogIndex> from, uint64_t max_bytes) {
+    archive_from_ = from;
+    archive_bytes_max_ = max_bytes;
+  }
 
   absl::Status SaveHardState(const consensus::HardState& state) override;
   absl::Status CutSuffix(LogIndex from) override;
@@ -135,6 +140,8 @@ class LogFiles : public interfaces::LogStorage {
   consensus::LogEnd snapshot_;      // the newest one's end: its term holds where the record is damaged
   std::vector<std::string> notes_;
   absl::Status failed_;
+  std::optional<LogIndex> archive_from_;
+  uint64_t archive_bytes_max_ = 0;
 
   std::vector<LogSegment> segments_;  // by number; those behind the active one are empty
   size_t active_ = 0;

@@ -122,6 +122,8 @@ absl::StatusOr<LogIndex> LogFiles::CompactTo(LogEnd snapshot, LogIndex keep_from
     if (!oldest.empty() &&
         (oldest.last() > through || oldest.last() >= keep_from || bytes - freed < options_.retain_bytes))
       break;
+    // Once the archiver's next entry is deleted, the later ones are of no use to it.
+    if (archive_from_ && bytes <= archive_bytes_max_ && oldest.Holds(*archive_from_)) break;
     bytes -= freed;
     if (!oldest.empty()) first_ = std::max(first_, oldest.last() + 1);
     LogSegment dropped = std::move(segments_.front());

@@ -4,7 +4,7 @@
 option(SYNOD_FUZZ "This tree is for the fuzzers; needs clang" OFF)
 
 set(sources connection.cc kafka.cc kafka_frames.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
-  coordinator_file.cc record_batch.cc partition_log.cc broker_file.cc grpc_session.cc server_message.cc configuration.cc)
+  coordinator_file.cc backup_file.cc record_batch.cc partition_log.cc broker_file.cc grpc_session.cc server_message.cc configuration.cc)
 # Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
 set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc coordinator/server/server_list.cc
   coordinator/server/config.cc coordinator/server/config_completion.cc coordinator/server/config_keys.cc
@@ -22,7 +22,7 @@ else()
   set(libraries coordinator_server broker_server sim)
 endif()
 synod_test_library(fuzz_targets SOURCES ${sources} DEPS ${libraries} coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc
-  coordinator_client coordinator_roster coordinator_storage sim_disk broker_protocol broker_log broker_cluster)
+  coordinator_client coordinator_roster coordinator_storage coordinator_backup sim_disk broker_protocol broker_log broker_cluster)
 
 if(SYNOD_FUZZ)
   # Everything below the parsers is watched too: that is where a value that they let through does its harm. -w: g++ is whom the warnings

@@ -15,6 +15,7 @@ const std::vector<Target>& Targets() {
       {"commands", RunCommands, 0, CommandSeeds},
       {"coordinator_log", RunCoordinatorLog, 0, CoordinatorLogSeeds},
       {"coordinator_file", RunCoordinatorFile, 0, CoordinatorFileSeeds},
+      {"backup_file", RunBackupFile, 0, BackupFileSeeds},
       {"kafka_request", RunKafkaRequest},
       {"kafka_response", RunKafkaResponse},
       {"kafka_frames", RunKafkaFrames, 0, KafkaFramesSeeds},

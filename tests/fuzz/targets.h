@@ -59,6 +59,9 @@ std::vector<Seed> CoordinatorLogSeeds();
 // Which of the small files and records of a data directory, and what it holds.
 void RunCoordinatorFile(const Target& target, std::string_view input);
 std::vector<Seed> CoordinatorFileSeeds();
+// The frames of a backup or of an archived log (grammar: backup_file.cc).
+void RunBackupFile(const Target& target, std::string_view input);
+std::vector<Seed> BackupFileSeeds();
 
 // ---- Kafka's clients ----
 

@@ -40,6 +40,17 @@ struct AdminConfig {
 // The paths that are served besides the commands.
 std::vector<std::string> AdminRoutes();
 
+// K1, K2. Times are milliseconds since 1970; 0: never.
+struct BackupMetrics {
+  uint64_t running = 0;
+  uint64_t completed = 0;
+  uint64_t failed = 0;
+  int64_t last_success_ms = 0;
+  uint64_t archivers = 0;
+  uint64_t archive_lag_entries = 0;
+  int64_t archived_ms = 0;
+};
+
 // What the process knows of itself.
 struct AdminProcess {
   std::string version;
@@ -48,6 +59,9 @@ struct AdminProcess {
   uint64_t resident_bytes = 0;
   uint64_t open_files = 0;
   uint64_t max_files = 0;
+  uint64_t disk_free_bytes = 0;
+  uint64_t memory_limit_bytes = 0;
+  BackupMetrics backups = {};
 };
 
 // What the pages show is read on `loop`: `context` is used there only. It and `slow` outlive the server. `process` is

@@ -122,6 +122,19 @@ void WatchNames(const service::ServerStatus& status, const service::ServiceStats
       .Add(status.window_begin.value());
 }
 
+void BackupNames(const BackupMetrics& backups, PrometheusText* out) {
+  out->Gauge("synod_backups_running", "Backups that this server is sending").Add(backups.running);
+  out->Counter("synod_backups_completed", "Backups from this server that the client verified").Add(backups.completed);
+  out->Counter("synod_backups_failed", "Backups from this server that failed or were abandoned").Add(backups.failed);
+  out->Gauge("synod_backup_last_success_timestamp_seconds", "When the last completed backup was cut; 0 if none")
+      .Add(static_cast<double>(backups.last_success_ms) / 1000);
+  out->Gauge("synod_archivers", "Archivers that have read from this server in the last minute").Add(backups.archivers);
+  out->Gauge("synod_archive_lag_entries", "Applied log entries that the slowest archiver has not stored")
+      .Add(backups.archive_lag_entries);
+  out->Gauge("synod_archive_timestamp_seconds", "Time up to which an archiver last had the whole log; 0 if none")
+      .Add(static_cast<double>(backups.archived_ms) / 1000);
+}
+
 }  // namespace
 
 void SetRecentQuantiles(const LatencyStats& reads, const LatencyStats& writes, std::vector<commands::Figure>* figures) {
@@ -144,6 +157,10 @@ std::string MetricsText(const Measured& measured, const AdminProcess& process) {
   OwnNames(measured.status, measured.stats, &out);
   DoorNames(measured.door, &out);
   WatchNames(measured.status, measured.stats, &out);
+  BackupNames(process.backups, &out);
+  out.Gauge("synod_disk_free_bytes", "Free space of dataDir or dataLogDir, whichever is less")
+      .Add(process.disk_free_bytes);
+  out.Gauge("synod_memory_limit_bytes", "Limit on synod_state_bytes; 0 if none").Add(process.memory_limit_bytes);
   out.AddProcessUse(process.cpu_us, process.resident_bytes);
   return out.Take();
 }

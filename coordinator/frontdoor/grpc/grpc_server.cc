@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/frontdoor/grpc/backup_service.h"
 #include "coordinator/frontdoor/grpc/coordination_service.h"
 #include "coordinator/frontdoor/grpc/ensemble_service.h"
 
@@ -36,6 +37,7 @@ class GrpcServerImpl final : public GrpcServer {
                      config.watch_unsent_bytes_max,
                      config.message_bytes_max,
                      &authorizer_},
+        backup_(loop, config.backups, &authorizer_),
         coordination_(&environment_),
         ensemble_(loop, service, std::move(process), config.address, &authorizer_) {}
 
@@ -60,6 +62,7 @@ class GrpcServerImpl final : public GrpcServer {
                                static_cast<int>(absl::ToInt64Milliseconds(config.handshake_timeout)));
     builder.RegisterService(&coordination_);
     builder.RegisterService(&ensemble_);
+    if (config.backups != nullptr) builder.RegisterService(&backup_);
     server_ = builder.BuildAndStart();
     if (server_ == nullptr || (config.listen && port_ == 0))
       return absl::UnavailableError(
@@ -105,6 +108,7 @@ class GrpcServerImpl final : public GrpcServer {
   Authorizer authorizer_;
   OpenStreams streams_;
   StreamEnvironment environment_;
+  BackupService backup_;
   CoordinationService coordination_;
   EnsembleService ensemble_;
   int port_ = 0;

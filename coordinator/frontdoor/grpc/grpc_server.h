@@ -14,6 +14,10 @@
 #include "coordinator/base/executor.h"
 #include "coordinator/service/service.h"
 
+namespace synod::backup {
+class Source;
+}  // namespace synod::backup
+
 namespace synod::frontdoor {
 
 struct GrpcServerConfig {
@@ -34,6 +38,7 @@ struct GrpcServerConfig {
   uint32_t streams_per_address_max = 0;
   absl::Duration handshake_timeout = absl::Seconds(10);  // a connection that has not begun HTTP/2 by then is closed
   access::Policy policy;
+  backup::Source* backups = nullptr;  // outlives Stop; null: no Backup service
 };
 
 // What the process knows of itself, for the Ensemble service.

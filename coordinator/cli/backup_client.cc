@@ -1,0 +1,232 @@
+#include "coordinator/cli/backup_client.h"
+
+#include <algorithm>
+#include <future>
+#include <ostream>
+#include <set>
+#include <thread>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "coordinator/backup/thread_priority.h"
+#include "coordinator/base/crc32c.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr absl::Duration kBackupProbeTimeout = absl::Seconds(3);
+// Longer than a server waits for its snapshot.
+constexpr absl::Duration kBackupBeginTimeout = absl::Seconds(60);
+constexpr absl::Duration kBackupLeaseMax = absl::Seconds(60);
+constexpr absl::Duration kBackupRetryDelay = absl::Milliseconds(200);
+
+}  // namespace
+
+BackupClient::BackupClient(Environment* env, std::vector<std::string> addresses,
+                           std::vector<client::Credential> credentials, Interrupts* interrupts)
+    : env_(*env),
+      credentials_(std::move(credentials)),
+      interrupts_(*interrupts),
+      ensemble_(std::move(addresses), std::min(env->settings.timeout, kBackupProbeTimeout), credentials_),
+      loop_([] { return absl::InfiniteDuration(); }) {}
+
+void BackupClient::AddCredentials(google::protobuf::RepeatedPtrField<v1::OperatorCredential>* out) const {
+  for (const client::Credential& credential : credentials_) {
+    v1::OperatorCredential* added = out->Add();
+    added->set_scheme(credential.scheme);
+    added->set_credential(credential.credential);
+  }
+}
+
+absl::Status BackupClient::Call(const std::string& server, const std::string& method,
+                                const google::protobuf::MessageLite& request, absl::Duration timeout,
+                                google::protobuf::MessageLite* reply, bool interruptible) {
+  auto promise = std::make_shared<std::promise<client::CallOutcome>>();
+  std::future<client::CallOutcome> future = promise->get_future();
+  loop_.Post([this, server, method, bytes = request.SerializeAsString(), timeout, promise] {
+    loop_.Call(server, "/synod.v1.Backup/" + method, bytes, std::min(timeout, kBackupProbeTimeout), timeout,
+               [promise](client::CallOutcome outcome) { promise->set_value(std::move(outcome)); });
+  });
+  do {
+    if (interruptible && interrupts_.interrupted()) return absl::CancelledError("interrupted");
+  } while (future.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready);
+  const client::CallOutcome outcome = future.get();
+  if (absl::IsUnimplemented(outcome.status))
+    return absl::UnimplementedError("this server's version has no backups; upgrade it");
+  if (absl::IsDeadlineExceeded(outcome.status)) return absl::UnavailableError("no response in time");
+  if (absl::IsCancelled(outcome.status)) return absl::UnavailableError("the server ended the call");
+  SYNOD_RETURN_IF_ERROR(outcome.status);
+  if (!reply->ParseFromString(outcome.reply)) return absl::InternalError("the server sent a malformed message");
+  return absl::OkStatus();
+}
+
+absl::StatusOr<BackupClient::Servers> BackupClient::FindServers() {
+  const std::vector<absl::StatusOr<v1::StatusReply>> answers = ensemble_.StatusOfAll();
+  Servers servers;
+  std::vector<size_t> order;
+  std::set<std::string> ensembles;
+  size_t rejected = 0;
+  for (size_t i = 0; i < answers.size(); ++i) {
+    if (answers[i].ok()) {
+      order.push_back(i);
+      if (answers[i]->ready()) ensembles.insert(answers[i]->ensemble_id());
+    } else {
+      servers.errors.push_back(absl::StrCat(ensemble_.addresses()[i], ": ", answers[i].status().message()));
+      if (absl::IsUnauthenticated(answers[i].status()) && ++rejected == answers.size()) return answers[i].status();
+    }
+  }
+  const auto rank = [&](size_t i) {
+    const v1::StatusReply& status = *answers[i];
+    return std::tuple(status.ready(), status.ready() && status.role() != "leader", status.applied_index());
+  };
+  std::stable_sort(order.begin(), order.end(), [&](size_t a, size_t b) { return rank(a) > rank(b); });
+  for (const size_t i : order) servers.reachable.push_back(ensemble_.addresses()[i]);
+  servers.mixed = ensembles.size() > 1;
+  return servers;
+}
+
+absl::StatusOr<TakenBackup> BackupClient::Take(const std::string& path, v1::BeginBackupRequest request) {
+  file_failed_ = false;
+  AddCredentials(request.mutable_credentials());
+  request.set_lease_ms(
+      static_cast<uint32_t>(absl::ToInt64Milliseconds(std::min(3 * env_.settings.timeout, kBackupLeaseMax))));
+  const absl::Duration deadline = client::MonotonicNow() + env_.settings.timeout;
+  while (true) {
+    SYNOD_ASSIGN_OR_RETURN(Servers servers, FindServers());
+    if (servers.mixed && request.ensemble_id() == 0) {
+      return absl::FailedPreconditionError(
+          "the servers belong to different ensembles; see `synod ensemble status`, and list those of one ensemble");
+    }
+    bool unavailable = servers.reachable.empty();
+    bool no_quorum = false;
+    absl::StatusCode code = absl::StatusCode::kUnavailable;
+    for (const std::string& server : servers.reachable) {
+      absl::StatusOr<TakenBackup> taken = TakeFrom(server, path, request);
+      if (taken.ok() || file_failed_ || interrupts_.interrupted()) return taken;
+      servers.errors.push_back(absl::StrCat(server, ": ", taken.status().message()));
+      unavailable |= absl::IsUnavailable(taken.status());
+      no_quorum |= taken.status().message() == "no quorum";
+      // Each server has its own token, so a denial says least.
+      if (code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kPermissionDenied)
+        code = taken.status().code();
+    }
+    if (!unavailable || client::MonotonicNow() >= deadline) {
+      const bool local_helps = no_quorum && request.archiver_id() == 0;
+      return absl::Status(unavailable ? absl::StatusCode::kUnavailable : code,
+                          absl::StrCat("no backup was taken: ", absl::StrJoin(servers.errors, "; "),
+                                       local_helps ? "; --strength local needs no quorum" : ""));
+    }
+    interrupts_.WaitFor(kBackupRetryDelay);
+    if (interrupts_.interrupted()) return absl::CancelledError("interrupted");
+  }
+}
+
+absl::Status BackupClient::OfFile(absl::Status status) {
+  file_failed_ = !status.ok();
+  return status;
+}
+
+absl::StatusOr<TakenBackup> BackupClient::TakeFrom(const std::string& server, const std::string& path,
+                                                   const v1::BeginBackupRequest& request) {
+  const absl::StatusOr<std::unique_ptr<backup::PrivateFile>> file = backup::PrivateFile::Create(&fs_, path);
+  SYNOD_RETURN_IF_ERROR(OfFile(file.status()));
+  v1::BeginBackupReply begun;
+  SYNOD_RETURN_IF_ERROR(Call(server, "Begin", request, std::max(env_.settings.timeout, kBackupBeginTimeout), &begun));
+  absl::StatusOr<TakenBackup> taken = Receive(server, begun, path, file->get());
+  v1::FinishBackupRequest finish;
+  AddCredentials(finish.mutable_credentials());
+  finish.set_backup_id(begun.backup_id());
+  finish.set_verified(taken.ok());
+  // If this is lost, the lease releases the snapshot.
+  v1::FinishBackupReply finished;
+  Call(server, "Finish", finish, kBackupProbeTimeout, &finished, /*interruptible=*/false).IgnoreError();
+  return taken;
+}
+
+absl::StatusOr<TakenBackup> BackupClient::Receive(const std::string& server, const v1::BeginBackupReply& begun,
+                                                  const std::string& path, backup::PrivateFile* file) {
+  SYNOD_ASSIGN_OR_RETURN(backup::Header header, backup::Header::Decode(begun.header()));
+  backup::BackupWriter writer(file->file());
+  SYNOD_RETURN_IF_ERROR(OfFile(writer.Begin(header)));
+  Progress progress(env_.ProgressStream(), "backup " + path, header.znodes);
+  v1::ReadBackupChunkRequest request;
+  AddCredentials(request.mutable_credentials());
+  request.set_backup_id(begun.backup_id());
+  for (v1::ReadBackupChunkReply chunk; !chunk.last(); request.set_number(request.number() + 1)) {
+    SYNOD_RETURN_IF_ERROR(Call(server, "ReadChunk", request, env_.settings.timeout, &chunk));
+    if (Crc32c(chunk.records()) != chunk.checksum())
+      return absl::DataLossError(absl::StrCat("chunk ", request.number(), " was damaged in transit"));
+    SYNOD_RETURN_IF_ERROR(OfFile(writer.Add(chunk.records())));
+    progress.Advance(chunk.znodes());
+  }
+  progress.Wipe();
+  SYNOD_RETURN_IF_ERROR(OfFile(writer.Finish()));
+  SYNOD_RETURN_IF_ERROR(ReadBack(path, *file));
+  SYNOD_RETURN_IF_ERROR(OfFile(file->Commit()));
+  return TakenBackup{std::move(header), writer.size(), server};
+}
+
+// On a thread of its own, because a lowered priority cannot be raised again.
+absl::Status BackupClient::ReadBack(const std::string& path, const backup::PrivateFile& file) {
+  absl::Status verified;
+  std::thread([&] {
+    backup::LowerThreadPriority();
+    std::optional<Progress> bar;
+    verified =
+        backup::VerifyBackup(&fs_, file.temporary_path(), VerifyProgress(env_, path, &interrupts_, &bar)).status();
+  }).join();
+  return verified;
+}
+
+absl::StatusOr<v1::ReadLogReply> BackupClient::ReadLog(const std::string& server, v1::ReadLogRequest request) {
+  AddCredentials(request.mutable_credentials());
+  v1::ReadLogReply reply;
+  SYNOD_RETURN_IF_ERROR(Call(server, "ReadLog", request, env_.settings.timeout, &reply));
+  return reply;
+}
+
+backup::ReadProgress VerifyProgress(const Environment& env, const std::string& path, const Interrupts* interrupts,
+                                    std::optional<Progress>* bar) {
+  return [&env, path, interrupts, bar, shown_total = uint64_t{0}](uint64_t done, uint64_t total) mutable {
+    if (std::exchange(shown_total, total) != total) bar->emplace(env.ProgressStream(), "verify " + path, total);
+    (*bar)->Set(done);
+    return !interrupts->interrupted();
+  };
+}
+
+std::string IdText(uint64_t id) { return absl::StrCat(absl::Hex(id, absl::kZeroPad16)); }
+
+void PrintBackup(Environment& env, const std::string& path, const TakenBackup& taken) {
+  const backup::Header& header = taken.header;
+  if (env.settings.json) {
+    JsonValue json = {{"file", path},
+                      {"bytes", taken.bytes},
+                      {"ensemble_id", IdText(header.ensemble.value())},
+                      {"lineage_id", IdText(header.lineage.value())},
+                      {"index", header.meta.index.value()},
+                      {"term", header.meta.term.value()},
+                      {"zxid", header.zxid.value()},
+                      {"time_ms", header.time_ms},
+                      {"strength", header.local ? "local" : "linearizable"},
+                      {"znodes", header.znodes},
+                      {"digest", IdText(header.meta.digest)},
+                      {"version", header.server_version},
+                      {"state_machine_version", header.meta.state_machine_version}};
+    if (!taken.server.empty()) json["server"] = taken.server;
+    env.io.out << JsonText(json) << std::endl;
+    return;
+  }
+  env.io.out << (taken.server.empty() ? "Verified " : "Wrote and verified ") << env.Shown(path) << ": "
+             << Grouped(header.znodes) << " znodes, " << HumanBytes(taken.bytes) << ", zxid " << header.zxid.value()
+             << " of ensemble " << IdText(header.ensemble.value()) << ", taken at " << WallTime(header.time_ms) << "."
+             << (header.local ? " It was taken without a quorum (--strength local) and may lack acknowledged writes."
+                              : "")
+             << std::endl;
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,74 @@
+// The client of synod.v1.Backup: takes backups and reads the log, from whichever server can provide them (K1, K2).
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "coordinator/backup/backup_file.h"
+#include "coordinator/backup/private_file.h"
+#include "coordinator/cli/environment.h"
+#include "coordinator/cli/progress.h"
+#include "coordinator/client/stream_loop.h"
+#include "coordinator/storage/files/posix_file.h"
+#include "synod/v1/backup.pb.h"
+
+namespace synod::cli {
+
+struct TakenBackup {
+  backup::Header header;
+  uint64_t bytes = 0;
+  std::string server;
+};
+
+// Blocks; one thread. Calls end with Cancelled once `interrupts` has caught a signal.
+class BackupClient {
+ public:
+  struct Servers {
+    std::vector<std::string> reachable;  // ready followers, then the leader, then the others by applied index
+    std::vector<std::string> errors;     // one for each of the rest
+    bool mixed = false;                  // the ready ones belong to several ensembles
+  };
+
+  BackupClient(Environment* env, std::vector<std::string> addresses, std::vector<client::Credential> credentials,
+               Interrupts* interrupts);
+
+  // Unauthenticated: the credentials are rejected.
+  absl::StatusOr<Servers> FindServers();
+  // Writes a verified backup to `path`, or leaves `path` as it was. It tries every server, and tries again until the
+  // timeout while one of them is only unavailable. Credentials and lease are added to `request`.
+  absl::StatusOr<TakenBackup> Take(const std::string& path, v1::BeginBackupRequest request);
+  // Whether the last Take failed because of the file, not because of a server.
+  bool file_failed() const { return file_failed_; }
+  absl::StatusOr<v1::ReadLogReply> ReadLog(const std::string& server, v1::ReadLogRequest request);
+
+ private:
+  absl::StatusOr<TakenBackup> TakeFrom(const std::string& server, const std::string& path,
+                                       const v1::BeginBackupRequest& request);
+  absl::StatusOr<TakenBackup> Receive(const std::string& server, const v1::BeginBackupReply& begun,
+                                      const std::string& path, backup::PrivateFile* file);
+  absl::Status ReadBack(const std::string& path, const backup::PrivateFile& file);
+  absl::Status OfFile(absl::Status status);
+  void AddCredentials(google::protobuf::RepeatedPtrField<v1::OperatorCredential>* out) const;
+  absl::Status Call(const std::string& server, const std::string& method, const google::protobuf::MessageLite& request,
+                    absl::Duration timeout, google::protobuf::MessageLite* reply, bool interruptible = true);
+
+  Environment& env_;
+  const std::vector<client::Credential> credentials_;
+  Interrupts& interrupts_;
+  storage::PosixFileSystem fs_;
+  client::EnsembleClient ensemble_;
+  client::StreamLoop loop_;
+  bool file_failed_ = false;
+};
+
+// Draws the progress of reading backups into `bar`, and ends the reading after a signal.
+backup::ReadProgress VerifyProgress(const Environment& env, const std::string& path, const Interrupts* interrupts,
+                                    std::optional<Progress>* bar);
+// Prints one result. `server` is empty for a file that was only verified.
+void PrintBackup(Environment& env, const std::string& path, const TakenBackup& taken);
+std::string IdText(uint64_t id);
+
+}  // namespace synod::cli
