@@ -43,6 +43,7 @@ std::string StatusJson(const std::string& address, const absl::StatusOr<v1::Stat
                    {"last_index", s.last_index()},
                    {"snapshot_index", s.snapshot_index()},
                    {"zxid", s.zxid()},
+                   {"history_floor", s.history_floor()},
                    {"znodes", s.znodes()},
                    {"sessions", s.sessions()},
                    {"ephemerals", s.ephemerals()},

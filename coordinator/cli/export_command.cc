@@ -9,6 +9,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/export_record.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/import_counters.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/cli/subtree.h"
 #include "coordinator/cli/zookeeper_peer.h"
@@ -18,8 +19,6 @@ namespace {
 
 // Nodes whose ACLs are read at once.
 constexpr size_t kBatch = 500;
-// All reads: a page must not be older than what the witness saw before it.
-constexpr auto kStrength = client::ReadStrength::kLinearizable;
 
 // Tells whether the subtree changed between two moments, by following it (W3). What happens to ephemerals is no change:
 // they are left out.
@@ -116,6 +115,10 @@ class Exporter {
   const ExportOptions& o_;
   const std::string root_;
   ZooKeeperPeer* const peer_;
+  const bool local_ = env_.settings.strength == client::ReadStrength::kLocal;
+  // A page must not be older than what the witness saw before it. A local export has no witness.
+  const client::ReadStrength strength_ = local_ ? client::ReadStrength::kLocal : client::ReadStrength::kLinearizable;
+  int64_t first_zxid_ = 0;
   absl::Status peer_failed_;
   ZooKeeperPeer::Written written_;
   Witness witness_;
@@ -131,7 +134,7 @@ client::Error Exporter::Flush() {
   if (batch_.empty()) return {};
   std::vector<client::ReadOperation> reads;
   for (const WalkedNode& node : batch_) reads.push_back(client::ReadOperation::GetAcl(node.path));
-  auto found = client_.MultiRead(std::move(reads), kStrength);
+  auto found = client_.MultiRead(std::move(reads), strength_);
   if (!found.ok()) return found.error();
   std::vector<ExportNode> nodes;
   for (size_t i = 0; i < batch_.size() && i < found->results.size(); ++i) {
@@ -150,6 +153,7 @@ client::Error Exporter::Flush() {
     node.acl = result.acl;
     node.mode = result.mode;
     node.ttl = result.ttl;
+    node.next_sequence = NextSequenceOf(batch_[i].stat);
     if (IsMasked(node.acl)) ++end_.masked;
     nodes.push_back(std::move(node));
   }
@@ -205,9 +209,15 @@ WalkStep Exporter::Take(WalkedNode& node) {
 }
 
 int Exporter::Finish() {
-  auto now = client_.Sync(root_);
-  if (!now.ok()) return env_.Fail(now.error(), root_);
-  end_.consistent = !reread_ && witness_.Unchanged(*now, env_.settings.timeout);
+  if (local_) {
+    auto now = client_.CountDescendants(root_, strength_);
+    if (!now.ok()) return env_.Fail(now.error(), root_);
+    end_.consistent = !reread_ && now->zxid == first_zxid_;
+  } else {
+    auto now = client_.Sync(root_);
+    if (!now.ok()) return env_.Fail(now.error(), root_);
+    end_.consistent = !reread_ && witness_.Unchanged(*now, env_.settings.timeout);
+  }
   witness_.Stop();
   progress_->Wipe();
   if (peer_ == nullptr) {
@@ -217,10 +227,12 @@ int Exporter::Finish() {
                 << " created, " << Grouped(written_.kept) << " kept, " << Grouped(written_.set) << " set" << std::endl;
   }
   if (end_.ephemerals > 0) env_.Notice(absl::StrCat(end_.ephemerals, " ephemeral znodes were skipped"));
-  if (!end_.consistent)
-    env_.Notice(
-        "the subtree changed during the export, so the export is not a point-in-time copy; znodes that did not change "
-        "are exact");
+  if (local_) env_.Notice("the export was read without a quorum, so acknowledged writes may be missing");
+  if (!end_.consistent) {
+    env_.Notice(absl::StrCat(local_ ? "the server applied writes" : "the subtree changed",
+                             " during the export, so the export is not a point-in-time copy; znodes that did not "
+                             "change are exact"));
+  }
   if (end_.masked == 0) return kExitOk;
   return env_.Refuse(absl::StrCat("the ACLs of ", end_.masked,
                                   " znodes have masked digest hashes and cannot be imported; export again with --auth "
@@ -228,17 +240,18 @@ int Exporter::Finish() {
 }
 
 int Exporter::Run() {
-  auto below = client_.CountDescendants(root_, kStrength);
+  auto below = client_.CountDescendants(root_, strength_);
   if (!below.ok()) return env_.Fail(below.error(), root_);
-  if (!witness_.Start(env_, root_)) {
+  first_zxid_ = below->zxid;
+  if (!local_ && !witness_.Start(env_, root_)) {
     return env_.Fail({client::ErrorCode::kUnavailable, client::Effect::kNotDone,
                       "cannot watch the subtree for changes on any server"},
                      root_);
   }
   progress_ = std::make_unique<Progress>(env_.ProgressStream(), "export " + root_, below->count + 1);
-  if (peer_ == nullptr) env_.io.out << ExportText(ExportHead{root_}) << "\n";
+  if (peer_ == nullptr) env_.io.out << ExportText(ExportHead{root_, EnsembleIdOf(env_), first_zxid_, local_}) << "\n";
   failed_path_ = root_;
-  client::Error error = Walk(client_, root_, {kStrength, true}, [this](WalkedNode& node) { return Take(node); });
+  client::Error error = Walk(client_, root_, {strength_, true}, [this](WalkedNode& node) { return Take(node); });
   if (error.ok()) error = failed_;
   if (error.ok()) error = Flush();
   if (error.ok()) return Finish();
@@ -272,6 +285,7 @@ void AddExport(CLI::App& app, Environment& env, Run& run) {
       "that says\n"
       "whether the export is a point-in-time copy. Ephemeral znodes are counted and skipped.\n"
       "Exporting requires READ permission on every znode, and ADMIN permission to see the digest hashes in ACLs.\n"
+      "With --strength local it works without a quorum, and may miss acknowledged writes.\n"
       "Examples:\n"
       "  synod export /app > app.jsonl\n"
       "  synod export / | gzip > tree.jsonl.gz\n"

@@ -36,6 +36,15 @@ std::string NodeText(const ExportNode& node) {
     if (mode == node.mode) json["mode"] = name;
   }
   if (node.mode == CreateMode::kPersistentTtl) json["ttl_ms"] = absl::ToInt64Milliseconds(node.ttl);
+  if (node.next_sequence != 0) json["next_sequence"] = node.next_sequence;
+  return JsonText(json);
+}
+
+std::string HeadText(const ExportHead& head) {
+  JsonValue json = {{"synod_export", kExportVersion}, {"root", head.root}};
+  if (!head.ensemble_id.empty()) json["ensemble_id"] = head.ensemble_id;
+  if (head.zxid != 0) json["zxid"] = head.zxid;
+  if (head.local) json["strength"] = "local";
   return JsonText(json);
 }
 
@@ -88,6 +97,12 @@ absl::StatusOr<ExportLine> ParseNode(const Json& json) {
   absl::Status ok = FillData(json, &out.data);
   if (ok.ok()) ok = FillMode(json, &out);
   if (!ok.ok()) return ok;
+  if (json.contains("next_sequence")) {
+    const auto* next = Member<Json::number_unsigned_t>(json, "next_sequence");
+    if (next == nullptr || *next > INT32_MAX)
+      return absl::InvalidArgumentError("\"next_sequence\" must be an integer between 0 and 2^31 - 1");
+    out.next_sequence = static_cast<uint32_t>(*next);
+  }
   const auto* acl = Member<Json::array_t>(json, "acl");
   if (acl == nullptr || acl->empty())
     return absl::InvalidArgumentError("\"acl\" must be a non-empty array of ACL entries");
@@ -114,8 +129,7 @@ bool IsMasked(const client::Acl& acl) {
 
 std::string ExportText(const ExportLine& line) {
   if (const auto* node = std::get_if<ExportNode>(&line)) return NodeText(*node);
-  if (const auto* head = std::get_if<ExportHead>(&line))
-    return JsonText({{"synod_export", kExportVersion}, {"root", head->root}});
+  if (const auto* head = std::get_if<ExportHead>(&line)) return HeadText(*head);
   const auto& end = std::get<ExportEnd>(line);
   return JsonText({{"end", true},
                    {"nodes", end.nodes},
@@ -134,7 +148,13 @@ absl::StatusOr<ExportLine> ParseExport(std::string_view text) {
     const std::string* root = Member<std::string>(json, "root");
     if (root == nullptr || !PathUsageProblem(*root).empty())
       return absl::InvalidArgumentError("the header line has no valid \"root\"");
-    return ExportLine(ExportHead{*root});
+    ExportHead head;
+    head.root = *root;
+    if (const std::string* id = Member<std::string>(json, "ensemble_id")) head.ensemble_id = *id;
+    if (const auto* zxid = Member<Json::number_unsigned_t>(json, "zxid")) head.zxid = static_cast<int64_t>(*zxid);
+    const std::string* strength = Member<std::string>(json, "strength");
+    head.local = strength != nullptr && *strength == "local";
+    return ExportLine(std::move(head));
   }
   if (!json.contains("end")) return ParseNode(json);
   const auto* nodes = Member<Json::number_unsigned_t>(json, "nodes");

@@ -16,6 +16,9 @@ inline constexpr int64_t kExportVersion = 1;
 
 struct ExportHead {
   std::string root;
+  std::string ensemble_id;  // of the source; empty if it is not known
+  int64_t zxid = 0;         // of the source, when the export began
+  bool local = false;       // read without a quorum
 };
 struct ExportNode {
   std::string path;
@@ -23,6 +26,7 @@ struct ExportNode {
   client::Acl acl;
   client::CreateMode mode = client::CreateMode::kPersistent;  // kPersistent, kContainer or kPersistentTtl
   absl::Duration ttl;
+  uint32_t next_sequence = 0;  // the number of its next sequential child; 0 also if it is not known
 };
 struct ExportEnd {
   uint64_t nodes = 0;

@@ -9,6 +9,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/export_record.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/import_counters.h"
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/json_output.h"
@@ -24,6 +25,7 @@ struct ImportOptions {
   std::string into;
   client::OnExisting on_existing = client::OnExisting::kFail;
   uint64_t from_line = 0;
+  bool no_zxid_jump = false;
   std::string zookeeper;  // hosts; then the rest but `into` and `on_existing` is not used
   std::vector<std::string> zookeeper_auth;
 };
@@ -31,7 +33,12 @@ struct ImportOptions {
 class Importer {
  public:
   Importer(Environment& env, const ImportOptions& o, client::BlockingClient& client, std::istream& in, uint64_t total)
-      : env_(env), o_(o), in_(in), progress_(env.ProgressStream(), "import", total), writer_(&client, o.on_existing) {}
+      : env_(env),
+        o_(o),
+        in_(in),
+        progress_(env.ProgressStream(), "import", total),
+        writer_(&client, o.on_existing),
+        counters_(env, client) {}
   int Run();
 
  private:
@@ -39,6 +46,8 @@ class Importer {
   int TakeLine(const std::string& text);
   int TakeNode(ExportNode node);
   int Flush();
+  int JumpZxid();
+  int RaiseSequences();
   int Finish();
   // After Ctrl-C.
   int Stop();
@@ -61,6 +70,8 @@ class Importer {
   uint64_t node_lines_ = 0;  // in the file so far
   NodeWriter writer_;
   uint64_t first_line_ = 0;  // of those that wait in it
+  ImportCounters counters_;
+  bool jump_considered_ = false;
 };
 
 std::optional<std::string> Importer::Target(const std::string& path) const {
@@ -113,13 +124,16 @@ int Importer::TakeLine(const std::string& text) {
     return kExitOk;
   }
   ++node_lines_;
-  if (line_ < o_.from_line) return kExitOk;
   return TakeNode(std::get<ExportNode>(std::move(*line)));
 }
 
 int Importer::TakeNode(ExportNode node) {
   auto target = Target(node.path);
+  if (!target.has_value() && line_ < o_.from_line) return kExitOk;
   if (!target.has_value()) return Malformed(node.path + " is outside the exported subtree " + head_->root);
+  // Also of the lines before --from-line: counters are raised last. The parent of the root is not part of the export.
+  counters_.Add(*target, node.next_sequence, node.path == head_->root);
+  if (line_ < o_.from_line) return kExitOk;
   NewNode added{*std::move(target), std::move(node.data), std::move(node.acl), node.mode, node.ttl};
   if (writer_.Full(added)) {
     if (const int code = Flush(); code != kExitOk) return code;
@@ -135,9 +149,33 @@ int Importer::Stop() {
   return 128 + interrupts_.signal();
 }
 
+// K8. A file without an ensemble id may be another ensemble's.
+int Importer::JumpZxid() {
+  if (std::exchange(jump_considered_, true) || o_.no_zxid_jump) return kExitOk;
+  if (!head_->ensemble_id.empty() && head_->ensemble_id == EnsembleIdOf(env_)) return kExitOk;
+  const client::Error error = counters_.JumpZxid(head_->zxid);
+  if (error.ok()) return kExitOk;
+  progress_.Wipe();
+  const int code = env_.Fail(error, "/");
+  SayHowToResume(true);
+  return code;
+}
+
+int Importer::RaiseSequences() {
+  if (o_.from_line > line_) return kExitOk;  // Finish refuses it
+  const client::Error error = counters_.RaiseSequences();
+  if (interrupts_.interrupted()) return Stop();
+  if (error.ok()) return kExitOk;
+  progress_.Wipe();
+  const int code = env_.Fail(error, "the sequence counters");
+  SayHowToResume(true);
+  return code;
+}
+
 int Importer::Flush() {
   if (writer_.empty()) return kExitOk;
   if (interrupts_.interrupted()) return Stop();
+  if (const int code = JumpZxid(); code != kExitOk) return code;
   if (std::optional<NodeWriter::Failure> failure = writer_.Flush()) {
     progress_.Wipe();
     const int code = env_.Fail(failure->error, failure->path);
@@ -155,16 +193,19 @@ int Importer::Finish() {
         absl::StrCat("there is no line ", o_.from_line, ": the export has ", line_, "; nothing was imported"));
   const std::string into = o_.into.empty() ? head_->root : o_.into;
   if (env_.settings.json) {
-    const JsonValue json = {{"path", into},
-                            {"created", writer_.created()},
-                            {"kept", writer_.kept()},
-                            {"set", writer_.set()},
-                            {"complete", end_.has_value()}};
+    JsonValue json = {{"path", into},
+                      {"created", writer_.created()},
+                      {"kept", writer_.kept()},
+                      {"set", writer_.set()},
+                      {"complete", end_.has_value()}};
+    if (!counters_.warnings().empty()) json["warnings"] = counters_.warnings();
     env_.io.out << JsonText(json) << std::endl;
   } else {
     env_.io.out << "Imported into " << env_.Shown(into) << ": " << Grouped(writer_.created()) << " created, "
                 << Grouped(writer_.kept()) << " kept, " << Grouped(writer_.set()) << " set" << std::endl;
   }
+  for (const std::string& warning : counters_.warnings()) env_.Notice("warning: " + warning);
+  if (head_->local) env_.Notice("the export was read without a quorum, so acknowledged writes may be missing");
   if (!end_.has_value()) return env_.Refuse("the export has no end line: it is truncated, so the import is incomplete");
   if (end_->nodes != node_lines_) {
     return env_.Refuse(absl::StrCat("the end line of the export counts ", end_->nodes, " znodes, but ", node_lines_,
@@ -186,6 +227,7 @@ int Importer::Run() {
   if (!lines.status().ok()) return Malformed(lines.status().message());
   if (const int code = Flush(); code != kExitOk) return code;
   if (!head_.has_value()) return env_.Refuse("nothing to import: the input has no header line");
+  if (const int code = RaiseSequences(); code != kExitOk) return code;
   return Finish();
 }
 
@@ -236,15 +278,20 @@ void AddImport(CLI::App& app, Environment& env, Run& run) {
                        "Copy from this running ZooKeeper ensemble (host:port,...[/chroot]), then verify the copy")
           ->excludes(file)
           ->excludes(line);
+  verb->add_flag("--no-zxid-jump", o->no_zxid_jump,
+                 "Do not raise the zxid above those of the exporting ensemble; its fencing tokens may then repeat")
+      ->excludes(zookeeper);
   verb->add_option("--zookeeper-auth", o->zookeeper_auth,
                    "Authenticate to ZooKeeper with SCHEME:CREDENTIAL; repeatable")
       ->needs(zookeeper);
   verb->footer(
       "Znodes are created in the order of the lines, in atomic multis of up to 500, so an interrupted import can "
       "resume\n"
-      "exactly where it stopped. Data (including null and empty data) and ACLs are preserved; versions, times and "
-      "zxids are\n"
-      "new. If the imported ACLs restrict access, use --auth with an identity that they allow.\n"
+      "exactly where it stopped. Data (including null and empty data), ACLs and sequence counters are preserved;\n"
+      "versions, times and zxids are new. For another ensemble's export, zxids first jump above those of that "
+      "ensemble,\n"
+      "which needs ADMIN permission on /. If the imported ACLs restrict access, use --auth with an identity that they "
+      "allow.\n"
       "Examples:\n"
       "  synod import app.jsonl\n"
       "  synod import --into /copy --on-existing keep < app.jsonl\n"

@@ -256,7 +256,7 @@ TEST_F(VerbsTest, AnImportGivesBackWhatWasExported) {
   }
   ASSERT_EQ(Synod({"export", "/app"}), 0) << err_;
   const std::string exported = out_;
-  EXPECT_THAT(exported, AllOf(StartsWith("{\"synod_export\":1,\"root\":\"/app\"}\n"),
+  EXPECT_THAT(exported, AllOf(StartsWith("{\"synod_export\":1,\"root\":\"/app\",\"ensemble_id\":"),
                               HasSubstr("{\"path\":\"/app\",\"data\":null,"), HasSubstr("\"base64\":\"AP8K\""),
                               HasSubstr("{\"end\":true,\"nodes\":4,\"ephemerals_left_out\":1,\"masked_acls\":0,"
                                         "\"consistent\":true}\n")));
@@ -273,7 +273,10 @@ TEST_F(VerbsTest, AnImportGivesBackWhatWasExported) {
   ASSERT_EQ(Synod({"export", "/copy"}), 0);
   std::string moved = out_;
   for (size_t at; (at = moved.find("/copy")) != std::string::npos;) moved.replace(at, 5, "/app");
-  EXPECT_EQ(moved.substr(0, moved.find("{\"end\"")), exported.substr(0, exported.find("{\"end\"")));
+  const auto nodes = [](const std::string& text) {
+    return text.substr(0, text.find("{\"end\"")).substr(text.find('\n'));
+  };
+  EXPECT_EQ(nodes(moved), nodes(exported));
 }
 
 TEST_F(VerbsTest, AnImportDoesWithWhatIsThereAsItIsTold) {

@@ -1,0 +1,70 @@
+"""What the tests of restores, recoveries and imports share."""
+import contextlib
+import hashlib
+import json
+import os
+import socket
+import struct
+
+from hosts import DEADLINE_SECONDS, run
+from kazoo.client import KazooClient
+
+
+@contextlib.contextmanager
+def session(*servers):
+    client = KazooClient(",".join(server.address for server in servers))
+    client.start(DEADLINE_SECONDS)
+    try:
+        yield client
+    finally:
+        client.stop()
+        client.close()
+
+
+def offline(server, *words, code=0):
+    """Runs --restore or --recover on a host, and returns all that it printed."""
+    done = run("synod-coordinator", *words, server.config, code=code)
+    return done.stdout + done.stderr
+
+
+def said(text, *parts):
+    for part in parts:
+        if part not in text:
+            raise AssertionError(f"{part!r} is not in:\n{text}")
+
+
+def contents(*directories):
+    """A checksum of every file below the directories, and None for every directory."""
+    found = {}
+    for directory in directories:
+        for parent, _, names in os.walk(directory):
+            found[parent] = None
+            for path in (os.path.join(parent, name) for name in names):
+                with open(path, "rb") as file:
+                    found[path] = hashlib.sha256(file.read()).hexdigest()
+    return found
+
+
+def read_file(path):
+    with open(path, "rb") as file:
+        return file.read()
+
+
+def flip_byte(path, offset):
+    with open(path, "r+b") as file:
+        file.seek(offset)
+        byte = file.read(1)[0]
+        file.seek(offset)
+        file.write(bytes([byte ^ 0xFF]))
+
+
+def history_floor(site, server):
+    return json.loads(site.synod("--json", "ensemble", "status", servers=[server]).stdout.splitlines()[0])["history_floor"]
+
+
+def resumed_timeout(server, client_id, last_zxid):
+    """The timeout that a reconnecting ZooKeeper client is granted: 0 if its session has expired, None if it gets no answer."""
+    with socket.create_connection(("127.0.0.1", server.port), DEADLINE_SECONDS) as connection:
+        connection.sendall(struct.pack(">iiqiqi16s?", 45, 0, last_zxid, 10000, client_id[0], 16, client_id[1], False))
+        answer = connection.makefile("rb").read(12)
+    return struct.unpack(">iii", answer)[2] if len(answer) == 12 else None
