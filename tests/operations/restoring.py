@@ -6,7 +6,7 @@ import os
 import socket
 import struct
 
-from hosts import DEADLINE_SECONDS, run
+from hosts import DEADLINE_SECONDS, equal, run
 from kazoo.client import KazooClient
 
 
@@ -43,6 +43,11 @@ def contents(*directories):
                 with open(path, "rb") as file:
                     found[path] = hashlib.sha256(file.read()).hexdigest()
     return found
+
+
+def check_kept(before, after):
+    """Every file is still there, under whatever name. The hard state changes: it records that it is superseded."""
+    equal([path for path, checksum in before.items() if checksum not in after.values() and "hard_state" not in path], [], "lost files")
 
 
 def read_file(path):

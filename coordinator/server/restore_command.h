@@ -1,0 +1,11 @@
+// `synod-coordinator --restore` and `--recover` (K3); the manual is docs/restore.md.
+#pragma once
+
+#include "coordinator/runtime/program.h"
+
+namespace synod::server {
+
+runtime::Mode RestoreMode();
+runtime::Mode RecoverMode();
+
+}  // namespace synod::server
