@@ -38,6 +38,7 @@ std::string StatusJson(const std::string& address, const absl::StatusOr<v1::Stat
                    {"leader_id", s.leader_id()},
                    {"leader_known", s.leader_known() || s.leader_id() != 0},  // older servers do not set the field
                    {"ready", s.ready()},
+                   {"not_serving_reason", s.not_serving_reason()},
                    {"commit_index", s.commit_index()},
                    {"applied_index", s.applied_index()},
                    {"last_index", s.last_index()},
@@ -103,6 +104,7 @@ int Status(Environment& env) {
   std::set<uint32_t> leaders;
   std::set<std::string> lineages;
   size_t ready = 0;
+  size_t refusing = 0;
   uint64_t damaged = 0;
   std::string notes;  // below the table
   for (size_t i = 0; i < answers.size(); ++i) {
@@ -115,6 +117,10 @@ int Status(Environment& env) {
     const v1::StatusReply& s = *answers[i];
     if (s.role() == "leader") leaders.insert(s.server_id());
     if (s.lineage_id().find_first_not_of('0') != std::string::npos) lineages.insert(s.lineage_id());
+    if (!s.not_serving_reason().empty()) {
+      notes += addresses[i] + " serves no clients: " + Printable(s.not_serving_reason()) + "\n";
+      ++refusing;
+    }
     ready += s.ready() ? 1 : 0;
     damaged += s.damaged_records();
     rows.push_back({absl::StrCat(s.server_id()), addresses[i], s.role(), absl::StrCat(s.term()),
@@ -134,6 +140,10 @@ int Status(Environment& env) {
     return kExitOk;
   }
   env.io.out.flush();
+  if (refusing > 0) {
+    env.io.err << "synod: none of " << addresses.size() << " servers is ready, for the reasons above" << std::endl;
+    return kExitUnavailable;
+  }
   env.io.err << "synod: no quorum: none of " << addresses.size() << " servers is ready; start the servers that are down"
              << std::endl;
   return kExitUnavailable;

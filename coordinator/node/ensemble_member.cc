@@ -8,6 +8,7 @@
 #include "coordinator/base/status_macros.h"
 
 namespace synod::node {
+
 EnsembleMember::EnsembleMember(Options options, Dependencies dependencies)
     : options_(std::move(options)),
       deps_(std::move(dependencies)),

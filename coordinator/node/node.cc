@@ -373,7 +373,9 @@ NodeStatus Node::Status() const {
   status.since_leader_heard = leading() ? absl::ZeroDuration() : Now() - leader_heard_;
   status.roster = roster_.roster();
   status.removed = roster_.removed();
-  if (status.removed) {
+  if (status.lineage.superseded()) {
+    status.refusal = member_.Refusal();
+  } else if (status.removed) {
     status.refusal = "this server is not in the ensemble's roster; connect to another server";
   } else if (core_ && !core_->configuration().IsMember(config_.core.self)) {
     status.refusal = "this server is catching up and is not a member of the ensemble yet; connect to another server";

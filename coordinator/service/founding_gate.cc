@@ -26,7 +26,7 @@ std::string FoundingGate::Encode(size_t voters_needed, absl::Duration fence_wait
 
 void FoundingGate::Update(std::string_view setting, size_t voters, absl::Duration now) {
   if (setting.empty()) {
-    if (std::exchange(closed_, false)) SLOG_INFO("the new ensemble has finished waiting and now serves clients");
+    if (std::exchange(closed_, false)) SLOG_INFO("the new ensemble has finished waiting, and serves clients");
     return;
   }
   closed_ = true;
@@ -41,6 +41,9 @@ void FoundingGate::Update(std::string_view setting, size_t voters, absl::Duratio
     majority_since_ = now;
   }
   if (std::exchange(voters_, voters) == voters && now < next_log_line_) return;
+  // No voter is known until the node has started.
+  if (voters == 0) return;
+  if (majority_since_ && Remaining(now) == absl::ZeroDuration()) return;
   next_log_line_ = now + kGateLogInterval;
   SLOG_WARN("not serving clients: {}", Reason(now));
 }

@@ -9,18 +9,9 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/service/founding_gate.h"
 #include "coordinator/statemachine/command_codec.h"
-#include "coordinator/statemachine/state_machine.h"
 
 namespace synod::service {
 namespace {
-
-absl::Status LoadFoundingState(const FoundingState& state, statemachine::StateMachine* machine) {
-  std::unique_ptr<interfaces::StateLoader> loader = machine->NewLoader();
-  for (const auto& [key, value] : state.records) SYNOD_RETURN_IF_ERROR(loader->Add(key, value));
-  SYNOD_RETURN_IF_ERROR(loader->Finish(state.meta));
-  machine->Install(std::move(loader), state.meta);
-  return absl::OkStatus();
-}
 
 absl::Status ApplyFoundingEntry(const FoundingPlan& plan, statemachine::StateMachine* machine) {
   const std::pair<std::string_view, std::string> settings[] = {
@@ -41,20 +32,32 @@ absl::Status ApplyFoundingEntry(const FoundingPlan& plan, statemachine::StateMac
 
 }  // namespace
 
+absl::Status LoadFoundingState(const FoundingState& state, statemachine::StateMachine* machine) {
+  std::unique_ptr<interfaces::StateLoader> loader = machine->NewLoader();
+  for (const auto& [key, value] : state.records) SYNOD_RETURN_IF_ERROR(loader->Add(key, value));
+  SYNOD_RETURN_IF_ERROR(loader->Finish(state.meta));
+  machine->Install(std::move(loader), state.meta);
+  return absl::OkStatus();
+}
+
+void UpdateFoundingState(statemachine::StateMachine* machine, FoundingState* state) {
+  state->meta = machine->CloseSnapshot();
+  std::vector<interfaces::SnapshotRecord> changes;
+  for (bool done = false; !done;) done = machine->WriteClosed(absl::Seconds(1), &changes);
+  for (interfaces::SnapshotRecord& change : changes) {
+    if (change.value) {
+      state->records[change.key] = *std::move(change.value);
+    } else {
+      state->records.erase(change.key);
+    }
+  }
+}
+
 absl::StatusOr<FoundingState> MakeFoundingState(FoundingState state, const FoundingPlan& plan) {
   statemachine::StateMachine machine;
   if (!state.records.empty()) SYNOD_RETURN_IF_ERROR(LoadFoundingState(state, &machine));
   SYNOD_RETURN_IF_ERROR(ApplyFoundingEntry(plan, &machine));
-  state.meta = machine.CloseSnapshot();
-  std::vector<interfaces::SnapshotRecord> changes;
-  for (bool done = false; !done;) done = machine.WriteClosed(absl::Seconds(1), &changes);
-  for (interfaces::SnapshotRecord& change : changes) {
-    if (change.value) {
-      state.records[change.key] = *std::move(change.value);
-    } else {
-      state.records.erase(change.key);
-    }
-  }
+  UpdateFoundingState(&machine, &state);
   return state;
 }
 

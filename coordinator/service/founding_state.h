@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/interfaces/snapshot_store.h"
+#include "coordinator/statemachine/state_machine.h"
 
 namespace synod::service {
 
@@ -23,6 +24,11 @@ struct FoundingPlan {
   absl::Duration fence_wait;
   int64_t wall_ms = 0;
 };
+
+// Installs `state` in `machine`. DataLoss: the records do not match their meta.
+absl::Status LoadFoundingState(const FoundingState& state, statemachine::StateMachine* machine);
+// Writes into `state` what has changed in `machine` since it was loaded from there.
+void UpdateFoundingState(statemachine::StateMachine* machine, FoundingState* state);
 
 // Applies one more entry to `state`, or to a fresh state if it has no records. The entry sets the roster and closes the
 // FoundingGate. The configuration of the result is empty. DataLoss: the records do not match their meta.

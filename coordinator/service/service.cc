@@ -45,7 +45,6 @@ struct Service::Impl {
 
   void ScheduleTick(absl::Duration last_expiry, absl::Duration last_sweep);
   void Sweep(absl::Duration now);
-  void UpdateFoundingGate(const node::NodeStatus& status, absl::Duration now);
   void UpdateRefusal(const node::NodeStatus& status);
   void AnnounceRoster(const node::NodeStatus& status);
   void OnLeaderLost(absl::Duration now);
@@ -118,23 +117,22 @@ void Service::Impl::Sweep(absl::Duration now) {
   quorum.Probe(now);
   admin.CheckTimeouts(now);
   roster_changes.Sweep(now);
-  UpdateFoundingGate(leader.node().Status(), now);
-}
-
-void Service::Impl::UpdateFoundingGate(const node::NodeStatus& status, absl::Duration now) {
-  const std::string_view setting = status.started ? state.Setting(FoundingGate::kSetting).value_or("") : "";
-  founding.Update(setting, status.configuration.VoterCount(), now);
   if (!leader.node().LeadingAndCaughtUp()) return;
   if (std::optional<std::string> command = founding.TakeCommand(now)) leader.Submit(*std::move(command));
 }
 
 // Clients are disconnected as at a shutdown, so they move to another server and keep their sessions (M4).
 void Service::Impl::UpdateRefusal(const node::NodeStatus& status) {
+  const absl::Duration now = clock.Monotonic();
+  const std::string_view gate = status.lineage.superseded() ? "" : state.Setting(FoundingGate::kSetting).value_or("");
+  founding.Update(gate, status.configuration.VoterCount(), now);
   const bool served = leader.refusal().empty();
-  leader.set_refusal(status.refusal);
+  leader.set_refusal(status.refusal.empty() ? founding.Reason(now) : status.refusal);
   if (!served || leader.refusal().empty()) return;
   lifecycle.CloseAll(CloseReason::kShutdown);
   streams.EndAll(WatchEnd::kShutdown);
+  // A call that waited for this server to join must not reach an ensemble that does not serve yet (M7).
+  if (!status.removed) calls.FailAllForShutdown();
 }
 
 void Service::Impl::AnnounceRoster(const node::NodeStatus& status) {

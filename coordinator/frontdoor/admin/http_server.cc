@@ -132,6 +132,7 @@ class AdminPages {
     if (!view) return JsonResponse(503, Json{{"ready", false}, {"reason", http::kLoopNotResponding}});
     const service::ServerStatus& status = view->status;
     if (status.ready) return JsonResponse(200, Json{{"ready", true}, {"leader_id", ServerNumber(status.leader)}});
+    if (!status.refusal.empty()) return JsonResponse(503, Json{{"ready", false}, {"reason", status.refusal}});
     const char* const reason = status.leader.value() == 0
                                    ? "no leader is known"
                                    : "the leader is not confirmed by a quorum, or this server is catching up";

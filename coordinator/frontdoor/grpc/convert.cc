@@ -98,6 +98,7 @@ void ToProto(const service::ServerStatus& status, v1::StatusReply* out) {
   out->set_leader_id(ServerNumber(status.leader));
   out->set_leader_known(status.leader != ServerId(0));
   out->set_ready(status.ready);
+  out->set_not_serving_reason(status.refusal);
   out->set_commit_index(status.commit.value());
   out->set_applied_index(status.applied.value());
   out->set_last_index(status.last.value());
