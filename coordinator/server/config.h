@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "coordinator/access/policy.h"
 #include "coordinator/node/formation.h"
+#include "coordinator/roster/roster.h"
 
 namespace synod::server {
 
@@ -29,6 +30,7 @@ struct ServerConfig {
   bool standalone = true;                       // no server line, or one with standaloneEnabled and no reconfigEnabled
   bool standalone_enabled = true;               // standaloneEnabled
   bool reconfig_enabled = false;                // reconfigEnabled
+  roster::Roster servers;                       // the server.N lines as written
   std::string dynamic_file;                     // dynamicConfigFile
   bool observer = false;                        // by the own server line
   std::string membership;                       // statemachine::kMembershipSetting; empty: standalone

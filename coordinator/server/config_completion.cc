@@ -72,6 +72,7 @@ class Completion {
                                                      " for the ID in myid: add the line or correct myid"));
     }
     SYNOD_RETURN_IF_ERROR(CompleteSeeds());
+    c_.servers = raw_.servers;
     c_.observer = self->second.observer;
     c_.standalone = raw_.servers.size() == 1 && c_.standalone_enabled && !c_.reconfig_enabled;
     if (!c_.standalone) c_.membership = roster::FormatRoster(raw_.servers);
@@ -134,7 +135,10 @@ class Completion {
                                                        "): remove one of them"));
       c_.client_port = line.client_port;
     }
-    if (!line.client_host.empty()) {
+    // /zookeeper/config shows ";2181" as ";0.0.0.0:2181", and people copy its lines.
+    const bool narrowed =
+        Given("clientPortAddress") && !IsAnyAddress(c_.client_address) && line.client_host == "0.0.0.0";
+    if (!line.client_host.empty() && !narrowed) {
       const std::string host = WithoutBrackets(line.client_host);
       if (Given("clientPortAddress") && !IsAnyAddress(c_.client_address) && c_.client_address != host)
         return absl::InvalidArgumentError(absl::StrCat("clientPortAddress contradicts this server's server.N line (",

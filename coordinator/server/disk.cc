@@ -10,7 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/server/server_list.h"
+#include "coordinator/server/startup_members.h"
 #include "coordinator/storage/checked_read.h"
 
 namespace synod::server {
@@ -52,7 +52,7 @@ class Opener {
     if (!loaded.ok() || disk_.directory->state() == storage::DataState::kWiped)
       SYNOD_RETURN_IF_ERROR(StartOver(loaded));
     SYNOD_RETURN_IF_ERROR(OpenLog());
-    SYNOD_RETURN_IF_ERROR(CheckMembers());
+    SYNOD_RETURN_IF_ERROR(CheckStartupMembers(config_, deps_.fs, &disk_));
     return std::move(disk_);
   }
 
@@ -193,19 +193,6 @@ class Opener {
                 found.last.value(), found.commit.value());
     }
     return absl::OkStatus();
-  }
-
-  absl::Status CheckMembers() {
-    if (disk_.directory->ensemble().value() != 0) {
-      const consensus::RecoveredLog& log = disk_.log->recovered();
-      KnownServers known;
-      SYNOD_ASSIGN_OR_RETURN(known.recorded, ReadServers(deps_.fs, config_.data_dir));
-      known.earlier = {disk_.directory->founding(), log.snapshot_configuration};
-      for (const auto& [index, configuration] : log.configurations) known.earlier.push_back(configuration);
-      known.latest = known.earlier.back();
-      SYNOD_RETURN_IF_ERROR(CheckServers(config_.seeds, config_.id, known));
-    }
-    return WriteServers(deps_.fs, config_.data_dir, config_.seeds);
   }
 
   const ServerConfig& config_;

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "coordinator/base/executor.h"
@@ -22,6 +23,9 @@ struct Disk {
   std::unique_ptr<storage::RocksDbSnapshotStore> snapshots;
   std::unique_ptr<statemachine::StateMachine> state_machine;  // holds the snapshot
   std::unique_ptr<storage::LogFiles> log;
+  bool has_peers = false;  // by the log, whatever the server lines say
+  // Not empty: the server lines cannot be trusted yet, and these seeds replace them (M6).
+  std::vector<node::Seed> held_seeds;
 };
 
 // Outlive the Disk.

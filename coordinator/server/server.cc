@@ -28,6 +28,7 @@
 #include "coordinator/server/doors.h"
 #include "coordinator/server/own_name.h"
 #include "coordinator/server/ports.h"
+#include "coordinator/server/roster_follower.h"
 #include "coordinator/server/server_facts.h"
 #include "coordinator/server/spare_descriptors.h"
 #include "coordinator/service/node_adapter.h"
@@ -127,6 +128,8 @@ service::ServiceConfig ServiceConfigOf(const ServerConfig& config) {
   out.container_idle = config.container_idle;
   out.removals_per_minute = config.removals_per_minute;
   out.settings = SettingsOf(config);
+  out.reconfig_enabled = config.reconfig_enabled;
+  out.standalone_enabled = config.standalone_enabled;
   return out;
 }
 
@@ -158,7 +161,7 @@ struct Server::Impl {
     }
   }
 
-  bool alone() const { return !ListensForPeers(config); }
+  bool alone() const { return !ListensForPeers(config) && !disk.has_peers; }
 
   absl::Status Build();
   void BuildService();
@@ -190,6 +193,7 @@ struct Server::Impl {
   StallTracker sync_stalls = process::NewSyncTracker(&clock);
   storage::SyncThread syncs{&loop, [this](absl::Duration took) { sync_times.Add(took); }, &sync_stalls};
   process::WorkerThread worker;
+  RosterFollower roster_follower{&config, &worker};
   Disk disk;
   std::unique_ptr<service::Service> service;
   std::unique_ptr<transport::PeerTransport> transport;
@@ -219,6 +223,8 @@ absl::Status Server::Impl::Build() {
   deps.random = &random;
   deps.dispose = [this](statemachine::DiscardedState state) { worker.Post([old = std::move(state)] {}); };
   SYNOD_ASSIGN_OR_RETURN(disk, OpenDisk(config, deps));
+  if (!disk.held_seeds.empty()) config.seeds = disk.held_seeds;
+  if (disk.has_peers) config.standalone = false;
   const absl::StatusOr<std::string> token = LoadAdminToken(config.data_dir);
   if (!token.ok()) SLOG_WARN("the administrator token is disabled: {}", std::string(token.status().message()));
   config.policy.token_digest = token.value_or("");
@@ -241,7 +247,13 @@ void Server::Impl::BuildService() {
   deps.state_machine = disk.state_machine.get();
   deps.secure_bytes = SecureBytes;
   deps.on_slow_operation = [this](const service::SlowOperation& operation) { slow.Add(clock.WallMillis(), operation); };
-  service = std::make_unique<service::Service>(ServiceConfigOf(config), std::move(deps));
+  deps.on_roster = [this](const service::RosterStatus& status) { roster_follower.OnRoster(status.lines); };
+  service::ServiceConfig service_config = ServiceConfigOf(config);
+  if (!disk.held_seeds.empty()) {
+    std::erase_if(service_config.settings,
+                  [](const auto& setting) { return setting.first == statemachine::kMembershipSetting; });
+  }
+  service = std::make_unique<service::Service>(service_config, std::move(deps));
   disk.state_machine->SetObserver(service.get());
 }
 
@@ -321,6 +333,7 @@ frontdoor::ProcessInfo Server::Impl::Process() const {
   info.uptime = clock.Monotonic() - started;
   info.cpu_us = use.cpu_us;
   info.resident_bytes = use.resident_bytes;
+  info.ensemble_id_missing = config.lineage == EnsembleId(0);
   return info;
 }
 
@@ -370,6 +383,10 @@ void Server::Impl::ShowReady() {
                           : "not ready: no leader is confirmed by a quorum, or this server is catching up");
   }
   ready_shown = ready;
+  if (ready && !roster_follower.started()) {
+    const service::RosterStatus status = service->Roster();
+    roster_follower.Start(status.lines, status.online);
+  }
   if (ready && hooks.ready) std::exchange(hooks.ready, nullptr)();
   // Who starts a server waits for this: looked at often until it is so for the first time.
   absl::Duration interval = hooks.ready ? kFirstReadyInterval : kReadyInterval;

@@ -1,5 +1,5 @@
 // D11: the server.N lines seed the first start only. Later ones may change addresses, but not who takes part or in
-// which role.
+// which role. startup_members.h has the exceptions for online changes.
 #pragma once
 
 #include <optional>

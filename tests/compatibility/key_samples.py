@@ -6,7 +6,7 @@ scratch directory.
 
 COORDINATOR = ["""
 dataDir=@DIR@ dataLogDir=@DIR@/log datadir.autocreate=true server.1=127.0.0.1:12702:12703 standaloneEnabled=false peerType=participant
-quorumListenOnAllIPs=false formWithoutPeers=false electionTimeoutMin=300 electionTimeoutMax=600
+reconfigEnabled=true quorumListenOnAllIPs=false formWithoutPeers=false electionTimeoutMin=300 electionTimeoutMax=600
 clientPort=12700 clientPortAddress=127.0.0.1 clientPortListenBacklog=100 clientTcpKeepAlive=true grpcPort=12701
 admin.enableServer=true admin.serverAddress=127.0.0.1 admin.serverPort=12704 admin.commandURL=/commands admin.idleTimeout=1000
 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider metricsProvider.httpHost=127.0.0.1

@@ -169,7 +169,7 @@ Json ServerStats(const CommandContext& context) {
   ProcessFacts process = context.process();
   Latency latency = LatencyOf(stats);
   Sizes responses = ResponseSizes(CountersOf(context));
-  std::string mode(Mode(*context.facts, status));
+  std::string mode(Mode(context, status));
   Json server = {{"packets_sent", stats.packets_sent},
                  {"packets_received", stats.packets_received},
                  {"client_response_stats", JsonOf(responses)},
@@ -295,7 +295,7 @@ Json ZabStateCommand(const CommandContext& context) {
     out["election_address"] = AddressJson(line.election_addresses);
   }
   out["client_address"] = ClientAddress(facts);
-  out["voting"] = !facts.observer;
+  out["voting"] = !IsObserver(context);
   out["last_zxid"] = absl::StrFormat("0x%x", status.zxid.value());
   out["zab_epoch"] = status.term.value();
   out["zab_counter"] = status.zxid.value();

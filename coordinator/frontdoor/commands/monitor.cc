@@ -70,8 +70,7 @@ struct Look {
   bool leads() const { return ensemble() && status.role == "leader"; }
 };
 
-void AddState(const Look& look, List* out) {
-  std::string_view mode = Mode(look.facts, look.status);
+void AddState(const Look& look, std::string_view mode, List* out) {
   out->Text("version", look.facts.version);
   out->Text("server_state", mode);
   if (!look.ensemble()) return;
@@ -199,7 +198,7 @@ Summary Summarize(const LatencyStats& stats) {
 std::vector<Figure> Figures(const CommandContext& context) {
   Look look{*context.facts, context.service->Status(), context.service->Stats()};
   List out;
-  AddState(look, &out);
+  AddState(look, Mode(context, look.status), &out);
   const ProcessFacts process = context.process();
   AddServer(look, process, &out);
   if (look.ensemble()) AddMembers(look, context.service->Members(), &out);

@@ -28,11 +28,16 @@ std::vector<ExpirySet<T>> SetsOf(std::map<int64_t, std::vector<T>> by_time) {
 
 bool Serving(const service::ServerStatus& status) { return status.ready || status.read_only; }
 
-std::string_view Mode(const ServerFacts& facts, const service::ServerStatus& status) {
+bool IsObserver(const CommandContext& context) {
+  if (!context.service->Roster().online) return context.facts->observer;
+  return context.service->Status().role == "learner";
+}
+
+std::string_view Mode(const CommandContext& context, const service::ServerStatus& status) {
   if (status.read_only) return "read-only";
-  if (facts.standalone) return "standalone";
+  if (context.facts->standalone) return "standalone";
   if (status.role == "leader") return "leader";
-  return facts.observer ? "observer" : "follower";
+  return IsObserver(context) ? "observer" : "follower";
 }
 
 uint64_t NodeCount(const service::ServerStatus& status) { return status.znodes + 1; }

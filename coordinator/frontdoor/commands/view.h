@@ -16,8 +16,10 @@ inline constexpr std::string_view kNotServing = "This ZooKeeper instance is not 
 
 // A leader that a quorum confirmed is known and this server is caught up, or it serves read-only.
 bool Serving(const service::ServerStatus& status);
+// By this server's line until the first online change, and by its actual role afterwards.
+bool IsObserver(const CommandContext& context);
 // leader, follower, observer, standalone or read-only.
-std::string_view Mode(const ServerFacts& facts, const service::ServerStatus& status);
+std::string_view Mode(const CommandContext& context, const service::ServerStatus& status);
 
 // Znodes as ZooKeeper counts them: the root twice (6.5).
 uint64_t NodeCount(const service::ServerStatus& status);

@@ -58,7 +58,7 @@ std::string Conf(const CommandContext& context) {
                         "initLimit=%d\nsyncLimit=%d\nelectionAlg=3\nelectionPort=%d\nquorumPort=%d\npeerType=%d\n"
                         "membership: \n%s",
                         facts.init_limit, facts.sync_limit, facts.election_port, facts.quorum_port,
-                        facts.observer ? 1 : 0, MembershipText(context));
+                        IsObserver(context) ? 1 : 0, MembershipText(context));
   return text;
 }
 
@@ -160,7 +160,7 @@ std::string Server(const CommandContext& context, bool with_clients) {
     text += "\n";
   }
   Latency latency = LatencyOf(stats);
-  std::string mode(Mode(*context.facts, status));
+  std::string mode(Mode(context, status));
   absl::StrAppendFormat(&text,
                         "Latency min/avg/max: %d/%s/%d\nReceived: %d\nSent: %d\nConnections: %d\nOutstanding: %d\n"
                         "Zxid: 0x%x\nMode: %s\nNode count: %d\n",

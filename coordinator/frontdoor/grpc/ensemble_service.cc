@@ -41,21 +41,11 @@ grpc::ServerUnaryReactor* EnsembleService::Status(grpc::CallbackServerContext* c
   reply->set_resident_bytes(process.resident_bytes);
   reply->set_grpc_address(address_);
   loop_->Post([this, reactor, reply] {
-    ToProto(service_->Status(), reply);
-    reactor->Finish(grpc::Status::OK);
-  });
-  return reactor;
-}
-
-grpc::ServerUnaryReactor* EnsembleService::Members(grpc::CallbackServerContext* context,
-                                                   const v1::MembersRequest* request, v1::MembersReply* reply) {
-  grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  if (Denied("Members", request->credentials(), *context, reactor)) return reactor;
-  loop_->Post([this, reactor, reply] {
-    for (const service::MemberStatus& member : service_->Members()) {
-      ToProto(member, reply->add_members());
-      if (member.leader) reply->set_leader_id(ServerNumber(member.server));
-    }
+    const service::ServerStatus status = service_->Status();
+    ToProto(status, reply);
+    reply->set_removed(status.removed);
+    reply->set_pending_servers(status.pending_servers);
+    reply->set_membership_changing(status.roster_changing);
     reactor->Finish(grpc::Status::OK);
   });
   return reactor;

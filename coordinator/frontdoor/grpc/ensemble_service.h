@@ -21,6 +21,8 @@ class EnsembleService final : public v1::Ensemble::CallbackService {
                                    v1::StatusReply* reply) override;
   grpc::ServerUnaryReactor* Members(grpc::CallbackServerContext* context, const v1::MembersRequest* request,
                                     v1::MembersReply* reply) override;
+  grpc::ServerUnaryReactor* Reconfigure(grpc::CallbackServerContext* context, const v1::ReconfigureRequest* request,
+                                        v1::ReconfigureReply* reply) override;
   grpc::ServerUnaryReactor* Transfer(grpc::CallbackServerContext* context, const v1::TransferRequest* request,
                                      v1::TransferReply* reply) override;
   grpc::ServerUnaryReactor* Snapshot(grpc::CallbackServerContext* context, const v1::SnapshotRequest* request,

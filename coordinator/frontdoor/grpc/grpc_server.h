@@ -48,6 +48,7 @@ struct ProcessInfo {
   absl::Duration uptime;
   uint64_t cpu_us = 0;  // user and system time
   uint64_t resident_bytes = 0;
+  bool ensemble_id_missing = false;  // from the configuration file (M8)
 };
 
 class GrpcServer {

@@ -70,6 +70,7 @@ void ClientSession::SocketClosed(bool by_peer) {
 
 bool ClientSession::Take(std::string_view bytes) {
   stopped_ = false;
+  if (reconfig_ && reconfig_->answered) held_.insert(0, std::exchange(reconfig_, nullptr)->deferred);
   if (bytes.empty() && held_.empty()) return !finished_;
   taken_ = clock_->Monotonic();
   while (!held_.empty() && !Blocked()) {
@@ -188,6 +189,10 @@ void ClientSession::TakeConnect(std::string_view payload) {
 bool ClientSession::TakeRequest(std::string_view payload) {
   std::optional<DecodedRequest> decoded = DecodeRequest(payload);
   if (!decoded) return false;
+  if (reconfig_ && decoded->kind != DecodedRequest::Kind::kPing) {
+    DeferRequest(payload);
+    return true;
+  }
   ++received_;
   if (decoded->kind == DecodedRequest::Kind::kPing) {
     SubmitBatch();  // the requests before it
@@ -195,6 +200,8 @@ bool ClientSession::TakeRequest(std::string_view payload) {
     return true;
   }
   if (!authenticated_) EnforceAuthentication(&*decoded);
+  if (const auto* auth = std::get_if<service::Authenticate>(&decoded->operation)) NoteAdministrator({auth->credential});
+  if (decoded->shape.more && decoded->shape.more->reconfig) reconfig_ = std::make_unique<Reconfig>();
   // What is pipelined behind it gets no reply (11.13).
   bool last = (decoded->shape.more && decoded->shape.more->close_after) || decoded->shape.op == OpCode::kCloseSession;
   service::Request& request = workspace_->requests.emplace_back();
@@ -341,6 +348,7 @@ void ClientSession::OnReply(service::Reply&& reply) {
   bool proof = authenticating_ && shapes_.front_position() == proof_position_;
   ShapeQueue::Item item = shapes_.Pop();
   const Shape& shape = item.shape;
+  if (shape.more && shape.more->reconfig) return StartReconfig(std::move(item), reply.zxid);
   if (!(shape.more && shape.more->answer) && LosesConnection(reply.error)) return Finish();
   size_t before = output_.size();
   ErrorNumber error = ErrorOf(shape, reply);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "absl/time/time.h"
 #include "coordinator/access/policy.h"
 #include "coordinator/base/clock.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/frontdoor/commands/connection_facts.h"
 #include "coordinator/frontdoor/zookeeper/decode.h"
 #include "coordinator/frontdoor/zookeeper/shape_queue.h"
@@ -63,7 +65,7 @@ class ClientSessionHost {
 // byte by byte is answered when it is done, and one that does not must still ping in whole frames, or its session
 // expires and takes the connection along.
 //
-// Replies leave in the order of the requests, pongs included (S6).
+// Replies leave in the order of the requests, pongs included (S6). Only a reconfig is overtaken by pongs.
 class ClientSession final : public service::Connection {
  public:
   ClientSession(const ClientSessionOptions* options, service::Service* service, const Clock* clock,
@@ -92,7 +94,7 @@ class ClientSession final : public service::Connection {
   // How much may be read at once.
   size_t input_max() const { return granted_ ? SIZE_MAX : kUngrantedReadBytes; }
   // Whole frames may be held that could be taken now: Take is to be called with no bytes.
-  bool input_waits() const { return stopped_ && !Blocked(); }
+  bool input_waits() const { return (stopped_ || (reconfig_ && reconfig_->answered)) && !Blocked(); }
   // A connect request or a word has come.
   bool introduced() const { return phase_ != Phase::kFresh; }
   bool granted() const { return granted_; }
@@ -121,11 +123,19 @@ class ClientSession final : public service::Connection {
     kGranted,
     kOver,  // nothing more is taken: a word, closeSession, an error that closes
   };
+  // From a reconfig request until the Take after its reply.
+  struct Reconfig {
+    ShapeQueue::Item item;  // once it is its turn
+    std::string deferred;   // the frames of later requests
+    bool answered = false;
+    TaskScope scope;
+  };
   static constexpr size_t kUngrantedReadBytes = 4 << 10;
 
   bool Blocked() const {
     return finished_ || phase_ == Phase::kConnecting || phase_ == Phase::kOver || flow_paused_ || output_paused_ ||
-           authenticating_;
+           authenticating_ ||
+           (reconfig_ && !reconfig_->answered && reconfig_->deferred.size() > options_->frame_bytes_max);
   }
   bool CompleteHeldFrame(std::string_view* bytes);
   void Hold(std::string_view bytes);
@@ -135,6 +145,10 @@ class ClientSession final : public service::Connection {
   void TakeConnect(std::string_view payload);
   bool TakeRequest(std::string_view payload);
   void EnforceAuthentication(DecodedRequest* request);
+  void NoteAdministrator(const std::vector<service::Credential>& credentials);
+  void DeferRequest(std::string_view payload);
+  void StartReconfig(ShapeQueue::Item item, Zxid zxid);
+  void AnswerReconfig(service::ReconfigureResult result);
   void SubmitBatch();
   std::string* Out();
   void Appended(size_t before);
@@ -157,6 +171,7 @@ class ClientSession final : public service::Connection {
   bool stopped_ = false;         // held_ was left because of Blocked()
   bool authenticated_ = true;    // or nothing is enforced
   bool authenticating_ = false;  // the request at proof_position_ decides; what is behind it waits
+  bool administrator_ = false;   // by this server's policy (A13)
   uint16_t port_;
   uint16_t batch_max_;           // requests of one Submit
   uint32_t proof_position_ = 0;  // in shapes_
@@ -168,6 +183,7 @@ class ClientSession final : public service::Connection {
   size_t sent_ = 0;
   size_t largest_ = 0;  // frame since the output was empty
   ShapeQueue shapes_;
+  std::unique_ptr<Reconfig> reconfig_;
   absl::Duration opened_;
   absl::Duration taken_;  // when the bytes in work came
 

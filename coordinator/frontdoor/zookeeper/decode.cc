@@ -127,10 +127,15 @@ ErrorNumber ReadAuth(JuteReader* in, DecodedRequest* out) {
   return Judge(*in);
 }
 
-ErrorNumber ReadReconfig(JuteReader* in) {
-  for (int i = 0; i < 3; ++i) in->String();
-  in->Long();
-  return in->ok() ? ErrorNumber::kReconfigDisabled : ErrorNumber::kMarshallingError;
+ErrorNumber ReadReconfig(JuteReader* in, DecodedRequest* out) {
+  roster::Change change;
+  change.joining = in->String();
+  change.leaving = in->String();
+  if (const std::optional<std::string_view> members = in->Buffer()) change.members.emplace(*members);
+  change.from_version = in->Long();
+  AnswerWith(ErrorNumber::kReconfigDisabled, out);
+  out->shape.more->reconfig = std::move(change);
+  return Judge(*in);
 }
 
 // Nobody here has a JAAS configuration: a null token, and the client goes on without (7.4).
@@ -156,7 +161,7 @@ ErrorNumber DecodeRareOperation(JuteReader* in, DecodedRequest* out) {
     case OpCode::kSync:
       return ReadSync(in, out);
     case OpCode::kReconfig:
-      return ReadReconfig(in);
+      return ReadReconfig(in, out);
     case OpCode::kAuth:
       return ReadAuth(in, out);
     case OpCode::kSasl:

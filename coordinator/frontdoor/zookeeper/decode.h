@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "coordinator/frontdoor/zookeeper/protocol.h"
+#include "coordinator/roster/change.h"
 #include "coordinator/service/request.h"
 
 namespace synod::frontdoor::zookeeper {
@@ -36,6 +37,8 @@ struct Shape {
     // service says.
     std::optional<ErrorNumber> answer;
     bool close_after = false;  // unknown operations (section 4)
+    // The session passes it to the service when its turn comes, and replaces `answer` with the outcome.
+    std::optional<roster::Change> reconfig;
   };
   std::unique_ptr<More> more;
 };
@@ -54,7 +57,7 @@ struct DecodedRequest {
 // Never fails: what cannot be made sense of becomes service::Unintelligible with the error of sections 8.2, 9, 10, 12.1
 // and 13.6 in shape.more->answer, at its place in the order. What the section gives a domain error (a bad path, flags
 // that no create has) is that error; what does not decode is kMarshallingError; an unknown operation, or 0, 13, 20 and
-// -10 sent alone, is kUnimplemented with close_after. Reconfig that decodes is kReconfigDisabled; SASL is answered with
+// -10 sent alone, is kUnimplemented with close_after. Reconfig is in shape.more->reconfig; SASL is answered with
 // a null token and no error, as by a ZooKeeper server without JAAS. Bytes behind a record are ignored, as ZooKeeper
 // does. A frame shorter than a header is nullopt: the connection is closed.
 std::optional<DecodedRequest> DecodeRequest(std::string_view payload);

@@ -194,6 +194,7 @@ void AppendBody(const Shape& shape, const service::Reply& reply, std::string* ou
       AppendStat(reply.stat, out);
       break;
     case OpCode::kGetData:
+    case OpCode::kReconfig:
       writer.Buffer(reply.data);
       AppendStat(reply.stat, out);
       break;

@@ -219,6 +219,7 @@ TEST(ZooCfgTest, TheClientPartOfTheServerLineAndTheKeysMustAgree) {
   auto lines = [](const std::string& client) { return "dataDir=/d\nserver.1=a:1:2;" + client + "\n"; };
   EXPECT_EQ(Parsed(lines("10.0.0.1:4000") + "clientPort=4000\nclientPortAddress=0.0.0.0\n").client_address, "10.0.0.1");
   EXPECT_EQ(Parsed(lines("4000") + "clientPortAddress=10.0.0.1\n").client_address, "10.0.0.1");
+  EXPECT_EQ(Parsed(lines("0.0.0.0:4000") + "clientPortAddress=10.0.0.1\n").client_address, "10.0.0.1");
   EXPECT_EQ(Parsed(lines("[::1]:4000")).client_address, "::1");
   EXPECT_THAT(Error(lines("10.0.0.1:4000") + "clientPortAddress=10.0.0.2\n"),
               HasSubstr("clientPortAddress contradicts"));
