@@ -132,7 +132,9 @@ std::vector<std::string> VerbNames() {
 }
 
 std::vector<std::string> SubVerbNames(const std::string& verb) {
-  if (verb == "ensemble") return {"status", "members", "transfer", "snapshot", "digest"};
+  if (verb == "ensemble")
+    return {"status",  "members",     "add",      "remove",   "promote", "demote",
+            "replace", "set-address", "transfer", "snapshot", "digest"};
   if (verb == "acl") return {"get", "set"};
   if (verb == "quota") return {"get", "set", "rm"};
   if (verb == "topic")

@@ -65,6 +65,8 @@ void AddBroker(CLI::App& app, Environment& env, Run& run);   // broker_commands.
 void AddProduce(CLI::App& app, Environment& env, Run& run);  // produce_command.cc
 void AddConsume(CLI::App& app, Environment& env, Run& run);  // consume_command.cc
 
+// The verbs of `ensemble` that change the membership; membership_commands.cc.
+void AddMembershipVerbs(CLI::App& ensemble, Environment& env, Run& run);
 // The verbs quarantine, adopt and purge of `topic`; quarantine_commands.cc.
 void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run);
 

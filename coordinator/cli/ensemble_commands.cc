@@ -15,6 +15,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/cli/membership_change.h"
 
 namespace synod::cli {
 namespace {
@@ -61,25 +62,11 @@ std::string StatusJson(const std::string& address, const absl::StatusOr<v1::Stat
                    {"state_machine_version", s.state_machine_version()},
                    {"uptime_ms", s.uptime_ms()},
                    {"damaged_records", s.damaged_records()},
+                   {"removed", s.removed()},
+                   {"pending_servers", s.pending_servers()},
+                   {"membership_changing", s.membership_changing()},
                    {"cpu_us", s.cpu_us()},
                    {"grpc_address", s.grpc_address()}});
-}
-
-// An error if the servers that answered belong to more than one ensemble.
-absl::Status CheckOneEnsemble(const std::vector<std::string>& addresses,
-                              const std::vector<absl::StatusOr<v1::StatusReply>>& answers) {
-  std::map<std::string, std::vector<std::string>> servers_by_ensemble;
-  for (size_t i = 0; i < answers.size(); ++i) {
-    // All zeros: the server has not joined an ensemble yet.
-    if (!answers[i].ok() || answers[i]->ensemble_id().find_first_not_of('0') == std::string::npos) continue;
-    servers_by_ensemble[answers[i]->ensemble_id()].push_back(addresses[i]);
-  }
-  if (servers_by_ensemble.size() <= 1) return absl::OkStatus();
-  std::string text = absl::StrCat("the servers belong to ", servers_by_ensemble.size(), " different ensembles:");
-  for (const auto& [ensemble, servers] : servers_by_ensemble)
-    absl::StrAppend(&text, " ", ensemble, " (", absl::StrJoin(servers, ", "), ");");
-  return absl::FailedPreconditionError(text +
-                                       " clients see different data. Check the server list and the server.N lines");
 }
 
 // The first refusal of the credentials, if any. Such a server must not be reported as unreachable.
@@ -107,6 +94,7 @@ int Status(Environment& env) {
   size_t refusing = 0;
   uint64_t damaged = 0;
   std::string notes;  // below the table
+  std::string membership;
   for (size_t i = 0; i < answers.size(); ++i) {
     json.push_back(StatusJson(addresses[i], answers[i]));
     if (!answers[i].ok()) {
@@ -123,15 +111,21 @@ int Status(Environment& env) {
     }
     ready += s.ready() ? 1 : 0;
     damaged += s.damaged_records();
-    rows.push_back({absl::StrCat(s.server_id()), addresses[i], s.role(), absl::StrCat(s.term()),
-                    s.ready() ? "yes" : "no", absl::StrCat(s.applied_index()), absl::StrCat(s.zxid()),
-                    absl::StrCat(s.znodes()), absl::StrCat(s.sessions()), absl::StrCat(s.watches()),
-                    HumanBytes(s.resident_bytes()), absl::FormatDuration(absl::Seconds(s.uptime_ms() / 1000))});
+    if (s.ready() && (s.membership_changing() || s.pending_servers() > 0)) {
+      membership = s.membership_changing() ? "A membership change is in progress"
+                                           : absl::StrCat("Servers pending or catching up: ", s.pending_servers());
+    }
+    rows.push_back({absl::StrCat(s.server_id()), addresses[i], s.removed() ? "removed" : s.role(),
+                    absl::StrCat(s.term()), s.ready() ? "yes" : "no", absl::StrCat(s.applied_index()),
+                    absl::StrCat(s.zxid()), absl::StrCat(s.znodes()), absl::StrCat(s.sessions()),
+                    absl::StrCat(s.watches()), HumanBytes(s.resident_bytes()),
+                    absl::FormatDuration(absl::Seconds(s.uptime_ms() / 1000))});
   }
   if (lineages.size() == 1) notes += "Lineage: ensembleId=" + Printable(*lineages.begin()) + "\n";
   env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows) + notes) << std::flush;
   if (const absl::Status one = CheckOneEnsemble(addresses, answers); !one.ok()) return env.Fail(one);
   if (env.settings.json) return ready > 0 ? kExitOk : kExitUnavailable;
+  if (!membership.empty()) env.io.out << membership << "; see `synod ensemble members`.\n";
   if (damaged > 0) env.io.out << damaged << " damaged log records wait for repair from other servers.\n";
   if (ready > 0) {
     env.io.out << "The ensemble serves";
@@ -149,35 +143,37 @@ int Status(Environment& env) {
   return kExitUnavailable;
 }
 
-// The answer of the server that knows most: the leader's, else the first.
 int Members(Environment& env) {
   const auto addresses = env.Addresses();
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
   client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials);
   const auto answers = ensemble.MembersOfAll();
-  const v1::MembersReply* best = nullptr;
-  bool from_leader = false;
-  for (const auto& answer : answers) {
-    if (!answer.ok()) continue;
-    const bool active = std::any_of(answer->members().begin(), answer->members().end(),
-                                    [](const v1::MemberInfo& m) { return m.active() || m.match_index() > 0; });
-    if (best == nullptr || (active && !from_leader)) best = &*answer;
-    from_leader = from_leader || active;
-  }
+  const v1::MembersReply* best = BestMembersReply(answers);
   if (best == nullptr) {
     if (const absl::Status refused = CheckAuthenticated(answers); !refused.ok()) return env.Fail(refused);
     std::string tried = "no server answered; servers tried:";
     for (size_t i = 0; i < answers.size(); ++i) tried += " " + addresses[i] + " (" + Why(answers[i]) + ")";
     return env.Fail(absl::UnavailableError(tried));
   }
-  Rows rows = {{"ID", "ROLE", "PEER ADDRESS", "LEADER", "CONNECTED", "MATCH", "STORAGE"}};
+  Rows rows = {{"ID", "ROLE", "PEER ADDRESS", "LEADER", "CONNECTED", "MATCH", "STORAGE", "STATE"}};
   JsonValue json = JsonValue::array();
   std::vector<v1::MemberInfo> members(best->members().begin(), best->members().end());
+  // Only a removed server itself remembers that it was a member.
+  for (const auto& answer : answers) {
+    if (!answer.ok()) continue;
+    for (const v1::MemberInfo& m : answer->members()) {
+      const auto same = [&m](const v1::MemberInfo& other) { return other.server_id() == m.server_id(); };
+      if (m.state() == "removed" && std::none_of(members.begin(), members.end(), same)) members.push_back(m);
+    }
+  }
+  const bool from_leader = std::any_of(members.begin(), members.end(),
+                                       [](const v1::MemberInfo& m) { return m.active() || m.match_index() > 0; });
   std::stable_partition(members.begin(), members.end(), [](const v1::MemberInfo& m) { return m.server_id() == 0; });
   for (const v1::MemberInfo& m : members) {
     rows.push_back({absl::StrCat(m.server_id()), m.role(), m.address(), m.leader() ? "yes" : "",
-                    m.connected() ? "yes" : "no", from_leader ? absl::StrCat(m.match_index()) : "-", m.storage_id()});
+                    m.connected() ? "yes" : "no", from_leader ? absl::StrCat(m.match_index()) : "-", m.storage_id(),
+                    m.state()});
     json.push_back({{"id", m.server_id()},
                     {"role", m.role()},
                     {"address", m.address()},
@@ -185,10 +181,15 @@ int Members(Environment& env) {
                     {"connected", m.connected()},
                     {"active", m.active()},
                     {"match_index", m.match_index()},
-                    {"storage_id", m.storage_id()}});
+                    {"storage_id", m.storage_id()},
+                    {"state", m.state()}});
   }
   if (env.settings.json) {
-    env.io.out << JsonText({{"leader_id", best->leader_id()}, {"members", json}}) << std::endl;
+    env.io.out << JsonText({{"leader_id", best->leader_id()},
+                            {"members", json},
+                            {"version", best->membership().version()},
+                            {"changing", best->membership().changing()}})
+               << std::endl;
   } else {
     env.io.out << AlignedTable(rows) << std::flush;
   }
@@ -323,8 +324,25 @@ int Digest(Environment& env) {
 
 }  // namespace
 
+absl::Status CheckOneEnsemble(const std::vector<std::string>& addresses,
+                              const std::vector<absl::StatusOr<v1::StatusReply>>& answers) {
+  std::map<std::string, std::vector<std::string>> servers_by_ensemble;
+  for (size_t i = 0; i < answers.size(); ++i) {
+    // All zeros: the server has not joined an ensemble yet.
+    if (!answers[i].ok() || answers[i]->ensemble_id().find_first_not_of('0') == std::string::npos) continue;
+    servers_by_ensemble[answers[i]->ensemble_id()].push_back(addresses[i]);
+  }
+  if (servers_by_ensemble.size() <= 1) return absl::OkStatus();
+  std::string text = absl::StrCat("the servers belong to ", servers_by_ensemble.size(), " different ensembles:");
+  for (const auto& [ensemble, servers] : servers_by_ensemble)
+    absl::StrAppend(&text, " ", ensemble, " (", absl::StrJoin(servers, ", "), ");");
+  return absl::FailedPreconditionError(text +
+                                       " clients see different data. Check the server list and the server.N lines");
+}
+
 void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("ensemble", "Inspect the ensemble, transfer leadership or take snapshots");
+  CLI::App* group =
+      app.add_subcommand("ensemble", "Inspect the ensemble, change its members, transfer leadership or take snapshots");
   group->require_subcommand(1);
   group->footer("Examples:\n  synod ensemble status\n  synod ensemble transfer 2\n  synod --json ensemble digest");
   const auto add = [&](const char* name, const char* help, int (*command)(Environment&)) {
@@ -334,6 +352,7 @@ void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
   };
   add("status", "Print the role, term, zxid and load of each server in --servers", &Status);
   add("members", "List the members of the ensemble", &Members);
+  AddMembershipVerbs(*group, env, run);
   auto target = std::make_shared<std::optional<uint32_t>>();
   CLI::App* transfer = group->add_subcommand("transfer", "Transfer leadership to another voting member");
   transfer->add_option("ID", *target, "Server ID of the new leader (default: the most up-to-date voting member)");

@@ -233,7 +233,7 @@ std::optional<std::string> ZkCliVerbHint(const std::string& verb) {
   if (verb == "connect") return "start another shell with `synod --servers HOST:PORT`";
   if (verb == "history" || verb == "redo") return "use the arrow keys or Ctrl-R in the shell";
   if (verb == "printwatches") return "events are always printed; `removewatches PATH` stops them";
-  if (verb == "reconfig") return "the list of servers cannot be changed; `synod ensemble members` shows it";
+  if (verb == "reconfig") return "use `ensemble add`, `remove`, `promote`, `demote`, `replace` or `set-address`";
   if (verb == "rmr") return "use `deleteall PATH`";
   if (verb == "version") return "use `synod --version`";
   return std::nullopt;

@@ -13,24 +13,31 @@ struct EnsembleClient::Impl {
       : timeout(timeout), credentials(std::move(credentials)), loop([] { return absl::InfiniteDuration(); }) {}
 
   template <typename Reply, typename Request>
-  std::future<absl::StatusOr<Reply>> Start(const std::string& address, const std::string& method, Request request) {
+  void Send(const std::string& address, const std::string& method, Request request, absl::Duration limit,
+            std::function<void(absl::StatusOr<Reply>)> done) {
     for (const Credential& credential : credentials) {
       v1::OperatorCredential* added = request.add_credentials();
       added->set_scheme(credential.scheme);
       added->set_credential(credential.credential);
     }
-    auto promise = std::make_shared<std::promise<absl::StatusOr<Reply>>>();
-    auto future = promise->get_future();
-    loop.Post([this, address, method, bytes = request.SerializeAsString(), promise] {
-      loop.Call(address, "/synod.v1.Ensemble/" + method, bytes, std::min(timeout, absl::Seconds(1)), timeout,
-                [promise](CallOutcome outcome) {
+    loop.Post([this, address, method, limit, bytes = request.SerializeAsString(), done = std::move(done)] {
+      loop.Call(address, "/synod.v1.Ensemble/" + method, bytes, std::min(limit, absl::Seconds(1)), limit,
+                [done](CallOutcome outcome) {
                   Reply reply;
-                  if (!outcome.status.ok()) return promise->set_value(std::move(outcome.status));
+                  if (!outcome.status.ok()) return done(std::move(outcome.status));
                   if (!reply.ParseFromString(outcome.reply))
-                    return promise->set_value(absl::InternalError("the server sent a malformed message"));
-                  promise->set_value(std::move(reply));
+                    return done(absl::InternalError("the server sent a malformed message"));
+                  done(std::move(reply));
                 });
     });
+  }
+
+  template <typename Reply, typename Request>
+  std::future<absl::StatusOr<Reply>> Start(const std::string& address, const std::string& method, Request request) {
+    auto promise = std::make_shared<std::promise<absl::StatusOr<Reply>>>();
+    auto future = promise->get_future();
+    Send<Reply>(address, method, std::move(request), timeout,
+                [promise](absl::StatusOr<Reply> reply) { promise->set_value(std::move(reply)); });
     return future;
   }
 
@@ -72,6 +79,15 @@ absl::StatusOr<v1::TransferReply> EnsembleClient::Transfer(size_t server, uint32
 }
 absl::StatusOr<v1::SnapshotReply> EnsembleClient::Snapshot(size_t server) {
   return impl_->Start<v1::SnapshotReply>(addresses_[server], "Snapshot", v1::SnapshotRequest()).get();
+}
+absl::StatusOr<v1::MembersReply> EnsembleClient::CurrentMembers(size_t server) {
+  v1::MembersRequest request;
+  request.set_linearizable(true);
+  return impl_->Start<v1::MembersReply>(addresses_[server], "Members", request).get();
+}
+void EnsembleClient::Reconfigure(size_t server, const v1::ReconfigureRequest& request, absl::Duration timeout,
+                                 std::function<void(absl::StatusOr<v1::ReconfigureReply>)> done) {
+  impl_->Send<v1::ReconfigureReply>(addresses_[server], "Reconfigure", request, timeout, std::move(done));
 }
 
 }  // namespace synod::client

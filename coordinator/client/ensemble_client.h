@@ -1,6 +1,7 @@
 // Questions to single servers and to all of a list (ensemble.proto).
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,6 +31,11 @@ class EnsembleClient {
   // `server` is an index into addresses().
   absl::StatusOr<v1::TransferReply> Transfer(size_t server, uint32_t target);
   absl::StatusOr<v1::SnapshotReply> Snapshot(size_t server);
+  // Reflects every membership change that completed before the call. Unavailable: the server has no quorum.
+  absl::StatusOr<v1::MembersReply> CurrentMembers(size_t server);
+  // Does not block: a change lasts until its new voters have caught up. `done` runs on the client's thread.
+  void Reconfigure(size_t server, const v1::ReconfigureRequest& request, absl::Duration timeout,
+                   std::function<void(absl::StatusOr<v1::ReconfigureReply>)> done);
 
  private:
   struct Impl;
