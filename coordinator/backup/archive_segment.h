@@ -15,7 +15,7 @@ namespace synod::backup {
 struct LogPosition {
   EnsembleId ensemble;
   consensus::LogEnd last;         // the entry before it
-  uint32_t payload_checksum = 0;  // CRC-32C of that entry's payload; 0: not known
+  uint32_t payload_checksum = 0;  // identifies that entry (entry_checksum.h)
   uint32_t frame_checksum = 0;    // of the frame before it; 0 at the start of a chain
   int64_t time_ms = 0;            // the newest time that a backup, a batch or a time mark before it gives
   bool operator==(const LogPosition&) const = default;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/backup/entry_checksum.h"
 #include "coordinator/backup/private_file.h"
 #include "coordinator/base/status_macros.h"
 
@@ -11,7 +12,10 @@ namespace synod::backup {
 namespace {
 
 LogPosition StartOfChain(const Header& header) {
-  return {.ensemble = header.ensemble, .last = {header.meta.term, header.meta.index}, .time_ms = header.time_ms};
+  return {.ensemble = header.ensemble,
+          .last = {header.meta.term, header.meta.index},
+          .payload_checksum = LogClockChecksum(header.meta.log_clock_us),
+          .time_ms = header.time_ms};
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/base/crc32c.h"
+#include "coordinator/backup/entry_checksum.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -222,15 +222,12 @@ absl::StatusOr<Source::LogReply> Source::ReadCommitted(const LogRequest& request
   return reply;
 }
 
-// An ensemble that was started from old copies of its directories has the same id and other entries.
 absl::Status Source::CheckContinues(const LogPosition& position) {
   const LogIndex index = position.last.index;
   const auto own = deps_.log->ReadEntries(index, index + 1, 0);
   if (!own.ok() || own->empty()) return absl::OkStatus();  // already compacted
   const consensus::Entry& entry = own->front();
-  if (entry.term == position.last.term &&
-      (position.payload_checksum == 0 || position.payload_checksum == Crc32c(*entry.payload)))
-    return absl::OkStatus();
+  if (entry.term == position.last.term && MatchesChecksum(entry, position.payload_checksum)) return absl::OkStatus();
   return absl::OutOfRangeError(absl::StrCat("the server's log entry ", index.value(), " differs from the archive's"));
 }
 

@@ -117,22 +117,29 @@ def another_history_starts_a_new_chain(site):
     server.stop()
     shutil.copytree(server.data, f"{server.data}.copy")
     server.start().wait_ready()
+    write(site, 1)
     with Background(site, "--follow", directory, "--timeout", "2s") as archiver:
-        eventually(lambda: archived(site, directory)[0]["entries"] > 0, "entries follow the backup", DEADLINE)
-        # The old copy has the same ensemble id, and writes other entries with the same indexes and terms.
-        archiver.process.send_signal(signal.SIGSTOP)
-        server.lose_disk()
-        shutil.copytree(f"{server.data}.copy", server.data, dirs_exist_ok=True)
-        server.start().wait_ready()
-        write(site, 10)
-        archiver.process.send_signal(signal.SIGCONT)
-        archived(site, directory, chains=2)
+        def start_from_the_copy(writes):
+            """The copy has the same ensemble id, and writes other entries with the same indexes and terms."""
+            archiver.process.send_signal(signal.SIGSTOP)
+            server.lose_disk()
+            shutil.copytree(f"{server.data}.copy", server.data, dirs_exist_ok=True)
+            server.start().wait_ready()
+            write(site, writes)
+            archiver.process.send_signal(signal.SIGCONT)
+
+        # First the archive ends with a backup, then with an entry.
+        eventually(lambda: "Wrote and verified" in archiver.output(), "the first backup", DEADLINE)
+        start_from_the_copy(10)
+        eventually(lambda: archived(site, directory, chains=2)[1]["entries"] > 0, "entries follow the backup", DEADLINE)
+        start_from_the_copy(40)
+        archived(site, directory, chains=3)
         check("differs from the archive's" in archiver.output(), "the other history is reported")
 
         server.lose_disk()
         server.start().wait_ready()
-        first, _, third = archived(site, directory, chains=3)
-        check(first["ensemble_id"] != third["ensemble_id"] and "ensemble id has changed" in archiver.output(), "a new id is reported")
+        first, *_, last = archived(site, directory, chains=4)
+        check(first["ensemble_id"] != last["ensemble_id"] and "ensemble id has changed" in archiver.output(), "a new id is reported")
 
 
 if __name__ == "__main__":
