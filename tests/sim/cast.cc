@@ -11,11 +11,26 @@ SimServer* Cast::Leader() const {
   return nullptr;
 }
 
+bool Cast::Listed(const SimServer& server) const {
+  return !changes_roster || (Leader() != nullptr && Leader()->node()->Status().roster.Lists(server.id()));
+}
+
+int Cast::Voters() const {
+  if (!changes_roster) return voters;
+  return Healthy() ? static_cast<int>(Leader()->node()->Status().configuration.VoterCount()) : 0;
+}
+
 bool Cast::Complete(const node::NodeStatus& status) const {
-  return status.configuration.VoterCount() == static_cast<size_t>(voters) &&
-         std::all_of(servers.begin(), servers.end(), [&](const auto& server) {
-           return server->up() && status.configuration.IsMember(server->identity());
-         });
+  size_t members = 0;
+  for (const auto& server : servers) {
+    const node::Seed* const line = node::FindServer(status.roster.servers, server->id());
+    if (line == nullptr) continue;
+    if (!server->up() || !status.configuration.IsMember(server->identity())) return false;
+    const consensus::Member& member = *status.configuration.Find(server->id());
+    if (member.role != line->role || member.address != line->address) return false;
+    ++members;
+  }
+  return !status.roster.state.changing() && members == status.configuration.members.size();
 }
 
 bool Cast::Healthy() const {
@@ -23,6 +38,7 @@ bool Cast::Healthy() const {
   if (leader == nullptr) return false;
   const LogIndex commit = Leader()->node()->Status().core.commit;
   return std::all_of(servers.begin(), servers.end(), [&](const auto& server) {
+    if (!Listed(*server)) return true;
     if (!server->up() || server->paused()) return false;
     const node::NodeStatus status = server->node()->Status();
     return status.started && status.core.damaged.empty() && status.core.vote_end.index == status.core.last &&

@@ -13,16 +13,22 @@ namespace synod::sim {
 
 struct Cast {
   int voters = 0;  // the first servers; others are observers
+  bool changes_roster = false;
   std::vector<std::unique_ptr<SimServer>> servers;
   std::vector<std::unique_ptr<SimClient>> clients;
   std::vector<std::unique_ptr<SimFollower>> followers;
 
   // One that believes it leads; null: none.
   SimServer* Leader() const;
-  // Everyone is up and a member, under the storage it has now. One that was wiped is not yet, though it has caught up:
-  // until the membership has changed, a second lost disk would be one too many.
+  // Whether the leader's roster or target lists the server. True of all if the roster never changes.
+  bool Listed(const SimServer& server) const;
+  // How many voters the ensemble is sure to have; 0 while that may be changing.
+  int Voters() const;
+  // The configuration equals the roster: everyone whom it lists, and who exists, is up and a member in that role, under
+  // the storage it has now. One that was wiped is not yet, though it has caught up: until the membership has changed, a
+  // second lost disk would be one too many.
   bool Complete(const node::NodeStatus& status) const;
-  // All are members, whole, and have what is committed.
+  // All that are listed are members, whole, and have what is committed.
   bool Healthy() const;
   // Clients and followers hear nothing more of this server.
   void Broken(const std::weak_ptr<void>& incarnation) const;

@@ -50,6 +50,11 @@ void EnsembleFaults::DrawKinds() {
   }
 }
 
+void EnsembleFaults::Begin() {
+  if (cast_->changes_roster) kinds_.push_back({&EnsembleFaults::ChangeRoster, dice_.Between(10, 150)});
+  Next(1);
+}
+
 void EnsembleFaults::Next(int number) {
   Random dice = plan_->Dice(number);
   const uint64_t wait_ms = slow_pace_ ? dice.Between(200, 2500) : dice.Between(30, 900);
@@ -398,6 +403,14 @@ void EnsembleFaults::End() {
     server->SetDiskFull(false);
     server->SetWell();
     server->Start();
+  }
+  if (!cast_->changes_roster) return;
+  SupersedeStalledChange();
+  // A removed server reports its version once per connection, and only this network can lose that report.
+  for (const auto& a : cast_->servers) {
+    for (const auto& b : cast_->servers) {
+      if (a->id() < b->id()) network_->Reset(a->id(), b->id());
+    }
   }
 }
 

@@ -21,7 +21,7 @@ class EnsembleFaults {
   // All must outlive it. What it did is counted.
   EnsembleFaults(World* world, SimNetwork* network, const Cast* cast, FaultPlan* plan, RunCounts* counts, Say say);
 
-  void Begin() { Next(1); }
+  void Begin();
   // Something happened in a server that is worth an interruption.
   void OnMoment(SimServer* server, Moment moment);
   // After every event: a process that vanished is cleared away, and started again later.
@@ -55,6 +55,10 @@ class EnsembleFaults {
   void SlowDown();
   void TransferAway();
   void TakeSnapshot();
+  // ---- the roster ----
+  void ChangeRoster();
+  void RequestRoster(SimServer& server, const std::vector<node::Seed>& target);
+  void SupersedeStalledChange();
   // ---- clients ----
   void SendClientAway();
   void ReturnLate();

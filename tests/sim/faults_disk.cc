@@ -9,8 +9,9 @@ namespace synod::sim {
 // One server at a time loses its disk, and only while all members are voters and up: a minority, as the design promises
 // to survive.
 void EnsembleFaults::WipeAny() {
-  if (cast_->voters < 3 || RotIsPending() || !cast_->Healthy()) return;
+  if (cast_->Voters() < 3 || RotIsPending() || !cast_->Healthy()) return;
   SimServer& server = Any();
+  if (!cast_->Listed(server)) return;
   ++Count("wipes");
   fragile_ = &server;
   Stop(server, dice_.Between(50, 500));
@@ -23,9 +24,9 @@ void EnsembleFaults::WipeAny() {
 void EnsembleFaults::SpoilAny() {
   const bool healthy = cast_->Healthy();
   if (healthy) fragile_ = nullptr;
-  if (cast_->voters < 3 || RotIsPending() || fragile_ != nullptr) return;
+  if (cast_->Voters() < 3 || RotIsPending() || fragile_ != nullptr) return;
   SimServer& server = Any();
-  if (!server.up()) return;
+  if (!server.up() || !cast_->Listed(server)) return;
   const auto damage = dice_.OneIn(4) || !healthy ? Damage::kLogRecord : static_cast<Damage>(dice_.Below(kDamages));
   const uint64_t down_ms = dice_.Between(20, 300);
   Stop(server, down_ms, Death::kKill);
@@ -39,8 +40,9 @@ void EnsembleFaults::SpoilAny() {
 
 // Rot under a server that runs, in records that another one has missed: it shows when they are read.
 void EnsembleFaults::SpoilRunning() {
-  if (cast_->voters < 3 || RotIsPending() || !cast_->Healthy()) return;
+  if (cast_->Voters() < 3 || RotIsPending() || !cast_->Healthy()) return;
   SimServer& server = dice_.OneIn(4) ? Any() : *cast_->Leader();
+  if (!cast_->Listed(server)) return;
   rotting_ = server.incarnation();
   Stop(Any(), dice_.Between(300, 400));
   world_->At(absl::Milliseconds(300), [this, &server, life = rotting_] {
@@ -54,10 +56,11 @@ void EnsembleFaults::SpoilRunning() {
 // Rot in every log at once, such that each entry is left somewhere (counterexample 7): one server takes a snapshot and
 // falls behind, and the others lose records that it has. Nobody may lead until they have mended each other.
 void EnsembleFaults::SpoilAll() {
-  if (cast_->voters < 2 || RotIsPending() || !cast_->Healthy()) return;
+  if (cast_->Voters() < 2 || RotIsPending() || !cast_->Healthy()) return;
+  SimServer* const keeper = cast_->servers[dice_.Below(cast_->voters)].get();
+  if (!cast_->Listed(*keeper)) return;
   spoiling_all_ = true;
   if (dice_.OneIn(2)) TransferAway();  // where a term begins among the lost records, their terms are guessed wrong
-  SimServer* const keeper = cast_->servers[dice_.Below(cast_->voters)].get();
   absl::Duration when = absl::Milliseconds(dice_.Between(1, 80));
   world_->At(when, [keeper] {
     if (keeper->up() && !keeper->paused()) keeper->node()->TakeSnapshot([](const absl::StatusOr<uint64_t>&) {});

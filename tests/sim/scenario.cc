@@ -1,8 +1,11 @@
 #include "tests/sim/scenario.h"
 
 #include <algorithm>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "tests/sim/roster_lines.h"
 
 namespace synod::sim {
 namespace {
@@ -65,6 +68,24 @@ ClientOptions DrawClient(Random* random, size_t value_bytes, uint32_t time_per_m
   return client;
 }
 
+// Spares are started with the founders' lines and their own, and wait to be added.
+void AllowRosterChanges(Scenario* scenario, Random* random) {
+  scenario->changes_roster = true;
+  const std::vector<node::Seed> founders = scenario->servers[0].node.seeds;
+  const size_t spares = random->Below(4);
+  for (ServerOptions& server : scenario->servers) {
+    EnableReconfig(founders, &server);
+    server.spares = spares;
+  }
+  for (size_t i = 0; i < spares; ++i) {
+    ServerOptions spare = scenario->servers[0];
+    std::vector<node::Seed> lines = founders;
+    lines.push_back(SeedOf(static_cast<uint32_t>(scenario->servers.size() + 1)));
+    EnableReconfig(lines, &spare);
+    scenario->servers.push_back(std::move(spare));
+  }
+}
+
 }  // namespace
 
 Scenario DrawScenario(int voters, Random* random) {
@@ -104,6 +125,7 @@ Scenario DrawScenario(int voters, Random* random) {
   }
   // The more is under way at once on one register, the longer it takes to judge its history: without bound.
   for (ClientOptions& client : scenario.clients) client.keys = std::max(4, under_way / 5);
+  if (upgrade_at == absl::ZeroDuration() && random->OneIn(3)) AllowRosterChanges(&scenario, random);
   return scenario;
 }
 

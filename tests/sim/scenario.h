@@ -11,7 +11,8 @@
 namespace synod::sim {
 
 struct Scenario {
-  int voters = 3;  // the first servers; others are observers
+  bool changes_roster = false;  // then the last servers may be spares, which the founders do not list
+  int voters = 3;               // the first servers; others are observers
   std::vector<ServerOptions> servers;
   std::vector<ClientOptions> clients;
   absl::Duration distance_max;  // between two servers, one way

@@ -25,6 +25,27 @@ void SimTransport::SetHello(const interfaces::PeerHello& hello) {
   hello_ = hello;
   if (anew && listener_ != nullptr) network_->HelloChanged(this);
   if (!anew && listener_ != nullptr && hello.ensemble == EnsembleId(0)) network_->RepeatHello(this);
+  if (listener_ != nullptr) network_->RetryRefused(this);
+}
+
+void SimTransport::SetPeers(const std::vector<std::pair<ServerId, std::string>>& addresses) {
+  listed_.clear();
+  for (const auto& [server, address] : addresses) listed_.insert(server);
+  if (listener_ != nullptr) network_->RetryRefused(this);
+}
+
+bool SimTransport::Reaches(const SimTransport& other) const {
+  if (!listed_.contains(other.hello_.identity.server)) return false;
+  if (other.listed_.contains(hello_.identity.server)) return true;
+  return hello_.ensemble != EnsembleId(0) &&
+         (other.hello_.ensemble != EnsembleId(0) || hello_.configuration.Find(other.hello_.identity.server) != nullptr);
+}
+
+void SimNetwork::RetryRefused(SimTransport* transport) {
+  const ServerId self = transport->hello_.identity.server;
+  for (const auto& [server, other] : servers_) {
+    if (server != self && std::exchange(LinkOf(self, server).refused, false)) TryConnect(self, server);
+  }
 }
 
 void SimNetwork::Attach(SimTransport* transport) {
@@ -73,6 +94,8 @@ void SimNetwork::Connect(ServerId a, ServerId b) {
   Link& link = LinkOf(a, b);
   auto left = servers_.find(a), right = servers_.find(b);
   if (link.up || left == servers_.end() || right == servers_.end()) return;
+  link.refused = !left->second->Reaches(*right->second) && !right->second->Reaches(*left->second);
+  if (link.refused) return;
   if (Blocked(a, b) || Blocked(b, a) || !MayMeet(left->second->hello_, right->second->hello_)) {
     world_->At(kReconnect, [this, a, b] { Connect(a, b); });
     return;

@@ -56,6 +56,7 @@ class SimNetwork {
     absl::Duration distance;  // one way
     uint64_t epoch = 0;       // of the connection; messages of an older one are lost
     bool up = false;
+    bool refused = false;            // neither end reached the other at the last attempt
     bool lost_ordered = false;       // TCP would not go on after that: the connection breaks when the block is lifted
     absl::Duration last_ordered[2];  // arrival of the last message that keeps order, per direction
     absl::Duration last_chunk[2];    // of a snapshot, likewise
@@ -67,6 +68,7 @@ class SimNetwork {
   void Detach(SimTransport* transport);
   void HelloChanged(SimTransport* transport);
   void RepeatHello(SimTransport* transport);
+  void RetryRefused(SimTransport* transport);
   void TryConnect(ServerId a, ServerId b);
   void Connect(ServerId a, ServerId b);
   void Drop(ServerId a, ServerId b);
@@ -95,15 +97,19 @@ class SimTransport final : public interfaces::Transport {
   }
   void Send(ServerId to, interfaces::PeerMessage message) override { network_->Send(this, to, std::move(message)); }
   void SetHello(const interfaces::PeerHello& hello) override;
-  void SetPeers(const std::vector<std::pair<ServerId, std::string>>&) override {}
+  void SetPeers(const std::vector<std::pair<ServerId, std::string>>& addresses) override;
   size_t QueuedBytes(ServerId) const override { return 0; }
 
  private:
   friend class SimNetwork;
+  // Whether this one dials `other` and is let in, by the rules of PeerTransport.
+  bool Reaches(const SimTransport& other) const;
+
   SimNetwork* const network_;
   Executor* const loop_;
   interfaces::TransportListener* listener_ = nullptr;
   interfaces::PeerHello hello_;
+  std::set<ServerId> listed_;
 };
 
 }  // namespace synod::sim

@@ -40,6 +40,7 @@ class Ensemble {
     world_.keeps_diary = options.verbose;
     network_.distance_max = scenario_.distance_max;
     cast_.voters = scenario_.voters;
+    cast_.changes_roster = scenario_.changes_roster;
     for (const ServerOptions& server : scenario_.servers) {
       cast_.servers.push_back(
           std::make_unique<SimServer>(&world_, &network_, &invariants_, &truth_, ServerId(cast_.servers.size() + 1),
@@ -85,7 +86,9 @@ class Ensemble {
     faults_.End();
     for (const auto& client : cast_.clients) client->Finish();
     const absl::Duration end = world_.now();
-    StepUntil(world_.now() + kLivenessPhase, [this] { return Quiet(); });
+    // A target without a majority is withdrawn only after that time (M3).
+    const absl::Duration withdrawal = cast_.changes_roster ? node::RosterPlanner::kStallTimeout : absl::ZeroDuration();
+    StepUntil(world_.now() + kLivenessPhase + withdrawal, [this] { return Quiet(); });
     if (failure_.empty() && !Quiet()) Fail(WhyNotQuiet());
     counts_["ms until all was well"] += static_cast<uint64_t>(absl::ToInt64Milliseconds(world_.now() - end));
     if (failure_.empty()) Judge();
@@ -214,6 +217,10 @@ class Ensemble {
     for (auto& server : cast_.servers) {
       if (!server->up()) return false;
       node::NodeStatus status = server->node()->Status();
+      if (!cast_.Listed(*server)) {
+        if (status.started && (!status.removed || server->endpoint()->service->Status().refusal.empty())) return false;
+        continue;
+      }
       if (!status.started || !status.core.damaged.empty()) return false;
       if (!cast_.Complete(status)) return false;
       if (status.applied != applied) return false;
@@ -233,7 +240,8 @@ class Ensemble {
                       static_cast<int>(s.core.role), " term ", s.core.term.value(), " leader ", s.core.leader.value(),
                       " last ", s.core.last.value(), " commit ");
       absl::StrAppend(&why, s.core.commit.value(), " applied ", s.applied.value(), " damaged ", s.core.damaged.size(),
-                      " voters ", s.configuration.VoterCount(), "]");
+                      " voters ", s.configuration.VoterCount(), s.removed ? " removed" : "",
+                      s.roster.state.changing() ? " changing" : "", "]");
     }
     for (size_t i = 0; i < cast_.clients.size(); ++i) {
       if (!cast_.clients[i]->Finished()) absl::StrAppend(&why, " [client ", i, " waits]");
@@ -242,8 +250,13 @@ class Ensemble {
   }
 
   void Judge() {
-    statemachine::StateMachine& state = *cast_.servers[0]->state_machine();
+    statemachine::StateMachine& state = *cast_.Leader()->state_machine();
     for (auto& server : cast_.servers) {
+      if (!cast_.Listed(*server)) {
+        if (server->node()->Status().removed && server->endpoint()->service->Stats().sessions_served > 0)
+          return Fail(absl::StrCat("server ", server->id().value(), " serves sessions though it was removed (M4)"));
+        continue;
+      }
       statemachine::StateMachine& other = *server->state_machine();
       if (other.digest() != state.digest())
         return Fail(absl::StrCat("the digest of server ", server->id().value(), " differs (D13)"));

@@ -422,7 +422,8 @@ std::string SimServer::BeyondBounds() const {
   // Clients are refused at the bound; each follower may send what it has credit for, and one command beyond.
   constexpr uint64_t kCommandBytes = 24'000;  // a large multi
   const node::NodeConfig& config = options_.node;
-  const uint64_t most = config.queue_bytes_max + config.seeds.size() * (config.forward_credit_bytes + kCommandBytes);
+  const uint64_t most =
+      config.queue_bytes_max + (config.seeds.size() + options_.spares) * (config.forward_credit_bytes + kCommandBytes);
   const uint64_t queued = parts_->node->Status().queued_bytes;
   if (queued <= most) return "";
   return absl::StrCat("server ", id_.value(), " queues ", queued, " bytes of commands, of ", most, " (L11)");

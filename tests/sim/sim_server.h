@@ -43,6 +43,7 @@ struct ServerOptions {
   // Before that the new program is tried now and then, and left again, but not on the `last_to_upgrade`.
   absl::Duration upgrade_at;
   bool last_to_upgrade = false;
+  size_t spares = 0;  // servers that the founders' lines lack
   // Of the machine, while nothing slows it down.
   uint32_t clock_per_mille = 1000;
   absl::Duration task_cost;

@@ -100,6 +100,7 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "may have been done",
                                  "lives on a raised version",
                                  "large multis",
+                                 "roster changes",
                                  "large multis refused",
                                  "idle znodes removed"}) {
     EXPECT_GT(total[must], 0u) << must;

@@ -97,7 +97,7 @@ std::pair<ServerId, ServerId> Link(const std::string& word) {
 //   block FROM>TO.. | isolate N | heal      what is sent meanwhile is lost
 //   stabilize                        delivers and syncs until nothing moves
 //   disk N slow|fast ; sync N begin|end     a slow disk syncs by command
-//   propose N TEXT.. ; member N add-voter|add-learner|remove M[.STORAGE]
+//   propose N TEXT.. ; member N add-voter|add-learner|demote|remove M[.STORAGE]
 //   read N ; transfer N M ; stalled N
 //   connect N M[.STORAGE] ; disconnect N M ; guest N M.STORAGE
 //   crash N ; wipe N STORAGE ; damage N INDEX ; repair N INDEX from M
@@ -328,6 +328,7 @@ void Scenario::Propose(TestServer& server, const Words& words) {
 void Scenario::Member(TestServer& server, const Words& words) {
   MembershipChange change;
   if (words[2] == "add-learner") change.kind = MembershipChange::Kind::kAddLearner;
+  if (words[2] == "demote") change.kind = MembershipChange::Kind::kDemote;
   if (words[2] == "remove") change.kind = MembershipChange::Kind::kRemove;
   size_t dot = words[3].find('.');
   change.member.identity = MakeIdentity(static_cast<uint32_t>(Number(words[3])),
