@@ -1,6 +1,7 @@
 #include "coordinator/cli/backup_client.h"
 
 #include <algorithm>
+#include <chrono>
 #include <future>
 #include <ostream>
 #include <set>
