@@ -249,7 +249,10 @@ int Exporter::Run() {
                      root_);
   }
   progress_ = std::make_unique<Progress>(env_.ProgressStream(), "export " + root_, below->count + 1);
-  if (peer_ == nullptr) env_.io.out << ExportText(ExportHead{root_, EnsembleIdOf(env_), first_zxid_, local_}) << "\n";
+  if (peer_ == nullptr) {
+    const EnsembleHistory history = AskEnsembleHistory(env_);
+    env_.io.out << ExportText(ExportHead{root_, history.ensemble_id, history.floor, local_}) << "\n";
+  }
   failed_path_ = root_;
   client::Error error = Walk(client_, root_, {strength_, true}, [this](WalkedNode& node) { return Take(node); });
   if (error.ok()) error = failed_;

@@ -43,7 +43,7 @@ std::string NodeText(const ExportNode& node) {
 std::string HeadText(const ExportHead& head) {
   JsonValue json = {{"synod_export", kExportVersion}, {"root", head.root}};
   if (!head.ensemble_id.empty()) json["ensemble_id"] = head.ensemble_id;
-  if (head.zxid != 0) json["zxid"] = head.zxid;
+  if (head.history_floor != 0) json["history_floor"] = head.history_floor;
   if (head.local) json["strength"] = "local";
   return JsonText(json);
 }
@@ -151,7 +151,8 @@ absl::StatusOr<ExportLine> ParseExport(std::string_view text) {
     ExportHead head;
     head.root = *root;
     if (const std::string* id = Member<std::string>(json, "ensemble_id")) head.ensemble_id = *id;
-    if (const auto* zxid = Member<Json::number_unsigned_t>(json, "zxid")) head.zxid = static_cast<int64_t>(*zxid);
+    if (const auto* floor = Member<Json::number_unsigned_t>(json, "history_floor"))
+      head.history_floor = static_cast<int64_t>(*floor);
     const std::string* strength = Member<std::string>(json, "strength");
     head.local = strength != nullptr && *strength == "local";
     return ExportLine(std::move(head));

@@ -16,9 +16,9 @@ inline constexpr int64_t kExportVersion = 1;
 
 struct ExportHead {
   std::string root;
-  std::string ensemble_id;  // of the source; empty if it is not known
-  int64_t zxid = 0;         // of the source, when the export began
-  bool local = false;       // read without a quorum
+  std::string ensemble_id;    // of the source; empty if it is not known
+  int64_t history_floor = 0;  // of the source (K5)
+  bool local = false;         // read without a quorum
 };
 struct ExportNode {
   std::string path;

@@ -152,8 +152,8 @@ int Importer::Stop() {
 // K8. A file without an ensemble id may be another ensemble's.
 int Importer::JumpZxid() {
   if (std::exchange(jump_considered_, true) || o_.no_zxid_jump) return kExitOk;
-  if (!head_->ensemble_id.empty() && head_->ensemble_id == EnsembleIdOf(env_)) return kExitOk;
-  const client::Error error = counters_.JumpZxid(head_->zxid);
+  if (!head_->ensemble_id.empty() && head_->ensemble_id == AskEnsembleHistory(env_).ensemble_id) return kExitOk;
+  const client::Error error = counters_.JumpZxid(head_->history_floor);
   if (error.ok()) return kExitOk;
   progress_.Wipe();
   const int code = env_.Fail(error, "/");

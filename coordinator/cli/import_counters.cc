@@ -48,14 +48,15 @@ uint32_t NextSequenceOf(const client::Stat& stat) {
   return (static_cast<uint32_t>(stat.cversion) + static_cast<uint32_t>(stat.num_children)) / 2;
 }
 
-std::string EnsembleIdOf(Environment& env) {
+EnsembleHistory AskEnsembleHistory(Environment& env) {
   std::vector<client::Credential> credentials;
-  if (!env.FillCredentials(&credentials)) return "";
+  if (!env.FillCredentials(&credentials)) return {};
   for (const std::string& address : env.Addresses()) {
     const auto status = client::EnsembleClient({address}, env.settings.timeout, credentials).StatusOfAll().front();
-    if (status.ok() && status->ensemble_id().find_first_not_of('0') != std::string::npos) return status->ensemble_id();
+    if (status.ok() && status->ensemble_id().find_first_not_of('0') != std::string::npos)
+      return {status->ensemble_id(), status->history_floor()};
   }
-  return "";
+  return {};
 }
 
 ImportCounters::ImportCounters(Environment& env, client::BlockingClient& client)
@@ -104,13 +105,13 @@ client::Result<int64_t> ImportCounters::Call(const v1::Request& request) {
   return error;
 }
 
-client::Error ImportCounters::JumpZxid(int64_t source_zxid) {
+client::Error ImportCounters::JumpZxid(int64_t source_floor) {
   // Waits for a quorum, which a single round of calls would not.
   if (auto synced = client_.Sync("/"); !synced.ok() && !IsRefusal(synced.error().code)) return synced.error();
   v1::Request request;
   request.mutable_jump_zxid();
   const client::Result<int64_t> zxid = Call(request);
-  if (zxid.ok() && *zxid > source_zxid) return {};
+  if (zxid.ok() && *zxid > source_floor) return {};
   if (!zxid.ok() && !IsRefusal(zxid.error().code)) return zxid.error();
   const char* why = "the jump needs every server upgraded and running, with a correct clock";
   if (zxid.ok()) {

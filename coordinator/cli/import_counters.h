@@ -20,8 +20,12 @@ namespace synod::cli {
 // The number of a znode's next sequential child. The cversion counts both creates and deletes of children.
 uint32_t NextSequenceOf(const client::Stat& stat);
 
-// The ensemble id of the first listed server that has one; empty if none answers.
-std::string EnsembleIdOf(Environment& env);
+struct EnsembleHistory {
+  std::string ensemble_id;  // empty if no server answers
+  int64_t floor = 0;
+};
+// As the first listed server that belongs to an ensemble reports it.
+EnsembleHistory AskEnsembleHistory(Environment& env);
 
 // One thread. What the servers cannot do or do not permit is a warning; only an unavailable ensemble is an error.
 class ImportCounters {
@@ -32,8 +36,8 @@ class ImportCounters {
   // `next_sequence` is 0 continues after the highest suffix of its children.
   void Add(const std::string& path, uint32_t next_sequence, bool is_root);
 
-  // Makes new zxids and session ids higher than those of the source, which was at `source_zxid`.
-  client::Error JumpZxid(int64_t source_zxid);
+  // Makes new zxids and session ids higher than those of the source, whose own last jump was to `source_floor`.
+  client::Error JumpZxid(int64_t source_floor);
   // Call after the znodes were created, because a container without children is deleted once its counter has moved.
   // Returns early if the command is interrupted.
   client::Error RaiseSequences();

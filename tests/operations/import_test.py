@@ -31,6 +31,8 @@ def counters_and_zxids_go_on(site):
     export = export_of_a_queue(site, source)
     head = json.loads(export.splitlines()[0])
     equal(head["ensemble_id"], source.status()["ensemble"])
+    site.synod("create", "/elsewhere", servers=[source])
+    equal(site.synod("export", "/app", servers=[source]).stdout, export, "an unchanged subtree")
     with session(target) as client:
         client.create("/owned", ephemeral=True)
         equal(site.synod("import", stdin=export, servers=[target]).stderr, "")
@@ -47,6 +49,8 @@ def counters_and_zxids_go_on(site):
     equal((history_floor(site, source), next_item(source, "/copy/queue")), (0, 7), "in the same ensemble")
     site.synod("import", "--into", "/quiet", "--no-zxid-jump", stdin=export, servers=[target])
     equal(history_floor(site, target), floor)
+    ahead = site.synod("export", "/app", servers=[target]).stdout.replace(f'"history_floor":{floor}', f'"history_floor":{2**52}')
+    said(site.synod("import", "--into", "/ahead", stdin=ahead, servers=[source]).stderr, "ahead of the leader's clock")
 
     # An import below a chroot that is resumed after its last znode still raises the counter.
     lines = export.splitlines(True)

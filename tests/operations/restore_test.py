@@ -13,7 +13,17 @@ import time
 from hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
 from kazoo.exceptions import BadVersionError
 from report import raises
-from restoring import check_kept, contents, flip_byte, history_floor, offline, read_file, resumed_timeout, said, session
+from restoring import (
+    check_kept,
+    contents,
+    flip_byte,
+    history_floor,
+    offline,
+    read_file,
+    resumed_timeout,
+    said,
+    session,
+)
 
 
 def take_backup(site):
@@ -159,7 +169,7 @@ def a_clone_leaves_the_original_alone(site):
 
 
 def rfc3339(ms):
-    return (datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc) + datetime.timedelta(milliseconds=ms)).isoformat()
+    return (datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC) + datetime.timedelta(milliseconds=ms)).isoformat()
 
 
 def an_archive_restores_to_a_zxid_or_a_time(site):

@@ -273,10 +273,7 @@ TEST_F(VerbsTest, AnImportGivesBackWhatWasExported) {
   ASSERT_EQ(Synod({"export", "/copy"}), 0);
   std::string moved = out_;
   for (size_t at; (at = moved.find("/copy")) != std::string::npos;) moved.replace(at, 5, "/app");
-  const auto nodes = [](const std::string& text) {
-    return text.substr(0, text.find("{\"end\"")).substr(text.find('\n'));
-  };
-  EXPECT_EQ(nodes(moved), nodes(exported));
+  EXPECT_EQ(moved.substr(0, moved.find("{\"end\"")), exported.substr(0, exported.find("{\"end\"")));
 }
 
 TEST_F(VerbsTest, AnImportDoesWithWhatIsThereAsItIsTold) {
