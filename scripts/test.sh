@@ -17,7 +17,7 @@ case "${1:-}" in
 esac
 
 if ((EUID != 0)) && [[ ${1:-} != --quick ]]; then
-  echo "test.sh: the test that installs the packages needs root. It will be skipped, which fails this run; use sudo, or --quick." >&2
+  echo "test.sh: the tests of the packages, the runbooks and the Helm chart need root. They will be skipped, which fails this run; use sudo, or --quick." >&2
 fi
 
 # phase NAME COMMAND...

@@ -1,0 +1,155 @@
+"""The Helm chart: what it renders, and its scripts against real processes (M3, M7, M8)."""
+import json
+import signal
+import sys
+import time
+
+from hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from machines import helm, set_up_system
+from pods import NAMES, Release, render
+
+EVERYTHING = {"backup.enabled": True, "backup.existingClaim": "backups", "monitoring.serviceMonitor": True,
+              "monitoring.prometheusRule": True, "monitoring.labels.release": "prometheus", "broker.antiAffinity": "preferred",
+              "coordinator.config.snapCount": 10000000, "coordinator.podAnnotations.team": "core", "broker.storage.className": "fast"}
+REPLICATION_FACTOR = r"broker.config.default\.replication\.factor"
+NO_ENSEMBLE = "0" * 16
+
+
+def the_chart_renders_consistent_and_restricted_objects(_):
+    helm("lint", "--strict")
+    helm("lint", "--strict", values=EVERYTHING)
+    manifests = render(EVERYTHING)
+    check("\nsnapCount=10000000\n" in manifests["ConfigMap", "synod"]["data"]["zoo.cfg"], "a large number is not written in full")
+    templates = {name: manifest["spec"].get("jobTemplate", manifest)["spec"]["template"] for (kind, name), manifest in manifests.items()
+                 if kind in ("StatefulSet", "Job", "CronJob")}
+    equal(len(templates), 4, "kinds of pod")
+    for template in templates.values():
+        check(template["spec"]["securityContext"]["runAsNonRoot"], "a pod may run as root")
+        check(template["spec"]["containers"][0]["securityContext"]["readOnlyRootFilesystem"], "a root file system is writable")
+
+    def selected(selector):
+        return [name for name, template in templates.items() if selector.items() <= template["metadata"]["labels"].items()]
+
+    for name in ("synod-coordinator", "synod-broker"):
+        servers = manifests["StatefulSet", name]["spec"]
+        headless, service = manifests["Service", servers["serviceName"]]["spec"], manifests["Service", name]["spec"]
+        equal((servers["podManagementPolicy"], headless["publishNotReadyAddresses"]), ("Parallel", True))
+        for selector in (servers["selector"]["matchLabels"], headless["selector"], service["selector"],
+                         manifests["PodDisruptionBudget", name]["spec"]["selector"]["matchLabels"]):
+            equal(selected(selector), [name])
+        ports = {port["name"] for port in templates[name]["spec"]["containers"][0]["ports"]}
+        equal({port["targetPort"] for port in headless["ports"] + service["ports"]}, ports)
+    for group in manifests["PrometheusRule", "synod"]["spec"]["groups"]:
+        for rule in group["rules"]:
+            equal(rule["expr"].count('{synod_cluster="prod/synod", job='), rule["expr"].count("{"), rule["alert"])
+
+
+def bad_values_are_refused_by_name(_):
+    for key, value, message in (("image.repository", "", "image.repository"), ("coordinator.replicas", 0, "replicas"),
+                                ("coordinator.replica", 5, "replica"), ("coordinator.config.formWithoutPeers", True, "formWithoutPeers"),
+                                ("broker.replicas", 2, "default.replication.factor"), ("backup.enabled", True, "backup.existingClaim")):
+        error = helm("template", values={key: value}, code=1)
+        check(message in error, f"{key}={value}: {error}")
+
+
+def replicas_grow_and_shrink_the_ensemble_without_restarts(site):
+    release = Release(site)
+    release.upgrade({"coordinator.replicas": 1})
+    ensemble = release.wait_for_voters(1)
+    release.synod("create", "/kept", "data")
+    for count in (3, 5, 3, 1, 3):
+        equal(release.upgrade({"coordinator.replicas": count}), [], "restarted pods")
+        equal(release.wait_for_voters(count), ensemble)
+        release.synod("set", "/kept", count)
+    equal(release.upgrade({"coordinator.config.snapCount": 5000}), [f"synod-coordinator-{ordinal}" for ordinal in (2, 1, 0)])
+    equal(release.wait_for_voters(3), ensemble)
+    equal(release.synod("get", "/kept").strip(), "3")
+
+    extra = release.add_pod("coordinator", 3).start()  # kubectl scale
+    eventually(lambda: "raise it with helm upgrade" in extra.log(), "the extra pod waits", DEADLINE_SECONDS)
+
+
+def the_first_pod_of_a_grown_ensemble_loses_its_volume_and_never_forms_another(site):
+    release = Release(site)
+    release.upgrade({"coordinator.replicas": 1})
+    ensemble = release.wait_for_voters(1)
+    release.synod("create", "/kept", "data")
+    release.upgrade({"coordinator.replicas": 3})
+    release.wait_for_voters(3)
+    first, *others = map(release.coordinator, range(3))
+    for pod in others:
+        pod.stop()
+    eventually(lambda: not first.probe("readiness"), "a pod without a quorum is not ready", DEADLINE_SECONDS)
+    check(first.probe("liveness"), "a pod without a quorum would be killed")
+
+    first.lose_volume()
+    first.start().wait("startup")
+    listened = time.monotonic() + 4  # twice the time for which M8 lets the first server listen
+    while time.monotonic() < listened:
+        equal((first.status()["ensemble"], first.probe("readiness")), (NO_ENSEMBLE, False))
+        time.sleep(0.2)
+    for pod in others:
+        pod.start()
+    equal(release.wait_for_voters(3), ensemble)
+
+    first.lose_volume()
+    (release.path / "ConfigMap/synod/coordinator-replicas").write_text("1")  # a node that has not seen the growth
+    first.start()
+    equal(release.wait_for_voters(3), ensemble)
+    equal(release.synod("get", "/kept").strip(), "data")
+
+
+def brokers_start_with_the_ensemble_and_are_drained_before_their_pods_are_deleted(site):
+    release = Release(site)
+    release.upgrade({"broker.replicas": 3, REPLICATION_FACTOR: 2})
+    for pod in release.pods.values():
+        pod.wait("startup").wait().wait("liveness")
+    release.synod("topic", "create", "orders", "--partitions", 3)
+    release.synod("produce", "orders", stdin="".join(f"{number}\n" for number in range(100)))
+    equal(release.upgrade({"broker.replicas": 2}), [], "restarted pods")
+    # Two replicas do not fit on one broker, so the hook fails, and before it has removed a coordinator.
+    release.upgrade({"broker.replicas": 1, REPLICATION_FACTOR: 1, "coordinator.replicas": 1}, hook_code=1)
+    release.wait_for_voters(3)
+    equal(json.loads(release.synod("--json", "topic", "list"))["not_in_sync"], 0)
+    equal(sorted(map(int, release.synod("consume", "orders", "--until-end").split())), list(range(100)))
+
+
+def lost_volumes_are_recovered_from_a_survivor_and_from_a_backup(site):
+    release = Release(site)
+    release.upgrade({"backup.enabled": True, "backup.existingClaim": "backups", "backup.keep": 2})
+    lineage = release.wait_for_voters(3)
+    release.upgrade({"coordinator.ensembleId": lineage})
+    release.synod("create", "/kept")
+    for generation in range(3):
+        release.synod("set", "/kept", f"backup {generation}")
+        release.job(release.manifests["CronJob", "synod-backup"]["spec"]["jobTemplate"]["spec"])
+    backups = sorted((release.path / "backups").iterdir())
+    equal(len(backups), 2, "backups kept")
+    release.synod("set", "/kept", "after the backups")
+
+    first, *others = map(release.coordinator, range(3))
+    for lost, options, want in ((others, "--recover", "after the backups"),
+                                ([first, *others], "--restore /var/lib/synod/restore.backup", "backup 2")):
+        for pod in lost:
+            pod.lose_volume()
+        for pod in lost:
+            pod.start().wait("startup")
+        (first.volume / "restore.backup").write_bytes(backups[-1].read_bytes())
+        first.execute("tee", "/var/lib/synod/run-once", stdin=options)
+        first.stop(signal.SIGTERM)
+        first.start()
+        check(release.wait_for_voters(3) != lineage, "the ensemble id is not new")
+        equal(release.synod("get", "/kept").strip(), want)
+        check(not (first.volume / "run-once").exists(), "the command would run again")
+
+
+if __name__ == "__main__":
+    set_up_system(NAMES)
+    sys.exit(main("helm", [
+        the_chart_renders_consistent_and_restricted_objects,
+        bad_values_are_refused_by_name,
+        replicas_grow_and_shrink_the_ensemble_without_restarts,
+        the_first_pod_of_a_grown_ensemble_loses_its_volume_and_never_forms_another,
+        brokers_start_with_the_ensemble_and_are_drained_before_their_pods_are_deleted,
+        lost_volumes_are_recovered_from_a_survivor_and_from_a_backup,
+    ]))

@@ -1,0 +1,132 @@
+"""Runs the commands of docs/runbooks.md, as written, on machines that have the Debian package's layout and sample configurations."""
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+from pathlib import Path
+
+from hosts import BIN, DEADLINE_SECONDS, ROOT, check, equal, eventually
+from machines import PACKAGING, PATH, UID, command_on, mount, page, set_up_system
+
+NAMES = [(f"host{number}", f"127.0.1.{number}") for number in range(1, 5)]
+# Less disk space, and a shorter wait after a recovery.
+TUNING = "preAllocSize=1024\ndiskReserveMb=4\nmaxSessionTimeout=6000\n"
+
+
+def read_page():
+    """The `sh` blocks of each section."""
+    sections = re.findall(r"^## (.*?)\n(.*?)(?=^## |\Z)", Path(ROOT, "docs", "runbooks.md").read_text(), re.M | re.S)
+    return {title: re.findall(r"^```sh\n(.*?)^```", text, re.M | re.S) for title, text in sections}
+
+
+BLOCKS = read_page()
+PREAMBLE, = BLOCKS.pop("Before you start")
+not_run = {(title, index) for title, blocks in BLOCKS.items() for index in range(len(blocks))}
+
+
+def set_up():
+    """The test of the upgrade starts from the programs in SYNOD_OLD_BIN_DIR; by default, from the current ones under another path."""
+    set_up_system(NAMES)
+    os.mkdir("/run/old-programs")
+    mount("--bind", os.environ.get("SYNOD_OLD_BIN_DIR", BIN), "/run/old-programs")
+    for name in ("systemctl", "sudo", "ssh", "apt-get"):
+        Path("/run/bin", name).write_bytes(Path(__file__).with_name("stand_in.py").read_bytes())
+        Path("/run/bin", name).chmod(0o755)
+
+
+class Machine:
+    def __init__(self, fleet, name, programs, disk_mb):
+        self.name, self.directory, self.disk_mb = name, fleet.path / name, disk_mb
+        self.etc, self.lib, self.logs, self.backups, self.state = (self.directory / part for part in ("etc", "lib", "log", "bak", "run"))
+        self.data = self.lib / "coordinator"
+        for directory in (self.etc, self.lib, self.backups, self.state):
+            directory.mkdir(parents=True)
+        if disk_mb:
+            mount("-t", "tmpfs", "-o", f"size={disk_mb}m,mode=755", "tmpfs", self.lib)
+        for directory in (self.data, self.lib / "broker", self.logs):
+            directory.mkdir(0o750)
+            os.chown(directory, UID, UID)
+        (self.etc / "zoo.cfg").write_text((PACKAGING / "config/zoo.cfg").read_text() + TUNING)
+        shutil.copy(PACKAGING / "config/server.properties", self.etc)
+        (self.state / "installed").symlink_to(programs)
+        (self.state / "synod_2_amd64.deb").write_text("/run/programs")
+        (self.state / "logins").symlink_to(fleet.path / "logins")
+        shell = command_on(name, {"/etc/synod": self.etc, "/var/lib/synod": self.lib, "/var/log/synod": self.logs,
+                                  "/var/backups": self.backups, "/run/synod": self.state},
+                           ["env", "-i", "-C", "/run/synod", f"PATH=/run/synod/installed:{PATH}", "bash", "-euo", "pipefail"])
+        self.login = fleet.path / "logins" / name
+        shell[-1] += ' "$@"'
+        self.login.write_text(f'#!/bin/sh\nexec {shlex.join(shell)} sh "$@"\n')
+        self.login.chmod(0o755)
+
+    def run(self, commands, code=0):
+        done = subprocess.run([self.login, "-c", PREAMBLE + commands], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              timeout=3 * DEADLINE_SECONDS, check=False)
+        check(code in (None, done.returncode), f"on {self.name}, exit code {done.returncode} from\n{commands}\n{done.stdout}{done.stderr}")
+        return done.stdout + (done.stderr if done.returncode else "")
+
+    def kill(self, unit="synod-coordinator", code=0):
+        self.run(f"systemctl kill --signal=KILL {unit}", code)
+
+    def stop(self):
+        for file in self.state.glob("*.pid"):
+            self.kill(file.stem, code=None)
+        if self.disk_mb:
+            subprocess.run(["umount", "--no-mtab", "--lazy", self.lib], check=True)
+
+    def lose_disk(self):
+        """Its replacement is empty and belongs to root."""
+        self.kill()
+        shutil.rmtree(self.data)
+        self.data.mkdir()
+        (self.logs / "coordinator.log").unlink()
+
+    def log(self):
+        return "".join(line for file in sorted(self.logs.iterdir()) for line in file.read_text(errors="replace").splitlines(True)[-6:])
+
+    def status(self):
+        return json.loads(page(self.name, 8080, "/status") or "{}")
+
+    def metric(self, name):
+        text = page(self.name, 8090 if name.startswith("synod_broker") else 8080, "/metrics") or ""
+        return next((float(value) for value in re.findall(rf"^{name} (\S+)$", text, re.M)), None)
+
+    def program(self, unit):
+        return os.readlink(f"/proc/{(self.state / f'{unit}.pid').read_text()}/exe")
+
+
+class Fleet:
+    def __init__(self, site, programs="/run/programs", disk_mb=0):
+        self.path = Path(site.path)
+        (self.path / "logins").mkdir()
+        self.machines = {name: Machine(self, name, programs, disk_mb) for name, _ in NAMES}
+        site.coordinators.update(self.machines)  # the site stops them, and prints their logs after a failure
+
+    def __getitem__(self, number):
+        return self.machines[f"host{number}"]
+
+    def follow(self, title, index=0, hosts=None):
+        """Runs a block on the hosts that its comments name; `hosts` maps those names to others. Returns the output."""
+        not_run.discard((title, index))
+        before, *parts = re.split(r"^# On (.*)\n", BLOCKS[title][index], flags=re.M)
+        equal(before, "", f"commands without a host in {title!r}")
+        output = "".join(self.machines[actual].run(commands) for names, commands in zip(parts[::2], parts[1::2], strict=True)
+                         for name in re.findall(r"host\d", names) for actual in (hosts or {}).get(name, [name]))
+        for machine in self.machines.values():
+            equal(machine.run("find /var/lib/synod/*/ -mindepth 1 -ignore_readdir_race ! -user synod"), "", "files of another user")
+        return output
+
+    def admin(self, words, code=0):
+        return self[1].run(f"admin {words}", code).strip()
+
+    def wait_for_voters(self, *numbers):
+        def settled():
+            statuses = [self[number].status() for number in numbers]
+            want = [(number, "voter", True) for number in numbers]
+            return len({status.get("ensemble") for status in statuses}) == 1 and all(
+                status.get("ready") and want == sorted((m["server_id"], m["role"], m["connected"]) for m in status["members"])
+                for status in statuses)
+
+        eventually(settled, f"the servers {numbers} serve and vote", DEADLINE_SECONDS)

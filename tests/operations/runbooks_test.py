@@ -1,0 +1,180 @@
+"""Every procedure of docs/runbooks.md, and what it promises."""
+import contextlib
+import json
+import logging
+import os
+import sys
+
+import runbook
+from hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from kazoo.client import KazooClient
+from machines import UID
+from runbook import Fleet
+
+
+def ensemble(site, **options):
+    fleet = Fleet(site, **options)
+    fleet.follow("Form an ensemble")
+    fleet.admin("create /kept data")
+    return fleet
+
+
+def fill_topic(fleet, name, options="--partitions 4 --replication-factor 3"):
+    fleet.admin(f"topic create {name} {options}")
+    fleet[1].run(f"seq 200 | admin produce {name}")
+
+
+def check_topic(fleet, name):
+    equal(sorted(map(int, fleet.admin(f"--timeout 60s consume {name} --until-end").split())), list(range(1, 201)), f"records of {name}")
+
+
+@contextlib.contextmanager
+def surviving_session():
+    client = KazooClient("host1:2181,host2:2181,host3:2181", timeout=6)
+    client.start(DEADLINE_SECONDS)
+    try:
+        client.create("/session", ephemeral=True)
+        yield
+        eventually(lambda: client.connected, "the client is connected", DEADLINE_SECONDS)
+        check(client.retry(client.exists, "/session"), "the session expired")
+    finally:
+        client.stop()
+        client.close()
+
+
+def a_disk_is_replaced_a_server_added_and_the_leader_removed(site):
+    fleet = ensemble(site)
+    with surviving_session():
+        fleet[2].lose_disk()
+        fleet.follow("Replace a disk", 0)
+        fleet.follow("Replace a disk", 1)
+        fleet.wait_for_voters(1, 2, 3)
+        fleet.follow("Add a server")
+        fleet.wait_for_voters(1, 2, 3, 4)
+        fleet.admin("ensemble transfer 3")
+        fleet.follow("Remove a server")
+        fleet.wait_for_voters(1, 2, 4)
+    for number in (1, 2, 4):
+        fleet[number].run("sudo systemctl restart synod-coordinator")
+    fleet.wait_for_voters(1, 2, 4)
+    fleet[1].kill()
+    equal(fleet[4].run("synod --servers host4:2181 --timeout 60s get /kept").strip(), "data")
+
+
+def a_broker_is_added_and_removed(site):
+    fleet = ensemble(site)
+    fleet.follow("Add brokers")
+    fill_topic(fleet, "orders")
+    fleet.follow("Add brokers", hosts={"host1": ["host4"], "host2": [], "host3": []})
+    fleet.follow("Add brokers", 1)
+    equal(fleet[4].metric("synod_broker_partitions_led") + fleet[4].metric("synod_broker_partitions_followed"), 3, "replicas on broker 4")
+    fleet.follow("Remove a broker")
+    equal(json.loads(fleet.admin("--json topic list"))["not_in_sync"], 0)
+    check_topic(fleet, "orders")
+
+
+def an_upgrade_restarts_every_process_and_keeps_sessions_and_records(site):
+    fleet = ensemble(site, programs="/run/old-programs")
+    fleet.follow("Add brokers")
+    fill_topic(fleet, "orders")
+    with surviving_session():
+        fleet.follow("Rolling upgrade")
+    for number in (1, 2, 3):
+        for unit in ("synod-coordinator", "synod-broker"):
+            equal(fleet[number].program(unit), f"/run/programs/{unit}")
+    check_topic(fleet, "orders")
+
+
+def a_backup_is_restored_under_running_brokers_and_lost_topics_are_adopted(site):
+    fleet = ensemble(site)
+    fleet.follow("Add brokers")
+    fill_topic(fleet, "older")
+    fleet.follow("Back up")
+    fleet.admin("set /kept changed")
+    fill_topic(fleet, "orders")
+    fleet.follow("Restore")
+    fleet.wait_for_voters(1, 2, 3)
+    equal(fleet.admin("get /kept"), "data")
+    check_topic(fleet, "older")
+    for lose_znodes in (lambda: None, lambda: fleet.admin("rm -R --force /brokers/topics/orders")):
+        lose_znodes()
+        eventually(lambda: quarantine(fleet) == {"orders": [1, 2, 3]}, "all brokers report the topic", DEADLINE_SECONDS)
+        fleet.follow("Deleted topic znodes")
+        check_topic(fleet, "orders")
+        eventually(lambda: not quarantine(fleet), "the quarantine is empty", DEADLINE_SECONDS)
+
+
+def quarantine(fleet):
+    return {topic["topic"]: topic["brokers"] for topic in map(json.loads, fleet.admin("--json topic quarantine").splitlines())}
+
+
+def three_commands_recover_from_the_loss_of_two_disks(site):
+    equal(len([line for line in runbook.BLOCKS["Lost majority"][0].splitlines() if not line.startswith("#")]), 3, "commands")
+    fleet = ensemble(site)
+    # systemd may have started a server on its new disk before the operator recovers; host2 has been, host3 has not.
+    for number in (2, 3):
+        fleet[number].lose_disk()
+    fleet.follow("Replace a disk", 0, hosts={"host2": ["host2", "host3"]})
+    fleet[2].run("sudo systemctl start synod-coordinator")
+    eventually(lambda: "connected to server 1" in (fleet[2].logs / "coordinator.log").read_text(), "host2 has met the survivor",
+               DEADLINE_SECONDS)
+    fleet.follow("Lost majority", 0)
+    fleet.wait_for_voters(1, 2, 3)
+    equal(fleet.admin("get /kept"), "data")
+    fleet.admin("set /kept recovered")
+
+    # Again, but host3 turns out to have its old data.
+    fleet[3].kill()
+    fleet[2].lose_disk()
+    fleet.follow("Replace a disk", 0)
+    fleet.follow("Lost majority", 0)
+    eventually(lambda: fleet[3].status().get("role") == "superseded", "host3 is fenced", DEADLINE_SECONDS)
+    fleet.follow("Lost majority", 1)
+    fleet.wait_for_voters(1, 2, 3)
+    equal(fleet.admin("get /kept"), "recovered")
+
+
+def full_disks_of_coordinators_are_freed(site):
+    fleet = ensemble(site, disk_mb=32)
+    for number in (1, 2, 3):
+        old = fleet[number].data / "synod.superseded-1"
+        old.mkdir()
+        os.chown(old, UID, UID)
+        fleet[number].run("sudo -u synod dd if=/dev/zero of=/var/lib/synod/coordinator/synod.superseded-1/log bs=64k", code=1)
+    eventually(lambda: any(fleet[number].metric("synod_refusing_growth") for number in (1, 2, 3)), "growth is refused", DEADLINE_SECONDS)
+    fleet.admin("create /refused", code=1)
+    fleet.follow("Full disk", 0)
+    eventually(lambda: not any(fleet[number].metric("synod_refusing_growth") for number in (1, 2, 3)), "writes resume", DEADLINE_SECONDS)
+    fleet.admin("create /accepted")
+    equal(fleet.admin("get /kept"), "data")
+
+
+def a_full_disk_of_a_broker_is_freed(site):
+    fleet = ensemble(site, disk_mb=32)
+    fleet.follow("Add brokers", hosts={"host2": [], "host3": []})
+    fleet.admin("topic create orders --config segment.bytes=1048576")
+    fleet[1].run("head -c 24000000 /dev/urandom | base64 -w 100000 | admin --timeout 3s produce orders", code=None)
+    equal(fleet[1].metric("synod_broker_disk_full"), 1)
+    check("orders" in fleet.follow("Full disk", 1), "the largest topic is not named")
+    eventually(lambda: fleet[1].metric("synod_broker_disk_full") == 0, "the broker has space", DEADLINE_SECONDS)
+    fleet.admin("produce orders last")
+    equal(fleet.admin("consume orders --from=-1 --until-end"), "last")
+
+
+def every_block_of_the_page_was_run(_):
+    equal(runbook.not_run, set())
+
+
+if __name__ == "__main__":
+    logging.getLogger("kazoo").setLevel(logging.ERROR)
+    runbook.set_up()
+    sys.exit(main("runbooks", [
+        a_disk_is_replaced_a_server_added_and_the_leader_removed,
+        a_broker_is_added_and_removed,
+        an_upgrade_restarts_every_process_and_keeps_sessions_and_records,
+        a_backup_is_restored_under_running_brokers_and_lost_topics_are_adopted,
+        three_commands_recover_from_the_loss_of_two_disks,
+        full_disks_of_coordinators_are_freed,
+        a_full_disk_of_a_broker_is_freed,
+        every_block_of_the_page_was_run,
+    ]))
