@@ -158,18 +158,19 @@ void RosterChanges::OnResult(uint64_t id, const statemachine::SettleRosterOp& se
 
 std::string RosterChanges::ExplainVersionRefusal() const {
   const node::NodeStatus status = deps_.leader.node().Status();
-  std::string message = absl::StrCat(
+  const std::string message = absl::StrCat(
       "the first online membership change raises the state-machine version to ", statemachine::kOperationsVersion,
       ", so every server must be upgraded and connected, except those that are down and that the change removes or "
       "moves to another address");
+  std::string missing;
   for (const node::Seed& seed : status.roster.servers) {
     if (seed.server == deps_.leader.node().self() ||
         std::binary_search(status.connected.begin(), status.connected.end(), seed.server)) {
       continue;
     }
-    absl::StrAppend(&message, "; server ", ServerNumber(seed.server), " is not connected");
+    absl::StrAppend(&missing, "; server ", ServerNumber(seed.server), " is not connected");
   }
-  return message;
+  return message + (missing.empty() ? "; all are connected, so check which one runs an older release" : missing);
 }
 
 // The barrier shows whether an earlier leader logged the command.
