@@ -121,6 +121,10 @@ class MembershipCommand {
     SYNOD_RETURN_IF_ERROR(change_.edit(&roster_));
     if (roster_ == current && !membership.changing()) return absl::OkStatus();
     for (const auto& [id, line] : roster_) request.add_members(roster::MembershipLine(id, line));
+    // An empty list of members would mean no change.
+    for (const auto& [id, line] : current) {
+      if (roster_.empty()) request.add_leaving(id);
+    }
     request.set_from_version(version_);
     return Send(server, request);
   }

@@ -66,6 +66,12 @@ std::string SharedAddress(const ServerLine& a, const ServerLine& b) {
   return shared == first.end() ? "" : *shared;
 }
 
+// In an incremental change ZooKeeper also takes "4=...", the form in the help of zkCli.sh.
+std::string WithServerPrefix(const std::string& item) {
+  const std::string text(absl::StripAsciiWhitespace(item));
+  return absl::ascii_isdigit(static_cast<unsigned char>(text[0])) ? "server." + text : text;
+}
+
 absl::StatusOr<Roster> Merge(const Roster& current, const Change& change) {
   if (change.members) return ParseRoster(absl::StrReplaceAll(*change.members, {{",", "\n"}}));
   Roster target = current;
@@ -74,7 +80,7 @@ absl::StatusOr<Roster> Merge(const Roster& current, const Change& change) {
     target.erase(server);
   }
   for (const std::string& item : ListItems(change.joining)) {
-    SYNOD_ASSIGN_OR_RETURN(auto entry, ParseEntry(item));
+    SYNOD_ASSIGN_OR_RETURN(auto entry, ParseEntry(WithServerPrefix(item)));
     if (entry.second.client_port == 0) return InvalidServer(entry.first, "has no client port: append ;clientPort");
     target[entry.first] = std::move(entry.second);
   }
