@@ -12,6 +12,7 @@ from harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, event
 from kafka_client import Kafka
 from large_multi import check_large_multi_raises_version, check_large_multi_refused, check_version
 from upgrade_load import TOPIC, GrpcWriter, Pipeline, ZooKeeperWriter
+from upgrade_membership import check_change_refused, check_change_works
 
 # Every client must get this many operations through each mix of old and new processes.
 OPERATIONS_PER_STEP = 100
@@ -67,7 +68,8 @@ def check_digests(release, cluster):
 
 
 def roll(report, release, directory, given):
-    cluster, old, new = Cluster(directory, given.base_port), given.old.resolve(), given.new.resolve()
+    cluster = Cluster(directory, given.base_port, settings={"reconfigEnabled": "true"})
+    old, new = given.old.resolve(), given.new.resolve()
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(cluster.down)
         os.environ["SYNOD_BIN_DIR"] = str(old)
@@ -86,11 +88,14 @@ def roll(report, release, directory, given):
             if not report.run(f"{member} is upgraded under load", upgrade, cluster, member, old, new, clients):
                 return
             if release.name == VERSION_1_RELEASE and member in (f"server-{first}", f"server-{leader}"):
+                report.run("the mixed ensemble refuses a membership change", check_change_refused, cluster)
                 report.run("every server of the mixed ensemble refuses a large multi", check_large_multi_refused, release, cluster)
         if release.name == VERSION_1_RELEASE:
             report.run("the upgrade alone does not raise the state-machine version", check_version, release, cluster, 1)
             report.run("a coordinator can still be rolled back", roll_back, cluster, last, old, new, clients)
         report.run("a large multi raises the version and is applied", check_large_multi_raises_version, release, cluster)
+        report.run("the membership can be changed", check_change_works, cluster)
+        wait_for_progress(clients)
         for client in clients:
             client.stop()
         for client in clients:

@@ -21,6 +21,7 @@ synod_interop_test(c_client 20 c_client/c_client_test.py $<TARGET_FILE:zookeeper
 # Curator, the Java clients and kafkajs are not in Debian. scripts/test.sh puts them into this build folder with fetch_clients.py; the
 # tests of a client that could not be fetched are skipped.
 synod_interop_test(curator 45 curator/curator_test.py --build ${CMAKE_CURRENT_BINARY_DIR}/curator)
+synod_interop_test(reconfig 30 reconfig/reconfig_test.py ${CMAKE_CURRENT_BINARY_DIR}/curator)
 
 # Kafka's clients, each test against three coordinators and three brokers.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/kafka/librdkafka/*.cc)

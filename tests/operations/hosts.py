@@ -170,9 +170,9 @@ class Site:
         return [*self.brokers.values(), *self.coordinators.values()]
 
 
-def main(name, tests):
-    """Runs each `test(site)` on a new site, or those whose name contains the first argument; returns the exit code."""
-    scratch, report = Scratch(name), Report(sys.argv[1] if len(sys.argv) > 1 else "")
+def main(name, tests, only=None):
+    """Runs each `test(site)` on a new site, or those whose name contains `only` (default: the first argument); returns the exit code."""
+    scratch, report = Scratch(name), Report("".join(sys.argv[1:2]) if only is None else only)
     for test in tests:
         site = Site(os.path.join(scratch.path, test.__name__))
         try:

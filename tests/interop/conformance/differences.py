@@ -229,9 +229,23 @@ DIFFERENCES = [
         SPECIAL, "Stat.version of /zookeeper/config on a standalone server", "0", "-1", "As in an ensemble.",
         (("alone-config-node", "alice get* /zookeeper/config", "Ok *{c=0 m=0 p=0 v=0 *", "Ok *{c=0 m=0 p=0 v=-1 *"),)),
     Difference(
-        SPECIAL, "reconfig with `reconfigEnabled=true`", "as configured; Unimplemented on a standalone server", "ReconfigDisabled",
-        "Not supported.",
-        (("alone-reconfig", "alice reconfig *", "Unimplemented", "ReconfigDisabled"),)),
+        SPECIAL, "reconfig with a server ID that is not a number", "MarshallingError", "BadArguments", "As for any other malformed line.",
+        (("reconfig-enabled", "no number to *", "MarshallingError", "BadArguments"),)),
+    Difference(
+        SPECIAL, "reconfig with groups or weights, one ID twice in a bulk list, or one peer address twice", "accepted; a duplicate address is "
+        "refused only in an incremental change, and not on loopback", "BadArguments", "Every voter has one vote, and duplicates are mistakes."),
+    Difference(
+        SPECIAL, "reconfig while a majority of the new voters is not in sync", "NewConfigNoQuorum at once",
+        "waits while they catch up; NewConfigNoQuorum after 30 s without progress", "A new server receives data only once it is listed (rule M3)."),
+    Difference(
+        SPECIAL, "A server that reconfig removed", "serves clients as a non-voting follower until it is stopped",
+        "stays up, but disconnects its clients", "It no longer receives the log (rule M4)."),
+    Difference(
+        SPECIAL, "reconfig on a single server with its own server line", "Unimplemented unless `standaloneEnabled=false`", "works",
+        "`reconfigEnabled=true` is enough to grow."),
+    Difference(
+        SPECIAL, "Files after a reconfig", "a new dynamic file for each version; `zoo.cfg` is rewritten",
+        "`dynamicConfigFile` is rewritten in place; `zoo.cfg` never is", "The log holds the membership (rule M6)."),
     # ---- guarantees ----
     Difference(
         GUARANTEES, "A write whose server or leader fails while it is in flight", "ConnectionLoss; the caller has to find out whether it was done",

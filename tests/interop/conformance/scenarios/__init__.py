@@ -2,4 +2,4 @@
 # pylint: disable=unused-import
 from scenarios import untouched, connecting, headers, creating, changing, reading, access, transactions  # noqa: F401
 from scenarios import watches, rearming, removing, sessions, quotas, aging, special, malformed, odd_paths  # noqa: F401
-from scenarios import large_requests, words, admin, alone, quorum  # noqa: F401
+from scenarios import large_requests, words, admin, alone, quorum, reconfiguring  # noqa: F401
