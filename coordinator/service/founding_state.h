@@ -8,7 +8,6 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "coordinator/interfaces/snapshot_store.h"
 #include "coordinator/statemachine/state_machine.h"
 
 namespace synod::service {

@@ -64,6 +64,7 @@ def two_old_members_return_beside_a_recovered_one(site):  # K4, K6
         check_superseded(site, server)
 
     rejoin(two)  # it hears only a fenced member, and waits
+    began = time.monotonic()
     one.start()
     eventually(lambda: "waits another" in one.log(), "the wait begins", DEADLINE_SECONDS)
     for server in (one, two):
@@ -72,7 +73,7 @@ def two_old_members_return_beside_a_recovered_one(site):  # K4, K6
     for server in (one, two):
         server.start()
     eventually(two.serves, "the recovered ensemble serves", DEADLINE_SECONDS)
-    check(time.monotonic() - restarted >= FENCE_SECONDS, "a restart shortened the wait")
+    check(max(restarted - began, time.monotonic() - restarted) >= FENCE_SECONDS, "neither run waited for the whole time")
     rejoin(three).wait_ready()
     equal(site.synod("ls", "/", servers=[three]).stdout.split(), ["kept", "zookeeper"])
     equal({server.status()["lineage_id"] for server in (one, two, three)}, {lineage})

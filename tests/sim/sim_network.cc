@@ -15,13 +15,14 @@ bool KeepsOrder(const interfaces::PeerMessage& message) {
 }
 
 bool MayMeet(const interfaces::PeerHello& a, const interfaces::PeerHello& b) {
+  if (a.lineage.superseded() || b.lineage.superseded()) return false;
   return a.ensemble == b.ensemble || a.ensemble.value() == 0 || b.ensemble.value() == 0;
 }
 
 }  // namespace
 
 void SimTransport::SetHello(const interfaces::PeerHello& hello) {
-  bool anew = hello.identity != hello_.identity || hello.ensemble != hello_.ensemble;
+  bool anew = hello.identity != hello_.identity || hello.ensemble != hello_.ensemble || hello.lineage != hello_.lineage;
   hello_ = hello;
   if (anew && listener_ != nullptr) network_->HelloChanged(this);
   if (!anew && listener_ != nullptr && hello.ensemble == EnsembleId(0)) network_->RepeatHello(this);
@@ -96,7 +97,17 @@ void SimNetwork::Connect(ServerId a, ServerId b) {
   if (link.up || left == servers_.end() || right == servers_.end()) return;
   link.refused = !left->second->Reaches(*right->second) && !right->second->Reaches(*left->second);
   if (link.refused) return;
-  if (Blocked(a, b) || Blocked(b, a) || !MayMeet(left->second->hello_, right->second->hello_)) {
+  const bool blocked = Blocked(a, b) || Blocked(b, a);
+  const auto tell_lineage = [](SimTransport* to, const interfaces::PeerHello& of) {
+    if (of.lineage.is_default()) return;
+    to->loop_->Post(
+        [to, ensemble = of.ensemble, lineage = of.lineage] { to->listener_->OnLineage(ensemble, lineage); });
+  };
+  if (!blocked) {
+    tell_lineage(left->second, right->second->hello_);
+    tell_lineage(right->second, left->second->hello_);
+  }
+  if (blocked || !MayMeet(left->second->hello_, right->second->hello_)) {
     world_->At(kReconnect, [this, a, b] { Connect(a, b); });
     return;
   }

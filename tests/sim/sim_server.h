@@ -78,6 +78,7 @@ class SimServer {
   bool vanished() const { return vanished_; }
   // Of its disk so far.
   uint64_t syncs() { return disks_.files()->syncs(); }
+  ServerDisks* disks() { return &disks_; }
   // The disks are replaced by empty ones. REQUIRES crashed.
   void Wipe() { disks_.Replace(); }
   // REQUIRES crashed, but for records of the log. False: there is nothing of that kind.
