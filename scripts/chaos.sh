@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Fault-injection test with real servers. It runs all workloads at once while servers are killed, paused, partitioned, restarted, wiped
-# and corrupted, and then checks the recorded histories. The last line of its report is `N passed, N failed, N skipped`.
+# and corrupted, and while an operator changes the membership and takes backups. It checks the recorded histories, and ends with a forced
+# recovery and a restore. The last line of its report is `N passed, N failed, N skipped`.
 #   scripts/chaos.sh [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--faults all|KIND,...] [--sanitized]
 #                   [--directory DIR]
 # --brokers: also run three brokers, with producers, consumers and broker faults.
@@ -22,7 +23,7 @@ while (($# > 0)); do
   esac
 done
 scripts/build.sh release synod-chaos >&2
-[[ $build == release ]] || scripts/build.sh "$build" synod-coordinator synod-broker wall_clock >&2
+[[ $build == release ]] || scripts/build.sh "$build" synod-coordinator synod-broker synod wall_clock peer_routes >&2
 export SYNOD_BIN_DIR=$root/build/$build/bin
 export ASAN_OPTIONS=detect_stack_use_after_return=1:verify_asan_link_order=0 UBSAN_OPTIONS=print_stacktrace=1
 # It mounts a disk that it can fill.

@@ -93,8 +93,9 @@ endif()
 synod_test_library(test_support SOURCES support/linearizability.cc DEPS absl::statusor absl::strings OPTIMIZED)
 synod_test_library(real_cluster SOURCES support/real_cluster.cc support/server_process.cc DEPS coordinator_client synod_proto test_places)
 add_library(wall_clock SHARED support/wall_clock.cc)
-set_target_properties(wall_clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
-add_dependencies(real_cluster wall_clock)
+add_library(peer_routes SHARED support/peer_routes.cc)
+set_target_properties(wall_clock peer_routes PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
+add_dependencies(real_cluster wall_clock peer_routes)
 synod_test(support_test SOURCES unit/support/linearizability_test.cc DEPS test_support)
 
 # Every header of the product compiles alone. One with a .cc beside it does: that .cc includes it first (tests/lint checks it). For the others a

@@ -14,7 +14,7 @@ if(TARGET synod-coordinator)
     DEPS test_support real_cluster coordinator_recipes coordinator_client coordinator_process coordinator_cli broker_cluster)
   synod_test(campaign_test SOURCES campaign/judges_test.cc campaign/faults_test.cc DEPS chaos_campaign LABELS release)
   synod_test_program(synod-chaos SOURCES campaign/main.cc DEPS chaos_campaign)
-  add_dependencies(synod-chaos synod-coordinator synod-broker)
+  add_dependencies(synod-chaos synod-coordinator synod-broker synod)
   synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own_mounts.sh $<TARGET_FILE:synod-chaos> --minutes 0.5
     --brokers --faults all SERIAL)
   if(TARGET synod)

@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import functools
+import itertools
 import json
 import os
 import signal
@@ -171,7 +172,7 @@ def rebalance_stalls_is_cancelled_and_fills_a_new_broker(site, cluster):
 
     done = cluster.events("topic", "rebalance", "orders")[-1]
     check(done["event"] == "done" and 4 * 1_600_000 < done["bytes_done"] < 5 * 1_600_000, f"four replicas were copied: {done}")
-    equal(collections.Counter(sum(cluster.topic()["partitions"].values(), [])), {1: 4, 2: 4, 3: 4}, "replicas")
+    equal(collections.Counter(itertools.chain(*cluster.topic()["partitions"].values())), {1: 4, 2: 4, 3: 4}, "replicas")
     leaders = [cluster.znode(f"/brokers/topics/orders/partitions/{partition}/state")["leader"] for partition in range(6)]
     equal(collections.Counter(leaders), {1: 2, 2: 2, 3: 2}, "leaders")
     equal((cluster.events("topic", "rebalance")[0]["partitions"], cluster.throttles()), (0, {}))

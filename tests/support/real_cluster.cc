@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -97,27 +98,42 @@ absl::StatusOr<std::unique_ptr<RealCluster>> RealCluster::Start(const RealCluste
 }
 
 RealCluster::RealCluster(std::string directory, int base_port, const RealClusterOptions& options)
-    : directory_(std::move(directory)), base_port_(base_port), keep_(std::getenv("SYNOD_KEEP") != nullptr) {
-  SYNOD_CHECK(options.servers >= 1 && options.servers <= 9);
-  for (int id = 1; id <= options.servers; ++id) {
-    Server& server = servers_[id];
-    server.directory = absl::StrCat(directory_, "/server-", id);
-    std::vector<std::string> variables;
-    if (options.own_wall_clocks) {
-      variables = {absl::StrCat("LD_PRELOAD=", BinaryDirectory(), "/../lib/libwall_clock.so"),
-                   absl::StrCat("SYNOD_WALL_CLOCK=", server.directory, "/wall_clock")};
-    }
-    server.process = std::make_unique<ServerProcess>(absl::StrCat("server ", id), Binary(),
-                                                     server.directory + "/zoo.cfg", log_file(id), std::move(variables));
-  }
-  for (int id : ids()) WriteConfig(id, options);
-  for (int id : ids()) {
+    : directory_(std::move(directory)),
+      base_port_(base_port),
+      size_(options.servers),
+      keep_(std::getenv("SYNOD_KEEP") != nullptr) {
+  const int configured = options.spare_server ? spare_id() : size_;
+  SYNOD_CHECK(size_ >= 1 && configured <= 9);
+  for (int id = 1; id <= configured; ++id) servers_[id].directory = absl::StrCat(directory_, "/server-", id);
+  for (auto& [id, server] : servers_) {
+    server.process = std::make_unique<ServerProcess>(absl::StrCat("server ", id), Binary(), config_file(id),
+                                                     log_file(id), Variables(id, options));
+    WriteConfig(id, options);
     if (options.own_wall_clocks) SetWallClock(id, absl::ZeroDuration());
   }
 }
 
+std::vector<std::string> RealCluster::Variables(int id, const RealClusterOptions& options) const {
+  std::vector<std::string> variables, libraries;
+  if (options.own_wall_clocks) {
+    libraries.push_back(BinaryDirectory() + "/../lib/libwall_clock.so");
+    variables.push_back(absl::StrCat("SYNOD_WALL_CLOCK=", servers_.at(id).directory, "/wall_clock"));
+  }
+  if (options.route) {
+    libraries.push_back(BinaryDirectory() + "/../lib/libpeer_routes.so");
+    variables.emplace_back("SYNOD_PEER_ROUTES=");
+    for (const auto& [other, server] : servers_) {
+      const int peer_port = port(other, kPeer);
+      if (other != id) absl::StrAppend(&variables.back(), peer_port, ":", options.route(id, other, peer_port), ",");
+    }
+  }
+  if (!libraries.empty()) variables.push_back("LD_PRELOAD=" + absl::StrJoin(libraries, ":"));
+  return variables;
+}
+
 RealCluster::~RealCluster() {
   KillTogether(ids());
+  servers_.clear();
   if (!keep_) {
     std::error_code ignored;
     fs::remove_all(directory_, ignored);
@@ -128,26 +144,29 @@ void RealCluster::WriteConfig(int id, const RealClusterOptions& options) const {
   const std::string& directory = servers_.at(id).directory;
   fs::create_directories(directory + "/data");
   std::ofstream(directory + "/data/myid") << id << "\n";
-  std::ofstream config(directory + "/zoo.cfg");
+  std::ofstream config(config_file(id));
   config << "tickTime=2000\ninitLimit=10\nsyncLimit=5\n"
          << "dataDir=" << directory << "/data\n"
          << "clientPort=" << port(id, kClient) << "\n"
          << "grpcPort=" << port(id, kGrpc) << "\n"
          << "admin.serverPort=" << port(id, kAdmin) << "\n";
   for (const std::string& line : options.config) config << line << "\n";
-  for (int other : ids()) {
-    const int own = port(other, kPeer);
-    const int told = options.route && other != id ? options.route(id, other, own) : own;
-    config << "server." << other << "=127.0.0.1:" << told << ":" << port(other, kElection) << "\n";
-  }
+  for (int other = 1; other <= std::max(size_, id); ++other)
+    config << "server." << other << "=" << peer_line(other) << "\n";
   SYNOD_CHECK(config.flush().good()) << directory;
 }
 
 std::vector<int> RealCluster::ids() const {
   std::vector<int> ids;
-  for (const auto& [id, server] : servers_) ids.push_back(id);
+  for (int id = 1; id <= size_; ++id) ids.push_back(id);
   return ids;
 }
+
+std::string RealCluster::peer_line(int id) const {
+  return absl::StrCat("127.0.0.1:", port(id, kPeer), ":", port(id, kElection));
+}
+
+std::string RealCluster::config_file(int id) const { return servers_.at(id).directory + "/zoo.cfg"; }
 
 std::string RealCluster::grpc_address(int id) const { return absl::StrCat("127.0.0.1:", port(id, kGrpc)); }
 

@@ -28,7 +28,10 @@ struct RealClusterOptions {
   std::string directory;
   // Whether SetWallClock can be used.
   bool own_wall_clocks = false;
-  // The port that `from` is told for the peer port `port` of `to`: that of somebody who stands between them.
+  // Also configures a server that is no member and is not started: spare_id().
+  bool spare_server = false;
+  // The port of a proxy that `from` reaches when it connects to the peer port `port` of `to`. The configuration files
+  // have the real ports.
   std::function<int(int from, int to, int port)> route;
 };
 
@@ -41,8 +44,12 @@ class RealCluster {
   ~RealCluster();
   RealCluster(const RealCluster&) = delete;
 
-  int size() const { return static_cast<int>(servers_.size()); }
+  int size() const { return size_; }
+  // Without the spare server.
   std::vector<int> ids() const;
+  int spare_id() const { return size_ + 1; }
+  // The value of its `server.N` line.
+  std::string peer_line(int id) const;
   // host:port of the gRPC door of one server, and of all.
   std::string grpc_address(int id) const;
   std::vector<std::string> grpc_addresses() const;
@@ -51,6 +58,7 @@ class RealCluster {
   // One that no server uses, for who else belongs to this cluster; 1 to 9.
   int spare_port(int number) const;
   const std::string& directory() const { return directory_; }
+  std::string config_file(int id) const;
   std::string log_file(int id) const;
   // Where the server keeps its log and snapshot.
   std::string data_directory(int id) const;
@@ -100,11 +108,13 @@ class RealCluster {
 
   RealCluster(std::string directory, int base_port, const RealClusterOptions& options);
   void WriteConfig(int id, const RealClusterOptions& options) const;
+  std::vector<std::string> Variables(int id, const RealClusterOptions& options) const;
   ServerProcess& process(int id) { return *servers_.at(id).process; }
   int port(int id, int kind) const { return base_port_ + kind * 10 + id; }
 
   const std::string directory_;
   const int base_port_;
+  const int size_;
   std::map<int, Server> servers_;
   bool keep_ = false;
 };

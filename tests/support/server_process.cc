@@ -16,7 +16,7 @@ namespace synod::testing {
 namespace {
 
 // Between fork and exec only async-signal-safe calls: the test has threads.
-[[noreturn]] void BecomeServer(const char* binary, const char* config, int log, char** environment) {
+[[noreturn]] void BecomeServer(char** arguments, int log, char** environment) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   dup2(log, STDOUT_FILENO);
   dup2(log, STDERR_FILENO);
@@ -27,7 +27,7 @@ namespace {
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
-  execle(binary, binary, config, static_cast<char*>(nullptr), environment);
+  execve(arguments[0], arguments, environment);
   _exit(127);
 }
 
@@ -35,10 +35,15 @@ namespace {
 
 ServerProcess::ServerProcess(std::string name, std::string program, std::string config, std::string log,
                              std::vector<std::string> variables)
+    : ServerProcess(std::move(name), std::move(program), std::vector<std::string>{std::move(config)}, std::move(log),
+                    std::move(variables)) {}
+
+ServerProcess::ServerProcess(std::string name, std::string program, std::vector<std::string> arguments, std::string log,
+                             std::vector<std::string> variables)
     : name_(std::move(name)),
       program_(std::move(program)),
-      config_(std::move(config)),
       log_(std::move(log)),
+      arguments_(std::move(arguments)),
       variables_(std::move(variables)) {}
 
 ServerProcess::~ServerProcess() {
@@ -54,9 +59,12 @@ absl::Status ServerProcess::Start() {
   for (char** variable = environ; *variable != nullptr; ++variable) environment.push_back(*variable);
   for (const std::string& variable : variables_) environment.push_back(const_cast<char*>(variable.c_str()));
   environment.push_back(nullptr);
+  std::vector<char*> arguments = {const_cast<char*>(program_.c_str())};
+  for (const std::string& argument : arguments_) arguments.push_back(const_cast<char*>(argument.c_str()));
+  arguments.push_back(nullptr);
   const pid_t pid = fork();
   SYNOD_CHECK(pid >= 0);
-  if (pid == 0) BecomeServer(program_.c_str(), config_.c_str(), log, environment.data());
+  if (pid == 0) BecomeServer(arguments.data(), log, environment.data());
   close(log);
   pid_ = pid;
   return absl::OkStatus();

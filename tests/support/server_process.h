@@ -19,6 +19,9 @@ class ServerProcess {
   // environment, and `variables` ("NAME=value") besides.
   ServerProcess(std::string name, std::string program, std::string config, std::string log,
                 std::vector<std::string> variables = {});
+  // With any arguments.
+  ServerProcess(std::string name, std::string program, std::vector<std::string> arguments, std::string log,
+                std::vector<std::string> variables = {});
   // SIGKILL, if it runs.
   ~ServerProcess();
   ServerProcess(const ServerProcess&) = delete;
@@ -40,8 +43,8 @@ class ServerProcess {
   const std::string& log() const { return log_; }
 
  private:
-  const std::string name_, program_, config_, log_;
-  const std::vector<std::string> variables_;
+  const std::string name_, program_, log_;
+  const std::vector<std::string> arguments_, variables_;
   pid_t pid_ = 0;  // 0: does not run
   int exit_status_ = 0;
 };

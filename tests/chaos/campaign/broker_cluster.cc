@@ -25,9 +25,9 @@ constexpr int kBrokers = 3;
 constexpr uint64_t kBrokerDisk = uint64_t{256} << 20;  // bytes
 constexpr char kFillBrokerDisk[] = "broker-fill-disk";
 
-// Brokers in the network, where the servers are 1 to 5; what one of them hears of the others comes from kPeers.
-constexpr int kPeers = 9;
-int NodeOf(size_t broker) { return static_cast<int>(broker) + 6; }
+// Brokers in the network, where the servers are 1 to 6; what one of them hears of the others comes from kPeers.
+constexpr int kPeers = 10;
+int NodeOf(size_t broker) { return static_cast<int>(broker) + 7; }
 
 // How often the broker has said that it serves: once in each life.
 int64_t TimesServing(const std::string& log) {
@@ -145,6 +145,11 @@ std::optional<Fault> BrokerCluster::Strike() {
   fault.begin = CampaignNow();
   fault.detail = absl::StrCat("broker ", broker + 1, (this->*kind.strike)(broker));
   return fault;
+}
+
+absl::Status BrokerCluster::RestartOne() {
+  End(random_.Below(kBrokers), SIGTERM);
+  return Mend();
 }
 
 absl::Status BrokerCluster::Mend() {

@@ -33,6 +33,8 @@ class BrokerCluster {
   std::optional<Fault> Strike();
   // Everybody serves again; the ensemble does, and the network is whole. Internal: somebody had ended by itself.
   absl::Status Mend();
+  // Stops and starts a broker, which gives its partitions new leaders and epochs.
+  absl::Status RestartOne();
   // DeadlineExceeded: a replica of some partition is not in sync.
   absl::Status WaitInSync(absl::Duration timeout);
   // The data stay when this goes.

@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "tests/chaos/campaign/broker_cluster.h"
+#include "tests/chaos/campaign/disaster.h"
 #include "tests/chaos/campaign/load.h"
 #include "tests/chaos/campaign/nemesis.h"
 #include "tests/chaos/campaign/timeline.h"
@@ -56,6 +57,7 @@ class Campaign {
       const int64_t end = CampaignNow();
       Judge(mended);
       Report(begin, end);
+      if (failed_ == 0) Disasters();
     }
     Finish();
     return failed_;
@@ -66,11 +68,13 @@ class Campaign {
     RealClusterOptions cluster;
     cluster.servers = options_.servers;
     cluster.directory = options_.directory + "/servers";
-    cluster.config = {"minSessionTimeout=1000", "linearizableReads=true",
+    cluster.config = {"minSessionTimeout=1000", "linearizableReads=true", "reconfigEnabled=true",
+                      "adminUsers=ip:127.0.0.1",
                       // Small, so that a short campaign too sees segments end, snapshots, and the log cut behind them.
                       "preAllocSize=4096", "snapSizeLimitInKb=4096", "logRetainMb=8", "diskReserveMb=16"};
     cluster.route = [this](int from, int to, int port) { return network_.Route(from, to, port); };
     cluster.own_wall_clocks = true;
+    cluster.spare_server = true;
     bad_disk_.server = static_cast<int>(random_.Between(1, static_cast<uint64_t>(options_.servers)));
     auto disk = SmallDisk::Mount(absl::StrCat(cluster.directory, "/server-", bad_disk_.server, "/data"), kSmallDisk);
     if (disk.ok()) {
@@ -150,8 +154,13 @@ class Campaign {
     // Some hit a broker only while all is well with the others: those need an ensemble.
     const bool brokers_first = random_.OneIn(2);
     if (brokers && brokers_first) strike(brokers_->Strike());
-    if (servers) strike(nemesis_->Strike());
-    if (servers && random_.OneIn(3)) strike(nemesis_->StrikeLightly());
+    if (std::optional<Fault> fault = servers ? nemesis_->Strike() : std::nullopt) {
+      faults_.push_back(*std::move(fault));
+      // An operator's command takes only moments, so a second fault must follow at once to interrupt it.
+      const bool interrupt = nemesis_->operating() && random_.OneIn(2);
+      interrupt ? absl::SleepFor(absl::Milliseconds(static_cast<int64_t>(random_.Below(150)))) : Wait(500, 3000);
+      if (interrupt || random_.OneIn(3)) strike(nemesis_->StrikeLightly());
+    }
     if (brokers && !brokers_first) strike(brokers_->Strike());
     const absl::Status mended = nemesis_->Mend();
     return mended.ok() && brokers_ != nullptr ? brokers_->Mend() : mended;
@@ -198,6 +207,37 @@ class Campaign {
       Check("the servers' digests agree", cluster_->WaitEqualDigests(cluster_->ids(), absl::Seconds(60)).status());
       if (brokers_ != nullptr) Check("the brokers' replicas are in sync", brokers_->WaitInSync(absl::Seconds(60)));
     }
+  }
+
+  // The closing phases, with a producer and consumers that go on through both.
+  void Disasters() {
+    const std::vector<std::string> phases = Common(kinds_, {kForcedRecovery, kRestoreBackup});
+    if (phases.empty()) return;
+    loads_.clear();
+    if (brokers_ != nullptr) {
+      LoadOptions load;
+      load.brokers = brokers_->bootstrap();
+      load.topic = "disasters";
+      loads_.push_back(MessageLoad(load));
+      const absl::Status started = loads_[0]->Start();
+      if (!Check("the brokers serve a new topic", started.ok() ? Serves() : started)) return;
+    }
+    Disaster disaster(cluster_.get(), &network_, random_.Next());
+    const auto change_leaders = [this] { return brokers_ != nullptr ? brokers_->RestartOne() : absl::OkStatus(); };
+    for (const std::string& phase : phases) {
+      const bool recovery = phase == kForcedRecovery;
+      const std::string promise = absl::StrCat(phase, ": nothing ", recovery ? "" : "from before the backup ",
+                                               "is lost, no number repeats, old members are fenced");
+      if (!Check(promise, recovery ? disaster.Recover() : disaster.Restore(change_leaders))) return;
+      if (brokers_ == nullptr) continue;
+      const absl::Status in_sync = brokers_->WaitInSync(absl::Seconds(60));
+      if (!Check(phase + ": the brokers get in sync and serve", in_sync.ok() ? Serves() : in_sync)) return;
+    }
+    if (brokers_ == nullptr) return;
+    const absl::Status stopped = loads_[0]->Stop();
+    const std::string wrong = stopped.ok() ? loads_[0]->Judge() : std::string(stopped.message());
+    Check("no acknowledged message was lost with the ensemble",
+          wrong.empty() ? absl::OkStatus() : absl::InternalError(wrong.substr(0, 2000)));
   }
 
   void Report(int64_t begin, int64_t end) {
@@ -258,6 +298,7 @@ class Campaign {
     std::cout << report_ << std::flush;
     // Clients first: their threads wait for servers that end.
     loads_.clear();
+    nemesis_.reset();
     brokers_.reset();
     cluster_.reset();
     disk_.reset();
@@ -296,6 +337,7 @@ std::vector<std::string> FaultKinds(int servers, bool brokers) {
   if (brokers) {
     for (const std::string& kind : BrokerCluster::Kinds()) kinds.push_back(kind);
   }
+  kinds.insert(kinds.end(), {kForcedRecovery, kRestoreBackup});
   return kinds;
 }
 

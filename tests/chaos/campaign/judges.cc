@@ -8,6 +8,25 @@
 
 namespace synod::testing {
 
+std::string JudgeEras(const std::vector<EraWrite>& writes, const std::map<std::string, int64_t>& there) {
+  std::string wrong;
+  EraWrite highest, before_era;
+  for (const EraWrite& write : writes) {
+    if (write.era != highest.era) before_era = highest;
+    const auto expect = [&](bool holds, const char* otherwise) {
+      if (!holds) absl::StrAppend(&wrong, "write ", write.name, " of era ", write.era, " ", otherwise, "\n");
+    };
+    const auto found = there.find(write.name);
+    expect(write.may_be_lost || (found != there.end() && found->second == write.czxid), "is lost");
+    expect(write.name > highest.name, "repeats a sequence number");
+    expect(write.czxid > highest.czxid, "repeats a zxid");
+    expect(write.session > before_era.session, "repeats a session id");
+    highest = {write.era, std::max(highest.name, write.name), std::max(highest.czxid, write.czxid),
+               std::max(highest.session, write.session), false};
+  }
+  return wrong;
+}
+
 std::string JudgeElements(const ElementsSeen& seen) {
   std::string wrong;
   std::map<std::string, int> times;

@@ -63,6 +63,18 @@ struct QueueSeen {
 // each putter in order, but for those that had been in the hands of others.
 std::string JudgeQueue(const QueueSeen& seen);
 
+// An acknowledged creation of a sequential znode. Each restore or forced recovery begins a new era.
+struct EraWrite {
+  int era = 0;
+  std::string name;  // the sequence number, of fixed width
+  int64_t czxid = 0;
+  int64_t session = 0;
+  bool may_be_lost = false;  // it was acknowledged after the restored backup began
+};
+// `writes` are in the order of their acknowledgement, and `there` has the czxid of each znode in the end. No other
+// write is lost, and names, czxids (fencing tokens) and session ids are above all those of earlier eras, lost or not.
+std::string JudgeEras(const std::vector<EraWrite>& writes, const std::map<std::string, int64_t>& there);
+
 // Partition and offset.
 using MessagePlace = std::pair<int32_t, int64_t>;
 // What one consumer was given from the beginning on.

@@ -22,6 +22,17 @@ TEST(JudgeElements, FindsOneThatWasRefused) {
   EXPECT_THAT(JudgeElements({.acknowledged = {}, .unknown = {}, .there = {"a"}}), HasSubstr("refused"));
 }
 
+TEST(JudgeEras, AllowsLossOnlyAfterTheBackupAndNoRepeatedNumber) {
+  const auto judge = [](const EraWrite& last) {
+    return JudgeEras({{0, "1", 10, 5, false}, {0, "2", 20, 6, true}, last}, {{"1", 10}, {"3", 30}});
+  };
+  EXPECT_EQ(judge({1, "3", 30, 7, false}), "");
+  EXPECT_THAT(judge({1, "4", 40, 7, false}), HasSubstr("is lost"));
+  EXPECT_THAT(judge({1, "2", 30, 7, false}), HasSubstr("sequence number"));
+  EXPECT_THAT(judge({1, "3", 20, 7, false}), HasSubstr("zxid"));
+  EXPECT_THAT(judge({1, "3", 30, 6, false}), HasSubstr("session id"));
+}
+
 TEST(JudgeTenures, AcceptsOneAfterTheOther) {
   EXPECT_EQ(JudgeTenures({{.token = 9, .from = 30, .until = 40}, {.token = 5, .from = 10, .until = 29}}), "");
 }

@@ -56,6 +56,7 @@ struct LoadOptions {
   std::vector<std::string> grpc;   // addresses of all servers
   std::vector<int> zookeeper;      // the ports for ZooKeeper's clients
   std::string brokers;             // host:port,... if there are any
+  std::string topic = "numbers";   // that MessageLoad creates
   absl::Duration length;           // of the campaign
   absl::Duration session_timeout;  // that the servers grant as it is
   uint64_t seed = 1;

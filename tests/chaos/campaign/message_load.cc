@@ -14,7 +14,6 @@
 namespace synod::testing {
 namespace {
 
-constexpr char kTopic[] = "numbers";
 constexpr int kPartitions = 6;
 constexpr absl::Duration kBetweenMessages = absl::Milliseconds(2);
 constexpr absl::Duration kReadOn = absl::Seconds(5);
@@ -32,14 +31,15 @@ std::unique_ptr<cli::KafkaClient> KafkaOf(rd_kafka_type_t type, cli::KafkaOption
 // Reads all partitions from their beginning.
 class LogReader {
  public:
-  explicit LogReader(const std::string& brokers)
-      : client_(KafkaOf(RD_KAFKA_CONSUMER, {.brokers = brokers,
+  explicit LogReader(const LoadOptions& options)
+      : topic_(options.topic),
+        client_(KafkaOf(RD_KAFKA_CONSUMER, {.brokers = options.brokers,
                                             .properties = {{"group.id", "not-used"},
                                                            {"enable.auto.commit", "false"},
                                                            // A log that became shorter is told, not passed over.
                                                            {"auto.offset.reset", "error"}}})) {
     cli::Offsets start;
-    for (int32_t i = 0; i < kPartitions; ++i) start[{kTopic, i}] = 0;
+    for (int32_t i = 0; i < kPartitions; ++i) start[{topic_, i}] = 0;
     SYNOD_CHECK(rd_kafka_assign(client_->handle(), cli::ToList(start).get()) == RD_KAFKA_RESP_ERR_NO_ERROR);
   }
 
@@ -56,7 +56,7 @@ class LogReader {
   // Whether everything that is in the logs was read.
   bool AtEnd() {
     std::vector<cli::TopicPartition> partitions;
-    for (int32_t i = 0; i < kPartitions; ++i) partitions.push_back({kTopic, i});
+    for (int32_t i = 0; i < kPartitions; ++i) partitions.push_back({topic_, i});
     const auto logs = client_->Logs(partitions);
     if (!logs.ok() || logs->size() != kPartitions) return false;
     int64_t there = 0;
@@ -66,6 +66,7 @@ class LogReader {
   const MessagesRead& seen() const { return seen_; }
 
  private:
+  const std::string topic_;
   std::unique_ptr<cli::KafkaClient> client_;
   MessagesRead seen_;
 };
@@ -84,7 +85,7 @@ class Messages final : public Load {
     const auto admin = KafkaOf(RD_KAFKA_PRODUCER, {.brokers = options_.brokers});
     absl::Status created;
     Eventually([&] {
-      created = cli::CreateTopic(*admin, {.name = kTopic,
+      created = cli::CreateTopic(*admin, {.name = options_.topic,
                                           .partitions = kPartitions,
                                           .replication_factor = 3,
                                           // Every few seconds one: bits flip in closed ones too.
@@ -99,7 +100,7 @@ class Messages final : public Load {
 
   absl::Status Stop() override {
     End();
-    LogReader reader(options_.brokers);
+    LogReader reader(options_);
     const bool all = Eventually([&] {
       while (reader.Read()) {
       }
@@ -140,10 +141,10 @@ class Messages final : public Load {
                                                       }});
     while (!stopping_) {
       const std::string value = std::to_string(invoked.size());
-      const auto error =
-          rd_kafka_producev(producer->handle(), RD_KAFKA_V_TOPIC(kTopic), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
-                            RD_KAFKA_V_VALUE(const_cast<char*>(value.data()), value.size()),
-                            RD_KAFKA_V_OPAQUE(reinterpret_cast<void*>(invoked.size())), RD_KAFKA_V_END);
+      const auto error = rd_kafka_producev(producer->handle(), RD_KAFKA_V_TOPIC(options_.topic.c_str()),
+                                           RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
+                                           RD_KAFKA_V_VALUE(const_cast<char*>(value.data()), value.size()),
+                                           RD_KAFKA_V_OPAQUE(reinterpret_cast<void*>(invoked.size())), RD_KAFKA_V_END);
       // Nobody answers and the queue is full: wait.
       if (error == RD_KAFKA_RESP_ERR_NO_ERROR) invoked.push_back(CampaignNow());
       rd_kafka_poll(producer->handle(), 0);
@@ -162,7 +163,7 @@ class Messages final : public Load {
   // whichever replica leads by now, and damage is met.
   void Consume() {
     for (int times = 1; !stopping_; ++times) {
-      LogReader reader(options_.brokers);
+      LogReader reader(options_);
       for (const absl::Time end = absl::Now() + kReadOn * times; !stopping_ && absl::Now() < end;) {
         const int64_t invoked = CampaignNow();
         if (reader.Read()) log_.Add(kConsumer, {invoked, CampaignNow(), false, true});

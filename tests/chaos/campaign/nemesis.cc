@@ -15,6 +15,7 @@ namespace {
 
 constexpr absl::Duration kUntilReady = absl::Seconds(60);
 constexpr char kFillDisk[] = "fill-disk";
+constexpr char kTakeBackup[] = "backup";
 
 // The end of a log.
 std::string LastWords(const std::string& log) {
@@ -59,6 +60,11 @@ const std::vector<Nemesis::Kind>& Nemesis::All() {
       {"flip-bits", &Nemesis::FlipBits},
       {kFillDisk, &Nemesis::FillDisk},
       {"jump-clock", &Nemesis::JumpClock, true},
+      {"add-server", &Nemesis::AddServer},
+      {"remove-server", &Nemesis::RemoveServer},
+      {"remove-leader", &Nemesis::RemoveLeader},
+      {"demote", &Nemesis::Demote},
+      {kTakeBackup, &Nemesis::Backup, true},
   };
   return *kKinds;
 }
@@ -73,7 +79,7 @@ std::vector<std::string> Nemesis::Kinds(int servers) {
 
 Nemesis::Nemesis(RealCluster* cluster, Network* network, BadDisk bad_disk, const std::vector<std::string>& kinds,
                  uint64_t seed)
-    : cluster_(cluster), network_(network), random_(seed), bad_disk_(bad_disk), deck_(kinds) {
+    : cluster_(cluster), network_(network), random_(seed), bad_disk_(bad_disk), deck_(kinds), operator_(cluster) {
   if (bad_disk.disk == nullptr) deck_.Remove(kFillDisk);
 }
 
@@ -86,7 +92,11 @@ std::optional<Fault> Nemesis::Draw(bool light) {
     return std::find_if(All().begin(), All().end(), [&](const Kind& kind) { return kind.name == name; });
   };
   Fault fault;
-  fault.kind = deck_.Draw(random_, [&](const std::string& name) { return !light || find(name)->light; });
+  fault.kind = deck_.Draw(random_, [&](const std::string& name) {
+    if (name == kTakeBackup && operator_.backing_up()) return false;
+    // No disk fails during a membership change: two voters cannot survive the loss of one.
+    return !light || find(name)->light || (operating() && name.starts_with("kill-"));
+  });
   if (fault.kind.empty()) return std::nullopt;
   fault.begin = CampaignNow();
   fault.detail = (this->*find(fault.kind)->strike)();
@@ -118,6 +128,7 @@ absl::Status Nemesis::Mend() {
   }
   ended_.clear();
   if (!damaged_.name.empty()) trouble_.Update(AwaitDamaged());
+  if (trouble_.ok()) trouble_ = operator_.Finish();
   return trouble_.ok() ? cluster_->WaitReady(kUntilReady) : trouble_;
 }
 
@@ -278,6 +289,29 @@ std::string Nemesis::JumpClock() {
   if (random_.OneIn(2)) off = -off;
   cluster_->SetWallClock(id, off);
   return absl::StrCat(Servers({id}), " by ", absl::FormatDuration(off));
+}
+std::string Nemesis::AddServer() {
+  trouble_.Update(operator_.AddSpare());
+  return Servers({cluster_->spare_id()});
+}
+std::string Nemesis::RemoveServer() {
+  const int id = AnyServer();
+  operator_.Remove(id);
+  return Servers({id});
+}
+std::string Nemesis::RemoveLeader() {
+  const int leader = Leader();
+  operator_.Remove(leader);
+  return Servers({leader});
+}
+std::string Nemesis::Demote() {
+  const int id = random_.OneIn(2) ? Leader() : AnyServer();
+  operator_.Demote(id);
+  return Servers({id});
+}
+std::string Nemesis::Backup() {
+  operator_.Backup();
+  return "from any server";
 }
 
 }  // namespace synod::testing

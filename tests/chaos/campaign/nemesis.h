@@ -12,6 +12,7 @@
 #include "tests/chaos/campaign/faults.h"
 #include "tests/chaos/campaign/file_damage.h"
 #include "tests/chaos/campaign/network.h"
+#include "tests/chaos/campaign/operator_actions.h"
 #include "tests/chaos/campaign/small_disk.h"
 #include "tests/support/real_cluster.h"
 
@@ -25,15 +26,17 @@ class Nemesis {
     int server = 1;
     SmallDisk* disk = nullptr;  // its data lies on it; null: on an ordinary one, which is never full
   };
-  // `cluster` runs, with wall clocks of its own; all of its servers are ready, and its peers meet by `network`. All
-  // outlive this. `kinds`: those that come, of Kinds.
+  // `cluster` runs, with wall clocks of its own and a spare server; all of its servers are ready, and its peers meet by
+  // `network`. All outlive this. `kinds`: those that come, of Kinds.
   Nemesis(RealCluster* cluster, Network* network, BadDisk bad_disk, const std::vector<std::string>& kinds,
           uint64_t seed);
 
   // Another fault, on top of those not mended yet; nullopt: none of the kinds can come.
   std::optional<Fault> Strike();
-  // A fault of the network or a pause, that may join another one.
+  // A fault of the network or a pause, that may join another one; during an operator's command also a kill.
   std::optional<Fault> StrikeLightly();
+  // Whether a membership change or a backup was started since the last Mend.
+  bool operating() const { return operator_.changing() || operator_.backing_up(); }
   // Mends everything and waits until all serve. An error is one of the product: a server that does not come back, or
   // that ended by itself.
   absl::Status Mend();
@@ -80,12 +83,18 @@ class Nemesis {
   std::string FlipBits();
   std::string FillDisk();
   std::string JumpClock();
+  std::string AddServer();
+  std::string RemoveServer();
+  std::string RemoveLeader();
+  std::string Demote();
+  std::string Backup();
 
   RealCluster* const cluster_;
   Network* const network_;
   Random random_;
   const BadDisk bad_disk_;
   FaultDeck deck_;
+  OperatorActions operator_;
   std::set<int> ended_;  // by us
   DamagedFile damaged_;  // of the server with the bad disk, until that is ready again
   std::string notes_;

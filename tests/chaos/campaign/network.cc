@@ -19,7 +19,7 @@ namespace {
 using asio::ip::tcp;
 using Clock = std::chrono::steady_clock;
 
-constexpr int kServersMax = 9;
+constexpr int kServersMax = 10;
 constexpr int64_t kBlocked = -1;
 constexpr auto kLook = std::chrono::milliseconds(2);  // how often a blocked way is looked at
 // A connection that meets a blocked way is given up after this time, as if its first packet was lost for good.

@@ -17,7 +17,7 @@ class Network {
   ~Network();
   Network(const Network&) = delete;
 
-  // A port that leads `from` to `port`, where `to` listens. Ids are 1 to 9.
+  // A port that leads `from` to `port`, where `to` listens. Ids are 1 to 10.
   int Route(int from, int to, int port);
   void Block(int from, int to);
   // Everything on this way comes so much later.
