@@ -275,7 +275,7 @@ DIFFERENCES = [
         "of the ensemble: those of the leader's file, shortly after its election", "Replicas must reach the same decision (rule L4)."),
     Difference(
         GUARANTEES, "zxid", "epoch and counter, 32 bits each; an election when the counter is full", "one counter of 64 bits",
-        "Clients only compare it. Tools that show its upper half as an epoch show 0."),
+        "Clients only compare it. Tools that show its upper half as an epoch show 0, or a large number after a restore or an import."),
     Difference(
         GUARANTEES, "The counter of sequential names after 2147483647", "sticks; creates fail with NodeExists", "continues, with 10 or more digits",
         "64 bits; the last 10 characters are still digits."),
