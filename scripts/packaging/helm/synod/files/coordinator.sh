@@ -22,10 +22,10 @@ print(*next(((server["server"], server["lineage_id"]) for server in servers), ()
   if [[ -n $member ]]; then
     log "joining the ensemble $lineage"
     ensemble_id=${ensemble_id:-$lineage}
-    synod --servers "$member" get /zookeeper/config | grep '^server\.' >"$servers"
-  else
-    for other in $(seq "$(replicas coordinator)"); do echo "server.$other=$(address "$other")"; done >"$servers"
+    # The member may just have lost its quorum. With the id, any list is safe.
+    if synod --servers "$member" --timeout 2s get /zookeeper/config | grep '^server\.' >"$servers"; then return; fi
   fi
+  for other in $(seq "$(replicas coordinator)"); do echo "server.$other=$(address "$other")"; done >"$servers"
 }
 
 write_config() {
