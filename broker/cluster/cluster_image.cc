@@ -6,6 +6,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "coordinator/base/check.h"
@@ -38,7 +39,7 @@ int32_t VersionOf(const ZnodeChange& change) { return change.data.has_value() ? 
 
 bool ImageDelta::empty() const {
   return brokers.empty() && topics.empty() && partitions.empty() && topic_configs.empty() && group_slots.empty() &&
-         !broker_configs && !controller && !admin && !quarantine;
+         !broker_configs && !controller && !admin && !quarantine && recoveries.empty();
 }
 
 // A partition's state is where its topic has a partition of that number. States without one (the topic's own znode
@@ -66,6 +67,8 @@ struct ClusterImage::Parts {
   int32_t epoch_floor_version = -1;
   Elections elections;
   std::map<std::string, std::string> problems;
+  ImageHistory history;
+  std::map<std::string, int64_t> topic_czxids;
 
   // Takes in one znode. nullopt and an error become the same: there is none.
   void Take(const ZnodeChange& change, ImageDelta* delta);
@@ -85,7 +88,9 @@ struct ClusterImage::Parts {
   void TakeEpochFloor(const ZnodeChange& change);
   void TakeTombstone(const ZnodeChange& change, const std::string& id_text, ImageDelta* delta);
   void TakeReport(const ZnodeChange& change, const ImagePath& path, ImageDelta* delta);
+  void TakeRecovery(const ZnodeChange& change, const ImagePath& path, ImageDelta* delta);
   void RemoveTopic(const std::string& name, ImageDelta* delta);
+  void TouchTopic(const std::string& name, ImageDelta* delta) const;
 };
 
 template <typename T>
@@ -255,6 +260,26 @@ void ClusterImage::Parts::TakeReport(const ZnodeChange& change, const ImagePath&
   delta->quarantine = true;
 }
 
+void ClusterImage::Parts::TakeRecovery(const ZnodeChange& change, const ImagePath& path, ImageDelta* delta) {
+  delta->recoveries.insert(path.name);
+  const std::string data = change.data.value_or("");
+  if (path.kind == Kind::kRecoveryReport) {
+    SetOrErase(&history.reports[path.name], BrokerId(path.number), ValueOf(change, DecodeRecoveryReport(data)));
+    if (history.reports[path.name].empty()) history.reports.erase(path.name);
+    return;
+  }
+  history.statuses[path.name] = ValueOf(change, DecodeRecoveryStatus(data)).value_or(RecoveryStatus());
+  history.statuses[path.name].version = change.version;
+  if (!change.data.has_value()) history.statuses.erase(path.name);
+}
+
+void ClusterImage::Parts::TouchTopic(const std::string& name, ImageDelta* delta) const {
+  const TopicInfo* topic = Find(topics, name);
+  if (topic == nullptr) return;
+  delta->topics.insert(name);
+  for (size_t i = 0; i < topic->partitions.size(); ++i) delta->partitions.insert({name, static_cast<int32_t>(i)});
+}
+
 void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
   const ImagePath path = ParseImagePath(change.path);
   if (path.kind == Kind::kOther) return;
@@ -274,6 +299,13 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
     case Kind::kClusterId:
       cluster_id = ValueOf(change, DecodeClusterId(change.data.value_or(""))).value_or("");
       if (expected_cluster_id.empty()) expected_cluster_id = cluster_id;
+      if (change.data.has_value() && std::exchange(history.id, change.mzxid) != change.mzxid) {
+        for (const auto& [name, topic] : topics) TouchTopic(name, delta);
+      }
+      break;
+    case Kind::kRecoveryReport:
+    case Kind::kRecoveryStatus:
+      TakeRecovery(change, path, delta);
       break;
     case Kind::kKnownBroker:
       SetOrErase(&known_brokers, BrokerId(path.number), ValueOf(change, DecodeKnownBroker(change.data.value_or(""))));
@@ -289,6 +321,8 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       break;
     case Kind::kTopic:
       TakeTopic(change, path.name, delta);
+      if (std::exchange(topic_czxids[path.name], change.czxid) != change.czxid) TouchTopic(path.name, delta);
+      if (!change.data.has_value()) topic_czxids.erase(path.name);
       break;
     case Kind::kPartitionState:
       TakeState(change, {path.name, path.number}, delta);
@@ -407,7 +441,31 @@ bool ClusterImage::quarantined(const std::string& topic) const {
          });
 }
 
-LeaderEpoch ClusterImage::epoch_floor() const { return parts_->epoch_floor; }
+const ImageHistory& ClusterImage::history() const { return parts_->history; }
+
+int64_t ClusterImage::history_of(const std::string& topic) const {
+  const int64_t* czxid = Find(parts_->topic_czxids, topic);
+  return history().id == 0 || czxid == nullptr ? 0 : std::max(history().id, *czxid);
+}
+
+bool ClusterImage::trusted(const TopicPartition& name) const {
+  const PartitionInfo* info = partition(name);
+  // A topic that is older than this history may have had the partition, and records in it.
+  if (info == nullptr || !info->state.has_value()) return history().id == 0 || history_of(name.topic) != history().id;
+  if (info->state->history != 0) return info->state->history == history_of(name.topic);
+  const int64_t* mzxid = Find(parts_->mzxids, PartitionStatePath(name));
+  return history().id == 0 || (mzxid != nullptr && *mzxid > history().id);
+}
+
+int64_t ClusterImage::untrusted_since(const TopicPartition& name) const {
+  const int64_t* mzxid = Find(parts_->mzxids, PartitionStatePath(name));
+  if (mzxid == nullptr) mzxid = Find(parts_->mzxids, TopicPath(name.topic));
+  return std::max(history_of(name.topic), mzxid == nullptr ? 0 : *mzxid);
+}
+
+LeaderEpoch ClusterImage::epoch_floor() const {
+  return std::max(parts_->epoch_floor, LeaderEpoch(history().CounterFloor()));
+}
 int32_t ClusterImage::epoch_floor_version() const { return parts_->epoch_floor_version; }
 const std::set<std::string>& ClusterImage::deletions() const { return parts_->deletions; }
 const ClusterImage::Elections& ClusterImage::elections() const { return parts_->elections; }

@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/image_history.h"
+#include "broker/cluster/recovery_records.h"
 #include "broker/model/ids.h"
 
 namespace synod::broker::cluster {
@@ -44,6 +46,8 @@ struct PartitionState {
   // been acknowledged, and another may begin in its place.
   bool unused = false;
   int32_t version = 0;  // data version of the znode: what a compare-and-set expects
+  int64_t history = 0;  // ClusterImage::history_of its topic when the controller wrote it; 0: not stamped (K11)
+  Recovered recovered{};
   bool operator==(const PartitionState&) const = default;
 };
 
@@ -120,6 +124,7 @@ struct ImageDelta {
   std::set<TopicPartition> partitions;  // another state or assignment; of a topic that went: all of them
   std::set<std::string> topic_configs;  // of topics
   std::set<int32_t> group_slots;
+  std::set<std::string> recoveries;  // topics with another recovery report or status
   bool broker_configs = false;
   bool controller = false;
   bool admin = false;       // something was asked of the controller below /admin
@@ -171,6 +176,15 @@ class ClusterImage {
   const QuarantineReports& quarantine_reports() const;
   // A topic of this name disappeared without a tombstone, as this image saw or a broker reports.
   bool quarantined(const std::string& topic) const;
+  // ---- lost history (K11) ----
+  const ImageHistory& history() const;
+  // The stamp of the topic's states. It changes with the history, and when the topic's znode is created again.
+  int64_t history_of(const std::string& topic) const;
+  // False: the partition's state, or the lack of one, may be older than what brokers did. The partition need not exist.
+  bool trusted(const TopicPartition& partition) const;
+  // Of an untrusted partition: a broker whose image has this zxid has stopped it.
+  int64_t untrusted_since(const TopicPartition& partition) const;
+
   // Leader epochs of a new topic begin here, above those of every topic that was deleted (/synod/epoch_floor).
   LeaderEpoch epoch_floor() const;
   // Data version of that znode, which changes whenever a topic is deleted; -1: none yet. A change of an in-sync set

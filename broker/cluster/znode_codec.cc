@@ -279,6 +279,11 @@ std::string EncodePartitionState(const PartitionState& state) {
                {"isr", IdList(state.isr)},
                {"registrations", std::move(registrations)}};
   if (state.unused) json["unused"] = true;
+  if (state.history != 0) json["history"] = state.history;
+  if (state.recovered.epoch != kNoEpoch) {
+    json["recovery_epoch"] = state.recovered.epoch.value();
+    json["recovered"] = IdList(state.recovered.brokers);
+  }
   return Text(json);
 }
 
@@ -297,6 +302,12 @@ absl::StatusOr<PartitionState> DecodePartitionState(std::string_view data, int32
   if (state.isr.empty()) return Wrong("\"isr\" is empty");
   const Parsed* const unused = Member(json, "unused");
   state.unused = unused != nullptr && *unused == true;
+  if (Member(json, "history") != nullptr) SYNOD_RETURN_IF_ERROR(ReadNumber(json, "history", &state.history));
+  if (const Parsed* recovered = Member(json, "recovered")) {
+    SYNOD_RETURN_IF_ERROR(ReadIdList(*recovered, &state.recovered.brokers));
+    SYNOD_RETURN_IF_ERROR(ReadNumber(json, "recovery_epoch", &epoch));
+    state.recovered.epoch = LeaderEpoch(epoch);
+  }
   // Missing in what others wrote: then no broker is known to be the one that was in sync.
   const Parsed* registrations = Member(json, "registrations");
   if (registrations == nullptr) return state;

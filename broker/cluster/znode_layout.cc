@@ -77,6 +77,12 @@ std::string KnownBrokerPath(BrokerId id) { return absl::StrCat("/synod/known_bro
 
 std::string TombstonePath(const TopicId& id) { return absl::StrCat("/synod/deleted_topics/", id.ToString()); }
 
+std::string RecoveryReportPath(BrokerId broker, std::string_view topic) {
+  return absl::StrCat("/synod/reports/", broker.value(), "/", Sv(topic));
+}
+
+std::string RecoveryStatusPath(std::string_view topic) { return absl::StrCat("/synod/recovery/", Sv(topic)); }
+
 std::string QuarantineReportPath(BrokerId broker, const TopicId& id) {
   return absl::StrCat("/synod/quarantine/", broker.value(), "/", id.ToString());
 }
@@ -139,8 +145,8 @@ ImagePath ParseImagePath(std::string_view path) {
     if (state.kind != Kind::kOther) state.name = parts[2];
     return state;
   }
-  if (parts.size() == 4 && parts[0] == "synod" && parts[1] == "quarantine") {
-    ImagePath report = Numbered(Kind::kQuarantineReport, parts[2]);
+  if (parts.size() == 4 && parts[0] == "synod" && (parts[1] == "quarantine" || parts[1] == "reports")) {
+    ImagePath report = Numbered(parts[1] == "reports" ? Kind::kRecoveryReport : Kind::kQuarantineReport, parts[2]);
     if (report.kind != Kind::kOther) report.name = parts[3];
     return report;
   }
@@ -153,6 +159,7 @@ ImagePath ParseImagePath(std::string_view path) {
   if (below("config", "topics")) return Named(Kind::kTopicConfig, parts[2]);
   if (below("config", "brokers")) return Named(Kind::kBrokerConfig, parts[2]);
   if (below("admin", "delete_topics")) return Named(Kind::kDeleteTopic, parts[2]);
+  if (below("synod", "recovery")) return Named(Kind::kRecoveryStatus, parts[2]);
   if (below("synod", "group_slots")) return Numbered(Kind::kGroupSlot, parts[2]);
   if (below("synod", "known_brokers")) return Numbered(Kind::kKnownBroker, parts[2]);
   if (below("synod", "deleted_topics")) return Named(Kind::kTombstone, parts[2]);

@@ -22,17 +22,19 @@ inline constexpr std::string_view kDeleteTopicsPath = "/admin/delete_topics";
 inline constexpr std::string_view kGroupSlotsPath = "/synod/group_slots";
 inline constexpr std::string_view kEpochFloorPath = "/synod/epoch_floor";
 
-std::string BrokerPath(BrokerId id);                                   // /brokers/ids/1
-std::string TopicPath(std::string_view topic);                         // /brokers/topics/T
-std::string PartitionPath(const TopicPartition& partition);            // /brokers/topics/T/partitions/0
-std::string PartitionStatePath(const TopicPartition& partition);       // /brokers/topics/T/partitions/0/state
-std::string TopicConfigPath(std::string_view topic);                   // /config/topics/T
-std::string BrokerConfigPath(std::string_view entity);                 // /config/brokers/1, /config/brokers/<default>
-std::string DeleteTopicPath(std::string_view topic);                   // /admin/delete_topics/T
-std::string GroupSlotPath(int32_t slot);                               // /synod/group_slots/7
-std::string KnownBrokerPath(BrokerId id);                              // /synod/known_brokers/1
-std::string TombstonePath(const TopicId& id);                          // /synod/deleted_topics/TOPIC_ID
-std::string QuarantineReportPath(BrokerId broker, const TopicId& id);  // /synod/quarantine/1/TOPIC_ID
+std::string BrokerPath(BrokerId id);                              // /brokers/ids/1
+std::string TopicPath(std::string_view topic);                    // /brokers/topics/T
+std::string PartitionPath(const TopicPartition& partition);       // /brokers/topics/T/partitions/0
+std::string PartitionStatePath(const TopicPartition& partition);  // /brokers/topics/T/partitions/0/state
+std::string TopicConfigPath(std::string_view topic);              // /config/topics/T
+std::string BrokerConfigPath(std::string_view entity);            // /config/brokers/1, /config/brokers/<default>
+std::string DeleteTopicPath(std::string_view topic);              // /admin/delete_topics/T
+std::string GroupSlotPath(int32_t slot);                          // /synod/group_slots/7
+std::string KnownBrokerPath(BrokerId id);                         // /synod/known_brokers/1
+std::string TombstonePath(const TopicId& id);                     // /synod/deleted_topics/TOPIC_ID
+std::string RecoveryReportPath(BrokerId broker, std::string_view topic);  // /synod/reports/1/T
+std::string RecoveryStatusPath(std::string_view topic);                   // /synod/recovery/T
+std::string QuarantineReportPath(BrokerId broker, const TopicId& id);     // /synod/quarantine/1/TOPIC_ID
 
 // ---- not in the image ----
 inline constexpr std::string_view kProducerIdBlockPath = "/latest_producer_id_block";
@@ -69,6 +71,8 @@ struct ImagePath {
     kEpochFloor,
     kKnownBroker,      // number
     kTombstone,        // name: the topic id
+    kRecoveryReport,   // number: the broker; name
+    kRecoveryStatus,   // name
     kQuarantineReport  // number: the broker; name: the topic id
   };
   Kind kind = Kind::kOther;

@@ -9,6 +9,7 @@
 #include "broker/controller/partition_index.h"
 #include "broker/controller/partition_states.h"
 #include "broker/controller/reassignments.h"
+#include "broker/controller/recoveries.h"
 #include "broker/controller/requested_elections.h"
 #include "broker/controller/topic_deletion.h"
 #include "coordinator/base/log.h"
@@ -21,6 +22,7 @@ struct Controller::Term {
       : mandate(parts.store, parts.executor, appointment, std::move(fenced)),
         index(parts.image),
         states(&mandate, parts.image, &index, parts.options, events),
+        recoveries(&mandate, parts.image, parts.options, events),
         deletion(&mandate, parts.image, parts.options, parts.clock),
         reassignments(&mandate, parts.image, events),
         elections(&mandate, parts.image, &states),
@@ -30,6 +32,7 @@ struct Controller::Term {
   void OnImage(const cluster::ImageDelta& delta) {
     index.OnImage(delta);
     states.OnImage(delta);
+    recoveries.OnImage(delta);
     deletion.OnImage();
     reassignments.OnImage(delta);
     elections.OnImage();
@@ -39,6 +42,7 @@ struct Controller::Term {
   Mandate mandate;
   PartitionIndex index;
   PartitionStates states;
+  Recoveries recoveries;
   TopicDeletion deletion;
   Reassignments reassignments;
   RequestedElections elections;

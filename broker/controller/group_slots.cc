@@ -62,7 +62,8 @@ void GroupSlots::OnImage(bool concerned) {
   std::vector<GroupSlot> now;
   for (int32_t slot = 0; slot < cluster::kGroupSlots; ++slot) now.push_back(image_->group_slot(slot));
   std::vector<Write> writes;
-  for (const auto& [slot, owner] : ReassignSlots(now, image_->brokers())) {
+  for (auto& [slot, owner] : ReassignSlots(now, image_->brokers())) {
+    owner.epoch = std::max(owner.epoch, image_->history().CounterFloor());
     std::string data = cluster::EncodeGroupSlot(owner);
     const std::string path = cluster::GroupSlotPath(slot);
     const bool there = owner.version >= 0;

@@ -94,7 +94,7 @@ bool PartitionStates::Held(const TopicPartition& partition) const {
 
 std::optional<PartitionState> PartitionStates::Next(const TopicPartition& name, bool preferred) const {
   const PartitionInfo* partition = image_->partition(name);
-  if (partition == nullptr || image_->topic(name.topic)->deleting) return std::nullopt;
+  if (partition == nullptr || image_->topic(name.topic)->deleting || !image_->trusted(name)) return std::nullopt;
   if (!partition->state.has_value()) return FirstState(*partition, image_->brokers(), image_->epoch_floor());
   const cluster::ClusterImage::Elections& asked = image_->elections();
   ElectionRules rules;
@@ -146,6 +146,7 @@ void PartitionStates::Add(const TopicPartition& name, const PartitionState& next
   }
   PartitionState state = next;
   state.controller_epoch = mandate_->epoch();
+  state.history = image_->history_of(name.topic);
   std::string data = cluster::EncodePartitionState(state);
   const std::string path = cluster::PartitionStatePath(name);
   batch->bytes += data.size() + path.size();

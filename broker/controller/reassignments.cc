@@ -65,15 +65,16 @@ void Reassignments::Finish(const std::string& name) {
   for (size_t i = 0; i < after.partitions.size() && finished < kMaxPartitions; ++i) {
     PartitionInfo& partition = after.partitions[i];
     std::optional<PartitionInfo> done = FinishReassignment(partition, image_->brokers());
-    if (!done.has_value()) continue;
-    ++finished;
     const TopicPartition moved{name, static_cast<int32_t>(i)};
+    if (!done.has_value() || !image_->trusted(moved)) continue;
+    ++finished;
     events.push_back({moved.ToString(), "reassignment completed", "replicas " + ToString(done->replicas)});
     if (done->state != partition.state) {
       partition.replicas = done->replicas;
       for (LogEvent& event : DescribeStateChange(moved, partition, *done->state, image_->brokers()))
         events.push_back(std::move(event));
       done->state->controller_epoch = mandate_->epoch();
+      done->state->history = image_->history_of(name);
       writes.push_back(Write::Set(cluster::PartitionStatePath(moved), cluster::EncodePartitionState(*done->state),
                                   partition.state->version));
     }

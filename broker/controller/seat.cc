@@ -1,5 +1,6 @@
 #include "broker/controller/seat.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -82,7 +83,7 @@ void Seat::OnFenced() { Leave("a write found a newer controller epoch"); }
 void Seat::Run() {
   const cluster::ControllerInfo& controller = image_->controller();
   stage_ = Stage::kRunning;
-  appointment_ = {controller.epoch + 1};
+  appointment_ = {std::max(controller.epoch + 1, image_->history().CounterFloor())};
   claim_ = cluster::EncodeController(self_, clock_->WallMillis());
   const std::string epoch_path(cluster::kControllerEpochPath);
   const std::string epoch = cluster::EncodeNumber(appointment_.epoch);

@@ -65,6 +65,8 @@ void DrawBrokerId(cluster::Store* store, int32_t reserved_max,
   store->Commit({std::move(count)},
                 [reserved_max, done = std::move(done)](const cluster::WriteOutcome& outcome) mutable {
                   if (outcome.result != WriteResult::kDone) return done(absl::UnavailableError(outcome.message));
+                  if (int64_t{reserved_max} + 1 + outcome.versions[0] > INT32_MAX)
+                    return done(absl::FailedPreconditionError("no broker id is left to generate: set broker.id"));
                   done(BrokerId(reserved_max + 1 + outcome.versions[0]));
                 });
 }

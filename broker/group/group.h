@@ -77,6 +77,9 @@ class Group {
   // everybody after.
   void End(ErrorCode error);
 
+  // The next generation is at least this one (K13).
+  void SetGenerationFloor(int32_t floor) { generation_floor_ = floor; }
+
   GroupState state() const { return state_; }
   int32_t generation() const { return generation_; }
   const std::string& protocol_type() const { return protocol_type_; }
@@ -122,6 +125,7 @@ class Group {
   GroupState state_ = GroupState::kEmpty;
   ErrorCode ended_ = ErrorCode::kCoordinatorNotAvailable;  // in kDead: what everybody is told
   int32_t generation_ = 0;
+  int32_t generation_floor_ = 0;
   std::string protocol_type_;
   std::string protocol_;
   std::string leader_;

@@ -201,7 +201,7 @@ void Group::CompleteRound(absl::Duration now) {
   round_.reset();
   state_ = GroupState::kCompletingRebalance;
   assigned_ = false;
-  ++generation_;
+  generation_ = std::max(generation_ + 1, generation_floor_);
   protocol_ = members_.Choose();
   const absl::Duration sync_by = now + members_.LongestRebalanceTimeout();
   for (auto& [id, member] : members_.by_id()) {

@@ -13,9 +13,17 @@ namespace {
 constexpr size_t kStepWrites = WriteQueue::kMaxWrites - 4;
 constexpr size_t kStepBytes = cluster::Store::kMaxBytes / 4;
 
-Group MakeGroup(const GroupWorld* world, std::optional<Generation> stored) {
+Group MakeGroup(const GroupWorld* world, std::optional<Generation>& stored) {
   if (!stored) return Group(world->options, world->random);
-  return Group(world->options, world->random, *std::move(stored), world->clock->Monotonic());
+  // A generation from before a restore: its members may have had later ones, so all of them rejoin (K13).
+  if (const int32_t floor = world->image->history().CounterFloor(); stored->number < floor) {
+    if (!stored->members.empty()) stored->empty_since_ms = world->clock->WallMillis();
+    stored->number = floor;
+    stored->members.clear();
+    stored->leader.clear();
+    stored->protocol.clear();
+  }
+  return Group(world->options, world->random, *stored, world->clock->Monotonic());
 }
 
 // The topic as it lives now; null: there is none, or it is about to go.
@@ -41,7 +49,9 @@ LiveGroup::LiveGroup(const GroupWorld* world, std::string name, SlotClaim claim,
       group_(MakeGroup(world, stored.generation)),
       offsets_(std::move(stored.offsets)),
       parts_(std::move(stored.parts)),
-      empty_since_ms_(stored.generation ? stored.generation->empty_since_ms : 0) {}
+      empty_since_ms_(stored.generation ? stored.generation->empty_since_ms : 0) {
+  group_.SetGenerationFloor(world->image->history().CounterFloor());
+}
 
 void LiveGroup::Begin() {
   LookAtTopics();

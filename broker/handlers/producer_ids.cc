@@ -1,5 +1,6 @@
 #include "broker/handlers/producer_ids.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -55,7 +56,7 @@ void ProducerIds::TakeAhead() {
 void ProducerIds::TakeBlock() {
   if (std::exchange(taking_, true)) return;
   const std::string path(cluster::kProducerIdBlockPath);
-  parts_.store->Read({path}, [this, path](cluster::Store::Values values) {
+  parts_.store->Read({path, std::string(cluster::kClusterIdPath)}, [this, path](cluster::Store::Values values) {
     if (!values.has_value()) return Fail(ErrorCode::kCoordinatorNotAvailable);
     const std::optional<cluster::Value>& value = values->front();
     cluster::ProducerIdBlock block{.broker = parts_.options->id, .first = 0, .last = kBlock - 1};
@@ -66,8 +67,11 @@ void ProducerIds::TakeBlock() {
         return Fail(ErrorCode::kUnknownServerError);
       }
       block.first = taken->last + 1;
-      block.last = taken->last + kBlock;
     }
+    // Each block takes a zxid, so all blocks of a lost history lie below kBlock times the first zxid of this one (K13).
+    if (const std::optional<cluster::Value>& cluster_id = values->back())
+      block.first = std::max(block.first, kBlock * std::min(cluster_id->mzxid, INT64_MAX / kBlock / 2));
+    block.last = block.first + kBlock - 1;
     const std::string data = cluster::EncodeProducerIdBlock(block);
     cluster::Write write =
         value.has_value() ? cluster::Write::Set(path, data, value->version) : cluster::Write::Create(path, data);

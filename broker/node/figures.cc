@@ -85,9 +85,14 @@ Figures Node::GetFigures() const {
 void Node::CountPartitions(Figures* figures) const {
   std::map<BrokerId, int32_t> leads;
   for (const auto& [topic, info] : parts_.image->topics()) {
+    TopicPartition name{topic, -1};
     for (const cluster::PartitionInfo& partition : info.partitions) {
+      ++name.partition;
       ++figures->partitions.total;
-      const bool led = partition.state.has_value() && parts_.image->broker(partition.state->leader) != nullptr;
+      const bool trusted = parts_.image->trusted(name);
+      figures->partitions.untrusted += trusted ? 0 : 1;
+      const bool led =
+          trusted && partition.state.has_value() && parts_.image->broker(partition.state->leader) != nullptr;
       if (led) {
         ++leads[partition.state->leader];
       } else {

@@ -134,7 +134,7 @@ int64_t Leadership::replicated_offset() const {
 }
 
 void Leadership::Advance() {
-  if (under_min_insync() || state_.unused) return;
+  if (under_min_insync() || state_.unused || !assignment_.journaled) return;
   int64_t offset = replicated_offset();
   // Who has nearly caught up is waited for; else it would run after a moving mark for ever (specification 15.3).
   for (const auto& [id, follower] : followers_) {
@@ -203,6 +203,7 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
   if (damaged_ || (disk_full_ && OthersCanGoOn(leader_end))) {
     if (std::optional<cluster::PartitionState> without = Resignation()) return without;
   }
+  if (!assignment_.journaled) return std::nullopt;
   // The controller takes out the dead as long as two members stay (controller/election.h).
   const bool alone = IsAlone();
   std::vector<BrokerId> order = assignment_.replicas;

@@ -25,6 +25,8 @@ struct Assignment {
   Registrations registered;         // of `replicas`, and of members of the in-sync set: those that are registered now
   std::vector<BrokerId> leaving;    // of those: they stay in sync while they are, but do not join any more
   int32_t min_insync_replicas = 1;  // effective: never more than there are replicas
+  // False: this epoch is not yet in the journal on the disk, so neither high watermark nor in-sync set may move (K10).
+  bool journaled = true;
 };
 
 class Leadership {

@@ -1,5 +1,6 @@
 #include "broker/replication/quarantine.h"
 
+#include <algorithm>
 #include <set>
 #include <vector>
 
@@ -145,6 +146,16 @@ absl::Status Quarantine::Add(const TopicPartition& name, TopicId id, std::option
   return absl::OkStatus();
 }
 
+absl::Status Quarantine::SetAside(const TopicPartition& name) {
+  SLOG_WARN("{}: the partition was recovered without this replica, which may hold records that the leader lacks",
+            name.ToString());
+  // The checkpoint names the topic too.
+  const std::string checkpoint =
+      absl::StrCat(parts_.options->log_dir, "/", name.ToString(), "/", Sv(log::kCheckpointName));
+  if (files_->Exists(checkpoint)) SYNOD_RETURN_IF_ERROR(files_->Remove(checkpoint));
+  return Add(name, TopicId(), std::nullopt);
+}
+
 bool Quarantine::Has(const TopicPartition& name, const TopicId& id) const {
   if (!contents_.contains({id, name})) return false;
   // Somebody may have removed its files by hand. An error is left for Restore's caller to meet.
@@ -197,7 +208,12 @@ cluster::QuarantineReports Quarantine::WantedReports() const {
     const auto& [id, name] = key;
     cluster::QuarantineReport& report = wanted[{parts_.options->id, id}];
     if (report.partitions.empty()) report = {name.topic, log_dir_id_, {}};
-    if (report.topic == name.topic) report.partitions[name.partition] = log;
+    if (report.topic != name.topic) continue;
+    Log& reported = report.partitions[name.partition] = log;
+    // The last leader has every acknowledged record, even if it wrote nothing in its epoch (K12).
+    const cluster::JournalEntry& entry = parts_.journal->Latest({id, name.partition});
+    if (entry.leader == parts_.options->id && log.end_offset > 0)
+      reported.last_epoch = std::max(log.last_epoch, entry.epoch);
   }
   return wanted;
 }

@@ -16,6 +16,7 @@
 #include "broker/log/partition_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
+#include "broker/replication/replica_journal.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
@@ -36,6 +37,7 @@ class Quarantine {
     log::LogFiles* log_files = nullptr;
     cluster::Store* store = nullptr;
     const cluster::ClusterImage* image = nullptr;
+    const ReplicaJournal* journal = nullptr;
   };
   explicit Quarantine(const Parts& parts) : parts_(parts), files_(parts.log_files->loop_file_system()) {}
   Quarantine(const Quarantine&) = delete;
@@ -47,6 +49,8 @@ class Quarantine {
   // Moves the replica's directory here. An empty `id`: its files name no topic, and it gets an id of its own. Without
   // `summary` the log is opened to make one.
   absl::Status Add(const TopicPartition& name, TopicId id, std::optional<Log> summary);
+  // Moves it here under an id of its own, so that it never returns by itself (K12).
+  absl::Status SetAside(const TopicPartition& name);
   bool Has(const TopicPartition& name, const TopicId& id) const;
   // Moves it back. REQUIRES: Has, and the log directory has nothing under its name.
   absl::Status Restore(const TopicPartition& name, const TopicId& id);

@@ -32,6 +32,8 @@
 #include "broker/replication/lost_replicas.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/quarantine.h"
+#include "broker/replication/recovery_reporter.h"
+#include "broker/replication/replica_journal.h"
 #include "broker/replication/throttle.h"
 #include "broker/replication/upkeep.h"
 #include "coordinator/base/clock.h"
@@ -94,6 +96,8 @@ class Replicas {
     std::vector<std::shared_ptr<Partition>> partitions;  // null: not hosted here
   };
 
+  // Whether the cluster may need what this broker has of the partition.
+  static bool Names(const cluster::PartitionInfo& info, BrokerId id);
   // The image has all that this broker ever knew, and is that of its own cluster.
   bool ImageIsComplete() const;
   // What was put off until then.
@@ -104,6 +108,8 @@ class Replicas {
   void Update(const TopicPartition& name);
   // Null: not yet, because the image is too old to tell whose data is there, or counts on records that are lost.
   Partition* Create(const TopicPartition& name, const TopicId& topic_id);
+  // `suspended`: nothing may be deleted from the log.
+  Partition* Open(const TopicPartition& name, const TopicId& topic_id, bool clean, bool suspended);
   // A full disk or a lack of descriptors postpones the replica (B12); any other error is fatal.
   void OnNotOpened(const TopicPartition& name, absl::Status status);
   // Repeats what a full disk or a lack of descriptors prevented. Called every second.
@@ -130,6 +136,22 @@ class Replicas {
   void UpdateQuarantine(bool image_changed);
   std::string PathOf(const TopicPartition& name) const;
 
+  // ---- lost history (replicas_history.cc); the image has the partition under `topic_id` ----
+  // The journal knows a later state than the image.
+  bool Contradicted(const TopicPartition& name, const TopicId& topic_id) const;
+  // Whether this broker may act on the state. Revokes one that is contradicted (K11).
+  bool Trusts(const TopicPartition& name, const TopicId& topic_id);
+  // Neither leads, follows nor deletes records.
+  void Suspend(const TopicPartition& name, const TopicId& topic_id);
+  static TopicSettings WithoutCleanup(TopicSettings settings);
+  // The partition was recovered without this broker's log, which ends in `last_epoch` (K12).
+  bool LeftOut(const TopicPartition& name, const TopicId& topic_id, LeaderEpoch last_epoch) const;
+  void Journal(const TopicPartition& name, const TopicId& topic_id);
+  void OnJournalSynced(const ReplicaJournal::Key& key);
+  // Leads at once, but commits records and admits a replica only when the journal on the disk says so (K10).
+  void Lead(Partition* partition, const cluster::PartitionInfo& info);
+  void DescribeLog(const TopicPartition& name, const TopicId& topic_id, cluster::ReplicaReport* report) const;
+
   Parts parts_;
   const cluster::TopicConfig config_;
   log::LogFiles log_files_;
@@ -140,6 +162,8 @@ class Replicas {
   Throttle follower_throttle_{Throttle::Side::kFollower, parts_.options, parts_.image, parts_.clock};
   Surroundings surroundings_;
   InSyncChanges in_sync_changes_;
+  ReplicaJournal journal_;
+  RecoveryReporter reporter_;
   Quarantine quarantine_;
   LostReplicas lost_;
   Registration registration_;

@@ -68,6 +68,9 @@ void Cluster(const node::Figures& f, PrometheusText* out) {
   out->Gauge("synod_broker_cluster_partitions", "Partitions in the cluster").Add(f.partitions.total);
   out->Gauge("synod_broker_offline_partitions", "Partitions in the cluster that have no leader")
       .Add(f.partitions.offline);
+  out->Gauge("synod_broker_untrusted_partitions",
+             "Partitions in the cluster that are offline until their replicas have reported after a restore")
+      .Add(f.partitions.untrusted);
   out->Gauge("synod_broker_partitions_led", "Partitions that this broker leads").Add(f.partitions.led);
   out->Gauge("synod_broker_partitions_followed", "Partitions for which this broker is a follower")
       .Add(f.partitions.followed);

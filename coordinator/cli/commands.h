@@ -69,5 +69,6 @@ void AddConsume(CLI::App& app, Environment& env, Run& run);  // consume_command.
 void AddMembershipVerbs(CLI::App& ensemble, Environment& env, Run& run);
 // The verbs quarantine, adopt and purge of `topic`; quarantine_commands.cc.
 void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run);
+void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run);
 
 }  // namespace synod::cli

@@ -168,7 +168,7 @@ int CheckAllReported(Environment& env, client::BlockingClient& client, const Qua
   for (const int32_t broker : topic.Brokers()) silent.erase(absl::StrCat(broker));
   if (silent.empty()) return kExitOk;
   return env.Refuse(absl::StrCat("broker ", *silent.begin(), " is not running and may have the latest records of ",
-                                 topic.name, "; start it, or use --partial, which makes it delete its replicas"));
+                                 topic.name, "; start it, or use --partial, which leaves its replicas in quarantine"));
 }
 
 int AdoptTopic(Environment& env, const QuarantineOptions& o) {
@@ -189,7 +189,7 @@ int AdoptTopic(Environment& env, const QuarantineOptions& o) {
   const auto config = ReadIfThere(*client, config_path);
   if (!config.ok()) return env.Fail(config.error(), config_path);
   const std::string question = absl::StrCat("Adopt ", o.name, " (", Holdings(topic),
-                                            ")? Brokers that are not listed will delete their replicas of it.");
+                                            ")? Replicas on brokers that are not listed will not be used.");
   if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was adopted");
   return CommitForTopic(env, *client, topic, AdoptionOf(topic, config->value_or(""), resume), "adopted",
                         absl::StrCat("Adopted ", o.name, " (", Holdings(topic), ") with retention off"));
@@ -239,6 +239,7 @@ void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run) {
   adopt->add_flag("--partial", adopted->partial,
                   "Proceed even if some replicas are unreadable or not reported; their records are lost");
   add("purge", "Delete the records of a quarantined topic", &PurgeTopic);
+  AddRecoverVerb(topic, env, run);
 }
 
 }  // namespace synod::cli

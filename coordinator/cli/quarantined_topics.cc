@@ -56,7 +56,10 @@ std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas) {
   for (const QuarantinedReplica& replica : replicas) best = std::max(best, Recency(replica));
   ZnodeJson state = {
       {"version", 1}, {"leader", -1}, {"leader_epoch", best.first + kAdoptionEpochGap}, {"controller_epoch", 0}};
+  // Any other broker keeps its log in quarantine (K12).
+  state["recovery_epoch"] = best.first + kAdoptionEpochGap;
   for (const QuarantinedReplica& replica : replicas) {
+    state["recovered"].push_back(replica.broker);
     if (Recency(replica) != best) continue;
     state["isr"].push_back(replica.broker);
     state["registrations"][absl::StrCat(replica.broker)] = {{"czxid", 0}, {"log_dir_id", replica.log_dir_id}};

@@ -77,6 +77,15 @@ WriteOutcome MemoryEnsemble::CommitAs(int64_t session, const std::vector<Write>&
   return outcome;
 }
 
+void MemoryEnsemble::Restore(MemoryTree tree) {
+  tree_ = std::move(tree);
+  sessions_.clear();
+  for (Client* client : clients_) {
+    client->Expire();
+    if (client->image_ != nullptr) client->FillImage();
+  }
+}
+
 void MemoryEnsemble::Announce(MemoryTree::Changes changes) {
   for (const Observer& observer : observers_) observer(changes, tree_.zxid());
   changes.erase(std::remove_if(changes.begin(), changes.end(),
@@ -167,6 +176,10 @@ void MemoryEnsemble::Client::Follow(broker::cluster::ClusterImage* image,
   SYNOD_CHECK(image_ == nullptr) << "a client follows with one image";
   image_ = image;
   moved_ = std::move(moved);
+  FillImage();
+}
+
+void MemoryEnsemble::Client::FillImage() {
   MemoryTree::Changes nodes = ensemble_->tree_.All();
   nodes.erase(std::remove_if(nodes.begin(), nodes.end(),
                              [](const ZnodeChange& node) { return absl::StartsWith(node.path, "/consumers"); }),

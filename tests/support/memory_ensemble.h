@@ -69,6 +69,8 @@ class MemoryEnsemble {
   broker::cluster::WriteOutcome Commit(const std::vector<broker::cluster::Write>& writes);
   std::optional<broker::cluster::Value> Get(const std::string& path) const { return tree_.Get(path); }
   const MemoryTree& tree() const { return tree_; }
+  // Continues with `tree`. All sessions end, and all images are filled again; observers are not told.
+  void Restore(MemoryTree tree);
   // Sees every transaction when it has happened, before anybody hears of it: the place for invariants.
   using Observer = std::function<void(const MemoryTree::Changes&, int64_t zxid)>;
   void Observe(Observer observer) { observers_.push_back(std::move(observer)); }
@@ -161,6 +163,7 @@ class MemoryEnsemble::Client final : public broker::cluster::Store {
   template <typename Result>
   void Call(std::function<Result()> execute, absl::AnyInvocable<void(Result)> done, Result unanswered);
   void Hear(const std::shared_ptr<const MemoryTree::Changes>& changes, int64_t zxid);
+  void FillImage();
   void BeginSession();
   void Tell(SessionEvent event);
   void HoldLines();

@@ -68,6 +68,16 @@ bool MemoryTree::EndSession(int64_t session, Changes* changes) {
   return !changes->empty();
 }
 
+void MemoryTree::Jump(int64_t floor, int32_t version_gap, const std::string& except) {
+  absl::erase_if(nodes_, [](const auto& node) { return node.second.owner != 0; });
+  zxid_ = floor;
+  for (auto& [path, node] : nodes_) {
+    if (path == except) continue;
+    node.value.mzxid = floor;
+    node.value.version += version_gap;
+  }
+}
+
 MemoryTree::Changes MemoryTree::Touched() const {
   Changes changes;
   std::set<std::string> seen;

@@ -26,6 +26,10 @@ class MemoryTree {
   // Removes the ephemerals of a session, in one transaction. False: there were none.
   bool EndSession(int64_t session, Changes* changes);
 
+  // What a restore does (K5 to K7): ephemerals are deleted, and every other node counts as written at `floor`.
+  // The node `except` stays as it is.
+  void Jump(int64_t floor, int32_t version_gap, const std::string& except = "");
+
   std::optional<broker::cluster::Value> Get(const std::string& path) const;
   std::vector<std::pair<std::string, broker::cluster::Value>> Children(const std::string& path) const;
   // Every node, in the order of the paths.

@@ -24,18 +24,31 @@ void StateJudge::See(const std::vector<broker::cluster::ZnodeChange>& changes) {
       SeeState({path.name, path.number}, state);
     } else if (path.kind == ImagePath::Kind::kGroupSlot) {
       const broker::cluster::GroupSlot slot = *broker::cluster::DecodeGroupSlot(*change.data, change.version);
-      Expect(slot.epoch == slots_[path.number].epoch + 1, absl::StrCat(change.path, " skips an epoch"));
+      Expect(restored_ ? slot.epoch > slots_[path.number].epoch : slot.epoch == slots_[path.number].epoch + 1,
+             absl::StrCat(change.path, " skips an epoch"));
       slots_[path.number] = slot;
       ++slot_moves_;
     } else if (path.kind == ImagePath::Kind::kControllerEpoch) {
       const int64_t epoch = *broker::cluster::DecodeNumber(*change.data);
-      Expect(epoch == controller_epoch_ + 1, absl::StrCat("controller epoch ", epoch, " behind ", controller_epoch_));
+      Expect(restored_ ? epoch > controller_epoch_ : epoch == controller_epoch_ + 1,
+             absl::StrCat("controller epoch ", epoch, " behind ", controller_epoch_));
       controller_epoch_ = epoch;
     }
   }
 }
 
+void StateJudge::OnRestore(const std::vector<broker::cluster::ZnodeChange>& nodes) {
+  restored_ = true;
+  states_.clear();
+  unrecovered_.clear();
+  for (const broker::cluster::ZnodeChange& node : nodes) {
+    const ImagePath path = broker::cluster::ParseImagePath(node.path);
+    if (path.kind == ImagePath::Kind::kPartitionState) unrecovered_.insert({path.name, path.number});
+  }
+}
+
 void StateJudge::SeeState(const TopicPartition& partition, const std::optional<PartitionState>& now) {
+  unrecovered_.erase(partition);
   const auto known = states_.find(partition);
   if (!now.has_value()) {
     if (known != states_.end()) states_.erase(known);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +21,10 @@ class StateJudge {
 
   // All that one transaction changed.
   void See(const std::vector<broker::cluster::ZnodeChange>& changes);
+  // The ensemble was restored and has these nodes. Epochs must resume above all earlier ones (K13).
+  void OnRestore(const std::vector<broker::cluster::ZnodeChange>& nodes);
+  // Restored states that the controller has not replaced yet.
+  size_t unrecovered() const { return unrecovered_.size(); }
   // What happened first that must not; empty: nothing.
   const std::string& violation() const { return violation_; }
 
@@ -42,6 +47,8 @@ class StateJudge {
   std::map<TopicPartition, broker::LeaderEpoch> last_epochs_;  // also of lives that are over
   std::map<std::pair<TopicPartition, broker::LeaderEpoch>, broker::BrokerId> leaders_;
   std::map<int32_t, broker::cluster::GroupSlot> slots_;
+  std::set<TopicPartition> unrecovered_;
+  bool restored_ = false;
   int64_t controller_epoch_ = 0;
   uint64_t elections_ = 0;
   uint64_t in_sync_changes_ = 0;

@@ -45,7 +45,7 @@ broker::BrokerOptions Options(Random* random) {
 }
 
 // Every other seed stands on a simulated Synod ensemble, the others on one in memory, which is faster and has worse
-// manners.
+// manners. Half of those also restore it from backups.
 std::unique_ptr<EnsembleBelow> MakeBelow(uint64_t seed, World* world) {
   if (seed % 2 == 0) return std::make_unique<SynodBelow>(world);
   return std::make_unique<MemoryBelow>(world);
@@ -53,7 +53,7 @@ std::unique_ptr<EnsembleBelow> MakeBelow(uint64_t seed, World* world) {
 
 class Cluster {
  public:
-  explicit Cluster(const RunOptions& options)
+  Cluster(const RunOptions& options, bool hide_restores)
       : options_(options),
         world_(options.seed),
         random_(world_.random().Fork()),
@@ -65,6 +65,11 @@ class Cluster {
                 [this](const std::string& what) { Say(what); }) {
     const int brokers = options.machines != 0 ? options.machines : static_cast<int>(random_.Between(3, 5));
     below_->Observe([this](const std::vector<broker::cluster::ZnodeChange>& changes) { BackUp(changes); });
+    if (options.seed % 4 == 1) {
+      restores_ = std::make_unique<Restores>(static_cast<MemoryBelow*>(below_.get())->ensemble(), &judge_, &counts_,
+                                             hide_restores);
+      faults_.AddRestores(restores_.get());
+    }
     const broker::BrokerOptions common = Options(&random_);
     for (int id = 1; id <= brokers; ++id)
       brokers_.push_back(std::make_unique<SimBroker>(&world_, &network_, below_.get(), id, common));
@@ -96,6 +101,7 @@ class Cluster {
     for (const auto& producer : producers_) producer->Start();
     for (const auto& member : members_) member->Start();
     admin_->Start();
+    if (restores_ != nullptr) restores_->BackUp();
     faults_.Begin();
     LoseMembers();
     StepUntil(kFaultPhase, nullptr);
@@ -104,7 +110,7 @@ class Cluster {
     if (failure_.empty() && !WhyNotQuiet().empty()) Fail("not quiet long after the faults ended: " + WhyNotQuiet());
     if (failure_.empty()) judge_.JudgeLogs();
     LookForViolations();
-    if (failure_.empty()) RemoveAndRestoreZnodes();
+    if (failure_.empty() && restores_ == nullptr) RemoveAndRestoreZnodes();
     LookForViolations();
     return Result();
   }
@@ -174,13 +180,15 @@ class Cluster {
   }
 
   std::string WhyNotQuiet() {
+    if (restores_ != nullptr) restores_->GiveUpOnLostLogs("gone");
     const bool passing = below_->Get("/brokers/topics/gone").has_value();
     for (const auto& producer : producers_) {
       if (!passing && producer->topic_may_go()) producer->GiveUp();
       if (!producer->Idle()) return producer->ToString();
     }
     if (const std::string why = judge_.Unsettled(); !why.empty()) return why;
-    if (judge_.Quarantined() > 0) return "a replica of a topic that was deleted in order is in quarantine (B9)";
+    if (restores_ == nullptr && judge_.Quarantined() > 0)
+      return "a replica of a topic that was deleted in order is in quarantine (B9)";
     const std::map<TopicPartition, int64_t> ends = judge_.Ends();
     size_t read = 0;
     for (const auto& member : members_) {
@@ -273,7 +281,7 @@ class Cluster {
     add("records read", truth_.read());
     add("elections", judge_.states().elections());
     add("partitions begun anew", judge_.states().begun_anew());
-    add("controllers", static_cast<uint64_t>(judge_.states().controller_epoch()));
+    add("controllers", restores_ == nullptr ? static_cast<uint64_t>(judge_.states().controller_epoch()) : 0);
     add("group slots moved", judge_.states().slot_moves());
     counts_["simulated seconds"] += static_cast<uint64_t>(absl::ToInt64Seconds(world_.now()));
     return {failure_, counts_, world_.events(), world_.trace(), plan_.struck()};
@@ -290,6 +298,7 @@ class Cluster {
   ClusterJudge judge_;
   FaultPlan plan_;
   BrokerFaults faults_;
+  std::unique_ptr<Restores> restores_;
   std::vector<TopicPartition> steady_;
   int clients_ = 0;
   std::unique_ptr<Administrator> admin_;
@@ -302,6 +311,10 @@ class Cluster {
 
 }  // namespace
 
-RunResult RunBrokers(const RunOptions& options) { return Cluster(options).Run(); }
+RunResult RunBrokers(const RunOptions& options) { return Cluster(options, /*hide_restores=*/false).Run(); }
+
+RunResult RunBrokersWithHiddenRestores(const RunOptions& options) {
+  return Cluster(options, /*hide_restores=*/true).Run();
+}
 
 }  // namespace synod::sim

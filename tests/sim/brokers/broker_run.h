@@ -8,5 +8,7 @@ namespace synod::sim {
 
 // Deterministic: the same options give the same result and trace.
 RunResult RunBrokers(const RunOptions& options);
+// The same, but the brokers cannot tell that the ensemble was restored. Such runs show what K10 to K13 prevent.
+RunResult RunBrokersWithHiddenRestores(const RunOptions& options);
 
 }  // namespace synod::sim

@@ -29,12 +29,38 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   std::printf("%s\n", ToString(total).c_str());
   if (seeds < 20) return;
   // A run whose faults miss is no proof.
-  for (const std::string must :
-       {"crashes", "power cuts", "pauses", "partitions", "wiped disks", "damaged logs", "controllers killed",
-        "elections", "followers diverged", "batches re-sent", "group slots moved", "members fenced", "topics deleted",
-        "reassignments", "full disks", "descriptor shortages", "lost directories", "replicas quarantined"}) {
+  for (const std::string must : {"crashes",
+                                 "power cuts",
+                                 "pauses",
+                                 "partitions",
+                                 "wiped disks",
+                                 "damaged logs",
+                                 "controllers killed",
+                                 "elections",
+                                 "followers diverged",
+                                 "batches re-sent",
+                                 "group slots moved",
+                                 "members fenced",
+                                 "topics deleted",
+                                 "reassignments",
+                                 "full disks",
+                                 "descriptor shortages",
+                                 "lost directories",
+                                 "replicas quarantined",
+                                 "restores",
+                                 "backups restored again",
+                                 "brokers down during a restore"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
+}
+
+TEST(BrokerSeeds, K14RestoresThatBrokersCannotSeeBreakPromises) {
+  spdlog::set_level(spdlog::level::off);
+  std::string failures;
+  for (uint64_t seed = 1; seed < 40 && failures.empty(); seed += 4)
+    failures = RunBrokersWithHiddenRestores({seed}).failure;
+  std::printf("%s\n", failures.c_str());
+  EXPECT_NE(failures, "");
 }
 
 TEST(BrokerSeeds, OneSeedGivesOneTrace) {

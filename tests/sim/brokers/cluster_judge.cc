@@ -50,6 +50,14 @@ void ClusterJudge::See(const std::vector<ZnodeChange>& changes) {
     const ImagePath path = broker::cluster::ParseImagePath(change.path);
     if (path.kind == ImagePath::Kind::kTopic) SeeTopic(path.name, change);
     if (change.path.starts_with(broker::cluster::kGroupsPath)) SeeOffset(change);
+    if (path.kind == ImagePath::Kind::kTombstone) {
+      broker::TopicId id;
+      if (broker::TopicId::Parse(path.name, &id)) deleted_.insert(id);
+    }
+    if (change.path == broker::cluster::kProducerIdBlockPath) {
+      const broker::cluster::ProducerIdBlock block = *broker::cluster::DecodeProducerIdBlock(*change.data);
+      if (block.first <= std::exchange(last_producer_id_, block.last)) Violated("producer ids repeat (K13)");
+    }
   }
   for (const ZnodeChange& change : changes) {
     const ImagePath path = broker::cluster::ParseImagePath(change.path);
@@ -62,6 +70,16 @@ void ClusterJudge::See(const std::vector<ZnodeChange>& changes) {
   }
 }
 
+void ClusterJudge::OnRestore(const std::vector<ZnodeChange>& nodes) {
+  states_.OnRestore(nodes);
+  topics_.clear();
+  committed_.clear();
+  for (const ZnodeChange& node : nodes) {
+    const ImagePath path = broker::cluster::ParseImagePath(node.path);
+    if (path.kind == ImagePath::Kind::kTopic) SeeTopic(path.name, node);
+  }
+}
+
 void ClusterJudge::SeeTopic(const std::string& name, const ZnodeChange& change) {
   if (!change.data.has_value()) {
     topics_.erase(name);
@@ -71,7 +89,9 @@ void ClusterJudge::SeeTopic(const std::string& name, const ZnodeChange& change) 
   Topic& topic = topics_[name];
   if (topic.id != info.id) {
     const bool first = first_ids_.try_emplace(name, info.id).first->second == info.id;
-    topic = {.id = info.id, .born = world_->now(), .first = first};
+    topic = {.id = info.id,
+             .born = births_.try_emplace(info.id, world_->now()).first->second,
+             .first = first && !deleted_.contains(info.id)};
     ids_.insert(info.id);
     ++topics_born_;
   }
@@ -94,11 +114,12 @@ void ClusterJudge::SeeOffset(const ZnodeChange& change) {
   int64_t& last = committed_[change.path];
   if (*offset < last) Violated(absl::StrCat(change.path, " went back from ", last, " to ", *offset));
   last = *offset;
+  ever_committed_[change.path] = std::max(ever_committed_[change.path], last);
 }
 
 void ClusterJudge::OnCommitted(const std::string& group, const TopicPartition& partition, int64_t offset) {
-  const auto found = committed_.find(broker::cluster::GroupOffsetPath(group, partition));
-  if (found == committed_.end() || found->second < offset)
+  const auto found = ever_committed_.find(broker::cluster::GroupOffsetPath(group, partition));
+  if (found == ever_committed_.end() || found->second < offset)
     Violated(absl::StrCat("offset ", offset, " of ", group, " in ", partition.ToString(),
                           " was acknowledged and is not stored"));
 }
@@ -137,6 +158,7 @@ std::string ClusterJudge::HeldText(const TopicPartition& partition) const {
 }
 
 bool ClusterJudge::EverythingIsHeld(int without) {
+  if (states_.unrecovered() > 0) return false;
   return std::all_of(states_.states().begin(), states_.states().end(),
                      [&](const auto& entry) { return IsHeld(entry.first, entry.second, without); });
 }

@@ -26,6 +26,8 @@ class ClusterJudge {
   // The ensemble lists somebody as in sync who has, on his disk, all that was acknowledged. A broker that is out of the
   // running (`without`) does not count. Every partition whose topic stays.
   bool EverythingIsHeld(int without = 0);
+  // The ensemble was restored and has these nodes.
+  void OnRestore(const std::vector<broker::cluster::ZnodeChange>& nodes);
   // A client was told that this offset is committed.
   void OnCommitted(const std::string& group, const TopicPartition& partition, int64_t offset);
 
@@ -76,6 +78,10 @@ class ClusterJudge {
   std::map<std::string, broker::TopicId> first_ids_;  // by name
   std::set<broker::TopicId> ids_;                     // that there ever were
   std::map<std::string, int64_t> committed_;          // by path
+  std::map<std::string, int64_t> ever_committed_;     // the same, in any history
+  std::map<broker::TopicId, absl::Duration> births_;
+  std::set<broker::TopicId> deleted_;  // in any history
+  int64_t last_producer_id_ = -1;
   uint64_t topics_born_ = 0;
   uint64_t offsets_written_ = 0;
   std::string violation_;

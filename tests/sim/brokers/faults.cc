@@ -35,6 +35,7 @@ void BrokerFaults::Next(int number) {
 void BrokerFaults::Strike() {
   SimBroker& broker = Any();
   if (random_.OneIn(2)) Any().ForgetCache();
+  if (restores_ != nullptr && random_.OneIn(6)) return RestoreEnsemble();
   switch (random_.Below(18)) {
     case 0:
     case 1:
@@ -171,11 +172,24 @@ void BrokerFaults::TakeDescriptors(SimBroker& broker) {
              [&broker] { broker.LimitDescriptors(SimDisk::kUnlimited); });
 }
 
+// Not while a disk is lost or damaged: then partitions wait for the operator.
+void BrokerFaults::RestoreEnsemble() {
+  if (fragile_ != nullptr && judge_->Unsettled().empty() && judge_->Damaged().empty()) fragile_ = nullptr;
+  if (random_.OneIn(5)) {
+    say_("the ensemble is backed up");
+    return restores_->BackUp();
+  }
+  if (fragile_ != nullptr) return;
+  say_("the ensemble is restored");
+  for (const auto& broker : *brokers_) Count("brokers down during a restore") += broker->up() ? 0 : 1;
+  restores_->Restore();
+}
+
 // One broker at a time loses what it had on its disk, all of it or a bit: what the cluster promises to survive. It is
 // down first, so that nothing it had on its way can change the in-sync sets any more.
 void BrokerFaults::SpoilDisk() {
   if (fragile_ != nullptr && judge_->Unsettled().empty() && judge_->Damaged().empty()) fragile_ = nullptr;
-  if (fragile_ != nullptr) return;
+  if (fragile_ != nullptr || (restores_ != nullptr && !judge_->Unsettled().empty())) return;
   SimBroker& broker = Any();
   if (!broker.up()) return;
   fragile_ = &broker;

@@ -7,6 +7,7 @@
 
 #include "tests/sim/brokers/cluster_judge.h"
 #include "tests/sim/brokers/ensemble.h"
+#include "tests/sim/brokers/restores.h"
 #include "tests/sim/brokers/sim_broker.h"
 #include "tests/sim/brokers/wire.h"
 #include "tests/sim/fault_plan.h"
@@ -21,6 +22,8 @@ class BrokerFaults {
   BrokerFaults(World* world, BrokerNetwork* network, EnsembleBelow* below, ClusterJudge* judge,
                ClusterJudge::Brokers* brokers, FaultPlan* plan, RunCounts* counts, Say say);
 
+  // From now on the ensemble is also backed up and restored. It must outlive this object.
+  void AddRestores(Restores* restores) { restores_ = restores; }
   void Begin() { Next(1); }
   // After every event: a process that vanished or left in order is cleared away, and started again later.
   void LookAfter();
@@ -37,6 +40,7 @@ class BrokerFaults {
   void Partition();
   void FillDisk(SimBroker& broker);
   void TakeDescriptors(SimBroker& broker);
+  void RestoreEnsemble();
   void SpoilDisk();
   void Spoil(SimBroker& broker);
   void StartLater(SimBroker& broker, uint64_t most_ms);
@@ -54,6 +58,7 @@ class BrokerFaults {
   const Say say_;
   Random random_;                 // the dice of the fault that strikes
   SimBroker* fragile_ = nullptr;  // lost something, and not everybody is in sync again
+  Restores* restores_ = nullptr;
   bool ended_ = false;
 };
 

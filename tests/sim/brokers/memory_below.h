@@ -18,6 +18,8 @@ class MemoryBelow final : public EnsembleBelow {
   std::string Violation() const override { return violation_; }
   void AddCounts(RunCounts* counts) const override;
 
+  MemoryEnsemble* ensemble() { return &ensemble_; }
+
  private:
   class Session;
   void JudgeWriter(const broker::cluster::ZnodeChange& change);

@@ -234,6 +234,9 @@ void SimBroker::RememberHeld() {
   process_->node->replicas()->ForEach([&](Partition* partition) {
     held[{partition->topic_id(), partition->name().partition}] = HeldBy(*partition);
   });
+  for (const auto& [key, log] : process_->node->replicas()->quarantined()) {
+    if (log.end_offset >= 0) held[{key.first, key.second.partition}] = log.end_offset;
+  }
   held_ = std::move(held);
 }
 
@@ -248,6 +251,11 @@ int64_t SimBroker::HeldBy(const Partition& partition) const {
 int64_t SimBroker::HeldEnd(const broker::TopicId& topic, int32_t index) const {
   const Partition* const partition = up() && !left_ ? process_->node->replicas()->Find(topic, index) : nullptr;
   if (partition != nullptr) return HeldBy(*partition);
+  if (up()) {
+    for (const auto& [key, log] : process_->node->replicas()->quarantined()) {
+      if (key.first == topic && key.second.partition == index && log.end_offset >= 0) return log.end_offset;
+    }
+  }
   const auto found = held_.find({topic, index});
   return found == held_.end() ? -1 : found->second;
 }

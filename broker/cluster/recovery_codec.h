@@ -1,0 +1,27 @@
+// The JSON of journal entries, recovery reports and recovery statuses (docs/formats/replica_journal.md). Errors are as
+// in znode_codec.h.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "broker/cluster/recovery_records.h"
+#include "broker/model/topic_settings.h"
+
+namespace synod::broker::cluster {
+
+// Settings that have no effect under the topic's cleanup.policy are left at their defaults.
+Cleanup CleanupOf(const TopicSettings& settings);
+
+std::string EncodeJournalEntry(const JournalEntry& entry);
+absl::StatusOr<JournalEntry> DecodeJournalEntry(std::string_view data);
+
+std::string EncodeRecoveryReport(const RecoveryReport& report);
+absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data);
+
+std::string EncodeRecoveryStatus(const RecoveryStatus& status);
+absl::StatusOr<RecoveryStatus> DecodeRecoveryStatus(std::string_view data);
+
+}  // namespace synod::broker::cluster

@@ -1,0 +1,127 @@
+#include "broker/replication/recovery_reporter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "broker/cluster/recovery_codec.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+
+namespace synod::broker::replication {
+namespace {
+
+constexpr absl::Duration kReporterDelay = absl::Milliseconds(20);
+constexpr absl::Duration kReporterRetry = absl::Milliseconds(200);
+constexpr size_t kReporterWrites = 200;
+// Keeps a report below Store::kMaxBytes. The rest follows when these partitions are recovered.
+constexpr size_t kPartitionsPerReport = 2000;
+
+}  // namespace
+
+void RecoveryReporter::OnImage(const cluster::ImageDelta& delta) {
+  const cluster::ClusterImage& image = *parts_.image;
+  for (const std::string& topic : delta.recoveries) Examine(topic);
+  for (const std::string& topic : delta.topics) {
+    if (!image.trusted({topic, INT32_MAX}) || image.history().reports.contains(topic)) Examine(topic);
+  }
+  for (const TopicPartition& name : delta.partitions) {
+    if (!image.trusted(name) || image.history().reports.contains(name.topic)) Examine(name.topic);
+  }
+}
+
+void RecoveryReporter::ExamineAll() {
+  for (const auto& [name, topic] : parts_.image->topics()) Examine(name);
+  ExamineReported();
+}
+
+void RecoveryReporter::ExamineReported() {
+  for (const auto& [name, reports] : parts_.image->history().reports) {
+    if (reports.contains(parts_.self)) Examine(name);
+  }
+}
+
+void RecoveryReporter::Revoke(const TopicPartition& name, const cluster::PartitionState& state) {
+  revoked_[name] = state;
+  Schedule(kReporterDelay);
+}
+
+void RecoveryReporter::Examine(const std::string& topic) {
+  due_.insert(topic);
+  Schedule(kReporterDelay);
+}
+
+void RecoveryReporter::Schedule(absl::Duration delay) {
+  if (std::exchange(busy_, true)) return;
+  parts_.loop->PostAfter(delay, scope_.Bind([this] {
+    busy_ = false;
+    Write();
+  }));
+}
+
+std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std::string& name) const {
+  const cluster::TopicInfo* topic = parts_.image->topic(name);
+  if (topic == nullptr || topic->deleting) return std::nullopt;
+  cluster::RecoveryReport report;
+  report.czxid = parts_.registration->czxid;
+  bool needed = false;
+  // The journal also knows the partitions that were added in the lost history.
+  const int32_t last =
+      std::max(static_cast<int32_t>(topic->partitions.size()) - 1, parts_.journal->LastPartition(topic->id));
+  for (TopicPartition partition{name, 0}; partition.partition <= last; ++partition.partition) {
+    if (parts_.image->trusted(partition)) continue;
+    needed = true;
+    if (report.partitions.size() == kPartitionsPerReport) {
+      report.limit = partition.partition;
+      break;
+    }
+    report.zxid = std::max(report.zxid, parts_.image->untrusted_since(partition));
+    cluster::ReplicaReport replica;
+    replica.entry = parts_.journal->Latest({topic->id, partition.partition});
+    parts_.describe(partition, topic->id, &replica);
+    if (replica != cluster::ReplicaReport()) report.partitions[partition.partition] = std::move(replica);
+  }
+  return needed ? std::optional(std::move(report)) : std::nullopt;
+}
+
+void RecoveryReporter::Write() {
+  if (!parts_.ready() || parts_.image->zxid() < written_zxid_) return Schedule(kReporterRetry);
+  std::erase_if(revoked_, [this](const auto& revoked) {
+    const cluster::PartitionInfo* info = parts_.image->partition(revoked.first);
+    return info == nullptr || info->state != revoked.second;
+  });
+  std::vector<cluster::Write> writes;
+  for (const auto& [name, state] : revoked_) {
+    if (writes.size() == kReporterWrites) break;
+    cluster::PartitionState untrusted = state;
+    untrusted.history = cluster::kRevokedHistory;
+    writes.push_back(cluster::Write::Set(cluster::PartitionStatePath(name), cluster::EncodePartitionState(untrusted),
+                                         state.version));
+  }
+  // A topic stays due until the image shows the report that is wanted.
+  size_t bytes = 0;
+  for (auto name = due_.begin(); revoked_.empty() && name != due_.end() && writes.size() < kReporterWrites;) {
+    const std::optional<cluster::RecoveryReport> wanted = WantedReport(*name);
+    const cluster::RecoveryReport* known = parts_.image->history().ReportOf(*name, parts_.self);
+    if (known == nullptr ? !wanted.has_value() : wanted == *known) {
+      name = due_.erase(name);
+      continue;
+    }
+    const std::string path = cluster::RecoveryReportPath(parts_.self, *name++);
+    cluster::Write write = wanted.has_value() ? cluster::Write::Put(path, cluster::EncodeRecoveryReport(*wanted))
+                                              : cluster::Write::DeleteTree(path);
+    write.make_parents = wanted.has_value();
+    bytes += write.data.size();
+    if (!writes.empty() && bytes > cluster::Store::kMaxBytes) break;
+    writes.push_back(std::move(write));
+  }
+  if (writes.empty()) return;
+  busy_ = true;
+  parts_.store->Commit(std::move(writes), scope_.Bind([this](const cluster::WriteOutcome& outcome) {
+    busy_ = false;
+    written_zxid_ = outcome.zxid;
+    Schedule(outcome.result == cluster::WriteResult::kDone ? kReporterDelay : kReporterRetry);
+  }));
+}
+
+}  // namespace synod::broker::replication

@@ -1,0 +1,64 @@
+// Tells the controller what this broker has of untrusted partitions, and revokes states that its journal contradicts
+// (K11).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/cluster/cluster_image.h"
+#include "broker/cluster/recovery_records.h"
+#include "broker/cluster/store.h"
+#include "broker/model/ids.h"
+#include "broker/replication/replica_journal.h"
+#include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
+
+namespace synod::broker::replication {
+
+// Loop thread only. One write at a time.
+class RecoveryReporter {
+ public:
+  // None is null; all outlive the object.
+  struct Parts {
+    BrokerId self;
+    Executor* loop = nullptr;
+    cluster::Store* store = nullptr;
+    const cluster::ClusterImage* image = nullptr;
+    const ReplicaJournal* journal = nullptr;
+    const Registration* registration = nullptr;
+    // Whether every untrusted partition of the image is stopped, and `describe` knows every log.
+    std::function<bool()> ready;
+    // Fills in the log's part of a report.
+    std::function<void(const TopicPartition&, const TopicId&, cluster::ReplicaReport*)> describe;
+  };
+
+  explicit RecoveryReporter(Parts parts) : parts_(std::move(parts)) {}
+  RecoveryReporter(const RecoveryReporter&) = delete;
+
+  void OnImage(const cluster::ImageDelta& delta);
+  // Examines every topic, or those that have a report.
+  void ExamineAll();
+  void ExamineReported();
+  // Makes the partition's present state untrusted for all brokers.
+  void Revoke(const TopicPartition& name, const cluster::PartitionState& state);
+
+ private:
+  void Examine(const std::string& topic);
+  void Schedule(absl::Duration delay);
+  std::optional<cluster::RecoveryReport> WantedReport(const std::string& name) const;
+  void Write();
+
+  const Parts parts_;
+  std::set<std::string> due_;
+  std::map<TopicPartition, cluster::PartitionState> revoked_;  // until the image shows another state
+  int64_t written_zxid_ = 0;
+  bool busy_ = false;
+  TaskScope scope_;
+};
+
+}  // namespace synod::broker::replication

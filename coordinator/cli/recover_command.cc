@@ -1,0 +1,155 @@
+// topic recover: shows which brokers the partitions wait for after a restore, and gives up on some of them (K12).
+#include <algorithm>
+#include <memory>
+#include <ostream>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "coordinator/base/printable.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
+#include "coordinator/cli/subtree.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr char kRecoveryStatuses[] = "/synod/recovery";
+constexpr int kRecoverAttempts = 20;  // the controller writes the same znode
+
+struct RecoverOptions {
+  std::string name;
+  std::vector<int32_t> without;
+  bool force = false;
+};
+
+// The content of /synod/recovery/TOPIC (docs/formats/replica_journal.md); null if it is something else.
+JsonValue ParseRecoveryStatus(const std::string& data) {
+  JsonValue status = JsonValue::parse(data, nullptr, /*allow_exceptions=*/false);
+  const auto is_wait = [](const JsonValue& wait) {
+    return wait.is_array() && wait.size() >= 3 && wait[0].is_number_integer() && wait[1].is_string() &&
+           wait[2].is_array();
+  };
+  const bool valid = status.is_object() && status["without"].is_array() && status["waiting"].is_array() &&
+                     std::all_of(status["waiting"].begin(), status["waiting"].end(), is_wait);
+  return valid ? status : JsonValue();
+}
+
+struct RecoveryWait {
+  std::string topic;
+  int32_t broker = 0;
+  std::string reason;
+  JsonValue partitions;
+};
+
+// Returns the exit code.
+int ReadRecoveryWaits(Environment& env, client::BlockingClient& client, const std::string& only,
+                      std::vector<RecoveryWait>* waits) {
+  WalkOptions options;
+  options.strength = client::ReadStrength::kLinearizable;
+  options.with_data = true;
+  std::string unreadable;
+  const client::Error error = Walk(client, kRecoveryStatuses, options, [&](WalkedNode& node) {
+    if (node.denied) unreadable = node.path;
+    if (node.path == kRecoveryStatuses) return WalkStep::kGoOn;
+    const std::string topic = node.path.substr(sizeof(kRecoveryStatuses));
+    if (!only.empty() && topic != only) return WalkStep::kSkipChildren;
+    JsonValue status = ParseRecoveryStatus(node.data.value_or(""));
+    if (status.is_null()) unreadable = node.path;
+    for (const JsonValue& wait : status["waiting"])
+      waits->push_back({topic, wait[0].get<int32_t>(), wait[1].get<std::string>(), wait[2]});
+    return WalkStep::kSkipChildren;
+  });
+  if (!error.ok() && error.code != client::ErrorCode::kNoNode) return env.Fail(error, kRecoveryStatuses);
+  return unreadable.empty() ? kExitOk : env.Refuse(unreadable + " is not a readable recovery status; check --auth");
+}
+
+void PrintRecoveryWaits(Environment& env, const std::vector<RecoveryWait>& waits) {
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITIONS", "WAITS FOR"}};
+  for (const RecoveryWait& wait : waits) {
+    const JsonValue json = {
+        {"topic", wait.topic}, {"broker", wait.broker}, {"reason", wait.reason}, {"partitions", wait.partitions}};
+    if (env.settings.json) env.io.out << JsonText(json) << "\n";
+    rows.push_back({wait.topic, absl::StrCat(wait.partitions.size()),
+                    absl::StrCat("broker ", wait.broker, ", which ", wait.reason)});
+  }
+  if (!env.settings.json && !waits.empty()) env.io.out << AlignedTable(rows);
+  env.io.out.flush();
+  if (waits.empty()) env.Notice("no partition waits for a broker; --servers must include the brokers' chroot");
+}
+
+client::Error AddBrokersToLeaveOut(client::BlockingClient& client, const std::string& topic,
+                                   const std::vector<int32_t>& brokers) {
+  const std::string path = absl::StrCat(kRecoveryStatuses, "/", topic);
+  client::Error error;
+  for (int attempt = 0; attempt < kRecoverAttempts; ++attempt) {
+    const auto node = client.Get(path, client::ReadStrength::kLinearizable);
+    if (!node.ok()) return node.error().code == client::ErrorCode::kNoNode ? client::Error() : node.error();
+    JsonValue status = ParseRecoveryStatus(node->data.value_or(""));
+    JsonValue& without = status["without"];
+    for (const int32_t broker : brokers) {
+      if (std::find(without.begin(), without.end(), JsonValue(broker)) == without.end()) without.push_back(broker);
+    }
+    const auto outcome = client.Multi({client::Operation::Set(path, JsonText(status), node->stat.version)});
+    error = outcome.ok() ? outcome->error : outcome.error();
+    if (error.code != client::ErrorCode::kBadVersion && error.code != client::ErrorCode::kNoNode) break;
+  }
+  return error;
+}
+
+int RecoverTopics(Environment& env, const RecoverOptions& o) {
+  client::BlockingClient* client = o.without.empty() ? env.Reader() : env.Session();
+  if (client == nullptr) return kExitUsage;
+  std::vector<RecoveryWait> waits;
+  if (const int code = ReadRecoveryWaits(env, *client, o.name, &waits); code != kExitOk) return code;
+  if (o.without.empty()) {
+    PrintRecoveryWaits(env, waits);
+    return kExitOk;
+  }
+  std::set<std::string> topics;
+  for (const int32_t broker : o.without) {
+    bool awaited = false;
+    for (const RecoveryWait& wait : waits) {
+      if (wait.broker != broker) continue;
+      awaited = true;
+      topics.insert(wait.topic);
+    }
+    if (!awaited) {
+      return env.Refuse(absl::StrCat("no partition", o.name.empty() ? "" : " of ", o.name, " waits for broker ", broker,
+                                     "; `synod topic recover` lists the partitions that wait"));
+    }
+  }
+  const std::string brokers = absl::StrJoin(o.without, ", ");
+  const std::string question = absl::StrCat("Recover ", topics.size(), " topics without broker ", brokers,
+                                            "? Records that only it has are lost. If it is cut off, stop it first.");
+  if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was changed");
+  for (const std::string& topic : topics) {
+    const client::Error error = AddBrokersToLeaveOut(*client, topic, o.without);
+    if (!error.ok()) return env.Fail(error, "the topic " + topic);
+    const JsonValue json = {{"topic", topic}, {"without", o.without}};
+    env.io.out << (env.settings.json ? JsonText(json)
+                                     : absl::StrCat("Recovering ", Printable(topic), " without broker ", brokers))
+               << std::endl;
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run) {
+  auto o = std::make_shared<RecoverOptions>();
+  CLI::App* verb = topic.add_subcommand(
+      "recover", "List the partitions that wait for a broker after a restore, or recover them without it");
+  verb->add_option("TOPIC", o->name, "Name of the topic; default: all topics");
+  verb->add_option("--without", o->without, "Stop waiting for this broker; records that only it has are lost")
+      ->type_name("BROKER")
+      ->allow_extra_args(false);
+  verb->add_flag("-f,--force", o->force, "Do not ask for confirmation on a terminal");
+  verb->callback([o, &env, &run] { run = [o, &env] { return RecoverTopics(env, *o); }; });
+}
+
+}  // namespace synod::cli

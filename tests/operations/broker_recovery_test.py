@@ -1,0 +1,247 @@
+#!/usr/bin/python3
+"""K10 to K14: the ensemble goes back in time under real brokers, and no acknowledged record is lost."""
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+
+from hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from kafka import KafkaConsumer
+
+
+class Cluster:
+    """One coordinator and three brokers. Remembers every acknowledged record."""
+
+    def __init__(self, site):
+        self.site, self.acknowledged, self.sent = site, {}, 0
+        self.server = site.start_ensemble(1)[0]
+        site.start_brokers([1, 2, 3], {"auto.leader.rebalance.enable": "false", "log.retention.check.interval.ms": 200})
+
+    def addresses(self):
+        return ",".join(broker.address for broker in self.site.brokers.values() if broker.running())
+
+    def kcat(self, *words, stdin=""):
+        return subprocess.run(["kcat", "-b", self.addresses(), *map(str, words)], input=stdin, capture_output=True, text=True,
+                              timeout=DEADLINE_SECONDS, check=True).stdout
+
+    def produce(self, topic, *partitions):
+        """Each time as a new idempotent producer, whose sequence numbers start at 0."""
+        for partition in partitions:
+            self.sent += 1
+            self.kcat("-P", "-t", topic, "-p", partition, "-X", "enable.idempotence=true", stdin=f"record-{self.sent}\n")
+            self.acknowledged.setdefault(topic, []).append(f"{partition}:record-{self.sent}")
+
+    def verify(self, topic):
+        def stored():
+            return sorted(self.kcat("-C", "-t", topic, "-e", "-q", "-f", "%p:%s\n").split())
+        # A new leader's high watermark rises when its followers have fetched.
+        eventually(lambda: len(stored()) >= len(self.acknowledged[topic]), f"all records of {topic} are read", DEADLINE_SECONDS)
+        equal(stored(), sorted(self.acknowledged[topic]), f"records of {topic}")
+
+    def znode(self, path):
+        return json.loads(self.site.synod("get", path).stdout)
+
+    def state(self, topic, partition=0):
+        return self.znode(f"/brokers/topics/{topic}/partitions/{partition}/state")
+
+    def lines(self, *words):
+        return [json.loads(line) for line in self.site.synod("--json", *words).stdout.splitlines()]
+
+    def waits(self):
+        return {(wait["broker"], wait["reason"]) for wait in self.lines("topic", "recover")}
+
+    def metric(self, name):
+        broker = next(broker for broker in self.site.brokers.values() if broker.running())
+        return float(re.search(rf"^{name} (\S+)$", broker.page("/metrics"), re.MULTILINE).group(1))
+
+    def wait_recovered(self, topic, partitions, above):
+        """Every partition has a leader in an epoch well above `above`. Returns the highest epoch."""
+        def epochs():
+            found = [self.site.synod("get", f"/brokers/topics/{topic}/partitions/{index}/state", code=None) for index in range(partitions)]
+            states = [json.loads(done.stdout) for done in found if done.returncode == 0]
+            return [state["leader_epoch"] for state in states if state["leader"] >= 0 and state["leader_epoch"] >= above + 10000]
+        eventually(lambda: len(epochs()) == partitions, f"{topic} is recovered", DEADLINE_SECONDS)
+        eventually(lambda: self.metric("synod_broker_untrusted_partitions") == 0, "no partition is untrusted", DEADLINE_SECONDS)
+        return max(epochs())
+
+    def back_up(self):
+        path = os.path.join(self.site.path, "ensemble.backup")
+        self.site.synod("backup", path, admin=True)
+        return path
+
+    def restore(self, backup):
+        self.server.lose_disk()
+        run("synod-coordinator", "--restore", backup, "--fence-wait", 0, self.server.config)
+        self.server.start().wait_ready()
+
+
+def read(consumer, expected):
+    """Polls until the consumer has been given all of `expected`, and commits."""
+    missing = set(expected)
+
+    def poll():
+        for records in consumer.poll(100).values():
+            missing.difference_update(f"{record.partition}:{record.value.decode()}" for record in records)
+        return not missing
+    eventually(poll, "the group reads the records", DEADLINE_SECONDS)
+
+
+def an_old_backup_is_restored_twice_under_running_brokers(site):
+    cluster = Cluster(site)
+    site.synod("topic", "create", "orders", "-p", 3, "-r", 1, "--config", "retention.ms=3600000")
+    site.synod("topic", "create", "reborn", "-p", 1, "-r", 2)
+    consumer = KafkaConsumer("orders", bootstrap_servers=cluster.addresses(), group_id="billing", auto_offset_reset="earliest",
+                             api_version=(2, 1, 0), heartbeat_interval_ms=200, auto_commit_interval_ms=200, metadata_max_age_ms=500)
+    cluster.produce("orders", 0, 1, 2)
+    read(consumer, cluster.acknowledged["orders"])
+    backup = cluster.back_up()
+
+    # The history that is lost: a partition moves, partitions and topics are added, a topic is replaced, retention grows.
+    site.synod("topic", "alter", "orders", "--partitions", 4, "--config", "retention.ms=7200000")
+    site.synod("broker", "drain", 1)
+    site.synod("topic", "create", "newer", "-p", 2, "-r", 2)
+    site.synod("topic", "delete", "reborn")
+    site.synod("topic", "create", "reborn", "-p", 1, "-r", 2)
+    for broker in site.brokers.values():  # a new process takes a new block of producer ids
+        broker.stop(signal.SIGTERM)
+        broker.start().wait_ready()
+    cluster.produce("orders", 0, 1, 2, 3)
+    cluster.produce("newer", 0, 1)
+    cluster.produce("reborn", 0)
+    assignment = cluster.znode("/brokers/topics/orders")["partitions"]
+
+    epoch = 0
+    for _ in range(2):
+        cluster.restore(backup)
+        epoch = cluster.wait_recovered("orders", 4, epoch)
+        equal(cluster.znode("/brokers/topics/orders")["partitions"], assignment, "replicas")
+        site.broker(2).stop()
+        site.broker(2).start().wait_ready()
+        cluster.produce("orders", 0, 1, 2, 3)
+        cluster.verify("orders")
+        read(consumer, cluster.acknowledged["orders"][-4:])
+    consumer.close()
+    equal(cluster.znode("/config/topics/orders")["config"]["retention.ms"], "7200000", "retention")
+    check(int(cluster.znode("/latest_producer_id_block")["block_start"]) > 10**17, "producer ids jumped")
+
+    eventually(lambda: [topic["topic"] for topic in sorted(cluster.lines("topic", "quarantine"), key=lambda topic: topic["topic"])]
+               == ["newer", "reborn"], "the newer topics are in quarantine", DEADLINE_SECONDS)
+    site.synod("topic", "delete", "reborn")
+    for topic in ("newer", "reborn"):
+        site.synod("topic", "adopt", topic)
+        cluster.produce(topic, 0)
+        cluster.verify(topic)
+
+
+def lose_history_of_a_failover(cluster):
+    """The backup's leader misses a record. Returns it, and the last leader, which is down after the restore."""
+    cluster.site.synod("topic", "create", "orders", "-p", 1, "-r", 2)
+    cluster.produce("orders", 0)
+    stale = cluster.site.broker(cluster.state("orders")["leader"])
+    backup = cluster.back_up()
+    stale.stop()
+    cluster.produce("orders", 0)
+    last = cluster.site.broker(cluster.state("orders")["leader"])
+    last.stop()
+    cluster.restore(backup)
+    stale.start()
+    eventually(lambda: cluster.waits() == {(last.id, "is offline")}, "the partition waits for its last leader", DEADLINE_SECONDS)
+    eventually(lambda: stale.page("/ready") and cluster.metric("synod_broker_untrusted_partitions") == 1, "it is counted", DEADLINE_SECONDS)
+    return stale, last
+
+
+def a_partition_waits_for_its_last_leader_across_a_controller_failure(site):
+    cluster = Cluster(site)
+    _, last = lose_history_of_a_failover(cluster)
+    controller = site.broker(cluster.znode("/controller")["brokerid"])
+    check(f"recovery waits for broker {last.id}" in "".join(broker.log() for broker in site.brokers.values()), "the wait is logged")
+    controller.stop()
+    controller.start()
+    last.start()
+    cluster.wait_recovered("orders", 1, 0)
+    cluster.produce("orders", 0)
+    cluster.verify("orders")
+    eventually(lambda: not cluster.waits(), "nothing waits", DEADLINE_SECONDS)
+
+
+def a_broker_that_was_left_out_quarantines_its_log(site):
+    cluster = Cluster(site)
+    stale, last = lose_history_of_a_failover(cluster)
+    check("no partition waits for broker 9" in site.synod("topic", "recover", "--without", 9, code=1).stderr, "a wrong id is refused")
+    site.synod("topic", "recover", "--without", last.id)
+    cluster.wait_recovered("orders", 1, 0)
+    equal(cluster.state("orders")["leader"], stale.id, "leader")
+    given_up = cluster.acknowledged["orders"].pop().split(":")[1]
+    cluster.produce("orders", 0)
+    last.start()
+    eventually(lambda: len(cluster.state("orders")["isr"]) == 2, "it is in sync again", DEADLINE_SECONDS)
+    cluster.verify("orders")
+    kept = os.path.join(last.data, "quarantine")
+    equal(subprocess.run(["grep", "-rq", given_up, kept], check=False).returncode, 0, "the record that was given up is in quarantine")
+    eventually(lambda: cluster.lines("topic", "quarantine"), "the log is reported", DEADLINE_SECONDS)
+    site.synod("topic", "purge", "orders")
+    eventually(lambda: not os.listdir(kept), "the log is purged", DEADLINE_SECONDS)
+
+
+def a_wiped_last_leader_keeps_the_partition_offline(site):
+    cluster = Cluster(site)
+    _, last = lose_history_of_a_failover(cluster)
+    last.lose_disk()
+    last.start()
+    eventually(lambda: cluster.waits() == {(last.id, "has lost its data")}, "the loss is reported", DEADLINE_SECONDS)
+    site.synod("topic", "recover", "orders", "--without", last.id)
+    cluster.wait_recovered("orders", 1, 0)
+    cluster.acknowledged["orders"].pop()
+    cluster.verify("orders")
+
+
+def an_import_is_recovered_by_brokers_that_have_no_journal(site):
+    cluster = Cluster(site)
+    site.synod("topic", "create", "orders", "-p", 1, "-r", 2)
+    cluster.produce("orders", 0)
+    export = site.synod("export", "/").stdout
+    site.broker(cluster.state("orders")["leader"]).stop()
+    cluster.produce("orders", 0)
+    for broker in site.brokers.values():
+        broker.stop()
+        if os.path.exists(journal := os.path.join(broker.data, "replica-journal")):
+            os.remove(journal)
+    cluster.server.stop()
+    shutil.rmtree(os.path.join(cluster.server.data, "synod"))
+    cluster.server.start().wait_ready()
+    site.synod("import", "-", stdin=export, admin=True)
+    for broker in site.brokers.values():
+        broker.start()
+    cluster.wait_recovered("orders", 1, 0)
+    cluster.produce("orders", 0)
+    cluster.verify("orders")
+
+
+def a_state_znode_that_was_set_back_by_hand_is_recovered(site):
+    cluster = Cluster(site)
+    site.synod("topic", "create", "orders", "-p", 1, "-r", 2)
+    cluster.produce("orders", 0)
+    old = cluster.state("orders")
+    stale = site.broker(old["leader"])
+    stale.stop()
+    cluster.produce("orders", 0)
+    # One election after the edit must not reach the journal's epoch again.
+    last = site.broker(cluster.state("orders")["leader"])
+    last.stop()
+    last.start().wait_ready()
+    cluster.produce("orders", 0)
+    site.synod("set", "/brokers/topics/orders/partitions/0/state", json.dumps(old))
+    eventually(lambda: cluster.waits() == {(stale.id, "is offline")}, "the state is revoked", DEADLINE_SECONDS)
+    stale.start()
+    cluster.wait_recovered("orders", 1, 0)
+    cluster.verify("orders")
+
+
+if __name__ == "__main__":
+    sys.exit(main("broker_recovery", [
+        an_old_backup_is_restored_twice_under_running_brokers, a_partition_waits_for_its_last_leader_across_a_controller_failure,
+        a_broker_that_was_left_out_quarantines_its_log, a_wiped_last_leader_keeps_the_partition_offline,
+        an_import_is_recovered_by_brokers_that_have_no_journal, a_state_znode_that_was_set_back_by_hand_is_recovered]))

@@ -1,0 +1,35 @@
+// Backs the ensemble in memory up and restores it under the brokers, as K5 to K7 describe (K14).
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tests/sim/brokers/cluster_judge.h"
+#include "tests/sim/sim_run.h"
+#include "tests/support/memory_ensemble.h"
+
+namespace synod::sim {
+
+class Restores {
+ public:
+  // Creates /cluster/id. `hidden`: a restore leaves that znode as it is, so brokers cannot tell. All must outlive it.
+  Restores(MemoryEnsemble* ensemble, ClusterJudge* judge, RunCounts* counts, bool hidden);
+
+  void BackUp();
+  // The last backup, each time as if a day had passed.
+  void Restore();
+  // As `synod topic recover --without` for every running broker that the topic waits for. A topic that was deleted
+  // after the backup needs it if only some of its replicas were erased.
+  void GiveUpOnLostLogs(const std::string& topic);
+
+ private:
+  MemoryEnsemble* const ensemble_;
+  ClusterJudge* const judge_;
+  RunCounts* const counts_;
+  const bool hidden_;
+  MemoryTree backup_;
+  bool backup_used_ = false;
+  int64_t days_ = 0;
+};
+
+}  // namespace synod::sim
