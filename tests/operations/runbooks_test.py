@@ -75,6 +75,8 @@ def a_broker_is_added_and_removed(site):
 
 def an_upgrade_restarts_every_process_and_keeps_sessions_and_records(site):
     fleet = ensemble(site, programs="/run/old-programs")
+    for number in (1, 2, 3):
+        fleet[number].run("sed -i '/^ensembleId=$/d' /etc/synod/zoo.cfg")  # e9708d2 reports no lineage
     fleet.follow("Add brokers")
     fill_topic(fleet, "orders")
     with surviving_session():
