@@ -107,8 +107,10 @@ def first_server_of_a_grown_ensemble_loses_its_disk(site):  # M8
     replace_disk(one.start)
     replace_disk(unreachable)
     one.stop()
-    check("belongs to lineage" in run("synod-coordinator", one.configure([one], {"ensembleId": "f" * 16}).config, code=1).stderr, "another lineage")
-    check("16 hexadecimal digits" in run("synod-coordinator", one.configure([one], {"ensembleId": lineage[1:]}).config, code=1).stderr, "a cut id")
+    check("belongs to lineage" in run("synod-coordinator", one.configure([one], {"ensembleId": "f" * 16}).config, code=1).stderr,
+          "another lineage")
+    check("16 hexadecimal digits" in run("synod-coordinator", one.configure([one], {"ensembleId": lineage[1:]}).config, code=1).stderr,
+          "a cut id")
     one.lose_disk()
     check("ensembleId is" in offline("--bootstrap", one.configure([one], {"ensembleId": lineage}), code=1).stderr, "bootstrap with an id")
 

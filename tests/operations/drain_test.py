@@ -64,8 +64,8 @@ class Cluster:
         eventually(lambda: len(self.acknowledged) > before + self.partitions, "the producer is still served", DEADLINE_SECONDS)
         self.close()
         brokers = ",".join(broker.address for broker in self.site.brokers.values() if broker.running())
-        lines = subprocess.run(["kcat", "-b", brokers, "-C", "-t", "orders", "-e", "-q", "-f", "%p %o %s\n"], capture_output=True, text=True,
-                               timeout=DEADLINE_SECONDS, check=True).stdout.splitlines()
+        lines = subprocess.run(["kcat", "-b", brokers, "-C", "-t", "orders", "-e", "-q", "-f", "%p %o %s\n"], capture_output=True,
+                               text=True, timeout=DEADLINE_SECONDS, check=True).stdout.splitlines()
         stored = {(int(partition), int(offset)): value for partition, offset, value in map(str.split, lines)}
         equal([place for place, value in self.acknowledged.items() if stored.get(place) != value], [], "lost records")
         equal(sum(len(value) == 400_000 for value in stored.values()), 4 * self.partitions, "records from before the moves")
@@ -154,7 +154,8 @@ def drain_is_throttled_and_resumes_after_an_interrupt(site, cluster):
     check(not any(1 in replicas for replicas in cluster.topic("late")["partitions"].values()), "the new topic is drained too")
     check("can be stopped" in output and "the controller role" in output, output)
     for partition, replicas in cluster.topic()["partitions"].items():
-        check(len(replicas) == 2 and set(before["partitions"][partition]) - set(replicas) <= {1} and 1 not in replicas, f"replicas {replicas}")
+        check(len(replicas) == 2 and set(before["partitions"][partition]) - set(replicas) <= {1} and 1 not in replicas,
+              f"replicas {replicas}")
     equal(cluster.throttles(), own, "only the operator's throttles remain")
     equal([name for name in cluster.zk.get_children("/synod") if "reassignment" in name], [])
     site.broker(1).stop(signal.SIGTERM)

@@ -78,7 +78,8 @@ def an_import_without_admin_warns(site):
         client.set_acls("/", [make_acl("world", "anyone", read=True, create=True)])
     said(site.synod("import", stdin=export, servers=[target]).stderr, "warning: zxids did not jump", "ADMIN permission on /")
     equal((history_floor(site, target), next_item(target)), (0, 7))
-    done = site.synod("--json", "import", "--into", "/far", stdin=export.replace('"next_sequence":7', '"next_sequence":7000000'), servers=[target])
+    done = site.synod("--json", "import", "--into", "/far", stdin=export.replace('"next_sequence":7', '"next_sequence":7000000'),
+                      servers=[target])
     said(json.loads(done.stdout)["warnings"][1], "/far/queue was not raised to 7000000")
 
 

@@ -23,7 +23,7 @@ def two_of_three_disks_lost(site):
     """With a separate dataLogDir, and with writes both in the snapshot and after it."""
     servers = [site.coordinator(number) for number in (1, 2, 3)]
     logs = [os.path.join(server.directory, "logs") for server in servers]
-    for server, directory in zip(servers, logs):
+    for server, directory in zip(servers, logs, strict=True):
         server.configure(servers, {"dataLogDir": directory, "snapCount": 50}).start()
     survivor = servers[2]
     with session(*(server.wait_ready() for server in servers)) as client:
@@ -36,7 +36,7 @@ def two_of_three_disks_lost(site):
         survivor.stop()
         eventually(servers[0].serves, "the others serve", DEADLINE_SECONDS)
         said(offline(survivor, "--recover", code=1), "has a quorum")
-        for server, directory in zip(servers[:2], logs):
+        for server, directory in zip(servers[:2], logs[:2], strict=True):
             server.lose_disk()
             shutil.rmtree(directory)
 

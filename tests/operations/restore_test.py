@@ -181,8 +181,8 @@ def an_archive_restores_to_a_zxid_or_a_time(site):
         return json.loads(lines[-1]).get("last_zxid", 0) if lines else 0
 
     site.synod("create", "/n")
-    with subprocess.Popen([os.path.join(BIN, "synod"), "--servers", server.address, "--auth", f"digest:{TOKEN}", "backup", "--follow", archive],
-                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as archiver:
+    with subprocess.Popen([os.path.join(BIN, "synod"), "--servers", server.address, "--auth", f"digest:{TOKEN}", "backup", "--follow",
+                           archive], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as archiver:
         try:
             eventually(archived, "the archive has its first backup", DEADLINE_SECONDS)
             with session(server) as client:
