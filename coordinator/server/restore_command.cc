@@ -160,6 +160,11 @@ class RestoreRun {
     if (absl::IsOutOfRange(fits))
       return absl::OutOfRangeError(absl::StrCat(fits.message(), "; choose a gap with --counter-gap"));
     SYNOD_RETURN_IF_ERROR(fits);
+    if (const auto room = source_.machine->tree().FindCounterRoom(); plan_.counter_gap > room.gap / 2) {
+      PrintReportLine("warning: after a counter gap of ", plan_.counter_gap, ", a version or sequence number of ",
+                      room.path, " overflows in ", room.gap - plan_.counter_gap,
+                      " changes; consider a smaller --counter-gap");
+    }
 
     // K6. The old servers may have granted longer timeouts than this file allows.
     absl::Duration wait = config_.session_timeout_max;

@@ -56,6 +56,23 @@ absl::Status CheckProbe(const PeerProbe& probe, const RestoreOptions& options, c
   return absl::OkStatus();
 }
 
+// During an election no server reports a quorum.
+absl::Status CheckRunningMajority(const RestoreSource& source, const std::vector<PeerProbe>& probes) {
+  const std::map<ServerId, std::string> voters = OldVoters(source);
+  std::map<EnsembleId, std::set<uint32_t>> running;
+  for (const PeerProbe& probe : probes) {
+    if (probe.ensemble != EnsembleId(0) && !probe.lineage.superseded() && voters.contains(probe.server))
+      running[probe.ensemble].insert(ServerNumber(probe.server));
+  }
+  for (const auto& [ensemble, servers] : running) {
+    if (servers.size() <= voters.size() / 2) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "a majority of the old voters is running (server ", absl::StrJoin(servers, ", server "),
+        "), so their ensemble has a quorum as soon as they elect a leader; if they cannot, stop them first"));
+  }
+  return absl::OkStatus();
+}
+
 // The new ensemble serves once a majority of its voters has joined, and those have left the old one (M7).
 absl::Status CheckOldMajority(const ServerConfig& config, const RestoreSource& source) {
   std::set<std::string> old_voters;
@@ -107,7 +124,9 @@ std::vector<PeerProbe> ProbeOldAndNewServers(const ServerConfig& config, const R
 absl::Status CheckOldEnsemble(const ServerConfig& config, const RestoreOptions& options, const RestoreSource& source,
                               const std::vector<PeerProbe>& probes) {
   for (const PeerProbe& probe : probes) SYNOD_RETURN_IF_ERROR(CheckProbe(probe, options, source));
-  return options.clone || options.old_servers_stopped ? absl::OkStatus() : CheckOldMajority(config, source);
+  if (options.clone) return absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(CheckRunningMajority(source, probes));
+  return options.old_servers_stopped ? absl::OkStatus() : CheckOldMajority(config, source);
 }
 
 }  // namespace synod::server

@@ -38,7 +38,7 @@ class SurvivorReader {
 
   absl::StatusOr<RestoreSource> Read() {
     SYNOD_RETURN_IF_ERROR(ReadHardState());
-    const absl::Status loaded = LoadSnapshot();
+    absl::Status loaded = LoadSnapshot();
     if (!loaded.ok() && !absl::IsDataLoss(loaded) && !absl::IsNotFound(loaded)) return loaded;
     SYNOD_RETURN_IF_ERROR(ScanLog());
     const storage::SnapshotPoint point{source_.last.index, source_.last.term, source_.configuration};
