@@ -1,6 +1,7 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <ostream>
 #include <set>
 #include <utility>
@@ -119,6 +120,7 @@ class Exporter {
   // A page must not be older than what the witness saw before it. A local export has no witness.
   const client::ReadStrength strength_ = local_ ? client::ReadStrength::kLocal : client::ReadStrength::kLinearizable;
   int64_t first_zxid_ = 0;
+  std::optional<client::Stat> childless_;  // see AskChildlessStat
   absl::Status peer_failed_;
   ZooKeeperPeer::Written written_;
   Witness witness_;
@@ -153,7 +155,10 @@ client::Error Exporter::Flush() {
     node.acl = result.acl;
     node.mode = result.mode;
     node.ttl = result.ttl;
-    node.next_sequence = NextSequenceOf(batch_[i].stat);
+    const client::Stat& stat = batch_[i].stat;
+    if (!childless_ || stat.num_children != 0 || stat.cversion != childless_->cversion ||
+        stat.pzxid != childless_->pzxid)
+      node.next_sequence = NextSequenceOf(stat);
     if (IsMasked(node.acl)) ++end_.masked;
     nodes.push_back(std::move(node));
   }
@@ -251,6 +256,7 @@ int Exporter::Run() {
   progress_ = std::make_unique<Progress>(env_.ProgressStream(), "export " + root_, below->count + 1);
   if (peer_ == nullptr) {
     const EnsembleHistory history = AskEnsembleHistory(env_);
+    if (history.floor != 0) childless_ = AskChildlessStat(env_, strength_);
     env_.io.out << ExportText(ExportHead{root_, history.ensemble_id, history.floor, local_}) << "\n";
   }
   failed_path_ = root_;

@@ -163,7 +163,7 @@ int Importer::JumpZxid() {
 
 int Importer::RaiseSequences() {
   if (o_.from_line > line_) return kExitOk;  // Finish refuses it
-  const client::Error error = counters_.RaiseSequences();
+  const client::Error error = counters_.RaiseSequences(/*keep_version=*/o_.no_zxid_jump);
   if (interrupts_.interrupted()) return Stop();
   if (error.ok()) return kExitOk;
   progress_.Wipe();
@@ -279,7 +279,8 @@ void AddImport(CLI::App& app, Environment& env, Run& run) {
           ->excludes(file)
           ->excludes(line);
   verb->add_flag("--no-zxid-jump", o->no_zxid_jump,
-                 "Do not raise the zxid above those of the exporting ensemble; its fencing tokens may then repeat")
+                 "Keep the zxid and the state-machine version, so a rollback stays possible; the fencing tokens of the "
+                 "exporting ensemble may then repeat")
       ->excludes(zookeeper);
   verb->add_option("--zookeeper-auth", o->zookeeper_auth,
                    "Authenticate to ZooKeeper with SCHEME:CREDENTIAL; repeatable")
@@ -290,8 +291,8 @@ void AddImport(CLI::App& app, Environment& env, Run& run) {
       "exactly where it stopped. Data (including null and empty data), ACLs and sequence counters are preserved;\n"
       "versions, times and zxids are new. For another ensemble's export, zxids first jump above those of that "
       "ensemble,\n"
-      "which needs ADMIN permission on /. If the imported ACLs restrict access, use --auth with an identity that they "
-      "allow.\n"
+      "which needs ADMIN permission on / and ends the possibility of a rollback to release e9708d2.\n"
+      "If the imported ACLs restrict access, use --auth with an identity that they allow.\n"
       "Examples:\n"
       "  synod import app.jsonl\n"
       "  synod import --into /copy --on-existing keep < app.jsonl\n"

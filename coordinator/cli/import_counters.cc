@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/client/convert.h"
@@ -21,7 +22,8 @@ namespace {
 
 // The most that the servers accept in RaiseSequence. A higher suffix is taken for a part of the name.
 constexpr uint32_t kImportedSequenceMax = 2'000'000'000;
-constexpr uint32_t kSequenceStepsMax = 1'000'000;
+constexpr uint32_t kSetSequenceVersion = 3;
+constexpr uint32_t kSequenceStepsMax = 1'000'000;  // for a whole import
 constexpr uint32_t kSequenceStepsPerMulti = 250;
 constexpr size_t kSequenceWarningsMax = 10;
 
@@ -54,9 +56,22 @@ EnsembleHistory AskEnsembleHistory(Environment& env) {
   for (const std::string& address : env.Addresses()) {
     const auto status = client::EnsembleClient({address}, env.settings.timeout, credentials).StatusOfAll().front();
     if (status.ok() && status->ensemble_id().find_first_not_of('0') != std::string::npos)
-      return {status->ensemble_id(), status->history_floor()};
+      return {status->ensemble_id(), status->history_floor(), status->state_machine_version()};
   }
   return {};
+}
+
+std::optional<client::Stat> AskChildlessStat(Environment& env, client::ReadStrength strength) {
+  client::ClientOptions options;
+  options.servers = absl::StrJoin(env.Addresses(), ",");  // without the chroot
+  options.session = false;
+  options.request_timeout = env.settings.timeout;
+  if (!env.FillCredentials(&options.credentials)) return std::nullopt;
+  const auto reader = client::BlockingClient::Create(std::move(options));
+  if (!reader.ok()) return std::nullopt;
+  const auto found = (*reader)->Get("/zookeeper/config", strength);
+  if (!found.ok()) return std::nullopt;
+  return found->stat;
 }
 
 ImportCounters::ImportCounters(Environment& env, client::BlockingClient& client)
@@ -108,6 +123,7 @@ client::Result<int64_t> ImportCounters::Call(const v1::Request& request) {
 client::Error ImportCounters::JumpZxid(int64_t source_floor) {
   // Waits for a quorum, which a single round of calls would not.
   if (auto synced = client_.Sync("/"); !synced.ok() && !IsRefusal(synced.error().code)) return synced.error();
+  jump_requested_ = true;
   v1::Request request;
   request.mutable_jump_zxid();
   const client::Result<int64_t> zxid = Call(request);
@@ -130,9 +146,10 @@ client::Error ImportCounters::StepSequence(const std::string& path, uint32_t nex
   const auto found = client_.Get(path, client::ReadStrength::kLinearizable);
   if (!found.ok()) return found.error();
   uint32_t missing = next - std::min(next, NextSequenceOf(found->stat));
-  if (missing > kSequenceStepsMax) {
+  if (missing > kSequenceStepsMax - steps_) {
     return {client::ErrorCode::kTooLarge, client::Effect::kNotDone,
-            "so large a step needs ADMIN permission on the znode, and every server upgraded and running"};
+            "so large a step needs ADMIN permission on the znode and state-machine version 3, which an import without "
+            "--no-zxid-jump turns on when every server is upgraded and running"};
   }
   const std::string child = ChildPath(path, "synod-import-counter");
   while (missing > 0 && !env_.interrupted()) {
@@ -141,28 +158,40 @@ client::Error ImportCounters::StepSequence(const std::string& path, uint32_t nex
       operations.push_back(client::Operation::Create(child, std::nullopt));
       operations.push_back(client::Operation::Delete(child));
     }
+    const auto steps = static_cast<uint32_t>(operations.size() / 2);
     const auto outcome = client_.Multi(std::move(operations));
     if (!outcome.ok()) return outcome.error();
     if (!outcome->error.ok()) return outcome->error;
+    steps_ += steps;
   }
   return {};
 }
 
-client::Error ImportCounters::RaiseSequence(const std::string& path, uint32_t next) {
+client::Error ImportCounters::SetSequence(const std::string& path, uint32_t next) {
   v1::Request request;
   request.mutable_raise_sequence()->set_path(client::Chroot(env_.Chroot()).Add(path));
   request.mutable_raise_sequence()->set_next(next);
   const client::Result<int64_t> raised = Call(request);
   if (raised.ok()) return {};
-  return IsRefusal(raised.error().code) ? StepSequence(path, next) : raised.error();
+  return raised.error();
 }
 
-client::Error ImportCounters::RaiseSequences() {
+client::Error ImportCounters::RaiseSequences(bool keep_version) {
+  // Creating the children has counted far enough for the others.
+  std::erase_if(parents_, [](const auto& entry) { return entry.second.next <= entry.second.children; });
+  if (parents_.empty()) return {};
+  const bool set_first = jump_requested_ || AskEnsembleHistory(env_).state_machine_version >= kSetSequenceVersion;
   size_t failed = 0;
   for (const auto& [path, parent] : parents_) {
     if (env_.interrupted()) break;
-    if (parent.next <= parent.children) continue;  // creating the children has counted that far
-    client::Error error = RaiseSequence(path, parent.next);
+    client::Error error = set_first ? SetSequence(path, parent.next) : StepSequence(path, parent.next);
+    if (IsRefusal(error.code) && error.code != client::ErrorCode::kNoNode) {
+      if (set_first) {
+        error = StepSequence(path, parent.next);
+      } else if (!keep_version && SetSequence(path, parent.next).ok()) {
+        continue;
+      }
+    }
     // A missing znode is a container or TTL znode that was deleted meanwhile.
     if (error.ok() || error.code == client::ErrorCode::kNoNode) continue;
     if (!IsRefusal(error.code)) return error;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,9 +24,14 @@ uint32_t NextSequenceOf(const client::Stat& stat);
 struct EnsembleHistory {
   std::string ensemble_id;  // empty if no server answers
   int64_t floor = 0;
+  uint32_t state_machine_version = 0;
 };
 // As the first listed server that belongs to an ensemble reports it.
 EnsembleHistory AskEnsembleHistory(Environment& env);
+
+// A restore gives every znode a sequence counter (K7). Returns the Stat of a znode that never had a child, by which an
+// export recognizes the others and leaves their counters out; nullopt if it cannot be read.
+std::optional<client::Stat> AskChildlessStat(Environment& env, client::ReadStrength strength);
 
 // One thread. What the servers cannot do or do not permit is a warning; only an unavailable ensemble is an error.
 class ImportCounters {
@@ -39,8 +45,9 @@ class ImportCounters {
   // Makes new zxids and session ids higher than those of the source, whose own last jump was to `source_floor`.
   client::Error JumpZxid(int64_t source_floor);
   // Call after the znodes were created, because a container without children is deleted once its counter has moved.
-  // Returns early if the command is interrupted.
-  client::Error RaiseSequences();
+  // Returns early if the command is interrupted. Without a jump it raises the state-machine version only as a last
+  // resort, and never with `keep_version`.
+  client::Error RaiseSequences(bool keep_version);
 
   const std::vector<std::string>& warnings() const { return warnings_; }
 
@@ -53,7 +60,8 @@ class ImportCounters {
 
   // Sends a request that is safe to repeat to one server after another, and returns its zxid.
   client::Result<int64_t> Call(const v1::Request& request);
-  client::Error RaiseSequence(const std::string& path, uint32_t next);
+  // In one command, which needs ADMIN on the znode and state-machine version 3.
+  client::Error SetSequence(const std::string& path, uint32_t next);
   // Creates and deletes a child until the counter is there. Needs neither ADMIN nor upgraded servers.
   client::Error StepSequence(const std::string& path, uint32_t next);
 
@@ -61,7 +69,9 @@ class ImportCounters {
   client::BlockingClient& client_;
   std::map<std::string, Parent> parents_;
   std::vector<std::string> warnings_;
-  size_t server_ = 0;  // the index of the last address that answered
+  bool jump_requested_ = false;
+  uint32_t steps_ = 0;  // of all calls of StepSequence
+  size_t server_ = 0;   // the index of the last address that answered
   client::StreamLoop loop_;
 };
 

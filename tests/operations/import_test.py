@@ -61,6 +61,20 @@ def counters_and_zxids_go_on(site):
     equal(next_item(target, "/root/app/queue"), 7)
 
 
+def an_import_without_a_jump_keeps_rollback_possible(site):
+    source, target = single(site, 1), single(site, 2)
+    export = export_of_a_queue(site, source)
+    far = export.replace('"next_sequence":7', '"next_sequence":7000000')
+    version = source.status()["state_machine_version"]
+    for server, flags in ((source, []), (target, ["--no-zxid-jump"])):
+        equal(site.synod("import", "--into", "/copy", *flags, stdin=export, servers=[server]).stderr, "")
+        equal((next_item(server, "/copy/queue"), server.status()["state_machine_version"]), (7, version))
+    said(site.synod("import", "--into", "/far", "--no-zxid-jump", stdin=far, servers=[target]).stderr, "not raised to 7000000")
+    equal(target.status()["state_machine_version"], version)
+    site.synod("import", "--into", "/far", stdin=far, servers=[source])
+    equal((next_item(source, "/far/queue"), source.status()["state_machine_version"]), (7000000, 3))
+
+
 def an_old_export_continues_after_the_highest_suffix(site):
     target = single(site, 1)
     nodes = [{"path": path, "data": None, "acl": ["world:anyone:cdrwa"], "mode": "persistent"}
@@ -104,4 +118,4 @@ def a_survivor_exports_and_a_degraded_ensemble_imports(site):
 
 if __name__ == "__main__":
     sys.exit(main("import", [counters_and_zxids_go_on, an_old_export_continues_after_the_highest_suffix, an_import_without_admin_warns,
-                             a_survivor_exports_and_a_degraded_ensemble_imports]))
+                             an_import_without_a_jump_keeps_rollback_possible, a_survivor_exports_and_a_degraded_ensemble_imports]))

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
+from hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
 from kazoo.exceptions import BadVersionError
 from report import raises
 from restoring import (
@@ -119,6 +119,31 @@ def three_servers_wait_out_the_old_sessions(site):
             equal(client.get("/zookeeper/config")[0].decode().count("server."), 3)
 
 
+def a_majority_in_an_election_is_not_replaced(site):
+    servers = site.start_ensemble(3)
+    site.synod("create", "/kept")
+    eventually(lambda: len({server.status()["zxid"] for server in servers}) == 1, "all have the write", DEADLINE_SECONDS)
+    backup = take_backup(site)
+    for server in servers:
+        server.stop()
+    for server in servers[1:]:
+        server.configure(servers, {"electionTimeoutMin": 50000, "electionTimeoutMax": 60000}).start()
+    eventually(lambda: all(server.status() for server in servers[1:]), "two servers run", DEADLINE_SECONDS)
+    said(offline(servers[0], "--restore", backup, code=1), "has a quorum")
+    said(offline(servers[0], "--recover", "--old-servers-stopped", code=1), "has a quorum")
+
+
+def an_export_omits_the_counters_of_restored_leaves(site):
+    """K8: an import would raise each of them, at worst in 100,000 steps."""
+    [server] = site.start_ensemble(1)
+    with session(server) as client:
+        client.delete(client.create("/app/drained/item-", sequence=True, makepath=True))
+        client.create("/app/leaf")
+    restore(server, take_backup(site), "--counter-gap", 1000)
+    lines = run("synod", "--servers", f"{server.address}/app", "export", "/").stdout.splitlines()[1:-1]
+    equal({node["path"]: node.get("next_sequence") for node in map(json.loads, lines)}, {"/": 1002, "/drained": 1001, "/leaf": None})
+
+
 def a_refusal_changes_nothing(site):
     [server] = site.start_ensemble(1)
     site.synod("create", "/value", "x" * 1000)
@@ -141,6 +166,7 @@ def a_refusal_changes_nothing(site):
                           ("--min-zxid", 2**56)):
         said(offline(server, "--restore", backup, f"{option}={value}", code=2), option)
     said(offline(server, "--restore", backup, "--dry-run"), "would:", "Nothing was changed")
+    said(offline(server, "--restore", backup, "--dry-run", "--counter-gap", 2**31 - 1000), "warning:", "overflows in 99")
     equal(contents(server.data), before)
 
     ahead = 2**52  # as if the clock had been decades ahead
@@ -227,4 +253,5 @@ def an_archive_restores_to_a_zxid_or_a_time(site):
 
 if __name__ == "__main__":
     sys.exit(main("restore", [no_number_is_given_twice, three_servers_wait_out_the_old_sessions, a_refusal_changes_nothing,
+                              a_majority_in_an_election_is_not_replaced, an_export_omits_the_counters_of_restored_leaves,
                               a_clone_leaves_the_original_alone, an_archive_restores_to_a_zxid_or_a_time]))
