@@ -289,7 +289,7 @@ TEST_F(CliTest, CompletionKnowsVerbsAndPaths) {
   settings.servers = List();
   Environment env(settings, {in, out, err});
   EXPECT_THAT(Completions(env, "", "cr"), ElementsAre("create"));
-  EXPECT_THAT(Completions(env, "ensemble ", "s"), ElementsAre("status", "snapshot"));
+  EXPECT_THAT(Completions(env, "ensemble ", "s"), ElementsAre("status", "set-address", "snapshot"));
   EXPECT_THAT(Completions(env, "get ", "/app/on"), ElementsAre("/app/one", "/app/only"));
   EXPECT_THAT(Completions(env, "get ", "/app/one"), ElementsAre("/app/one/"));
   EXPECT_TRUE(Completions(env, "get ", "/none/").empty());
