@@ -1,5 +1,6 @@
 """The Helm chart: what it renders, and its scripts against real processes (M3, M7, M8)."""
 import json
+import os
 import signal
 import sys
 import time
@@ -39,6 +40,10 @@ def the_chart_renders_consistent_and_restricted_objects(_):
             equal(selected(selector), [name])
         ports = {port["name"] for port in templates[name]["spec"]["containers"][0]["ports"]}
         equal({port["targetPort"] for port in headless["ports"] + service["ports"]}, ports)
+    # Kubernetes ignores minReadySeconds for parallel pods, so the probe must make a rolling update and an eviction wait.
+    probe = templates["synod-broker"]["spec"]["containers"][0]["readinessProbe"]
+    equal((probe.get("successThreshold", 1) - 1) * probe["periodSeconds"], 30, "seconds until a broker counts as ready")
+    check(manifests["Service", "synod-broker"]["spec"].get("publishNotReadyAddresses"), "clients cannot bootstrap without the ensemble")
     for group in manifests["PrometheusRule", "synod"]["spec"]["groups"]:
         for rule in group["rules"]:
             equal(rule["expr"].count('{synod_cluster="prod/synod", job='), rule["expr"].count("{"), rule["alert"])
@@ -64,6 +69,11 @@ def replicas_grow_and_shrink_the_ensemble_without_restarts(site):
     equal(release.upgrade({"coordinator.config.snapCount": 5000}), [f"synod-coordinator-{ordinal}" for ordinal in (2, 1, 0)])
     equal(release.wait_for_voters(3), ensemble)
     equal(release.synod("get", "/kept").strip(), "3")
+
+    release.uninstall()
+    release.upgrade({})  # on the old volumes, with a new Secret
+    equal(release.wait_for_voters(3), ensemble)
+    release.synod("backup", "/var/lib/synod/as-administrator.backup")
 
     extra = release.add_pod("coordinator", 3).start()  # kubectl scale
     eventually(lambda: "raise it with helm upgrade" in extra.log(), "the extra pod waits", DEADLINE_SECONDS)
@@ -110,7 +120,7 @@ def brokers_start_with_the_ensemble_and_are_drained_before_their_pods_are_delete
     # Two replicas do not fit on one broker, so the hook fails, and before it has removed a coordinator.
     release.upgrade({"broker.replicas": 1, REPLICATION_FACTOR: 1, "coordinator.replicas": 1}, hook_code=1)
     release.wait_for_voters(3)
-    equal(json.loads(release.synod("--json", "topic", "list"))["not_in_sync"], 0)
+    eventually(lambda: json.loads(release.synod("--json", "topic", "list"))["not_in_sync"] == 0, "all are in sync", DEADLINE_SECONDS)
     equal(sorted(map(int, release.synod("consume", "orders", "--until-end").split())), list(range(100)))
 
 
@@ -120,6 +130,10 @@ def lost_volumes_are_recovered_from_a_survivor_and_from_a_backup(site):
     lineage = release.wait_for_voters(3)
     release.upgrade({"coordinator.ensembleId": lineage})
     release.synod("create", "/kept")
+    leftover = release.path / "backups" / "synod-20260101T000000.000Z.backup.tmp-killed"
+    leftover.parent.mkdir()
+    leftover.touch()
+    os.utime(leftover, (0, 0))
     for generation in range(3):
         release.synod("set", "/kept", f"backup {generation}")
         release.job(release.manifests["CronJob", "synod-backup"]["spec"]["jobTemplate"]["spec"])

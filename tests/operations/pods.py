@@ -37,12 +37,18 @@ class Pod:
         self.directory.mkdir(exist_ok=True)
         self.volume = self.directory / "data"
 
+    def _object(self, kind, name, source):
+        directory = self.release.path / kind / name
+        check(directory.exists() or source.get("optional"), f"{self.name} would wait for the {kind} {name} forever")
+        directory.mkdir(parents=True, exist_ok=True)
+        return directory
+
     def _volume(self, name):
         source = next((volume for volume in self.template["spec"]["volumes"] if volume["name"] == name), {})
         if "configMap" in source:
-            return self.release.path / "ConfigMap" / source["configMap"]["name"]
+            return self._object("ConfigMap", source["configMap"]["name"], source["configMap"])
         if "secret" in source:
-            directory = self.release.path / "Secret" / source["secret"]["secretName"]
+            directory = self._object("Secret", source["secret"]["secretName"], source["secret"])
             for file in directory.iterdir():
                 os.chown(file, 0, self.template["spec"]["securityContext"]["fsGroup"])
                 file.chmod(source["secret"]["defaultMode"])
@@ -130,10 +136,10 @@ class Release:
     def upgrade(self, values, hook_code=0):
         """`helm upgrade --install --reuse-values`. Returns the names of the pods that it restarted."""
         manifests = render({**self.values, **values})
+        self.job(manifests["Job", "synod-shrink"]["spec"], hook_code)  # Argo CD runs it before the first installation too
+        if hook_code:
+            return []
         if self.manifests:
-            self.job(manifests["Job", "synod-shrink"]["spec"], hook_code)
-            if hook_code:
-                return []
             del manifests["Secret", "synod-admin"]  # `lookup` keeps it
         self.values, self.manifests = {**self.values, **values}, manifests
         for (kind, name), manifest in manifests.items():
@@ -142,6 +148,14 @@ class Release:
                 (self.path / "new").write_bytes(base64.b64decode(text) if kind == "Secret" else text.encode())
                 (self.path / "new").replace(self.path / kind / name / key)
         return [name for role in ("coordinator", "broker") for name in self._reconcile(role)]
+
+    def uninstall(self):
+        """The volumes stay."""
+        while self.pods:
+            self.pods.popitem()[1].stop(signal.SIGTERM)
+        for kind in ("ConfigMap", "Secret"):
+            shutil.rmtree(self.path / kind)
+        self.manifests = {}
 
     def _reconcile(self, role):
         spec = self.manifests.get(("StatefulSet", f"synod-{role}"), {}).get("spec", {"replicas": 0})

@@ -52,7 +52,7 @@ broker:
   # Keys of server.properties.
   config:
     default.replication.factor: 3
-  # In a rolling update, the time that a restarted broker gets to rejoin the in-sync replicas before the next one stops.
+  # The time that a restarted broker gets to rejoin the in-sync replicas before the next one is updated or evicted.
   minReadySeconds: 30
   storage:
     size: 50Gi
@@ -67,7 +67,7 @@ broker:
   priorityClassName: ""
   podAnnotations: {}
 
-# For the Jobs that remove servers and take backups.
+# For the Jobs that remove servers and take backups. Verifying a backup needs about as much memory as a coordinator uses.
 jobs:
   resources:
     requests: {cpu: 100m, memory: 128Mi}

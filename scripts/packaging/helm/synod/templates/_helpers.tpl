@@ -82,14 +82,16 @@ env:
   - {name: TMPDIR, value: /run/synod}
 {{- end }}
 
-{{/* All volumes except `data`. */}}
+{{/* All volumes except `data`. Takes (list $ OPTIONAL); a hook runs before the release's objects are created. */}}
 {{- define "synod.volumes" -}}
+{{- $root := first . -}}
 - name: scratch
   emptyDir: {}
 - name: chart
-  configMap: {name: {{ include "synod.name" . }}}
+  configMap: {name: {{ include "synod.name" $root }}, optional: {{ last . }}}
 - name: admin
   secret:
-    secretName: {{ .Values.admin.existingSecret | default (printf "%s-admin" (include "synod.name" .)) | quote }}
+    secretName: {{ $root.Values.admin.existingSecret | default (printf "%s-admin" (include "synod.name" $root)) | quote }}
+    optional: {{ last . }}
     defaultMode: 288  # 0440
 {{- end }}

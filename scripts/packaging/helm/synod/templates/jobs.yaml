@@ -16,11 +16,15 @@ spec:
       restartPolicy: Never
       containers:
         - name: shrink
-          command: [bash, /run/synod-chart/shrink.sh, "{{ int .Values.coordinator.replicas }}", "{{ int .Values.broker.replicas }}"]
+          # Argo CD also runs this hook before the first installation, when there is no ConfigMap and nothing to remove.
+          command:
+            - bash
+            - -c
+            - test ! -e /run/synod-chart/shrink.sh || exec bash /run/synod-chart/shrink.sh {{ int .Values.coordinator.replicas }} {{ int .Values.broker.replicas }}
           {{- include "synod.container" . | nindent 10 }}
           resources: {{- toYaml .Values.jobs.resources | nindent 12 }}
       volumes:
-        {{- include "synod.volumes" . | nindent 8 }}
+        {{- include "synod.volumes" (list . true) | nindent 8 }}
         - name: data
           emptyDir: {}
 {{- if .Values.backup.enabled }}
@@ -48,7 +52,7 @@ spec:
               {{- include "synod.container" . | nindent 14 }}
               resources: {{- toYaml .Values.jobs.resources | nindent 16 }}
           volumes:
-            {{- include "synod.volumes" . | nindent 12 }}
+            {{- include "synod.volumes" (list . false) | nindent 12 }}
             - name: data
               persistentVolumeClaim:
                 claimName: {{ required "set backup.existingClaim to the claim that receives the backups" .Values.backup.existingClaim | quote }}

@@ -27,6 +27,10 @@ metadata:
   name: {{ $name }}
   labels: {{- $labels | nindent 4 }}
 spec:
+  {{- if eq $role "broker" }}
+  # A broker serves before it counts as ready, and while the ensemble is down.
+  publishNotReadyAddresses: true
+  {{- end }}
   selector: {{- $selector | nindent 4 }}
   ports:
     {{- range $port, $number := pick (get $ports $role) "client" "grpc" }}
@@ -53,7 +57,6 @@ spec:
   replicas: {{ int $values.replicas }}
   # Readiness needs a quorum, so a pod cannot wait for the one before it.
   podManagementPolicy: Parallel
-  minReadySeconds: {{ eq $role "broker" | ternary (int $values.minReadySeconds) 5 }}
   selector:
     matchLabels: {{- $selector | nindent 6 }}
   template:
@@ -89,8 +92,14 @@ spec:
           # Up to 15 minutes to load the data. Liveness never depends on a quorum.
           startupProbe: {httpGet: {path: /live, port: admin}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 450}
           livenessProbe: {httpGet: {path: /live, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /ready, port: admin}, periodSeconds: 3, timeoutSeconds: 3, failureThreshold: 2}
-      volumes: {{- include "synod.volumes" $ | nindent 8 }}
+          readinessProbe:
+            httpGet: {path: /ready, port: admin}
+            periodSeconds: 3
+            timeoutSeconds: 3
+            failureThreshold: 2
+            # In place of the StatefulSet's minReadySeconds, which parallel pods and disruption budgets ignore.
+            successThreshold: {{ div (add (int $values.minReadySeconds) 5) 3 }}
+      volumes: {{- include "synod.volumes" (list $ false) | nindent 8 }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
