@@ -69,7 +69,7 @@ def a_broker_is_added_and_removed(site):
     fleet.follow("Add brokers", 1)
     equal(fleet[4].metric("synod_broker_partitions_led") + fleet[4].metric("synod_broker_partitions_followed"), 3, "replicas on broker 4")
     fleet.follow("Remove a broker")
-    equal(json.loads(fleet.admin("--json topic list"))["not_in_sync"], 0)
+    eventually(lambda: json.loads(fleet.admin("--json topic list"))["not_in_sync"] == 0, "all are in sync", DEADLINE_SECONDS)
     check_topic(fleet, "orders")
 
 
