@@ -17,8 +17,14 @@ namespace synod::service {
 namespace {
 
 constexpr size_t kMaxRosterRequests = 256;
+// With more requests waiting, a caller without permission is refused at once, which leaves room for administrators.
+constexpr size_t kMaxUnauthorizedRequests = 32;
 // For the target to be logged, and afterwards for each absence of a leader.
 constexpr absl::Duration kRosterRequestTimeout = absl::Seconds(10);
+
+bool MayChangeRoster(const ReconfigureRequest& request, const statemachine::StateMachine& state) {
+  return request.administrator || statemachine::MayWriteConfigNode(state.tree(), state.CallerOf(request.identities));
+}
 
 }  // namespace
 
@@ -45,6 +51,8 @@ void RosterChanges::Start(ReconfigureRequest request, Done done) {
   if (!deps_.leader.running()) return GiveUp(id, "the server is starting or shutting down");
   if (!deps_.config.reconfig_enabled) return Plan(id);  // which refuses it
   if (!deps_.leader.refusal().empty()) return GiveUp(id, deps_.leader.refusal());
+  if (calls_.size() > kMaxUnauthorizedRequests && !MayChangeRoster(call.request, deps_.state))
+    return Refuse(id, roster::Error::kNoAuth, "changing the membership requires an administrator");
   if (calls_.size() > kMaxRosterRequests) return GiveUp(id, "too many membership requests are waiting; retry later");
   if (deps_.leader.available()) StartBarrier(id);
 }
@@ -85,8 +93,7 @@ void RosterChanges::Plan(uint64_t id) {
   const auto before = statemachine::RosterState::Decode(state.EncodedRoster());
   roster::Conditions conditions;
   conditions.enabled = deps_.config.reconfig_enabled;
-  conditions.authorized = call.request.administrator ||
-                          statemachine::MayWriteConfigNode(state.tree(), state.CallerOf(call.request.identities));
+  conditions.authorized = MayChangeRoster(call.request, state);
   conditions.in_progress = before.changing() && !before.stalled;
   conditions.standalone_enabled = deps_.config.standalone_enabled;
   conditions.version = statemachine::ConfigNodeVersion(state.tree()).value();
@@ -170,7 +177,9 @@ std::string RosterChanges::ExplainVersionRefusal() const {
     }
     absl::StrAppend(&missing, "; server ", ServerNumber(seed.server), " is not connected");
   }
-  return message + (missing.empty() ? "; all are connected, so check which one runs an older release" : missing);
+  if (!missing.empty()) return message + missing;
+  return absl::StrCat(message, "; all are connected, so one runs an older release: the log of server ",
+                      ServerNumber(deps_.leader.node().self()), " or of the leader names it");
 }
 
 // The barrier shows whether an earlier leader logged the command.

@@ -1,5 +1,7 @@
 #include "coordinator/service/session_expirer.h"
 
+#include <algorithm>
+
 namespace synod::service {
 
 void SessionExpirer::Update(bool leading_and_caught_up, Term term, const sessions::SessionTable& sessions,
@@ -13,6 +15,7 @@ void SessionExpirer::Update(bool leading_and_caught_up, Term term, const session
   if (active_ && term == term_) return;
   active_ = true;
   term_ = term;
+  leading_since_ = now;
   queue_.Reset(now, sessions);
   disconnected_.clear();
 }
@@ -27,8 +30,9 @@ void SessionExpirer::OnGranted(const statemachine::SessionGrant& grant, absl::Du
 bool SessionExpirer::OnReport(const LivenessReport& report, absl::Duration now) {
   if (!active_) return false;
   for (const OwnedSession& s : report.heard) queue_.Touch(s.session, s.generation, now);
+  const absl::Duration grace_start = std::max(now, leading_since_ + kGraceDelay);
   for (const OwnedSession& s : report.disconnected) {
-    if (queue_.Disconnected(s.session, s.generation, now)) disconnected_.insert(s.session);
+    if (queue_.Disconnected(s.session, s.generation, grace_start)) disconnected_.insert(s.session);
   }
   return true;
 }

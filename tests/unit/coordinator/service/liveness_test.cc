@@ -179,6 +179,13 @@ class Expirer : public ::testing::Test {
       table.Add(id, std::string(16, 'p'), true, {kG, 1, 1000, id == kX ? 200u : 0u, IdentitySetId(0)});
   }
   void Lead(uint64_t term, absl::Duration now) { expirer.Update(true, Term(term), table, now); }
+  // Leads until At(0), so that grace periods start at once, and hears of both sessions then.
+  void LeadSinceEarlier() {
+    absl::Duration now = At(0) - SessionExpirer::kGraceDelay;
+    Lead(1, now);
+    DueUntil(&now, At(-50));
+    expirer.OnReport({1, 1, {{kX, kG}, {kY, kG}}, {}}, At(0));
+  }
   // As the service's ticks do.
   std::vector<SessionId> DueUntil(absl::Duration* now, absl::Duration end) {
     std::vector<SessionId> due;
@@ -214,7 +221,7 @@ TEST_F(Expirer, NewLeaderGivesEveryoneTheFullTimeout) {
 // S6, counterexample 9: a session whose expiry is proposed is not acknowledged, even if the report came before.
 TEST_F(Expirer, ClosingSessionIsRefused) {
   absl::Duration now = At(0);
-  Lead(1, now);
+  LeadSinceEarlier();
   LivenessReport report{1, 1, {{kX, kG}, {kY, kG}}, {}};
   ASSERT_TRUE(expirer.OnReport({1, 1, {{kY, kG}}, {{kX, kG}}}, now));
   EXPECT_THAT(DueUntil(&now, At(300)), ElementsAre(kX));  // S8: after its grace
@@ -234,7 +241,7 @@ TEST_F(Expirer, UnknownAndFormerGenerationsAreRefused) {
 // S8: without a grace a closed connection changes nothing; an attach ends a running one.
 TEST_F(Expirer, GraceRunsOnlyWhereAskedForAndEndsWithAnAttach) {
   absl::Duration now = At(0);
-  Lead(1, now);
+  LeadSinceEarlier();
   expirer.OnReport({1, 1, {}, {{kX, kG}, {kY, kG}}}, now);
   statemachine::SessionGrant grant{kX, "", kG + 1, 1000, 200, Sequence(0)};
   EXPECT_THAT(DueUntil(&now, At(150)), IsEmpty());

@@ -334,6 +334,7 @@ class Grace : public ::testing::Test {
 TEST_F(Grace, PeersCloseIsReportedAndEndsTheSessionAfterTheGrace) {
   World w;
   w.Lead();
+  w.loop.Advance(absl::Seconds(1));
   FakeDoor& door = w.Connect(Asked());
   w.Submit(door, {Write(1, Ephemeral("/broker"))});
   w.ApplyAll();
@@ -349,6 +350,24 @@ TEST_F(Grace, PeersCloseIsReportedAndEndsTheSessionAfterTheGrace) {
   w.ApplyAll();
   EXPECT_EQ(w.machine.sessions().count(), 0u);
   EXPECT_EQ(w.machine.tree().ephemeral_count(), 0u);
+}
+
+// S8: healthy clients close their connections when the old leader hangs, and need time to find a server that works.
+TEST_F(Grace, DoesNotStartInALeadersFirstSecond) {
+  World w;
+  w.Follow(2);
+  FakeDoor& door = w.Connect(Asked());
+  w.LoseLeader();
+  w.service.ConnectionClosed(door.id, /*by_peer=*/true);
+  w.Lead();
+  w.loop.Advance(absl::Milliseconds(20));
+  w.DeliverToSelf();
+  w.loop.Advance(absl::Milliseconds(1150));
+  w.ApplyAll();
+  EXPECT_EQ(w.machine.sessions().count(), 1u);
+  w.loop.Advance(absl::Milliseconds(200));
+  w.ApplyAll();
+  EXPECT_EQ(w.machine.sessions().count(), 0u);
 }
 
 // S8, counterexample 8: what a server closes by itself it does not report, a shutdown least of all.
@@ -378,6 +397,7 @@ TEST_F(Grace, WithoutItAPeersCloseIsNotReported) {
 TEST_F(Grace, AttachWithinTheGraceSavesTheSession) {
   World w;
   w.Lead();
+  w.loop.Advance(absl::Seconds(1));
   FakeDoor& door = w.Connect(Asked());
   w.service.ConnectionClosed(door.id, true);
   w.DeliverToSelf();
@@ -392,11 +412,30 @@ TEST_F(Grace, AttachWithinTheGraceSavesTheSession) {
 TEST_F(Grace, CloseOfAFormerGenerationEndsNothing) {
   World w;
   w.Lead();
+  w.loop.Advance(absl::Seconds(1));
   FakeDoor& door = w.Connect(Asked());
   w.AttachElsewhere(door.connected.session);
   w.service.OnServiceMessage(ServerId(2), EncodeReport({9, 1, {}, {{door.connected.session, OwnerGeneration(1)}}}));
   w.loop.Advance(absl::Milliseconds(600));
   EXPECT_THAT(w.node.submitted, IsEmpty());
+}
+
+// M5
+TEST(Reconfiguring, CallersWithoutPermissionLeaveRoomForAnAdministrator) {
+  ServiceConfig config = TestConfig();
+  config.reconfig_enabled = true;
+  std::vector<roster::Error> errors;
+  World w(config);
+  w.Lead();
+  w.node.answer_barriers = false;
+  const auto record = [&](const ReconfigureResult& result) { errors.push_back(result.error); };
+  ReconfigureRequest request;
+  for (int i = 0; i < 300; ++i) w.service.Reconfigure(request, record);
+  EXPECT_EQ(std::exchange(errors, {}), std::vector(300 - 32, roster::Error::kNoAuth));
+  request.administrator = true;
+  w.service.Reconfigure(request, record);
+  EXPECT_THAT(errors, IsEmpty()) << "it waits for its read barrier";
+  w.service.Stop();
 }
 
 TEST(Stopping, ClosesEveryoneAndFailsCalls) {
