@@ -8,9 +8,20 @@
 
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/server_number.h"
 #include "coordinator/node/roster_view.h"
 
 namespace synod::node {
+namespace {
+
+void LogOlderRelease(ServerId server, uint32_t supported, uint32_t needed) {
+  SLOG_WARN_LIMITED(
+      "a request needs state-machine version {}, but server {} runs an older release that supports version {}; upgrade "
+      "it",
+      needed, ServerNumber(server), supported);
+}
+
+}  // namespace
 
 Proposer::Proposer(Options options, Dependencies dependencies)
     : options_(std::move(options)), deps_(std::move(dependencies)), proposals_(options_.queue_bytes_max) {}
@@ -68,7 +79,10 @@ bool Proposer::RaiseVersion(const consensus::Configuration& configuration, const
   for (const ServerId server : others) {
     const std::optional<uint32_t> supported = deps_.peers->SupportedVersion(server);
     if (!supported) return false;
-    if (*supported < version) return false;
+    if (*supported < version) {
+      LogOlderRelease(server, *supported, version);
+      return false;
+    }
   }
   version_proposed_ = version;
   SLOG_INFO("raising the state machine version to {}; releases that do not support it cannot read this log", version);
@@ -110,6 +124,7 @@ void Proposer::Forward(ServerId leader, Term term) {
       const uint32_t version = deps_.state_machine->VersionOf(command);
       if (version > deps_.state_machine->version_in_force()) {
         const std::optional<uint32_t> supported = deps_.peers->SupportedVersion(leader);
+        if (supported && *supported < version) LogOlderRelease(leader, *supported, version);
         if (!supported || *supported < version)
           command = deps_.state_machine->AdmitCommand(std::move(command), interfaces::Shortage::kVersion);
       }

@@ -80,7 +80,10 @@ void RosterDriver::UpdateGuest(consensus::Core& core, const consensus::Identity&
 }
 
 void RosterDriver::Tick(const consensus::Core& core, absl::Duration now) {
-  ReadApplied();
+  // A server that is joining replays rosters from before it was listed. The leader tells it the current one.
+  const bool joining =
+      core.role() == consensus::Role::kLearner && core.leader() != ServerId(0) && !core.configuration().IsMember(self_);
+  if (!joining) ReadApplied();
   if (!roster_.state.online()) return;
   if (core.leader() != ServerId(0)) leader_known_at_ = now;
   SetPeers(core.configuration(), now - leader_known_at_ >= kSearchAfter);

@@ -156,9 +156,9 @@ std::optional<Change> RosterPlanner::Admit(const Input& in) const {
     if (peer == nullptr || !peer->guest || !CaughtUp(in, seed.server)) continue;
     // D10: the old storage must be gone, by a committed entry, before the new one is added.
     const consensus::Member* old = in.configuration.Find(seed.server);
-    const Change change = old != nullptr ? Change{Change::Kind::kRemove, *old}
-                                         : Change{Change::Kind::kAddLearner,
-                                                  {peer->identity, consensus::MemberRole::kLearner, seed.address}};
+    Change change = old != nullptr ? Change{Change::Kind::kRemove, *old}
+                                   : Change{Change::Kind::kAddLearner,
+                                            {peer->identity, consensus::MemberRole::kLearner, seed.address}};
     if (LeavesLiveMajority(in, change)) return change;
   }
   return std::nullopt;
@@ -167,7 +167,7 @@ std::optional<Change> RosterPlanner::Admit(const Input& in) const {
 std::optional<Change> RosterPlanner::Promote(const Input& in) const {
   for (const consensus::Member& member : in.configuration.members) {
     if (Votes(member) || !ListedAsVoter(in.roster.goal(), member.identity.server) || !Live(in, member)) continue;
-    const Change change{Change::Kind::kAddVoter, member};
+    Change change{Change::Kind::kAddVoter, member};
     if (LeavesLiveMajority(in, change)) return change;
   }
   return std::nullopt;
@@ -178,7 +178,7 @@ std::optional<Change> RosterPlanner::Demote(const Input& in) const {
   for (const bool live : {false, true}) {
     for (const consensus::Member& member : Surplus(in)) {
       if (member.identity == in.self || Live(in, member) != live) continue;
-      const Change change{Change::Kind::kDemote, member};
+      Change change{Change::Kind::kDemote, member};
       if (LeavesLiveMajority(in, change)) return change;
     }
   }

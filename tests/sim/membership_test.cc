@@ -24,6 +24,7 @@ using Answer = std::shared_ptr<std::optional<service::ReconfigureResult>>;
 
 std::vector<node::Seed> VoterSeeds(const Ids& ids) {
   std::vector<node::Seed> seeds;
+  seeds.reserve(ids.size());
   for (const uint32_t id : ids) seeds.push_back(SeedOf(id));
   return seeds;
 }
