@@ -224,6 +224,10 @@ int Transfer(Environment& env, std::optional<uint32_t> target) {
       return kExitOk;
     }
     auto done = ensemble.Transfer(i, TransferTarget(ensemble, target));
+    if (absl::IsPermissionDenied(done.status())) {
+      return env.Fail(
+          absl::PermissionDeniedError(absl::StrCat("the leader, ", addresses[i], ": ", done.status().message())));
+    }
     if (!done.ok()) {
       return env.Fail(absl::Status(
           done.status().code(), absl::StrCat(done.status().message(), "; `synod ensemble members` lists the voters")));
@@ -248,10 +252,13 @@ int Snapshot(Environment& env) {
   Rows rows = {{"SERVER", "INDEX", "RECORDS", "MILLISECONDS"}};
   std::vector<std::string> json;
   size_t done = 0;
+  size_t rejected = 0;
   for (size_t i = 0; i < addresses.size(); ++i) {
     auto answer = ensemble.Snapshot(i);
-    if (absl::IsUnauthenticated(answer.status())) return env.Fail(answer.status());
-
+    // A server's token is valid on that server only, so the others are still asked.
+    if (absl::IsUnauthenticated(answer.status()) || absl::IsPermissionDenied(answer.status())) {
+      if (++rejected == addresses.size()) return env.Fail(answer.status());
+    }
     if (answer.ok()) {
       ++done;
       rows.push_back({addresses[i], absl::StrCat(answer->index()), absl::StrCat(answer->records_written()),
@@ -266,6 +273,7 @@ int Snapshot(Environment& env) {
     }
   }
   env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows)) << std::flush;
+  if (rejected > 0) return env.Refuse("some servers reject the credentials; a server's token is valid only there");
   return done == addresses.size() ? kExitOk : kExitUnavailable;
 }
 

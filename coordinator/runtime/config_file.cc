@@ -20,7 +20,8 @@ namespace {
 bool IsSecret(const std::string& key) {
   static constexpr std::array kMarkers = {"password",     "secret",           "jaas",
                                           "master.key",   "token.key",        "superdigest",
-                                          "keystore.key", "ensembleauthname", "enforce.auth.identit"};
+                                          "keystore.key", "ensembleauthname", "enforce.auth.identit",
+                                          "adminusers"};
   const std::string lowercase = absl::AsciiStrToLower(key);
   return std::any_of(kMarkers.begin(), kMarkers.end(),
                      [&](const char* marker) { return absl::StrContains(lowercase, marker); });

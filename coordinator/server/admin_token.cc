@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <fstream>
@@ -14,6 +15,7 @@
 #include "coordinator/access/schemes.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_random.h"
+#include "coordinator/base/text_file.h"
 
 namespace synod::server {
 namespace {
@@ -48,7 +50,10 @@ absl::StatusOr<std::string> LoadAdminToken(const std::string& data_dir) {
   if (!in.is_open()) return absl::ErrnoToStatus(errno, "cannot read " + path);
   std::string line;
   std::getline(in, line);
+  // Read as `synod --auth-file` reads it, so that the same file always proves the same identity.
+  line = std::string(SkipByteOrderMark(line).value_or(std::string_view()));
   if (line.ends_with('\r')) line.pop_back();
+  if (line.starts_with("digest:") && std::count(line.begin(), line.end(), ':') > 1) line.erase(0, line.find(':') + 1);
   const size_t colon = line.find(':');
   if (colon == 0 || colon == std::string::npos || colon + 1 == line.size()) {
     return absl::FailedPreconditionError(
