@@ -58,6 +58,10 @@ absl::StatusOr<ChainSummary> VerifyChain(storage::FileSystem* fs, const std::vec
                                                        reader.backup_path(), ": ", applied.message()));
     }
     ++summary.entries;
+    // A total of 0: the number of entries is not known in advance.
+    if (progress && !progress(summary.entries, 0))
+      return absl::CancelledError(
+          absl::StrCat("the replay of the log after ", reader.backup_path(), " was interrupted"));
   }
   summary.last_index = machine.applied_index();
   summary.last_zxid = machine.last_zxid();

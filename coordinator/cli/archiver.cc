@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
@@ -107,8 +106,7 @@ absl::Status Archiver::FindServer() {
     other_ensemble |= absl::IsFailedPrecondition(reply.status());
     all_reject &= IsRejection(reply.status());
   }
-  std::sort(servers.errors.begin(), servers.errors.end());
-  const std::string errors = absl::StrJoin(servers.errors, "; ");
+  const std::string errors = JoinServerErrors(servers.errors);
   if (all_reject) return absl::PermissionDeniedError(errors);
   const backup::LogPosition end = *archive_.position();
   if (gap) {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <future>
+#include <map>
 #include <ostream>
 #include <set>
 #include <thread>
@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "coordinator/backup/thread_priority.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
@@ -44,19 +45,24 @@ void BackupClient::AddCredentials(google::protobuf::RepeatedPtrField<v1::Operato
   }
 }
 
-absl::Status BackupClient::Call(const std::string& server, const std::string& method,
-                                const google::protobuf::MessageLite& request, absl::Duration timeout,
-                                google::protobuf::MessageLite* reply, bool interruptible) {
+std::future<client::CallOutcome> BackupClient::Send(const std::string& server, const std::string& method,
+                                                    const google::protobuf::MessageLite& request,
+                                                    absl::Duration timeout) {
   auto promise = std::make_shared<std::promise<client::CallOutcome>>();
   std::future<client::CallOutcome> future = promise->get_future();
   loop_.Post([this, server, method, bytes = request.SerializeAsString(), timeout, promise] {
     loop_.Call(server, "/synod.v1.Backup/" + method, bytes, std::min(timeout, kBackupProbeTimeout), timeout,
                [promise](client::CallOutcome outcome) { promise->set_value(std::move(outcome)); });
   });
+  return future;
+}
+
+absl::Status BackupClient::Await(std::future<client::CallOutcome> call, google::protobuf::MessageLite* reply,
+                                 bool interruptible) {
   do {
     if (interruptible && interrupts_.interrupted()) return absl::CancelledError("interrupted");
-  } while (future.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready);
-  const client::CallOutcome outcome = future.get();
+  } while (call.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready);
+  const client::CallOutcome outcome = call.get();
   if (absl::IsUnimplemented(outcome.status))
     return absl::UnimplementedError("this server's version has no backups; upgrade it");
   if (absl::IsDeadlineExceeded(outcome.status)) return absl::UnavailableError("no response in time");
@@ -119,7 +125,7 @@ absl::StatusOr<TakenBackup> BackupClient::Take(const std::string& path, v1::Begi
     if (!unavailable || client::MonotonicNow() >= deadline) {
       const bool local_helps = no_quorum && request.archiver_id() == 0;
       return absl::Status(unavailable ? absl::StatusCode::kUnavailable : code,
-                          absl::StrCat("no backup was taken: ", absl::StrJoin(servers.errors, "; "),
+                          absl::StrCat("no backup was taken: ", JoinServerErrors(servers.errors),
                                        local_helps ? "; --strength local needs no quorum" : ""));
     }
     interrupts_.WaitFor(kBackupRetryDelay);
@@ -137,7 +143,8 @@ absl::StatusOr<TakenBackup> BackupClient::TakeFrom(const std::string& server, co
   const absl::StatusOr<std::unique_ptr<backup::PrivateFile>> file = backup::PrivateFile::Create(&fs_, path);
   SYNOD_RETURN_IF_ERROR(OfFile(file.status()));
   v1::BeginBackupReply begun;
-  SYNOD_RETURN_IF_ERROR(Call(server, "Begin", request, std::max(env_.settings.timeout, kBackupBeginTimeout), &begun));
+  SYNOD_RETURN_IF_ERROR(
+      Await(Send(server, "Begin", request, std::max(env_.settings.timeout, kBackupBeginTimeout)), &begun));
   absl::StatusOr<TakenBackup> taken = Receive(server, begun, path, file->get());
   v1::FinishBackupRequest finish;
   AddCredentials(finish.mutable_credentials());
@@ -145,7 +152,7 @@ absl::StatusOr<TakenBackup> BackupClient::TakeFrom(const std::string& server, co
   finish.set_verified(taken.ok());
   // If this is lost, the lease releases the snapshot.
   v1::FinishBackupReply finished;
-  Call(server, "Finish", finish, kBackupProbeTimeout, &finished, /*interruptible=*/false).IgnoreError();
+  Await(Send(server, "Finish", finish, kBackupProbeTimeout), &finished, /*interruptible=*/false).IgnoreError();
   return taken;
 }
 
@@ -158,10 +165,15 @@ absl::StatusOr<TakenBackup> BackupClient::Receive(const std::string& server, con
   v1::ReadBackupChunkRequest request;
   AddCredentials(request.mutable_credentials());
   request.set_backup_id(begun.backup_id());
-  for (v1::ReadBackupChunkReply chunk; !chunk.last(); request.set_number(request.number() + 1)) {
-    SYNOD_RETURN_IF_ERROR(Call(server, "ReadChunk", request, env_.settings.timeout, &chunk));
+  std::future<client::CallOutcome> next = Send(server, "ReadChunk", request, env_.settings.timeout);
+  v1::ReadBackupChunkReply chunk;
+  for (uint64_t number = 0; !chunk.last(); ++number) {
+    SYNOD_RETURN_IF_ERROR(Await(std::exchange(next, {}), &chunk));
+    // The server reads the next chunk while this one is hashed and written.
+    request.set_number(number + 1);
+    if (!chunk.last()) next = Send(server, "ReadChunk", request, env_.settings.timeout);
     if (Crc32c(chunk.records()) != chunk.checksum())
-      return absl::DataLossError(absl::StrCat("chunk ", request.number(), " was damaged in transit"));
+      return absl::DataLossError(absl::StrCat("chunk ", number, " was damaged in transit"));
     SYNOD_RETURN_IF_ERROR(OfFile(writer.Add(chunk.records())));
     progress.Advance(chunk.znodes());
   }
@@ -187,13 +199,13 @@ absl::Status BackupClient::ReadBack(const std::string& path, const backup::Priva
 absl::StatusOr<v1::ReadLogReply> BackupClient::ReadLog(const std::string& server, v1::ReadLogRequest request) {
   AddCredentials(request.mutable_credentials());
   v1::ReadLogReply reply;
-  SYNOD_RETURN_IF_ERROR(Call(server, "ReadLog", request, env_.settings.timeout, &reply));
+  SYNOD_RETURN_IF_ERROR(Await(Send(server, "ReadLog", request, env_.settings.timeout), &reply));
   return reply;
 }
 
 backup::ReadProgress VerifyProgress(const Environment& env, const std::string& path, const Interrupts* interrupts,
                                     std::optional<Progress>* bar) {
-  return [&env, path, interrupts, bar, shown_total = uint64_t{0}](uint64_t done, uint64_t total) mutable {
+  return [&env, path, interrupts, bar, shown_total = UINT64_MAX](uint64_t done, uint64_t total) mutable {
     if (std::exchange(shown_total, total) != total) bar->emplace(env.ProgressStream(), "verify " + path, total);
     (*bar)->Set(done);
     return !interrupts->interrupted();
@@ -201,6 +213,18 @@ backup::ReadProgress VerifyProgress(const Environment& env, const std::string& p
 }
 
 std::string IdText(uint64_t id) { return absl::StrCat(absl::Hex(id, absl::kZeroPad16)); }
+
+std::string JoinServerErrors(const std::vector<std::string>& errors) {
+  std::map<std::string, std::set<std::string>> servers_by_reason;
+  for (const std::string& error : errors) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(error, absl::MaxSplits(": ", 1));
+    servers_by_reason[parts.second].insert(parts.first);
+  }
+  std::string text;
+  for (const auto& [reason, servers] : servers_by_reason)
+    absl::StrAppend(&text, text.empty() ? "" : "; ", absl::StrJoin(servers, ", "), ": ", reason);
+  return text;
+}
 
 void PrintBackup(Environment& env, const std::string& path, const TakenBackup& taken) {
   const backup::Header& header = taken.header;

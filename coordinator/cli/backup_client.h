@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <future>
 #include <memory>
 #include <string>
 #include <vector>
@@ -52,8 +53,10 @@ class BackupClient {
   absl::Status ReadBack(const std::string& path, const backup::PrivateFile& file);
   absl::Status OfFile(absl::Status status);
   void AddCredentials(google::protobuf::RepeatedPtrField<v1::OperatorCredential>* out) const;
-  absl::Status Call(const std::string& server, const std::string& method, const google::protobuf::MessageLite& request,
-                    absl::Duration timeout, google::protobuf::MessageLite* reply, bool interruptible = true);
+  std::future<client::CallOutcome> Send(const std::string& server, const std::string& method,
+                                        const google::protobuf::MessageLite& request, absl::Duration timeout);
+  absl::Status Await(std::future<client::CallOutcome> call, google::protobuf::MessageLite* reply,
+                     bool interruptible = true);
 
   Environment& env_;
   const std::vector<client::Credential> credentials_;
@@ -70,5 +73,7 @@ backup::ReadProgress VerifyProgress(const Environment& env, const std::string& p
 // Prints one result. `server` is empty for a file that was only verified.
 void PrintBackup(Environment& env, const std::string& path, const TakenBackup& taken);
 std::string IdText(uint64_t id);
+// Joins errors of the form "SERVER: REASON", and gives each reason once.
+std::string JoinServerErrors(const std::vector<std::string>& errors);
 
 }  // namespace synod::cli

@@ -1,5 +1,8 @@
 #include "coordinator/cli/progress.h"
 
+#include <sys/ioctl.h>
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -11,6 +14,23 @@ namespace synod::cli {
 namespace {
 
 constexpr absl::Duration kInterval = absl::Milliseconds(100);
+
+// A line that wraps cannot be redrawn. This drops the rate, then the counts, then the end of the title. No character
+// takes more columns than bytes.
+std::string FitToTerminal(std::string line, size_t title_bytes) {
+  winsize terminal = {};
+  if (ioctl(STDERR_FILENO, TIOCGWINSZ, &terminal) != 0 || terminal.ws_col == 0) return line;
+  const size_t limit = terminal.ws_col - size_t{1};
+  for (const char* separator : {", ", "  "}) {
+    const size_t at = line.rfind(separator);
+    if (line.size() > limit && at != std::string::npos && at > title_bytes) line.resize(at);
+  }
+  if (line.size() <= limit) return line;
+  constexpr size_t kEllipsisBytes = 3;
+  size_t kept = title_bytes - std::min(title_bytes, line.size() - limit + kEllipsisBytes);
+  while (kept > 0 && (static_cast<unsigned char>(line[kept]) & 0xc0) == 0x80) --kept;
+  return absl::StrCat(line.substr(0, kept), "...", line.substr(title_bytes)).substr(0, limit);
+}
 
 }  // namespace
 
@@ -46,7 +66,7 @@ void Progress::Set(uint64_t done) {
   const absl::Duration now = client::MonotonicNow();
   if (now < next_) return;
   next_ = now + kInterval;
-  *out_ << "\r\033[K" << Line(absl::ToDoubleSeconds(now - begin_)) << std::flush;
+  *out_ << "\r\033[K" << FitToTerminal(Line(absl::ToDoubleSeconds(now - begin_)), what_.size()) << std::flush;
   drawn_ = true;
 }
 

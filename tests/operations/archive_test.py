@@ -7,7 +7,7 @@ import sys
 import time
 from pathlib import Path
 
-from backup_support import DEADLINE, Background, metric, session, verify, write
+from backup_support import DEADLINE, Background, metric, pause, session, verify, write
 from hosts import check, equal, eventually, main, run
 
 MB = 1 << 20
@@ -74,7 +74,7 @@ def an_uncommitted_entry_is_not_archived(site):
         archived(site, directory)
         with session(site, leader.address) as client:
             for server in followers:
-                server.process.send_signal(signal.SIGSTOP)
+                pause(server.process)
             client.create_async("/uncommitted", b"never acknowledged")
             eventually(lambda: "no quorum" in archiver.output(), "the archiver notices", DEADLINE)
             check(verify(directory)[0]["last_index"] <= metric(leader, "synod_commit_index"), "the archive ends at the commit index")
@@ -97,13 +97,13 @@ def the_log_is_retained_up_to_the_cap_and_a_gap_starts_a_new_chain(site):
 
     with Background(site, "--follow", directory) as archiver:
         archived(site, directory)
-        archiver.process.send_signal(signal.SIGSTOP)
+        pause(archiver.process)
         overwrite(8)
         eventually(lambda: metric(server, "synod_archive_lag_entries") >= 32, "the lag shows", DEADLINE)
         archiver.process.send_signal(signal.SIGCONT)
         archived(site, directory)
 
-        archiver.process.send_signal(signal.SIGSTOP)
+        pause(archiver.process)
         overwrite(24)
         check(metric(server, "synod_log_bytes") < 16 * MB, "a stalled archiver does not fill the disk")
         archiver.process.send_signal(signal.SIGCONT)
@@ -121,7 +121,7 @@ def another_history_starts_a_new_chain(site):
     with Background(site, "--follow", directory, "--timeout", "2s") as archiver:
         def start_from_the_copy(writes):
             """The copy has the same ensemble id, and writes other entries with the same indexes and terms."""
-            archiver.process.send_signal(signal.SIGSTOP)
+            pause(archiver.process)
             server.lose_disk()
             shutil.copytree(f"{server.data}.copy", server.data, dirs_exist_ok=True)
             server.start().wait_ready()

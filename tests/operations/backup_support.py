@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import signal
 import subprocess
 
 from hosts import BIN, TOKEN, run
@@ -12,6 +13,12 @@ DEADLINE = 60
 
 def metric(server, name):
     return next(float(line.split()[1]) for line in server.page("/metrics").splitlines() if line.startswith(f"{name} "))
+
+
+def pause(process):
+    """Returns when every thread of the process has stopped."""
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED)
 
 
 def verify(path):
@@ -39,11 +46,12 @@ def write(site, count, size=10, prefix="/n"):
 class Background:
     """`synod backup` as an administrator, killed at the end of the `with` block."""
 
-    def __init__(self, site, *words, servers=None):
+    def __init__(self, site, *words, servers=None, stderr=None, **options):
         self.log_path = os.path.join(site.path, f"backup-{len(os.listdir(site.path))}.log")
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen([os.path.join(BIN, "synod"), "--servers", servers or site.connect_string(), "--auth",
-                                             f"digest:{TOKEN}", "backup", *words], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                                             f"digest:{TOKEN}", "backup", *words], stdin=subprocess.DEVNULL, stdout=log,
+                                            stderr=stderr or log, **options)
 
     def output(self):
         with open(self.log_path, encoding="utf-8") as log:

@@ -2,9 +2,12 @@
 import contextlib
 import glob
 import json
+import os
+import resource
 import signal
 import socket
 import sys
+import termios
 import threading
 import time
 from pathlib import Path
@@ -105,7 +108,7 @@ def only_an_administrator_with_a_quorum_replaces_a_backup(site):
     good = path.read_bytes()
     for server in servers[1:]:
         server.stop()
-    error = site.synod("--timeout", "1s", "backup", path, *token, code=3).stderr
+    error = site.synod("--timeout", "3s", "backup", path, *token, code=3).stderr
     check("no quorum" in error and "--strength local" in error, error)
     equal((path.read_bytes(), glob.glob(f"{path}*")), (good, [str(path)]))
     check("without a quorum" in site.synod("backup", path, "--strength", "local", *token).stdout, "a local backup says so")
@@ -154,8 +157,50 @@ def stalled_clients_are_limited_and_hold_nothing_for_long(site):
         check("a backup failed: the server is shutting down" in server.log(), "the shutdown did not wait for the lease")
 
 
+def the_progress_bar_fits_the_terminal(site):
+    server = site.start_ensemble(1)[0]
+    write(site, 8, 500_000)
+    proxy, shown = StallingProxy(server), b""
+    screen, terminal = os.openpty()
+    termios.tcsetwinsize(terminal, (24, 80))
+    with Background(site, Path(site.path, "long-name-" * 8), "--timeout", "60s", servers=proxy.address, stderr=terminal) as backup:
+        os.close(terminal)
+        proxy.wait_stalled()
+        time.sleep(0.2)  # the bar appears after 0.1 s
+        proxy.resume.set()
+        with contextlib.suppress(OSError), open(screen, "rb", buffering=0) as output:
+            while data := output.read(4096):
+                shown += data
+        equal(backup.wait(), 0)
+    lines = shown.decode().split("\r\033[K")
+    check(any("%" in line for line in lines) and max(map(len, lines)) < 80 and not lines[-1], f"drawn, not wrapped, wiped: {lines}")
+
+
+def a_failed_write_keeps_the_old_backup_and_the_archive(site):
+    def limit_file_size():
+        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, 1 << 20))
+
+    site.start_ensemble(1)
+    path, directory = Path(site.path, "a.backup"), Path(site.path, "archive")
+    take(site, path)
+    good = path.read_bytes()
+    with Background(site, "--follow", directory, preexec_fn=limit_file_size) as archiver:
+        eventually(lambda: "Wrote and verified" in archiver.output(), "the first backup", DEADLINE)
+        zxid = write(site, 4, 500_000)
+        check(archiver.wait() == 1 and f"write {directory}" in archiver.output(), "the archiver names the file and exits")
+    with Background(site, path, preexec_fn=limit_file_size) as backup:
+        check(backup.wait() == 1 and f"write {path}" in backup.output(), "the backup names the file and fails")
+    equal((path.read_bytes(), glob.glob(f"{path}*")), (good, [str(path)]))
+    with Background(site, "--follow", directory) as archiver:
+        eventually(lambda: "archiving from" in archiver.output(), "the archiver has removed the torn entry", DEADLINE)
+        eventually(lambda: verify(directory)[0]["last_zxid"] >= zxid, "the same chain continues", DEADLINE)
+
+
 if __name__ == "__main__":
     sys.exit(main("backup", [a_backup_under_load_has_every_acknowledged_write,
                              only_an_administrator_with_a_quorum_replaces_a_backup,
                              a_backup_moves_on_when_its_server_is_killed,
-                             stalled_clients_are_limited_and_hold_nothing_for_long]))
+                             stalled_clients_are_limited_and_hold_nothing_for_long,
+                             the_progress_bar_fits_the_terminal,
+                             a_failed_write_keeps_the_old_backup_and_the_archive]))

@@ -140,6 +140,12 @@ TEST_F(BackupFormats, TheNewestBackupThatIsNotAfterTheTargetIsChosen) {
   EXPECT_THAT(Chosen({}), HasSubstr("unrelated ensembles"));
 }
 
+TEST_F(BackupFormats, TheReplayOfTheLogCanBeInterrupted) {
+  WriteArchive();
+  const ReadProgress until_replay = [](uint64_t /*done*/, uint64_t total) { return total > 0; };
+  EXPECT_TRUE(absl::IsCancelled(VerifyArchive(&fs_, directory_, until_replay).status()));
+}
+
 TEST_F(BackupFormats, NothingIsReplayedAcrossDamageOrAHole) {
   WriteArchive();
   const std::string good = Get(Log(6));
