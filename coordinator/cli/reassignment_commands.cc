@@ -220,6 +220,14 @@ class MoveCommand {
       const auto roles = store_.ReadRoles(id);
       if (!roles.ok()) return env_.Fail(roles.status());
       const bool live = run_.layout().racks.contains(id);
+      if (roles->quarantined_topics > 0) {
+        const std::string kept = absl::StrCat("broker ", id, " has no replicas, but may have the only copy of topics ",
+                                              "in quarantine; `synod topic quarantine` lists them");
+        bar_.Wipe();
+        // A broker that is down cannot withdraw its reports, so a refusal would be permanent.
+        if (live) return env_.Refuse(kept + ". Adopt or purge them, then run the drain again");
+        env_.Notice(kept);
+      }
       std::string text = absl::StrCat("Broker ", id, " has no replicas and ", live ? "can be stopped." : "is down.");
       if (live) {
         absl::StrAppend(&text, " Use SIGTERM, which hands over its ", roles->group_slots, " group coordinator slots",

@@ -15,6 +15,20 @@ namespace {
 constexpr size_t kMaxChangesPerStep = 500;
 constexpr size_t kMaxElectionsPerStep = 1000;
 
+// Why the replicas of a topic that the goal covers are not known; empty if all are.
+std::string UnknownAssignment(const ClusterLayout& layout, const PlacementGoal& goal) {
+  for (const std::string& topic : layout.unreadable_topics) {
+    if (goal.Covers(topic))
+      return absl::StrCat("/brokers/topics/", topic, " has no readable assignment; repair or delete that znode");
+  }
+  for (const std::string& topic : layout.recovering_topics) {
+    if (!goal.Covers(topic)) continue;
+    return absl::StrCat("topic ", topic, " is being recovered after a restore, so its replicas are not known yet; ",
+                        "`synod topic recover` shows what it waits for");
+  }
+  return "";
+}
+
 }  // namespace
 
 ReassignmentRun::ReassignmentRun(ReassignmentStore* store, ReassignmentOptions options,
@@ -59,10 +73,8 @@ void ReassignmentRun::Plan() {
     for (const TopicPartition& name : owned_) waiting_[name] = layout_.partitions.at(name).Original();
     return;
   }
-  for (const std::string& topic : layout_.unreadable_topics) {
-    if (!options_.goal.Covers(topic)) continue;
-    plan_status_ = absl::FailedPreconditionError(
-        absl::StrCat("/brokers/topics/", topic, " has no readable assignment; repair or delete that znode"));
+  if (const std::string unknown = UnknownAssignment(layout_, options_.goal); !unknown.empty()) {
+    plan_status_ = absl::FailedPreconditionError(unknown);
     planned_racks_.reset();
     waiting_.clear();
     return;

@@ -242,6 +242,9 @@ absl::StatusOr<ClusterLayout> ReassignmentStore::ReadLayout() {
     layout.racks[id] = ZnodeString(ZnodeMember(json, "rack"));
     layout.addresses[id] = ClientAddress(broker.data.value_or("")).value_or("");
   }
+  // Before the topics: a recovery that ends in between has then written its replica lists.
+  SYNOD_ASSIGN_OR_RETURN(const auto recoveries, ReadChildren("/synod/recovery"));
+  for (const client::ListEntry& topic : recoveries) layout.recovering_topics.insert(topic.name);
   SYNOD_ASSIGN_OR_RETURN(const auto topics, ReadChildren("/brokers/topics"));
   for (const client::ListEntry& topic : topics) {
     if (!AddTopicLayout(topic, &layout)) layout.unreadable_topics.insert(topic.name);
@@ -268,11 +271,12 @@ absl::StatusOr<BrokerRoles> ReassignmentStore::ReadRoles(int32_t broker) {
   const std::vector<std::string> paths = {absl::StrCat("/synod/known_brokers/", broker), "/controller"};
   SYNOD_ASSIGN_OR_RETURN(const auto znodes, ReadZnodes(paths, kConfigsPerRead));
   SYNOD_ASSIGN_OR_RETURN(const auto slots, ReadChildren("/synod/group_slots"));
+  SYNOD_ASSIGN_OR_RETURN(const auto reports, ReadChildren(absl::StrCat("/synod/quarantine/", broker)));
   const auto names_broker = [broker](const client::Data& data, const char* member) {
     const ZnodeJson json = ParseZnode(data);
     return ZnodeNumber(ZnodeMember(json, member)) == broker;
   };
-  BrokerRoles roles = {znodes[0].stat.has_value(), names_broker(znodes[1].data, "brokerid"), 0};
+  BrokerRoles roles = {znodes[0].stat.has_value(), names_broker(znodes[1].data, "brokerid"), 0, reports.size()};
   for (const client::ListEntry& slot : slots) roles.group_slots += names_broker(slot.data, "broker") ? 1 : 0;
   return roles;
 }

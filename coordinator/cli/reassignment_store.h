@@ -36,6 +36,7 @@ struct ClusterLayout {
   std::map<TopicPartition, PartitionReplicas> partitions;
   std::map<std::string, TopicZnode> topics;
   std::set<std::string> unreadable_topics;
+  std::set<std::string> recovering_topics;  // their replica lists and states may be those of a backup (K11)
 };
 
 struct PartitionLeadership {
@@ -58,6 +59,7 @@ struct BrokerRoles {
   bool known = false;  // it has registered at some time
   bool controller = false;
   int group_slots = 0;
+  size_t quarantined_topics = 0;
 };
 
 // One thread. Errors: Aborted if a znode changed since it was read, and Unavailable if the ensemble did not respond;

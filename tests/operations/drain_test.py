@@ -11,7 +11,7 @@ import subprocess
 import sys
 import threading
 
-from hosts import BIN, DEADLINE_SECONDS, check, equal, eventually, main
+from hosts import BIN, DEADLINE_SECONDS, check, equal, eventually, main, run
 from kafka import KafkaProducer
 from kafka.errors import KafkaError
 from kazoo.client import KazooClient
@@ -205,6 +205,35 @@ def dead_broker_is_drained_within_its_rack(site, cluster):
     check("no leader to copy from; start one of its in-sync brokers (3)" in stalled, stalled)
 
 
+def drain_does_not_release_a_broker_whose_records_a_backup_lacks(site):
+    server = site.start_ensemble(1)[0]
+    site.start_brokers([1])
+    site.synod("topic", "create", "orders", "-p", 1, "-r", 1)
+    site.start_brokers([2])
+    backup = os.path.join(site.path, "ensemble.backup")
+    site.synod("backup", backup, admin=True)
+    site.synod("topic", "create", "newer", "-p", 2, "-r", 1)
+    for partition in "01":
+        subprocess.run(["kcat", "-b", site.broker(2).address, "-P", "-t", "newer", "-p", partition], input=b"record\n",
+                       timeout=DEADLINE_SECONDS, check=True)
+    for broker in site.brokers.values():
+        broker.stop()
+    server.lose_disk()
+    run("synod-coordinator", "--restore", backup, "--fence-wait", 0, server.config)
+    server.start().wait_ready()
+
+    site.broker(2).start().wait_ready()
+    eventually(lambda: "orders" in site.synod("topic", "recover").stdout, "the recovery waits for broker 1", DEADLINE_SECONDS)
+    refused = site.synod("broker", "drain", 2, code=1).stderr
+    check("orders is being recovered" in refused, refused)
+
+    eventually(lambda: "newer" in site.synod("topic", "quarantine").stdout, "the newer topic is in quarantine", DEADLINE_SECONDS)
+    site.broker(1).start().wait_ready()
+    eventually(lambda: "in quarantine" in site.synod("broker", "drain", 2, code=1).stderr, "the drain names the quarantine", DEADLINE_SECONDS)
+    site.synod("topic", "purge", "newer", "-f")
+    eventually(lambda: "can be stopped" in site.synod("broker", "drain", 2, code=None).stdout, "broker 2 is released", DEADLINE_SECONDS)
+
+
 if __name__ == "__main__":
     sys.exit(main("drain", [drain_is_throttled_and_resumes_after_an_interrupt, rebalance_stalls_is_cancelled_and_fills_a_new_broker,
-                            dead_broker_is_drained_within_its_rack]))
+                            dead_broker_is_drained_within_its_rack, drain_does_not_release_a_broker_whose_records_a_backup_lacks]))
