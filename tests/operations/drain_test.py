@@ -229,7 +229,7 @@ def drain_does_not_release_a_broker_whose_records_a_backup_lacks(site):
 
     eventually(lambda: "newer" in site.synod("topic", "quarantine").stdout, "the newer topic is in quarantine", DEADLINE_SECONDS)
     site.broker(1).start().wait_ready()
-    eventually(lambda: "in quarantine" in site.synod("broker", "drain", 2, code=1).stderr, "the drain names the quarantine", DEADLINE_SECONDS)
+    eventually(lambda: "in quarantine" in site.synod("broker", "drain", 2, code=1).stderr, "the drain refuses", DEADLINE_SECONDS)
     site.synod("topic", "purge", "newer", "-f")
     eventually(lambda: "can be stopped" in site.synod("broker", "drain", 2, code=None).stdout, "broker 2 is released", DEADLINE_SECONDS)
 
