@@ -18,6 +18,8 @@ namespace synod::service {
 namespace {
 
 constexpr absl::Duration kSweepInterval = absl::Milliseconds(50);
+// How long a removed server keeps its idle ZooKeeper clients.
+constexpr absl::Duration kRemovalGrace = absl::Milliseconds(250);
 
 Liveness::Options LivenessOptions(const ServiceConfig& config, uint64_t incarnation) {
   Liveness::Options options;
@@ -45,6 +47,7 @@ struct Service::Impl {
 
   void ScheduleTick(absl::Duration last_expiry, absl::Duration last_sweep);
   void Sweep(absl::Duration now);
+  void DisconnectAfterRemoval(absl::Duration now);
   void UpdateRefusal(const node::NodeStatus& status);
   void AnnounceRoster(const node::NodeStatus& status);
   void OnLeaderLost(absl::Duration now);
@@ -84,6 +87,7 @@ struct Service::Impl {
   AdminOperations admin{{clock, scope, leader}};
   RosterChanges roster_changes{{config, clock, state, connections, leader}};
   Zxid roster_announced;  // its revision
+  std::optional<absl::Duration> removal_grace_end;
   StatusReporter reporter{
       {clock, state, metrics, connections, liveness, flow, leader, quorum, streams, watches, leader_tasks, founding}};
 };
@@ -98,6 +102,7 @@ void Service::Impl::ScheduleTick(absl::Duration last_expiry, absl::Duration last
     if (expiry_due) leader_tasks.Run(now);
     const bool sweep_due = now - last_sweep >= kSweepInterval;
     if (sweep_due) Sweep(now);
+    if (removal_grace_end) DisconnectAfterRemoval(now);
     ScheduleTick(expiry_due ? now : last_expiry, sweep_due ? now : last_sweep);
   };
   host.loop->PostAfter(config.tick, scope.Bind(tick));
@@ -128,11 +133,30 @@ void Service::Impl::UpdateRefusal(const node::NodeStatus& status) {
   founding.Update(gate, status.configuration.VoterCount(), now);
   const bool served = leader.refusal().empty();
   leader.set_refusal(status.refusal.empty() ? founding.Reason(now) : status.refusal);
+  if (leader.refusal().empty()) removal_grace_end.reset();
   if (!served || leader.refusal().empty()) return;
-  lifecycle.CloseAll(CloseReason::kShutdown);
+  if (status.removed && !status.lineage.superseded()) {
+    removal_grace_end = now + kRemovalGrace;
+    DisconnectAfterRemoval(now);
+  } else {
+    lifecycle.CloseAll(CloseReason::kShutdown);
+  }
   streams.EndAll(WatchEnd::kShutdown);
   // A call that waited for this server to join must not reach an ensemble that does not serve yet (M7).
   if (!status.removed) calls.FailAllForShutdown();
+}
+
+// A ZooKeeper client that was just notified of the new /zookeeper/config must still read it, or it may know no other
+// server. A client that waits for the leader would get no answer here, so it is disconnected at once.
+void Service::Impl::DisconnectAfterRemoval(absl::Duration now) {
+  const bool over = now >= *removal_grace_end;
+  connections.ForEach([&](ClientConnection& connection) {
+    const ActiveSession* session = connection.if_session();
+    const bool zookeeper = !connection.options().numbers_own_writes;
+    if (over || !zookeeper || session == nullptr || !session->queue.empty())
+      lifecycle.Close(connection, CloseReason::kShutdown);
+  });
+  if (over) removal_grace_end.reset();
 }
 
 void Service::Impl::AnnounceRoster(const node::NodeStatus& status) {

@@ -5,10 +5,11 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
-from membership import add, address, change, expect_states, four_letters, leader, mode, start_new, states, voters
+from membership import add, address, change, expect_states, four_letters, leader, lines_of, mode, session, start_new, states, voters
 
 
 def says(done, *texts):
@@ -39,14 +40,18 @@ def every_command_works_and_can_be_run_again(site):
     equal(twice(site, "demote", demoted.id)[demoted.id], "observer")
     eventually(lambda: mode(demoted) == "observer", "srvr of the old leader says observer", DEADLINE_SECONDS)
     says(change(site, "promote", demoted.id), "4 voters tolerate no more failures than 3", "has no ensembleId")
-    check("has no ensembleId" in servers[0].log(), "M8: the server warns too")
+    eventually(lambda: "has no ensembleId" in servers[0].log(), "M8: the server warns too", DEADLINE_SECONDS)
 
     five, = start_new(site, [5], servers)
     equal(twice(site, "replace", 4, 5, address(five)), voters(1, 2, 3, 5))
     equal(twice(site, "remove", 1), voters(2, 3, 5))
     expect_states(site, {**voters(2, 3, 5), 1: "removed", 4: "removed"})
-    says(site.synod("ensemble", "status"), " removed ", "3 of 5 servers ready")
-    check(four.running() and not four.serves(), "M4: a removed server stays up and serves no client")
+    members = json.loads(site.synod("--json", "ensemble", "members").stdout)["members"]
+    equal({(member["role"], member["leader"]) for member in members if member["state"] == "removed"}, {("none", False)})
+    eventually(lambda: "3 of 5 servers ready" in site.synod("ensemble", "status", code=None).stdout, "status", DEADLINE_SECONDS)
+    says(site.synod("ensemble", "status"), " removed ")
+    eventually(lambda: not four.serves(), "M4: a removed server serves no client", DEADLINE_SECONDS)
+    check(four.running(), "M4: it stays up")
     equal(site.synod("get", "/kept", servers=[five]).stdout.strip(), "data")
 
 
@@ -103,6 +108,20 @@ def an_interrupted_command_resumes_and_several_can_run_at_once(site):
     expect_states(site, voters(1, 2, 3, 4, 5, 6))
 
 
+def a_client_of_a_removed_server_moves_and_learns_the_new_list(site):
+    """M4, M5. Whether the old or the new server notifies it depends on timing; one of them must."""
+    servers = site.start_ensemble()
+    with session(servers, randomize_hosts=False) as client:
+        seen, disconnected, before = [], threading.Event(), client.client_id
+        client.add_listener(lambda _: disconnected.set())
+        client.DataWatch("/zookeeper/config", lambda data, _: seen.append(data))
+        change(site, "remove", 1)
+        check(disconnected.wait(DEADLINE_SECONDS), "the removed server disconnects an idle client")
+        wanted = [server.line() for server in servers[1:]]
+        eventually(lambda: lines_of(seen[-1] or b"") == wanted, "the client has the new list", DEADLINE_SECONDS)
+        eventually(lambda: client.client_id == before, "it keeps its session", DEADLINE_SECONDS)
+
+
 def servers_of_two_ensembles_are_refused(site):
     """M8."""
     for server in (site.coordinator(1), site.coordinator(2)):
@@ -114,4 +133,5 @@ def servers_of_two_ensembles_are_refused(site):
 if __name__ == "__main__":
     sys.exit(main("membership", [
         every_command_works_and_can_be_run_again, mistakes_are_explained, a_server_that_cannot_grow_says_what_to_add,
-        an_interrupted_command_resumes_and_several_can_run_at_once, servers_of_two_ensembles_are_refused]))
+        an_interrupted_command_resumes_and_several_can_run_at_once, a_client_of_a_removed_server_moves_and_learns_the_new_list,
+        servers_of_two_ensembles_are_refused]))

@@ -41,7 +41,15 @@ void FillMembers(const service::Service& service, v1::MembersReply* reply) {
     info->set_connected(info->connected() || server.connected);
     info->set_match_index(std::max(info->match_index(), server.match.value()));
   }
-  if (roster.removed) FindOrAddMember(status.server, reply)->set_state("removed");
+  if (roster.removed) {
+    // It may never have received the log entry that took its role.
+    v1::MemberInfo* self = FindOrAddMember(status.server, reply);
+    self->set_state("removed");
+    self->set_role("none");
+    self->set_leader(false);
+    self->set_active(false);
+    self->set_match_index(0);
+  }
   v1::MembershipInfo* membership = reply->mutable_membership();
   membership->set_lines(roster.lines);
   membership->set_version(roster.version.value());
