@@ -74,8 +74,8 @@ class Completion {
     SYNOD_RETURN_IF_ERROR(CompleteSeeds());
     c_.servers = raw_.servers;
     c_.observer = self->second.observer;
-    c_.standalone = raw_.servers.size() == 1 && c_.standalone_enabled && !c_.reconfig_enabled;
-    if (!c_.standalone) c_.membership = roster::FormatRoster(raw_.servers);
+    c_.standalone = raw_.servers.size() == 1 && c_.standalone_enabled;
+    if (!c_.standalone || c_.reconfig_enabled) c_.membership = roster::FormatRoster(raw_.servers);
     c_.peer_port = self->second.peer_port;
     c_.election_port = self->second.election_port;
     c_.peer_listen_address = raw_.listen_on_all ? "0.0.0.0" : self->second.host;

@@ -83,6 +83,15 @@ Setter SuperDigest(std::string* out) {
   };
 }
 
+// Earlier releases started with any value.
+Setter ReconfigEnabled(RawConfig* raw) {
+  return [=](const Property& property, Dialect dialect) -> absl::Status {
+    if (!Boolean(&raw->config.reconfig_enabled)(property, dialect).ok())
+      Warn(property, "is taken as false: it must be true or false", raw);
+    return absl::OkStatus();
+  };
+}
+
 Setter FormWithoutPeers(RawConfig* raw) {
   return [=](const Property& property, Dialect dialect) -> absl::Status {
     SYNOD_RETURN_IF_ERROR(Boolean(&raw->config.form_without_peers)(property, dialect));
@@ -206,7 +215,7 @@ void AddEnsemble(RawConfig* raw, Setters* setters) {
       {"ensembleId", LineageId(&c.lineage)},
       {"quorumListenOnAllIPs", Boolean(&raw->listen_on_all)},
       {"standaloneEnabled", Boolean(&c.standalone_enabled)},
-      {"reconfigEnabled", Boolean(&c.reconfig_enabled)},
+      {"reconfigEnabled", ReconfigEnabled(raw)},
       {"peerType", Text(&raw->peer_type)},
       {"znode.container.checkIntervalMs", Millis(&c.container_idle, 1, kInt32Max)},
       {"znode.container.maxPerMinute", Integer(&c.removals_per_minute, 1, 100'000'000)},

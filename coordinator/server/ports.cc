@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/host_port.h"
+#include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::server {
@@ -48,12 +49,26 @@ absl::Status CheckPort(absl::string_view door, const std::string& host, uint16_t
   return absl::UnavailableError(absl::StrCat(door, HostPort(host, port), ": ", std::generic_category().message(error)));
 }
 
+absl::Status CheckPeerPort(const ServerConfig& config) {
+  if (!ListensForPeers(config)) return absl::OkStatus();
+  return CheckPort("peer port: cannot listen on ", config.peer_listen_address, config.peer_port);
+}
+
 }  // namespace
 
+void DisableReconfigWithoutPeerPort(ServerConfig* config) {
+  // With ensembleId it may have to join others.
+  if (config->seeds.size() > 1 || config->lineage != EnsembleId(0)) return;
+  const absl::Status status = CheckPeerPort(*config);
+  if (status.ok()) return;
+  SLOG_WARN("{}; reconfigEnabled is ignored. To add servers, correct the server.N line or free the port, and restart",
+            std::string(status.message()));
+  config->reconfig_enabled = false;
+  if (config->standalone) config->membership.clear();
+}
+
 absl::Status CheckPorts(const ServerConfig& config) {
-  if (ListensForPeers(config)) {
-    SYNOD_RETURN_IF_ERROR(CheckPort("peer port: cannot listen on ", config.peer_listen_address, config.peer_port));
-  }
+  SYNOD_RETURN_IF_ERROR(CheckPeerPort(config));
   SYNOD_RETURN_IF_ERROR(CheckPort("clientPort: cannot listen on ", config.client_address, config.client_port));
   if (!config.grpc_port_named) return absl::OkStatus();
   return CheckPort("gRPC: cannot listen on ", config.client_address, config.grpc_port);

@@ -11,4 +11,8 @@ namespace synod::server {
 // not tried, nor a name that does not resolve: the listener will say so. Unavailable with the door and the address.
 absl::Status CheckPorts(const ServerConfig& config);
 
+// A single server needs its peer port only to grow, and earlier releases started without it. If it cannot be listened
+// on, this logs a warning and turns reconfigEnabled off.
+void DisableReconfigWithoutPeerPort(ServerConfig* config);
+
 }  // namespace synod::server

@@ -214,6 +214,7 @@ struct Server::Impl {
 absl::Status Server::Impl::Build() {
   SYNOD_RETURN_IF_ERROR(CheckDirectories(config));
   AwaitOwnName(config);
+  DisableReconfigWithoutPeerPort(&config);
   // Long before they are listened at: to form a data directory takes a while, and must not be done for nothing.
   SYNOD_RETURN_IF_ERROR(CheckPorts(config));
   DiskDependencies deps;

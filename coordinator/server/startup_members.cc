@@ -49,6 +49,7 @@ absl::StatusOr<std::optional<LogIndex>> FindOnlineChange(const Disk& disk) {
 // The members of the log, at the addresses of the file where it has them.
 std::vector<node::Seed> HeldSeeds(const ServerConfig& config, const consensus::Configuration& latest) {
   std::vector<node::Seed> seeds;
+  seeds.reserve(latest.members.size());
   for (const consensus::Member& member : latest.members)
     seeds.push_back({member.identity.server, member.role, member.address});
   for (const node::Seed& line : config.seeds) {

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
-from membership import add, address, change, expect_states, lines_of, session, start_new, voters
+from membership import add, address, change, expect_states, lines_of, mode, session, start_new, voters
 
 
 def restart(servers, how=signal.SIGKILL):
@@ -23,7 +23,9 @@ def restart(servers, how=signal.SIGKILL):
 def expect_lines(servers):
     with session(servers) as client:
         client.sync("/")
-        equal(lines_of(client.get("/zookeeper/config")[0]), [server.line() for server in servers])
+        # A new ensemble is ready just before it publishes its lines.
+        config = eventually(lambda: client.get("/zookeeper/config")[0], "the lines are published", DEADLINE_SECONDS)
+        equal(lines_of(config), [server.line() for server in servers])
 
 
 def stale_files_do_not_undo_a_change(site):
@@ -138,8 +140,15 @@ def the_dynamic_file_follows_the_membership(site):
 def a_single_server_needs_its_peer_port_only_to_grow(site):
     one = site.coordinator(1)
     with socket.create_server(("127.0.0.1", one.peer_port)):
-        check("peer port" in run("synod-coordinator", one.configure([one]).config, code=1).stderr, "the port is named")
-        one.configure([one], {"reconfigEnabled": None}).start().wait_ready()
+        for settings, wanted in (({"standaloneEnabled": None}, "standalone"), ({}, "leader"), ({"reconfigEnabled": "maybe"}, "leader")):
+            equal(mode(one.configure([one], settings).start().wait_ready()), wanted)
+            one.stop()
+        check(f"{one.peer_port}: Address already in use; reconfigEnabled is ignored" in one.log(), "a warning names the port")
+        one.configure([one], {"ensembleId": "1" * 16})
+        check("peer port" in run("synod-coordinator", one.config, code=1).stderr, "M8: it must be able to hear its ensemble")
+    equal(mode(one.configure([one], {"standaloneEnabled": None}).start().wait_ready()), "standalone")
+    add(site, start_new(site, [2], [one]))
+    eventually(lambda: mode(one) in ("leader", "follower"), "it is no longer standalone", DEADLINE_SECONDS)
 
 
 if __name__ == "__main__":

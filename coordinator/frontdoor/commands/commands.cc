@@ -128,7 +128,7 @@ Json LastSnapshot(const CommandContext& context) {
 
 Json Leader(const CommandContext& context) {
   service::ServerStatus status = context.service->Status();
-  if (context.facts->standalone || status.read_only) return {{kError, kNotInitialized}};
+  if (IsStandalone(context) || status.read_only) return {{kError, kNotInitialized}};
   std::string ip;
   for (const service::MemberStatus& member : context.service->Members()) {
     if (member.leader) ip = std::string(HostOf(member.address));
@@ -287,7 +287,7 @@ std::string ZabState(const service::ServerStatus& status) {
 Json ZabStateCommand(const CommandContext& context) {
   service::ServerStatus status = context.service->Status();
   const ServerFacts& facts = *context.facts;
-  if (facts.standalone || status.read_only) return {{"voting", false}, {"zabstate", ""}};
+  if (IsStandalone(context) || status.read_only) return {{"voting", false}, {"zabstate", ""}};
   Json out = {{"myid", facts.server_id}, {"is_leader", status.role == "leader"}};
   for (const MemberLine& line : ParseMembership(MembershipText(context))) {
     if (line.server_id != facts.server_id) continue;

@@ -66,7 +66,8 @@ struct Look {
   const ServerFacts& facts;
   service::ServerStatus status;
   service::ServiceStats stats;
-  bool ensemble() const { return !facts.standalone && !status.read_only; }
+  bool standalone = false;
+  bool ensemble() const { return !standalone && !status.read_only; }
   bool leads() const { return ensemble() && status.role == "leader"; }
 };
 
@@ -196,7 +197,7 @@ Summary Summarize(const LatencyStats& stats) {
 }
 
 std::vector<Figure> Figures(const CommandContext& context) {
-  Look look{*context.facts, context.service->Status(), context.service->Stats()};
+  Look look{*context.facts, context.service->Status(), context.service->Stats(), IsStandalone(context)};
   List out;
   AddState(look, Mode(context, look.status), &out);
   const ProcessFacts process = context.process();

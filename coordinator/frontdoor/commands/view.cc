@@ -28,6 +28,10 @@ std::vector<ExpirySet<T>> SetsOf(std::map<int64_t, std::vector<T>> by_time) {
 
 bool Serving(const service::ServerStatus& status) { return status.ready || status.read_only; }
 
+bool IsStandalone(const CommandContext& context) {
+  return context.facts->standalone && !context.service->Roster().online;
+}
+
 bool IsObserver(const CommandContext& context) {
   if (!context.service->Roster().online) return context.facts->observer;
   return context.service->Status().role == "learner";
@@ -35,7 +39,7 @@ bool IsObserver(const CommandContext& context) {
 
 std::string_view Mode(const CommandContext& context, const service::ServerStatus& status) {
   if (status.read_only) return "read-only";
-  if (context.facts->standalone) return "standalone";
+  if (IsStandalone(context)) return "standalone";
   if (status.role == "leader") return "leader";
   return IsObserver(context) ? "observer" : "follower";
 }

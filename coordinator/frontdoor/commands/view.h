@@ -16,6 +16,8 @@ inline constexpr std::string_view kNotServing = "This ZooKeeper instance is not 
 
 // A leader that a quorum confirmed is known and this server is caught up, or it serves read-only.
 bool Serving(const service::ServerStatus& status);
+// A single server is standalone, as in ZooKeeper, until the first online change.
+bool IsStandalone(const CommandContext& context);
 // By this server's line until the first online change, and by its actual role afterwards.
 bool IsObserver(const CommandContext& context);
 // leader, follower, observer, standalone or read-only.

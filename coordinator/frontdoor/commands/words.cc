@@ -53,7 +53,7 @@ std::string Conf(const CommandContext& context) {
       facts.client_port, EscapeControls(facts.data_dir), process.data_dir_bytes, EscapeControls(facts.data_log_dir),
       process.data_log_dir_bytes, facts.tick_time_ms, facts.max_client_cnxns, facts.session_timeout_min_ms,
       facts.session_timeout_max_ms, facts.listen_backlog, facts.server_id);
-  if (facts.standalone) return text;
+  if (IsStandalone(context)) return text;
   absl::StrAppendFormat(&text,
                         "initLimit=%d\nsyncLimit=%d\nelectionAlg=3\nelectionPort=%d\nquorumPort=%d\npeerType=%d\n"
                         "membership: \n%s",
