@@ -27,13 +27,13 @@ struct ServerConfig {
   std::string data_log_dir;                     // dataLogDir; default dataDir
   bool make_directories = true;                 // datadir.autocreate
   std::vector<node::Seed> seeds;                // server.N; a file without them is a single server
-  bool standalone = true;                       // no server line, or one with standaloneEnabled and no reconfigEnabled
+  bool standalone = true;                       // no server line, or one with standaloneEnabled
   bool standalone_enabled = true;               // standaloneEnabled
   bool reconfig_enabled = false;                // reconfigEnabled
   roster::Roster servers;                       // the server.N lines as written
   std::string dynamic_file;                     // dynamicConfigFile
   bool observer = false;                        // by the own server line
-  std::string membership;                       // statemachine::kMembershipSetting; empty: standalone
+  std::string membership;                       // statemachine::kMembershipSetting; empty: it cannot grow
   std::string peer_listen_address;              // own server.N line (or 0.0.0.0 with quorumListenOnAllIPs)
   uint16_t peer_port = 0;                       // 0: a single server without peers
   uint16_t election_port = 0;                   // own server.N line; shown, not used
