@@ -24,29 +24,29 @@ std::vector<std::string> DefaultFourLetterWords();
 struct ServerConfig {
   ServerId id;
   std::string data_dir;
-  std::string data_log_dir;                     // dataLogDir; default dataDir
-  bool make_directories = true;                 // datadir.autocreate
-  std::vector<node::Seed> seeds;                // server.N; a file without them is a single server
-  bool standalone = true;                       // no server line, or one with standaloneEnabled
-  bool standalone_enabled = true;               // standaloneEnabled
-  bool reconfig_enabled = false;                // reconfigEnabled
-  roster::Roster servers;                       // the server.N lines as written
-  std::string dynamic_file;                     // dynamicConfigFile
-  bool observer = false;                        // by the own server line
-  std::string membership;                       // statemachine::kMembershipSetting; empty: it cannot grow
-  std::string peer_listen_address;              // own server.N line (or 0.0.0.0 with quorumListenOnAllIPs)
-  uint16_t peer_port = 0;                       // 0: a single server without peers
-  uint16_t election_port = 0;                   // own server.N line; shown, not used
-  std::string client_address = "127.0.0.1";     // clientPortAddress, or of the own server line; of gRPC too
-  uint16_t client_port = 2181;                  // ZooKeeper's protocol
-  int32_t listen_backlog = -1;                  // clientPortListenBacklog; -1: the system's
-  uint16_t grpc_port = 0;                       // grpcPort; default clientPort + 100
-  bool grpc_port_named = true;                  // false: it is the default, and optional
-  bool grpc_listener = true;                    // false: gRPC is served on clientPort only
-  bool admin_enabled = true;                    // admin.enableServer
-  std::string admin_address = "127.0.0.1";      // admin.serverAddress
-  uint16_t admin_port = 8080;                   // admin.serverPort
-  std::string admin_command_url = "/commands";  // admin.commandURL
+  std::string data_log_dir;                              // dataLogDir; default dataDir
+  bool make_directories = true;                          // datadir.autocreate
+  std::vector<node::Seed> seeds;                         // server.N; a file without them is a single server
+  bool standalone = true;                                // no server line, or one with standaloneEnabled
+  bool standalone_enabled = true;                        // standaloneEnabled
+  bool reconfig_enabled = false;                         // reconfigEnabled
+  roster::Roster servers;                                // the server.N lines as written
+  std::string dynamic_file;                              // dynamicConfigFile
+  bool observer = false;                                 // by the own server line
+  std::string membership;                                // statemachine::kMembershipSetting; empty: it cannot grow
+  std::string peer_listen_address;                       // own server.N line (or 0.0.0.0 with quorumListenOnAllIPs)
+  uint16_t peer_port = 0;                                // 0: a single server without peers
+  uint16_t election_port = 0;                            // own server.N line; shown, not used
+  std::string client_address = "127.0.0.1";              // clientPortAddress, or of the own server line; of gRPC too
+  uint16_t client_port = 2181;                           // ZooKeeper's protocol
+  int32_t listen_backlog = -1;                           // clientPortListenBacklog; -1: the system's
+  uint16_t grpc_port = 0;                                // grpcPort; default clientPort + 100
+  bool grpc_port_named = true;                           // false: it is the default, and optional
+  bool grpc_listener = true;                             // false: gRPC is served on clientPort only
+  bool admin_enabled = true;                             // admin.enableServer
+  std::string admin_address = "127.0.0.1";               // admin.serverAddress
+  uint16_t admin_port = 8080;                            // admin.serverPort
+  std::string admin_command_url = "/commands";           // admin.commandURL
   absl::Duration admin_idle_timeout = absl::Seconds(1);  // admin.idleTimeout; not longer
   bool metrics_door = false;                  // metricsProvider.className names Prometheus: /metrics on a port more
   std::string metrics_address = "127.0.0.1";  // metricsProvider.httpHost
