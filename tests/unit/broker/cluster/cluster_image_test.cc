@@ -15,9 +15,13 @@ class ClusterImageTest : public ::testing::Test {
  protected:
   ZnodeChange Node(std::string path, std::string data, int32_t version = 0) {
     ++zxid_;
-    return {std::move(path), std::move(data), version, zxid_, zxid_};
+    const int64_t czxid = czxids_.try_emplace(path, zxid_).first->second;
+    return {std::move(path), std::move(data), version, czxid, zxid_};
   }
-  ZnodeChange Gone(std::string path) { return {std::move(path), std::nullopt, 0, 0, ++zxid_}; }
+  ZnodeChange Gone(std::string path) {
+    czxids_.erase(path);
+    return {std::move(path), std::nullopt, 0, 0, ++zxid_};
+  }
   ZnodeChange Topic(const std::string& name, uint8_t id, size_t partitions) {
     TopicInfo topic;
     topic.id.bytes.fill(id);
@@ -36,6 +40,7 @@ class ClusterImageTest : public ::testing::Test {
 
   ClusterImage image_;
   int64_t zxid_ = 0;
+  std::map<std::string, int64_t> czxids_;
 };
 
 TEST_F(ClusterImageTest, B4DeltaNamesWhatChangedAndNothingElse) {

@@ -36,7 +36,7 @@ class FullDiskTest : public ::testing::Test {
 };
 
 TEST_F(FullDiskTest, ALeaderRefusesWritesSurvivesARestartAndResumesAfterADeletion) {
-  cluster_.disk(1).SetCapacity(200'000);
+  cluster_.disk(1).SetCapacity(240'000);  // the replica journal reserves 34 kB
   Create({1});
   size_t acknowledged = 0;
   while (Write() == ErrorCode::kNone) ++acknowledged;
