@@ -26,6 +26,8 @@ void RecoveryReporter::OnImage(const cluster::ImageDelta& delta) {
     if (!image.trusted({topic, INT32_MAX}) || image.history().reports.contains(topic)) Examine(topic);
   }
   for (const TopicPartition& name : delta.partitions) {
+    newest_state_zxid_ = std::max(newest_state_zxid_, image.untrusted_since(name));
+    if (!IsRevoking(name)) revoked_.erase(name);
     if (!image.trusted(name) || image.history().reports.contains(name.topic)) Examine(name.topic);
   }
 }
@@ -42,8 +44,18 @@ void RecoveryReporter::ExamineReported() {
 }
 
 void RecoveryReporter::Revoke(const TopicPartition& name, const cluster::PartitionState& state) {
-  revoked_[name] = state;
+  revoked_[name] = {parts_.image->topic(name.topic)->id, state, parts_.image->zxid() >= newest_state_zxid_};
   Schedule(kReporterDelay);
+}
+
+bool RecoveryReporter::IsRevoking(const TopicPartition& name) const {
+  const auto revoked = revoked_.find(name);
+  if (revoked == revoked_.end()) return false;
+  const cluster::PartitionInfo* info = parts_.image->partition(name);
+  if (info == nullptr || !info->state.has_value() || !parts_.image->trusted(name)) return false;
+  const Revocation& revocation = revoked->second;
+  return parts_.image->topic(name.topic)->id == revocation.topic &&
+         (revocation.certain || *info->state == revocation.state);
 }
 
 void RecoveryReporter::Examine(const std::string& topic) {
@@ -86,17 +98,14 @@ std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std:
 
 void RecoveryReporter::Write() {
   if (!parts_.ready() || parts_.image->zxid() < written_zxid_) return Schedule(kReporterRetry);
-  std::erase_if(revoked_, [this](const auto& revoked) {
-    const cluster::PartitionInfo* info = parts_.image->partition(revoked.first);
-    return info == nullptr || info->state != revoked.second;
-  });
+  std::erase_if(revoked_, [this](const auto& revoked) { return !IsRevoking(revoked.first); });
   std::vector<cluster::Write> writes;
-  for (const auto& [name, state] : revoked_) {
+  for (const auto& [name, revocation] : revoked_) {
     if (writes.size() == kReporterWrites) break;
-    cluster::PartitionState untrusted = state;
+    cluster::PartitionState untrusted = *parts_.image->partition(name)->state;
     untrusted.history = cluster::kRevokedHistory;
     writes.push_back(cluster::Write::Set(cluster::PartitionStatePath(name), cluster::EncodePartitionState(untrusted),
-                                         state.version));
+                                         untrusted.version));
   }
   // A topic stays due until the image shows the report that is wanted.
   size_t bytes = 0;

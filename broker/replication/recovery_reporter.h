@@ -44,10 +44,18 @@ class RecoveryReporter {
   // Examines every topic, or those that have a report.
   void ExamineAll();
   void ExamineReported();
-  // Makes the partition's present state untrusted for all brokers.
+  // Makes the partition's present state untrusted for all brokers, or the one that an election derives from it first.
   void Revoke(const TopicPartition& name, const cluster::PartitionState& state);
+  // The present state is, or derives from, one that this broker is revoking.
+  bool IsRevoking(const TopicPartition& name) const;
 
  private:
+  struct Revocation {
+    TopicId topic;
+    cluster::PartitionState state;
+    bool certain = false;  // false: the image may merely lag, so a later state is not suspect
+  };
+
   void Examine(const std::string& topic);
   void Schedule(absl::Duration delay);
   std::optional<cluster::RecoveryReport> WantedReport(const std::string& name) const;
@@ -55,7 +63,8 @@ class RecoveryReporter {
 
   const Parts parts_;
   std::set<std::string> due_;
-  std::map<TopicPartition, cluster::PartitionState> revoked_;  // until the image shows another state
+  std::map<TopicPartition, Revocation> revoked_;
+  int64_t newest_state_zxid_ = 0;  // of all states that images have shown; it can be ahead of an image's own zxid
   int64_t written_zxid_ = 0;
   bool busy_ = false;
   TaskScope scope_;

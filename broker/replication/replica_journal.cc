@@ -34,8 +34,9 @@ bool ParseJournalLine(absl::string_view line, ReplicaJournal::Key* key, cluster:
   const std::string text = absl::StrCat(fields[1], " ", fields[2], " ", fields[3]);
   if (fields[0] != absl::StrFormat("%08x", Crc32c(text))) return false;
   absl::StatusOr<cluster::JournalEntry> decoded = cluster::DecodeJournalEntry(fields[3]);
-  if (decoded.ok()) *entry = *std::move(decoded);
-  return decoded.ok();
+  if (!decoded.ok()) return false;
+  *entry = *std::move(decoded);
+  return true;
 }
 
 void AddBrokers(const std::vector<BrokerId>& brokers, std::vector<BrokerId>* to) {

@@ -11,6 +11,7 @@ namespace synod::broker::replication {
 bool Replicas::Contradicted(const TopicPartition& name, const TopicId& topic_id) const {
   const std::optional<cluster::PartitionState>& state = parts_.image->partition(name)->state;
   if (!state.has_value()) return false;
+  if (reporter_.IsRevoking(name)) return true;
   const cluster::JournalEntry& entry = journal_.Latest({topic_id, name.partition});
   if (state->leader_epoch != entry.epoch) return state->leader_epoch < entry.epoch;
   return state->leader != kNoBroker && state->leader != entry.leader;
@@ -19,7 +20,7 @@ bool Replicas::Contradicted(const TopicPartition& name, const TopicId& topic_id)
 bool Replicas::Trusts(const TopicPartition& name, const TopicId& topic_id) {
   if (!parts_.image->trusted(name)) return false;
   if (!Contradicted(name, topic_id)) return true;
-  if (ImageIsComplete()) {
+  if (ImageIsComplete() && !reporter_.IsRevoking(name)) {
     const cluster::PartitionState& state = *parts_.image->partition(name)->state;
     events_.Add({name.ToString(), "its state znode is older than this broker's journal, so it will be recovered",
                  absl::StrCat("leader epoch ", state.leader_epoch.value(), ", but the journal has ",

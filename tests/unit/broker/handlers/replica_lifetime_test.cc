@@ -226,6 +226,25 @@ TEST_F(ReplicaLifetimeTest, B9NoReplicaFollowsAStateThatIsOlderThanItsLog) {
   }
 }
 
+TEST_F(ReplicaLifetimeTest, K11RevocationOutlastsAnElectionThatReachesTheJournalsEpoch) {
+  MakeTopic({1, 2});
+  const cluster::PartitionState old = *cluster_.State();
+  Stop(1);
+  Settle();
+  const LeaderEpoch latest = cluster_.State()->leader_epoch;
+  cluster_.at(2).store->refuse_one_in = 1;
+  cluster_.SetControllerAway(true);
+  Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(old));
+  Settle();
+  cluster_.SetControllerAway(false);
+  Settle();
+  ASSERT_EQ(cluster_.State()->leader_epoch, latest);
+  EXPECT_EQ(cluster_.Replica(2)->role(), replication::Partition::Role::kNone);
+  cluster_.at(2).store->refuse_one_in = 0;
+  Settle();
+  EXPECT_EQ(cluster_.State()->history, cluster::kRevokedHistory);
+}
+
 TEST_F(ReplicaLifetimeTest, B12MoveToQuarantineIsRepeatedAfterAShortage) {
   MakeTopic();
   Stop(3);
