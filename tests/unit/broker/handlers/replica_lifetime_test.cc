@@ -142,6 +142,7 @@ TEST_F(ReplicaLifetimeTest, B9ReportThatSomebodyRemovesIsWrittenAgain) {
   EXPECT_TRUE(Reported(1));
 }
 
+// K9: this is also what a broker sees when a restore brings back an older topic of the same name.
 TEST_F(ReplicaLifetimeTest, B9AnotherTopicOfTheSameNameErasesNothing) {
   MakeTopic();
   Stop(3);
@@ -226,6 +227,7 @@ TEST_F(ReplicaLifetimeTest, B9NoReplicaFollowsAStateThatIsOlderThanItsLog) {
   }
 }
 
+// K11: the state after that election agrees with the journal, but counts broker 1 as in sync again.
 TEST_F(ReplicaLifetimeTest, K11RevocationOutlastsAnElectionThatReachesTheJournalsEpoch) {
   MakeTopic({1, 2});
   const cluster::PartitionState old = *cluster_.State();
