@@ -1,5 +1,6 @@
 // Clients that put numbered items into a queue, and others that take and complete them; now and then one of those dies
 // with an item in its hands.
+#include <algorithm>
 #include <atomic>
 #include <thread>
 
@@ -20,6 +21,9 @@ constexpr int kTakesOfALife = 100;
 // Putters wait for takers beyond it, and takers for putters at its end: both happen.
 constexpr int kBacklog = 50;
 constexpr absl::Duration kBetweenPuts = absl::Milliseconds(5);
+// A take has a limit so that the taker notices the end of the campaign. It grows after each failure: a taker that
+// times out loses its place in line, and on a slow machine could never reach the front.
+constexpr absl::Duration kShortestTake = absl::Seconds(2), kLongestTake = absl::Seconds(16);
 
 class WorkQueue final : public Load {
  public:
@@ -102,13 +106,14 @@ class WorkQueue final : public Load {
 
   void Take(int number) {
     std::unique_ptr<recipes::Session> session;
+    absl::Duration limit = kShortestTake;
     for (int step = 0; !stopping_; ++step) {
       // Whoever had a session before died with what it held.
       if (step % kTakesOfALife == 0) session = Connect();
       recipes::Queue queue(session.get(), kQueue);
       const int64_t invoked = CampaignNow();
-      // A limit, so that the end of the campaign is heard of.
-      const auto item = queue.Take(absl::Seconds(2));
+      const auto item = queue.Take(limit);
+      limit = item.ok() ? kShortestTake : std::min(2 * limit, kLongestTake);
       if (!item.ok()) {
         std::lock_guard lock(mutex_);
         ++seen_.failed_takes;
