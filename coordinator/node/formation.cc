@@ -138,6 +138,10 @@ bool Formation::MayHaveQuorum(const interfaces::PeerHello& hello) const {
 }
 
 std::optional<FormationDecision> Formation::DecideToJoin() const {
+  // An observer needs to reach only the leader, so its silent peers say nothing about the quorum.
+  const bool observer = std::any_of(seeds_.begin(), seeds_.end(), [this](const Seed& seed) {
+    return seed.server == self_.server && seed.role != consensus::MemberRole::kVoter;
+  });
   FormationDecision decision;
   for (const auto& [server, hello] : heard_) {
     if (hello.ensemble.value() == 0 || !ObjectionTo(hello).empty()) continue;
@@ -157,11 +161,11 @@ std::optional<FormationDecision> Formation::DecideToJoin() const {
       // A peer that is itself a guest knows no configuration: it cannot tell whether this storage is listed.
       if (hello.configuration.members.empty()) {
         decision.reason = "an ensemble exists, but none of its members has answered yet";
-      } else if (!MayHaveQuorum(hello)) {
+      } else if (!observer && !MayHaveQuorum(hello)) {
         // K4: joining gains nothing yet, and would tie this directory to an ensemble that may be about to be replaced.
         decision.reason =
-            "an ensemble exists, but no majority of its voters has answered; start them, or use --recover if their "
-            "data is lost";
+            "an ensemble exists, but no majority of its voters has answered; start them and check that this server "
+            "reaches them, or use --recover if their data is lost";
       } else {
         decision.kind = FormationDecision::Kind::kGuest;
       }

@@ -134,7 +134,11 @@ class Opener {
     if (OnlyVoter() && !config_.form_without_peers && !only_joins) {
       return absl::FailedPreconditionError(absl::StrCat(
           what, ". There is no other voter to recover it from. Restore ", config_.data_dir,
-          "/synod from a backup with --restore, or set it aside with --rejoin and start empty with --bootstrap"));
+          "/synod from a backup with --restore, or set it aside with --rejoin and start empty with --bootstrap",
+          config_.reconfig_enabled
+              ? ". If servers were added since the configuration file was written, do neither: set ensembleId or add "
+                "their server.N lines, and start this server again"
+              : ""));
     }
     SLOG_ERROR("{}. Starting with empty storage; the remaining files are kept in {}/synod.wiped-N", what,
                config_.data_dir);

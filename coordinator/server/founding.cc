@@ -213,7 +213,11 @@ absl::StatusOr<std::string> Rejoin(const ServerConfig& config) {
   }
   SYNOD_RETURN_IF_ERROR(WriteServers(&fs, staged.data_dir, config.seeds));
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> set_aside, storage::CommitSwap(&fs, DataPathsOf(config)));
-  return SetAsideText(set_aside) + "Start this server; it joins the ensemble of its peers and copies their data.\n";
+  return absl::StrCat(SetAsideText(set_aside),
+                      "Start this server; it joins the ensemble of its peers and copies their data.\n",
+                      config.seeds.size() == 1 ? "The configuration lists no peers. If there are none, run --restore "
+                                                 "or --bootstrap first; otherwise this server waits forever.\n"
+                                               : "");
 }
 
 }  // namespace synod::server

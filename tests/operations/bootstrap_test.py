@@ -118,14 +118,17 @@ def first_server_of_a_grown_ensemble_loses_its_disk(site):  # M8
 def voter_on_an_old_copy_of_its_directory_starts_over(site):  # K8
     servers = site.start_ensemble(settings={"electionTimeoutMin": 2000, "electionTimeoutMax": 3000})
     leader = site.coordinator(servers[0].status()["leader_id"])
-    victim = next(server for server in servers if server is not leader)
+    victim, other = (server for server in servers if server is not leader)
     home, copy = os.path.join(victim.data, "synod"), os.path.join(victim.directory, "copy")
     storage = voters(leader)[victim.id]
     victim.stop(signal.SIGTERM)
     shutil.copytree(home, copy)
     site.synod("create", "/while-down")
     victim.start().wait_ready()  # its own directory, which is merely behind
+    other.process.send_signal(signal.SIGSTOP)  # so that the write needs the victim's acknowledgement
     site.synod("create", "/acknowledged", servers=[victim])
+    other.process.send_signal(signal.SIGCONT)
+    site.synod("get", "/acknowledged", servers=[other])
     victim.stop(signal.SIGTERM)
     shutil.rmtree(home)
     os.rename(copy, home)
@@ -137,6 +140,21 @@ def voter_on_an_old_copy_of_its_directory_starts_over(site):  # K8
     check(os.path.isdir(home + ".wiped-1"), "the copy was not kept")
 
 
+def observer_that_reaches_only_the_leader_joins(site):  # D10
+    *servers, observer = (site.coordinator(number) for number in (1, 2, 3, 4))
+
+    def at_unused_port(server, role="participant"):
+        return server.line(role).replace(f":{server.peer_port}:", f":{server.peer_port + 100}:")
+
+    for server in servers:
+        server.configure([*servers, at_unused_port(observer, "observer")], {"electionTimeoutMin": 2000, "electionTimeoutMax": 3000}).start()
+    site.synod("create", "/seen", servers=[server.wait_ready() for server in servers])
+    leader = servers[0].status()["leader_id"]
+    observer.configure([*(server if server.id == leader else at_unused_port(server) for server in servers), observer.line("observer")])
+    site.synod("get", "/seen", servers=[observer.start().wait_ready()])
+
+
 if __name__ == "__main__":
     sys.exit(main("bootstrap", [bootstrapped_ensemble_serves_once_a_majority_has_joined, bootstrap_on_every_host_gives_no_serving_leader,
-                                first_server_of_a_grown_ensemble_loses_its_disk, voter_on_an_old_copy_of_its_directory_starts_over]))
+                                first_server_of_a_grown_ensemble_loses_its_disk, voter_on_an_old_copy_of_its_directory_starts_over,
+                                observer_that_reaches_only_the_leader_joins]))

@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import signal
 import sys
 import time
 
@@ -41,7 +42,9 @@ def rejoin(server):
 
 def check_superseded(site, server):
     wait_for_role(server, "superseded")
-    check(server.page("/live") is not None and server.page("/ready") is None and not server.serves(), f"{server.name} serves")
+    # The service learns of it at its next sweep.
+    eventually(lambda: server.page("/ready") is None and not server.serves(), f"{server.name} refuses clients", DEADLINE_SECONDS)
+    check(server.page("/live") is not None, f"{server.name} is not live")
     check(site.synod("--timeout", "1s", "get", "--strength", "local", "/kept", servers=[server], code=None).returncode != 0, "a local read")
     equal(metric(server, "synod_superseded"), 1)
 
@@ -57,7 +60,8 @@ def two_old_members_return_beside_a_recovered_one(site):  # K4, K6
         check_superseded(site, server)
     check("--rejoin" in site.synod("ensemble", "status", code=1).stdout, "the status does not say what to do")
     for server in (one, two, three):
-        server.stop()
+        server.stop(signal.SIGTERM)
+        equal(server.process.returncode, 0)
     for server in (two, three):
         server.start()
     for server in (two, three):

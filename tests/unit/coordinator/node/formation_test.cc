@@ -133,6 +133,17 @@ TEST(Formation, DoesNotJoinAnEnsembleThatHasNoQuorum) {  // K4
   EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kGuest);
 }
 
+TEST(Formation, AnObserverJoinsWhenItReachesOneVoter) {  // D10
+  std::vector<Seed> seeds = ThreeSeeds();
+  seeds.push_back({ServerId(4), MemberRole::kLearner, "h4:1"});
+  Formation formation(Id(4, 44), "a", seeds, false);
+  interfaces::PeerHello leader = Founder(1, 7);
+  for (const uint32_t other : {2u, 3u})
+    leader.configuration.members.push_back({Id(other, other), MemberRole::kVoter, ""});
+  formation.Heard(leader);
+  EXPECT_EQ(formation.Decide().kind, FormationDecision::Kind::kGuest);
+}
+
 TEST(Formation, WithEnsembleIdNeverFormsAndJoinsOnlyThatLineage) {  // M8
   Formation formation(Id(1, 11), "a", ThreeSeeds(), true, false, {.lineage = EnsembleId(7)});
   formation.Heard(Hello(Id(2, 22)));
