@@ -23,6 +23,7 @@ class StaleCopies : public testing::Test {
     while (core_->role() != consensus::Role::kPreCandidate) core_->Tick();
     Receive(Type::kPreVoteReply, 2, core_->term() + 1);
     Receive(Type::kVoteReply, 2, core_->term());
+    (void)core_->TakeOutput();  // its own vote counts from here
     ASSERT_EQ(core_->role(), consensus::Role::kLeader);
     Write();
   }
