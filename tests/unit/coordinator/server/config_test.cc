@@ -126,7 +126,7 @@ TEST(ServerConfigTest, EveryKeyIsTaken) {
   EXPECT_EQ(c.log_cache_bytes, 9u << 20);
   EXPECT_EQ(c.container_idle, absl::Milliseconds(1500));
   EXPECT_EQ(c.removals_per_minute, 30u);
-  EXPECT_THAT(c.warnings, testing::ElementsAre(testing::HasSubstr("formWithoutPeers is deprecated")));
+  EXPECT_THAT(c.warnings, ::testing::ElementsAre(::testing::HasSubstr("formWithoutPeers is deprecated")));
 }
 
 // The digest of "super:secret".
