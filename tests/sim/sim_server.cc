@@ -295,6 +295,8 @@ node::NodeDependencies SimServer::NodeParts(Parts& parts) {
   deps.save_lineage = [directory = parts.directory.get()](const interfaces::Lineage& lineage) {
     return directory->SaveLineage(lineage);
   };
+  // No fault of the simulator puts an old copy back, so the check must never fire.
+  deps.mark_stale_copy = [] { return absl::InternalError("takes its directory for an old copy (K8)"); };
   deps.make_raise_version = [](uint32_t version) {
     statemachine::Command command;
     command.operation = statemachine::RaiseVersionOp{version};
