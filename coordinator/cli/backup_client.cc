@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "coordinator/backup/digest_check.h"
 #include "coordinator/backup/thread_priority.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
@@ -145,7 +146,12 @@ absl::StatusOr<TakenBackup> BackupClient::TakeFrom(const std::string& server, co
   v1::BeginBackupReply begun;
   SYNOD_RETURN_IF_ERROR(
       Await(Send(server, "Begin", request, std::max(env_.settings.timeout, kBackupBeginTimeout)), &begun));
-  absl::StatusOr<TakenBackup> taken = Receive(server, begun, path, file->get());
+  absl::StatusOr<TakenBackup> taken;
+  // On a thread of its own, because a lowered priority cannot be raised again.
+  std::thread([&] {
+    backup::LowerThreadPriority();
+    taken = Receive(server, begun, path, file->get());
+  }).join();
   v1::FinishBackupRequest finish;
   AddCredentials(finish.mutable_credentials());
   finish.set_backup_id(begun.backup_id());
@@ -159,6 +165,7 @@ absl::StatusOr<TakenBackup> BackupClient::TakeFrom(const std::string& server, co
 absl::StatusOr<TakenBackup> BackupClient::Receive(const std::string& server, const v1::BeginBackupReply& begun,
                                                   const std::string& path, backup::PrivateFile* file) {
   SYNOD_ASSIGN_OR_RETURN(backup::Header header, backup::Header::Decode(begun.header()));
+  SYNOD_ASSIGN_OR_RETURN(backup::DigestCheck digest, backup::DigestCheck::Begin(header));
   backup::BackupWriter writer(file->file());
   SYNOD_RETURN_IF_ERROR(OfFile(writer.Begin(header)));
   Progress progress(env_.ProgressStream(), "backup " + path, header.znodes);
@@ -169,31 +176,28 @@ absl::StatusOr<TakenBackup> BackupClient::Receive(const std::string& server, con
   v1::ReadBackupChunkReply chunk;
   for (uint64_t number = 0; !chunk.last(); ++number) {
     SYNOD_RETURN_IF_ERROR(Await(std::exchange(next, {}), &chunk));
-    // The server reads the next chunk while this one is hashed and written.
+    // The server reads the next chunk while this one is loaded and written.
     request.set_number(number + 1);
     if (!chunk.last()) next = Send(server, "ReadChunk", request, env_.settings.timeout);
     if (Crc32c(chunk.records()) != chunk.checksum())
       return absl::DataLossError(absl::StrCat("chunk ", number, " was damaged in transit"));
+    SYNOD_RETURN_IF_ERROR(digest.Add(chunk.records()));
     SYNOD_RETURN_IF_ERROR(OfFile(writer.Add(chunk.records())));
     progress.Advance(chunk.znodes());
   }
   progress.Wipe();
+  SYNOD_RETURN_IF_ERROR(digest.Finish());
   SYNOD_RETURN_IF_ERROR(OfFile(writer.Finish()));
   SYNOD_RETURN_IF_ERROR(ReadBack(path, *file));
   SYNOD_RETURN_IF_ERROR(OfFile(file->Commit()));
   return TakenBackup{std::move(header), writer.size(), server};
 }
 
-// On a thread of its own, because a lowered priority cannot be raised again.
+// The closing SHA-256 shows that the file holds the records whose digest was checked.
 absl::Status BackupClient::ReadBack(const std::string& path, const backup::PrivateFile& file) {
-  absl::Status verified;
-  std::thread([&] {
-    backup::LowerThreadPriority();
-    std::optional<Progress> bar;
-    verified =
-        backup::VerifyBackup(&fs_, file.temporary_path(), VerifyProgress(env_, path, &interrupts_, &bar)).status();
-  }).join();
-  return verified;
+  std::optional<Progress> bar;
+  const backup::ReadProgress progress = VerifyProgress(env_, path, &interrupts_, &bar);
+  return backup::ReadBackup(&fs_, file.temporary_path(), /*sink=*/nullptr, progress).status();
 }
 
 absl::StatusOr<v1::ReadLogReply> BackupClient::ReadLog(const std::string& server, v1::ReadLogRequest request) {

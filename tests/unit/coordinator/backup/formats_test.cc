@@ -7,6 +7,7 @@
 #include <map>
 
 #include "coordinator/backup/archive_writer.h"
+#include "coordinator/backup/digest_check.h"
 #include "coordinator/base/check.h"
 #include "coordinator/statemachine/state_machine.h"
 #include "coordinator/storage/files/posix_file.h"
@@ -102,6 +103,23 @@ class BackupFormats : public ::testing::Test {
   statemachine::StateMachine machine_;
   std::map<std::string, std::string> records_;
 };
+
+TEST_F(BackupFormats, RecordsThatArriveMustHaveTheDigestOfTheHeader) {
+  NextEntry();
+  Header header = WriteBackup(directory_ + "/b");
+  ByteWriter chunk;
+  for (const auto& [key, value] : records_) {
+    chunk.Blob(key);
+    chunk.Blob(value);
+  }
+  for (const bool sound : {true, false}) {
+    DigestCheck check = *DigestCheck::Begin(header);
+    ASSERT_TRUE(check.Add(chunk.bytes()).ok());
+    EXPECT_EQ(check.Finish().ok(), sound);
+    ++header.meta.digest;
+  }
+  EXPECT_TRUE(absl::IsDataLoss(DigestCheck::Begin(header)->Add("\x05x")));
+}
 
 TEST_F(BackupFormats, EveryCutAndEveryDamagedByteOfABackupIsRefusedByName) {
   const std::string path = directory_ + "/b";
