@@ -24,8 +24,21 @@ def fill_topic(fleet, name, options="--partitions 4 --replication-factor 3"):
     fleet[1].run(f"seq 200 | admin produce {name}")
 
 
+def wait_for_recovery(fleet, name):
+    """After a restore, partitions are offline until their brokers have reported. Recovery raises the leader epoch by 10,000 or more."""
+    def recovered():
+        states = [fleet.admin(f"get /brokers/topics/{name}/partitions/{partition}/state") for partition in range(4)]
+        return all(json.loads(state)["leader_epoch"] >= 10000 for state in states)
+    eventually(recovered, f"{name} is recovered", DEADLINE_SECONDS)
+
+
 def check_topic(fleet, name):
-    equal(sorted(map(int, fleet.admin(f"--timeout 60s consume {name} --until-end").split())), list(range(1, 201)), f"records of {name}")
+    """The brokers learn of a new leader a moment after the ensemble has stored it."""
+    def read():
+        output = fleet.admin(f"--timeout 60s consume {name} --until-end", code=None)
+        return None if "has no leader to read from" in output else [output]
+    (output,) = eventually(read, f"{name} has leaders", DEADLINE_SECONDS)
+    equal(sorted(output.split()), sorted(map(str, range(1, 201))), f"records of {name}")
 
 
 @contextlib.contextmanager
@@ -97,6 +110,7 @@ def a_backup_is_restored_under_running_brokers_and_lost_topics_are_adopted(site)
     fleet.follow("Restore")
     fleet.wait_for_voters(1, 2, 3)
     equal(fleet.admin("get /kept"), "data")
+    wait_for_recovery(fleet, "older")
     check_topic(fleet, "older")
     for lose_znodes in (lambda: None, lambda: fleet.admin("rm -R --force /brokers/topics/orders")):
         lose_znodes()
