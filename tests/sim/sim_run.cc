@@ -200,6 +200,12 @@ class Ensemble {
 
   // ---- the end ----
 
+  // M4: allowed only for the moment in which its clients read the new list.
+  static bool ServesThoughRemoved(SimServer& server) {
+    const std::optional<Endpoint> endpoint = server.endpoint();
+    return endpoint && server.node()->Status().removed && endpoint->service->Stats().sessions_served > 0;
+  }
+
   bool Quiet() {
     if (!parents_there_) return false;  // calls are under way
     for (auto& client : cast_.clients) {
@@ -219,6 +225,7 @@ class Ensemble {
       node::NodeStatus status = server->node()->Status();
       if (!cast_.Listed(*server)) {
         if (status.started && (!status.removed || server->endpoint()->service->Status().refusal.empty())) return false;
+        if (ServesThoughRemoved(*server)) return false;
         continue;
       }
       if (!status.started || !status.core.damaged.empty()) return false;
@@ -241,7 +248,8 @@ class Ensemble {
                       " last ", s.core.last.value(), " commit ");
       absl::StrAppend(&why, s.core.commit.value(), " applied ", s.applied.value(), " damaged ", s.core.damaged.size(),
                       " voters ", s.configuration.VoterCount(), s.removed ? " removed" : "",
-                      s.roster.state.changing() ? " changing" : "", "]");
+                      s.roster.state.changing() ? " changing" : "",
+                      ServesThoughRemoved(*server) ? " serves sessions (M4)]" : "]");
     }
     for (size_t i = 0; i < cast_.clients.size(); ++i) {
       if (!cast_.clients[i]->Finished()) absl::StrAppend(&why, " [client ", i, " waits]");
@@ -252,11 +260,7 @@ class Ensemble {
   void Judge() {
     statemachine::StateMachine& state = *cast_.Leader()->state_machine();
     for (auto& server : cast_.servers) {
-      if (!cast_.Listed(*server)) {
-        if (server->node()->Status().removed && server->endpoint()->service->Stats().sessions_served > 0)
-          return Fail(absl::StrCat("server ", server->id().value(), " serves sessions though it was removed (M4)"));
-        continue;
-      }
+      if (!cast_.Listed(*server)) continue;
       statemachine::StateMachine& other = *server->state_machine();
       if (other.digest() != state.digest())
         return Fail(absl::StrCat("the digest of server ", server->id().value(), " differs (D13)"));
