@@ -201,12 +201,10 @@ void ReplicaJournal::Flush() {
         }
         return file->Append(lines, spare);
       },
-      scope_.Bind([this, batch = std::move(batch)](const absl::Status& status) mutable {
-        OnFlushed(std::move(batch), status);
-      }));
+      scope_.Bind([this, batch = std::move(batch)](const absl::Status& status) { OnFlushed(batch, status); }));
 }
 
-void ReplicaJournal::OnFlushed(Batch batch, const absl::Status& status) {
+void ReplicaJournal::OnFlushed(const Batch& batch, const absl::Status& status) {
   if (!status.ok() && !log::IsShortage(status)) return parts_.on_fatal(status);
   flushing_ = false;
   if (!status.ok()) {
@@ -216,10 +214,10 @@ void ReplicaJournal::OnFlushed(Batch batch, const absl::Status& status) {
     lines_ -= std::min(lines_, batch.size());
     return FlushAfter(kJournalRetry);
   }
-  for (auto& [key, entry] : batch) {
+  for (const auto& [key, entry] : batch) {
     const auto slot = slots_.find(key);
     if (slot == slots_.end()) continue;
-    slot->second.synced = std::move(entry);
+    slot->second.synced = entry;
     if (slot->second.synced == slot->second.latest) unsynced_.erase(key);
     parts_.on_synced(key);
   }

@@ -65,7 +65,7 @@ class ReplicaJournal {
 
   void FlushAfter(absl::Duration delay);
   void Flush();
-  void OnFlushed(Batch batch, const absl::Status& status);
+  void OnFlushed(const Batch& batch, const absl::Status& status);
 
   const Parts parts_;
   const std::shared_ptr<File> file_;  // the runner's while flushing_

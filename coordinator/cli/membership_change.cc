@@ -69,12 +69,9 @@ class MembershipCommand {
         if (now - start > change_.patience) return status;
         if (!std::exchange(told, true)) Tell("waiting for another membership change to end");
         last_answer = now;
-      } else if (!IsUnanswered(status)) {
-        return status;
-      } else if (outcome_unknown_ && !was_unknown) {
-        last_answer = now;
-      } else if (now - last_answer > env_.settings.timeout) {
-        return status;
+      } else {
+        if (outcome_unknown_ && !was_unknown) last_answer = now;
+        if (!IsUnanswered(status) || now - last_answer > env_.settings.timeout) return status;
       }
       if (!Pause()) return status;
     }

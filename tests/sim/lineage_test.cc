@@ -42,7 +42,7 @@ class LineageRun {
   }
 
   void Run() {
-    for (int round = 0; round < 4 && !testing::Test::HasFailure(); ++round) {
+    for (int round = 0; round < 4 && !::testing::Test::HasFailure(); ++round) {
       for (const auto& server : servers_) server->Start();  // the one that was absent, too
       Pass(absl::Seconds(1));
       Settle();
@@ -116,7 +116,7 @@ class LineageRun {
       return !server->up() || (Ready(*server) && server->node()->Status().lineage.floor == newest_floor_);
     };
     const absl::Duration deadline = world_.now() + absl::Seconds(120);
-    while (!std::all_of(servers_.begin(), servers_.end(), settled) && !testing::Test::HasFailure()) {
+    while (!std::all_of(servers_.begin(), servers_.end(), settled) && !::testing::Test::HasFailure()) {
       ASSERT_LT(world_.now(), deadline) << "the newest ensemble does not come to serve";
       Pass(absl::Milliseconds(300));
       if (random_.OneIn(6)) network_.HealAll();
@@ -146,7 +146,7 @@ class LineageRun {
 
   // The founder is cut off, so its probes find nobody, and the old ensemble may still have its quorum.
   void Disaster() {
-    if (testing::Test::HasFailure()) return;
+    if (::testing::Test::HasFailure()) return;
     SimServer& founder = Any();
     const EnsembleId lineage = founder.node()->Status().lineage.IdOr(EnsembleOf(founder));
     for (const auto& server : servers_) {

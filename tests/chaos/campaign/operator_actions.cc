@@ -56,7 +56,7 @@ absl::Status OperatorActions::Complete(const Step& step) {
 }
 
 absl::Status OperatorActions::FinishChange() {
-  const absl::Status first = change_->Wait().status();
+  absl::Status first = change_->Wait().status();
   change_.reset();
   if (absl::IsInternal(first)) return first;
   SYNOD_RETURN_IF_ERROR(Complete(step_));
@@ -69,7 +69,7 @@ absl::Status OperatorActions::FinishChange() {
 }
 
 absl::Status OperatorActions::FinishBackup() {
-  const absl::Status first = backup_->Wait().status();
+  absl::Status first = backup_->Wait().status();
   backup_.reset();
   if (absl::IsInternal(first)) return first;
   if (!first.ok()) {
