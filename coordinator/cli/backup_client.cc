@@ -5,7 +5,6 @@
 #include <map>
 #include <ostream>
 #include <set>
-#include <thread>
 #include <tuple>
 #include <utility>
 
@@ -13,7 +12,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/backup/digest_check.h"
-#include "coordinator/backup/thread_priority.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
@@ -146,12 +144,7 @@ absl::StatusOr<TakenBackup> BackupClient::TakeFrom(const std::string& server, co
   v1::BeginBackupReply begun;
   SYNOD_RETURN_IF_ERROR(
       Await(Send(server, "Begin", request, std::max(env_.settings.timeout, kBackupBeginTimeout)), &begun));
-  absl::StatusOr<TakenBackup> taken;
-  // On a thread of its own, because a lowered priority cannot be raised again.
-  std::thread([&] {
-    backup::LowerThreadPriority();
-    taken = Receive(server, begun, path, file->get());
-  }).join();
+  absl::StatusOr<TakenBackup> taken = Receive(server, begun, path, file->get());
   v1::FinishBackupRequest finish;
   AddCredentials(finish.mutable_credentials());
   finish.set_backup_id(begun.backup_id());

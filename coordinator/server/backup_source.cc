@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "coordinator/backup/thread_priority.h"
 #include "coordinator/base/system_random.h"
 #include "coordinator/process/process_info.h"
 
@@ -16,7 +15,6 @@ constexpr uint64_t kArchiveRetentionFactor = 16;
 
 BackupSource::BackupSource(const ServerConfig& config, Executor* loop, const Clock* clock, node::Node* node, Disk* disk,
                            std::function<bool()> disk_low) {
-  worker_.Post([] { backup::LowerThreadPriority(); });
   backup::Source::Dependencies deps;
   deps.loop = loop;
   deps.worker = &worker_;
