@@ -33,11 +33,11 @@ def wait_for_recovery(fleet, name):
 
 
 def check_topic(fleet, name):
-    """The brokers learn of a new leader a moment after the ensemble has stored it."""
+    """After a restore or an adoption, partitions are offline until they are recovered. The first read that succeeds must be complete."""
     def read():
         output = fleet.admin(f"--timeout 60s consume {name} --until-end", code=None)
-        return None if "has no leader to read from" in output else [output]
-    (output,) = eventually(read, f"{name} has leaders", DEADLINE_SECONDS)
+        return None if "synod: " in output else [output]
+    (output,) = eventually(read, f"{name} can be read", DEADLINE_SECONDS)
     equal(sorted(output.split()), sorted(map(str, range(1, 201))), f"records of {name}")
 
 
