@@ -13,6 +13,8 @@ build=(
   librocksdb-dev libasio-dev libcli11-dev libspdlog-dev libfmt-dev nlohmann-json3-dev prometheus-cpp-dev
   libsnappy-dev liblz4-dev libzstd-dev libsodium-dev librdkafka-dev libzookeeper-mt-dev
   libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev libsystemd-dev
+  # SASL, Kerberos, tokens
+  libgsasl-dev libkrb5-dev libcjose-dev libcurl4-openssl-dev
 )
 packaging=(debhelper dpkg-dev)
 tests=(
@@ -23,6 +25,9 @@ tests=(
   zookeeper python3-kazoo default-jre-headless default-jdk-headless maven
   # Kafka's clients
   kcat python3-kafka python3-snappy python3-lz4 python3-zstandard
+  # certificates, tokens and Kerberos
+  openssl python3-cryptography python3-jwt python3-pure-sasl python3-kerberos python3-gssapi krb5-kdc krb5-admin-server krb5-user
+  libsasl2-modules libsasl2-modules-gssapi-mit
   # the alert rules, the dashboard, the Helm chart and the runbooks
   prometheus python3-yaml jq
 )

@@ -40,6 +40,7 @@ struct Client {
   std::string host;           // "127.0.0.1"
   std::string listener;       // the name of the listener
   std::string software = {};  // "name version" from its ApiVersions request; empty: it did not say
+  std::string principal = access::kAnonymous;
 };
 
 // What was asked of one API so far.
@@ -151,7 +152,8 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
         if constexpr (std::is_same_v<Request, protocol::ProduceRequest>) silent = request->acks == 0;
         auto exchange = std::make_unique<Exchange>(figures, clock_, header, silent, std::move(answer));
         const RequestInfo info = {header.api_version, std::string(header.client_id),    client.host,
-                                  client.listener,    unsent_bytes_ > kUnsentBytesMuch, client.software};
+                                  client.listener,    unsent_bytes_ > kUnsentBytesMuch, client.software,
+                                  client.principal};
         handler(info, *request,
                 Respond<typename Request::Response>(
                     [exchange = std::move(exchange)](const auto& response) { exchange->Finish(response); }));

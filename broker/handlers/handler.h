@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/functional/any_invocable.h"
+#include "broker/access/principal.h"
 
 namespace synod::broker::handlers {
 
@@ -17,6 +18,7 @@ struct RequestInfo {
   std::string listener;          // the name of the listener it came in on: its endpoints are what the client is told
   bool memory_is_short = false;  // answers to clients that read slowly take much: large ones are to be kept small
   std::string client_software = {};  // as Client::software
+  std::string principal = access::kAnonymous;
 };
 
 // Answers a request. Called once, on the loop, inside the handler or any time later. The response is encoded before the

@@ -1,0 +1,79 @@
+// The loaded stores of one TLS endpoint, which can be replaced while connections use them (A4, A6).
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "coordinator/base/secret.h"
+#include "coordinator/tls/settings.h"
+
+struct ssl_ctx_st;
+struct ssl_st;
+
+namespace synod::tls {
+
+enum class Role : uint8_t { kServer, kClient };
+
+// A verified certificate of the other side.
+struct PeerCertificate {
+  std::string subject;                  // as Java's X500Principal.getName() prints it: "CN=alice,O=Example"
+  std::vector<std::string> chain = {};  // DER, the leaf first
+};
+
+// One generation of the stores. Immutable, so any thread may use it.
+class Material {
+ public:
+  virtual ~Material() = default;
+
+  // Counts from 1, and rises with each reload that changed something.
+  virtual uint64_t generation() const = 0;
+  // With protocols, cipher suites and verification set up. Valid as long as this object.
+  virtual ssl_ctx_st* ssl_context(Role role) const = 0;
+
+  // For libraries that take PEM. The first two are empty without a key store.
+  virtual const std::string& certificate_chain_pem() const = 0;
+  virtual const Secret& private_key_pem() const = 0;
+  virtual const std::string& trusted_pem() const = 0;
+  // The earliest expiry in the own chain; InfiniteFuture without a key store.
+  virtual absl::Time not_after() const = 0;
+
+  // Verifies a PEM chain, leaf first, that a peer in the role `peer` presented. Unauthenticated: the message names the
+  // subject, and says whether it has expired, is not yet valid, has an untrusted issuer or lacks the usage.
+  virtual absl::StatusOr<PeerCertificate> Verify(std::string_view chain_pem, Role peer) const = 0;
+  // Whether the issuer of a certificate that was verified earlier is still trusted. Dates are ignored.
+  virtual bool StillTrusts(const PeerCertificate& peer) const = 0;
+};
+
+// Thread-safe.
+class Context {
+ public:
+  // Reads and checks the stores. A server needs a key store. The error names the key, the file and what is wrong.
+  static absl::StatusOr<std::shared_ptr<Context>> Load(Settings settings, Role role);
+  virtual ~Context() = default;
+
+  virtual const Settings& settings() const = 0;
+  virtual std::shared_ptr<const Material> material() const = 0;
+  // Reads the files again, and returns whether they changed. After an error the old material stays in force. Blocks.
+  virtual absl::StatusOr<bool> Reload() = 0;
+};
+
+// Whether the certificate is for `host`, a name or an IP address. Never asks DNS (A7). Unauthenticated: the message
+// lists the names that the certificate has.
+absl::Status CheckHostName(const PeerCertificate& peer, std::string_view host);
+
+// The subject of the first certificate in `pem`, in the form of PeerCertificate::subject. It is not verified.
+absl::StatusOr<std::string> SubjectOf(std::string_view pem);
+
+// The verified certificate of an established connection; nullopt if the peer sent none.
+std::optional<PeerCertificate> PeerCertificateOf(ssl_st* connection);
+
+// Why a handshake failed, for the log: which certificate was refused by which side, and the reason. Call it on the
+// thread on which the handshake failed.
+std::string DescribeHandshakeFailure(ssl_st* connection);
+
+}  // namespace synod::tls
