@@ -22,6 +22,7 @@ struct Endpoint {
   std::string listener;  // "PLAINTEXT"
   std::string host;
   uint16_t port = 0;
+  std::string protocol = "PLAINTEXT";  // or "SSL", "SASL_PLAINTEXT", "SASL_SSL"
   bool operator==(const Endpoint&) const = default;
 };
 
@@ -29,7 +30,7 @@ struct Endpoint {
 struct BrokerInfo {
   BrokerId id;
   Registration registration;
-  std::vector<Endpoint> endpoints;  // never empty; [0] is what other brokers use
+  std::vector<Endpoint> endpoints;  // never empty; [0] is its inter-broker listener
   std::string rack;                 // empty: none
   bool leaving = false;             // asks the controller to take its leaderships (controlled shutdown)
   bool operator==(const BrokerInfo&) const = default;

@@ -184,12 +184,15 @@ std::string EncodeBroker(const BrokerInfo& broker, int64_t timestamp_ms) {
   Json protocols = Json::object();
   for (const Endpoint& endpoint : broker.endpoints) {
     endpoints.push_back(EndpointText(endpoint));
-    protocols[endpoint.listener] = "PLAINTEXT";
+    protocols[endpoint.listener] = endpoint.protocol;
   }
-  const Endpoint first = broker.endpoints.empty() ? Endpoint{} : broker.endpoints.front();
+  // As in Kafka, `host` and `port` are for old tools, which speak only PLAINTEXT.
+  const auto plain = std::find_if(broker.endpoints.begin(), broker.endpoints.end(),
+                                  [](const Endpoint& endpoint) { return endpoint.protocol == "PLAINTEXT"; });
+  const bool has_plain = plain != broker.endpoints.end();
   Json json = {{"version", 5},
-               {"host", first.host},
-               {"port", first.port},
+               {"host", has_plain ? Json(plain->host) : Json(nullptr)},
+               {"port", has_plain ? int{plain->port} : -1},
                {"endpoints", std::move(endpoints)},
                {"listener_security_protocol_map", std::move(protocols)},
                {"rack", broker.rack.empty() ? Json(nullptr) : Json(broker.rack)},
@@ -214,6 +217,9 @@ absl::StatusOr<BrokerInfo> DecodeBroker(std::string_view data, BrokerId id, int6
     const std::string* text = item.get_ptr<const std::string*>();
     Endpoint endpoint;
     if (text == nullptr || !ParseEndpoint(*text, &endpoint)) return Wrong("an endpoint is not LISTENER://host:port");
+    const Parsed* protocols = Member(json, "listener_security_protocol_map");
+    const Parsed* protocol = protocols == nullptr ? nullptr : Member(*protocols, endpoint.listener.c_str());
+    if (protocol != nullptr && protocol->is_string()) endpoint.protocol = protocol->get<std::string>();
     broker.endpoints.push_back(std::move(endpoint));
   }
   if (Member(json, "rack") != nullptr) SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &broker.rack));

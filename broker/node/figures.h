@@ -73,6 +73,19 @@ struct BrokerLine {
   int32_t leads = 0;  // partitions
 };
 
+struct LoginCount {
+  std::string listener;
+  std::string mechanism;  // of SASL; "SSL" for a certificate; "none" if the client named no enabled mechanism
+  bool succeeded = false;
+  uint64_t count = 0;
+};
+
+struct ListenerConnections {
+  std::string listener;
+  std::string protocol;
+  uint64_t open = 0;
+};
+
 struct Figures {
   BrokerId broker = kNoBroker;  // kNoBroker: the ensemble has not given it an id yet
   Readiness readiness;
@@ -87,6 +100,10 @@ struct Figures {
 
   int32_t connections = 0;
   uint64_t connections_opened = 0;
+  uint64_t connections_unauthenticated = 0;
+  uint64_t connections_refused = 0;
+  std::vector<ListenerConnections> listeners;
+  std::vector<LoginCount> logins;
   std::map<std::string, RequestCounts> requests;
   uint64_t produced_records_bytes = 0;    // appended as leader
   uint64_t replicated_records_bytes = 0;  // appended as follower
