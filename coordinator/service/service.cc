@@ -208,6 +208,7 @@ void Service::CheckInvariants() const {
 
 // ---- listeners ----
 
+audit::Sink* Service::audit() const { return impl_->host.audit; }
 ConnectionId Service::Open(Connection* connection, const ConnectionOptions& options) {
   return impl_->lifecycle.Open(connection, options);
 }

@@ -15,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
+#include "coordinator/audit/record.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/node/node.h"
@@ -87,6 +88,7 @@ struct ServiceDependencies {
   std::function<void(const SlowOperation&)> on_slow_operation;
   // Optional. From the first online membership change on: after the start, and when the roster or its target changes.
   std::function<void(const RosterStatus&)> on_roster;
+  audit::Sink* audit = nullptr;  // null while auditing is off
 };
 
 struct ConnectionOptions {
@@ -115,6 +117,9 @@ class Service final : public node::NodeObserver, public statemachine::ApplyObser
   void Stop();
 
   // ---- for doors ----
+
+  // The audit log, or null while auditing is off. Any thread.
+  audit::Sink* audit() const;
 
   // A client connected. 0: refused (budgets reached or stopping), the door closes it with kOverloaded. `connection` is
   // not owned.
