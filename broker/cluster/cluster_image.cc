@@ -39,7 +39,8 @@ int32_t VersionOf(const ZnodeChange& change) { return change.data.has_value() ? 
 
 bool ImageDelta::empty() const {
   return brokers.empty() && topics.empty() && partitions.empty() && topic_configs.empty() && group_slots.empty() &&
-         !broker_configs && !controller && !admin && !quarantine && recoveries.empty();
+         !broker_configs && !controller && !admin && !quarantine && recoveries.empty() && !acls &&
+         client_configs.empty();
 }
 
 // A partition's state is where its topic has a partition of that number. States without one (the topic's own znode
@@ -60,6 +61,7 @@ struct ClusterImage::Parts {
   std::map<TopicPartition, PartitionState> homeless;
   std::map<std::string, Config> topic_configs;
   std::map<std::string, Config> broker_configs;
+  std::map<std::string, Config> client_configs;
   std::set<std::string> deletions;
   ControllerInfo controller;
   std::vector<GroupSlot> slots = std::vector<GroupSlot>(kGroupSlots);
@@ -295,6 +297,7 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
   problems.erase(change.path);
   switch (path.kind) {
     case Kind::kOther:
+    case Kind::kAcl:
       break;
     case Kind::kClusterId:
       cluster_id = ValueOf(change, DecodeClusterId(change.data.value_or(""))).value_or("");
@@ -332,6 +335,11 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       break;
     case Kind::kBrokerConfig:
       delta->broker_configs |= TakeConfig(change, path.name, &broker_configs);
+      break;
+    case Kind::kClientConfig:
+      // A znode without data is only the parent of others.
+      if (TakeConfig(change.data == "" ? ZnodeChange() : change, path.name, &client_configs))
+        delta->client_configs.insert(path.name);
       break;
     case Kind::kController:
     case Kind::kControllerEpoch:
@@ -426,6 +434,7 @@ const Config& ClusterImage::broker_config(const std::string& entity) const {
   return config == nullptr ? *kNone : *config;
 }
 
+const std::map<std::string, Config>& ClusterImage::client_configs() const { return parts_->client_configs; }
 bool ClusterImage::has_topic_config(const std::string& topic) const { return parts_->topic_configs.contains(topic); }
 const std::map<TopicId, Tombstone>& ClusterImage::tombstones() const { return parts_->tombstones; }
 const QuarantineReports& ClusterImage::quarantine_reports() const { return parts_->reports; }

@@ -16,6 +16,10 @@
 #include "broker/cluster/recovery_records.h"
 #include "broker/model/ids.h"
 
+namespace synod::broker::access {
+class AclTable;
+}  // namespace synod::broker::access
+
 namespace synod::broker::cluster {
 
 struct Endpoint {
@@ -30,9 +34,10 @@ struct Endpoint {
 struct BrokerInfo {
   BrokerId id;
   Registration registration;
-  std::vector<Endpoint> endpoints;  // never empty; [0] is its inter-broker listener
-  std::string rack;                 // empty: none
-  bool leaving = false;             // asks the controller to take its leaderships (controlled shutdown)
+  std::vector<Endpoint> endpoints;     // never empty; [0] is its inter-broker listener
+  std::string rack;                    // empty: none
+  bool leaving = false;                // asks the controller to take its leaderships (controlled shutdown)
+  std::string ensemble_identity = {};  // as which it is known to the ensemble; empty: it has not authenticated (A16)
   bool operator==(const BrokerInfo&) const = default;
 };
 
@@ -116,6 +121,7 @@ struct ZnodeChange {
   int32_t version = 0;
   int64_t czxid = 0;
   int64_t mzxid = 0;
+  bool forbidden = false;  // it exists, but its ZooKeeper ACL does not let this broker read it; `data` is empty
 };
 
 // What a batch of changes touched; whoever cares looks at the image again.
@@ -130,6 +136,8 @@ struct ImageDelta {
   bool controller = false;
   bool admin = false;       // something was asked of the controller below /admin
   bool quarantine = false;  // a tombstone or a quarantine report
+  bool acls = false;
+  std::set<std::string> client_configs;  // keys of ClusterImage::client_configs
   bool empty() const;
 };
 
@@ -169,6 +177,10 @@ class ClusterImage {
   // Overrides as text. Of a topic; of a broker ("1") or all of them ("<default>").
   const std::map<std::string, std::string>& topic_config(const std::string& topic) const;
   const std::map<std::string, std::string>& broker_config(const std::string& entity) const;
+  // Credentials and quotas, by the path below /config: "users/alice", "users/<default>/clients/app", "clients/app".
+  const std::map<std::string, std::map<std::string, std::string>>& client_configs() const;
+  // Kafka's ACLs. They do not change while cluster_id_lost() (A14).
+  const access::AclTable& acls() const;
   // Every topic is created with a settings znode. False: somebody removed it.
   bool has_topic_config(const std::string& topic) const;
   const std::map<TopicId, Tombstone>& tombstones() const;

@@ -53,6 +53,12 @@ ImagePath Numbered(Kind kind, std::string_view number) {
   return ParseNumber(number, &path.number) ? path : ImagePath{};
 }
 
+bool IsClientConfig(const std::vector<std::string_view>& parts) {
+  if (parts.size() < 3 || parts[0] != "config" || parts.back().empty()) return false;
+  if (parts.size() == 3) return parts[1] == "users" || parts[1] == "clients";
+  return parts.size() == 5 && parts[1] == "users" && parts[3] == "clients";
+}
+
 }  // namespace
 
 std::string BrokerPath(BrokerId id) { return absl::StrCat(Sv(kBrokerIdsPath), "/", id.value()); }
@@ -68,6 +74,8 @@ std::string PartitionStatePath(const TopicPartition& partition) { return Partiti
 std::string TopicConfigPath(std::string_view topic) { return absl::StrCat("/config/topics/", Sv(topic)); }
 
 std::string BrokerConfigPath(std::string_view entity) { return absl::StrCat("/config/brokers/", Sv(entity)); }
+
+std::string ClientConfigPath(std::string_view entity) { return absl::StrCat("/config/", Sv(entity)); }
 
 std::string DeleteTopicPath(std::string_view topic) { return absl::StrCat(Sv(kDeleteTopicsPath), "/", Sv(topic)); }
 
@@ -139,6 +147,9 @@ ImagePath ParseImagePath(std::string_view path) {
   if (path == kClusterIdPath) return {Kind::kClusterId, {}, -1};
   if (path == kPreferredElectionPath) return {Kind::kPreferredElection, {}, -1};
   if (path == kEpochFloorPath) return {Kind::kEpochFloor, {}, -1};
+  if (!parts.empty() && (parts[0] == kLiteralAclsPath.substr(1) || parts[0] == kExtendedAclsPath.substr(1)))
+    return {Kind::kAcl, {}, -1};
+  if (IsClientConfig(parts)) return Named(Kind::kClientConfig, path.substr(std::string_view("/config/").size()));
   if (parts.size() == 6) {
     if (parts[0] != "brokers" || parts[1] != "topics" || parts[3] != "partitions" || parts[5] != "state") return {};
     ImagePath state = Numbered(Kind::kPartitionState, parts[4]);

@@ -21,6 +21,8 @@ inline constexpr std::string_view kPreferredElectionPath = "/admin/preferred_rep
 inline constexpr std::string_view kDeleteTopicsPath = "/admin/delete_topics";
 inline constexpr std::string_view kGroupSlotsPath = "/synod/group_slots";
 inline constexpr std::string_view kEpochFloorPath = "/synod/epoch_floor";
+inline constexpr std::string_view kLiteralAclsPath = "/kafka-acl";
+inline constexpr std::string_view kExtendedAclsPath = "/kafka-acl-extended";
 
 std::string BrokerPath(BrokerId id);                              // /brokers/ids/1
 std::string TopicPath(std::string_view topic);                    // /brokers/topics/T
@@ -28,6 +30,7 @@ std::string PartitionPath(const TopicPartition& partition);       // /brokers/to
 std::string PartitionStatePath(const TopicPartition& partition);  // /brokers/topics/T/partitions/0/state
 std::string TopicConfigPath(std::string_view topic);              // /config/topics/T
 std::string BrokerConfigPath(std::string_view entity);            // /config/brokers/1, /config/brokers/<default>
+std::string ClientConfigPath(std::string_view entity);            // /config/ + users/U, users/U/clients/C or clients/C
 std::string DeleteTopicPath(std::string_view topic);              // /admin/delete_topics/T
 std::string GroupSlotPath(int32_t slot);                          // /synod/group_slots/7
 std::string KnownBrokerPath(BrokerId id);                         // /synod/known_brokers/1
@@ -63,6 +66,8 @@ struct ImagePath {
     kPartitionState,  // name, number
     kTopicConfig,     // name
     kBrokerConfig,    // name
+    kClientConfig,    // name: the path below /config, as in ClientConfigPath
+    kAcl,             // /kafka-acl, /kafka-acl-extended and everything below them (acl_znodes.h)
     kController,
     kControllerEpoch,
     kDeleteTopic,  // name

@@ -26,20 +26,20 @@ Exchange::~Exchange() {
   if (answer_ != nullptr) answer_({Outcome::Kind::kClose, "a request was abandoned without a response"});
 }
 
-void Exchange::End(bool error, std::string frame) {
+void Exchange::End(bool error, std::string frame, absl::Duration mute) {
   SYNOD_CHECK(answer_ != nullptr) << "a request was answered twice";
   figures_->errors += error ? 1 : 0;
   figures_->bytes_out += frame.size();
   figures_->latency.Add(clock_->Monotonic() - begun_);
   Answer answer = std::exchange(answer_, nullptr);
-  if (!silent_) return answer({Outcome::Kind::kSend, std::move(frame)});
-  if (!error) return answer({Outcome::Kind::kSilence, ""});
+  if (!silent_) return answer({Outcome::Kind::kSend, std::move(frame), mute});
+  if (!error) return answer({Outcome::Kind::kSilence, "", mute});
   answer({Outcome::Kind::kClose, "a Produce request with acks=0 failed"});
 }
 
 // ---- Dispatch ----
 
-Dispatch::Dispatch(const Clock* clock) : clock_(clock) {
+Dispatch::Dispatch(const Clock* clock, audit::Sink* audit) : clock_(clock), audit_(audit) {
   constexpr VersionRange kAll = {ApiVersionsRequest::kMinVersion, ApiVersionsRequest::kMaxVersion};
   Serve<ApiVersionsRequest>(
       kAll, [this](const RequestInfo& info, const ApiVersionsRequest& request, Respond<ApiVersionsResponse> respond) {

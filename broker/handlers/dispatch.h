@@ -14,10 +14,15 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
 #include "broker/handlers/api_versions.h"
+#include "broker/handlers/gate.h"
 #include "broker/handlers/handler.h"
 #include "broker/protocol/headers.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/latency_stats.h"
+
+namespace synod::audit {
+class Sink;
+}  // namespace synod::audit
 
 namespace synod::broker::handlers {
 
@@ -31,6 +36,7 @@ struct Outcome {
   };
   Kind kind = Kind::kClose;
   std::string text;
+  absl::Duration mute = absl::ZeroDuration();  // the throttle time: no further request is read for this long
 };
 // Called once, on the loop, inside Dispatch::Handle or any time later.
 using Answer = absl::AnyInvocable<void(Outcome)>;
@@ -46,7 +52,8 @@ struct Client {
 // What was asked of one API so far.
 struct ApiFigures {
   uint64_t requests = 0;
-  uint64_t errors = 0;  // an error code at the top or for a part; not served; not well-formed
+  uint64_t errors = 0;   // an error code at the top or for a part; not served; not well-formed
+  uint64_t denials = 0;  // wholly or partly refused by the authorizer
   uint64_t bytes_in = 0;
   uint64_t bytes_out = 0;
   LatencyStats latency;  // from the frame to the answer; of a Fetch with the time that it was asked to wait
@@ -66,11 +73,13 @@ class Exchange {
     const bool error = response.HasError();
     std::string frame;
     if (!silent_) protocol::AppendResponse(response, version_, correlation_id_, &frame);
-    End(error, std::move(frame));
+    int32_t throttle_ms = 0;
+    if constexpr (requires { response.throttle_time_ms; }) throttle_ms = response.throttle_time_ms;
+    End(error, std::move(frame), absl::Milliseconds(throttle_ms));
   }
 
  private:
-  void End(bool error, std::string frame);
+  void End(bool error, std::string frame, absl::Duration mute);
 
   ApiFigures* const figures_;
   const Clock* const clock_;
@@ -84,7 +93,8 @@ class Exchange {
 // Loop only.
 class Dispatch {
  public:
-  explicit Dispatch(const Clock* clock);
+  // `audit` is null while auditing is off.
+  explicit Dispatch(const Clock* clock, audit::Sink* audit = nullptr);
   Dispatch(const Dispatch&) = delete;
 
   // From now on requests of this type go to `handler` (handler.h), which may also take its Request by non-const
@@ -100,6 +110,11 @@ class Dispatch {
 
   // Leaves an API that is served out of ApiVersions.
   void Hide(protocol::ApiKey key);
+
+  // From now on every request reaches its handler through `gate`.
+  void SetGate(std::unique_ptr<Gate> gate) { gate_ = std::move(gate); }
+  void CountDenial(std::string_view api) { ++figures_.at(api).denials; }
+  audit::Sink* audit() const { return audit_; }
 
   // `frame`: without its size; read before this returns.
   void Handle(std::string_view frame, const Client& client, Answer answer);
@@ -128,6 +143,8 @@ class Dispatch {
   static constexpr size_t kUnsentBytesMuch = 256 << 20;
 
   const Clock* const clock_;
+  audit::Sink* const audit_;
+  std::unique_ptr<Gate> gate_;
   size_t unsent_bytes_ = 0;
   absl::AnyInvocable<bool() const> produce_backlogged_;
   std::map<std::string_view, ApiFigures> figures_;
@@ -151,12 +168,20 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
         bool silent = false;
         if constexpr (std::is_same_v<Request, protocol::ProduceRequest>) silent = request->acks == 0;
         auto exchange = std::make_unique<Exchange>(figures, clock_, header, silent, std::move(answer));
-        const RequestInfo info = {header.api_version, std::string(header.client_id),    client.host,
-                                  client.listener,    unsent_bytes_ > kUnsentBytesMuch, client.software,
-                                  client.principal};
-        handler(info, *request,
-                Respond<typename Request::Response>(
-                    [exchange = std::move(exchange)](const auto& response) { exchange->Finish(response); }));
+        const RequestInfo info = {header.api_version,
+                                  std::string(header.client_id),
+                                  client.host,
+                                  client.listener,
+                                  unsent_bytes_ > kUnsentBytesMuch,
+                                  client.software,
+                                  client.principal,
+                                  header.body.size()};
+        Call<Request> call = {{Request::kKey, Request::kName, info},
+                              *request,
+                              [exchange = std::move(exchange)](const auto& response) { exchange->Finish(response); },
+                              HandlerRef<Request>::To(&handler)};
+        if (gate_ != nullptr) return gate_->Pass(&call);
+        call.handler(info, *request, std::move(call.respond));
       });
 }
 

@@ -2,6 +2,7 @@
 // what ApiVersions announces.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -19,6 +20,7 @@ struct RequestInfo {
   bool memory_is_short = false;  // answers to clients that read slowly take much: large ones are to be kept small
   std::string client_software = {};  // as Client::software
   std::string principal = access::kAnonymous;
+  size_t request_bytes = 0;  // of the body
 };
 
 // Answers a request. Called once, on the loop, inside the handler or any time later. The response is encoded before the

@@ -128,6 +128,8 @@ std::string_view ErrorCodeName(ErrorCode code) {
       return "UNKNOWN_PRODUCER_ID";
     case ErrorCode::kReassignmentInProgress:
       return "REASSIGNMENT_IN_PROGRESS";
+    case ErrorCode::kInvalidPrincipalType:
+      return "INVALID_PRINCIPAL_TYPE";
     case ErrorCode::kNonEmptyGroup:
       return "NON_EMPTY_GROUP";
     case ErrorCode::kGroupIdNotFound:
@@ -174,6 +176,12 @@ std::string_view ErrorCodeName(ErrorCode code) {
       return "THROTTLING_QUOTA_EXCEEDED";
     case ErrorCode::kProducerFenced:
       return "PRODUCER_FENCED";
+    case ErrorCode::kResourceNotFound:
+      return "RESOURCE_NOT_FOUND";
+    case ErrorCode::kDuplicateResource:
+      return "DUPLICATE_RESOURCE";
+    case ErrorCode::kUnacceptableCredential:
+      return "UNACCEPTABLE_CREDENTIAL";
     case ErrorCode::kUnknownTopicId:
       return "UNKNOWN_TOPIC_ID";
     case ErrorCode::kInconsistentClusterId:

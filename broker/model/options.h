@@ -40,6 +40,10 @@ struct BrokerOptions {
   // ---- requests ----
   int32_t fetch_max_bytes = 57671680;            // fetch.max.bytes
   int32_t socket_request_max_bytes = 104857600;  // socket.request.max.bytes
+  // ---- authorization (A14) ----
+  bool authorizer = false;                // authorizer.class.name is set
+  std::vector<std::string> super_users;   // super.users
+  bool allow_everyone_if_no_acl = false;  // allow.everyone.if.no.acl.found
   // ---- groups ----
   absl::Duration group_initial_rebalance_delay = absl::Milliseconds(300);  // group.initial.rebalance.delay.ms
   absl::Duration group_session_timeout_min = absl::Seconds(6);             // group.min.session.timeout.ms

@@ -117,6 +117,8 @@ struct Figures {
   uint64_t isr_expands = 0;
   uint64_t leader_changes = 0;  // partitions that this broker began to lead
   int32_t fetch_sessions = 0;
+  std::map<std::string, uint64_t> denials;  // by API; empty without an authorizer
+  uint64_t acls = 0;
 
   GroupCounts groups;
   std::vector<GroupOffset> group_offsets;  // by group, topic, partition

@@ -10,7 +10,7 @@ Node::Node(Parts parts)
     : parts_(std::move(parts)),
       config_(parts_.options, parts_.image),
       random_(parts_.seed),
-      dispatch_(parts_.clock),
+      dispatch_(parts_.clock, parts_.audit),
       replicas_({parts_.options, parts_.clock, parts_.loop, parts_.worker, parts_.files, parts_.sync_runner,
                  parts_.store, parts_.image, parts_.fetches, parts_.on_fatal}),
       controller_({parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop, random_.Fork()}),

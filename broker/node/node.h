@@ -51,6 +51,7 @@ class Node {
     replication::FetchSource* fetches = nullptr;
     uint64_t seed = 0;                           // of placement, member ids, jitter
     std::function<void(absl::Status)> on_fatal;  // the disk failed: the process must end (D12)
+    audit::Sink* audit = nullptr;                // null while auditing is off
   };
   explicit Node(Parts parts);
   Node(const Node&) = delete;
