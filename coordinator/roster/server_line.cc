@@ -99,9 +99,8 @@ absl::StatusOr<ServerLine> ParseServerLine(absl::string_view value) {
     SYNOD_RETURN_IF_ERROR(ParseClientPart(parts[1], "client port", &line.client_host, &line.client_port));
   }
   if (parts.size() > 2 && !parts[2].empty()) {
-    std::string host;
-    uint16_t port = 0;
-    SYNOD_RETURN_IF_ERROR(ParseClientPart(parts[2], "secure client port", &host, &port));
+    SYNOD_RETURN_IF_ERROR(
+        ParseClientPart(parts[2], "secure client port", &line.secure_client_host, &line.secure_client_port));
     line.secure_client = true;
   }
   return line;

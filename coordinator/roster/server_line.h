@@ -18,7 +18,9 @@ struct ServerLine {
   std::string client_host;
   uint16_t client_port = 0;     // 0: not given
   bool more_addresses = false;  // the line has further addresses, which are not used
-  bool secure_client = false;   // the line has a client part for TLS
+  bool secure_client = false;   // the line has a client part for TLS. It is never published: ZooKeeper 3.9 refuses it
+  std::string secure_client_host;
+  uint16_t secure_client_port = 0;
   bool operator==(const ServerLine&) const = default;
 };
 

@@ -14,6 +14,7 @@ namespace synod::frontdoor::commands {
 struct ConnectionFacts {
   std::string address;  // without port; IPv6 without brackets
   uint16_t port = 0;
+  bool secure = false;        // it uses TLS
   bool wants_input = false;   // interest in reading
   bool wants_output = false;  // bytes wait to be written
   uint64_t outstanding = 0;   // requests taken and not answered

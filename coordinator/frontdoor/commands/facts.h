@@ -20,9 +20,11 @@ struct ServerFacts {
   // "3.9.3-synod-VERSION, built on YYYY-MM-DD HH:MM UTC": tools take the protocol's version from its first number.
   std::string version;
   uint32_t server_id = 0;
-  bool standalone = false;  // a single server without peers
-  bool observer = false;    // by its server line
-  uint16_t client_port = 0;
+  bool standalone = false;          // a single server without peers
+  bool observer = false;            // by its server line
+  uint16_t client_port = 0;         // 0: there is only the secure port
+  uint16_t secure_client_port = 0;  // 0: none
+  std::string secure_client_address;
   std::string client_address;              // clientPortAddress
   int64_t sessionless_timeout_ms = 10000;  // DoorConfig::sessionless_timeout
   uint16_t election_port = 0;
