@@ -160,8 +160,9 @@ absl::StatusOr<std::vector<Property>> ParseProperties(std::string_view text) {
     }
     size_t value = end;
     while (value < all.size() && IsBlank(all[value])) ++value;
-    if (value < all.size() && (all[value] == '=' || all[value] == ':')) ++value;
     Property property;
+    property.has_separator = value < all.size() && (all[value] == '=' || all[value] == ':');
+    if (property.has_separator) ++value;
     property.line = line->number;
     SYNOD_ASSIGN_OR_RETURN(property.key, Unescaped(line->number, all.substr(0, end)));
     SYNOD_ASSIGN_OR_RETURN(property.value, Unescaped(line->number, all.substr(value)));

@@ -18,7 +18,11 @@ namespace synod::process {
 struct Property {
   int line = 0;  // where it begins, from 1
   std::string key;
-  std::string value;  // like the key without blanks at the ends, as ZooKeeper trims them
+  std::string value;          // like the key without blanks at the ends, as ZooKeeper trims them
+  bool has_separator = true;  // false: no = or : follows the key
+  // Set by the file's reader: the text that must not appear in messages, because it may be a misplaced secret (A18).
+  bool hide_key = false;
+  bool hide_value = false;
 };
 
 // In the order of the text, keys that stand several times included. InvalidArgument with the line: \u without four

@@ -89,6 +89,8 @@ struct ServiceDependencies {
   // Optional. From the first online membership change on: after the start, and when the roster or its target changes.
   std::function<void(const RosterStatus&)> on_roster;
   audit::Sink* audit = nullptr;  // null while auditing is off
+  // Optional. Whether the listeners admit a client with these identities; decides the result of a login's audit line.
+  std::function<bool(const access::IdentitySet&)> accepts;
 };
 
 struct ConnectionOptions {
