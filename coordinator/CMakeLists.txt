@@ -3,7 +3,7 @@
 synod_library(base PROFILE client LIBS ${ABSL} spdlog::spdlog PkgConfig::ISAL Threads::Threads)
 synod_library(access PROFILE client DEPS base LIBS OpenSSL::Crypto)
 synod_library(tls PROFILE client DEPS base LIBS OpenSSL::SSL)
-synod_library(client PROFILE client DEPS access base LIBS synod_proto gRPC::grpc++)
+synod_library(client PROFILE client DEPS tls access base LIBS synod_proto gRPC::grpc++)
 synod_library(recipes PROFILE client DEPS client base)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/client.cmake)
 if(NOT SYNOD_BUILD_PROGRAMS)
@@ -39,7 +39,7 @@ synod_library(frontdoor/commands PROFILE light DEPS roster service tree access b
 synod_library(frontdoor/zookeeper DEPS audit auth tls roster frontdoor/commands service statemachine watches tree access net process base)
 synod_library(frontdoor/admin PROFILE light DEPS frontdoor/commands service tree access http base LIBS nlohmann_json::nlohmann_json)
 synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
-  DEPS client recipes roster backup base LIBS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
+  DEPS auth tls client recipes roster backup base LIBS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
 synod_library(server DEPS frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage backup node statemachine runtime base)
 synod_binary(synod-coordinator server)
 synod_binary(synod cli)

@@ -31,6 +31,8 @@ struct EnsembleOptions {
   absl::Duration disconnect_grace = absl::Milliseconds(200);
   uint64_t seed = 0;                            // of jitter and server order; 0: drawn from the system
   std::vector<client::Credential> credentials;  // presented at every connect
+  client::TlsContext tls;                       // null: plaintext
+  client::Acl owner;  // the entries that may write the znodes that it creates (A16); empty: everybody
 };
 
 enum class SessionState : uint8_t {
@@ -66,6 +68,8 @@ class Ensemble final : public cluster::Store {
   // PermissionDenied, with what to do, if the ensemble refused this broker or one of its calls since the session was
   // last connected.
   const absl::Status& refusal() const { return refusal_; }
+  // Why no server can be reached; empty while one is.
+  std::string ConnectionErrors() const;
 
  private:
   Ensemble(EnsembleOptions options, Executor* loop, OnSession on_session);

@@ -31,6 +31,7 @@ struct ImageWatcherOptions {
   absl::Duration progress = absl::Milliseconds(500);
   uint64_t seed = 0;                            // 0: drawn from the system
   std::vector<client::Credential> credentials;  // as EnsembleOptions
+  client::TlsContext tls;                       // as EnsembleOptions
 };
 
 // Loop only. The image is changed on the loop alone, and holds at least all that its zxid says. It needs no session,

@@ -48,11 +48,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "coordinator/client/tls_options.h"
 #include "coordinator/client/types.h"
 
 namespace synod::client {
@@ -75,6 +77,9 @@ struct ClientOptions {
   size_t max_pending_requests = 100'000;  // beyond: kOverloaded, not done
   uint64_t seed = 0;                      // of jitter and server order; 0: drawn from the system
   SessionCallback on_session;
+  // Connect with TLS. A server's certificate must match its host name in `servers`.
+  std::optional<synod::tls::Settings> tls = std::nullopt;
+  TlsContext tls_context = nullptr;  // stores that LoadTls has read already; used instead of `tls`
 };
 
 class Client {
@@ -162,6 +167,8 @@ class Client {
   absl::Duration HeldUntil() const;
   // 0 before the first connection, and without a session.
   int64_t session_id() const;
+  // Why the last attempt to connect to each server failed, for people; empty while a session is attached. Any thread.
+  std::string ConnectionErrors() const;
   // Whether the caller is inside a callback.
   bool OnCallbackThread() const;
 

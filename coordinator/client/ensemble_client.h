@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "coordinator/client/tls_options.h"
 #include "coordinator/client/types.h"
 #include "synod/v1/ensemble.pb.h"
 
@@ -21,6 +22,9 @@ class EnsembleClient {
   EnsembleClient(std::vector<std::string> addresses, absl::Duration timeout);
   // `credentials` are sent with every call. Unauthenticated: the server enforces authentication and accepts none.
   EnsembleClient(std::vector<std::string> addresses, absl::Duration timeout, std::vector<Credential> credentials);
+  // Over TLS, unless `tls` is null.
+  EnsembleClient(std::vector<std::string> addresses, absl::Duration timeout, std::vector<Credential> credentials,
+                 TlsContext tls);
   ~EnsembleClient();
 
   const std::vector<std::string>& addresses() const { return addresses_; }

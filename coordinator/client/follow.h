@@ -25,6 +25,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "coordinator/client/tls_options.h"
 #include "coordinator/client/types.h"
 
 namespace synod::client {
@@ -44,6 +45,9 @@ struct FollowOptions {
   absl::Duration progress = absl::Seconds(2);
   absl::Duration connect_timeout = absl::Seconds(1);  // of one attempt
   uint64_t seed = 0;                                  // of jitter and server order; 0: drawn from the system
+  // Connect with TLS. A server's certificate must match its host name in `servers`.
+  std::optional<synod::tls::Settings> tls = std::nullopt;
+  TlsContext tls_context = nullptr;  // stores that LoadTls has read already; used instead of `tls`
 };
 
 struct FollowEvent : WatchEvent {

@@ -133,6 +133,8 @@ class Session {
   void CheckLost(absl::Duration now);
   void CheckStall(absl::Duration now);
   void CheckRequestDeadlines(absl::Duration now);
+  // Requests with a deadline do not wait for a first session while TLS fails with every server.
+  void CheckTlsMismatch();
   absl::Duration LostAt() const;
   // S8: when the server has been silent for so long that it may have seen the connection close.
   absl::Duration SilentAt() const;

@@ -9,6 +9,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "coordinator/client/tls_options.h"
 
 namespace synod::client {
 
@@ -58,6 +59,8 @@ class StreamLoop {
   using Step = absl::AnyInvocable<absl::Duration()>;
 
   explicit StreamLoop(Step step);
+  // Every connection uses TLS, unless `tls` is null.
+  StreamLoop(Step step, TlsContext tls);
   // Cancels what is left and joins. Handlers hear nothing any more; calls end with CANCELLED. Not from the loop's
   // thread.
   ~StreamLoop();

@@ -41,8 +41,10 @@ set(headers ${CMAKE_INSTALL_INCLUDEDIR}/synod)
 install(DIRECTORY coordinator/client coordinator/recipes DESTINATION ${headers}/coordinator COMPONENT development
   FILES_MATCHING PATTERN "*.h")
 install(FILES coordinator/access/acl.h coordinator/access/schemes.h DESTINATION ${headers}/coordinator/access COMPONENT development)
+install(FILES coordinator/tls/settings.h DESTINATION ${headers}/coordinator/tls COMPONENT development)
 install(FILES coordinator/base/bytes.h coordinator/base/check.h coordinator/base/error_table.h coordinator/base/ids.h
-  coordinator/base/random.h coordinator/base/status_macros.h coordinator/base/task_scope.h coordinator/base/wire_enum.h
+  coordinator/base/random.h coordinator/base/secret.h coordinator/base/secrets.h
+  coordinator/base/status_macros.h coordinator/base/task_scope.h coordinator/base/wire_enum.h
   DESTINATION ${headers}/coordinator/base COMPONENT development)
 install(DIRECTORY ${PROJECT_BINARY_DIR}/proto/synod DESTINATION ${headers} COMPONENT development FILES_MATCHING PATTERN "*.pb.h")
 install(DIRECTORY proto/synod DESTINATION ${CMAKE_INSTALL_DATADIR}/synod/proto COMPONENT development FILES_MATCHING PATTERN "*.proto")
