@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_split.h"
+#include "coordinator/access/external_schemes.h"
 #include "coordinator/access/schemes.h"
 #include "coordinator/base/absl_view.h"
 
@@ -55,6 +56,7 @@ constexpr OperationGroup kOperationTable[] = {
 };
 
 bool IsListed(const std::vector<Identity>& list, const Identity& identity) {
+  if (IsExternalScheme(identity.scheme)) return std::find(list.begin(), list.end(), identity) != list.end();
   const Scheme* scheme = FindScheme(identity.scheme);
   return scheme != nullptr && std::any_of(list.begin(), list.end(), [&](const Identity& entry) {
            return entry.scheme == identity.scheme && scheme->matches(identity.id, entry.id);
@@ -76,6 +78,13 @@ std::optional<Requirement> RequirementOf(Channel channel, std::string_view opera
     }
   }
   return std::nullopt;
+}
+
+IdentitySet Policy::Establish(const Identity& identity) const {
+  IdentitySet identities;
+  if (identity.id.empty() || !Insert(identity, &identities)) return {};
+  if (IsListed(super_users, identity)) Insert({"super", ""}, &identities);
+  return identities;
 }
 
 bool Policy::Accepts(const IdentitySet& identities) const {

@@ -42,6 +42,11 @@ struct Policy {
   bool grpc_warns_only = false;            // enforce.auth.grpc=warn
   std::vector<Identity> admin_users = {};  // adminUsers, written as in an ACL
   std::string token_digest = {};           // the digest id that the server's token file proves; empty: there is none
+  std::vector<Identity> super_users = {};  // of the schemes x509 and sasl
+
+  // The identities of a client that has proved `identity` by TLS or SASL: that one, and "super" for a super user.
+  // Empty, so that the client must be refused, if the id is empty or too long for an ACL.
+  IdentitySet Establish(const Identity& identity) const;
 
   bool enforced() const { return !schemes.empty(); }
   // Whether a caller with these identities may run every operation that needs no administrator. A session that is

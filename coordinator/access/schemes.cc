@@ -10,6 +10,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/access/external_schemes.h"
 #include "coordinator/base/utf8.h"
 
 namespace synod::access {
@@ -191,10 +192,17 @@ std::optional<IdentitySet> AuthenticateDigest(std::string_view credential) {
   return proved;
 }
 
-constexpr std::array<Scheme, 3> kSchemes = {{
+// ---- sasl ----
+
+// As in ZooKeeper, the SASL user "super" matches every entry of the scheme.
+bool IsEqualOrSaslSuper(std::string_view id, std::string_view acl_id) { return id == acl_id || id == "super"; }
+
+constexpr std::array<Scheme, 5> kSchemes = {{
     {"world", IsAnyone, Always, false, nullptr, Itself},
     {"ip", IsNetwork, InNetwork, false, AcceptsAnything, Itself},
     {"digest", IsDigestAclId, IsEqual, true, AuthenticateDigest, User},
+    {kX509Scheme, IsDistinguishedName, IsEqual, true, nullptr, Itself},
+    {kSaslScheme, IsSaslName, IsEqualOrSaslSuper, true, nullptr, Itself},
 }};
 
 }  // namespace

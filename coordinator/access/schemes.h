@@ -1,5 +1,5 @@
 // The schemes of identities (specs: ZooKeeper protocol, 7.4): which there are, which ids an ACL may name in them, and
-// when an identity matches an entry. The one table that a new scheme (x509, sasl) is added to.
+// when an identity matches an entry. A new scheme needs a new state-machine version (L6).
 #pragma once
 
 #include <optional>
@@ -19,14 +19,14 @@ struct Scheme {
   // Counts for the pseudo scheme `auth` (7.3): digest, x509 and sasl do, ip does not.
   bool authenticated = false;
   // What a credential of this scheme proves, which may be nothing (ip comes from the connection); nullopt: it is
-  // refused. Null function: the scheme takes no credentials (x509 and sasl will come from TLS and from an exchange of
-  // their own).
+  // refused. Null function: the scheme takes no credentials (x509 and sasl identities come from TLS and from a SASL
+  // exchange).
   std::optional<IdentitySet> (*authenticate)(std::string_view credential) = nullptr;
   // How whoAmI names an identity of this scheme: never with what could be used in its place.
   std::string_view (*display_name)(std::string_view id);
 };
 
-// nullptr: unknown. "world", "ip", "digest"; "x509" and "sasl" are not offered yet and unknown.
+// nullptr: unknown. The schemes are "world", "ip", "digest", "x509" and "sasl".
 const Scheme* FindScheme(std::string_view name);
 
 // What a client's credential proves. Any number may be given; a digest never fails for a wrong password, it is just

@@ -164,7 +164,7 @@ int ZooKeeperImporter::Flush() {
   if (std::optional<NodeWriter::Failure> failure = writer_.Flush()) {
     progress_->Wipe();
     if (failure->error.code == client::ErrorCode::kInvalidAcl)
-      failure->error.message = "its ACL uses a scheme that Synod does not support (sasl, x509)";
+      failure->error.message = "its ACL is invalid here; for the schemes x509 and sasl, configure TLS or SASL first";
     const int code = env_.Fail(failure->error, failure->path);
     env_.Notice(absl::StrCat(Grouped(writer_.done()), " znodes were copied before the error"));
     return code;

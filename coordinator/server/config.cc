@@ -7,6 +7,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/text_file.h"
 #include "coordinator/process/properties.h"
+#include "coordinator/server/config_authentication.h"
 #include "coordinator/server/config_completion.h"
 #include "coordinator/server/config_keys.h"
 
@@ -75,6 +76,10 @@ class Parser {
       return absl::OkStatus();
     }
     if (keys_.HasSetter(key)) return keys_.Set(key, property);
+    if (IsAuthenticationKey(key, property.value)) {
+      raw_.authentication.insert_or_assign(key, property);
+      return absl::OkStatus();
+    }
     const auto [verdict, reason] = keys_.Classify(key, property.value);
     if (verdict == Verdict::kUnknown && absl::StartsWith(key, "server.")) return TakeServerLine(property, &raw_);
     if (verdict == Verdict::kRefused) return Refuse(property, reason);

@@ -68,6 +68,7 @@ struct ServerConfig {
   bool read_only_mode = false;                                        // readonlymode.enabled
   bool linearizable_reads = false;                                    // linearizableReads
   access::Policy policy;                                              // enforce.auth.*
+  bool external_acls = false;                                         // TLS or SASL is configured for clients
   uint32_t max_data_bytes = 1048575;                                  // jute.maxbuffer; 32 MB at most
   absl::Duration election_timeout_min = absl::Milliseconds(300);      // electionTimeoutMin
   absl::Duration election_timeout_max = absl::Milliseconds(600);      // electionTimeoutMax

@@ -5,11 +5,15 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "coordinator/access/external_schemes.h"
 #include "coordinator/access/schemes.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/server/config_authentication.h"
 
 namespace synod::server {
 namespace {
@@ -21,20 +25,45 @@ bool HasSha1Hash(const std::string& digest_id) {
   return absl::Base64Unescape(digest_id.substr(digest_id.find(':') + 1), &hash) && hash.size() == kSha1Bytes;
 }
 
+bool IsAuthenticationScheme(const std::string& name) { return name != "world" && access::FindScheme(name) != nullptr; }
+
+// Whether the text after a comma in an x509 subject is another attribute ("O=b") and not the next entry ("ip:::1").
+bool ContinuesSubject(absl::string_view text) { return text.find('=') < text.find(':'); }
+
+// Entries are separated by commas, which x509 subjects contain too. Blanks around a subject's separators are dropped,
+// because a certificate's identity has none.
+std::vector<std::string> SplitIdentities(const std::string& text) {
+  std::vector<std::string> entries;
+  for (const absl::string_view piece : absl::StrSplit(text, ',')) {
+    const bool in_subject = !entries.empty() && absl::StartsWith(entries.back(), "x509:");
+    const bool escaped = in_subject && (entries.back().size() - entries.back().find_last_not_of('\\')) % 2 == 0;
+    const absl::string_view trimmed = absl::StripAsciiWhitespace(piece);
+    if (escaped) {
+      absl::StrAppend(&entries.back(), ",", absl::StripTrailingAsciiWhitespace(piece));
+    } else if (in_subject && ContinuesSubject(trimmed)) {
+      absl::StrAppend(&entries.back(), ",", trimmed);
+    } else if (!trimmed.empty()) {
+      entries.emplace_back(trimmed);
+    }
+  }
+  return entries;
+}
+
 // `where` names the entry; its text is not repeated, because it may be a password.
 absl::StatusOr<access::Identity> ParseListedIdentity(const std::string& entry, const std::string& where) {
   const auto [scheme, id] = std::pair<std::string, std::string>(absl::StrSplit(entry, absl::MaxSplits(':', 1)));
-  if ((scheme != "digest" && scheme != "ip") || !access::FindScheme(scheme)->valid_acl_id(id) ||
+  if (!IsAuthenticationScheme(scheme) || id.empty() || !access::FindScheme(scheme)->valid_acl_id(id) ||
       (scheme == "digest" && !HasSha1Hash(id))) {
-    return absl::InvalidArgumentError(absl::StrCat(where,
-                                                   " must be ip:ADDRESS[/BITS] or digest:USER:HASH, where HASH is "
-                                                   "the Base64-encoded SHA-1 of \"user:password\""));
+    return absl::InvalidArgumentError(
+        absl::StrCat(where,
+                     " must be ip:ADDRESS[/BITS] or digest:USER:HASH, where HASH is the Base64-encoded SHA-1 of "
+                     "\"user:password\", or x509:SUBJECT or sasl:NAME"));
   }
   return access::Identity{scheme, id};
 }
 
 absl::Status ParseAdminUsers(const std::string& text, access::Policy* policy) {
-  for (const std::string& entry : runtime::SplitList(text)) {
+  for (const std::string& entry : SplitIdentities(text)) {
     SYNOD_ASSIGN_OR_RETURN(
         access::Identity identity,
         ParseListedIdentity(entry, absl::StrCat("adminUsers: entry ", policy->admin_users.size() + 1)));
@@ -44,7 +73,7 @@ absl::Status ParseAdminUsers(const std::string& text, access::Policy* policy) {
 }
 
 absl::Status ParseAllowedIdentities(const std::string& text, access::Policy* policy) {
-  for (const std::string& entry : runtime::SplitList(text)) {
+  for (const std::string& entry : SplitIdentities(text)) {
     const std::string scheme = entry.substr(0, entry.find(':'));
     const std::string where = absl::StrCat("enforce.auth.identities: entry ", policy->allowed.size() + 1);
     if (std::find(policy->schemes.begin(), policy->schemes.end(), scheme) == policy->schemes.end()) {
@@ -66,6 +95,7 @@ absl::Status CompleteAccessPolicy(RawConfig* raw) {
   access::Policy& policy = raw->config.policy;
   policy.super_digest = raw->config.super_digest;
   SYNOD_RETURN_IF_ERROR(ParseAdminUsers(raw->admin_users, &policy));
+  SYNOD_RETURN_IF_ERROR(CompleteAuthentication(raw));
   if (!raw->enforce_auth) {
     for (const char* key : {"enforce.auth.schemes", "enforce.auth.identities", "enforce.auth.grpc"}) {
       const auto line = raw->given.find(key);
@@ -79,18 +109,18 @@ absl::Status CompleteAccessPolicy(RawConfig* raw) {
   policy.grpc_warns_only = raw->grpc_enforcement == "warn";
   if (policy.schemes.empty()) return absl::InvalidArgumentError("enforce.auth.enabled requires enforce.auth.schemes");
   for (const std::string& scheme : policy.schemes) {
-    if (scheme == "world" || access::FindScheme(scheme) == nullptr) {
-      return absl::InvalidArgumentError(absl::StrCat("enforce.auth.schemes: \"", scheme,
-                                                     "\" is not a supported authentication scheme; use digest or ip"));
+    if (scheme == "sasl" || !IsAuthenticationScheme(scheme)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "enforce.auth.schemes: \"", scheme, "\" is not a supported authentication scheme; use digest, ip or x509"));
     }
   }
-  if (raw->allowed_identities.empty()) {
+  if (!raw->allowed_identities.empty()) {
+    SYNOD_RETURN_IF_ERROR(ParseAllowedIdentities(raw->allowed_identities, &policy));
+  } else if (!std::all_of(policy.schemes.begin(), policy.schemes.end(), access::IsExternalScheme)) {
     warnings.emplace_back(
         "enforce.auth.identities is not set, so any client can authenticate: any password yields a digest identity, "
         "and "
         "any address an ip identity. List the identities that may use this server");
-  } else {
-    SYNOD_RETURN_IF_ERROR(ParseAllowedIdentities(raw->allowed_identities, &policy));
   }
   if (policy.grpc_warns_only) {
     warnings.emplace_back(

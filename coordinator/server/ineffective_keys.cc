@@ -13,7 +13,6 @@ constexpr std::string_view kPeerSasl = "peers do not authenticate each other; ke
 constexpr std::string_view kBuiltInProviders =
     "org.apache.zookeeper.server.auth.DigestAuthenticationProvider|"
     "org.apache.zookeeper.server.auth.IPAuthenticationProvider";
-constexpr std::string_view kX509 = "x509 identities require TLS, which is not supported";
 constexpr std::string_view kPeerSockets =
     "peer connections are not configurable; servers reconnect within milliseconds";
 constexpr std::string_view kPipeline = "there is no request processor pipeline; one event loop processes all requests";
@@ -115,7 +114,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
      "only SHA-1 digests are supported; IDs computed with another algorithm would never match", kFatal},
     {"IPAuthenticationProvider.usexforwardedfor", "false|no",
      "the client address is always taken from the connection, never from a header"},
-    {"X509AuthenticationProvider.superUser", "", kX509},
     {"superUser", "", "use DigestAuthenticationProvider.superDigest to define a superuser"},
     {"SASLAuthenticationProvider.superPassword", "", kSasl},
     {"sessionRequireClientSASLAuth", "false|no", "SASL is not supported, so no client could connect", kFatal},

@@ -8,6 +8,7 @@
 namespace synod::service {
 
 std::optional<access::IdentitySet> Prove(const Credential& credential) {
+  if (!credential.established.empty()) return credential.established;
   std::optional<access::IdentitySet> proved = access::Authenticate(credential.scheme, credential.credential);
   if (!proved) return std::nullopt;
   for (const access::Identity& identity : *proved) {

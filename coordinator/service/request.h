@@ -150,8 +150,10 @@ struct SetWatches {
 };
 // What proves an identity (access/schemes.h).
 struct Credential {
-  std::string scheme;
-  std::string credential;
+  std::string scheme = {};
+  std::string credential = {};
+  // Instead of the above: what the listener has verified by TLS or SASL (A8). Never taken from a client's request.
+  access::IdentitySet established = {};
 };
 // A write on a session: the identity counts for what comes after it. kAuthFailed.
 struct Authenticate {

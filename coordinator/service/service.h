@@ -65,6 +65,7 @@ struct ServiceConfig {
   // readonlymode.enabled: a server that has been without a quorum for hold_max serves clients that accept it.
   bool read_only_mode = false;
   bool reconfig_enabled = false;
+  bool external_acls = false;      // TLS or SASL is configured, so an x509 or sasl ACL may raise the version to 4 (A3)
   bool standalone_enabled = true;  // then no change may leave a single voter, as in ZooKeeper
   // What this server's configuration says of the ensemble's settings (statemachine/settings.h): the leader writes into
   // the log what differs.

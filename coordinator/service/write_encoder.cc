@@ -1,9 +1,11 @@
 #include "coordinator/service/write_encoder.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "coordinator/base/log.h"
 #include "coordinator/statemachine/command_codec.h"
+#include "coordinator/statemachine/external_acls.h"
 #include "coordinator/statemachine/limits.h"
 
 namespace synod::service {
@@ -32,7 +34,10 @@ std::string WriteEncoder::EncodeForSession(const ActiveSession& session, Sequenc
     command_.operation = statemachine::RefusedOp{*refusal};
     command_.version = 1;
   } else {
-    SetOperation(std::move(operation), limit);
+    // The session may have ended already; then the command fails whatever its version.
+    const sessions::Session* stored = deps_.state.sessions().Find(session.id);
+    const IdentitySetId identities = stored == nullptr ? access::kNoIdentities : stored->identities();
+    SetOperation(std::move(operation), deps_.state.identities().Get(identities), limit);
   }
   return statemachine::EncodeCommand(command_);
 }
@@ -46,15 +51,20 @@ std::string WriteEncoder::EncodeForCall(const statemachine::Origin& origin, cons
   command_.identities = identities;
   command_.max_data_bytes = deps_.config.max_data_bytes;
   command_.origin = origin;
-  SetOperation(std::move(operation), limit);
+  SetOperation(std::move(operation), identities, limit);
   return statemachine::EncodeCommand(command_);
 }
 
 // L6: the node raises the version for a command that needs it, or logs kTooLarge in its place.
-void WriteEncoder::SetOperation(Operation&& operation, Limit* limit) {
+void WriteEncoder::SetOperation(Operation&& operation, const access::IdentitySet& caller, Limit* limit) {
   command_.operation = ToCommandOperation(std::move(operation));
   command_.version = statemachine::VersionNeeded(command_.operation, deps_.config.max_data_bytes);
-  if (command_.version > deps_.state.version_in_force()) *limit = Limit::kVersion;
+  const uint32_t in_force = deps_.state.version_in_force();
+  // A server without TLS or SASL leaves the version low, so the ACL is invalid, as in ZooKeeper without the provider.
+  const bool external = (deps_.config.external_acls || in_force >= statemachine::kExternalAclVersion) &&
+                        statemachine::HasExternalAcl(command_.operation, caller);
+  if (external) command_.version = std::max(command_.version, statemachine::kExternalAclVersion);
+  if (command_.version > in_force) *limit = external ? Limit::kExternalAclVersion : Limit::kVersion;
 }
 
 void ExplainRefusal(Limit limit, Reply* reply) {

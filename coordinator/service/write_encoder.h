@@ -30,7 +30,7 @@ class WriteEncoder {
                             Operation&& operation, Limit* limit);
 
  private:
-  void SetOperation(Operation&& operation, Limit* limit);
+  void SetOperation(Operation&& operation, const access::IdentitySet& caller, Limit* limit);
 
   const Dependencies deps_;
   statemachine::Command command_;  // reused, to save allocations

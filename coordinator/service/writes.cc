@@ -257,6 +257,11 @@ std::string Explain(Limit limit) {
                           ", which is enabled once every server is upgraded and connected to the leader; upgrade or "
                           "start the remaining servers, or split the multi. The same holds for raise_sequence and "
                           "jump_zxid, which need version 3");
+    case Limit::kExternalAclVersion:
+      return absl::StrCat("an ACL with an x509 or sasl identity needs state-machine version ",
+                          statemachine::kExternalAclVersion,
+                          ", which is enabled once every server is upgraded and connected to the leader; upgrade or "
+                          "start the remaining servers");
     case Limit::kNone:
       break;
   }

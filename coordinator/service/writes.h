@@ -24,7 +24,7 @@ inline constexpr size_t kMaxPathDepth = 1024;
 bool CreatesTooDeep(const Operation& operation, const tree::DataTree& tree);
 
 // Limits for which kTooLarge alone would not tell the caller what to do.
-enum class Limit : uint8_t { kNone, kPathDepth, kVersion };
+enum class Limit : uint8_t { kNone, kPathDepth, kVersion, kExternalAclVersion };
 // The explanation; empty for kNone.
 std::string Explain(Limit limit);
 

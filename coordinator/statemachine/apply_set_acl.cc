@@ -1,4 +1,5 @@
 #include "coordinator/statemachine/applier.h"
+#include "coordinator/statemachine/external_acls.h"
 #include "coordinator/statemachine/limits.h"
 #include "coordinator/tree/path.h"
 
@@ -15,7 +16,7 @@ tree::Error Applier::Apply(const SetAclOp& op, OpResult* result) {
 
 std::optional<AclId> Applier::Intern(const WantedAcl& wanted) {
   if (!wanted) return access::kOpenAcl;
-  std::optional<access::Acl> acl = access::FixUp(*wanted, *identities_);
+  std::optional<access::Acl> acl = FixUpAtVersion(*wanted, *identities_, command_.version);
   if (!acl) return std::nullopt;
   return state_->acls.Intern(*acl);
 }

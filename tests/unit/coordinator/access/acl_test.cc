@@ -83,7 +83,7 @@ TEST(FixUp, DoesNotMergeWhatAuthMadeEqual) {  // 7.3, step 6
 }
 
 TEST(FixUp, RefusesUnknownSchemesAndIdsTheirSchemeRefuses) {  // 7.3, step 5
-  for (const char* scheme : {"", "x509", "sasl", "super", "WORLD", "Digest"}) {
+  for (const char* scheme : {"", "x509", "super", "WORLD", "Digest"}) {
     EXPECT_EQ(FixUp({{kRead, scheme, "anyone"}}, {}), std::nullopt) << scheme;
   }
   EXPECT_EQ(FixUp({{kRead, "digest", "nobody"}}, {}), std::nullopt);
@@ -155,7 +155,7 @@ TEST(Grants, EveryoneWhatTheWorldHas) {  // 7.2
 }
 
 TEST(Grants, NothingToEntriesOfUnknownSchemesAndUnknownBits) {  // 7.1, 7.2
-  EXPECT_FALSE(Grants({{kAllPermissions, "x509", "CN=bob"}}, SetOf({{"x509", "CN=bob"}}), kRead));
+  EXPECT_FALSE(Grants({{kAllPermissions, "other", "bob"}}, SetOf({{"other", "bob"}}), kRead));
   EXPECT_FALSE(Grants({{kAllPermissions, "super", ""}}, SetOf({{"super", ""}}), kRead)) << "the bypass is Caller's";
   EXPECT_FALSE(Grants({{32, "world", "anyone"}}, {}, kAllPermissions));
 }

@@ -9,16 +9,34 @@ bool Valid(std::string_view scheme, std::string_view id) { return FindScheme(sch
 bool Matches(std::string_view id, std::string_view acl_id) { return FindScheme("ip")->matches(id, acl_id); }
 
 TEST(Schemes, ThoseOfferedAndNoOthers) {  // 7.4
-  for (const char* name : {"world", "ip", "digest"}) EXPECT_EQ(FindScheme(name)->name, name);
-  for (const char* name : {"", "auth", "super", "x509", "sasl", "World", "digest "}) {
+  for (const char* name : {"world", "ip", "digest", "x509", "sasl"}) EXPECT_EQ(FindScheme(name)->name, name);
+  for (const char* name : {"", "auth", "super", "World", "digest "}) {
     EXPECT_EQ(FindScheme(name), nullptr) << name;
   }
 }
 
-TEST(Schemes, OnlyADigestCountsForAuth) {  // 7.3
-  EXPECT_TRUE(FindScheme("digest")->authenticated);
+TEST(Schemes, OnlyProvedIdentitiesCountForAuth) {  // 7.3
+  for (const char* name : {"digest", "x509", "sasl"}) EXPECT_TRUE(FindScheme(name)->authenticated);
   EXPECT_FALSE(FindScheme("ip")->authenticated);
   EXPECT_FALSE(FindScheme("world")->authenticated);
+}
+
+TEST(X509, AnAclHoldsADistinguishedName) {  // A3
+  for (const char* id : {"", "CN=a", "cn=a, O=b;C=c", "CN=a+UID=b", "O=Acme\\, Inc,C=\\c3\\a9",
+                         "O=\"a,b\" ,CN=", "1.2.840.113549.1.9.1=#1603614062,CN=a=b", "OID.2.5.4.3=a"}) {
+    EXPECT_TRUE(Valid("x509", id)) << id;
+  }
+  for (const char* id :
+       {"bob", "=a", "CN=a,", "CN=a,b", "X=a", "1=a", "CN=a\\", "CN=\\q", "CN=\"a", "CN=\"a\"b", "CN=#1", "CN=#123"}) {
+    EXPECT_FALSE(Valid("x509", id)) << id;
+  }
+}
+
+TEST(Sasl, AnAclHoldsAKerberosName) {  // A3
+  for (const char* id : {"", "bob", "a/b/c", "bob@R", "kafka/h@R"}) EXPECT_TRUE(Valid("sasl", id)) << id;
+  for (const char* id : {"a@R@S", "a/b/c@R", "a@R/h"}) EXPECT_FALSE(Valid("sasl", id)) << id;
+  EXPECT_FALSE(FindScheme("sasl")->matches("bob@R", "bob"));
+  EXPECT_TRUE(FindScheme("sasl")->matches("super", "bob"));
 }
 
 TEST(World, IsAnyone) {
