@@ -14,7 +14,7 @@ build=(
   libsnappy-dev liblz4-dev libzstd-dev libsodium-dev librdkafka-dev libzookeeper-mt-dev
   libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev libsystemd-dev
   # SASL, Kerberos, tokens
-  libgsasl-dev libkrb5-dev libcjose-dev libcurl4-openssl-dev
+  libgsasl-dev libkrb5-dev libre2-dev libcjose-dev libcurl4-openssl-dev
 )
 packaging=(debhelper dpkg-dev)
 tests=(

@@ -18,12 +18,19 @@ struct JaasEntry {
 };
 
 using JaasSections = std::map<std::string, std::vector<JaasEntry>>;
+// Java's system properties, for ${name} in the option values of a file.
+using JaasProperties = std::map<std::string, std::string>;
 
 // InvalidArgument gives the line and what was expected there, and never quotes the text.
 
 // A file: `Server { MODULE FLAG name="value" ...; };`
-absl::StatusOr<JaasSections> ParseJaasFile(std::string_view text);
+absl::StatusOr<JaasSections> ParseJaasFile(std::string_view text, const JaasProperties& properties = {});
+// Adds the property user.home. Errors name the path.
+absl::StatusOr<JaasSections> ReadJaasFile(const std::string& path, const JaasProperties& properties = {});
 // The value of Kafka's sasl.jaas.config: `MODULE FLAG name="value" ...;`
 absl::StatusOr<std::vector<JaasEntry>> ParseJaasEntries(std::string_view text);
+
+// The -Dname=value words of a variable such as SERVER_JVMFLAGS or KAFKA_OPTS.
+JaasProperties JvmProperties(std::string_view flags);
 
 }  // namespace synod::auth
