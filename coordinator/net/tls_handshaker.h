@@ -19,6 +19,7 @@ namespace synod::net {
 struct SecuredStream {
   std::unique_ptr<ByteStream> stream;
   std::optional<tls::PeerCertificate> peer;  // nullopt: the client sent none
+  std::string application_protocol = {};     // selected by ALPN, or empty
 };
 
 // For accepted connections whose handshake has not finished (A12).
@@ -39,9 +40,10 @@ class TlsHandshaker {
   static std::unique_ptr<TlsHandshaker> Create(process::Loop* loop, HandshakeLimits limits);
   virtual ~TlsHandshaker() = default;
 
-  // `received`: the bytes that the caller has already read from `plain`.
+  // `received`: the bytes that the caller has already read from `plain`. `check` replaces the comparison of the
+  // client's certificate with its address that Settings::verify_client_host_name asks for.
   virtual void Accept(std::unique_ptr<ByteStream> plain, std::string received, std::shared_ptr<tls::Context> context,
-                      Done done) = 0;
+                      Done done, tls::PeerCheck check = nullptr) = 0;
   // Verifies that the server's certificate is for `host`, unless the context's settings turn that off.
   virtual void Connect(std::unique_ptr<ByteStream> plain, std::string host, std::shared_ptr<tls::Context> context,
                        Done done) = 0;

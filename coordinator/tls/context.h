@@ -1,8 +1,11 @@
 // The loaded stores of one TLS endpoint, which can be replaced while connections use them (A4, A6).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +28,10 @@ struct PeerCertificate {
   std::vector<std::string> chain = {};  // DER, the leaf first
 };
 
+// A further condition on a verified certificate. It runs inside the handshake, on that thread. After an error the other
+// side is told that its certificate is for the wrong host.
+using PeerCheck = std::function<absl::Status(const PeerCertificate&)>;
+
 // One generation of the stores. Immutable, so any thread may use it.
 class Material {
  public:
@@ -39,6 +46,9 @@ class Material {
   virtual const std::string& certificate_chain_pem() const = 0;
   virtual const Secret& private_key_pem() const = 0;
   virtual const std::string& trusted_pem() const = 0;
+  // The cipher suites in OpenSSL's format, for TLS 1.2 and for TLS 1.3. Empty: that version is turned off.
+  virtual const std::string& cipher_list() const = 0;
+  virtual const std::string& cipher_suites() const = 0;
   // The earliest expiry in the own chain; InfiniteFuture without a key store.
   virtual absl::Time not_after() const = 0;
 
@@ -48,6 +58,17 @@ class Material {
   // Whether the issuer of a certificate that was verified earlier is still trusted. Dates are ignored.
   virtual bool StillTrusts(const PeerCertificate& peer) const = 0;
 };
+
+// For the metrics.
+struct Counters {
+  std::atomic<uint64_t> reloads = 0;
+  std::atomic<uint64_t> failed_reloads = 0;
+  std::atomic<uint64_t> failed_handshakes = 0;
+  std::atomic<uint64_t> plaintext_connections = 0;  // on a port that accepts both
+};
+
+// Once the last copy is destroyed, the callback is not running and is never called again.
+using Subscription = std::shared_ptr<void>;
 
 // Thread-safe.
 class Context {
@@ -60,7 +81,18 @@ class Context {
   virtual std::shared_ptr<const Material> material() const = 0;
   // Reads the files again, and returns whether they changed. After an error the old material stays in force. Blocks.
   virtual absl::StatusOr<bool> Reload() = 0;
+  // `changed` runs on the reloading thread after material() has changed. It must not subscribe, unsubscribe or reload.
+  [[nodiscard]] virtual Subscription Subscribe(std::function<void()> changed) = 0;
+  virtual Counters& counters() = 0;
 };
+
+// Whether the first two bytes of a connection are those of a TLS handshake or alert.
+inline bool LooksLikeTls(std::string_view bytes) {
+  return bytes.starts_with("\x16\x03") || bytes.starts_with("\x15\x03");
+}
+
+// The alert unexpected_message. A port sends it before it closes a connection on which only one side uses TLS.
+inline constexpr std::string_view kHandshakeAlert("\x15\x03\x03\x00\x02\x02\x0a", 7);
 
 // Whether the certificate is for `host`, a name or an IP address. Never asks DNS (A7). Unauthenticated: the message
 // lists the names that the certificate has.

@@ -36,6 +36,11 @@ struct Settings {
   bool verify_host_name = true;
   std::vector<std::string> protocols = {};      // "TLSv1.2", "TLSv1.3"; empty: both
   std::vector<std::string> cipher_suites = {};  // IANA names, as in Java; empty: the defaults
+  bool verify_client_host_name = false;         // a client's certificate must be for the address that it connects from
+  bool watch_files = true;                      // false: only SIGHUP reloads the stores
+  // The other side has the same trust store, so a reload must not make the own certificate untrusted.
+  bool shared_trust = false;
+  std::vector<std::string> application_protocols = {};  // a server selects the first that the client offers (ALPN)
 };
 
 // The value of a configuration key, or nullopt.
@@ -46,6 +51,8 @@ using Lookup = std::function<std::optional<std::string>(const std::string& key)>
 
 // ZooKeeper's keys below `prefix`, "ssl." or "ssl.quorum.", with its defaults.
 absl::StatusOr<Settings> ReadZooKeeperSettings(std::string name, std::string_view prefix, const Lookup& lookup);
+// Whether ReadZooKeeperSettings reads `key`, which is given without its prefix.
+bool IsZooKeeperSetting(std::string_view key);
 // Kafka's ssl.* keys. The caller's `lookup` tries listener.name.NAME.KEY first.
 absl::StatusOr<Settings> ReadKafkaSettings(std::string name, const Lookup& lookup);
 // Kafka's zookeeper.ssl.* keys.

@@ -21,6 +21,7 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/storage/rocksdb_",
     "coordinator/storage/directory_lock",
     "coordinator/net/",
+    "coordinator/tls/",
     "coordinator/transport/",
     "coordinator/frontdoor/",
     "coordinator/client/",

@@ -1,0 +1,226 @@
+#include "coordinator/tls/certificate.h"
+
+#include <arpa/inet.h>
+#include <openssl/x509v3.h>
+
+#include <optional>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
+#include "coordinator/base/printable.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/tls/store.h"
+
+namespace synod::tls {
+namespace {
+
+const char* Rfc2253Keyword(int nid) {
+  constexpr std::pair<int, const char*> kKeywords[] = {
+      {NID_commonName, "CN"},          {NID_countryName, "C"},      {NID_localityName, "L"},
+      {NID_stateOrProvinceName, "ST"}, {NID_organizationName, "O"}, {NID_organizationalUnitName, "OU"},
+      {NID_streetAddress, "STREET"},   {NID_domainComponent, "DC"}, {NID_userId, "UID"}};
+  for (const auto& [known, keyword] : kKeywords) {
+    if (known == nid) return keyword;
+  }
+  return nullptr;
+}
+
+std::optional<std::string> Utf8Of(const ASN1_STRING* value) {
+  unsigned char* bytes = nullptr;
+  const int size = ASN1_STRING_to_UTF8(&bytes, value);
+  if (size < 0) return std::nullopt;
+  std::string text(reinterpret_cast<const char*>(bytes), size);
+  OPENSSL_free(bytes);
+  return text;
+}
+
+std::string Rfc2253Attribute(const X509_NAME_ENTRY* entry) {
+  const ASN1_OBJECT* type = X509_NAME_ENTRY_get_object(entry);
+  const ASN1_STRING* value = X509_NAME_ENTRY_get_data(entry);
+  const char* keyword = Rfc2253Keyword(OBJ_obj2nid(type));
+  char oid[256] = "";
+  if (keyword == nullptr) OBJ_obj2txt(oid, sizeof oid, type, 1);
+  std::string out = absl::StrCat(keyword != nullptr ? keyword : oid, "=");
+  const std::optional<std::string> text = keyword != nullptr ? Utf8Of(value) : std::nullopt;
+  if (!text) return absl::StrCat(out, "#", absl::BytesToHexString(ToDer(value, i2d_ASN1_PRINTABLE)));
+  const size_t first = text->find_first_not_of(" \r");
+  const size_t last = text->find_last_not_of(" \r");
+  for (size_t i = 0; i < text->size(); ++i) {
+    const char c = (*text)[i];
+    if (c == '\0') {
+      out += "\\00";
+      continue;
+    }
+    if (i < first || i > last || std::string_view(",=+<>#;\"\\").find(c) != std::string_view::npos) out += '\\';
+    out += c;
+  }
+  return out;
+}
+
+std::vector<std::string> AlternativeHosts(const X509* certificate) {
+  const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  std::vector<std::string> hosts;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
+    if (name->type == GEN_DNS) hosts.emplace_back(BytesOf(name->d.dNSName));
+    if (name->type != GEN_IPADD) continue;
+    const std::string_view address = BytesOf(name->d.iPAddress);
+    char text[INET6_ADDRSTRLEN] = "?";
+    if (address.size() == 4 || address.size() == 16)
+      inet_ntop(address.size() == 4 ? AF_INET : AF_INET6, address.data(), text, sizeof text);
+    hosts.emplace_back(text);
+  }
+  return hosts;
+}
+
+std::string CommonNameOf(const X509* certificate) {
+  const X509_NAME* subject = X509_get_subject_name(certificate);
+  const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  return index < 0 ? "" : Utf8Of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index))).value_or("");
+}
+
+// As in ZooKeeper, the common name counts only if there are no alternative names.
+bool IsForHost(X509* certificate, std::string host) {
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  if (host.find(':') != std::string::npos) host = host.substr(0, host.find('%'));
+  if (host.ends_with('.')) host.pop_back();
+  // To OpenSSL, a leading dot means any subdomain.
+  if (host.empty() || host.starts_with('.') || host.find('\0') != std::string::npos) return false;
+  const bool has_alternatives = !AlternativeHosts(certificate).empty();
+  constexpr int kNotAnAddress = -2;
+  if (const int match = X509_check_ip_asc(certificate, host.c_str(), 0); match != kNotAnAddress)
+    return match == 1 || (!has_alternatives && CommonNameOf(certificate) == host);
+  const unsigned flags =
+      X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | (has_alternatives ? X509_CHECK_FLAG_NEVER_CHECK_SUBJECT : 0);
+  return X509_check_host(certificate, host.data(), host.size(), flags, nullptr) == 1;
+}
+
+absl::Time FromAsn1Time(const ASN1_TIME* time) {
+  std::tm fields = {};
+  return ASN1_TIME_to_tm(time, &fields) == 1 ? absl::FromTM(fields, absl::UTCTimeZone()) : absl::UnixEpoch();
+}
+
+std::string CertificateDate(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", time, absl::UTCTimeZone());
+}
+
+}  // namespace
+
+absl::StatusOr<Certificates> DecodeCertificates(const std::vector<std::string>& ders) {
+  Certificates certificates;
+  for (const std::string& der : ders) {
+    if (certificates.emplace_back(FromDer(der, d2i_X509)) != nullptr) continue;
+    ERR_clear_error();
+    return absl::InvalidArgumentError(absl::StrCat("certificate ", certificates.size(), " is damaged"));
+  }
+  return certificates;
+}
+
+absl::StatusOr<Certificates> DecodePemCertificates(std::string_view pem) {
+  SYNOD_ASSIGN_OR_RETURN(const StoreContents contents, ParsePem(pem, {}));
+  if (contents.certificates.empty()) return absl::InvalidArgumentError("there is no certificate");
+  return DecodeCertificates(contents.certificates);
+}
+
+std::string DistinguishedName(const X509_NAME* name) {
+  std::vector<std::string> parts;
+  int previous_set = -1;
+  for (int i = 0; i < X509_NAME_entry_count(name); ++i) {
+    const X509_NAME_ENTRY* entry = X509_NAME_get_entry(name, i);
+    const int set = X509_NAME_ENTRY_set(entry);
+    if (parts.empty() || set != previous_set) {
+      parts.push_back(Rfc2253Attribute(entry));
+    } else {
+      absl::StrAppend(&parts.back(), "+", Rfc2253Attribute(entry));
+    }
+    previous_set = set;
+  }
+  return absl::StrJoin(parts.rbegin(), parts.rend(), ",");
+}
+
+// A stranger chooses the text, so its length is limited.
+constexpr size_t kMentionedBytesMax = 400;
+
+std::string Mention(const X509* certificate) {
+  const std::string subject = DistinguishedName(X509_get_subject_name(certificate));
+  return absl::StrCat("the certificate '", Printable(subject.substr(0, kMentionedBytesMax)), "'");
+}
+
+std::string HostNamesOf(const X509* certificate) {
+  std::string names = absl::StrJoin(AlternativeHosts(certificate), ", ");
+  if (names.empty()) names = CommonNameOf(certificate);
+  return names.empty() ? "no host name" : Printable(names.substr(0, kMentionedBytesMax));
+}
+
+absl::Time NotAfter(const X509* certificate) { return FromAsn1Time(X509_get0_notAfter(certificate)); }
+
+absl::Status CheckDates(const X509* certificate) {
+  const absl::Time now = absl::Now();
+  if (const absl::Time end = NotAfter(certificate); now > end)
+    return absl::UnauthenticatedError(absl::StrCat(Mention(certificate), " has expired (", CertificateDate(end), ")"));
+  if (const absl::Time start = FromAsn1Time(X509_get0_notBefore(certificate)); now < start) {
+    return absl::UnauthenticatedError(
+        absl::StrCat(Mention(certificate), " is not yet valid (from ", CertificateDate(start), "); check the clocks"));
+  }
+  return absl::OkStatus();
+}
+
+PeerCertificate ToPeerCertificate(const STACK_OF(X509) * chain) {
+  PeerCertificate peer{DistinguishedName(X509_get_subject_name(sk_X509_value(chain, 0)))};
+  for (int i = 0; i < sk_X509_num(chain); ++i) peer.chain.push_back(ToDer(sk_X509_value(chain, i), i2d_X509));
+  return peer;
+}
+
+bool IsUntrustedIssuer(int verify_error) {
+  switch (verify_error) {
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+    case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+    case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+    case X509_V_ERR_CERT_UNTRUSTED:
+    case X509_V_ERR_CERT_SIGNATURE_FAILURE:  // another authority with the same name
+      return true;
+    default:
+      return false;
+  }
+}
+
+std::string DescribeVerifyFailure(X509_STORE_CTX* verification) {
+  const int error = X509_STORE_CTX_get_error(verification);
+  const X509* leaf = X509_STORE_CTX_get0_cert(verification);
+  if (IsUntrustedIssuer(error)) {
+    const std::string issuer = DistinguishedName(X509_get_issuer_name(leaf));
+    return absl::StrCat(Mention(leaf), " has an untrusted issuer, '", Printable(issuer.substr(0, kMentionedBytesMax)),
+                        "'; add its certificate authority to the trust store");
+  }
+  const X509* culprit = X509_STORE_CTX_get_current_cert(verification);
+  if (culprit != nullptr && (error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID)) {
+    if (const absl::Status dates = CheckDates(culprit); !dates.ok())
+      return absl::StrCat(X509_cmp(culprit, leaf) == 0 ? "" : "in the chain of " + Mention(leaf) + ", ",
+                          dates.message());
+  }
+  if (error == X509_V_ERR_INVALID_PURPOSE)
+    return absl::StrCat(Mention(leaf), " lacks the key usage for its role (serverAuth or clientAuth)");
+  return absl::StrCat(Mention(leaf), " is not valid: ", X509_verify_cert_error_string(error));
+}
+
+absl::Status CheckHostName(const PeerCertificate& peer, std::string_view host) {
+  const X509Ptr leaf(peer.chain.empty() ? nullptr : FromDer(peer.chain.front(), d2i_X509));
+  const bool matches = leaf != nullptr && IsForHost(leaf.get(), std::string(host));
+  ERR_clear_error();
+  if (matches) return absl::OkStatus();
+  if (leaf == nullptr) return absl::UnauthenticatedError("there is no certificate");
+  return absl::UnauthenticatedError(absl::StrCat(Mention(leaf.get()), " does not match the host name '",
+                                                 Printable(host), "': it is for ", HostNamesOf(leaf.get())));
+}
+
+absl::StatusOr<std::string> SubjectOf(std::string_view pem) {
+  SYNOD_ASSIGN_OR_RETURN(const Certificates certificates, DecodePemCertificates(pem));
+  return DistinguishedName(X509_get_subject_name(certificates.front().get()));
+}
+
+}  // namespace synod::tls

@@ -1,0 +1,73 @@
+#include "coordinator/tls/context.h"
+
+#include <list>
+#include <mutex>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/tls/material.h"
+
+namespace synod::tls {
+namespace {
+
+class FileContext final : public Context, public std::enable_shared_from_this<FileContext> {
+ public:
+  FileContext(Settings settings, std::shared_ptr<const LoadedMaterial> material)
+      : settings_(std::move(settings)), material_(std::move(material)) {}
+
+  const Settings& settings() const override { return settings_; }
+  Counters& counters() override { return counters_; }
+
+  std::shared_ptr<const Material> material() const override {
+    const std::lock_guard lock(material_mutex_);
+    return material_;
+  }
+
+  absl::StatusOr<bool> Reload() override {
+    const std::lock_guard reloading(reload_mutex_);
+    SYNOD_ASSIGN_OR_RETURN(auto fresh, LoadedMaterial::Create(settings_, material_->generation() + 1));
+    if (fresh->SameAs(*material_)) return false;
+    SYNOD_RETURN_IF_ERROR(fresh->CheckReplaces(*material_, settings_));
+    {
+      const std::lock_guard lock(material_mutex_);
+      material_.swap(fresh);
+    }
+    const std::lock_guard lock(subscribers_mutex_);
+    for (const std::function<void()>& changed : subscribers_) changed();
+    return true;
+  }
+
+  Subscription Subscribe(std::function<void()> changed) override {
+    const std::lock_guard lock(subscribers_mutex_);
+    const auto entry = subscribers_.insert(subscribers_.end(), std::move(changed));
+    return Subscription(this, [self = shared_from_this(), entry](void*) {
+      const std::lock_guard unsubscribing(self->subscribers_mutex_);
+      self->subscribers_.erase(entry);
+    });
+  }
+
+ private:
+  const Settings settings_;
+  Counters counters_;
+  // Changing `material_` takes both of these mutexes, and reading it takes either.
+  std::mutex reload_mutex_;
+  mutable std::mutex material_mutex_;
+  std::shared_ptr<const LoadedMaterial> material_;
+  std::mutex subscribers_mutex_;
+  std::list<std::function<void()>> subscribers_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<Context>> Context::Load(Settings settings, Role role) {
+  if (role == Role::kServer && settings.key_store.empty()) {
+    const std::string& key = settings.key_store.key;
+    return absl::InvalidArgumentError(absl::StrCat("TLS for ", settings.name, " needs a key and a certificate; set ",
+                                                   key.empty() ? "a key store" : key));
+  }
+  SYNOD_ASSIGN_OR_RETURN(auto material, LoadedMaterial::Create(settings, 1));
+  return std::shared_ptr<Context>(std::make_shared<FileContext>(std::move(settings), std::move(material)));
+}
+
+}  // namespace synod::tls

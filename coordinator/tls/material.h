@@ -1,0 +1,67 @@
+// One generation of an endpoint's stores, as OpenSSL's objects. Only for this folder.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "coordinator/tls/certificate.h"
+#include "coordinator/tls/context.h"
+#include "coordinator/tls/openssl.h"
+
+namespace synod::tls {
+
+// What the files of an endpoint hold.
+struct Credentials {
+  KeyPtr key;          // null without a key store
+  Certificates chain;  // the key's certificate, then each one's issuer
+  Certificates trusted;
+};
+
+// Errors name the key and the file.
+absl::StatusOr<Credentials> ReadCredentials(const Settings& settings);
+// `status` with the store's key and file in front.
+absl::Status AboutStore(const Store& store, const absl::Status& status);
+
+class LoadedMaterial final : public Material {
+ public:
+  static absl::StatusOr<std::shared_ptr<const LoadedMaterial>> Create(const Settings& settings, uint64_t generation);
+
+  bool SameAs(const LoadedMaterial& other) const;
+  // Whether connections that work with `old` can be expected to work with this.
+  absl::Status CheckReplaces(const LoadedMaterial& old, const Settings& settings) const;
+
+  uint64_t generation() const override { return generation_; }
+  ssl_ctx_st* ssl_context(Role role) const override { return (role == Role::kServer ? server_ : client_).get(); }
+  const std::string& certificate_chain_pem() const override { return chain_pem_; }
+  const Secret& private_key_pem() const override { return key_pem_; }
+  const std::string& trusted_pem() const override { return trusted_pem_; }
+  const std::string& cipher_list() const override { return cipher_list_; }
+  const std::string& cipher_suites() const override { return cipher_suites_; }
+  absl::Time not_after() const override;
+  absl::StatusOr<PeerCertificate> Verify(std::string_view chain_pem, Role peer) const override;
+  bool StillTrusts(const PeerCertificate& peer) const override;
+
+ private:
+  using SslContextPtr = Owned<SSL_CTX, SSL_CTX_free>;
+
+  absl::Status ChooseCiphers(const Settings& settings);
+  absl::StatusOr<SslContextPtr> MakeSslContext(const Settings& settings, Role role) const;
+  // Without `peer`, dates and key usages are ignored.
+  absl::StatusOr<PeerCertificate> VerifyChain(const Certificates& chain, std::optional<Role> peer) const;
+
+  uint64_t generation_ = 0;
+  Credentials credentials_;
+  std::string chain_pem_;
+  Secret key_pem_;
+  std::string trusted_pem_;
+  std::string cipher_list_;
+  std::string cipher_suites_;
+  std::string application_protocols_;  // each after its length
+  Owned<X509_STORE, X509_STORE_free> trust_;
+  SslContextPtr server_;
+  SslContextPtr client_;
+};
+
+}  // namespace synod::tls
