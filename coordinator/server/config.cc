@@ -52,6 +52,10 @@ class Parser {
     if (!id.ok())
       return absl::InvalidArgumentError(absl::StrCat(raw_.config.data_dir, "/myid: ", id.status().message()));
     SYNOD_RETURN_IF_ERROR(CompleteConfig(*id, &raw_));
+    for (const auto& [key, property] : raw_.tls_keys.unused()) {
+      const auto [verdict, reason] = keys_.Classify(key, property.value);
+      if (verdict != Verdict::kHarmless) Warn(property, absl::StrCat("has no effect: ", reason), &raw_);
+    }
     return std::move(raw_.config);
   }
 
@@ -76,6 +80,10 @@ class Parser {
       return absl::OkStatus();
     }
     if (keys_.HasSetter(key)) return keys_.Set(key, property);
+    if (TlsKeys::Covers(key)) {
+      raw_.tls_keys.Add(key, property);
+      return absl::OkStatus();
+    }
     if (IsAuthenticationKey(key, property.value)) {
       raw_.authentication.insert_or_assign(key, property);
       return absl::OkStatus();

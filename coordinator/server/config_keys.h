@@ -8,6 +8,7 @@
 #include "coordinator/roster/roster.h"
 #include "coordinator/runtime/key_table.h"
 #include "coordinator/server/config.h"
+#include "coordinator/server/tls_keys.h"
 
 namespace synod::server {
 
@@ -21,6 +22,7 @@ struct RawConfig {
   ServerConfig config;
   roster::Roster servers;
   std::map<std::string, int> given;  // canonical keys and their lines
+  TlsKeys tls_keys;
   bool listen_on_all = false;
   std::string peer_type;
   std::string metrics_class;
