@@ -76,7 +76,9 @@ class Candidates {
     std::vector<BrokerId> members;
     for (const BrokerId id : InOrder()) {
       const bool known = state_.registrations.count(id) > 0;  // always, unless somebody edited the state
-      if (id == leader || (InSync(id) && known && (Registered(id) == nullptr || SameDisk(id)))) members.push_back(id);
+      // A replica that marked itself as lost (B10) keeps its mark: the leader may turn out to have no records either.
+      const bool stays = known && (Registered(id) == nullptr || SameDisk(id) || state_.registrations.at(id).czxid == 0);
+      if (id == leader || (InSync(id) && stays)) members.push_back(id);
     }
     return members;
   }

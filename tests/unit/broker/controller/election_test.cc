@@ -150,6 +150,16 @@ TEST_F(ElectionTest, B3NobodyIsLeftAloneInSyncOnTheWordOfARegistration) {
   EXPECT_THAT(Next()->isr, ElementsAre(kM)) << "what it had is gone for certain";
 }
 
+TEST_F(ElectionTest, B10TheMarkOfALostReplicaStaysUntilTheLeaderProvesToBeAlive) {
+  KeepInSync({kN, kM});
+  state().leader = kNoBroker;
+  state().registrations[kN] = Life(0, "lost");
+  const auto next = Next();
+  EXPECT_EQ(next->leader, kM);
+  EXPECT_THAT(next->isr, ElementsAre(kN, kM));
+  EXPECT_EQ(next->registrations.at(kN), Life(0, "lost"));
+}
+
 TEST_F(ElectionTest, PreferredLeaderComesBackOnlyInSync) {
   state().leader = kM;
   EXPECT_EQ(Next(), std::nullopt);
