@@ -21,7 +21,7 @@ synod_library(net DEPS tls process base)
 synod_library(auth PROFILE light DEPS base
   LIBS PkgConfig::KERBEROS PkgConfig::GSASL re2 OpenSSL::Crypto cjose PkgConfig::CURL nlohmann_json::nlohmann_json)
 synod_library(audit PROFILE light DEPS base)
-synod_library(http PROFILE light DEPS tls base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
+synod_library(http PROFILE light DEPS audit tls base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
 synod_library(consensus DEPS base)
 synod_library(roster PROFILE light DEPS base)
 synod_library(tree DEPS access base)

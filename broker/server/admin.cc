@@ -19,21 +19,30 @@ http::Handler PageOf(FiguresSource::Async source, std::function<http::Response(c
   };
 }
 
+std::string AuditMetrics(const audit::Log* log) {
+  const audit::Counters counters = log == nullptr ? audit::Counters() : log->counters();
+  http::PrometheusText out;
+  out.Counter("synod_broker_audit_lines_total", "Lines written to the audit log").Add(counters.written);
+  out.Counter("synod_broker_audit_dropped_lines_total", "Audit lines that were lost").Add(counters.dropped);
+  return out.Take();
+}
+
 }  // namespace
 
 http::Routes AdminRoutes(FiguresSource figures) {
   const FiguresSource::Async now = [now = std::move(figures.now)](const auto& done) { done(now()); };
   const auto live = [](const node::Figures&) { return http::Response{200, "{\n  \"live\": true\n}\n"}; };
   const auto status = [](const node::Figures& f) { return StatusPage(f, process::ReadProcessUse()); };
-  const auto metrics = [](const node::Figures& f) {
-    return http::Response{200, MetricsText(f, process::ReadProcessUse()), http::kPrometheusContentType};
+  const auto metrics = [audit = figures.audit](const node::Figures& f) {
+    return http::Response{200, MetricsText(f, process::ReadProcessUse()) + AuditMetrics(audit),
+                          http::kPrometheusContentType};
   };
   http::Routes routes;
   routes.fixed = {{"/live", PageOf(now, live)},
                   {"/ready", PageOf(now, ReadyPage)},
                   {"/status", PageOf(now, status)},
                   {"/metrics", PageOf(std::move(figures.complete), metrics)},
-                  http::LogLevelRoute()};
+                  http::LogLevelRoute(nullptr, {figures.audit})};
   return routes;
 }
 

@@ -10,17 +10,19 @@
 #include <functional>
 
 #include "broker/node/figures.h"
+#include "coordinator/audit/log.h"
 #include "coordinator/http/server.h"
 
 namespace synod::broker::server {
 
-// Both are called on the loop.
+// The functions are called on the loop.
 struct FiguresSource {
   using Async = std::function<void(std::function<void(node::Figures)>)>;
 
   std::function<node::Figures()> now;
   // With what other brokers must be asked for; the door waits for it, but not for long.
   Async complete;
+  audit::Log* audit = nullptr;  // null while auditing is off
 };
 
 http::Routes AdminRoutes(FiguresSource figures);

@@ -36,8 +36,10 @@ class Parser {
   absl::Status TakeOverrides(const std::vector<std::string>& overrides) {
     for (const std::string& text : overrides) {
       const size_t equals = text.find('=');
-      if (equals == 0 || equals == std::string::npos)
-        return absl::InvalidArgumentError(absl::StrCat("--override ", text, ": must be KEY=VALUE"));
+      if (equals == 0 || equals == std::string::npos) {
+        const std::string shown = runtime::RedactedValue({runtime::kOverrideLine, text, text});
+        return absl::InvalidArgumentError(absl::StrCat("--override ", shown, ": must be KEY=VALUE"));
+      }
       const Property property{runtime::kOverrideLine, text.substr(0, equals), text.substr(equals + 1)};
       raw_.given[property.key] = property;
     }
@@ -45,6 +47,7 @@ class Parser {
   }
 
   absl::StatusOr<BrokerConfig> Complete(std::string_view host_name) {
+    for (auto& [key, property] : raw_.given) SYNOD_RETURN_IF_ERROR(Mark(&property));
     // In the order of the lines, so that the first error is the first in the file.
     std::vector<const Property*> in_order;
     for (const auto& [key, property] : raw_.given) in_order.push_back(&property);
@@ -57,12 +60,22 @@ class Parser {
       raw_.config.warnings.push_back(absl::StrCat(absl::StrJoin(properties, ", "), ": no effect: ", why));
     }
     for (const auto& [key, property] : raw_.given) {
-      raw_.config.given.emplace_back(key, runtime::RedactedValue(property));
+      raw_.config.given.emplace_back(runtime::RedactedKey(property), runtime::RedactedValue(property));
     }
     return std::move(raw_.config);
   }
 
  private:
+  // A18: decides what messages may show of the line.
+  absl::Status Mark(Property* property) const {
+    const std::string& key = property->key;
+    if (IsCompleted(key) || keys_.HasSetter(key) || !cluster::ReadTopicDefaults({{key, property->value}}).used.empty())
+      return runtime::MarkKnownKey(property);
+    if (keys_.Classify(key, property->value).kind == runtime::KeyVerdict::Kind::kUnknown)
+      runtime::MarkUnknownKey(property);
+    return absl::OkStatus();
+  }
+
   absl::Status Take(const Property& property) {
     if (IsCompleted(property.key)) return absl::OkStatus();
     if (keys_.HasSetter(property.key)) return keys_.Set(property.key, property);

@@ -55,6 +55,8 @@ struct BrokerConfig {
   std::string message_level = "info";       // synod.messages.level
   std::string message_format = "text";      // synod.messages.format
   std::string message_file;                 // synod.messages.file; default standard error
+  bool audit_enabled = false;               // synod.audit.enable
+  std::string audit_file;                   // synod.audit.file; empty: in the log directory
   // Keys and values in force, by key; secrets are left out. For operators.
   std::vector<std::pair<std::string, std::string>> given;
   // For the log at the start.

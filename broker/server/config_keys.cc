@@ -87,6 +87,8 @@ void AddDoors(BrokerConfig* c, Setters* setters) {
       {"synod.messages.level", runtime::LogLevelName(&c->message_level)},
       {"synod.messages.format", runtime::LogFormatName(&c->message_format)},
       {"synod.messages.file", Text(&c->message_file)},
+      {"synod.audit.enable", Boolean(&c->audit_enabled)},
+      {"synod.audit.file", Text(&c->audit_file)},
   });
 }
 

@@ -19,6 +19,7 @@
 #include "broker/peers/peer_fetches.h"
 #include "broker/server/admin.h"
 #include "broker/server/advertised.h"
+#include "broker/server/audit_log.h"
 #include "broker/server/log_directory.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
@@ -66,6 +67,7 @@ struct Server::Impl {
   ~Impl() {
     scope.Cancel();
     admin.reset();
+    if (audit != nullptr) audit->Close();
     // What runs there may use any part.
     worker.Stop();
     disk_reads.Stop();
@@ -116,6 +118,7 @@ struct Server::Impl {
   process::WorkerThread disk_reads;
   process::WorkerThread validation;
   std::unique_ptr<LogDirectory> directory;
+  std::unique_ptr<audit::Log> audit;  // null while auditing is off
   cluster::ClusterImage image;
   std::unique_ptr<coordination::Ensemble> ensemble;
   std::unique_ptr<cluster::GuardedStore> guarded_store;
@@ -136,6 +139,7 @@ struct Server::Impl {
 
 absl::Status Server::Impl::Start() {
   SYNOD_RETURN_IF_ERROR(OpenDirectory());
+  SYNOD_ASSIGN_OR_RETURN(audit, OpenAuditLog(config));
   // From now on /ready says what is missing.
   OpenAdmin();
   SYNOD_RETURN_IF_ERROR(FindCluster());
@@ -155,6 +159,7 @@ absl::Status Server::Impl::OpenDirectory() {
 void Server::Impl::OpenAdmin() {
   if (!config.admin_enabled) return;
   FiguresSource source;
+  source.audit = audit.get();
   source.now = [this] { return Figures(); };
   source.complete = [this](std::function<void(node::Figures)> done) {
     node == nullptr ? done(Figures()) : node->AskEndOffsets(Figures(), std::move(done));
@@ -218,6 +223,7 @@ absl::Status Server::Impl::FindCluster() {
     SLOG_INFO("the ensemble assigned broker ID {}", options.id.value());
   }
   SetLogPrefix(absl::StrCat("broker ", options.id.value()));
+  if (audit != nullptr) audit->SetNode(absl::StrCat("broker ", options.id.value()));
   image.ExpectClusterId(cluster_id);
   return directory->Save(options.id, std::move(cluster_id));
 }
@@ -243,6 +249,7 @@ void Server::Impl::BuildNode() {
   parts.image = &image;
   parts.fetches = fetches.get();
   parts.seed = SystemRandom();
+  parts.audit = audit.get();
   parts.on_fatal = hooks.fatal;
   node = std::make_unique<node::Node>(std::move(parts));
 }
@@ -400,7 +407,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const BrokerConfig& config
 
 void Server::Run() {
   const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
+  if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStart"});
   impl_->loop.Run();
+  if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStop"});
 }
 
 void Server::Stop() {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "coordinator/audit/log.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/log_control.h"
 
@@ -69,16 +70,38 @@ Response ChangeLevel(const Request& request) {
   return CurrentLevel();
 }
 
+// Empty if the request may change the level.
+std::string_view RefusalOf(const Request& request, const std::function<bool(const Request&)>& is_authenticated) {
+  if (IsFromBrowser(request)) return "browsers may not change the log level; use curl";
+  if (IsLocal(request) || (is_authenticated && is_authenticated(request))) return "";
+  return "without authentication, the request must be sent on the server's own machine, directly to localhost or a "
+         "loopback address";
+}
+
+Response AnswerChange(const Request& request, std::string_view refusal, const LogLevelAudit& audit) {
+  if (audit.sink == nullptr) return refusal.empty() ? ChangeLevel(request) : RefuseChange(request, refusal);
+  audit::Record record{.operation = "setLogLevel", .result = audit::Result::kDenied, .address = request.peer_address};
+  if (audit.identities) record.identities = audit.identities(request);
+  if (!refusal.empty()) {
+    audit.sink->Write(std::move(record));
+    return RefuseChange(request, refusal);
+  }
+  record.result = audit::Result::kInvoked;
+  record.detail = RequestedLevel(request.body);
+  const absl::Status synced = audit::WriteAndWait(audit.sink, record);
+  Response response = synced.ok() ? ChangeLevel(request) : ErrorResponse(503, std::string(synced.message()));
+  record.result = response.status == 200 ? audit::Result::kSuccess : audit::Result::kFailure;
+  audit.sink->Write(std::move(record));
+  return response;
+}
+
 }  // namespace
 
-Route LogLevelRoute(std::function<bool(const Request&)> is_authenticated) {
+Route LogLevelRoute(std::function<bool(const Request&)> is_authenticated, LogLevelAudit audit) {
   Handler get = [](const Request& /*request*/, const LoopCaller& /*loop*/) { return CurrentLevel(); };
-  Handler put = [is_authenticated = std::move(is_authenticated)](const Request& request, const LoopCaller& /*loop*/) {
-    if (IsFromBrowser(request)) return RefuseChange(request, "browsers may not change the log level; use curl");
-    if (IsLocal(request) || (is_authenticated && is_authenticated(request))) return ChangeLevel(request);
-    return RefuseChange(request,
-                        "without authentication, the request must be sent on the server's own machine, directly to "
-                        "localhost or a loopback address");
+  Handler put = [is_authenticated = std::move(is_authenticated), audit = std::move(audit)](const Request& request,
+                                                                                           const LoopCaller& /*loop*/) {
+    return AnswerChange(request, RefusalOf(request, is_authenticated), audit);
   };
   return {kLogLevelPath, std::move(get), std::move(put)};
 }

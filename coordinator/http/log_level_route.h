@@ -2,7 +2,10 @@
 #pragma once
 
 #include <functional>
+#include <string>
+#include <vector>
 
+#include "coordinator/audit/record.h"
 #include "coordinator/http/message.h"
 #include "coordinator/http/server.h"
 
@@ -10,11 +13,17 @@ namespace synod::http {
 
 inline constexpr char kLogLevelPath[] = "/log/level";
 
+// A change is refused with 503 unless its audit line is synced first (A17).
+struct LogLevelAudit {
+  audit::Sink* sink = nullptr;                                                   // null while auditing is off
+  std::function<std::vector<std::string>(const Request&)> identities = nullptr;  // optional
+};
+
 // GET returns {"level": "info"}; PUT with such a body changes the level until the process exits. A change is refused
 // with 403 if it comes from a web page, or if the caller is neither authenticated nor on this machine.
 //
 // `is_authenticated` says whether a request has an identity that the operator has listed. It is null on a listener
 // without authentication.
-Route LogLevelRoute(std::function<bool(const Request&)> is_authenticated = nullptr);
+Route LogLevelRoute(std::function<bool(const Request&)> is_authenticated = nullptr, LogLevelAudit audit = {});
 
 }  // namespace synod::http

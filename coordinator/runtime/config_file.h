@@ -31,8 +31,16 @@ absl::StatusOr<std::vector<Property>> ParseEffectiveProperties(
 // The items of a comma-separated list, trimmed, without empty ones.
 std::vector<std::string> SplitList(absl::string_view text);
 
-// The value, or "(not shown)" if the key names a password or another credential.
+// The key, or "(not shown)" if the line may be a misplaced part of a secret (A18).
+std::string RedactedKey(const Property& property);
+// The value, or "(not shown)" if it may be a password or another credential.
 std::string RedactedValue(const Property& property);
+
+// For a key whose value the server uses, and so may print anywhere. InvalidArgument: a stray backslash has joined a
+// line with a secret to the value.
+absl::Status MarkKnownKey(Property* property);
+// Hides the value unless it is a small number or a Boolean: the key may be a misspelling of one that holds a secret.
+void MarkUnknownKey(Property* property);
 
 // "line 3: KEY=VALUE", "--override KEY=VALUE" or "KEY=VALUE (the default)". The value is redacted.
 std::string Describe(const Property& property);

@@ -63,18 +63,26 @@ class Parser {
   absl::Status TakeServersOf(std::string_view text) {
     SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties,
                            runtime::ParseEffectiveProperties(text, &raw_.config.warnings, CanonicalKey));
-    for (const Property& property : properties) {
+    for (Property& property : properties) {
       const std::string key = CanonicalKey(property.key);
       const bool belongs = absl::StartsWith(key, "server.") || key == "version" ||
                            keys_.Classify(key, property.value).kind == Verdict::kRefused;
-      if (!belongs) return InvalidProperty(property, "only server.N lines are allowed in this file");
+      if (!belongs) {
+        runtime::MarkUnknownKey(&property);
+        return InvalidProperty(property, "only server.N lines are allowed in this file");
+      }
       SYNOD_RETURN_IF_ERROR(Take(key, property));
     }
     return absl::OkStatus();
   }
 
-  absl::Status Take(const std::string& key, const Property& property) {
-    raw_.config.given.emplace_back(property.key, runtime::RedactedValue(property));
+  absl::Status Take(const std::string& key, Property property) {
+    if (keys_.HasSetter(key) || key == kDynamicFile || absl::StartsWith(key, "server.")) {
+      SYNOD_RETURN_IF_ERROR(runtime::MarkKnownKey(&property));
+    } else if (keys_.Classify(key, property.value).kind == Verdict::kUnknown) {
+      runtime::MarkUnknownKey(&property);
+    }
+    raw_.config.given.emplace_back(runtime::RedactedKey(property), runtime::RedactedValue(property));
     if (key == kDynamicFile) {
       raw_.config.dynamic_file = property.value;
       return absl::OkStatus();
@@ -119,6 +127,9 @@ std::string ValueOf(const std::vector<Property>& properties, const std::string& 
 
 absl::StatusOr<ServerConfig> Load(const std::string& text, std::vector<std::string>* refused) {
   SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties, process::ParseProperties(text));
+  for (Property& property : properties) {
+    if (CanonicalKey(property.key) == kDynamicFile) SYNOD_RETURN_IF_ERROR(runtime::MarkKnownKey(&property));
+  }
   const std::string data_dir = ValueOf(properties, "dataDir"), dynamic_path = ValueOf(properties, kDynamicFile);
   if (data_dir.empty())
     return absl::InvalidArgumentError("dataDir is missing: set it to the directory for this server's data");

@@ -94,6 +94,8 @@ struct ServerConfig {
   std::string log_level = "info";      // logLevel
   std::string log_format = "text";     // logFormat
   std::string log_file;                // logFile; default standard error
+  bool audit_enabled = false;          // audit.enable
+  std::string audit_file;              // audit.file; empty: in dataDir
   // Keys and values of the files as they are in force, by line; secrets are left out. For operators' commands.
   std::vector<std::pair<std::string, std::string>> given;
   // Keys that have no effect, values that were replaced and what may surprise who comes from ZooKeeper, with the reason

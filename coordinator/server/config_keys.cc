@@ -84,10 +84,9 @@ Setter SuperDigest(std::string* out) {
 }
 
 // Earlier releases started with any value.
-Setter ReconfigEnabled(RawConfig* raw) {
+Setter BooleanOrFalse(RawConfig* raw, bool* out) {
   return [=](const Property& property, Dialect dialect) -> absl::Status {
-    if (!Boolean(&raw->config.reconfig_enabled)(property, dialect).ok())
-      Warn(property, "is taken as false: it must be true or false", raw);
+    if (!Boolean(out)(property, dialect).ok()) Warn(property, "is taken as false: it must be true or false", raw);
     return absl::OkStatus();
   };
 }
@@ -215,7 +214,7 @@ void AddEnsemble(RawConfig* raw, Setters* setters) {
       {"ensembleId", LineageId(&c.lineage)},
       {"quorumListenOnAllIPs", Boolean(&raw->listen_on_all)},
       {"standaloneEnabled", Boolean(&c.standalone_enabled)},
-      {"reconfigEnabled", ReconfigEnabled(raw)},
+      {"reconfigEnabled", BooleanOrFalse(raw, &c.reconfig_enabled)},
       {"peerType", Text(&raw->peer_type)},
       {"znode.container.checkIntervalMs", Millis(&c.container_idle, 1, kInt32Max)},
       {"znode.container.maxPerMinute", Integer(&c.removals_per_minute, 1, 100'000'000)},
@@ -246,6 +245,8 @@ void AddData(RawConfig* raw, Setters* setters) {
       {"logLevel", runtime::LogLevelName(&c.log_level)},
       {"logFormat", runtime::LogFormatName(&c.log_format)},
       {"logFile", Text(&c.log_file)},
+      {"audit.enable", BooleanOrFalse(raw, &c.audit_enabled)},
+      {"audit.file", Text(&c.audit_file)},
   });
 }
 

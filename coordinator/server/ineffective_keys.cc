@@ -26,7 +26,6 @@ constexpr std::string_view kNoCache = "responses are built directly from the tre
 constexpr std::string_view kCatchUp = "logRetainMb sets how much log is retained for followers to catch up";
 constexpr std::string_view kLocalSessions = "local sessions are not supported; every session is global";
 constexpr std::string_view kTreeDigest = "the tree digest is always computed and compared between servers";
-constexpr std::string_view kNoAudit = "audit logging is not supported";
 constexpr std::string_view kNoJvm = "there is no Java virtual machine";
 constexpr std::string_view kMetrics = "Prometheus metrics have no threads or options of their own";
 constexpr std::string_view kAddresses = "multiple peer addresses are not supported";
@@ -174,8 +173,7 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"admin.needClientAuth", "false|no", kAdminPlain, kFatal},
     {"admin.portUnification", "false|no", kAdminPlain, kFatal},
     {"admin.httpVersion", "", "the admin server always uses HTTP/1.1"},
-    {"audit.enable", "false|no", kNoAudit},
-    {"audit.*", "", kNoAudit},
+    {"audit.impl.class", "", "the audit log is written to audit.file"},
     {"metricsProvider.exportJvmInfo", "false|no", kNoJvm},
     {"metricsProvider.httpsPort", "-1", "metrics are served only over plain HTTP; use a reverse proxy for TLS", kFatal},
     {"metricsProvider.*", "", kMetrics},

@@ -15,6 +15,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/server/audit_log.h"
 #include "coordinator/server/founding.h"
 #include "coordinator/server/restore_fencing.h"
 #include "coordinator/server/restore_options.h"
@@ -25,6 +26,9 @@
 
 namespace synod::server {
 namespace {
+
+constexpr char kRevokedAccessWarning[] =
+    "users, passwords and ACLs return to this state, so access that was revoked later may be back";
 
 template <typename... Parts>
 void PrintReportLine(const Parts&... parts) {
@@ -65,6 +69,15 @@ class RestoreRun {
     if (!locks_) {
       SYNOD_ASSIGN_OR_RETURN(locks_, LockDataDirectory(config_));
     }
+    audit::Record record{.operation = recovering() ? "recover" : "restore",
+                         .resource = source_.origin,
+                         .detail = kRevokedAccessWarning,
+                         .zxid = source_.machine->last_zxid().value()};
+    return RunAudited(config_, std::move(record), [this] { return WriteRestoredState(); });
+  }
+
+ private:
+  absl::Status WriteRestoredState() {
     SYNOD_RETURN_IF_ERROR(source_.machine->Restore(plan_));
     SYNOD_ASSIGN_OR_RETURN(RestoredSnapshot snapshot, TakeRestoredSnapshot(std::move(source_)));
     SYNOD_ASSIGN_OR_RETURN(const Founded founded,
@@ -73,7 +86,6 @@ class RestoreRun {
     return absl::OkStatus();
   }
 
- private:
   bool recovering() const { return options_.backup.empty(); }
   EnsembleId lineage() const { return source_.lineage.IdOr(source_.ensemble); }
 
@@ -216,6 +228,7 @@ class RestoreRun {
     PrintReportLine(
         "What may be lost: every write after zxid ", machine.last_zxid().value(),
         recovering() && source_.damage.empty() ? ", if the other servers acknowledged any without this one." : ".");
+    PrintReportLine("Review the permissions afterwards: ", kRevokedAccessWarning, ".");
     PrintReportLine("Upgrade all brokers to this release before the new ensemble starts. An older broker erases the ",
                     "records of topics that the restored state lacks.");
     if (options_.clone) PrintReportLine("Do not connect the brokers or applications of the original to the clone.");

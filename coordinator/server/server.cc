@@ -23,6 +23,7 @@
 #include "coordinator/process/stall_detector.h"
 #include "coordinator/process/worker_thread.h"
 #include "coordinator/server/admin_token.h"
+#include "coordinator/server/audit_log.h"
 #include "coordinator/server/backup_source.h"
 #include "coordinator/server/disk.h"
 #include "coordinator/server/doors.h"
@@ -148,6 +149,7 @@ struct Server::Impl {
     scope.Cancel();
     if (leaving.joinable()) leaving.join();
     doors.reset();
+    if (audit != nullptr) audit->Close();
     backups.reset();
     node.reset();
     transport.reset();
@@ -196,6 +198,7 @@ struct Server::Impl {
   process::WorkerThread worker;
   RosterFollower roster_follower{&config, &worker};
   Disk disk;
+  std::unique_ptr<audit::Log> audit;  // null while auditing is off
   std::unique_ptr<service::Service> service;
   std::unique_ptr<transport::PeerTransport> transport;
   std::unique_ptr<NoPeers> no_peers;
@@ -230,6 +233,7 @@ absl::Status Server::Impl::Build() {
   const absl::StatusOr<std::string> token = LoadAdminToken(config.data_dir);
   if (!token.ok()) SLOG_WARN("the administrator token is disabled: {}", std::string(token.status().message()));
   config.policy.token_digest = token.value_or("");
+  SYNOD_ASSIGN_OR_RETURN(audit, OpenAuditLog(config));
   BuildService();
   BuildNode();
   adapter = std::make_unique<service::NodeAdapter>(node.get());
@@ -248,6 +252,8 @@ void Server::Impl::BuildService() {
   deps.clock = &clock;
   deps.state_machine = disk.state_machine.get();
   deps.secure_bytes = SecureBytes;
+  deps.audit = audit.get();
+  deps.accepts = [this](const access::IdentitySet& identities) { return config.policy.Accepts(identities); };
   deps.on_slow_operation = [this](const service::SlowOperation& operation) { slow.Add(clock.WallMillis(), operation); };
   deps.on_roster = [this](const service::RosterStatus& status) { roster_follower.OnRoster(status.lines); };
   service::ServiceConfig service_config = ServiceConfigOf(config);
@@ -351,6 +357,7 @@ frontdoor::AdminProcess Server::Impl::AdminProcess() const {
   info.disk_free_bytes = FreeDiskBytes(config);
   info.memory_limit_bytes = config.memory_limit_bytes;
   info.backups = backups->Metrics();
+  if (audit != nullptr) info.audit = audit->counters();
   return info;
 }
 
@@ -452,7 +459,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerConfig& config
 void Server::Run() {
   impl_->ran = true;
   const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
+  if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStart"});
   impl_->loop.Run();
+  if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStop"});
 }
 
 void Server::Stop() {

@@ -81,6 +81,11 @@ void ConnectionLifecycle::Close(ClientConnection& connection, CloseReason reason
   if (message.empty()) message = CloseReasonName(reason);
   ++deps_.metrics.counters().connections_closed[static_cast<size_t>(reason)];
   LogClose(connection, reason, message);
+  if (reason == CloseReason::kAuthFailed) {
+    const PendingSession* pending = connection.if_pending();
+    const SessionId session = pending == nullptr ? SessionId(0) : pending->request.session;
+    deps_.auditor.OnLoginRefused(connection.options().address, session, message);
+  }
   Release(connection);
   connection.client().OnClose(reason, message);
 }

@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "coordinator/service/auditor.h"
 #include "coordinator/service/connection_table.h"
 #include "coordinator/service/flow_control.h"
 #include "coordinator/service/leader_channel.h"
@@ -24,6 +25,7 @@ class ConnectionLifecycle {
     FlowControl& flow;
     LeaderChannel& leader;
     SessionWatches& watches;
+    Auditor& auditor;
   };
   explicit ConnectionLifecycle(const Dependencies& deps) : deps_(deps) {}
 

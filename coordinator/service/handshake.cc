@@ -217,6 +217,7 @@ void Handshake::ActivateReadOnly(ClientConnection& connection) {
   PendingSession& pending = connection.pending();
   const SessionId id(kFirstLocalSession | static_cast<int64_t>(SecureRandomNumber(deps_.host) >> 2));
   SLOG_DEBUG("created read-only session 0x{:x}", id.value());
+  deps_.auditor.OnLogin(pending.identities, id, "new read-only session");
   deps_.connections.Activate(
       connection,
       {id, pending.request.timeout, ReadOnlySession{std::move(pending.identities), deps_.host.clock->Monotonic()}});

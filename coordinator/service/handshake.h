@@ -28,6 +28,7 @@ class Handshake {
     const QuorumMonitor& quorum;
     ConnectionLifecycle& lifecycle;
     WatchRestorer& restorer;
+    Auditor& auditor;
   };
   explicit Handshake(const Dependencies& deps) : deps_(deps) {}
 

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/server_number.h"
+#include "coordinator/service/audit_records.h"
 #include "coordinator/statemachine/command_codec.h"
 #include "coordinator/statemachine/config_node.h"
 
@@ -24,6 +25,15 @@ constexpr absl::Duration kRosterRequestTimeout = absl::Seconds(10);
 
 bool MayChangeRoster(const ReconfigureRequest& request, const statemachine::StateMachine& state) {
   return request.administrator || statemachine::MayWriteConfigNode(state.tree(), state.CallerOf(request.identities));
+}
+
+audit::Record ReconfigRecord(const ReconfigureRequest& request, audit::Result result) {
+  audit::Record record = AuditRecord("reconfig", result, request.identities);
+  record.resource = statemachine::kConfigPath;
+  const roster::Change& change = request.change;
+  record.detail = change.members ? absl::StrCat("members: ", *change.members)
+                                 : absl::StrCat("joining: ", change.joining, "; leaving: ", change.leaving);
+  return record;
 }
 
 }  // namespace
@@ -99,6 +109,7 @@ void RosterChanges::Plan(uint64_t id) {
   conditions.version = statemachine::ConfigNodeVersion(state.tree()).value();
   roster::Plan plan = roster::PlanChange(*current, call.request.change, conditions);
   if (plan.error != roster::Error::kOk) return Refuse(id, plan.error, std::move(plan.message));
+  if (deps_.host.audit != nullptr && call.audit_line != AuditLine::kSynced) return SyncAuditLine(id);
 
   call.origin = deps_.leader.NextRequestNumber();
   statemachine::Command command;
@@ -110,6 +121,24 @@ void RosterChanges::Plan(uint64_t id) {
   command.version = statemachine::ChangeRosterOp::kTraits.version;
   call.command = statemachine::EncodeCommand(command);
   Submit(call);
+}
+
+// A17. Only for a request that passed every check, so that strangers cannot cause syncs. It is planned again
+// afterwards.
+void RosterChanges::SyncAuditLine(uint64_t id) {
+  Call& call = calls_.at(id);
+  if (std::exchange(call.audit_line, AuditLine::kSyncing) == AuditLine::kSyncing) return;
+  auto proceed = deps_.scope.Bind([this, id](const absl::Status& synced) {
+    const auto found = calls_.find(id);
+    if (found == calls_.end()) return;
+    if (!synced.ok()) return GiveUp(id, std::string(synced.message()));
+    found->second.audit_line = AuditLine::kSynced;
+    found->second.needs_barrier = true;
+  });
+  deps_.host.audit->WriteSynced(ReconfigRecord(call.request, audit::Result::kInvoked),
+                                [loop = deps_.host.loop, proceed](const absl::Status& synced) {
+                                  loop->Post([proceed = proceed, synced]() mutable { proceed(synced); });
+                                });
 }
 
 void RosterChanges::Submit(Call& call) {
@@ -233,6 +262,15 @@ void RosterChanges::GiveUp(uint64_t id, const std::string& why) {
 void RosterChanges::Finish(uint64_t id, ReconfigureResult result) {
   auto call = calls_.extract(id);
   result.zxid = deps_.state.last_zxid();
+  if (deps_.host.audit != nullptr) {
+    audit::Record record = ReconfigRecord(call.mapped().request, audit::Result::kSuccess);
+    if (result.error != roster::Error::kOk) {
+      record.result = result.error == roster::Error::kNoAuth ? audit::Result::kDenied : audit::Result::kFailure;
+      record.detail = absl::StrCat(result.message, "; ", record.detail);
+    }
+    record.zxid = result.zxid.value();
+    deps_.host.audit->Write(std::move(record));
+  }
   call.mapped().done(std::move(result));
 }
 

@@ -26,6 +26,8 @@ class RosterChanges {
     const statemachine::StateMachine& state;
     ConnectionTable& connections;
     LeaderChannel& leader;
+    const ServiceDependencies& host;
+    const TaskScope& scope;
   };
   explicit RosterChanges(const Dependencies& deps) : deps_(deps) {}
 
@@ -41,11 +43,13 @@ class RosterChanges {
   void FailAllForShutdown();
 
  private:
+  enum class AuditLine : uint8_t { kNone, kSyncing, kSynced };
   struct Call {
     ReconfigureRequest request;
     Done done;
     absl::Duration since;
     bool needs_barrier = true;
+    AuditLine audit_line = AuditLine::kNone;
     std::string command;  // once it is planned
     uint64_t origin = 0;  // the request number in `command`
     Zxid change;          // once the target is applied
@@ -54,6 +58,7 @@ class RosterChanges {
   void OnCommandWhileWaiting(const statemachine::Command& command, const statemachine::Outcome& outcome);
   void StartBarrier(uint64_t id);
   void Plan(uint64_t id);
+  void SyncAuditLine(uint64_t id);
   void Submit(Call& call);
   void OnOutcome(uint64_t id, const statemachine::Command& command, const statemachine::Outcome& outcome);
   void OnResult(uint64_t id, const statemachine::SettleRosterOp& settled);

@@ -8,6 +8,7 @@
 #include "coordinator/base/task_scope.h"
 #include "coordinator/service/admin_operations.h"
 #include "coordinator/service/apply_dispatcher.h"
+#include "coordinator/service/auditor.h"
 #include "coordinator/service/liveness_exchange.h"
 #include "coordinator/service/random_number.h"
 #include "coordinator/service/roster_changes.h"
@@ -65,19 +66,21 @@ struct Service::Impl {
   Liveness liveness{LivenessOptions(config, incarnation)};
   FlowControl flow{{config, metrics, connections, liveness}};
   LeaderChannel leader{{incarnation, scope, metrics, liveness, flow}};
+  Auditor auditor{{host, state, leader}};
   QuorumMonitor quorum{{config, state, leader}};
   WatchStreams streams{StreamOptions(config), host.loop, &clock, &state, &metrics.counters()};
   SessionWatches watches{{config, state, metrics, connections, streams}};
-  ConnectionLifecycle lifecycle{{config, host, metrics, connections, liveness, flow, leader, watches}};
+  ConnectionLifecycle lifecycle{{config, host, metrics, connections, liveness, flow, leader, watches, auditor}};
   WriteEncoder encoder{{config, state, metrics}};
   ReadTurns turns{{config, host, scope}, [this](const ReadScheduler::Reader& reader) { OnReadTurn(reader); }};
-  SessionResponder responder{{state, metrics, quorum, watches, lifecycle, turns}};
+  SessionResponder responder{{state, metrics, quorum, watches, lifecycle, turns, auditor}};
   SessionWriter writer{{config, clock, state, metrics, flow, leader, lifecycle, encoder}};
   SessionPipeline pipeline{
       {config, clock, state, metrics, connections, liveness, flow, leader, lifecycle, turns, responder, writer}};
   WatchRestorer restorer{{*host.loop, state, scope, metrics, connections, watches, lifecycle, turns, pipeline}};
-  Handshake handshake{{config, host, state, metrics, connections, liveness, flow, leader, quorum, lifecycle, restorer}};
-  UnaryCalls calls{{config, clock, state, metrics, flow, leader, quorum, encoder, turns}};
+  Handshake handshake{
+      {config, host, state, metrics, connections, liveness, flow, leader, quorum, lifecycle, restorer, auditor}};
+  UnaryCalls calls{{config, clock, state, metrics, flow, leader, quorum, encoder, turns, auditor}};
   LeaderTasks leader_tasks{{config, clock, state, metrics, leader}};
   LivenessExchange exchange{{clock, connections, liveness, leader, lifecycle, pipeline, leader_tasks}};
   ConnectionDispatcher all_connections{{connections, leader, pipeline, handshake}};
@@ -85,7 +88,7 @@ struct Service::Impl {
                            handshake, calls, leader_tasks, all_connections}};
   FoundingGate founding;
   AdminOperations admin{{clock, scope, leader}};
-  RosterChanges roster_changes{{config, clock, state, connections, leader}};
+  RosterChanges roster_changes{{config, clock, state, connections, leader, host, scope}};
   Zxid roster_announced;  // its revision
   std::optional<absl::Duration> removal_grace_end;
   StatusReporter reporter{
@@ -306,6 +309,7 @@ void Service::OnQueueDrained() {
 
 void Service::OnCommand(const statemachine::Command& command, const statemachine::Outcome& outcome,
                         const std::vector<tree::Event>& events) {
+  impl_->auditor.OnCommand(command, outcome, events);
   impl_->applied.OnCommand(command, outcome, events);
   impl_->roster_changes.OnCommand(command, outcome);
 }
@@ -314,8 +318,12 @@ void Service::OnSessionGranted(const statemachine::SessionGrant& grant, uint64_t
 }
 void Service::OnSessionClosing(SessionId session, bool expired) { impl_->applied.OnSessionClosing(session, expired); }
 void Service::OnQuotaExceeded(const tree::QuotaExcess& excess) { impl_->applied.OnQuotaExceeded(excess); }
-void Service::OnSessionEnded(SessionId session, bool expired) { impl_->applied.OnSessionEnded(session, expired); }
+void Service::OnSessionEnded(SessionId session, bool expired) {
+  impl_->auditor.OnSessionEnded(session, expired);
+  impl_->applied.OnSessionEnded(session, expired);
+}
 void Service::OnInstalled() {
+  impl_->auditor.OnInstalled();
   impl_->applied.OnInstalled();
   impl_->roster_changes.OnSnapshotInstalled();
 }

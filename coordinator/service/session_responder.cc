@@ -53,6 +53,7 @@ void SessionResponder::AnswerRead(ClientConnection& connection, const Item& item
     reply.zxid = deps_.state.last_zxid();
   } else {
     deps_.watches.ReadAndWatch(connection, operation, &reply);
+    deps_.auditor.OnRead(operation, reply, connection.session());
   }
   if (item.strength == ReadStrength::kLocal) reply.age = deps_.quorum.StateAge(now);
   Send(connection, item, std::move(reply), PathOf(operation), now);
@@ -95,6 +96,11 @@ void SessionResponder::AnswerWithoutQuorum(ClientConnection& connection, const I
   if (const auto* authenticate = std::get_if<Authenticate>(&operation)) {
     reply.error = ToErrorCode(AddIdentities(*authenticate, &session.identities));
     if (reply.error == ToErrorCode(tree::Error::kAuthFailed)) ++deps_.metrics.counters().auth_failed;
+    if (reply.error == ErrorCode::kOk) {
+      deps_.auditor.OnLogin(session.identities, connection.session().id, "read-only session");
+    } else {
+      deps_.auditor.OnLoginRefused(connection.options().address, connection.session().id, kCredentialRejected);
+    }
   } else if (!close) {
     reply.error = ErrorCode::kNotReadOnly;
     reply.message = "this server has no quorum and is in read-only mode; connect to another server to write";

@@ -24,6 +24,7 @@ class SessionResponder {
     SessionWatches& watches;
     ConnectionLifecycle& lifecycle;
     ReadTurns& turns;
+    Auditor& auditor;
   };
   explicit SessionResponder(const Dependencies& deps) : deps_(deps) {}
 

@@ -44,6 +44,7 @@ void UnaryCalls::Start(CallRequest&& request, CallDone done) {
   call.input.credentials.clear();
   if (!identities) {
     ++deps_.metrics.counters().auth_failed;
+    deps_.auditor.OnLoginRefused(call.input.address, SessionId(0), kCredentialRejected);
     return Fail(call, ToErrorCode(tree::Error::kAuthFailed), kCredentialRejected);
   }
   call.identities = *std::move(identities);
@@ -131,6 +132,7 @@ void UnaryCalls::AnswerRead(Call& call) {
                             nullptr,          watches::WatcherId(0)};
   Reply reply;
   ExecuteRead(request.operation, context, &reply);
+  deps_.auditor.OnRead(request.operation, reply, call.identities, SessionId(0));
   if (request.strength == ReadStrength::kLocal) reply.age = deps_.quorum.StateAge(deps_.clock.Monotonic());
   deps_.turns.Charge(CostOf(reply));
   Finish(call, std::move(reply), PathOf(request.operation));

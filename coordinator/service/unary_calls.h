@@ -10,6 +10,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "coordinator/base/clock.h"
+#include "coordinator/service/auditor.h"
 #include "coordinator/service/catch_up_list.h"
 #include "coordinator/service/quorum_monitor.h"
 #include "coordinator/service/read_turns.h"
@@ -31,6 +32,7 @@ class UnaryCalls {
     const QuorumMonitor& quorum;
     WriteEncoder& encoder;
     ReadTurns& turns;
+    Auditor& auditor;
   };
   explicit UnaryCalls(const Dependencies& deps) : deps_(deps) {}
 

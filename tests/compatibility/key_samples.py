@@ -18,7 +18,7 @@ enforce.auth.identities=digest:bob:lK75jTNcA+U9vtVEw5vB51mj/w4= enforce.auth.grp
 znode.container.maxPerMinute=10000 watchWindowMb=16 memoryLimitMb=1000 diskReserveMb=1 snapCount=100000 snapSizeLimitInKb=32768
 preAllocSize=1024 logCacheMb=4 logRetainMb=64 DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4= skipACL=no
 enforceQuota=true extendedTypesEnabled=true logLevel=warn logFormat=text logFile=@DIR@/messages slowOperationMs=500
-ensembleId=0123456789abcdef
+ensembleId=0123456789abcdef audit.enable=true audit.file=@DIR@/audit
 """, """
 dataDir=@DIR@ clientPort=12700 clientPortAddress=127.0.0.1 grpcPort=12701 diskReserveMb=1 preAllocSize=1024
 dynamicConfigFile=@DIR@/dynamic adminPort=12704 connectionMaxTokens=100 connectionTokenFillTime=1 connectionTokenFillCount=1
@@ -37,7 +37,7 @@ replica.fetch.wait.max.ms=400 replica.fetch.max.bytes=2000000 replica.fetch.resp
 log.retention.check.interval.ms=1000 replica.high.watermark.checkpoint.interval.ms=1000 group.initial.rebalance.delay.ms=100
 group.min.session.timeout.ms=1000 group.max.session.timeout.ms=100000 group.max.size=10 offsets.retention.minutes=100
 offset.metadata.max.bytes=100 synod.offset.commit.interval.ms=10 synod.admin.enable=true synod.admin.address=127.0.0.1
-synod.admin.port=12711 synod.messages.level=warn synod.messages.format=text
+synod.admin.port=12711 synod.messages.level=warn synod.messages.format=text synod.audit.enable=true synod.audit.file=@DIR@/audit
 synod.messages.file=@DIR@/messages log.cleanup.policy=compact compression.type=producer
 log.cleaner.delete.retention.ms=1000 log.index.interval.bytes=1024 log.cleaner.max.compaction.lag.ms=100000 message.max.bytes=100000
 log.message.timestamp.after.max.ms=1000 log.message.timestamp.before.max.ms=1000 log.message.timestamp.type=LogAppendTime

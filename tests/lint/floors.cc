@@ -25,7 +25,7 @@ const Plan& FloorPlan() {
       {"coordinator/runtime", {"coordinator/process"}},
       {"coordinator/net", {"coordinator/tls", "coordinator/process"}},
       {"coordinator/consensus", {}},
-      {"coordinator/http", {"coordinator/tls"}},
+      {"coordinator/http", {"coordinator/audit", "coordinator/tls"}},
       {"coordinator/access", {}},
       {"coordinator/tree", {"coordinator/access"}},
       {"coordinator/sessions", {}},

@@ -16,10 +16,12 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/frontdoor/admin/metrics.h"
 #include "coordinator/frontdoor/admin/recent_latency.h"
+#include "coordinator/frontdoor/commands/authorize.h"
 #include "coordinator/frontdoor/commands/commands.h"
 #include "coordinator/frontdoor/commands/monitor.h"
 #include "coordinator/http/log_level_route.h"
 #include "coordinator/http/prometheus_text.h"
+#include "coordinator/service/audit_records.h"
 #include "coordinator/service/credentials.h"
 
 namespace synod::frontdoor {
@@ -47,10 +49,14 @@ http::Response AskForCredentials(http::Response response) {
 }
 
 // Puts `handler` behind the policy's rule for `path`. The policy is constant, so any thread may read it.
-http::Handler Guarded(const access::Policy* policy, const std::string& path, http::Handler handler) {
-  return [policy, path, handler = std::move(handler)](const http::Request& request, const http::LoopCaller& loop) {
+http::Handler Guarded(const commands::CommandContext* context, const std::string& path, http::Handler handler) {
+  return [context, path, handler = std::move(handler)](const http::Request& request, const http::LoopCaller& loop) {
+    const access::IdentitySet caller = HttpCaller(request);
+    // An allowed change is audited by its route, with its real result.
     const bool allowed =
-        policy->Decide(access::Channel::kHttpRoute, path, HttpCaller(request)) == access::Decision::kAllow;
+        (request.method == "PUT" &&
+         context->facts->policy.Decide(access::Channel::kHttpRoute, path, caller) == access::Decision::kAllow) ||
+        commands::Authorize(*context, access::Channel::kHttpRoute, path, caller);
     return allowed ? handler(request, loop) : AskForCredentials(http::ErrorResponse(401, commands::kCredentialsNeeded));
   };
 }
@@ -242,12 +248,16 @@ absl::StatusOr<std::unique_ptr<http::Server>> StartAdminServer(const AdminConfig
                             }});
   }
   if (!config.metrics_only) {
-    routes.fixed.push_back(http::LogLevelRoute(std::bind_front(IsListedCaller, std::cref(*policy))));
+    const auto identities = [](const http::Request& request) {
+      return service::AuditRecord("", audit::Result::kSuccess, HttpCaller(request)).identities;
+    };
+    routes.fixed.push_back(http::LogLevelRoute(std::bind_front(IsListedCaller, std::cref(*policy)),
+                                               {context->service->audit(), identities}));
     routes.dynamic = std::bind_front(&AdminPages::Commands, pages);
   }
   for (http::Route& route : routes.fixed) {
-    route.get = Guarded(policy, route.path, std::move(route.get));
-    if (route.put) route.put = Guarded(policy, route.path, std::move(route.put));
+    route.get = Guarded(context, route.path, std::move(route.get));
+    if (route.put) route.put = Guarded(context, route.path, std::move(route.put));
   }
   return http::Server::Start({config.address, config.port, config.idle_timeout}, loop, std::move(routes));
 }

@@ -19,6 +19,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "coordinator/audit/log.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/frontdoor/admin/slow_log.h"
 #include "coordinator/frontdoor/commands/facts.h"
@@ -62,6 +63,7 @@ struct AdminProcess {
   uint64_t disk_free_bytes = 0;
   uint64_t memory_limit_bytes = 0;
   BackupMetrics backups = {};
+  audit::Counters audit = {};
 };
 
 // What the pages show is read on `loop`: `context` is used there only. It and `slow` outlive the server. `process` is

@@ -158,6 +158,8 @@ std::string MetricsText(const Measured& measured, const AdminProcess& process) {
   DoorNames(measured.door, &out);
   WatchNames(measured.status, measured.stats, &out);
   BackupNames(process.backups, &out);
+  out.Counter("synod_audit_lines_total", "Lines written to the audit log").Add(process.audit.written);
+  out.Counter("synod_audit_dropped_lines_total", "Audit lines that were lost").Add(process.audit.dropped);
   out.Gauge("synod_disk_free_bytes", "Free space of dataDir or dataLogDir, whichever is less")
       .Add(process.disk_free_bytes);
   out.Gauge("synod_memory_limit_bytes", "Limit on synod_state_bytes; 0 if none").Add(process.memory_limit_bytes);

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "coordinator/base/server_number.h"
+#include "coordinator/frontdoor/commands/authorize.h"
 #include "coordinator/frontdoor/commands/json_text.h"
 #include "coordinator/frontdoor/commands/membership.h"
 #include "coordinator/frontdoor/commands/monitor.h"
@@ -376,7 +377,7 @@ CommandAnswer RunCommand(std::string_view name, const CommandContext& context) {
   if (command->run == nullptr) {
     return Error(501, command->name, absl::StrCat("Not supported by Synod: ", std::string(command->name)));
   }
-  if (!context.Allows(access::Channel::kAdminCommand, command->name))
+  if (!Authorize(context, access::Channel::kAdminCommand, command->name, context.caller))
     return Error(401, command->name, kCredentialsNeeded);
   if (command->needs_service && !Serving(context.service->Status())) {
     return Error(200, command->name, std::string(kNotServing));

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "coordinator/base/check.h"
+#include "coordinator/frontdoor/commands/authorize.h"
 #include "coordinator/frontdoor/commands/escape.h"
 #include "coordinator/frontdoor/commands/membership.h"
 #include "coordinator/frontdoor/commands/monitor.h"
@@ -270,7 +271,7 @@ std::string AnswerWord(std::string_view word, const CommandContext& context) {
   if (found->answer == nullptr || !InWhitelist(word, *context.facts)) {
     return absl::StrCat(std::string(word), " is not executed because it is not in the whitelist.\n");
   }
-  if (!context.Allows(access::Channel::kFourLetterWord, word)) {
+  if (!Authorize(context, access::Channel::kFourLetterWord, word, context.caller)) {
     return absl::StrCat(std::string(word),
                         " is not executed because authentication is required. Send credentials to the "
                         "admin HTTP command of the same name.\n");

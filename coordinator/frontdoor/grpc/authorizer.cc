@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/base/log.h"
+#include "coordinator/service/audit_records.h"
 #include "coordinator/service/credentials.h"
 
 namespace synod::frontdoor {
@@ -15,6 +16,12 @@ constexpr size_t kLoggedAddressesMax = 10'000;
 grpc::Status Authorizer::Check(access::Channel channel, std::string_view operation,
                                const access::IdentitySet& identities, const std::string& address) {
   const access::Decision decision = policy_.Decide(channel, operation, identities);
+  if (decision == access::Decision::kDeny && audit_ != nullptr) {
+    audit::Record record = service::AuditRecord(operation, audit::Result::kDenied, identities);
+    record.address = address;
+    record.detail = policy_.Accepts(identities) ? "not an administrator" : "no accepted identity";
+    audit_->Write(std::move(record));
+  }
   if (decision == access::Decision::kDeny && policy_.NeedsAdministrator(channel, operation) &&
       policy_.Accepts(identities)) {
     return {grpc::StatusCode::PERMISSION_DENIED,
@@ -38,11 +45,12 @@ grpc::Status Authorizer::Check(access::Channel channel, std::string_view operati
 }
 
 grpc::Status Authorizer::CheckMethod(std::string_view method, const std::vector<service::Credential>& credentials,
-                                     const std::string& address) {
+                                     const std::string& address, access::IdentitySet* proved) {
   // Call is a request path, and no operation of the Coordination service needs an administrator.
   if (!policy_.enforced() && method.starts_with("synod.v1.Coordination.")) return grpc::Status::OK;
-  return Check(access::Channel::kGrpcMethod, method,
-               service::IdentitiesOf(credentials, address).value_or(access::IdentitySet()), address);
+  const access::IdentitySet identities = service::IdentitiesOf(credentials, address).value_or(access::IdentitySet());
+  if (proved != nullptr) *proved = identities;
+  return Check(access::Channel::kGrpcMethod, method, identities, address);
 }
 
 }  // namespace synod::frontdoor

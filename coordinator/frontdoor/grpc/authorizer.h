@@ -12,6 +12,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "coordinator/access/policy.h"
+#include "coordinator/audit/record.h"
 #include "coordinator/service/request.h"
 
 namespace synod::frontdoor {
@@ -19,7 +20,11 @@ namespace synod::frontdoor {
 // One per gRPC server. Any thread.
 class Authorizer {
  public:
-  explicit Authorizer(access::Policy policy) : policy_(std::move(policy)) {}
+  explicit Authorizer(access::Policy policy, audit::Sink* audit = nullptr)
+      : policy_(std::move(policy)), audit_(audit) {}
+
+  // Null while auditing is off.
+  audit::Sink* audit() const { return audit_; }
 
   const access::Policy& policy() const { return policy_; }
   // OK; UNAUTHENTICATED with a message that begins with access::kAuthenticationRequired; or PERMISSION_DENIED for an
@@ -27,12 +32,13 @@ class Authorizer {
   // logged, once per address.
   grpc::Status Check(access::Channel channel, std::string_view operation, const access::IdentitySet& identities,
                      const std::string& address);
-  // The same for a method whose request carries the credentials.
+  // The same for a method whose request carries the credentials. `proved`, if given, gets the caller's identities.
   grpc::Status CheckMethod(std::string_view method, const std::vector<service::Credential>& credentials,
-                           const std::string& address);
+                           const std::string& address, access::IdentitySet* proved = nullptr);
 
  private:
   const access::Policy policy_;
+  audit::Sink* const audit_;
   absl::Mutex mutex_;
   std::set<std::string> logged_addresses_ ABSL_GUARDED_BY(mutex_);
 };

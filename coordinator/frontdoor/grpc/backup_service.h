@@ -3,9 +3,12 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <set>
 #include <string>
+#include <utility>
 
 #include "coordinator/backup/source.h"
+#include "coordinator/frontdoor/grpc/admin_audit.h"
 #include "coordinator/frontdoor/grpc/authorizer.h"
 #include "synod/v1/backup.grpc.pb.h"
 
@@ -30,11 +33,12 @@ class BackupService final : public v1::Backup::CallbackService {
   grpc::ServerUnaryReactor* Dispatch(const std::string& method,
                                      const google::protobuf::RepeatedPtrField<v1::OperatorCredential>& presented,
                                      grpc::CallbackServerContext* context,
-                                     absl::AnyInvocable<void(grpc::ServerUnaryReactor*)> handle);
+                                     absl::AnyInvocable<void(FinishAudited)> handle, uint64_t archiver = 0);
 
   Executor* const loop_;
   backup::Source* const source_;  // on the loop
   Authorizer* const authorizer_;
+  std::set<std::pair<uint64_t, access::IdentitySet>> audited_archivers_;  // the loop only
 };
 
 }  // namespace synod::frontdoor

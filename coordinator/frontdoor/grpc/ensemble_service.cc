@@ -4,9 +4,11 @@
 #include <vector>
 
 #include "coordinator/base/server_number.h"
+#include "coordinator/frontdoor/grpc/admin_audit.h"
 #include "coordinator/frontdoor/grpc/convert.h"
 #include "coordinator/frontdoor/grpc/peer_address.h"
 #include "coordinator/frontdoor/grpc/status_map.h"
+#include "coordinator/service/audit_records.h"
 
 namespace synod::frontdoor {
 
@@ -20,11 +22,12 @@ EnsembleService::EnsembleService(Executor* loop, service::Service* service, std:
 
 bool EnsembleService::Denied(const std::string& method,
                              const google::protobuf::RepeatedPtrField<v1::OperatorCredential>& presented,
-                             const grpc::CallbackServerContext& context, grpc::ServerUnaryReactor* reactor) {
+                             const grpc::CallbackServerContext& context, grpc::ServerUnaryReactor* reactor,
+                             access::IdentitySet* proved) {
   std::vector<service::Credential> credentials;
   for (const v1::OperatorCredential& one : presented) credentials.push_back({one.scheme(), one.credential()});
   const grpc::Status status =
-      authorizer_->CheckMethod("synod.v1.Ensemble." + method, credentials, AddressOfPeer(context.peer()));
+      authorizer_->CheckMethod("synod.v1.Ensemble." + method, credentials, AddressOfPeer(context.peer()), proved);
   if (!status.ok()) reactor->Finish(status);
   return !status.ok();
 }
@@ -54,30 +57,38 @@ grpc::ServerUnaryReactor* EnsembleService::Status(grpc::CallbackServerContext* c
 grpc::ServerUnaryReactor* EnsembleService::Transfer(grpc::CallbackServerContext* context,
                                                     const v1::TransferRequest* request, v1::TransferReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  if (Denied("Transfer", request->credentials(), *context, reactor)) return reactor;
-  loop_->Post([this, reactor, reply, target = ServerId(request->target())] {
-    service_->TransferLeadership(target, [reactor, reply](absl::StatusOr<ServerId> leader) {
+  access::IdentitySet caller;
+  if (Denied("Transfer", request->credentials(), *context, reactor, &caller)) return reactor;
+  audit::Record record = service::AuditRecord("synod.v1.Ensemble.Transfer", audit::Result::kInvoked, caller);
+  const ServerId target(request->target());
+  if (target != ServerId(0)) record.resource = "server " + std::to_string(ServerNumber(target));
+  const auto start = [this, reply, target](const FinishAudited& finish) {
+    service_->TransferLeadership(target, [finish, reply](absl::StatusOr<ServerId> leader) {
       if (leader.ok()) reply->set_leader_id(ServerNumber(*leader));
-      reactor->Finish(ToStatus(leader.status()));
+      finish(leader.status());
     });
-  });
+  };
+  loop_->Post([this, record, reactor, start] { StartAudited(authorizer_->audit(), loop_, record, reactor, start); });
   return reactor;
 }
 
 grpc::ServerUnaryReactor* EnsembleService::Snapshot(grpc::CallbackServerContext* context,
                                                     const v1::SnapshotRequest* request, v1::SnapshotReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  if (Denied("Snapshot", request->credentials(), *context, reactor)) return reactor;
-  loop_->Post([this, reactor, reply] {
-    service_->TakeSnapshot([reactor, reply](absl::StatusOr<service::Service::SnapshotDone> done) {
+  access::IdentitySet caller;
+  if (Denied("Snapshot", request->credentials(), *context, reactor, &caller)) return reactor;
+  const audit::Record record = service::AuditRecord("synod.v1.Ensemble.Snapshot", audit::Result::kInvoked, caller);
+  const auto start = [this, reply](const FinishAudited& finish) {
+    service_->TakeSnapshot([finish, reply](absl::StatusOr<service::Service::SnapshotDone> done) {
       if (done.ok()) {
         reply->set_index(done->index.value());
         reply->set_records_written(done->records_written);
         reply->set_elapsed_us(static_cast<uint64_t>(absl::ToInt64Microseconds(done->elapsed)));
       }
-      reactor->Finish(ToStatus(done.status()));
+      finish(done.status());
     });
-  });
+  };
+  loop_->Post([this, record, reactor, start] { StartAudited(authorizer_->audit(), loop_, record, reactor, start); });
   return reactor;
 }
 

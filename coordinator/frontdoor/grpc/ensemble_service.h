@@ -33,7 +33,8 @@ class EnsembleService final : public v1::Ensemble::CallbackService {
  private:
   // True: the policy denies the call, and `reactor` was finished.
   bool Denied(const std::string& method, const google::protobuf::RepeatedPtrField<v1::OperatorCredential>& presented,
-              const grpc::CallbackServerContext& context, grpc::ServerUnaryReactor* reactor);
+              const grpc::CallbackServerContext& context, grpc::ServerUnaryReactor* reactor,
+              access::IdentitySet* proved = nullptr);
 
   Executor* const loop_;
   service::Service* const service_;  // on the loop

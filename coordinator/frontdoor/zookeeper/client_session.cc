@@ -10,6 +10,7 @@
 #include "coordinator/frontdoor/zookeeper/big_endian.h"
 #include "coordinator/frontdoor/zookeeper/encode.h"
 #include "coordinator/service/credentials.h"
+#include "coordinator/service/writes.h"
 
 namespace synod::frontdoor::zookeeper {
 namespace {
@@ -229,6 +230,14 @@ void ClientSession::EnforceAuthentication(DecodedRequest* request) {
       "closing the connection of session 0x{:x} from {}: authentication is required and the client has no accepted "
       "identity",
       session_.value(), address_);
+  if (audit::Sink* const sink = service_->audit()) {
+    sink->Write({.operation = "opcode " + opcode,
+                 .result = audit::Result::kDenied,
+                 .address = address_,
+                 .resource = std::string(service::PathOf(request->operation)),
+                 .detail = "no accepted identity",
+                 .session = session_.value()});
+  }
   request->shape.more = std::make_unique<Shape::More>();
   request->shape.more->answer = ErrorNumber::kSessionClosedRequireSaslAuth;
   request->shape.more->close_after = true;

@@ -1,0 +1,217 @@
+"""Minimal clients for each listener of a coordinator. They send exactly what a test asks for, and show the raw answer."""
+
+import base64
+import contextlib
+import dataclasses
+import functools
+import hashlib
+import http.client
+import json
+import queue
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import grpc
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
+from harness import DEADLINE_SECONDS, ROOT, equal, eventually
+
+sys.path.append(str(Path(ROOT, "tests", "interop", "conformance")))
+
+import wire  # noqa: E402
+
+__all__ = [
+    "ANONYMOUS",
+    "Caller",
+    "Grpc",
+    "ZooKeeper",
+    "ask",
+    "audit_lines",
+    "await_audit",
+    "digest_id",
+    "encoded",
+    "fetch",
+    "protos",
+    "wire",
+]
+
+
+@dataclasses.dataclass(frozen=True)
+class Caller:
+    password: str = ""  # USER:PASSWORD, for the scheme digest
+    source: str = "127.0.0.1"  # not used by gRPC
+    authority: object = None  # a pki.Authority: connect with TLS
+    certificate: object = None
+
+    def connect(self, port):
+        plain = socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS, (self.source, 0))
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return self.authority.client_context(self.certificate).wrap_socket(plain, server_hostname="localhost") if self.authority else plain
+
+
+ANONYMOUS = Caller()
+
+
+def digest_id(password):
+    return f"{password.partition(':')[0]}:{base64.b64encode(hashlib.sha1(password.encode()).digest()).decode()}"
+
+
+def encoded(text):
+    return base64.b64encode(text.encode()).decode()
+
+
+def fetch(port, path, caller=ANONYMOUS, method="GET", body=None, headers=None):
+    """The status and the body of an admin page."""
+    with contextlib.closing(http.client.HTTPConnection("localhost", port)) as connection:
+        connection.sock = caller.connect(port)
+        credentials = {"Authorization": f"Basic {encoded(caller.password)}"} if caller.password else {}
+        connection.request(method, path, body, {**credentials, **(headers or {})})
+        reply = connection.getresponse()
+        return reply.status, reply.read().decode()
+
+
+def ask(port, word, caller=ANONYMOUS):
+    with caller.connect(port) as connection:
+        connection.sendall(word.encode())
+        return b"".join(iter(lambda: connection.recv(1 << 16), b"")).decode()
+
+
+class ZooKeeper(contextlib.AbstractContextManager):
+    """One connection with its session. `events` collects the paths of watch events."""
+
+    def __init__(self, port, caller=ANONYMOUS, **connect):
+        self.events, self.zxid = [], 0
+        self._socket = caller.connect(port)
+        self._input = self._socket.makefile("rb")
+        self._socket.sendall(wire.frame(wire.connect_request(**{"timeout": 60000, **connect})))
+        reply = self._frame()
+        _, self.timeout, self.session, self.password = reply.integer(), reply.integer(), reply.long(), reply.buffer()
+        if caller.password:
+            equal(self.call(wire.AUTH, wire.integer(0) + wire.string("digest") + wire.string(caller.password))[0], "Ok")
+
+    def __exit__(self, *_):
+        self.close()
+
+    def close(self):
+        self._input.close()
+        self._socket.close()
+
+    def _frame(self):
+        length = self._input.read(4)
+        if not length:
+            raise ConnectionResetError("the server closed the connection")
+        return wire.Reader(self._input.read(struct.unpack(">i", length)[0]))
+
+    def send(self, opcode, body=b""):
+        self._socket.sendall(wire.frame(wire.integer(1) + wire.integer(opcode) + body))
+
+    def call(self, opcode, body=b""):
+        """The name of the error, and a reader of the reply's body."""
+        self.send(opcode, body)
+        while True:
+            reply = self._frame()
+            xid, zxid, error = reply.integer(), reply.long(), reply.integer()
+            if xid != wire.EVENT_XID:
+                self.zxid = zxid
+                return wire.error_name(error), reply
+            reply.take(8)
+            self.events.append(reply.buffer().decode())
+
+    def create(self, path, data=b"", acl=wire.OPEN, flags=0):
+        return self.call(wire.CREATE, wire.create_body(path, data, acl, flags))[0]
+
+
+@functools.cache
+def protos():
+    """The descriptors of proto/, and all RPCs by their full name."""
+    root = Path(ROOT, "proto")
+    with tempfile.NamedTemporaryFile() as output:
+        subprocess.run(["protoc", f"-I{root}", "--include_imports", f"-o{output.name}", *map(str, root.rglob("*.proto"))], check=True)
+        files = descriptor_pb2.FileDescriptorSet.FromString(output.read()).file
+    pool = descriptor_pool.DescriptorPool()
+    for file in files:
+        pool.Add(file)
+    return pool, {
+        f"{file.package}.{service.name}.{method.name}": method for file in files for service in file.service for method in service.method
+    }
+
+
+class Grpc(contextlib.AbstractContextManager):
+    """Messages are dictionaries in protobuf's JSON mapping."""
+
+    def __init__(self, port, caller=ANONYMOUS):
+        self.credentials = [{"scheme": "digest", "credential": encoded(caller.password)}] if caller.password else []
+        self._factory = message_factory.MessageFactory(protos()[0])
+        options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
+        if caller.authority:
+            files = [caller.authority.cert, *([caller.certificate.key, caller.certificate.cert] if caller.certificate else [])]
+            self._channel = grpc.secure_channel(
+                f"127.0.0.1:{port}", grpc.ssl_channel_credentials(*(Path(file).read_bytes() for file in files)), options
+            )
+        else:
+            self._channel = grpc.insecure_channel(f"127.0.0.1:{port}", options)
+
+    def __exit__(self, *_):
+        self._channel.close()
+
+    def _open(self, name, messages):
+        pool, methods = protos()
+        request, reply = (
+            self._factory.GetPrototype(pool.FindMessageTypeByName(kind[1:]))
+            for kind in (methods[name].input_type, methods[name].output_type)
+        )
+        return self._channel.stream_stream(
+            "/{}/{}".format(*name.rsplit(".", 1)),
+            lambda fields: json_format.ParseDict(fields, request()).SerializeToString(),
+            lambda data: json_format.MessageToDict(reply.FromString(data), preserving_proto_field_name=True),
+        )(messages, timeout=DEADLINE_SECONDS)
+
+    def stream(self, name, **fields):
+        """The replies to one request."""
+        return self._open(name, iter([{**fields, "credentials": self.credentials}]))
+
+    def call(self, name, **fields):
+        """The name of the status, and the first reply or the error's message."""
+        replies = self.stream(name, **fields)
+        try:
+            return "OK", next(replies)
+        except grpc.RpcError as error:
+            return error.code().name, error.details()
+        finally:
+            replies.cancel()
+
+    def do(self, **operation):
+        return self.call("synod.v1.Coordination.Call", request=operation)
+
+    def session(self, request, **connect):
+        """Sends one request on a new session. The name of the status, and all items up to the reply."""
+        outgoing, items = queue.SimpleQueue(), []
+        outgoing.put({"connect": {"credentials": self.credentials, **connect}})
+        replies = self._open("synod.v1.Coordination.Session", iter(outgoing.get, None))
+        try:
+            while not any("reply" in item for item in items):
+                message = next(replies)
+                if "connected" in message:
+                    outgoing.put({"requests": [request]})
+                items += message.get("items", [])
+            return "OK", items
+        except grpc.RpcError as error:
+            return error.code().name, items
+        finally:
+            outgoing.put(None)
+            replies.cancel()
+
+
+def audit_lines(path):
+    """The complete lines of an audit log."""
+    return [json.loads(line) for line in Path(path).read_text(encoding="utf-8").split("\n")[:-1]] if Path(path).exists() else []
+
+
+def await_audit(path, **fields):
+    """Waits for lines with these fields, and returns them."""
+    return eventually(
+        lambda: [line for line in audit_lines(path) if fields.items() <= line.items()], f"{path} has {fields}", DEADLINE_SECONDS
+    )
