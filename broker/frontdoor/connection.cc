@@ -26,12 +26,15 @@ bool MayFollowItsLike(int16_t api) {
 }  // namespace
 
 Connection::Connection(const ConnectionLimits* limits, handlers::Dispatch* dispatch, handlers::Client client,
-                       ConnectionHost* host)
+                       ConnectionHost* host, Authenticator* authenticator)
     : limits_(limits),
       dispatch_(dispatch),
       client_(std::move(client)),
       host_(host),
-      frames_(limits->request_bytes_max) {}
+      authenticator_(authenticator),
+      frames_(limits->request_bytes_max) {
+  frames_.set_trusted(authenticated());
+}
 
 Connection::~Connection() {
   scope_.Cancel();
@@ -51,7 +54,7 @@ void Connection::Continue() {
 }
 
 bool Connection::CanContinue() {
-  if (!waiting_ || finished_) return false;
+  if (!waiting_ || finished_ || authenticating_) return false;
   const std::optional<std::string_view> frame = frames_.Front();
   return frame && MayBegin(*frame);
 }
@@ -59,8 +62,14 @@ bool Connection::CanContinue() {
 void Connection::BeginRequests() {
   waiting_ = false;
   while (!finished_) {
+    // The limit on the next frame depends on the result.
+    if (authenticating_) {
+      waiting_ = true;
+      return;
+    }
     const std::optional<std::string_view> frame = frames_.Front();
-    if (!frame) break;
+    if (!authenticated()) CheckSizeBeforeAuthentication();
+    if (!frame || finished_) break;
     if (!MayBegin(*frame)) {
       waiting_ = true;
       break;
@@ -74,8 +83,15 @@ void Connection::BeginRequests() {
   }
 }
 
+void Connection::CheckSizeBeforeAuthentication() {
+  const std::optional<int32_t> size = frames_.ClaimedSize();
+  if (!size) return;
+  const absl::Status status = authenticator_->CheckFrameSize(*size);
+  if (!status.ok()) Finish(std::string(status.message()));
+}
+
 bool Connection::MayBegin(std::string_view frame) const {
-  if (unsent_bytes_ >= limits_->unsent_bytes_max) return false;
+  if (throttles_ > 0 || unsent_bytes_ >= limits_->unsent_bytes_max) return false;
   if (pending_.empty()) return true;
   const int16_t api = protocol::ApiKeyOf(frame);
   if (api == static_cast<int16_t>(protocol::ApiKey::kProduce) && dispatch_->produce_backlogged()) return false;
@@ -84,12 +100,27 @@ bool Connection::MayBegin(std::string_view frame) const {
 
 void Connection::Begin(std::string_view frame) {
   const uint64_t number = first_pending_ + pending_.size();
-  last_api_ = protocol::ApiKeyOf(frame);
-  if (last_api_ == static_cast<int16_t>(protocol::ApiKey::kApiVersions)) client_.software = handlers::SoftwareOf(frame);
   pending_.push_back({frame.size() + kRequestOverhead});
   unanswered_bytes_ += pending_.back().bytes;
+  if (authenticator_ != nullptr && authenticator_->Intercepts(frame)) return Authenticate(number, frame);
+  last_api_ = protocol::ApiKeyOf(frame);
+  if (last_api_ == static_cast<int16_t>(protocol::ApiKey::kApiVersions)) client_.software = handlers::SoftwareOf(frame);
   auto answered = [this, number](handlers::Outcome outcome) { Answered(number, std::move(outcome)); };
   dispatch_->Handle(frame, client_, scope_.Bind(answered));
+}
+
+void Connection::Authenticate(uint64_t number, std::string_view frame) {
+  last_api_ = -1;
+  authenticating_ = true;
+  authenticator_->Handle(frame, scope_.Bind([this, number](std::string response, std::string close) {
+    if (finished_) return;
+    authenticating_ = !close.empty();
+    if (authenticated()) client_.principal = authenticator_->principal();
+    frames_.set_trusted(authenticated());
+    pending_[number - first_pending_].close_after = std::move(close);
+    const auto kind = response.empty() ? handlers::Outcome::Kind::kSilence : handlers::Outcome::Kind::kSend;
+    Answered(number, {kind, std::move(response)});
+  }));
 }
 
 void Connection::Answered(uint64_t number, handlers::Outcome outcome) {
@@ -105,13 +136,23 @@ void Connection::Answered(uint64_t number, handlers::Outcome outcome) {
 void Connection::MoveAnswers() {
   while (!finished_ && !pending_.empty() && pending_.front().answered) {
     handlers::Outcome outcome = std::move(pending_.front().outcome);
+    std::string close_after = std::move(pending_.front().close_after);
     unanswered_bytes_ -= pending_.front().bytes;
     pending_.pop_front();
     ++first_pending_;
     if (outcome.kind == handlers::Outcome::Kind::kSend) Send(std::move(outcome.text));
     if (outcome.kind == handlers::Outcome::Kind::kClose) Finish(std::move(outcome.text));
+    if (!close_after.empty()) Finish(std::move(close_after));
+    if (outcome.mute > absl::ZeroDuration()) Throttle(outcome.mute);
   }
   host_->Wake();
+}
+
+void Connection::Throttle(absl::Duration time) {
+  ++throttles_;
+  host_->After(time, scope_.Bind([this] {
+    if (--throttles_ == 0) host_->Wake();
+  }));
 }
 
 void Connection::Send(std::string frame) {

@@ -9,9 +9,12 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "broker/frontdoor/frame_reader.h"
 #include "broker/handlers/dispatch.h"
+#include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
 
 namespace synod::broker::frontdoor {
@@ -31,6 +34,25 @@ class ConnectionHost {
   // Something is to be sent, or the end has come: when this turn ends, Continue is to be called and what is unsent
   // sent. Often more than once in a turn.
   virtual void Wake() = 0;
+  // Runs `task` on the loop after `delay`.
+  virtual void After(absl::Duration delay, Task task) = 0;
+};
+
+// Sees each request of a connection before the handlers do, and keeps those that belong to authentication.
+class Authenticator {
+ public:
+  // `response` is a whole frame, or empty. Unless `close` is empty, it says why the connection ends after the response.
+  using Done = absl::AnyInvocable<void(std::string response, std::string close)>;
+
+  virtual ~Authenticator() = default;
+  // Empty until the client has authenticated.
+  virtual const std::string& principal() const = 0;
+  // Until then: whether a frame that claims this size may be received.
+  virtual absl::Status CheckFrameSize(int32_t bytes) = 0;
+  // Whether the frame is for Handle. Called once for each frame.
+  virtual bool Intercepts(std::string_view frame) = 0;
+  // `done` runs on the loop, inside the call or later. No other frame is passed before it has run.
+  virtual void Handle(std::string_view frame, Done done) = 0;
 };
 
 // Loop only. Requests begin in the order in which they came: a Produce behind Produces at once, an OffsetCommit behind
@@ -38,9 +60,9 @@ class ConnectionHost {
 // connection in progress. Owned by its socket; answers that come after its end are dropped.
 class Connection {
  public:
-  // `limits`, `dispatch` and `host` outlive it.
+  // `limits`, `dispatch`, `host` and `authenticator` outlive it. Without the last, client.principal is final.
   Connection(const ConnectionLimits* limits, handlers::Dispatch* dispatch, handlers::Client client,
-             ConnectionHost* host);
+             ConnectionHost* host, Authenticator* authenticator = nullptr);
   ~Connection();
   Connection(const Connection&) = delete;
 
@@ -65,21 +87,26 @@ class Connection {
   // Nothing more will be read or answered: once all is sent the socket is to be closed. `why` is for the log.
   bool finished() const { return finished_; }
   const std::string& why() const { return why_; }
-  // No request is in progress: it may be closed if nothing moves for long.
-  bool idle() const { return pending_.empty(); }
+  // No request is in progress, and no quota holds the client back: it may be closed if nothing moves for long.
+  bool idle() const { return pending_.empty() && throttles_ == 0; }
+  bool authenticated() const { return authenticator_ == nullptr || !authenticator_->principal().empty(); }
 
  private:
   struct Pending {
     size_t bytes = 0;
     bool answered = false;
     handlers::Outcome outcome;
+    std::string close_after = {};  // why the connection ends after the outcome; empty: it does not
   };
 
   void BeginRequests();
+  void CheckSizeBeforeAuthentication();
   bool MayBegin(std::string_view frame) const;
   void Begin(std::string_view frame);
   void Answered(uint64_t number, handlers::Outcome outcome);
+  void Authenticate(uint64_t number, std::string_view frame);
   void MoveAnswers();
+  void Throttle(absl::Duration time);
   void Send(std::string frame);
   void Finish(std::string why);
 
@@ -87,9 +114,12 @@ class Connection {
   handlers::Dispatch* const dispatch_;
   handlers::Client client_;
   ConnectionHost* const host_;
+  Authenticator* const authenticator_;
 
   FrameReader frames_;
-  bool waiting_ = false;  // the first frame is whole and may not begin yet
+  bool waiting_ = false;         // the first frame is whole and may not begin yet, or the authenticator is busy
+  bool authenticating_ = false;  // a request is with the authenticator, or its answer ends the connection
+  int throttles_ = 0;            // throttle times that have not passed (KIP-219)
 
   std::deque<Pending> pending_;  // in the order in which they came
   uint64_t first_pending_ = 0;   // the number of the first; a request's number counts from 0

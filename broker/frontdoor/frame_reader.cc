@@ -57,6 +57,12 @@ std::optional<std::string_view> FrameReader::Front() {
   return fresh_.substr(kFrameSizeBytes, frame - kFrameSizeBytes);
 }
 
+std::optional<int32_t> FrameReader::ClaimedSize() const {
+  const std::string_view first = held_bytes() > 0 ? held() : fresh_;
+  if (first.size() < kFrameSizeBytes) return std::nullopt;
+  return protocol::FrameSize(first);
+}
+
 void FrameReader::Pop() {
   if (held_bytes() == 0) return fresh_.remove_prefix(FrameBytes(fresh_));
   begin_ += FrameBytes(held());
@@ -81,7 +87,7 @@ void FrameReader::Grow(size_t bytes) {
   const size_t have = held_bytes();
   if (have + bytes > capacity_) {
     const size_t frame = FrameBytes(have > 0 ? held() : fresh_);
-    capacity_ = std::max(have + bytes, std::min(frame, kTrust * (have + bytes)));
+    capacity_ = std::max(have + bytes, std::min(frame, (trusted_ ? kTrust : 2) * (have + bytes)));
     std::unique_ptr<char[]> larger(new char[capacity_]);  // not make_unique, which would clear it
     if (have > 0) std::memcpy(larger.get(), buffer_.get() + begin_, have);
     buffer_ = std::move(larger);

@@ -27,6 +27,11 @@ class FrameReader {
   // Copies what is left in `scratch`.
   void Keep();
 
+  // The size that the first frame claims, once Front has seen it.
+  std::optional<int32_t> ClaimedSize() const;
+  // While the client is not trusted, the buffer is never more than twice what it has sent (A12).
+  void set_trusted(bool trusted) { trusted_ = trusted; }
+
   // The stream cannot be cut any further.
   bool broken() const { return broken_; }
   size_t held_bytes() const { return end_ - begin_; }
@@ -42,6 +47,7 @@ class FrameReader {
   void Release();
 
   const size_t frame_bytes_max_;
+  bool trusted_ = true;
   bool broken_ = false;
   std::string_view fresh_;  // received into scratch and not yet used; behind what is held
   std::unique_ptr<char[]> buffer_;

@@ -3,15 +3,19 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/principal.h"
 #include "broker/frontdoor/socket.h"
+#include "coordinator/auth/runner.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/net/acceptor.h"
 #include "coordinator/net/connection_set.h"
 #include "coordinator/net/tcp_stream.h"
+#include "coordinator/net/tls_handshaker.h"
 
 namespace synod::broker::frontdoor {
 namespace {
@@ -23,6 +27,29 @@ size_t ShareOfDescriptors(size_t eighths) {
   return static_cast<size_t>(files.rlim_cur * eighths / 8);
 }
 
+absl::Duration SweepInterval(const ListenersConfig& config) {
+  const bool sasl = std::any_of(config.addresses.begin(), config.addresses.end(),
+                                [](const ListenerAddress& at) { return !at.sasl.mechanisms.empty(); });
+  const absl::Duration shortest = sasl ? std::min(config.idle_max, config.admission.timeout) : config.idle_max;
+  return std::clamp(shortest / 10, absl::Milliseconds(1), absl::Seconds(30));
+}
+
+// What it takes to authenticate connections. The inter-broker listener has its own, so that clients cannot keep
+// followers from logging in (A12).
+struct LoginResources {
+  std::shared_ptr<Admission> admission;
+  std::unique_ptr<net::TlsHandshaker> handshaker;  // null if no listener needs it
+  std::unique_ptr<auth::Runner> runner;            // the same
+};
+
+// A connection between accept and its first request.
+struct Arrival {
+  size_t listener = 0;
+  handlers::Client client;
+  std::unique_ptr<Admission::Ticket> ticket = nullptr;  // null on a PLAINTEXT listener
+  absl::Duration login_deadline = absl::InfiniteDuration();
+};
+
 class ListenersImpl final : public Listeners {
  public:
   ListenersImpl(const ListenersConfig& config, process::Loop* loop, handlers::Dispatch* dispatch, const Clock* clock)
@@ -32,7 +59,9 @@ class ListenersImpl final : public Listeners {
         loop_(loop),
         dispatch_(dispatch),
         clock_(clock),
-        sockets_(loop, clock, std::clamp(config.idle_max / 10, absl::Milliseconds(1), absl::Seconds(30))) {}
+        logins_(config.audit),
+        open_(config.addresses.size()),
+        sockets_(loop, clock, SweepInterval(config)) {}
   ~ListenersImpl() override { Stop(); }
 
   absl::Status Open();
@@ -41,10 +70,20 @@ class ListenersImpl final : public Listeners {
   uint16_t port(std::string_view listener) const override;
   void Stop() override;
   size_t open_connections() const override { return sockets_.size(); }
+  size_t open_connections(std::string_view listener) const override;
   uint64_t accepted_connections() const override { return sockets_.added(); }
+  size_t unauthenticated_connections() const override;
+  uint64_t refused_connections() const override { return refused_; }
+  const LoginCounts& logins() const override { return logins_.counts(); }
 
  private:
+  bool IsForBrokers(size_t listener) const { return config_.addresses.size() > 1 && listener == 0; }
+  LoginResources& ResourcesOf(size_t listener) { return resources_[IsForBrokers(listener) ? 1 : 0]; }
+  void PrepareLogins(size_t listener);
+  absl::Status Admit(Arrival* arrival);
   void Adopt(size_t listener, net::AcceptedSocket socket);
+  void OnHandshake(Arrival arrival, absl::StatusOr<net::SecuredStream> secured);
+  void Serve(Arrival arrival, std::unique_ptr<net::ByteStream> stream);
 
   const ListenersConfig config_;
   const size_t connections_max_;
@@ -52,12 +91,18 @@ class ListenersImpl final : public Listeners {
   process::Loop* const loop_;
   handlers::Dispatch* const dispatch_;
   const Clock* const clock_;
+  LoginLog logins_;
+  std::array<LoginResources, 2> resources_;
+  std::vector<size_t> open_;  // in the order of config_.addresses
+  uint64_t refused_ = 0;
+  bool stopped_ = false;
   net::ConnectionSet<Socket> sockets_;
   std::vector<std::unique_ptr<net::Acceptor>> acceptors_;  // in the order of config_.addresses
 };
 
 absl::Status ListenersImpl::Open() {
   for (const ListenerAddress& at : config_.addresses) {
+    PrepareLogins(acceptors_.size());
     const net::ListenOptions options{absl::StrCat("listener ", at.name), at.host, at.port};
     auto adopt = [this, index = acceptors_.size()](net::AcceptedSocket socket) { Adopt(index, std::move(socket)); };
     SYNOD_ASSIGN_OR_RETURN(auto acceptor, net::Acceptor::Listen(loop_, options, adopt));
@@ -73,26 +118,109 @@ uint16_t ListenersImpl::port(std::string_view listener) const {
   return 0;
 }
 
-void ListenersImpl::Adopt(size_t listener, net::AcceptedSocket socket) {
-  handlers::Client client{socket.peer().address().to_string(), config_.addresses[listener].name};
+size_t ListenersImpl::open_connections(std::string_view listener) const {
+  for (size_t i = 0; i < open_.size(); ++i) {
+    if (config_.addresses[i].name == listener) return open_[i];
+  }
+  return 0;
+}
+
+size_t ListenersImpl::unauthenticated_connections() const {
+  size_t count = 0;
+  for (const LoginResources& resources : resources_) count += resources.admission ? resources.admission->size() : 0;
+  return count;
+}
+
+void ListenersImpl::PrepareLogins(size_t listener) {
+  const ListenerAddress& at = config_.addresses[listener];
+  LoginResources& resources = ResourcesOf(listener);
+  // Strangers may take half of the clients' descriptors, and one address half of that.
+  AdmissionLimits limits = config_.admission;
+  limits.total_max = std::min(limits.total_max, ShareOfDescriptors(2));
+  limits.per_address_max = std::min(limits.per_address_max, ShareOfDescriptors(1));
+  if (resources.admission == nullptr) resources.admission = std::make_shared<Admission>(limits);
+  if (at.tls != nullptr && resources.handshaker == nullptr)
+    resources.handshaker =
+        net::TlsHandshaker::Create(loop_, {limits.timeout, limits.total_max, limits.per_address_max});
+  if (!at.sasl.mechanisms.empty() && resources.runner == nullptr) {
+    resources.runner = std::make_unique<auth::Runner>(auth::Runner::Options{.failure_delay = absl::ZeroDuration()});
+  }
+}
+
+absl::Status ListenersImpl::Admit(Arrival* arrival) {
+  size_t connections = sockets_.size();
+  for (const LoginResources& resources : resources_)
+    connections += resources.handshaker ? resources.handshaker->pending() : 0;
   // Clients that leak connections must not lock out the brokers that replicate, if those have a listener of their own.
-  const bool of_brokers = acceptors_.size() > 1 && listener == 0;
-  if (sockets_.size() >= (of_brokers ? broker_connections_max_ : connections_max_)) {
-    SLOG_WARN_LIMITED(
-        "refused a connection from {}: this broker has {} connections; raise max.connections or the limit on open "
-        "files (ulimit -n)",
-        client.host, sockets_.size());
+  if (connections >= (IsForBrokers(arrival->listener) ? broker_connections_max_ : connections_max_)) {
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "this broker has ", connections, " connections; raise max.connections or the limit on open files (ulimit -n)"));
+  }
+  const ListenerAddress& at = config_.addresses[arrival->listener];
+  if (at.tls == nullptr && at.sasl.mechanisms.empty()) return absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(arrival->ticket, ResourcesOf(arrival->listener).admission->Admit(arrival->client.host));
+  arrival->login_deadline = clock_->Monotonic() + config_.admission.timeout;
+  return absl::OkStatus();
+}
+
+void ListenersImpl::Adopt(size_t listener, net::AcceptedSocket socket) {
+  const ListenerAddress& at = config_.addresses[listener];
+  Arrival arrival{listener, {socket.peer().address().to_string(), at.name}};
+  if (const absl::Status admitted = Admit(&arrival); !admitted.ok()) {
+    ++refused_;
+    SLOG_WARN_LIMITED("refused a connection from {}: {}", arrival.client.host, std::string(admitted.message()));
     return;
   }
   // A client whose machine is gone may have a request in progress, for which nothing else would end the connection.
   auto stream = net::MakeTcpStream(&loop_->context(), std::move(socket), {.keep_alive = true});
   if (stream == nullptr) return;
-  sockets_.Add(std::make_shared<Socket>(std::move(stream), clock_, config_.idle_max, &config_.limits, dispatch_,
-                                        std::move(client)),
-               config_.idle_max);
+  if (at.tls == nullptr) return Serve(std::move(arrival), std::move(stream));
+  ResourcesOf(listener).handshaker->Accept(
+      std::move(stream), "", at.tls,
+      [this, arrival = std::move(arrival)](absl::StatusOr<net::SecuredStream> secured) mutable {
+        if (!stopped_) OnHandshake(std::move(arrival), std::move(secured));
+      });
+}
+
+void ListenersImpl::OnHandshake(Arrival arrival, absl::StatusOr<net::SecuredStream> secured) {
+  const auto refuse = [&](const absl::Status& why) {
+    logins_.Record(arrival.client, {.mechanism = "SSL", .failure = std::string(why.message())});
+  };
+  if (absl::IsUnavailable(secured.status())) {  // a load balancer's probe, for example
+    SLOG_DEBUG("the connection from {} ended: {}", arrival.client.host, std::string(secured.status().message()));
+    return;
+  }
+  if (!secured.ok()) return refuse(secured.status());
+  const ListenerAddress& at = config_.addresses[arrival.listener];
+  // With SASL a certificate only admits the connection, as in Kafka.
+  if (at.sasl.mechanisms.empty() && secured->peer) {
+    const std::string& subject = secured->peer->subject;
+    absl::StatusOr<std::string> name = subject;
+    if (at.map_subject != nullptr) name = at.map_subject(subject);
+    if (!name.ok()) return refuse(name.status());
+    arrival.client.principal = std::string(access::kUserPrefix) + *name;
+    logins_.Record(arrival.client, {.mechanism = "SSL", .principal = arrival.client.principal});
+  }
+  Serve(std::move(arrival), std::move(secured->stream));
+}
+
+void ListenersImpl::Serve(Arrival arrival, std::unique_ptr<net::ByteStream> stream) {
+  const ListenerAddress& at = config_.addresses[arrival.listener];
+  std::unique_ptr<SaslAuthenticator> sasl;
+  absl::Duration timeout = config_.idle_max;
+  if (!at.sasl.mechanisms.empty()) {
+    const SaslAuthenticator::Parts parts{&at.sasl, clock_, loop_, ResourcesOf(arrival.listener).runner.get(), &logins_};
+    sasl = std::make_unique<SaslAuthenticator>(parts, arrival.client, std::move(arrival.ticket));
+    timeout = std::min(timeout, arrival.login_deadline - clock_->Monotonic());
+  }
+  const Socket::Parts parts{loop_, clock_, config_.idle_max, &config_.limits, dispatch_, &open_[arrival.listener]};
+  sockets_.Add(std::make_shared<Socket>(std::move(stream), parts, std::move(arrival.client), std::move(sasl),
+                                        arrival.login_deadline),
+               timeout);
 }
 
 void ListenersImpl::Stop() {
+  stopped_ = true;
   for (const auto& acceptor : acceptors_) acceptor->Close();
   sockets_.Stop();
 }

@@ -9,10 +9,14 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "broker/frontdoor/admission.h"
 #include "broker/frontdoor/connection.h"
+#include "broker/frontdoor/login_log.h"
+#include "broker/frontdoor/sasl_session.h"
 #include "broker/handlers/dispatch.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/process/loop.h"
+#include "coordinator/tls/context.h"
 
 namespace synod::broker::frontdoor {
 
@@ -20,17 +24,23 @@ namespace synod::broker::frontdoor {
 struct ListenerAddress {
   std::string name =
       "PLAINTEXT";  // handlers are told it, to answer with the endpoints that clients of this listener can reach
-  std::string host = "127.0.0.1";  // a name or a number; "0.0.0.0" or "::" for all
-  uint16_t port = 9092;            // 0: any free one
+  std::string host = "127.0.0.1";               // a name or a number; "0.0.0.0" or "::" for all
+  uint16_t port = 9092;                         // 0: any free one
+  std::shared_ptr<tls::Context> tls = nullptr;  // null: no TLS
+  NameMapper map_subject = nullptr;  // ssl.principal.mapping.rules; null: a certificate's subject is the name
+  SaslOptions sasl = {};
 };
 
 struct ListenersConfig {
-  std::vector<ListenerAddress> addresses;
+  std::vector<ListenerAddress> addresses;  // the inter-broker listener is the first
   // max.connections, of all listeners together; further ones are closed at once. Never more than half the files that
   // the process may open, so that the broker's own are not refused.
   uint32_t connections_max = 100'000;
   absl::Duration idle_max = absl::Minutes(10);  // connections.max.idle.ms: no byte moved, and no request is in progress
   ConnectionLimits limits;
+  // They apply to the inter-broker listener, and separately to all other listeners together.
+  AdmissionLimits admission;
+  audit::Sink* audit = nullptr;  // null: logins are not audited
 };
 
 // Loop only, but for Start, which may run before the loop does. Outlived by the loop, the dispatch and the clock. Its
@@ -47,7 +57,13 @@ class Listeners {
   // once. Idempotent; the destructor does it too. Answers that come later are dropped.
   virtual void Stop() = 0;
   virtual size_t open_connections() const = 0;
+  virtual size_t open_connections(std::string_view listener) const = 0;
   virtual uint64_t accepted_connections() const = 0;
+  // Those in the TLS handshake or in SASL authentication.
+  virtual size_t unauthenticated_connections() const = 0;
+  // Those that were closed at once because of a limit.
+  virtual uint64_t refused_connections() const = 0;
+  virtual const LoginCounts& logins() const = 0;
 };
 
 }  // namespace synod::broker::frontdoor

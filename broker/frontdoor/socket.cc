@@ -5,16 +5,23 @@
 #include <vector>
 
 #include "coordinator/base/log.h"
+#include "coordinator/base/printable.h"
 
 namespace synod::broker::frontdoor {
 
-Socket::Socket(std::unique_ptr<net::ByteStream> stream, const Clock* clock, absl::Duration idle_max,
-               const ConnectionLimits* limits, handlers::Dispatch* dispatch, handlers::Client client)
+Socket::Socket(std::unique_ptr<net::ByteStream> stream, const Parts& parts, handlers::Client client,
+               std::unique_ptr<SaslAuthenticator> sasl, absl::Duration login_deadline)
     : BufferedConnection(std::move(stream)),
-      clock_(clock),
-      idle_max_(idle_max),
-      active_at_(clock->Monotonic()),
-      connection_(limits, dispatch, std::move(client), this) {}
+      loop_(parts.loop),
+      clock_(parts.clock),
+      idle_max_(parts.idle_max),
+      open_count_(parts.open_count),
+      login_deadline_(login_deadline),
+      active_at_(clock_->Monotonic()),
+      sasl_(std::move(sasl)),
+      connection_(parts.limits, parts.dispatch, std::move(client), this, sasl_.get()) {
+  ++*open_count_;
+}
 
 void Socket::Wake() {
   if (!open() || flush_scheduled()) return;
@@ -48,6 +55,13 @@ void Socket::AfterWrite() {
 }
 
 void Socket::OnDeadline(absl::Duration now) {
+  if (!connection_.authenticated()) {
+    if (now < login_deadline_) return SetDeadline(login_deadline_);
+    SLOG_WARN_LIMITED(
+        "closed the connection from {}: it did not authenticate in time (synod.authentication.timeout.ms)",
+        stream().PeerName());
+    return Close();
+  }
   const absl::Duration deadline = (connection_.idle() ? active_at_ : now) + idle_max_;
   if (!connection_.idle() || deadline > now) return SetDeadline(deadline);
   SLOG_DEBUG("closing the connection from {}: idle for {} (connections.max.idle.ms)", stream().PeerName(),
@@ -56,8 +70,10 @@ void Socket::OnDeadline(absl::Duration now) {
 }
 
 void Socket::OnClosed(std::error_code) {
+  --*open_count_;
+  if (sasl_ != nullptr) sasl_->Stop();
   if (connection_.why().empty()) return;
-  SLOG_WARN_LIMITED("closed the connection from {}: {}", stream().PeerName(), connection_.why());
+  SLOG_WARN_LIMITED("closed the connection from {}: {}", stream().PeerName(), Printable(connection_.why()));
 }
 
 }  // namespace synod::broker::frontdoor

@@ -4,23 +4,37 @@
 #include <memory>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "broker/frontdoor/connection.h"
+#include "broker/frontdoor/sasl_authenticator.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/net/buffered_connection.h"
 
 namespace synod::broker::frontdoor {
 
-// Loop only. Closes itself once no byte has moved and no request was in progress for `idle_max`.
+// Loop only. Closes itself once no byte has moved and no request was in progress for `idle_max`, or if the client has
+// not authenticated in time.
 class Socket final : public net::BufferedConnection, public ConnectionHost {
  public:
-  Socket(std::unique_ptr<net::ByteStream> stream, const Clock* clock, absl::Duration idle_max,
-         const ConnectionLimits* limits, handlers::Dispatch* dispatch, handlers::Client client);
+  struct Parts {
+    Executor* loop;
+    const Clock* clock;
+    absl::Duration idle_max;
+    const ConnectionLimits* limits;
+    handlers::Dispatch* dispatch;
+    size_t* open_count;  // of its listener; includes this connection until it is closed
+  };
+
+  // `sasl` is null on a listener without SASL. Otherwise the client must authenticate by `login_deadline`.
+  Socket(std::unique_ptr<net::ByteStream> stream, const Parts& parts, handlers::Client client,
+         std::unique_ptr<SaslAuthenticator> sasl, absl::Duration login_deadline);
 
   // ConnectionHost
   void Wake() override;
+  void After(absl::Duration delay, Task task) override { loop_->PostAfter(delay, std::move(task)); }
 
  private:
   // net::BufferedConnection
@@ -34,9 +48,13 @@ class Socket final : public net::BufferedConnection, public ConnectionHost {
   void OnDeadline(absl::Duration now) override;
   void OnClosed(std::error_code error) override;
 
+  Executor* const loop_;
   const Clock* const clock_;
   const absl::Duration idle_max_;
+  size_t* const open_count_;
+  const absl::Duration login_deadline_;
   absl::Duration active_at_;  // when bytes last moved, either way, or an answer came
+  const std::unique_ptr<SaslAuthenticator> sasl_;
   Connection connection_;
 };
 

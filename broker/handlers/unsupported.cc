@@ -21,7 +21,7 @@ struct UnsupportedFeature {
 constexpr UnsupportedFeature kAclFeature = {ErrorCode::kSecurityDisabled,
                                             "Synod does not support ACLs: every client may do everything"};
 constexpr UnsupportedFeature kSaslFeature = {ErrorCode::kUnsupportedSaslMechanism,
-                                             "Synod does not support SASL: set security.protocol=PLAINTEXT"};
+                                             "this listener does not use SASL: check the port and security.protocol"};
 constexpr UnsupportedFeature kScramFeature = {ErrorCode::kUnsupportedVersion,
                                               "Synod does not support SASL, and stores no SCRAM credentials"};
 constexpr UnsupportedFeature kQuotaFeature = {ErrorCode::kUnsupportedVersion, "Synod does not support client quotas"};

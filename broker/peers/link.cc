@@ -14,13 +14,13 @@ namespace {
 constexpr size_t kFirstBufferBytes = 64 << 10;
 constexpr size_t kKeptBufferBytes = 2 << 20;  // one that grew beyond is given back when answers are small again
 constexpr size_t kMaxAnswerBytes = 256 << 20;
+constexpr double kRenewAt = 0.8;  // of the lifetime of a SASL session
 
 }  // namespace
 
-Link::Link(asio::io_context* context, process::NameResolver* resolver, PeerFetches::Address address, Observer observer)
-    : context_(context),
-      resolver_(resolver),
-      deadline_(*context),
+Link::Link(const Parts& parts, PeerFetches::Address address, Observer observer)
+    : parts_(parts),
+      deadline_(parts.loop->context()),
       address_(std::move(address)),
       observer_(std::move(observer)),
       in_(new char[kFirstBufferBytes]),
@@ -33,21 +33,69 @@ void Link::Begin(absl::Duration timeout, Take take) {
     if (error || turn != self->turn_) return;
     self->Fail(absl::DeadlineExceededError(absl::StrCat("no response within ", absl::FormatDuration(timeout))));
   });
-  stream_ != nullptr ? Send() : Connect(timeout);
+  stream_ != nullptr ? Proceed() : Connect(timeout);
 }
 
 void Link::Connect(absl::Duration timeout) {
   auto connected = [self = shared_from_this()](absl::StatusOr<std::unique_ptr<net::ByteStream>> stream) {
     if (self->closed_) return;
     if (!stream.ok()) return self->Fail(absl::UnavailableError(stream.status().message()));
-    self->stream_ = *std::move(stream);
-    self->Send();
+    self->Secure(*std::move(stream));
   };
-  net::ConnectTcp(context_, resolver_, address_.host, address_.port, timeout, std::move(connected));
+  net::ConnectTcp(&parts_.loop->context(), parts_.resolver, address_.host, address_.port, timeout,
+                  std::move(connected));
 }
 
-void Link::Send() {
-  unsent_ = out_;
+void Link::Secure(std::unique_ptr<net::ByteStream> plain) {
+  if (parts_.handshaker == nullptr) {
+    stream_ = std::move(plain);
+    return Proceed();
+  }
+  auto secured = [self = shared_from_this()](absl::StatusOr<net::SecuredStream> result) {
+    if (self->closed_) return;
+    if (!result.ok()) return self->Fail(absl::UnavailableError(result.status().message()));
+    self->stream_ = std::move(result->stream);
+    self->Proceed();
+  };
+  parts_.handshaker->Connect(std::move(plain), address_.host, parts_.security->tls, std::move(secured));
+}
+
+void Link::Proceed() {
+  if (parts_.security->sasl == nullptr || std::chrono::steady_clock::now() < login_due_) return Send(out_);
+  login_began_ = std::chrono::steady_clock::now();
+  login_.emplace(parts_.security->mechanism, parts_.security->sasl->Begin(address_.host));
+  ContinueLogin(login_->Begin());
+}
+
+void Link::ContinueLogin(SaslLogin::Action action) {
+  switch (action.kind) {
+    case SaslLogin::Action::Kind::kSend:
+      login_frame_ = std::move(action.bytes);
+      return Send(login_frame_);
+    case SaslLogin::Action::Kind::kEvaluate: {
+      auto evaluated = [loop = parts_.loop, link = weak_from_this()](auth::Step step) {
+        loop->Post([link, step = std::move(step)] {
+          const std::shared_ptr<Link> self = link.lock();
+          if (self != nullptr && !self->closed_) self->ContinueLogin(self->login_->Evaluated(step));
+        });
+      };
+      if (parts_.runner->Run(login_->exchange(), std::move(action.bytes), std::move(evaluated))) return;
+      return Fail(absl::UnavailableError("too many logins to other brokers are in progress"));
+    }
+    case SaslLogin::Action::Kind::kSucceeded:
+      login_due_ = std::chrono::steady_clock::time_point::max();
+      if (const auto lifetime = login_->lifetime())
+        login_due_ = login_began_ + absl::ToChronoNanoseconds(*lifetime * kRenewAt);
+      login_.reset();
+      login_frame_.clear();
+      return Send(out_);
+    case SaslLogin::Action::Kind::kFailed:
+      return Fail(absl::UnavailableError(action.bytes));
+  }
+}
+
+void Link::Send(std::string_view frame) {
+  unsent_ = frame;
   stream_->AsyncWriteAll({&unsent_, 1}, [self = shared_from_this()](std::error_code error) {
     if (self->closed_) return;
     if (error) return self->Fail(net::StreamErrorToStatus(error));
@@ -70,7 +118,8 @@ void Link::OnRead(net::IoResult result) {
   const size_t whole = protocol::kFrameSizeBytes + static_cast<size_t>(std::max<int64_t>(size, 0));
   if (size < 0 || whole > kMaxAnswerBytes || in_used_ > whole) {
     return Fail(absl::DataLossError(
-        absl::StrCat("invalid response size ", size, "; check advertised.listeners of that broker")));
+        absl::StrCat("invalid response size ", size,
+                     "; check advertised.listeners of that broker, and the protocol of its listener")));
   }
   if (in_used_ == whole) return OnAnswer(whole);
   if (whole > in_size_) {
@@ -84,6 +133,7 @@ void Link::OnRead(net::IoResult result) {
 
 void Link::OnAnswer(size_t bytes) {
   const std::string_view frame(in_.get() + protocol::kFrameSizeBytes, bytes - protocol::kFrameSizeBytes);
+  if (login_) return ContinueLogin(login_->Received(frame));
   if (protocol::CorrelationIdOf(frame) != correlation_id_) {
     return Fail(absl::DataLossError("the correlation id of the response does not match the request"));
   }

@@ -1,10 +1,11 @@
 // One connection to another broker, for one request at a time.
 #pragma once
 
-#include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
+#include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/peers/peer_fetches.h"
+#include "broker/peers/sasl_login.h"
 #include "broker/protocol/headers.h"
 #include "coordinator/net/byte_stream.h"
 #include "coordinator/process/name_resolver.h"
@@ -27,15 +29,23 @@ class Link : public std::enable_shared_from_this<Link> {
   // Told OK when the first answer has come, and the reason when the link fails. Never called after Close.
   using Observer = absl::AnyInvocable<void(const absl::Status&)>;
 
-  // `resolver` outlives every call of Ask.
-  Link(asio::io_context* context, process::NameResolver* resolver, PeerFetches::Address address, Observer observer);
+  // They are used until the link is closed.
+  struct Parts {
+    process::Loop* loop;
+    process::NameResolver* resolver;
+    const PeerSecurity* security;
+    net::TlsHandshaker* handshaker;  // null without TLS
+    auth::Runner* runner;            // null without SASL
+  };
+
+  Link(const Parts& parts, PeerFetches::Address address, Observer observer);
 
   const PeerFetches::Address& address() const { return address_; }
   bool idle() const { return !closed_ && !take_; }
   bool closed() const { return closed_; }
 
-  // Only when idle. Connects first if it has not yet. `done` is given the response, or an error as FetchSource has
-  // them; after an error the link is closed.
+  // Only when idle. Connects and authenticates first if it has not yet, and again if its session is about to expire.
+  // `done` is given the response, or an error as FetchSource has them; after an error the link is closed.
   template <typename Request>
   void Ask(const Request& request, int16_t version, absl::Duration timeout,
            absl::AnyInvocable<void(absl::StatusOr<const typename Request::Response*>)> done) {
@@ -56,26 +66,33 @@ class Link : public std::enable_shared_from_this<Link> {
   using Take = absl::AnyInvocable<bool(absl::StatusOr<std::string_view>)>;
   void Begin(absl::Duration timeout, Take take);
   void Connect(absl::Duration timeout);
-  void Send();
+  void Secure(std::unique_ptr<net::ByteStream> plain);
+  // Sends the request, after logging in if that is due.
+  void Proceed();
+  void ContinueLogin(SaslLogin::Action action);
+  void Send(std::string_view frame);
   // Reads into [in_used_, end) of the buffer.
   void Read(size_t end);
   void OnRead(net::IoResult result);
   void OnAnswer(size_t bytes);
   void Fail(absl::Status status);
 
-  asio::io_context* const context_;
-  process::NameResolver* const resolver_;
+  const Parts parts_;
   asio::steady_timer deadline_;
   const PeerFetches::Address address_;
   Observer observer_;
   std::unique_ptr<net::ByteStream> stream_;  // null until connected
   bool answered_ = false;                    // at least once
   bool closed_ = false;
+  std::optional<SaslLogin> login_;  // while one is in progress
+  std::string login_frame_;
+  std::chrono::steady_clock::time_point login_began_;
+  std::chrono::steady_clock::time_point login_due_ = std::chrono::steady_clock::time_point::min();
   uint64_t turn_ = 0;  // counts the requests: a deadline of an earlier one means nothing
   Take take_;
   int32_t correlation_id_ = 0;
   std::string out_;
-  std::string_view unsent_;     // of `out_`, for the stream
+  std::string_view unsent_;     // of `out_` or `login_frame_`, for the stream
   std::unique_ptr<char[]> in_;  // as large as the largest answer so far
   size_t in_size_ = 0;
   size_t in_used_ = 0;  // by the current answer

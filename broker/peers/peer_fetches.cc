@@ -5,12 +5,19 @@
 #include "broker/peers/link.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/printable.h"
 
 namespace synod::broker::peers {
 
 PeerFetches::PeerFetches(process::Loop* loop, std::function<std::optional<Address>(BrokerId)> address_of,
-                         process::NameLookUp look_up)
-    : loop_(loop), address_of_(std::move(address_of)), resolver_(&loop->context(), std::move(look_up)) {}
+                         process::NameLookUp look_up, PeerSecurity security)
+    : loop_(loop),
+      address_of_(std::move(address_of)),
+      resolver_(&loop->context(), std::move(look_up)),
+      security_(std::move(security)) {
+  if (security_.tls != nullptr) handshaker_ = net::TlsHandshaker::Create(loop_, {});
+  if (security_.sasl != nullptr) runner_ = std::make_unique<auth::Runner>(auth::Runner::Options{});
+}
 
 PeerFetches::~PeerFetches() {
   for (const auto& [broker, peer] : peers_) {
@@ -45,14 +52,15 @@ std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {
   const auto idle = std::find_if(links.begin(), links.end(), [&](const auto& link) { return link->idle(); });
   if (idle != links.end()) return *idle;
   auto observer = [this, broker, at = *address](const absl::Status& status) { LogChange(broker, at, status); };
-  return links.emplace_back(std::make_shared<Link>(&loop_->context(), &resolver_, *address, std::move(observer)));
+  const Link::Parts parts{loop_, &resolver_, &security_, handshaker_.get(), runner_.get()};
+  return links.emplace_back(std::make_shared<Link>(parts, *address, std::move(observer)));
 }
 
 void PeerFetches::LogChange(BrokerId broker, const Address& address, const absl::Status& status) {
   Peer& peer = peers_.at(broker);
   const bool was_reachable = std::exchange(peer.reachable, status.ok());
   const std::string at = HostPort(address.host, address.port);
-  const std::string reason(status.message());
+  const std::string reason = Printable(std::string(status.message()));
   if (status.ok()) {
     peer.failures.Reset();
     if (!was_reachable) SLOG_INFO_LIMITED("connected to broker {} at {}", broker.value(), at);

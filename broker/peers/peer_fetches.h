@@ -1,4 +1,4 @@
-// Requests to other brokers over TCP.
+// Requests to other brokers, over the inter-broker listener.
 #pragma once
 
 #include <cstdint>
@@ -11,13 +11,23 @@
 #include <vector>
 
 #include "broker/replication/fetch_source.h"
+#include "coordinator/auth/exchange.h"
+#include "coordinator/auth/runner.h"
 #include "coordinator/net/failure_filter.h"
+#include "coordinator/net/tls_handshaker.h"
 #include "coordinator/process/loop.h"
 #include "coordinator/process/name_resolver.h"
 
 namespace synod::broker::peers {
 
 class Link;
+
+// How this broker connects to the others (A15).
+struct PeerSecurity {
+  std::shared_ptr<tls::Context> tls = nullptr;            // null: no TLS
+  std::shared_ptr<const auth::Mechanism> sasl = nullptr;  // the client side; null: no SASL
+  std::string mechanism = {};                             // its name
+};
 
 // Loop thread only. Connections are made when a request needs one, and kept; a leader has as many as requests are out
 // at once, mostly one.
@@ -28,9 +38,10 @@ class PeerFetches final : public replication::FetchSource {
     uint16_t port = 0;
     bool operator==(const Address&) const = default;
   };
-  // `address_of` tells where a broker is now; nullopt: it is not registered. The loop outlives the object.
+  // `address_of` tells where a broker is now; nullopt: it is not registered, or not with a listener that this broker
+  // can use. The loop outlives the object.
   PeerFetches(process::Loop* loop, std::function<std::optional<Address>(BrokerId)> address_of,
-              process::NameLookUp look_up = process::SystemLookUp);
+              process::NameLookUp look_up = process::SystemLookUp, PeerSecurity security = {});
   ~PeerFetches() override;
   PeerFetches(const PeerFetches&) = delete;
 
@@ -56,6 +67,9 @@ class PeerFetches final : public replication::FetchSource {
   process::Loop* const loop_;
   const std::function<std::optional<Address>(BrokerId)> address_of_;
   process::NameResolver resolver_;
+  const PeerSecurity security_;
+  std::unique_ptr<net::TlsHandshaker> handshaker_;  // null without TLS
+  std::unique_ptr<auth::Runner> runner_;            // null without SASL
   std::map<BrokerId, Peer> peers_;
 };
 

@@ -57,7 +57,12 @@ class Parser {
     raw_.config.options.topic_defaults = cluster::ReadTopicDefaults(topic_defaults_).values;
     SYNOD_RETURN_IF_ERROR(CompleteConfig(host_name, &raw_));
     for (const auto& [why, properties] : without_effect_) {
-      raw_.config.warnings.push_back(absl::StrCat(absl::StrJoin(properties, ", "), ": no effect: ", why));
+      std::vector<std::string> unused;
+      for (const Property* property : properties) {
+        if (!raw_.used.contains(property->key)) unused.push_back(Describe(*property));
+      }
+      if (!unused.empty())
+        raw_.config.warnings.push_back(absl::StrCat(absl::StrJoin(unused, ", "), ": no effect: ", why));
     }
     for (const auto& [key, property] : raw_.given) {
       raw_.config.given.emplace_back(runtime::RedactedKey(property), runtime::RedactedValue(property));
@@ -107,13 +112,13 @@ class Parser {
 
   // Many keys have the same reason: one line of the log for all of them.
   void WithoutEffect(const Property& property, absl::string_view why) {
-    without_effect_[std::string(why)].push_back(Describe(property));
+    without_effect_[std::string(why)].push_back(&property);
   }
 
   RawConfig raw_;
   const runtime::KeyTable keys_ = MakeKeyTable(&raw_.config);
   cluster::ConfigText topic_defaults_;
-  std::map<std::string, std::vector<std::string>> without_effect_;  // by the reason
+  std::map<std::string, std::vector<const Property*>> without_effect_;  // by the reason
 };
 
 std::string HostName() {

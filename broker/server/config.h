@@ -15,15 +15,17 @@
 #include "absl/time/time.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/options.h"
+#include "broker/server/security_config.h"
 #include "coordinator/tls/settings.h"
 
 namespace synod::broker::server {
 
-// Where clients and other brokers come in. All speak plain text.
+// Where clients and other brokers come in.
 struct Listener {
-  std::string name;     // "PLAINTEXT", in capitals
-  std::string address;  // to listen at, without brackets
-  uint16_t port = 0;    // 0: any free one
+  std::string name;                    // "PLAINTEXT", in capitals
+  std::string address;                 // to listen at, without brackets
+  uint16_t port = 0;                   // 0: any free one
+  std::string protocol = "PLAINTEXT";  // or "SSL", "SASL_PLAINTEXT", "SASL_SSL"
   bool operator==(const Listener&) const = default;
 };
 
@@ -37,6 +39,7 @@ struct BrokerConfig {
   std::vector<cluster::Endpoint> endpoints;
   uint32_t max_connections = INT32_MAX;                     // max.connections
   absl::Duration connections_max_idle = absl::Minutes(10);  // connections.max.idle.ms
+  SecurityConfig security;
   // ---- the ensemble ----
   std::string ensemble;                                // zookeeper.connect without the chroot: "host:2181,host:2181"
   std::string chroot;                                  // "/kafka", or empty

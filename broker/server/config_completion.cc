@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "broker/server/config_security.h"
 #include "broker/server/listeners.h"
 #include "coordinator/base/status_macros.h"
 
@@ -44,6 +45,7 @@ class Completion {
     SYNOD_RETURN_IF_ERROR(TakeLogDirectory());
     SYNOD_RETURN_IF_ERROR(TakeEnsemble());
     SYNOD_RETURN_IF_ERROR(CompleteListeners(host_name_, &raw_));
+    SYNOD_RETURN_IF_ERROR(CompleteSecurity(&raw_));
     return CheckTogether();
   }
 

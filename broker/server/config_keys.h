@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "broker/server/config.h"
@@ -18,6 +19,7 @@ inline constexpr runtime::Dialect kDialect = runtime::Dialect::kKafka;
 struct RawConfig {
   BrokerConfig config;
   std::map<std::string, Property> given;  // by key; the last of each counts
+  std::set<std::string> used;             // keys in the table of ineffective keys that have an effect in this file
 
   // Null: not given, or given without a value, which means the same in Kafka.
   const Property* Find(const std::string& key) const;

@@ -10,9 +10,9 @@ constexpr std::string_view kOneLoop =
 constexpr std::string_view kKraft =
     "KRaft is not supported; cluster metadata is stored in the ensemble (zookeeper.connect), and the brokers elect the "
     "controller";
-constexpr std::string_view kTls = "TLS is not supported, and no listener requires it";
-constexpr std::string_view kSasl = "SASL is not supported, and no listener requires it";
-constexpr std::string_view kTokens = "delegation tokens require SASL, which is not supported";
+constexpr std::string_view kTls = "no listener uses this TLS setting";
+constexpr std::string_view kSasl = "no listener uses this SASL setting";
+constexpr std::string_view kTokens = "delegation tokens are not supported";
 constexpr std::string_view kAcls = "authorization is not supported; every client that can connect has full access";
 constexpr std::string_view kEnsembleTls =
     "connections to the ensemble are not encrypted; keep them on a private network and remove this key";
@@ -63,12 +63,15 @@ constexpr runtime::IneffectiveKey kTable[] = {
      "config providers are not supported, so values like ${file:...} would be read literally; replace them with the "
      "actual values and remove this key",
      kRefused},
-    {"security.protocol", "plaintext", "TLS and SASL are not supported: all listeners use plain text", kRefused},
+    {"security.protocol", "plaintext", "this is a key of clients; a broker's protocols are set in listeners"},
     {"principal.builder.class", "", kNoJava},
     {"security.providers", "", kNoJava},
     {"ssl.*", "", kTls},
+    {"sasl.jaas.config", "", "brokers read only listener.name.LISTENER.MECHANISM.sasl.jaas.config"},
     {"sasl.*", "", kSasl},
-    {"listener.name.*", "", "per-listener settings are not supported; all listeners use PLAINTEXT and the same limits"},
+    {"java.security.*", "", kSasl},
+    {"listener.name.*", "",
+     "only the TLS and SASL settings that a listener uses can be set for it; all listeners have the same limits"},
     {"connections.max.reauth.ms", "0", kSasl},
     {"connection.failed.authentication.delay.ms", "", kSasl},
     {"delegation.token.*", "", kTokens},

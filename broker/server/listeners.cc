@@ -96,7 +96,7 @@ class ListenerCompletion {
     return absl::OkStatus();
   }
 
-  // What KRaft sends over these listeners goes to the ensemble here, in plain text.
+  // What KRaft sends over these listeners goes to the ensemble here.
   absl::Status TakeControllers() {
     const Property* property = raw_.Find("controller.listener.names");
     if (property == nullptr) return absl::OkStatus();
@@ -104,10 +104,12 @@ class ListenerCompletion {
       controllers_.insert(name);
       const auto protocol = protocols_.find(name);
       if (protocol == protocols_.end() || protocol->second == kPlain) continue;
+      if (absl::EqualsIgnoreCase(raw_.ValueOf("zookeeper.ssl.client.enable"), "true")) continue;
       return InvalidProperty(*property,
                              absl::StrCat(name, " requires ", protocol->second,
-                                          ", but cluster metadata is sent to the ensemble unencrypted: map ", name,
-                                          " to PLAINTEXT in ", kProtocols, " if the network is trusted"));
+                                          ", but cluster metadata is sent to the ensemble unencrypted: set "
+                                          "zookeeper.ssl.client.enable=true, or map ",
+                                          name, " to PLAINTEXT in ", kProtocols, " if the network is trusted"));
     }
     return absl::OkStatus();
   }
@@ -123,8 +125,7 @@ class ListenerCompletion {
                          " is ignored: it is a KRaft controller listener, and KRaft is not supported"));
         continue;
       }
-      SYNOD_RETURN_IF_ERROR(CheckProtocol(listener));
-      SYNOD_RETURN_IF_ERROR(CheckClientAuth(listener));
+      SYNOD_RETURN_IF_ERROR(TakeProtocolOf(&listener));
       if (listener.address.empty()) {
         listener.address = "127.0.0.1";
         config_.warnings.push_back(absl::StrCat(
@@ -138,28 +139,15 @@ class ListenerCompletion {
     return CheckPorts();
   }
 
-  absl::Status CheckProtocol(const Listener& listener) const {
-    auto protocol = protocols_.find(listener.name);
+  absl::Status TakeProtocolOf(Listener* listener) const {
+    auto protocol = protocols_.find(listener->name);
     if (protocol == protocols_.end()) {
-      return InvalidProperty(Source(), absl::StrCat(listener.name, " has no security protocol: add ", listener.name,
-                                                    ":PLAINTEXT to ", kProtocols));
+      return InvalidProperty(
+          Source(), absl::StrCat(listener->name, " has no security protocol: add ", listener->name, ":PLAINTEXT to ",
+                                 kProtocols, ", or SSL, SASL_PLAINTEXT or SASL_SSL"));
     }
-    if (protocol->second == kPlain) return absl::OkStatus();
-    return InvalidProperty(Source(),
-                           absl::StrCat(listener.name, " uses ", protocol->second,
-                                        ", which is not supported: connections would be neither encrypted nor "
-                                        "authenticated. Use PLAINTEXT on a private network or behind a TLS proxy"));
-  }
-
-  absl::Status CheckClientAuth(const Listener& listener) const {
-    const Property* own =
-        raw_.Find(absl::StrCat("listener.name.", absl::AsciiStrToLower(listener.name), ".ssl.client.auth"));
-    const Property* property = own != nullptr ? own : raw_.Find("ssl.client.auth");
-    if (property == nullptr || !absl::EqualsIgnoreCase(property->value, "required")) return absl::OkStatus();
-    return InvalidProperty(*property,
-                           absl::StrCat("TLS is not supported, so ", listener.name,
-                                        " would admit clients without a certificate: remove the key if that is "
-                                        "acceptable"));
+    listener->protocol = protocol->second;
+    return absl::OkStatus();
   }
 
   // One of IPv4 and one of IPv6 may share a port.
@@ -181,7 +169,7 @@ class ListenerCompletion {
     if (property == nullptr) {
       for (const Listener& listener : config_.listeners) {
         const std::string host = IsAnyAddress(listener.address) ? host_name_ : listener.address;
-        config_.endpoints.push_back({listener.name, host, listener.port});
+        config_.endpoints.push_back({listener.name, host, listener.port, listener.protocol});
       }
       return absl::OkStatus();
     }
@@ -201,7 +189,7 @@ class ListenerCompletion {
         return InvalidProperty(
             *property, absl::StrCat(listener.name, " is not among the listeners: ", NamesOf(config_.listeners)));
       if (listener.address.empty()) listener.address = host_name_;
-      config_.endpoints.push_back({listener.name, listener.address, listener.port});
+      config_.endpoints.push_back({listener.name, listener.address, listener.port, protocols_.at(listener.name)});
     }
     return absl::OkStatus();
   }
@@ -213,16 +201,20 @@ class ListenerCompletion {
       return InvalidProperty(*protocol, "cannot be combined with inter.broker.listener.name: remove one of them");
     std::string wanted = name != nullptr ? name->value : protocol != nullptr ? protocol->value : kPlain;
     wanted = absl::AsciiStrToUpper(wanted);
-    if (protocol != nullptr && wanted != kPlain)
-      return InvalidProperty(*protocol, "only PLAINTEXT is supported between brokers");
     std::vector<cluster::Endpoint>& all = config_.endpoints;
     auto found = std::find_if(all.begin(), all.end(), [&](const cluster::Endpoint& e) { return e.listener == wanted; });
+    // The only one there is needs no naming.
+    if (name == nullptr && all.size() == 1) found = all.begin();
+    if (protocol != nullptr && (found == all.end() || found->protocol != wanted)) {
+      return InvalidProperty(*protocol,
+                             absl::StrCat("no advertised listener has this name and protocol: add one, or set "
+                                          "inter.broker.listener.name instead, to one of ",
+                                          NamesOf(all)));
+    }
     if (found != all.end()) {
       std::rotate(all.begin(), found, found + 1);
       return absl::OkStatus();
     }
-    // The only one there is needs no naming.
-    if (name == nullptr && all.size() == 1) return absl::OkStatus();
     const std::string what = absl::StrCat("must be one of the advertised listeners: ", NamesOf(all));
     if (name != nullptr) return InvalidProperty(*name, what);
     return absl::InvalidArgumentError(absl::StrCat(

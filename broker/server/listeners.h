@@ -12,8 +12,8 @@
 namespace synod::broker::server {
 
 // Fills config.listeners and config.endpoints. A listener without an address is served on loopback alone, with a
-// warning. InvalidArgument: a malformed list; a name, or a port, that stands twice; a listener that is to speak TLS or
-// SASL, neither of which is offered; an advertised one that is not listened at, or whose address nobody can connect to;
+// warning. InvalidArgument: a malformed list; a name, or a port, that stands twice; a listener without a protocol;
+// an advertised one that is not listened at, or whose address nobody can connect to;
 // none for the other brokers.
 absl::Status CompleteListeners(std::string_view host_name, RawConfig* raw);
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/server/config.h"
+#include "broker/server/listener_security.h"
 #include "broker/server/server.h"
 #include "coordinator/base/build_version.h"
 #include "coordinator/base/status_macros.h"
@@ -60,7 +61,9 @@ absl::StatusOr<int> ServeOrVerify(const runtime::Arguments& arguments) {
   SYNOD_ASSIGN_OR_RETURN(const std::string path, arguments.ConfigFile());
   const absl::StatusOr<BrokerConfig> config = LoadConfig(path, arguments.Values("--override"));
   if (!config.ok()) return runtime::Fail(config.status());
-  return arguments.Has("--verify") ? PrintSettings(*config) : Serve(*config, path);
+  if (!arguments.Has("--verify")) return Serve(*config, path);
+  const absl::Status secure = CheckListenerSecurity(*config);
+  return secure.ok() ? PrintSettings(*config) : runtime::Fail(secure);
 }
 
 std::vector<runtime::Mode> Modes() {

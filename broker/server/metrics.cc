@@ -40,6 +40,23 @@ void Requests(const node::Figures& f, PrometheusText* out) {
   out->Counter("synod_broker_connections_opened_total", "Connections accepted").Add(f.connections_opened);
 }
 
+void Logins(const node::Figures& f, PrometheusText* out) {
+  out->Gauge("synod_broker_listener_connections", "Open connections, by listener and security protocol");
+  for (const node::ListenerConnections& at : f.listeners)
+    out->Add(at.open, {{"listener", at.listener}, {"protocol", at.protocol}});
+  out->Gauge("synod_broker_unauthenticated_connections", "Connections in the TLS handshake or in SASL authentication")
+      .Add(f.connections_unauthenticated);
+  out->Counter("synod_broker_connections_refused_total", "Connections closed at once because of a connection limit")
+      .Add(f.connections_refused);
+  out->Counter("synod_broker_logins_total",
+               "Authentications and re-authentications, by listener, mechanism and result");
+  for (const node::LoginCount& login : f.logins) {
+    out->Add(login.count, {{"listener", login.listener},
+                           {"mechanism", login.mechanism},
+                           {"result", login.succeeded ? "success" : "failure"}});
+  }
+}
+
 void Records(const node::Figures& f, PrometheusText* out) {
   out->Counter("synod_broker_produced_bytes_total", "Bytes of records appended as a leader")
       .Add(f.produced_records_bytes);
@@ -129,6 +146,7 @@ std::string MetricsText(const node::Figures& figures, const process::ProcessUse&
   PrometheusText out;
   Cluster(figures, &out);
   Requests(figures, &out);
+  Logins(figures, &out);
   Records(figures, &out);
   Partitions(figures, &out);
   Groups(figures, &out);

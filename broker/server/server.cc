@@ -20,7 +20,9 @@
 #include "broker/server/admin.h"
 #include "broker/server/advertised.h"
 #include "broker/server/audit_log.h"
+#include "broker/server/listener_security.h"
 #include "broker/server/log_directory.h"
+#include "coordinator/auth/scram.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -33,6 +35,7 @@
 #include "coordinator/process/worker_thread.h"
 #include "coordinator/storage/files/posix_file.h"
 #include "coordinator/storage/files/sync_pool.h"
+#include "coordinator/tls/reloader.h"
 
 namespace synod::broker::server {
 namespace {
@@ -54,6 +57,17 @@ std::string FreshId() {
   const std::array<uint64_t, 2> words = {SystemRandom(), SystemRandom()};
   std::memcpy(id.bytes.data(), words.data(), id.bytes.size());
   return id.ToString();
+}
+
+void AddListenerFigures(const BrokerConfig& config, const frontdoor::Listeners& listeners, node::Figures* figures) {
+  figures->connections = static_cast<int32_t>(listeners.open_connections());
+  figures->connections_opened = listeners.accepted_connections();
+  figures->connections_unauthenticated = listeners.unauthenticated_connections();
+  figures->connections_refused = listeners.refused_connections();
+  for (const Listener& listener : config.listeners)
+    figures->listeners.push_back({listener.name, listener.protocol, listeners.open_connections(listener.name)});
+  for (const auto& [key, count] : listeners.logins())
+    figures->logins.push_back({std::get<0>(key), std::get<1>(key), std::get<2>(key), count});
 }
 
 }  // namespace
@@ -117,6 +131,9 @@ struct Server::Impl {
   process::WorkerThread worker;
   process::WorkerThread disk_reads;
   process::WorkerThread validation;
+  tls::Reloader tls_reloader;
+  const std::shared_ptr<auth::ScramUsers> scram_users = std::make_shared<auth::ScramUsers>();
+  ListenerSecurity security;
   std::unique_ptr<LogDirectory> directory;
   std::unique_ptr<audit::Log> audit;  // null while auditing is off
   cluster::ClusterImage image;
@@ -138,6 +155,7 @@ struct Server::Impl {
 // ---- starting ----
 
 absl::Status Server::Impl::Start() {
+  SYNOD_ASSIGN_OR_RETURN(security, LoadListenerSecurity(config, &tls_reloader, scram_users));
   SYNOD_RETURN_IF_ERROR(OpenDirectory());
   SYNOD_ASSIGN_OR_RETURN(audit, OpenAuditLog(config));
   // From now on /ready says what is missing.
@@ -229,12 +247,11 @@ absl::Status Server::Impl::FindCluster() {
 }
 
 void Server::Impl::BuildNode() {
-  fetches =
-      std::make_unique<peers::PeerFetches>(&loop, [this](BrokerId id) -> std::optional<peers::PeerFetches::Address> {
-        const cluster::BrokerInfo* broker = image.broker(id);
-        if (broker == nullptr) return std::nullopt;
-        return peers::PeerFetches::Address{broker->endpoints[0].host, broker->endpoints[0].port};
-      });
+  const auto address_of = [this](BrokerId id) -> std::optional<peers::PeerFetches::Address> {
+    const cluster::BrokerInfo* broker = image.broker(id);
+    return broker == nullptr ? std::nullopt : InterBrokerAddress(config.endpoints[0], *broker);
+  };
+  fetches = std::make_unique<peers::PeerFetches>(&loop, address_of, process::SystemLookUp, security.peers);
   node::Node::Parts parts;
   parts.options = &options;
   parts.clock = &clock;
@@ -271,8 +288,10 @@ absl::Status Server::Impl::FollowCluster() {
 
 absl::Status Server::Impl::Listen() {
   frontdoor::ListenersConfig how;
-  for (const Listener& listener : config.listeners)
-    how.addresses.push_back({listener.name, listener.address, listener.port});
+  how.addresses = security.listeners;
+  how.admission = {config.security.authentication_timeout, config.security.unauthenticated_max,
+                   config.security.unauthenticated_per_address_max};
+  how.audit = node->dispatch()->audit();
   how.connections_max = config.max_connections;
   how.idle_max = config.connections_max_idle;
   how.limits.request_bytes_max = static_cast<size_t>(options.socket_request_max_bytes);
@@ -343,6 +362,7 @@ void Server::Impl::OnImage(const cluster::ImageDelta& delta) {
 void Server::Impl::CheckAdvertised() {
   worker.Post([endpoints = endpoints, id = options.id] {
     for (const cluster::Endpoint& endpoint : endpoints) {
+      if (endpoint.protocol != "PLAINTEXT") continue;  // the check has no credentials
       if (std::optional<std::string> problem = ProblemOfAdvertised(endpoint, id, kAdvertisedWithin))
         SLOG_ERROR("{}", *problem);
     }
@@ -354,10 +374,7 @@ node::Figures Server::Impl::Figures() const {
   figures.broker = options.id;
   figures.readiness.leaving = leaving;
   if (ensemble != nullptr) figures.ensemble = coordination::SessionStateName(ensemble->state());
-  if (listeners != nullptr) {
-    figures.connections = static_cast<int32_t>(listeners->open_connections());
-    figures.connections_opened = listeners->accepted_connections();
-  }
+  if (listeners != nullptr) AddListenerFigures(config, *listeners, &figures);
   return figures;
 }
 

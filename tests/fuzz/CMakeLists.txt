@@ -9,7 +9,7 @@ set(sources connection.cc kafka.cc kafka_frames.cc request.cc targets.cc peer_me
 set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc coordinator/server/server_list.cc
   coordinator/server/config.cc coordinator/server/config_completion.cc coordinator/server/config_keys.cc
   coordinator/server/ineffective_keys.cc broker/server/config.cc broker/server/config_completion.cc
-  broker/server/config_keys.cc broker/server/ineffective_keys.cc broker/server/listeners.cc
+  broker/server/config_keys.cc broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/config_security.cc
   coordinator/runtime/config_file.cc coordinator/runtime/config_values.cc coordinator/runtime/key_table.cc
   coordinator/server/config_access.cc coordinator/server/config_authentication.cc broker/server/config_auth_file.cc
   broker/frontdoor/frame_reader.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc

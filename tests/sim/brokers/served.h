@@ -4,6 +4,7 @@
 #include <array>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "broker/frontdoor/connection.h"
 #include "tests/sim/brokers/wire.h"
@@ -16,6 +17,7 @@ class Served final : public broker::frontdoor::ConnectionHost {
   Served(Executor* loop, broker::handlers::Dispatch* dispatch, std::shared_ptr<Wire> wire);
   void Received(const std::string& bytes);
   void Wake() override;
+  void After(absl::Duration delay, Task task) override { loop_->PostAfter(delay, std::move(task)); }
 
  private:
   void Turn();

@@ -53,6 +53,7 @@ class ConnectionTest : public ::testing::Test, public ConnectionHost {
         });
   }
   void Wake() override { woken_ = true; }
+  void After(absl::Duration delay, Task task) override { timers_.emplace_back(delay, std::move(task)); }
 
   std::string Request(const std::string& name, size_t bytes = 0) {
     std::string frame;
@@ -118,10 +119,25 @@ class ConnectionTest : public ::testing::Test, public ConnectionHost {
   std::map<int32_t, std::string> names_;
   int32_t last_id_ = 0;
   bool woken_ = false;
+  std::vector<std::pair<absl::Duration, Task>> timers_;
   ConnectionLimits limits_;
   std::unique_ptr<Connection> connection_ =
       std::make_unique<Connection>(&limits_, &dispatch_, handlers::Client{"10.0.0.1", "PLAINTEXT"}, this);
 };
+
+TEST_F(ConnectionTest, ThrottledClientGetsItsAnswerAndThenWaits) {
+  Receive(Request("h1") + Request("h2"));
+  std::exchange(heartbeats_["h1"], nullptr)(HeartbeatResponse{.throttle_time_ms = 250});
+  EXPECT_THAT(Sent(), ElementsAre("h1"));
+  EXPECT_THAT(begun_, ElementsAre("h1"));
+  EXPECT_FALSE(connection_->wants_input() || connection_->idle());
+  ASSERT_EQ(timers_.size(), 1);
+  EXPECT_EQ(timers_[0].first, absl::Milliseconds(250));
+  timers_[0].second();
+  EXPECT_TRUE(woken_);
+  connection_->Continue();
+  EXPECT_THAT(begun_, ElementsAre("h1", "h2"));
+}
 
 TEST_F(ConnectionTest, B15ProducesBeginOneAtATimeWhileValidationIsBacklogged) {
   dispatch_.SetProduceBacklog([] { return true; });

@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "broker/server/listener_security.h"
+#include "broker/server/principal_rules.h"
 
 namespace synod::broker::server {
 namespace {
@@ -61,13 +63,42 @@ TEST(Listeners, AnAdvertisedOneMustLeadSomewhere) {
               HasSubstr("EXTERNAL is not among the listeners: PLAINTEXT"));
 }
 
-TEST(Listeners, NoneSpeaksTlsOrSaslSilently) {
-  for (const char* protocol : {"SSL", "SASL_PLAINTEXT", "SASL_SSL"}) {
+TEST(Listeners, A8SubjectsAreMappedAsInKafka) {
+  const auto map = [](const char* rules, const char* subject) {
+    const absl::StatusOr<PrincipalRules> parsed = PrincipalRules::Parse(rules);
+    return parsed.ok() ? parsed->Map(subject).value_or("(refused)") : "(invalid)";
+  };
+  const char* rules = "RULE:^CN=(.*?),OU=Service.*$/$1/L, RULE:^CN=(.*?),OU=(.*?)$/$1@$2/U,DEFAULT";
+  EXPECT_EQ(map(rules, "CN=Émile,OU=ServiceUsers,O=x"), "émile");
+  EXPECT_EQ(map(rules, "CN=bob,OU=ops"), "BOB@OPS");
+  EXPECT_EQ(map(rules, "O=x,CN=bob,OU=ops"), "O=x,CN=bob,OU=ops");
+  EXPECT_EQ(map("RULE:CN=a\\/(b)/\\/$1$2$10/", "CN=a/b"), "/b$2b0");
+  EXPECT_EQ(map("RULE:.*/x/", "CN=a"), "xx") << "as String.replaceAll";
+  EXPECT_EQ(map("RULE:CN=a/a/", "CN=ab"), "(refused)");
+  EXPECT_EQ(map("RULE:CN=(.*)/$1/,DEFAULT", "CN="), "(refused)");
+  for (const char* bad : {"RULE:a/b", "RULE:(/b/", "RULE:a/b/X", "default"})
+    EXPECT_EQ(map(bad, "a"), "(invalid)") << bad;
+}
+
+TEST(Listeners, A15AFollowerUsesItsOwnListenerAndNeverAWeakerOne) {
+  cluster::BrokerInfo leader;
+  leader.endpoints = {{"OLD", "h", 1}, {"NEW", "h", 2, "SSL"}};
+  const auto port = [&](const char* name, const char* protocol) {
+    return InterBrokerAddress({name, "me", 9, protocol}, leader).value_or(peers::PeerFetches::Address{}).port;
+  };
+  EXPECT_EQ(port("NEW", "SSL"), 2);
+  EXPECT_EQ(port("OTHER", "PLAINTEXT"), 1);
+  EXPECT_EQ(port("OTHER", "SSL"), 0);
+  EXPECT_EQ(port("OLD", "SSL"), 0);
+}
+
+TEST(Listeners, A2NoneFallsBackToPlaintext) {
+  for (const char* protocol : {"SSL", "SASL_SSL"})
     EXPECT_THAT(ListenersError(absl::StrCat("listeners=", protocol, "://127.0.0.1:9093\n")),
-                AllOf(HasSubstr(absl::StrCat(" uses ", protocol)), HasSubstr("not supported"), HasSubstr("TLS proxy")));
-  }
-  EXPECT_THAT(ListenersError("listeners=CLIENTS://127.0.0.1:9093\nlistener.security.protocol.map=CLIENTS:SSL\n"),
-              HasSubstr("CLIENTS uses SSL"));
+                HasSubstr("has no key store"));
+  EXPECT_THAT(ListenersError("listeners=SSL://127.0.0.1:9093\nlistener.security.protocol.map=SSL:PLAINTEXT\n"
+                             "security.inter.broker.protocol=SSL\n"),
+              HasSubstr("no advertised listener has this name and protocol"));
   // A protocol that no listener uses asks for nothing: Kafka's own default map names them all.
   EXPECT_TRUE(ParseListeners("listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL\n").ok());
 }
