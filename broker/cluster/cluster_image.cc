@@ -6,6 +6,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/acl_image.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -70,6 +71,7 @@ struct ClusterImage::Parts {
   Elections elections;
   std::map<std::string, std::string> problems;
   ImageHistory history;
+  AclImage acls;
   std::map<std::string, int64_t> topic_czxids;
 
   // Takes in one znode. nullopt and an error become the same: there is none.
@@ -297,8 +299,9 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
   problems.erase(change.path);
   switch (path.kind) {
     case Kind::kOther:
-    case Kind::kAcl:
       break;
+    case Kind::kAcl:
+      return acls.Take(change);
     case Kind::kClusterId:
       cluster_id = ValueOf(change, DecodeClusterId(change.data.value_or(""))).value_or("");
       if (expected_cluster_id.empty()) expected_cluster_id = cluster_id;
@@ -369,6 +372,7 @@ ImageDelta ClusterImage::Apply(const std::vector<ZnodeChange>& changes, int64_t 
   ImageDelta delta;
   for (const ZnodeChange& change : changes) parts_->Take(change, &delta);
   parts_->zxid = std::max(parts_->zxid, zxid);
+  delta.acls = parts_->acls.Publish(*this);
   return delta;
 }
 
@@ -385,6 +389,7 @@ ImageDelta ClusterImage::Replace(const std::vector<ZnodeChange>& nodes, int64_t 
   for (const ZnodeChange& change : gone) parts_->Take(change, &delta);
   for (const ZnodeChange& node : nodes) parts_->Take(node, &delta);
   parts_->zxid = zxid;
+  delta.acls = parts_->acls.Publish(*this);
   return delta;
 }
 
@@ -435,6 +440,7 @@ const Config& ClusterImage::broker_config(const std::string& entity) const {
 }
 
 const std::map<std::string, Config>& ClusterImage::client_configs() const { return parts_->client_configs; }
+const access::AclTable& ClusterImage::acls() const { return parts_->acls.table(); }
 bool ClusterImage::has_topic_config(const std::string& topic) const { return parts_->topic_configs.contains(topic); }
 const std::map<TopicId, Tombstone>& ClusterImage::tombstones() const { return parts_->tombstones; }
 const QuarantineReports& ClusterImage::quarantine_reports() const { return parts_->reports; }
@@ -484,6 +490,7 @@ std::vector<std::string> ClusterImage::problems() const {
   if (cluster_id_lost())
     lines.push_back(absl::StrCat("/cluster/id: missing or changed; expected the id ", expected_cluster_id()));
   for (const auto& [path, what] : parts_->problems) lines.push_back(absl::StrCat(path, ": ", what));
+  for (const auto& [path, what] : parts_->acls.problems()) lines.push_back(absl::StrCat(path, ": ", what));
   return lines;
 }
 

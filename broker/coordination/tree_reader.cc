@@ -45,6 +45,7 @@ class TreeReading : public std::enable_shared_from_this<TreeReading> {
     parents_.clear();
     for (size_t i = 0; i < names_.size(); ++i) {
       client::ReadResult& node = read.value().results[i];
+      if (node.error == ErrorCode::kNoAuth) NoteForbidden(names_[i]);
       if (node.error != ErrorCode::kOk || !node.stat.has_value()) {
         content_.newest = std::max(content_.newest, read->zxid);  // it went meanwhile
         continue;
@@ -57,6 +58,12 @@ class TreeReading : public std::enable_shared_from_this<TreeReading> {
     }
     if (parents_.empty()) return done_(std::move(content_));
     ReadNames();
+  }
+
+  // Other znodes that this broker may not read are left out. That would turn a Deny into an Allow (A14).
+  void NoteForbidden(const std::string& path) {
+    if (cluster::ParseImagePath(path).kind == cluster::ImagePath::Kind::kAcl)
+      content_.nodes.push_back({.path = path, .data = "", .forbidden = true});
   }
 
   void ReadNames() {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "broker/handlers/acls.h"
+#include "broker/handlers/authorization.h"
 #include "broker/handlers/describe_cluster.h"
 #include "broker/handlers/unsupported.h"
 
@@ -39,6 +41,8 @@ void Admin::Serve(Dispatch* dispatch) {
         respond(DescribeCluster(*parts_.image, info, request));
       });
   ServeUnsupported(dispatch);
+  ServeAcls(parts_, dispatch);
+  InstallAuthorization(parts_, dispatch);
 }
 
 }  // namespace synod::broker::handlers

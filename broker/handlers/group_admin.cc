@@ -18,7 +18,7 @@
 namespace synod::broker::handlers {
 namespace {
 
-// Read, delete, describe, as bits by Kafka's numbers of operations: there are no ACLs, so everybody may.
+// Read, delete, describe, as bits by Kafka's numbers of operations. The authorizer removes those that are denied.
 constexpr int32_t kGroupOperations = 1 << 3 | 1 << 6 | 1 << 8;
 
 // A transactional id that is not refused here is looked up like a group, and refused by InitProducerId.

@@ -12,8 +12,8 @@
 
 namespace synod::broker::handlers {
 
-// Every operation that there is on a topic, and on the cluster, as bits of Kafka's AclOperation: without access control
-// everybody may do all.
+// Every operation that there is on a topic, and on the cluster, as bits of Kafka's AclOperation. The authorizer
+// removes those that are denied.
 inline constexpr int32_t kTopicOperations = 0b1101'1111'1000;
 inline constexpr int32_t kClusterOperations = 0b1'1111'1010'0000;
 

@@ -17,9 +17,6 @@ struct UnsupportedFeature {
   const char* message;
 };
 
-// SECURITY_DISABLED is what Kafka answers without an authorizer; tools know it.
-constexpr UnsupportedFeature kAclFeature = {ErrorCode::kSecurityDisabled,
-                                            "Synod does not support ACLs: every client may do everything"};
 constexpr UnsupportedFeature kSaslFeature = {ErrorCode::kUnsupportedSaslMechanism,
                                              "this listener does not use SASL: check the port and security.protocol"};
 constexpr UnsupportedFeature kScramFeature = {ErrorCode::kUnsupportedVersion,
@@ -43,18 +40,6 @@ Result Refusal(const UnsupportedFeature& feature) {
 template <typename Request>
 typename Request::Response RefusalOf(const Request& /*request*/, const UnsupportedFeature& feature) {
   return Refusal<typename Request::Response>(feature);
-}
-
-protocol::CreateAclsResponse RefusalOf(const protocol::CreateAclsRequest& request, const UnsupportedFeature& feature) {
-  protocol::CreateAclsResponse response;
-  response.results.assign(request.creations.size(), Refusal<protocol::CreateAclsResponse::Results>(feature));
-  return response;
-}
-
-protocol::DeleteAclsResponse RefusalOf(const protocol::DeleteAclsRequest& request, const UnsupportedFeature& feature) {
-  protocol::DeleteAclsResponse response;
-  response.filter_results.assign(request.filters.size(), Refusal<protocol::DeleteAclsResponse::FilterResults>(feature));
-  return response;
 }
 
 protocol::AlterClientQuotasResponse RefusalOf(const protocol::AlterClientQuotasRequest& request,
@@ -107,10 +92,6 @@ void ServeUnsupported(Dispatch* dispatch) {
   ServeRefusal<protocol::ShareGroupHeartbeatRequest>(dispatch, kShareGroupFeature, Announce::kYes);
   ServeRefusal<protocol::SaslHandshakeRequest>(dispatch, kSaslFeature, Announce::kYes);
   ServeRefusal<protocol::SaslAuthenticateRequest>(dispatch, kSaslFeature, Announce::kYes);
-  ServeRefusal<protocol::CreateAclsRequest>(dispatch, kAclFeature, Announce::kYes);
-  ServeRefusal<protocol::DeleteAclsRequest>(dispatch, kAclFeature, Announce::kYes);
-  // librdkafka would ignore the error of this response and report an empty list; it does report a missing API.
-  ServeRefusal<protocol::DescribeAclsRequest>(dispatch, kAclFeature, Announce::kNo);
   // Not announced, so that tools can detect their absence. Older releases of sarama send them without looking.
   ServeRefusal<protocol::DescribeClientQuotasRequest>(dispatch, kQuotaFeature, Announce::kNo);
   ServeRefusal<protocol::AlterClientQuotasRequest>(dispatch, kQuotaFeature, Announce::kNo);

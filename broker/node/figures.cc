@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/access/acl_table.h"
 #include "broker/handlers/live_leader.h"
 #include "broker/node/node.h"
 
@@ -64,6 +65,10 @@ Figures Node::GetFigures() const {
   CountGroups(&figures);
   for (const auto& [name, api] : dispatch_.figures())
     figures.requests[std::string(name)] = {api.requests, api.errors, api.bytes_in, api.bytes_out, api.latency};
+  if (parts_.options->authorizer) {
+    for (const auto& [name, api] : dispatch_.figures()) figures.denials[std::string(name)] = api.denials;
+    figures.acls = image.acls().size();
+  }
   const replication::Surroundings::Counts& counts = replicas_.counts();
   figures.produced_records_bytes = counts.produced_bytes;
   figures.replicated_records_bytes = counts.replicated_bytes;

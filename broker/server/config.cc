@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "broker/cluster/topic_config.h"
 #include "broker/server/config_auth_file.h"
+#include "broker/server/config_authorizer.h"
 #include "broker/server/config_completion.h"
 #include "broker/server/config_keys.h"
 #include "coordinator/base/status_macros.h"
@@ -56,6 +57,7 @@ class Parser {
     for (const Property* property : in_order) SYNOD_RETURN_IF_ERROR(Take(*property));
     raw_.config.options.topic_defaults = cluster::ReadTopicDefaults(topic_defaults_).values;
     SYNOD_RETURN_IF_ERROR(CompleteConfig(host_name, &raw_));
+    SYNOD_RETURN_IF_ERROR(CompleteAuthorizer(&raw_));
     for (const auto& [why, properties] : without_effect_) {
       std::vector<std::string> unused;
       for (const Property* property : properties) {
@@ -82,7 +84,7 @@ class Parser {
   }
 
   absl::Status Take(const Property& property) {
-    if (IsCompleted(property.key)) return absl::OkStatus();
+    if (IsCompleted(property.key) || IsAuthorizerKey(property.key)) return absl::OkStatus();
     if (keys_.HasSetter(property.key)) return keys_.Set(property.key, property);
     const cluster::TopicDefaults topics = cluster::ReadTopicDefaults({{property.key, property.value}});
     if (!topics.used.empty()) return TakeTopicDefault(property, topics);

@@ -116,6 +116,7 @@ runtime::KeyTable MakeKeyTable(BrokerConfig* config) {
   AddDoors(config, &setters);
   std::vector<std::string> other_keys = {"broker.id", "listeners",         "advertised.listeners",
                                          "log.dirs",  "zookeeper.connect", "log.retention.hours"};
+  other_keys.insert(other_keys.end(), {"authorizer.class.name", "super.users", "allow.everyone.if.no.acl.found"});
   for (const cluster::TopicSetting& setting : cluster::TopicSettingTable()) other_keys.emplace_back(setting.broker_key);
   return {kDialect, std::move(setters), IneffectiveKeys(), std::move(other_keys)};
 }

@@ -13,7 +13,6 @@ constexpr std::string_view kKraft =
 constexpr std::string_view kTls = "no listener uses this TLS setting";
 constexpr std::string_view kSasl = "no listener uses this SASL setting";
 constexpr std::string_view kTokens = "delegation tokens are not supported";
-constexpr std::string_view kAcls = "authorization is not supported; every client that can connect has full access";
 constexpr std::string_view kEnsembleTls =
     "connections to the ensemble are not encrypted; keep them on a private network and remove this key";
 constexpr std::string_view kPolicy =
@@ -48,9 +47,6 @@ constexpr std::string_view kRemoved = "this key was removed in Kafka 3.0; use li
 
 constexpr runtime::IneffectiveKey kTable[] = {
     // who may do what
-    {"authorizer.class.name", "", kAcls, kRefused},
-    {"super.users", "", kAcls},
-    {"allow.everyone.if.no.acl.found", "true", kAcls},
     {"create.topic.policy.class.name", "", kPolicy, kRefused},
     {"alter.config.policy.class.name", "", kPolicy, kRefused},
     {"zookeeper.ssl.client.enable", "false", kEnsembleTls, kRefused},

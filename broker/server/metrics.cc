@@ -29,6 +29,10 @@ void Requests(const node::Figures& f, PrometheusText* out) {
   each([](const node::RequestCounts& c) { return c.bytes_in; });
   out->Counter("synod_broker_response_bytes_total", "Bytes sent in responses, by API");
   each([](const node::RequestCounts& c) { return c.bytes_out; });
+  out->Counter("synod_broker_authorization_denials_total",
+               "Requests that the authorizer denied in whole or part, by API");
+  for (const auto& [api, count] : f.denials) out->Add(count, {{"api", api}});
+  out->Gauge("synod_broker_acls", "ACL entries that this broker enforces").Add(f.acls);
   // Two dozen lines for each API: those that people watch have them.
   out->Histogram("synod_broker_request_seconds",
                  "Request latency, in seconds; for Fetch it includes the wait that the client asked for");

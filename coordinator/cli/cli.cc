@@ -138,7 +138,7 @@ std::vector<std::string> SubVerbNames(const std::string& verb) {
   if (verb == "acl") return {"get", "set"};
   if (verb == "quota") return {"get", "set", "rm"};
   if (verb == "topic")
-    return {"create", "list", "describe", "delete", "alter", "rebalance", "quarantine", "adopt", "purge"};
+    return {"create", "list", "describe", "delete", "alter", "rebalance", "quarantine", "adopt", "purge", "acl"};
   if (verb == "group") return {"list", "describe", "reset-offsets", "delete"};
   if (verb == "broker") return {"list", "drain"};
   return {};

@@ -10,6 +10,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/cli/kafka_acl_commands.h"
 #include "coordinator/cli/reassignment_commands.h"
 
 namespace synod::cli {
@@ -203,6 +204,7 @@ void AddTopic(CLI::App& app, Environment& env, Run& run) {
   remove->add_flag("-f,--force", removed->force, "Do not ask for confirmation on a terminal");
   AddRebalance(*group, env, run);
   AddQuarantineVerbs(*group, env, run);
+  AddKafkaAclVerbs(*group, env, run);
   auto [alter, altered] = add("alter", "Add partitions to a topic, or change its configs", &Alter);
   alter->add_option("-p,--partitions", altered->partitions, "New total number of partitions; it can only increase")
       ->check(partitions);

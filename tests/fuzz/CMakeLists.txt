@@ -13,7 +13,7 @@ set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc
   coordinator/runtime/config_file.cc coordinator/runtime/config_values.cc coordinator/runtime/key_table.cc
   coordinator/server/config_access.cc coordinator/server/config_authentication.cc broker/server/config_auth_file.cc
   broker/frontdoor/frame_reader.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
-  broker/server/log_directory.cc tests/sim/ensemble_wire.cc)
+  broker/server/config_authorizer.cc broker/server/log_directory.cc tests/sim/ensemble_wire.cc)
 if(SYNOD_FUZZ)
   list(TRANSFORM wanted PREPEND ${CMAKE_SOURCE_DIR}/)
   list(APPEND sources ${wanted})

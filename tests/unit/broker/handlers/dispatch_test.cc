@@ -139,23 +139,6 @@ TEST_F(DispatchTest, ApiVersionsWantsANameFromNewClients) {
   EXPECT_EQ(Decoded<ApiVersionsResponse>(*Ask(ApiVersionsRequest{}, 2), 2).error_code, 0);
 }
 
-TEST_F(DispatchTest, AclRequestsAreToldThatThereAreNoAcls) {
-  ServeUnsupported(&dispatch_);
-  const auto expect_refusal = [](const auto& result) {
-    EXPECT_EQ(result.error_code, Code(ErrorCode::kSecurityDisabled));
-    EXPECT_THAT(result.error_message.value_or(""), HasSubstr("does not support ACLs"));
-  };
-  protocol::CreateAclsRequest create;
-  create.creations.resize(2);
-  protocol::DeleteAclsRequest erase;
-  erase.filters.resize(2);
-  for (int16_t version = 0; version <= 3; ++version) {
-    expect_refusal(Decoded<protocol::DescribeAclsResponse>(*Ask(protocol::DescribeAclsRequest{}, version), version));
-    expect_refusal(Decoded<protocol::CreateAclsResponse>(*Ask(create, version), version).results.at(1));
-    expect_refusal(Decoded<protocol::DeleteAclsResponse>(*Ask(erase, version), version).filter_results.at(1));
-  }
-}
-
 TEST_F(DispatchTest, NewGroupProtocolsAndSaslAreAnnouncedAndRefused) {
   ServeUnsupported(&dispatch_);
   const auto heartbeat =
@@ -167,7 +150,7 @@ TEST_F(DispatchTest, NewGroupProtocolsAndSaslAreAnnouncedAndRefused) {
   std::vector<int16_t> announced;
   const auto versions = Decoded<ApiVersionsResponse>(*Ask(ApiVersionsRequest{}, 0), 0);
   for (const auto& row : versions.api_keys) announced.push_back(row.api_key);
-  EXPECT_THAT(announced, ElementsAre(17, 18, 30, 31, 36, 68, 76));
+  EXPECT_THAT(announced, ElementsAre(17, 18, 36, 68, 76));
 }
 
 TEST_F(DispatchTest, QuotaAndScramRequestsAreAnsweredThoughNotAnnounced) {

@@ -309,7 +309,7 @@ TEST(BrokerConfig, WhatContradictsIsAnError) {
 
 TEST(BrokerConfig, WhatWouldOpenWhatTheFileClosesIsAnError) {
   for (const char* line :
-       {"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "create.topic.policy.class.name=a.B",
+       {"authorizer.class.name=org.apache.ranger.RangerKafkaAuthorizer", "create.topic.policy.class.name=a.B",
         "alter.config.policy.class.name=a.B", "zookeeper.ssl.client.enable=true", "zookeeper.set.acl=true",
         "remote.log.storage.system.enable=true", "config.providers=file", "security.inter.broker.protocol=SSL"}) {
     EXPECT_THAT(ErrorOf(line), StartsWith(absl::StrCat("line 5: ", line, ": "))) << line;

@@ -1,0 +1,74 @@
+#include "broker/access/host_address.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+
+namespace synod::broker::access {
+namespace {
+
+using Numbers = std::vector<uint32_t>;
+
+// Appends the numbers between the separators.
+bool ParseNumbers(std::string_view text, char separator, int base, uint32_t max, Numbers* out) {
+  const char* const end = text.data() + text.size();
+  for (const char* at = text.data();; ++at) {
+    uint32_t number = 0;
+    const auto [next, error] = std::from_chars(at, end, number, base);
+    if (error != std::errc() || number > max) return false;
+    out->push_back(number);
+    at = next;
+    if (at == end || *at != separator) return at == end;
+  }
+}
+
+// An IPv4 address as two groups of 16 bits.
+bool ParseDotted(std::string_view text, Numbers* groups) {
+  Numbers bytes;
+  if (!ParseNumbers(text, '.', 10, 0xff, &bytes) || bytes.size() != 4) return false;
+  groups->insert(groups->end(), {bytes[0] << 8 | bytes[1], bytes[2] << 8 | bytes[3]});
+  return true;
+}
+
+// Groups without "::"; the last two may be written as an IPv4 address.
+bool ParseGroups(std::string_view text, Numbers* groups) {
+  if (text.find('.') == std::string_view::npos) return text.empty() || ParseNumbers(text, ':', 16, 0xffff, groups);
+  const size_t colon = text.rfind(':');
+  if (colon == std::string_view::npos) return ParseDotted(text, groups);
+  return ParseNumbers(text.substr(0, colon), ':', 16, 0xffff, groups) && ParseDotted(text.substr(colon + 1), groups);
+}
+
+std::string Dotted(uint32_t high, uint32_t low) {
+  return absl::StrCat(high >> 8, ".", high & 0xff, ".", low >> 8, ".", low & 0xff);
+}
+
+}  // namespace
+
+std::optional<std::string> CanonicalAddress(std::string_view text) {
+  constexpr size_t kGroups = 8;
+  Numbers groups;
+  if (text.find(':') == std::string_view::npos) {
+    if (!ParseDotted(text, &groups)) return std::nullopt;
+    return Dotted(groups[0], groups[1]);
+  }
+  text = text.substr(0, text.find('%'));
+  const size_t gap = text.find("::");
+  if (!ParseGroups(text.substr(0, gap), &groups)) return std::nullopt;
+  if (gap != std::string_view::npos) {
+    Numbers tail;
+    if (!ParseGroups(text.substr(gap + 2), &tail) || groups.size() + tail.size() >= kGroups) return std::nullopt;
+    groups.resize(kGroups - tail.size());
+    groups.insert(groups.end(), tail.begin(), tail.end());
+  }
+  if (groups.size() != kGroups) return std::nullopt;
+  const bool mapped = std::count(groups.begin(), groups.begin() + 5, 0U) == 5 && groups[5] == 0xffff;
+  if (mapped) return Dotted(groups[6], groups[7]);
+  std::string out;
+  for (const uint32_t group : groups) absl::StrAppend(&out, out.empty() ? "" : ":", absl::Hex(group));
+  return out;
+}
+
+}  // namespace synod::broker::access

@@ -1,0 +1,47 @@
+#include "broker/cluster/acl_image.h"
+
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/cluster/acl_znodes.h"
+#include "coordinator/base/log.h"
+
+namespace synod::broker::cluster {
+
+bool AclImage::Publish(const ClusterImage& image) {
+  if (image.cluster_id_lost()) return false;
+  const uint64_t before = table_.generation();
+  std::erase_if(pending_, [&](const auto& entry) {
+    // The rest of this transaction is still to come, and may delete /cluster/id.
+    if (entry.second.mzxid == image.zxid() + 1) return false;
+    Apply(entry.second);
+    return true;
+  });
+  table_.SetComplete(forbidden_directories_.empty());
+  return table_.generation() != before;
+}
+
+void AclImage::Apply(const ZnodeChange& change) {
+  constexpr char kForbidden[] = "its ZooKeeper ACL does not let this broker read it";
+  std::string problem;
+  forbidden_directories_.erase(change.path);
+  if (const std::optional<access::ResourcePattern> resource = ParseAclPath(change.path)) {
+    absl::StatusOr<access::AclEntries> entries = access::AclEntries();
+    if (change.data.has_value()) entries = DecodeAcls(*change.data);
+    if (!entries.ok()) {
+      problem = absl::StrCat(change.forbidden ? kForbidden : entries.status().message(),
+                             "; only super users can access ", resource->ToString(), " until it is repaired");
+    }
+    table_.Set(*resource, entries.ok() ? std::optional(*std::move(entries)) : std::nullopt);
+  } else if (change.forbidden && IsAclDirectory(change.path)) {
+    forbidden_directories_.insert(change.path);
+    problem = absl::StrCat(kForbidden, "; only super users have access until that is changed and the broker restarted");
+  }
+  problems_.erase(change.path);
+  if (problem.empty()) return;
+  SLOG_ERROR_LIMITED("{}: {}", change.path, problem);
+  problems_[change.path] = std::move(problem);
+}
+
+}  // namespace synod::broker::cluster

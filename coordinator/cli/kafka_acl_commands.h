@@ -1,0 +1,10 @@
+// topic acl add, remove and list, with the options of kafka-acls.
+#pragma once
+
+#include "coordinator/cli/commands.h"
+
+namespace synod::cli {
+
+void AddKafkaAclVerbs(CLI::App& topic, Environment& env, Run& run);
+
+}  // namespace synod::cli
