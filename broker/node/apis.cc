@@ -10,9 +10,9 @@ using handlers::RequestInfo;
 using handlers::Respond;
 
 Apis::Apis(const handlers::DataParts& data, handlers::Admin* admin, group::GroupCoordinator* groups,
-           handlers::Dispatch* dispatch)
+           users::Throttler* throttler, handlers::Dispatch* dispatch)
     : data_(data), produce_(data), fetch_(data), log_offsets_(data), producer_ids_(data), groups_(data.image, groups) {
-  ServeRecords(dispatch);
+  ServeRecords(throttler, dispatch);
   groups_.Serve(dispatch);
   admin->Serve(dispatch);
 }
@@ -33,11 +33,20 @@ auto To(Object* object,
 
 // Versions: the specification's table (section 5). Above what is announced stand versions that name topics by id, which
 // brokers use among themselves.
-void Apis::ServeRecords(handlers::Dispatch* dispatch) {
+void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatch) {
   using namespace protocol;
-  dispatch->Serve<ProduceRequest>({3, 10}, {0, 10}, To(&produce_, &handlers::Produce::Handle));
+  dispatch->Serve<ProduceRequest>(
+      {3, 10}, {0, 10},
+      [this, throttler](const RequestInfo& info, const ProduceRequest& request, Respond<ProduceResponse> respond) {
+        throttler->MeterProduce(info, &respond);
+        produce_.Handle(info, request, std::move(respond));
+      });
   dispatch->SetProduceBacklog([this] { return produce_.backlogged(); });
-  dispatch->Serve<FetchRequest>({4, 16}, {4, 12}, To(&fetch_, &handlers::Fetch::Handle));
+  dispatch->Serve<FetchRequest>(
+      {4, 16}, {4, 12},
+      [this, throttler](const RequestInfo& info, FetchRequest& request, Respond<FetchResponse> respond) {
+        if (throttler->MeterFetch(info, &request, &respond)) fetch_.Handle(info, request, std::move(respond));
+      });
   dispatch->Serve<ListOffsetsRequest>({0, 8}, To(&log_offsets_, &handlers::LogOffsets::List));
   dispatch->Serve<OffsetForLeaderEpochRequest>({0, 4}, To(&log_offsets_, &handlers::LogOffsets::FindEpochEnds));
   dispatch->Serve<DeleteRecordsRequest>({0, 2}, To(&log_offsets_, &handlers::LogOffsets::DeleteRecords));

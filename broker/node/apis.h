@@ -11,6 +11,7 @@
 #include "broker/handlers/log_offsets.h"
 #include "broker/handlers/produce.h"
 #include "broker/handlers/producer_ids.h"
+#include "broker/users/throttler.h"
 
 namespace synod::broker::node {
 
@@ -18,7 +19,7 @@ namespace synod::broker::node {
 class Apis {
  public:
   Apis(const handlers::DataParts& data, handlers::Admin* admin, group::GroupCoordinator* groups,
-       handlers::Dispatch* dispatch);
+       users::Throttler* throttler, handlers::Dispatch* dispatch);
   Apis(const Apis&) = delete;
 
   // This broker belongs to the cluster from now on.
@@ -27,7 +28,7 @@ class Apis {
   size_t fetch_sessions() const { return fetch_.sessions(); }
 
  private:
-  void ServeRecords(handlers::Dispatch* dispatch);
+  void ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatch);
 
   const handlers::DataParts data_;
   handlers::Produce produce_;

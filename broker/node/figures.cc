@@ -55,6 +55,11 @@ Figures Node::GetFigures() const {
   figures.controller = image.controller().broker;
   figures.controller_epoch = image.controller().epoch;
   figures.topics = static_cast<int32_t>(image.topics().size());
+  const auto quota_counts = [](const users::Throttler::Direction& of) {
+    return QuotaCounts{of.throttled_responses, of.throttled_ms, of.meters.size()};
+  };
+  figures.produce_quotas = quota_counts(users_.throttler().produce());
+  figures.fetch_quotas = quota_counts(users_.throttler().fetch());
   for (const auto& [id, broker] : image.brokers()) {
     const cluster::Endpoint& endpoint = broker.endpoints.front();
     figures.brokers.push_back({id, absl::StrCat(endpoint.host, ":", endpoint.port), broker.rack, broker.leaving});

@@ -86,6 +86,13 @@ struct ListenerConnections {
   uint64_t open = 0;
 };
 
+// Of the byte-rate quotas of one direction.
+struct QuotaCounts {
+  uint64_t throttled_responses = 0;
+  uint64_t throttled_ms = 0;
+  uint64_t meters = 0;
+};
+
 struct Figures {
   BrokerId broker = kNoBroker;  // kNoBroker: the ensemble has not given it an id yet
   Readiness readiness;
@@ -119,6 +126,8 @@ struct Figures {
   int32_t fetch_sessions = 0;
   std::map<std::string, uint64_t> denials;  // by API; empty without an authorizer
   uint64_t acls = 0;
+  QuotaCounts produce_quotas;
+  QuotaCounts fetch_quotas;
 
   GroupCounts groups;
   std::vector<GroupOffset> group_offsets;  // by group, topic, partition

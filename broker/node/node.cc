@@ -11,6 +11,8 @@ Node::Node(Parts parts)
       config_(parts_.options, parts_.image),
       random_(parts_.seed),
       dispatch_(parts_.clock, parts_.audit),
+      users_({parts_.image, parts_.store, parts_.loop, parts_.clock, parts_.scram_users, parts_.quota_window},
+             &dispatch_),
       replicas_({parts_.options, parts_.clock, parts_.loop, parts_.worker, parts_.files, parts_.sync_runner,
                  parts_.store, parts_.image, parts_.fetches, parts_.on_fatal}),
       controller_({parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop, random_.Fork()}),
@@ -18,7 +20,7 @@ Node::Node(Parts parts)
       admin_(parts_.options, parts_.image, parts_.store, parts_.loop, random_.Fork()),
       apis_({parts_.options, parts_.image, &config_, parts_.store, &replicas_, parts_.files, parts_.loop,
              parts_.disk_reads, &random_, parts_.clock, parts_.validation},
-            &admin_, &groups_, &dispatch_),
+            &admin_, &groups_, users_.throttler(), &dispatch_),
       waits_(parts_.loop) {}
 
 void Node::OnRegistered(const Registration& registration) {
@@ -34,6 +36,7 @@ void Node::OnImage(const cluster::ImageDelta& delta) {
   groups_.OnImage(delta);
   controller_.OnImage(delta);
   admin_.OnImage(delta);
+  users_.OnImage(delta);
   waits_.OnImage(delta);
 }
 

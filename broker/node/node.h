@@ -25,6 +25,7 @@
 #include "broker/node/figures.h"
 #include "broker/replication/fetch_source.h"
 #include "broker/replication/replicas.h"
+#include "broker/users/users.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
@@ -52,6 +53,8 @@ class Node {
     uint64_t seed = 0;                           // of placement, member ids, jitter
     std::function<void(absl::Status)> on_fatal;  // the disk failed: the process must end (D12)
     audit::Sink* audit = nullptr;                // null while auditing is off
+    auth::ScramUsers* scram_users = nullptr;     // filled from the image; may be null
+    users::QuotaWindow quota_window = {};
   };
   explicit Node(Parts parts);
   Node(const Node&) = delete;
@@ -89,6 +92,7 @@ class Node {
   const cluster::TopicConfig config_;
   Random random_;
   handlers::Dispatch dispatch_;  // counts the last answers, which the replicas give when they end
+  users::Users users_;           // meters those answers
   replication::Replicas replicas_;
   controller::Controller controller_;
   group::GroupCoordinator groups_;

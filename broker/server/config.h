@@ -16,6 +16,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/options.h"
 #include "broker/server/security_config.h"
+#include "broker/users/quota_window.h"
 #include "coordinator/tls/settings.h"
 
 namespace synod::broker::server {
@@ -40,6 +41,7 @@ struct BrokerConfig {
   uint32_t max_connections = INT32_MAX;                     // max.connections
   absl::Duration connections_max_idle = absl::Minutes(10);  // connections.max.idle.ms
   SecurityConfig security;
+  users::QuotaWindow quota_window;  // quota.window.*
   // ---- the ensemble ----
   std::string ensemble;                                // zookeeper.connect without the chroot: "host:2181,host:2181"
   std::string chroot;                                  // "/kafka", or empty

@@ -80,6 +80,8 @@ void AddDoors(BrokerConfig* c, Setters* setters) {
       {"synod.max.unauthenticated.connections", Integer(&c->security.unauthenticated_max, 1, kInt32Max)},
       {"synod.max.unauthenticated.connections.per.ip",
        Integer(&c->security.unauthenticated_per_address_max, 1, kInt32Max)},
+      {"quota.window.num", Integer(&c->quota_window.samples, 1, kInt32Max)},
+      {"quota.window.size.seconds", runtime::Duration(&c->quota_window.sample, absl::Seconds(1), 1, kInt32Max)},
       {"zookeeper.session.timeout.ms", Millis(&c->session_timeout, 1)},
       {"zookeeper.connection.timeout.ms", Millis(&c->ensemble_within, 1)},
       {"synod.zookeeper.auth.file", Text(&c->ensemble_auth_file)},

@@ -24,7 +24,7 @@ constexpr std::string_view kOffsets =
 constexpr std::string_view kTransactions = "transactions are not supported";
 constexpr std::string_view kNewGroups =
     "only the classic group protocol is supported, not those of KIP-848 and KIP-932";
-constexpr std::string_view kQuotas = "client quotas are not supported";
+constexpr std::string_view kQuotas = "the only client quotas are producer_byte_rate and consumer_byte_rate";
 constexpr std::string_view kDynamic = "set replication throttles on the running cluster, with kafka-configs";
 constexpr std::string_view kTiered =
     "tiered storage is not supported, so records in remote storage would be unreadable; remove this key if there are "
@@ -156,7 +156,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"transactional.id.expiration.ms", "", kTransactions},
 
     // quotas, metrics
-    {"quota.window.*", "", kQuotas},
     {"controller.quota.*", "", kQuotas},
     {"replication.quota.*", "", "replication throttles average over one second"},
     {"leader.replication.throttled.*", "", kDynamic},

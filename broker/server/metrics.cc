@@ -138,6 +138,20 @@ void Groups(const node::Figures& f, PrometheusText* out) {
   }
 }
 
+void Quotas(const node::Figures& f, PrometheusText* out) {
+  const Labels produce = {{"api", "Produce"}};
+  const Labels fetch = {{"api", "Fetch"}};
+  out->Counter("synod_broker_throttled_responses_total", "Responses that told a client that it is over its quota");
+  out->Add(f.produce_quotas.throttled_responses, produce);
+  out->Add(f.fetch_quotas.throttled_responses, fetch);
+  out->Counter("synod_broker_throttle_seconds_total", "Sum of the throttle times in those responses");
+  out->Add(static_cast<double>(f.produce_quotas.throttled_ms) / 1000, produce);
+  out->Add(static_cast<double>(f.fetch_quotas.throttled_ms) / 1000, fetch);
+  out->Gauge("synod_broker_quota_meters", "Users and client IDs whose byte rate is being measured");
+  out->Add(f.produce_quotas.meters, produce);
+  out->Add(f.fetch_quotas.meters, fetch);
+}
+
 void Process(const process::ProcessUse& use, PrometheusText* out) {
   out->AddProcessUse(use.cpu_us, use.resident_bytes);
   out->Gauge("process_open_fds", "Open file descriptors").Add(use.open_files);
@@ -154,6 +168,7 @@ std::string MetricsText(const node::Figures& figures, const process::ProcessUse&
   Records(figures, &out);
   Partitions(figures, &out);
   Groups(figures, &out);
+  Quotas(figures, &out);
   Process(process, &out);
   return out.Take();
 }

@@ -268,6 +268,8 @@ void Server::Impl::BuildNode() {
   parts.seed = SystemRandom();
   parts.audit = audit.get();
   parts.on_fatal = hooks.fatal;
+  parts.scram_users = scram_users.get();
+  parts.quota_window = config.quota_window;
   node = std::make_unique<node::Node>(std::move(parts));
 }
 

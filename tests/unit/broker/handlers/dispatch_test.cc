@@ -153,21 +153,6 @@ TEST_F(DispatchTest, NewGroupProtocolsAndSaslAreAnnouncedAndRefused) {
   EXPECT_THAT(announced, ElementsAre(17, 18, 36, 68, 76));
 }
 
-TEST_F(DispatchTest, QuotaAndScramRequestsAreAnsweredThoughNotAnnounced) {
-  ServeUnsupported(&dispatch_);
-  protocol::AlterClientQuotasRequest quotas;
-  quotas.entries.resize(1);
-  quotas.entries[0].entity.push_back({"user", "alice"});
-  const auto entry = Decoded<protocol::AlterClientQuotasResponse>(*Ask(quotas, 0), 0).entries.at(0);
-  EXPECT_EQ(entry.error_code, Code(ErrorCode::kUnsupportedVersion));
-  EXPECT_EQ(entry.entity.at(0).entity_name, "alice");
-  protocol::AlterUserScramCredentialsRequest scram;
-  scram.deletions.push_back({"alice", 1});
-  const auto result = Decoded<protocol::AlterUserScramCredentialsResponse>(*Ask(scram, 0), 0).results.at(0);
-  EXPECT_EQ(result.error_code, Code(ErrorCode::kUnsupportedVersion));
-  EXPECT_EQ(result.user, "alice");
-}
-
 TEST(Transactions, LibrdkafkaIsSentTheOnlyFittingErrorThatItDoesNotRetry) {
   for (const char* software : {"librdkafka 2.0.2", "confluent-kafka-go 2.3.0", "ruby 0.15-rdkafka-2.3.0"}) {
     const RequestInfo info = {.version = 4, .client_software = software};

@@ -1,0 +1,15 @@
+// Over how long a client's byte rate is averaged.
+#pragma once
+
+#include <cstdint>
+
+#include "absl/time/time.h"
+
+namespace synod::broker::users {
+
+struct QuotaWindow {
+  int32_t samples = 11;                      // quota.window.num
+  absl::Duration sample = absl::Seconds(1);  // quota.window.size.seconds
+};
+
+}  // namespace synod::broker::users

@@ -1,0 +1,59 @@
+// Enforces producer_byte_rate and consumer_byte_rate. A client over its quota is told so in throttle_time_ms, and its
+// connection is muted for that long (KIP-219).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "broker/handlers/handler.h"
+#include "broker/protocol/messages.h"
+#include "broker/users/quota_table.h"
+#include "broker/users/quota_window.h"
+#include "broker/users/rate_meters.h"
+#include "coordinator/base/clock.h"
+
+namespace synod::broker::users {
+
+// Loop thread only. A request without a quota passes untouched.
+class Throttler {
+ public:
+  // Of one direction.
+  struct Direction {
+    explicit Direction(QuotaWindow window) : meters(window, kMetersMax) {}
+
+    QuotaTable quotas;
+    RateMeters meters;
+    uint64_t throttled_responses = 0;
+    uint64_t throttled_ms = 0;
+  };
+  static constexpr size_t kMetersMax = 50'000;
+
+  Throttler(const Clock* clock, QuotaWindow window) : clock_(clock), produce_(window), fetch_(window) {}
+
+  // Takes the quotas among an entity's settings.
+  void Configure(const auth::KafkaEntity& entity, const std::map<std::string, std::string>& config);
+
+  // Makes `respond` charge the request.
+  void MeterProduce(const handlers::RequestInfo& info, handlers::Respond<protocol::ProduceResponse>* respond);
+  // Makes `respond` charge the records, and limits the request to one window's bytes. False: the client is over its
+  // quota already, and has been answered without records. Followers are exempt.
+  bool MeterFetch(const handlers::RequestInfo& info, protocol::FetchRequest* request,
+                  handlers::Respond<protocol::FetchResponse>* respond);
+
+  const Direction& produce() const { return produce_; }
+  const Direction& fetch() const { return fetch_; }
+
+ private:
+  // Zero if the client is within its quota.
+  int32_t ThrottleMs(Direction* direction, const Quota& quota) const;
+  template <typename Response, typename BytesOf>
+  void Meter(Direction* direction, const Quota& quota, BytesOf bytes_of, handlers::Respond<Response>* respond);
+
+  const Clock* const clock_;
+  Direction produce_;
+  Direction fetch_;
+};
+
+}  // namespace synod::broker::users

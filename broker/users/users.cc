@@ -1,0 +1,97 @@
+#include "broker/users/users.h"
+
+#include <optional>
+#include <utility>
+
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/users/quota_requests.h"
+#include "broker/users/scram_requests.h"
+#include "coordinator/auth/kafka_entity.h"
+#include "coordinator/auth/scram.h"
+#include "coordinator/base/log.h"
+#include "coordinator/base/printable.h"
+
+namespace synod::broker::users {
+namespace {
+
+constexpr char kDecoyKeyName[] = "key";
+constexpr absl::Duration kDecoyKeyRetry = absl::Seconds(10);
+
+void WarnOfUnusedSettings(const std::string& path, const EntityConfig& config) {
+  for (const auto& [key, value] : config) {
+    const std::optional<auth::ScramHash> hash = auth::ScramHashOf(key);
+    const bool is_rate = key == auth::kProducerByteRate || key == auth::kConsumerByteRate;
+    if ((hash && auth::ParseScramCredential(*hash, value)) || (is_rate && auth::ParseByteRate(value))) continue;
+    SLOG_WARN_LIMITED("/config/{}: {} has no effect: {}", path, Printable(key),
+                      hash || is_rate ? "its value is invalid; set it again" : "it is not supported");
+  }
+}
+
+}  // namespace
+
+Users::Users(const Parts& parts, handlers::Dispatch* dispatch)
+    : parts_(parts), entities_(parts.image, parts.store, parts.loop), throttler_(parts.clock, parts.quota_window) {
+  using handlers::RequestInfo;
+  dispatch->Serve<protocol::DescribeClientQuotasRequest>(
+      {0, 1},
+      [this](const RequestInfo&, const auto& request, auto respond) { respond(DescribeQuotas(entities_, request)); });
+  dispatch->Serve<protocol::AlterClientQuotasRequest>({0, 1},
+                                                      [this](const RequestInfo&, const auto& request, auto respond) {
+                                                        AlterQuotas(&entities_, request, std::move(respond));
+                                                      });
+  dispatch->Serve<protocol::DescribeUserScramCredentialsRequest>(
+      {0, 0}, [this](const RequestInfo&, const auto& request, auto respond) {
+        respond(DescribeCredentials(entities_, request));
+      });
+  dispatch->Serve<protocol::AlterUserScramCredentialsRequest>(
+      {0, 0}, [this](const RequestInfo&, const auto& request, auto respond) {
+        AlterCredentials(&entities_, request, std::move(respond));
+      });
+  for (const auto& [path, config] : entities_.configs()) Load(path);
+}
+
+void Users::OnImage(const cluster::ImageDelta& delta) {
+  for (const std::string& path : delta.client_configs) Load(path);
+  if (!delta.client_configs.empty()) CreateDecoyKeyIfMissing();
+  entities_.OnImage(delta);
+}
+
+void Users::Load(const std::string& path) {
+  const auto found = entities_.configs().find(path);
+  EntityConfig config = found == entities_.configs().end() ? EntityConfig() : found->second;
+  if (path == auth::kDecoyKeyEntity) {
+    if (parts_.scram_users != nullptr && !config[kDecoyKeyName].empty())
+      parts_.scram_users->SetDecoyKey(Secret(config[kDecoyKeyName]));
+    return;
+  }
+  const std::optional<auth::KafkaEntity> entity = auth::KafkaEntity::Parse(path);
+  if (!entity) {
+    if (!config.empty()) SLOG_WARN_LIMITED("/config/{} has no effect: its name is not URL-encoded", Printable(path));
+    return;
+  }
+  WarnOfUnusedSettings(path, config);
+  throttler_.Configure(*entity, config);
+  const std::optional<std::string> user = auth::EntityName(entity->user);
+  if (parts_.scram_users == nullptr || !user || !entity->client.empty()) return;
+  for (const auth::ScramHash hash : auth::kScramHashes)
+    parts_.scram_users->Set(*user, hash, auth::ParseScramCredential(hash, config[auth::ScramName(hash)]));
+}
+
+// Of the brokers that try at once one succeeds, and all take the key from the image.
+void Users::CreateDecoyKeyIfMissing() {
+  if (parts_.scram_users == nullptr || parts_.scram_users->empty() ||
+      entities_.configs().contains(auth::kDecoyKeyEntity) || std::exchange(creating_decoy_key_, true))
+    return;
+  const cluster::Write create =
+      cluster::Write::Create(cluster::ClientConfigPath(auth::kDecoyKeyEntity),
+                             cluster::EncodeConfig({{kDecoyKeyName, auth::RandomScramText()}}));
+  parts_.store->Commit({create}, scope_.Bind([this](const cluster::WriteOutcome&) {
+    parts_.loop->PostAfter(kDecoyKeyRetry, scope_.Bind([this] {
+      creating_decoy_key_ = false;
+      CreateDecoyKeyIfMissing();
+    }));
+  }));
+}
+
+}  // namespace synod::broker::users
