@@ -113,10 +113,10 @@ int Parse(CLI::App& app, const std::vector<std::string>& words, Environment& env
 
 void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
   for (auto add :
-       {&AddCreate, &AddGet,        &AddSet,    &AddDelete,  &AddRm,      &AddLs,    &AddTree,     &AddStat,
-        &AddExists, &AddCount,      &AddWatch,  &AddMulti,   &AddTxn,     &AddAcl,   &AddAuth,     &AddWhoAmI,
-        &AddQuota,  &AddEphemerals, &AddExport, &AddImport,  &AddLock,    &AddElect, &AddEnsemble, &AddBench,
-        &AddTopic,  &AddGroup,      &AddBroker, &AddProduce, &AddConsume, &AddBackup}) {
+       {&AddCreate, &AddGet,        &AddSet,    &AddDelete, &AddRm,      &AddLs,      &AddTree,     &AddStat,
+        &AddExists, &AddCount,      &AddWatch,  &AddMulti,  &AddTxn,     &AddAcl,     &AddAuth,     &AddWhoAmI,
+        &AddQuota,  &AddEphemerals, &AddExport, &AddImport, &AddLock,    &AddElect,   &AddEnsemble, &AddBench,
+        &AddTopic,  &AddGroup,      &AddBroker, &AddUser,   &AddProduce, &AddConsume, &AddBackup}) {
     add(app, env, run);
   }
   AddZkCliVerbs(app, env, run);
@@ -125,7 +125,7 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
 std::vector<std::string> VerbNames() {
   return {"create", "get", "set", "delete", "rm", "ls", "tree", "stat", "exists", "count", "watch", "multi", "txn",
           "acl", "auth", "whoami", "quota", "ephemerals", "export", "import", "lock", "elect", "ensemble", "bench",
-          "topic", "group", "broker", "produce", "consume", "backup", "help", "quit",
+          "topic", "group", "broker", "user", "produce", "consume", "backup", "help", "quit",
           // Of zkCli.sh.
           "deleteall", "getAcl", "setAcl", "addauth", "getAllChildrenNumber", "getEphemerals", "listquota", "setquota",
           "config", "delquota", "sync", "addWatch", "removewatches", "close"};
@@ -140,6 +140,7 @@ std::vector<std::string> SubVerbNames(const std::string& verb) {
   if (verb == "topic")
     return {"create", "list", "describe", "delete", "alter", "rebalance", "quarantine", "adopt", "purge", "acl"};
   if (verb == "group") return {"list", "describe", "reset-offsets", "delete"};
+  if (verb == "user") return {"add", "passwd", "delete", "list", "describe", "quota"};
   if (verb == "broker") return {"list", "drain"};
   return {};
 }

@@ -62,6 +62,7 @@ void AddZkCliVerbs(CLI::App& app, Environment& env, Run& run);  // zkcli_command
 void AddTopic(CLI::App& app, Environment& env, Run& run);    // topic_commands.cc
 void AddGroup(CLI::App& app, Environment& env, Run& run);    // group_commands.cc
 void AddBroker(CLI::App& app, Environment& env, Run& run);   // broker_commands.cc
+void AddUser(CLI::App& app, Environment& env, Run& run);     // user_commands.cc
 void AddProduce(CLI::App& app, Environment& env, Run& run);  // produce_command.cc
 void AddConsume(CLI::App& app, Environment& env, Run& run);  // consume_command.cc
 

@@ -6,8 +6,6 @@
 #include <ostream>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/base/status_macros.h"
@@ -36,21 +34,6 @@ struct MoveArguments {
   std::string throttle = "50M", stall_timeout = "2m";
   size_t max_moves = 10;
 };
-
-// "1000", "512K", "50MiB".
-std::optional<int64_t> ParseByteRate(const std::string& text) {
-  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  const std::string unit = absl::AsciiStrToUpper(text.substr(digits));
-  int64_t number = 0;
-  if (!absl::SimpleAtoi(text.substr(0, digits), &number)) return std::nullopt;
-  if (unit.empty()) return number;
-  int shift = 0;
-  for (const std::string prefix : {"K", "M", "G"}) {
-    shift += 10;
-    if ((unit == prefix || unit == prefix + "IB") && number <= INT64_MAX >> shift) return number << shift;
-  }
-  return std::nullopt;
-}
 
 std::string MoveBytesText(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(bytes)); }
 
