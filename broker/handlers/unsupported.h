@@ -9,7 +9,7 @@
 
 namespace synod::broker::handlers {
 
-// Registers the refusals of ACLs, SASL, and the group protocols of KIP-848 and KIP-932.
+// Registers the refusals of SASL on other listeners, and of the group protocols of KIP-848 and KIP-932.
 void ServeUnsupported(Dispatch* dispatch);
 
 inline constexpr char kNoTransactions[] = "Synod does not support transactions: remove transactional.id";

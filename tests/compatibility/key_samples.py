@@ -30,6 +30,7 @@ broker.id=1 reserved.broker.max.id=1000 broker.id.generation.enable=true broker.
 zookeeper.session.timeout.ms=6000 synod.disconnect.grace.ms=200 zookeeper.connection.timeout.ms=18000 log.dirs=@DIR@
 controlled.shutdown.enable=true listeners=INSIDE://127.0.0.1:12710 advertised.listeners=INSIDE://127.0.0.1:12710
 listener.security.protocol.map=INSIDE:PLAINTEXT inter.broker.listener.name=INSIDE max.connections=100 connections.max.idle.ms=600000
+quota.window.num=5 quota.window.size.seconds=2
 socket.request.max.bytes=104857600 fetch.max.bytes=57671680 num.partitions=2 default.replication.factor=3 min.insync.replicas=2
 auto.create.topics.enable=false delete.topic.enable=false max.broker.partitions=100 unclean.leader.election.enable=false
 auto.leader.rebalance.enable=false leader.imbalance.check.interval.seconds=30 synod.log.sync=true replica.lag.time.max.ms=20000
