@@ -46,7 +46,9 @@ absl::StatusOr<std::vector<ServerArgument>> ParseServerArguments(const std::vect
     SYNOD_ASSIGN_OR_RETURN(const auto entry, roster::ParseEntry(text));
     if (entry.second.more_addresses || entry.second.secure_client || absl::StrContains(text, ',')) {
       return absl::InvalidArgumentError(
-          absl::StrCat("\"", text, "\": several addresses and secure client ports are not supported"));
+          absl::StrCat("\"", text,
+                       "\": several addresses and secure client ports are not supported; for a server with only "
+                       "secureClientPort, give that as the client port"));
     }
     if (std::any_of(servers.begin(), servers.end(), [&](const ServerArgument& s) { return s.id == entry.first; }))
       return absl::InvalidArgumentError(absl::StrCat("server ", entry.first, " is named twice"));

@@ -15,6 +15,7 @@ struct Request {
   std::string peer_address;                                 // numeric; from the socket, never from a header
   std::map<std::string, std::string, std::less<>> headers;  // by lower-case name
   std::string body;
+  std::string certificate_subject = {};  // of the verified client certificate; empty: there is none
 
   // Empty if the header is absent.
   std::string_view Header(std::string_view name) const;

@@ -19,6 +19,8 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
+#include "coordinator/http/tls_connection.h"
+#include "coordinator/tls/context.h"
 
 namespace synod::http {
 namespace {
@@ -64,7 +66,7 @@ class BoundedPool final : public httplib::TaskQueue {
 
 // httplib alone has a backlog of 5, accepts any number of connections that its threads have no time for, and closes
 // its port for good on most errors of accept. This class corrects all three.
-class Listener final : public httplib::Server {
+class Listener : public httplib::Server {
  public:
   Listener() {
     new_task_queue = [this] {
@@ -129,6 +131,33 @@ class Listener final : public httplib::Server {
   std::thread thread_;
 };
 
+// httplib's own SSLServer can neither reload its certificates nor serve plaintext on the same port. It must be closed
+// before it is destroyed.
+class TlsListener final : public Listener {
+ public:
+  explicit TlsListener(ServerOptions options) : options_(std::move(options)) {}
+
+ private:
+  bool process_and_close_socket(socket_t socket) override {
+    TlsConnection connection(socket, std::clamp(options_.idle_timeout, absl::Milliseconds(1), kMaxIdle));
+    if (svr_sock_ == INVALID_SOCKET) return false;  // the server is stopping
+    std::string address;
+    int port = 0;
+    connection.get_remote_ip_and_port(address, port);
+    const absl::Status accepted = connection.Accept(options_.tls.get(), options_.plaintext_allowed);
+    if (absl::IsCancelled(accepted)) return false;
+    if (!accepted.ok()) {
+      SLOG_WARN_LIMITED("refused an HTTPS connection from {}: {}", address, std::string(accepted.message()));
+      return false;
+    }
+    bool closed = false;
+    return process_request(connection, /*close_connection=*/true, closed,
+                           [&](httplib::Request& request) { request.ssl = connection.ssl(); });
+  }
+
+  const ServerOptions options_;
+};
+
 // httplib compresses with Brotli at its slowest level for any client that accepts it, and has no option for this. It
 // chooses the encoding by the request's header after the handler has run; the request itself is not a const object.
 void OfferGzipOnly(const httplib::Request& request) {
@@ -149,6 +178,9 @@ bool HasUnboundedBody(const httplib::Request& request) {
 Request FromLibrary(const httplib::Request& in) {
   Request request{in.method, in.path, in.remote_addr, {}, in.body};
   for (const auto& [name, value] : in.headers) request.headers.emplace(absl::AsciiStrToLower(name), value);
+  if (in.ssl != nullptr) {
+    if (auto peer = tls::PeerCertificateOf(const_cast<SSL*>(in.ssl))) request.certificate_subject = peer->subject;
+  }
   return request;
 }
 
@@ -167,25 +199,28 @@ Response GetOrPutOnly(const Request& /*request*/, const LoopCaller& /*loop*/) {
 
 class HttplibServer final : public Server {
  public:
-  HttplibServer(const ServerOptions& options, Executor* loop, Routes routes) : loop_(loop), routes_(std::move(routes)) {
+  HttplibServer(const ServerOptions& options, Executor* loop, Routes routes)
+      : loop_(loop),
+        routes_(std::move(routes)),
+        listener_(options.tls == nullptr ? std::make_unique<Listener>() : std::make_unique<TlsListener>(options)) {
     // A connection holds a thread until it has sent its request, so silent ones are closed soon and none is kept alive.
-    listener_.set_read_timeout(
+    listener_->set_read_timeout(
         absl::ToChronoMicroseconds(std::clamp(options.idle_timeout, absl::Milliseconds(1), kMaxIdle)));
-    listener_.set_keep_alive_timeout(absl::ToInt64Seconds(kMaxIdle));  // until the first byte
-    listener_.set_keep_alive_max_count(1);
-    listener_.set_write_timeout(kWriteTimeout);
-    listener_.set_payload_max_length(kMaxBodyBytes);
-    listener_.set_default_headers({{"X-Content-Type-Options", "nosniff"}});
-    listener_.set_pre_routing_handler(
+    listener_->set_keep_alive_timeout(absl::ToInt64Seconds(kMaxIdle));  // until the first byte
+    listener_->set_keep_alive_max_count(1);
+    listener_->set_write_timeout(kWriteTimeout);
+    listener_->set_payload_max_length(kMaxBodyBytes);
+    listener_->set_default_headers({{"X-Content-Type-Options", "nosniff"}});
+    listener_->set_pre_routing_handler(
         [this](const httplib::Request& request, httplib::Response& out) { return BeforeRouting(request, out); });
-    listener_.set_logger([](const httplib::Request& request, const httplib::Response& response) {
+    listener_->set_logger([](const httplib::Request& request, const httplib::Response& response) {
       SLOG_DEBUG("HTTP {} {} from {}: status {}", request.method, request.path, request.remote_addr, response.status);
     });
     for (const Route& route : routes_.fixed) {
-      listener_.Get(route.path, Adapt(route.get));
-      if (route.put) listener_.Put(route.path, Adapt(route.put)).Post(route.path, Adapt(GetOrPutOnly));
+      listener_->Get(route.path, Adapt(route.get));
+      if (route.put) listener_->Put(route.path, Adapt(route.put)).Post(route.path, Adapt(GetOrPutOnly));
     }
-    port_ = listener_.Open(options.address, options.port);
+    port_ = listener_->Open(options.address, options.port);
   }
   ~HttplibServer() override { Stop(); }
 
@@ -193,7 +228,7 @@ class HttplibServer final : public Server {
 
   void Stop() override {
     loop_.Close();
-    listener_.Close();
+    listener_->Close();
   }
 
  private:
@@ -217,7 +252,7 @@ class HttplibServer final : public Server {
 
   LoopCaller loop_;
   const Routes routes_;
-  Listener listener_;
+  const std::unique_ptr<Listener> listener_;
   uint16_t port_ = 0;  // 0: binding failed
 };
 

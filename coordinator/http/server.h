@@ -14,6 +14,10 @@
 #include "coordinator/http/loop_caller.h"
 #include "coordinator/http/message.h"
 
+namespace synod::tls {
+class Context;
+}  // namespace synod::tls
+
 namespace synod::http {
 
 // Called on the server's threads, several at a time.
@@ -37,6 +41,8 @@ struct ServerOptions {
   uint16_t port = 0;  // 0: any free port
   // How long a client may be silent in the middle of a request. Capped at one second, because it holds a thread.
   absl::Duration idle_timeout = absl::Seconds(1);
+  std::shared_ptr<tls::Context> tls = nullptr;  // null: plain HTTP
+  bool plaintext_allowed = false;               // with `tls`: the port serves plain HTTP too
 };
 
 // Serves one request per connection, on threads of its own. The listening port stays open from Start until Stop.

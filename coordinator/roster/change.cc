@@ -38,7 +38,9 @@ absl::Status CheckNewLine(uint32_t server, const ServerLine& line) {
   if (line.election_port == 0) return InvalidServer(server, "has no election port: use host:peerPort:electionPort");
   if (line.election_port == line.peer_port) return InvalidServer(server, "needs different peer and election ports");
   if (line.more_addresses) return InvalidServer(server, "has several addresses, which is not supported");
-  if (line.secure_client) return InvalidServer(server, "has a secure client port, but TLS is not supported");
+  if (line.secure_client)
+    return InvalidServer(
+        server, "has a second client part; for a server with only secureClientPort, give that as the client port");
   return absl::OkStatus();
 }
 

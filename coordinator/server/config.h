@@ -15,11 +15,26 @@
 #include "coordinator/access/policy.h"
 #include "coordinator/node/formation.h"
 #include "coordinator/roster/roster.h"
+#include "coordinator/tls/settings.h"
 
 namespace synod::server {
 
 // What 4lw.commands.whitelist is when the file is silent.
 std::vector<std::string> DefaultFourLetterWords();
+
+// TLS for clients, the admin server and the metrics port. A listener without settings does not use TLS.
+struct ListenerSecurity {
+  std::optional<tls::Settings> client;     // ssl.*
+  uint16_t secure_port = 0;                // secureClientPort; 0: none
+  std::string secure_address;              // secureClientPortAddress; default: that of clientPort
+  bool port_unification = false;           // client.portUnification
+  uint32_t handshakes_max = 0;             // outstandingHandshake.limit; 0: the default
+  std::optional<tls::Settings> admin;      // ssl.quorum.*, with admin.forceHttps or admin.portUnification
+  bool admin_plaintext_allowed = false;    // admin.portUnification
+  std::optional<tls::Settings> metrics;    // metricsProvider.ssl.*
+  uint16_t metrics_port = 0;               // metricsProvider.httpsPort; 0: none
+  bool metrics_plaintext_allowed = false;  // metricsProvider.httpPort is the same port
+};
 
 struct ServerConfig {
   ServerId id;
@@ -96,12 +111,18 @@ struct ServerConfig {
   std::string log_file;                // logFile; default standard error
   bool audit_enabled = false;          // audit.enable
   std::string audit_file;              // audit.file; empty: in dataDir
+  ListenerSecurity listener_security;
   // Keys and values of the files as they are in force, by line; secrets are left out. For operators' commands.
   std::vector<std::pair<std::string, std::string>> given;
   // Keys that have no effect, values that were replaced and what may surprise who comes from ZooKeeper, with the reason
   // and, where there is one, the line; to be logged.
   std::vector<std::string> warnings;
 };
+
+// Whether every client must use TLS (A5). Then client_port is 0, and a named grpcPort takes only TLS too.
+inline bool HasOnlySecurePort(const ServerConfig& config) {
+  return config.client_port == 0 && config.listener_security.secure_port != 0;
+}
 
 // Whether the file makes this server listen for peers. A single server does so only if it may grow.
 inline bool ListensForPeers(const ServerConfig& config) {

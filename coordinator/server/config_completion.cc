@@ -13,6 +13,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/server/config_access.h"
+#include "coordinator/server/config_listeners.h"
 
 namespace synod::server {
 namespace {
@@ -32,6 +33,7 @@ class Completion {
     SYNOD_RETURN_IF_ERROR(CompleteAccessPolicy(&raw_));
     CompleteMetrics();
     CompleteGrpcPort();
+    SYNOD_RETURN_IF_ERROR(CompleteListenerSecurity(&raw_));
     CompleteWords();
     return CheckPorts();
   }
@@ -145,7 +147,8 @@ class Completion {
                                                        c_.client_address, " versus ", host, "): remove one of them"));
       c_.client_address = host;
     }
-    const bool port_named = Given("clientPort") || line.client_port != 0;
+    SYNOD_RETURN_IF_ERROR(CompleteSecureClientPort(&raw_));
+    const bool port_named = (Given("clientPort") || line.client_port != 0) && !HasOnlySecurePort(c_);
     if (port_named && !Given("clientPortAddress") && line.client_host.empty()) {
       WarnOf("clientPortAddress",
              absl::StrCat("is not set: clients are served only on 127.0.0.1:", c_.client_port,
@@ -174,8 +177,14 @@ class Completion {
   void CompleteGrpcPort() {
     c_.grpc_port_named = Given("grpcPort");
     if (c_.grpc_port_named) return;
+    if (HasOnlySecurePort(c_)) {
+      c_.grpc_listener = false;
+      return;
+    }
     const int port = c_.client_port + 100;
-    c_.grpc_listener = port <= 65535 && port != c_.peer_port && !(c_.admin_enabled && port == c_.admin_port) &&
+    const ListenerSecurity& security = c_.listener_security;
+    c_.grpc_listener = port <= 65535 && port != c_.peer_port && port != security.secure_port &&
+                       port != security.metrics_port && !(c_.admin_enabled && port == c_.admin_port) &&
                        !(c_.metrics_door && port == c_.metrics_port);
     if (c_.grpc_listener) {
       c_.grpc_port = static_cast<uint16_t>(port);
@@ -217,14 +226,17 @@ class Completion {
   }
 
   absl::Status CheckPorts() const {
-    std::vector<std::pair<absl::string_view, uint16_t>> ports = {{"clientPort", c_.client_port},
-                                                                 {"grpcPort", c_.grpc_port}};
+    std::vector<std::pair<absl::string_view, uint16_t>> ports = {
+        {"clientPort", c_.client_port},
+        {"grpcPort", c_.grpc_port},
+        {"secureClientPort", c_.listener_security.secure_port},
+        {"metricsProvider.httpsPort", c_.listener_security.metrics_port}};
     if (c_.peer_port != 0) ports.emplace_back("the peer port", c_.peer_port);
     if (c_.admin_enabled) ports.emplace_back("admin.serverPort", c_.admin_port);
     if (c_.metrics_door) ports.emplace_back("metricsProvider.httpPort", c_.metrics_port);
     for (size_t i = 0; i < ports.size(); ++i) {
       for (size_t j = i + 1; j < ports.size(); ++j) {
-        if (ports[i].second == ports[j].second) {
+        if (ports[i].second != 0 && ports[i].second == ports[j].second) {
           return absl::InvalidArgumentError(absl::StrCat(ports[i].first, " and ", ports[j].first, " are both ",
                                                          ports[i].second, ": choose different ports"));
         }

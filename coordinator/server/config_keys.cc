@@ -13,6 +13,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/frontdoor/commands/words.h"
+#include "coordinator/server/config_listeners.h"
 #include "coordinator/server/ineffective_keys.h"
 
 namespace synod::server {
@@ -274,6 +275,7 @@ std::string CanonicalKey(const std::string& key) {
 runtime::KeyTable MakeKeyTable(RawConfig* raw) {
   Setters setters;
   AddDoors(raw, &setters);
+  AddListenerSecurityKeys(raw, &setters);
   AddEnsemble(raw, &setters);
   AddData(raw, &setters);
   return {Dialect::kZooKeeper, std::move(setters), IneffectiveKeys(), {kDynamicFile}};
@@ -286,8 +288,6 @@ absl::Status TakeServerLine(const Property& property, RawConfig* raw) {
   absl::StatusOr<roster::ServerLine> line = roster::ParseServerLine(property.value);
   if (!line.ok()) return InvalidProperty(property, line.status().message());
   if (line->more_addresses) Warn(property, "has several addresses: only the first is used", raw);
-  if (line->secure_client)
-    return InvalidProperty(property, "has a secure client port, but TLS is not supported; remove that port");
   if (!raw->servers.emplace(id, *std::move(line)).second)
     return InvalidProperty(property, "another line defines the same server ID");
   return absl::OkStatus();

@@ -26,6 +26,8 @@ struct RawConfig {
   bool listen_on_all = false;
   std::string peer_type;
   std::string metrics_class;
+  bool admin_force_https = false;
+  bool admin_need_client_auth = false;
   bool enforce_auth = false;
   std::string enforced_schemes;
   std::string allowed_identities;

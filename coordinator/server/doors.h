@@ -19,6 +19,8 @@
 #include "coordinator/server/config.h"
 #include "coordinator/server/grpc_connections.h"
 #include "coordinator/server/grpc_listener.h"
+#include "coordinator/server/grpc_relays.h"
+#include "coordinator/server/listener_tls.h"
 #include "coordinator/service/service.h"
 
 namespace synod::server {
@@ -30,6 +32,7 @@ struct DoorsDependencies {
   backup::Source* backups = nullptr;
   const Clock* clock = nullptr;
   const frontdoor::SlowLog* slow = nullptr;
+  ListenerContexts tls;
   std::function<frontdoor::ProcessInfo()> grpc_process;                // any thread
   std::function<frontdoor::AdminProcess()> admin_process;              // any thread
   std::function<frontdoor::commands::ProcessFacts()> command_process;  // the loop
@@ -53,9 +56,12 @@ class Doors {
   // gRPC streams that still exist after Leave.
   size_t open_streams() const { return grpc_->open_streams(); }
 
+  // "clients on 127.0.0.1:2281 (gRPC) and 127.0.0.1:2181 (ZooKeeper), TLS clients on 127.0.0.1:2182"
+  std::string ClientAddresses() const;
   // The client port, if gRPC has no port of its own.
   uint16_t grpc_port() const { return grpc_listener_ == nullptr ? client_port() : grpc_listener_->port(); }
-  uint16_t client_port() const { return zookeeper_->port(); }
+  // The secure port, if there is no plaintext port.
+  uint16_t client_port() const { return zookeeper_->port() != 0 ? zookeeper_->port() : zookeeper_->secure_port(); }
   uint16_t admin_port() const { return admin_ == nullptr ? 0 : admin_->port(); }        // 0: no such door
   uint16_t metrics_port() const { return metrics_ == nullptr ? 0 : metrics_->port(); }  // 0: no such door
 
@@ -64,17 +70,23 @@ class Doors {
   absl::Status OpenGrpc(const ServerConfig& config);
   absl::Status OpenZooKeeper(const ServerConfig& config);
   void TakeGrpcConnection(int socket, std::string_view read, bool from_client_port);
+  void TakeSecureGrpcConnection(net::SecuredStream client, int socket);
+  bool HasDescriptorsFor(size_t others);
+  void OpenHttp(const ServerConfig& config);
   std::unique_ptr<http::Server> OpenAdmin(const frontdoor::AdminConfig& config);
 
   const DoorsDependencies deps_;
+  const size_t descriptors_max_;  // for clients
   frontdoor::commands::ServerFacts facts_;
   frontdoor::commands::CommandContext context_;
   std::unique_ptr<frontdoor::GrpcServer> grpc_;
   std::unique_ptr<GrpcConnections> grpc_connections_;
   std::unique_ptr<GrpcListener> grpc_listener_;
+  std::unique_ptr<GrpcRelays> grpc_relays_;
   std::unique_ptr<frontdoor::zookeeper::Door> zookeeper_;
   std::unique_ptr<http::Server> admin_;
   std::unique_ptr<http::Server> metrics_;
+  std::unique_ptr<http::Server> secure_metrics_;
 };
 
 }  // namespace synod::server

@@ -20,7 +20,9 @@
 namespace synod::server {
 namespace {
 
+// A server with only a secure port counts too: a changed line must not open a plaintext port at its next start.
 bool NamesClientAddress(const ServerConfig& config) {
+  if (HasOnlySecurePort(config)) return true;
   return std::any_of(config.given.begin(), config.given.end(), [](const auto& entry) {
     const std::string key = CanonicalKey(entry.first);
     return key == "clientPort" || key == "clientPortAddress";
@@ -92,6 +94,10 @@ std::string DynamicFile::Text() const {
   for (const auto& [server, line] : file_) {
     std::string row = roster::MembershipLine(server, line);
     if (line.client_host.empty()) absl::StrReplaceAll({{";0.0.0.0:", ";"}}, &row);
+    if (line.secure_client) {
+      absl::StrAppend(&row, line.client_port == 0 ? ";;" : ";", line.secure_client_host,
+                      line.secure_client_host.empty() ? "" : ":", line.secure_client_port);
+    }
     absl::StrAppend(&text, row, "\n");
   }
   return text;

@@ -30,6 +30,8 @@ class GrpcConnections {
 
   // Whether one more client socket fits beside the gRPC connections and `others`.
   bool HasRoom(size_t others) { return FewerThan(sockets_max_, others); }
+  // Whether the gRPC connections and `others` are fewer than `limit`.
+  bool FewerThan(size_t limit, size_t others);
   // Counts a connected socket and sets its TCP options; the caller keeps owning it. ResourceExhausted, with a text for
   // the log: a limit is reached. Unavailable: the client is already gone.
   absl::Status Admit(int socket, size_t others);
@@ -40,7 +42,6 @@ class GrpcConnections {
     std::string address;
   };
 
-  bool FewerThan(size_t limit, size_t others);
   bool AddressHasRoom(const std::string& address, size_t others);
   void ForgetIfClosed(int socket);
 

@@ -8,6 +8,7 @@ constexpr bool kFatal = true;
 constexpr std::string_view kOneSnapshot =
     "there is one snapshot, which is updated in place, so there is nothing to purge";
 constexpr std::string_view kTls = "TLS is not supported; client and peer connections are not encrypted";
+constexpr std::string_view kTlsUnused = "no listener uses TLS with this setting";
 constexpr std::string_view kSasl = "SASL is not supported; the authentication schemes are digest and ip";
 constexpr std::string_view kPeerSasl = "peers do not authenticate each other; keep the peer ports on a private network";
 constexpr std::string_view kBuiltInProviders =
@@ -30,7 +31,6 @@ constexpr std::string_view kNoJvm = "there is no Java virtual machine";
 constexpr std::string_view kMetrics = "Prometheus metrics have no threads or options of their own";
 constexpr std::string_view kAddresses = "multiple peer addresses are not supported";
 constexpr std::string_view kPathStats = "per-path request statistics are not supported";
-constexpr std::string_view kAdminPlain = "the admin server supports only plain HTTP; use a reverse proxy for TLS";
 constexpr std::string_view kAdminSnapshot = "the admin server has no snapshot or restore command";
 constexpr std::string_view kObservers = "observers replicate the log in the same way as followers";
 constexpr std::string_view kHierarchy =
@@ -96,14 +96,11 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"intBufferStartingSizeBytes", "", kNoCache},
 
     // clients
-    {"secureClientPort", "0|-1", kTls, kFatal},
-    {"secureClientPortAddress", "", kTls, kFatal},
-    {"ssl.*", "", kTls},
+    {"ssl.*", "", kTlsUnused},
     {"sslQuorum", "false|no", kTls, kFatal},
     {"sslQuorumReloadCertFiles", "false|no", kTls},
     {"portUnification", "false|no", kTls, kFatal},
-    {"client.portUnification", "false|no", kTls, kFatal},
-    {"client.certReload", "false|no", kTls},
+    {"client.certReload", "false|no", kTlsUnused},
     {"fips-mode", "*", ""},
     {"authProvider*", kBuiltInProviders, "Java classes are not loaded; the authentication schemes are digest and ip",
      kFatal},
@@ -155,7 +152,8 @@ constexpr runtime::IneffectiveKey kTable[] = {
     // threads and sockets
     {"serverCnxnFactory", "*", ""},
     {"advancedFlowControlEnabled", "", kSockets},
-    {"outstandingHandshake.limit", "", kTls},
+    {"outstandingHandshake.limit", "", kTlsUnused},
+    {"netty.server.outstandingHandshake.limit", "", kTlsUnused},
     {"netty.*", "", kSockets},
     {"nio.*", "", kSockets},
     {"commitProcessor.*", "", kPipeline},
@@ -169,13 +167,10 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"admin.rateLimiterIntervalInMS", "", kAdminSnapshot},
     {"admin.snapshot.enabled", "false|no", kAdminSnapshot},
     {"admin.restore.enabled", "false|no", kAdminSnapshot},
-    {"admin.forceHttps", "false|no", kAdminPlain, kFatal},
-    {"admin.needClientAuth", "false|no", kAdminPlain, kFatal},
-    {"admin.portUnification", "false|no", kAdminPlain, kFatal},
     {"admin.httpVersion", "", "the admin server always uses HTTP/1.1"},
     {"audit.impl.class", "", "the audit log is written to audit.file"},
     {"metricsProvider.exportJvmInfo", "false|no", kNoJvm},
-    {"metricsProvider.httpsPort", "-1", "metrics are served only over plain HTTP; use a reverse proxy for TLS", kFatal},
+    {"metricsProvider.ssl.*", "", kTlsUnused},
     {"metricsProvider.*", "", kMetrics},
     {"jvm.pause.*", "", kNoJvm},
     {"jmx.*", "", kNoJvm},

@@ -70,6 +70,8 @@ void DisableReconfigWithoutPeerPort(ServerConfig* config) {
 absl::Status CheckPorts(const ServerConfig& config) {
   SYNOD_RETURN_IF_ERROR(CheckPeerPort(config));
   SYNOD_RETURN_IF_ERROR(CheckPort("clientPort: cannot listen on ", config.client_address, config.client_port));
+  SYNOD_RETURN_IF_ERROR(CheckPort("secureClientPort: cannot listen on ", config.listener_security.secure_address,
+                                  config.listener_security.secure_port));
   if (!config.grpc_port_named) return absl::OkStatus();
   return CheckPort("gRPC: cannot listen on ", config.client_address, config.grpc_port);
 }

@@ -206,6 +206,8 @@ struct Server::Impl {
   std::unique_ptr<service::NodeAdapter> adapter;
   std::unique_ptr<BackupSource> backups;
   DiskUse disk_use;  // of some seconds ago
+  tls::Reloader tls_reloader;
+  ListenerContexts listener_tls;
   std::unique_ptr<Doors> doors;
   std::thread leaving;  // waits for the doors' threads, which need the loop to run
   bool ran = false;
@@ -221,6 +223,7 @@ absl::Status Server::Impl::Build() {
   DisableReconfigWithoutPeerPort(&config);
   // Long before they are listened at: to form a data directory takes a while, and must not be done for nothing.
   SYNOD_RETURN_IF_ERROR(CheckPorts(config));
+  SYNOD_ASSIGN_OR_RETURN(listener_tls, LoadListenerContexts(config, &tls_reloader));
   DiskDependencies deps;
   deps.fs = &fs;
   deps.loop = &loop;
@@ -321,6 +324,7 @@ absl::Status Server::Impl::Listen() {
   deps.service = service.get();
   deps.clock = &clock;
   deps.slow = &slow;
+  deps.tls = listener_tls;
   deps.grpc_process = [this] { return Process(); };
   deps.admin_process = [this] { return AdminProcess(); };
   deps.command_process = [this] { return CommandProcess(); };
@@ -470,12 +474,11 @@ void Server::Stop() {
 
 std::string Server::Summary() const {
   const ServerConfig& config = impl_->config;
-  std::string text = absl::StrCat("server ", ServerNumber(config.id), " serves clients on ",
-                                  HostPort(config.client_address, grpc_port()), " (gRPC) and ",
-                                  HostPort(config.client_address, client_port()), " (ZooKeeper)");
+  std::string text = absl::StrCat("server ", ServerNumber(config.id), " serves ", impl_->doors->ClientAddresses());
   if (impl_->transport != nullptr)
     absl::StrAppend(&text, ", peers on ", HostPort(config.peer_listen_address, impl_->transport->port()));
-  if (admin_port() != 0) absl::StrAppend(&text, ", admin http://", HostPort(config.admin_address, admin_port()));
+  const char* const scheme = impl_->listener_tls.admin == nullptr ? "http://" : "https://";
+  if (admin_port() != 0) absl::StrAppend(&text, ", admin ", scheme, HostPort(config.admin_address, admin_port()));
   return text;
 }
 

@@ -33,6 +33,11 @@ std::optional<access::IdentitySet> IdentitiesOf(const std::vector<Credential>& c
   return identities;
 }
 
+std::vector<Credential> CertificateCredentials(const access::Policy& policy, const std::string& subject) {
+  if (subject.empty()) return {};
+  return {{"x509", "", policy.Establish({"x509", subject})}};
+}
+
 access::IdentitySet Displayed(const access::IdentitySet& identities, std::string_view super_digest) {
   access::IdentitySet shown;
   for (const access::Identity& identity : identities) {

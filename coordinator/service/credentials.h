@@ -2,10 +2,12 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "coordinator/access/acl.h"
+#include "coordinator/access/policy.h"
 #include "coordinator/service/request.h"
 
 namespace synod::service {
@@ -21,6 +23,10 @@ std::optional<access::IdentitySet> Prove(const Credential& credential);
 // The identities of a connection or call: its address ("" for none) and all credentials. nullopt: one was refused, or
 // they prove more than kMaxIdentities.
 std::optional<access::IdentitySet> IdentitiesOf(const std::vector<Credential>& credentials, std::string_view address);
+
+// The credential of a verified client certificate with this subject (A8); none if the subject is empty. It is refused
+// if the subject is too long for an identity.
+std::vector<Credential> CertificateCredentials(const access::Policy& policy, const std::string& subject);
 
 // What whoAmI shows (specs: ZooKeeper protocol, 7.4): of a digest the user alone, "super" for who bypasses every check,
 // each once.

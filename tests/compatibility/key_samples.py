@@ -23,6 +23,10 @@ ensembleId=0123456789abcdef audit.enable=true audit.file=@DIR@/audit
 dataDir=@DIR@ clientPort=12700 clientPortAddress=127.0.0.1 grpcPort=12701 diskReserveMb=1 preAllocSize=1024
 dynamicConfigFile=@DIR@/dynamic adminPort=12704 connectionMaxTokens=100 connectionTokenFillTime=1 connectionTokenFillCount=1
 sessionlessCnxnTimeout=10000 zookeeper.snapCount=100000
+""", """
+dataDir=@DIR@ clientPort=12700 clientPortAddress=127.0.0.1 diskReserveMb=1 preAllocSize=1024 admin.serverPort=12704
+secureClientPort=-1 client.portUnification=false client.certReload=false admin.forceHttps=false admin.portUnification=false
+admin.needClientAuth=false metricsProvider.httpsPort=-1
 """]
 
 BROKER = ["""

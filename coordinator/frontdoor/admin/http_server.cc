@@ -30,15 +30,15 @@ namespace {
 using Json = nlohmann::ordered_json;
 using http::JsonResponse;
 
-// The socket's address, and "Authorization: Basic BASE64" or, as ZooKeeper has it, "Authorization: digest
-// user:password".
-access::IdentitySet HttpCaller(const http::Request& request) {
+// The socket's address, the client certificate, and "Authorization: Basic BASE64" or, as ZooKeeper has it,
+// "Authorization: digest user:password".
+access::IdentitySet HttpCaller(const access::Policy& policy, const http::Request& request) {
   const absl::string_view header = Sv(request.Header("authorization"));
   const std::pair<std::string, std::string> parts = absl::StrSplit(header, absl::MaxSplits(' ', 1));
   std::string secret;
   if (absl::EqualsIgnoreCase(parts.first, "digest")) secret = parts.second;
   if (absl::EqualsIgnoreCase(parts.first, "Basic") && !absl::Base64Unescape(parts.second, &secret)) secret.clear();
-  std::vector<service::Credential> credentials;
+  std::vector<service::Credential> credentials = service::CertificateCredentials(policy, request.certificate_subject);
   if (!secret.empty()) credentials.push_back({"digest", std::move(secret)});
   return service::IdentitiesOf(credentials, request.peer_address).value_or(access::IdentitySet());
 }
@@ -51,7 +51,7 @@ http::Response AskForCredentials(http::Response response) {
 // Puts `handler` behind the policy's rule for `path`. The policy is constant, so any thread may read it.
 http::Handler Guarded(const commands::CommandContext* context, const std::string& path, http::Handler handler) {
   return [context, path, handler = std::move(handler)](const http::Request& request, const http::LoopCaller& loop) {
-    const access::IdentitySet caller = HttpCaller(request);
+    const access::IdentitySet caller = HttpCaller(context->facts->policy, request);
     // An allowed change is audited by its route, with its real result.
     const bool allowed =
         (request.method == "PUT" &&
@@ -63,7 +63,7 @@ http::Handler Guarded(const commands::CommandContext* context, const std::string
 
 // A policy without enforce.auth.identities accepts any user name and password, which authenticates no operator.
 bool IsListedCaller(const access::Policy& policy, const http::Request& request) {
-  const access::IdentitySet caller = HttpCaller(request);
+  const access::IdentitySet caller = HttpCaller(policy, request);
   return policy.IsAdministrator(caller) || (policy.enforced() && policy.Accepts(caller) && !policy.allowed.empty());
 }
 
@@ -96,11 +96,12 @@ class AdminPages {
     if (request.method != "GET" && request.method != "HEAD") {
       return JsonResponse(405, Json{{"command", name}, {"error", "Commands accept only GET"}});
     }
-    std::optional<commands::CommandAnswer> answer = loop.Call([shared = context_, name, caller = HttpCaller(request)] {
-      commands::CommandContext context = *shared;
-      context.caller = caller;
-      return commands::RunCommand(name, context);
-    });
+    std::optional<commands::CommandAnswer> answer =
+        loop.Call([shared = context_, name, caller = HttpCaller(context_->facts->policy, request)] {
+          commands::CommandContext context = *shared;
+          context.caller = caller;
+          return commands::RunCommand(name, context);
+        });
     // At the root of the server the other pages are no commands.
     if (answer && answer->status == 404 && command_url_.empty()) return std::nullopt;
     if (!answer) answer = commands::CommandWithoutLoop(name);
@@ -248,8 +249,8 @@ absl::StatusOr<std::unique_ptr<http::Server>> StartAdminServer(const AdminConfig
                             }});
   }
   if (!config.metrics_only) {
-    const auto identities = [](const http::Request& request) {
-      return service::AuditRecord("", audit::Result::kSuccess, HttpCaller(request)).identities;
+    const auto identities = [policy](const http::Request& request) {
+      return service::AuditRecord("", audit::Result::kSuccess, HttpCaller(*policy, request)).identities;
     };
     routes.fixed.push_back(http::LogLevelRoute(std::bind_front(IsListedCaller, std::cref(*policy)),
                                                {context->service->audit(), identities}));
@@ -259,7 +260,8 @@ absl::StatusOr<std::unique_ptr<http::Server>> StartAdminServer(const AdminConfig
     route.get = Guarded(context, route.path, std::move(route.get));
     if (route.put) route.put = Guarded(context, route.path, std::move(route.put));
   }
-  return http::Server::Start({config.address, config.port, config.idle_timeout}, loop, std::move(routes));
+  return http::Server::Start({config.address, config.port, config.idle_timeout, config.tls, config.plaintext_allowed},
+                             loop, std::move(routes));
 }
 
 }  // namespace synod::frontdoor

@@ -8,7 +8,8 @@
 //   /log/level  the log level; PUT changes it
 //   /commands and /commands/NAME  ZooKeeper's AdminServer commands, JSON (docs/operations.md)
 //
-// The access policy of the context's facts applies. A caller is known by its address and its Authorization header.
+// The access policy of the context's facts applies. A caller is known by its address, its certificate and its
+// Authorization header.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +37,8 @@ struct AdminConfig {
   absl::Duration idle_timeout = absl::Seconds(30);
   // Only /metrics: for the port of metricsProvider.httpPort, which is a second server beside the first.
   bool metrics_only = false;
+  std::shared_ptr<tls::Context> tls = nullptr;  // as in http::ServerOptions
+  bool plaintext_allowed = false;
 };
 
 // The paths that are served besides the commands.

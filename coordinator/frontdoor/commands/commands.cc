@@ -27,7 +27,7 @@ constexpr char kNotInitialized[] = "server is not initialized";
 
 Json Configuration(const CommandContext& context) {
   const ServerFacts& facts = *context.facts;
-  return {{"client_port", facts.client_port},
+  return {{"client_port", facts.client_port == 0 ? -1 : facts.client_port},
           {"data_dir", facts.data_dir},
           {"data_log_dir", facts.data_log_dir},
           {"tick_time", facts.tick_time_ms},
@@ -43,9 +43,10 @@ Json ConnectionStatReset(const CommandContext& context) {
   return Json::object();
 }
 
-Json ConnectionList(const CommandContext& context, bool brief) {
+Json ConnectionList(const CommandContext& context, bool brief, bool secure) {
   Json list = Json::array();
   for (const ConnectionFacts& connection : ConnectionsOf(context)) {
+    if (connection.secure != secure) continue;
     Json item = {{"remote_socket_address", HostPort(connection)},
                  {"interest_ops", (connection.wants_input ? 1 : 0) + (connection.wants_output ? 4 : 0)},
                  {"outstanding_requests", connection.outstanding},
@@ -71,7 +72,8 @@ Json ConnectionList(const CommandContext& context, bool brief) {
 }
 
 Json Connections(const CommandContext& context) {
-  return {{"connections", ConnectionList(context, /*brief=*/false)}, {"secure_connections", Json::array()}};
+  return {{"connections", ConnectionList(context, /*brief=*/false, /*secure=*/false)},
+          {"secure_connections", ConnectionList(context, /*brief=*/false, /*secure=*/true)}};
 }
 
 Json Dirs(const CommandContext& context) {
@@ -203,8 +205,8 @@ Json StatReset(const CommandContext& context) {
 Json Stats(const CommandContext& context) {
   Json out = ServerStats(context);
   const bool may_list = context.Allows(access::Channel::kAdminCommand, "connections");
-  out["connections"] = may_list ? ConnectionList(context, /*brief=*/true) : Json::array();
-  out["secure_connections"] = Json::array();
+  out["connections"] = may_list ? ConnectionList(context, /*brief=*/true, /*secure=*/false) : Json::array();
+  out["secure_connections"] = may_list ? ConnectionList(context, /*brief=*/true, /*secure=*/true) : Json::array();
   return out;
 }
 
@@ -218,6 +220,7 @@ Json SystemProperties(const CommandContext& context) {
 }
 
 std::string ClientAddress(const ServerFacts& facts) {
+  if (facts.client_port == 0) return absl::StrCat(facts.secure_client_address, ":", facts.secure_client_port);
   return absl::StrCat(facts.client_address, ":", facts.client_port);
 }
 

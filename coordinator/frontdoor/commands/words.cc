@@ -48,12 +48,13 @@ std::string FullConnection(const ConnectionFacts& connection) {
 std::string Conf(const CommandContext& context) {
   const ServerFacts& facts = *context.facts;
   ProcessFacts process = context.process();
+  const auto shown = [](uint16_t port) { return port == 0 ? -1 : port; };
   std::string text = absl::StrFormat(
-      "clientPort=%d\nsecureClientPort=-1\ndataDir=%s\ndataDirSize=%d\ndataLogDir=%s\ndataLogSize=%d\ntickTime=%d\n"
+      "clientPort=%d\nsecureClientPort=%d\ndataDir=%s\ndataDirSize=%d\ndataLogDir=%s\ndataLogSize=%d\ntickTime=%d\n"
       "maxClientCnxns=%d\nminSessionTimeout=%d\nmaxSessionTimeout=%d\nclientPortListenBacklog=%d\nserverId=%d\n",
-      facts.client_port, EscapeControls(facts.data_dir), process.data_dir_bytes, EscapeControls(facts.data_log_dir),
-      process.data_log_dir_bytes, facts.tick_time_ms, facts.max_client_cnxns, facts.session_timeout_min_ms,
-      facts.session_timeout_max_ms, facts.listen_backlog, facts.server_id);
+      shown(facts.client_port), shown(facts.secure_client_port), EscapeControls(facts.data_dir), process.data_dir_bytes,
+      EscapeControls(facts.data_log_dir), process.data_log_dir_bytes, facts.tick_time_ms, facts.max_client_cnxns,
+      facts.session_timeout_min_ms, facts.session_timeout_max_ms, facts.listen_backlog, facts.server_id);
   if (IsStandalone(context)) return text;
   absl::StrAppendFormat(&text,
                         "initLimit=%d\nsyncLimit=%d\nelectionAlg=3\nelectionPort=%d\nquorumPort=%d\npeerType=%d\n"

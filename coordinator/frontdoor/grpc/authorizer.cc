@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/base/log.h"
+#include "coordinator/frontdoor/grpc/peer_address.h"
 #include "coordinator/service/audit_records.h"
 #include "coordinator/service/credentials.h"
 
@@ -12,6 +13,26 @@ namespace {
 constexpr size_t kLoggedAddressesMax = 10'000;
 
 }  // namespace
+
+GrpcCaller Authorizer::CallerOf(std::string peer) {
+  if (!peer.starts_with("unix")) {
+    std::string address = AddressOfPeer(peer);
+    return {std::move(peer), std::move(address), {}};
+  }
+  const absl::MutexLock lock(&mutex_);
+  const auto relay = relays_.find(peer.substr(peer.find(':') + 1));
+  return relay != relays_.end() ? relay->second : GrpcCaller{std::move(peer), "", {service::Credential()}};
+}
+
+void Authorizer::AddRelay(const std::string& name, GrpcCaller caller) {
+  const absl::MutexLock lock(&mutex_);
+  relays_.emplace(name, std::move(caller));
+}
+
+void Authorizer::RemoveRelay(const std::string& name) {
+  const absl::MutexLock lock(&mutex_);
+  relays_.erase(name);
+}
 
 grpc::Status Authorizer::Check(access::Channel channel, std::string_view operation,
                                const access::IdentitySet& identities, const std::string& address) {

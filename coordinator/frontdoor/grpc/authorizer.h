@@ -3,6 +3,7 @@
 
 #include <grpcpp/support/status.h>
 
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -17,6 +18,18 @@
 
 namespace synod::frontdoor {
 
+// What the connection of a call proves (A8).
+struct GrpcCaller {
+  std::string peer;     // the client's end of the TCP connection, in the form of grpc::ServerContext::peer()
+  std::string address;  // without port
+  std::vector<service::Credential> credentials;
+
+  // Adds `credentials` to those that the client has presented.
+  void AddTo(std::vector<service::Credential>* presented) const {
+    presented->insert(presented->begin(), credentials.begin(), credentials.end());
+  }
+};
+
 // One per gRPC server. Any thread.
 class Authorizer {
  public:
@@ -27,6 +40,14 @@ class Authorizer {
   audit::Sink* audit() const { return audit_; }
 
   const access::Policy& policy() const { return policy_; }
+
+  // `peer` as grpc::ServerContext::peer() gives it. For a relay that is unknown or closed, the result has a credential
+  // that is refused.
+  GrpcCaller CallerOf(std::string peer);
+  // See GrpcServer::TakeRelay.
+  void AddRelay(const std::string& name, GrpcCaller caller);
+  void RemoveRelay(const std::string& name);
+
   // OK; UNAUTHENTICATED with a message that begins with access::kAuthenticationRequired; or PERMISSION_DENIED for an
   // accepted caller who is no administrator. A caller that is admitted only because of enforce.auth.grpc=warn is
   // logged, once per address.
@@ -41,6 +62,7 @@ class Authorizer {
   audit::Sink* const audit_;
   absl::Mutex mutex_;
   std::set<std::string> logged_addresses_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, GrpcCaller> relays_ ABSL_GUARDED_BY(mutex_);  // by name
 };
 
 }  // namespace synod::frontdoor

@@ -5,7 +5,6 @@
 
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/crc32c.h"
-#include "coordinator/frontdoor/grpc/peer_address.h"
 #include "coordinator/service/audit_records.h"
 
 namespace synod::frontdoor {
@@ -26,11 +25,12 @@ grpc::ServerUnaryReactor* BackupService::Dispatch(
     const std::string& method, const google::protobuf::RepeatedPtrField<v1::OperatorCredential>& presented,
     grpc::CallbackServerContext* context, absl::AnyInvocable<void(FinishAudited)> handle, uint64_t archiver) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  std::vector<service::Credential> credentials;
+  const GrpcCaller caller = authorizer_->CallerOf(context->peer());
+  std::vector<service::Credential> credentials = caller.credentials;
   for (const v1::OperatorCredential& one : presented) credentials.push_back({one.scheme(), one.credential()});
   access::IdentitySet proved;
   const grpc::Status allowed =
-      authorizer_->CheckMethod("synod.v1.Backup." + method, credentials, AddressOfPeer(context->peer()), &proved);
+      authorizer_->CheckMethod("synod.v1.Backup." + method, credentials, caller.address, &proved);
   if (!allowed.ok()) {
     reactor->Finish(allowed);
     return reactor;

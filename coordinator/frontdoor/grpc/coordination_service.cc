@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "coordinator/frontdoor/grpc/convert.h"
-#include "coordinator/frontdoor/grpc/peer_address.h"
 #include "coordinator/frontdoor/grpc/status_map.h"
 #include "coordinator/frontdoor/grpc/watch_reactor.h"
 
@@ -21,14 +20,17 @@ class DeniedWatch final : public grpc::ServerWriteReactor<v1::WatchResponse> {
 
 grpc::ServerBidiReactor<v1::ClientMessage, v1::ServerMessage>* CoordinationService::Session(
     grpc::CallbackServerContext* context) {
-  return new SessionStream(env_, context->peer());  // deletes itself
+  GrpcCaller caller = env_->authorizer->CallerOf(context->peer());
+  return new SessionStream(env_, caller.peer, std::move(caller.credentials));  // deletes itself
 }
 
 grpc::ServerUnaryReactor* CoordinationService::Call(grpc::CallbackServerContext* context,
                                                     const v1::CallRequest* request, v1::CallReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   v1::CallRequest copy = *request;
-  service::CallRequest call = FromProto(&copy, AddressOfPeer(context->peer()));
+  const GrpcCaller caller = env_->authorizer->CallerOf(context->peer());
+  service::CallRequest call = FromProto(&copy, caller.address);
+  caller.AddTo(&call.credentials);
   const grpc::Status allowed =
       env_->authorizer->CheckMethod("synod.v1.Coordination.Call", call.credentials, call.address);
   if (!allowed.ok()) {
@@ -56,10 +58,12 @@ grpc::ServerUnaryReactor* CoordinationService::Call(grpc::CallbackServerContext*
 grpc::ServerWriteReactor<v1::WatchResponse>* CoordinationService::Watch(grpc::CallbackServerContext* context,
                                                                         const v1::WatchRequest* request) {
   v1::WatchRequest copy = *request;
-  service::WatchStreamRequest watch = FromProto(&copy, AddressOfPeer(context->peer()));
+  const GrpcCaller caller = env_->authorizer->CallerOf(context->peer());
+  service::WatchStreamRequest watch = FromProto(&copy, caller.address);
+  caller.AddTo(&watch.credentials);
   grpc::Status allowed = env_->authorizer->CheckMethod("synod.v1.Coordination.Watch", watch.credentials, watch.address);
   if (!allowed.ok()) return new DeniedWatch(std::move(allowed));
-  return new WatchReactor(env_, std::move(watch), context->peer());  // deletes itself
+  return new WatchReactor(env_, std::move(watch), caller.peer);  // deletes itself
 }
 
 }  // namespace synod::frontdoor

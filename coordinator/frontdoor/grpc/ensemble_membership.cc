@@ -8,7 +8,6 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/frontdoor/grpc/convert.h"
 #include "coordinator/frontdoor/grpc/ensemble_service.h"
-#include "coordinator/frontdoor/grpc/peer_address.h"
 #include "coordinator/roster/roster.h"
 #include "coordinator/service/credentials.h"
 
@@ -121,11 +120,12 @@ grpc::ServerUnaryReactor* EnsembleService::Reconfigure(grpc::CallbackServerConte
     reactor->Finish({grpc::StatusCode::INVALID_ARGUMENT, "set either members, or joining and leaving"});
     return reactor;
   }
-  std::vector<service::Credential> credentials;
+  const GrpcCaller caller = authorizer_->CallerOf(context->peer());
+  std::vector<service::Credential> credentials = caller.credentials;
   for (const auto& one : request->credentials()) credentials.push_back({one.scheme(), one.credential()});
   service::ReconfigureRequest call;
   call.change = ChangeOf(*request);
-  call.identities = service::IdentitiesOf(credentials, AddressOfPeer(context->peer())).value_or(access::IdentitySet());
+  call.identities = service::IdentitiesOf(credentials, caller.address).value_or(access::IdentitySet());
   call.administrator = authorizer_->policy().IsAdministrator(call.identities);
   loop_->Post([this, reactor, reply, call = std::move(call)]() mutable {
     service_->Reconfigure(std::move(call), [reactor, reply](const service::ReconfigureResult& result) {

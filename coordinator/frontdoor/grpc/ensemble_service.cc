@@ -6,7 +6,6 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/frontdoor/grpc/admin_audit.h"
 #include "coordinator/frontdoor/grpc/convert.h"
-#include "coordinator/frontdoor/grpc/peer_address.h"
 #include "coordinator/frontdoor/grpc/status_map.h"
 #include "coordinator/service/audit_records.h"
 
@@ -24,10 +23,11 @@ bool EnsembleService::Denied(const std::string& method,
                              const google::protobuf::RepeatedPtrField<v1::OperatorCredential>& presented,
                              const grpc::CallbackServerContext& context, grpc::ServerUnaryReactor* reactor,
                              access::IdentitySet* proved) {
-  std::vector<service::Credential> credentials;
+  const GrpcCaller caller = authorizer_->CallerOf(context.peer());
+  std::vector<service::Credential> credentials = caller.credentials;
   for (const v1::OperatorCredential& one : presented) credentials.push_back({one.scheme(), one.credential()});
   const grpc::Status status =
-      authorizer_->CheckMethod("synod.v1.Ensemble." + method, credentials, AddressOfPeer(context.peer()), proved);
+      authorizer_->CheckMethod("synod.v1.Ensemble." + method, credentials, caller.address, proved);
   if (!status.ok()) reactor->Finish(status);
   return !status.ok();
 }

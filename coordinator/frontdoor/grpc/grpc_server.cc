@@ -1,18 +1,21 @@
 #include "coordinator/frontdoor/grpc/grpc_server.h"
 
 #include <google/protobuf/stubs/logging.h>
+#include <grpc/grpc.h>
 #include <grpc/support/log.h>
 #include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/health_check_service_interface.h>
 
 #include <chrono>
+#include <mutex>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/frontdoor/grpc/backup_service.h"
 #include "coordinator/frontdoor/grpc/coordination_service.h"
 #include "coordinator/frontdoor/grpc/ensemble_service.h"
+#include "coordinator/service/credentials.h"
 
 namespace synod::frontdoor {
 namespace {
@@ -22,6 +25,13 @@ namespace {
 void QuietLibraries() {
   google::protobuf::SetLogHandler(nullptr);
   gpr_set_log_function([](gpr_log_func_args*) {});
+}
+
+// After a write has had to wait, gRPC runs a poller that sleeps for up to 10 s, and the last grpc_shutdown would wait
+// for it. That is longer than a server may take to stop.
+void KeepGrpcInitialized() {
+  static std::once_flag once;
+  std::call_once(once, grpc_init);
 }
 
 class GrpcServerImpl final : public GrpcServer {
@@ -36,13 +46,15 @@ class GrpcServerImpl final : public GrpcServer {
                      &streams_,
                      config.watch_unsent_bytes_max,
                      config.message_bytes_max,
-                     &authorizer_},
+                     &authorizer_,
+                     config.handshake_timeout},
         backup_(loop, config.backups, &authorizer_),
         coordination_(&environment_),
         ensemble_(loop, service, std::move(process), config.address, &authorizer_) {}
 
   absl::Status Bind(const GrpcServerConfig& config) {
     QuietLibraries();
+    KeepGrpcInitialized();
     grpc::EnableDefaultHealthCheckService(true);
     grpc::reflection::InitProtoReflectionServerBuilderPlugin();
     grpc::ServerBuilder builder;
@@ -95,6 +107,16 @@ class GrpcServerImpl final : public GrpcServer {
     }
     acceptor_->HandleNewConnection(&connection);
   }
+
+  void TakeRelay(int socket, const std::string& name, const RelayedClient& client) override {
+    const bool ipv6 = client.address.find(':') != std::string::npos;
+    const std::string host = client.address.substr(0, client.address.find('%'));
+    const std::string peer = absl::StrCat(ipv6 ? "ipv6:[" : "ipv4:", host, ipv6 ? "]:" : ":", client.port);
+    authorizer_.AddRelay(name, {peer, host, service::CertificateCredentials(authorizer_.policy(), client.subject)});
+    TakeConnection(socket, {});
+  }
+
+  void ForgetRelay(const std::string& name) override { authorizer_.RemoveRelay(name); }
 
   void Stop() override {
     if (server_ == nullptr || stopped_) return;

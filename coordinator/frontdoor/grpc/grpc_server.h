@@ -36,7 +36,8 @@ struct GrpcServerConfig {
   size_t memory_bytes_max = 512 << 20;  // of all connections, gRPC's buffers
   // Session streams of one client address, loopback too; 0: no limit. One more ends with RESOURCE_EXHAUSTED.
   uint32_t streams_per_address_max = 0;
-  absl::Duration handshake_timeout = absl::Seconds(10);  // a connection that has not begun HTTP/2 by then is closed
+  // A connection that has not begun HTTP/2 by then is closed, and so is a Session stream that has not authenticated.
+  absl::Duration handshake_timeout = absl::Seconds(10);
   access::Policy policy;
   backup::Source* backups = nullptr;  // outlives Stop; null: no Backup service
 };
@@ -49,6 +50,13 @@ struct ProcessInfo {
   uint64_t cpu_us = 0;  // user and system time
   uint64_t resident_bytes = 0;
   bool ensemble_id_missing = false;  // from the configuration file (M8)
+};
+
+// The client at the far end of a relayed TLS connection.
+struct RelayedClient {
+  std::string address;  // numeric
+  uint16_t port = 0;
+  std::string subject;  // of its verified certificate; empty: it has sent none
 };
 
 class GrpcServer {
@@ -68,6 +76,10 @@ class GrpcServer {
   // Serves a connection that somebody else accepted, like one of the own port: `socket`, non-blocking, is closed here;
   // `read` are the bytes that were read from it already. Any thread; not once Stop was called.
   virtual void TakeConnection(int socket, std::string_view read) = 0;
+  // The same for one end of a socket pair whose other end has the abstract name `name`. Until ForgetRelay its calls
+  // have the address and the identity of `client`; later ones have no identity, and fail wherever one is evaluated.
+  virtual void TakeRelay(int socket, const std::string& name, const RelayedClient& client) = 0;
+  virtual void ForgetRelay(const std::string& name) = 0;
   // Ends every stream and call; returns when all handlers have ended. Not on the loop, which must still run;
   // Service::Stop comes first, so that streams end with its reason.
   virtual void Stop() = 0;

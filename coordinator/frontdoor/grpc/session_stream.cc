@@ -21,6 +21,7 @@ constexpr size_t kItemOverhead = 96;  // an item's fixed parts on the heap, near
 // Well below the 4 MiB that gRPC clients accept by default.
 constexpr size_t kServerMessageBytes = 1 << 20;
 constexpr size_t kBacklogBytesMax = 4 << 20;
+constexpr size_t kUnauthenticatedMessageBytesMax = 64 << 10;
 // gRPC reports the end of the client's messages and a message that does not parse in the same way. Only parsing clears
 // the target message, so this value, put there before each read, tells them apart.
 constexpr uint64_t kNotParsedMark = std::numeric_limits<uint64_t>::max();
@@ -45,8 +46,13 @@ void OpenStreams::Remove(const std::string& peer) {
   if (connections->second.empty()) by_connection.erase(connections);
 }
 
-SessionStream::SessionStream(const StreamEnvironment* environment, const std::string& peer)
-    : env_(environment), peer_(peer), address_(AddressOfPeer(peer)), backlog_(environment->unsent_bytes_max / 4) {
+SessionStream::SessionStream(const StreamEnvironment* environment, const std::string& peer,
+                             std::vector<service::Credential> proved)
+    : env_(environment),
+      peer_(peer),
+      address_(AddressOfPeer(peer)),
+      proved_(std::move(proved)),
+      backlog_(environment->unsent_bytes_max / 4) {
   env_->loop->Post([this] { Open(); });
 }
 
@@ -61,9 +67,28 @@ bool SessionStream::CountIn() {
 
 void SessionStream::CountOut() {
   env_->streams->Remove(peer_);
+  if (login_slot_ != nullptr && connected_) env_->loop->PostAfter(session_timeout_, [slot = login_slot_] {});
   if (!counted_) return;
   auto same_address = env_->streams->by_address.find(address_);
   if (--same_address->second == 0) env_->streams->by_address.erase(same_address);
+}
+
+// A12. False: too many clients have yet to authenticate.
+bool SessionStream::BeginLogin() {
+  if (env_->authorizer == nullptr) return true;
+  const access::Policy& policy = env_->authorizer->policy();
+  if (!policy.enforced() || policy.grpc_warns_only) return true;
+  if (policy.Accepts(service::IdentitiesOf(proved_, address_).value_or(access::IdentitySet()))) return true;
+  login_slot_ = env_->streams->login_slots.Take(address_);
+  if (login_slot_ == nullptr) return false;
+  env_->loop->PostAfter(env_->login_timeout, scope_.Bind([this] {
+    if (!open_ || login_slot_ == nullptr) return;
+    Close({grpc::StatusCode::UNAUTHENTICATED,
+           absl::StrCat(access::kAuthenticationRequired, ": the client has presented no accepted identity within ",
+                        absl::FormatDuration(env_->login_timeout))},
+          /*by_peer=*/false);
+  }));
+  return true;
 }
 
 void SessionStream::Open() {
@@ -74,6 +99,11 @@ void SessionStream::Open() {
                  absl::StrCat("this server accepts no more than ", env_->streams_per_address_max, " connections from ",
                               address_, " (maxClientCnxns)")));
     return;
+  }
+  if (!BeginLogin()) {
+    SLOG_WARN_LIMITED("rejected a gRPC session from {}: too many sessions have not authenticated", address_);
+    return End(
+        ToStatus(service::CloseReason::kOverloaded, "too many sessions have not authenticated; try again later"));
   }
   service::ConnectionOptions options;
   options.address = address_;
@@ -122,6 +152,12 @@ void SessionStream::TakeMessage(size_t bytes) {
   } else {
     TakeRequests(bytes);
   }
+  if (login_slot_ == nullptr || !open_) return;
+  if (admitted_) {
+    login_slot_ = nullptr;
+  } else if (bytes > kUnauthenticatedMessageBytesMax) {
+    Close(ProtocolError("a message is too large for a client that has not authenticated"), /*by_peer=*/false);
+  }
 }
 
 void SessionStream::TakeConnect() {
@@ -136,6 +172,7 @@ void SessionStream::TakeConnect() {
     return Close(ProtocolError("a watch in the field \"rearm\" has a kind that this server does not support"),
                  /*by_peer=*/false);
   }
+  connect->credentials.insert(connect->credentials.begin(), proved_.begin(), proved_.end());
   if (env_->authorizer != nullptr && env_->authorizer->policy().enforced()) {
     identities_ = service::IdentitiesOf(connect->credentials, address_).value_or(access::IdentitySet());
     admitted_ = env_->authorizer->policy().Accepts(identities_);
@@ -218,6 +255,7 @@ void SessionStream::OnFlowResume() {
 
 void SessionStream::OnConnected(const service::ConnectResult& result) {
   connected_ = true;
+  session_timeout_ = result.timeout;
   backlog_size_max_ = result.max_outstanding;
   {
     absl::MutexLock lock(&mutex_);

@@ -15,14 +15,17 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/frontdoor/grpc/authorizer.h"
 #include "coordinator/frontdoor/grpc/convert.h"
 #include "coordinator/frontdoor/grpc/request_backlog.h"
 #include "coordinator/service/connection.h"
+#include "coordinator/service/login_slots.h"
 #include "coordinator/service/service.h"
 #include "synod/v1/coordination.grpc.pb.h"
 
@@ -34,6 +37,7 @@ struct OpenStreams {
   std::map<std::string, uint32_t> by_address;  // Session
   // Session and Watch, by client address and then by connection (`peer`, as grpc::ServerContext::peer() gives it).
   std::map<std::string, std::map<std::string, uint32_t>> by_connection;
+  service::LoginSlots login_slots;
 
   void Add(const std::string& peer);
   void Remove(const std::string& peer);
@@ -46,16 +50,18 @@ struct StreamEnvironment {
   size_t unsent_bytes_max = 16 << 20;    // per stream: see GrpcServerConfig
   uint32_t streams_per_address_max = 0;  // of one client address, loopback too (maxClientCnxns); 0: no limit
   OpenStreams* streams = nullptr;
-  size_t watch_unsent_bytes_max = 1 << 20;  // per Watch stream: beyond it the service is told to wait
-  size_t message_bytes_max = 8 << 20;       // from the client
-  Authorizer* authorizer = nullptr;         // null: nothing is enforced
+  size_t watch_unsent_bytes_max = 1 << 20;           // per Watch stream: beyond it the service is told to wait
+  size_t message_bytes_max = 8 << 20;                // from the client
+  Authorizer* authorizer = nullptr;                  // null: nothing is enforced
+  absl::Duration login_timeout = absl::Seconds(10);  // A12
 };
 
 class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1::ServerMessage>,
                             public service::Connection {
  public:
-  // `peer` as grpc::ServerContext::peer() gives it.
-  SessionStream(const StreamEnvironment* environment, const std::string& peer);
+  // `peer` as grpc::ServerContext::peer() gives it. `proved`: by the connection (GrpcCaller).
+  SessionStream(const StreamEnvironment* environment, const std::string& peer,
+                std::vector<service::Credential> proved = {});
 
   // gRPC's threads
   void OnReadDone(bool ok) override;
@@ -83,6 +89,7 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   void Open();
   bool CountIn();
   void CountOut();
+  bool BeginLogin();
   void TakeMessage(size_t bytes);
   void TakeConnect();
   void TakeRequests(size_t bytes);
@@ -103,6 +110,7 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
 
   const std::string peer_;
   const std::string address_;  // of the client (peer_address.h)
+  const std::vector<service::Credential> proved_;
 
   // Loop only.
   service::ConnectionId id_;
@@ -116,8 +124,11 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   uint64_t unanswered_ping_ = 0;  // the latest; 0: none
   bool flush_posted_ = false;
   bool too_slow_ = false;
-  bool admitted_ = true;            // the policy accepts this client, or enforces nothing
-  access::IdentitySet identities_;  // while not admitted
+  bool admitted_ = true;                  // the policy accepts this client, or enforces nothing
+  access::IdentitySet identities_;        // while not admitted
+  service::LoginSlots::Slot login_slot_;  // while the client has yet to authenticate (A12)
+  absl::Duration session_timeout_;
+  TaskScope scope_;
   size_t reply_bytes_max_ = kReplyBytesMax;
   RequestBacklog backlog_;
   size_t backlog_bytes_ = 0;     // of the messages read since the backlog was last empty

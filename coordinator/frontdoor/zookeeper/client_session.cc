@@ -17,6 +17,7 @@ namespace {
 
 constexpr size_t kLengthBytes = 4;
 constexpr size_t kUngrantedBytesMax = 64 << 10;
+constexpr size_t kUnauthenticatedFrameBytesMax = 64 << 10;  // A12
 constexpr size_t kKeptHeldBytes = 256;  // a larger buffer of a cut frame is given back when it is empty
 constexpr size_t kCompactBytes = 64 << 10;
 // Requests of one Submit: more as long as their replies are small, fewer for a client that reads large nodes, whose
@@ -92,6 +93,7 @@ size_t ClientSession::FrameBytes(std::string_view bytes) const {
   if (bytes.size() < kLengthBytes) return kLengthBytes;
   int32_t length = LoadBigEndian<int32_t>(bytes.data());
   size_t max = phase_ == Phase::kFresh ? kConnectRequestBytesMax : options_->frame_bytes_max;
+  if (!authenticated_) max = std::min(max, kUnauthenticatedFrameBytesMax);
   if (length < 0 || static_cast<size_t>(length) > max) return kLengthBytes;
   return kLengthBytes + static_cast<size_t>(length);
 }
@@ -153,6 +155,9 @@ void ClientSession::TakeOddFrame(std::string_view length) {
     phase_ = Phase::kOver;  // `cons` shows the asking connection as one that is not read
     std::string answer = host_->AnswerWord(length);
     if (!answer.empty()) Out()->append(answer);
+  } else if (granted_ && claimed > 0 && !authenticated_) {
+    SLOG_WARN_LIMITED("closing the connection from {}: it sent a request of {} bytes before it had authenticated",
+                      address_, claimed);
   } else if (granted_ && claimed > 0) {
     ++workspace_->counters.large_requests_rejected;
     SLOG_WARN_LIMITED(
@@ -170,6 +175,11 @@ void ClientSession::TakeConnect(std::string_view payload) {
     return Finish();
   }
   ++received_;
+  frame->request.credentials = service::CertificateCredentials(options_->policy, host_->CertificateSubject());
+  if (const std::vector<service::Credential>& certificate = frame->request.credentials; !certificate.empty()) {
+    NoteAdministrator(certificate);
+    if (options_->policy.Accepts(certificate.front().established)) authenticated_ = true;
+  }
   if (!host_->AdmitConnect()) return Finish();
   service::ConnectionOptions options;
   options.numbers_own_writes = false;
@@ -199,6 +209,11 @@ bool ClientSession::TakeRequest(std::string_view payload) {
     SubmitBatch();  // the requests before it
     service_->Ping(id_, 0);
     return true;
+  }
+  if (auto* auth = std::get_if<service::Authenticate>(&decoded->operation); auth && auth->credential.scheme == "x509") {
+    // As in ZooKeeper, the request's bytes are ignored and the certificate counts.
+    const auto certificate = service::CertificateCredentials(options_->policy, host_->CertificateSubject());
+    if (!certificate.empty()) auth->credential = certificate.front();
   }
   if (!authenticated_) EnforceAuthentication(&*decoded);
   if (const auto* auth = std::get_if<service::Authenticate>(&decoded->operation)) NoteAdministrator({auth->credential});

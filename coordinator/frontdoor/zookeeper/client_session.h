@@ -51,6 +51,8 @@ class ClientSessionHost {
   // A four-letter word was recognised as the first four bytes of the connection. The session appends the answer to
   // output() and is finished.
   virtual std::string AnswerWord(std::string_view word) = 0;
+  // Of the client's verified certificate; empty: there is none.
+  virtual std::string CertificateSubject() const { return ""; }
 };
 
 // Loop only. Life: made at accept, told of bytes by Take, read by unsent() and Sent, until finished() or the socket's
@@ -98,6 +100,8 @@ class ClientSession final : public service::Connection {
   // A connect request or a word has come.
   bool introduced() const { return phase_ != Phase::kFresh; }
   bool granted() const { return granted_; }
+  // The policy accepts the client, or enforces nothing.
+  bool authenticated() const { return authenticated_; }
   absl::Duration opened() const { return opened_; }
 
   // Of this object and all it holds.

@@ -1,10 +1,11 @@
 // ZooKeeper's client protocol on clientPort: accepts connections on the loop, reads and writes them there. Those that
-// speak gRPC are passed on, so that one port serves both protocols.
+// speak gRPC are passed on, so that one port serves both protocols. secureClientPort does the same over TLS (A5).
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,17 +15,29 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/frontdoor/commands/connection_facts.h"
 #include "coordinator/frontdoor/zookeeper/client_session.h"
+#include "coordinator/net/acceptor.h"
+#include "coordinator/net/tls_handshaker.h"
 #include "coordinator/process/loop.h"
 #include "coordinator/service/service.h"
 
 namespace synod::frontdoor::zookeeper {
 
-// Answers a four-letter word that came from this client address.
-using WordHandler = std::function<std::string(std::string_view word, const std::string& address)>;
+// Answers a four-letter word that came from a client with these identities.
+using WordHandler = std::function<std::string(std::string_view word, const access::IdentitySet& caller)>;
+
+struct ClientTlsConfig {
+  std::shared_ptr<tls::Context> context;  // null: no TLS
+  std::string address;                    // secureClientPortAddress
+  std::optional<uint16_t> port;           // secureClientPort; 0: any free one
+  bool port_unification = false;          // the plaintext port accepts TLS too
+  net::HandshakeLimits limits;
+  // Gets the clients that have negotiated HTTP/2. `socket` is the descriptor of the stream, which owns it.
+  std::function<void(net::SecuredStream client, int socket)> take_http2;
+};
 
 struct DoorConfig {
   std::string address = "127.0.0.1";          // clientPortAddress: a name or a number; "0.0.0.0" or "::" for all
-  uint16_t port = 2181;                       // 0: any free one
+  std::optional<uint16_t> port = 2181;        // 0: any free one; nullopt: no plaintext port
   int backlog = -1;                           // clientPortListenBacklog; -1: the system's
   uint32_t connections_per_address_max = 60;  // maxClientCnxns; 0: no limit
   // Of all sockets of this door, with a session or without (those with one: ServiceConfig::max_connections). The door
@@ -42,6 +55,7 @@ struct DoorConfig {
   absl::Duration sessionless_timeout = absl::Seconds(10);
   bool tcp_keep_alive = false;  // clientTcpKeepAlive
   ClientSessionOptions session;
+  ClientTlsConfig tls;
 };
 
 // `wanted`, or fewer if the limit on open files would otherwise leave too few for the server itself.
@@ -51,19 +65,23 @@ size_t SocketsMax(uint32_t wanted);
 // service. Its connections are read one after another into one buffer; a connection that is idle holds none.
 class Door : public commands::ConnectionSource {
  public:
-  // Unavailable: the address is taken or not ours, or its name cannot be resolved. `answer_word` runs one of the
-  // four-letter words.
+  // Unavailable, naming the key: the address is taken or not ours, or its name cannot be resolved. `answer_word` runs
+  // one of the four-letter words.
   // `take_http2` gets the connections that turn out to speak HTTP/2, which is gRPC's: the socket, non-blocking and the
   // taker's to close, and the bytes that were read from it. Null: they are closed, as whoever speaks no known protocol.
   static absl::StatusOr<std::unique_ptr<Door>> Start(const DoorConfig& config, process::Loop* loop,
                                                      service::Service* service, const Clock* clock,
                                                      WordHandler answer_word,
                                                      std::function<void(int, std::string_view)> take_http2 = nullptr);
+  // 0: there is no such port.
   virtual uint16_t port() const = 0;
+  virtual uint16_t secure_port() const = 0;
+  // Treats a connection that somebody else has accepted like one of the secure port. Requires a TLS context.
+  virtual void AdoptSecure(net::AcceptedSocket socket) = 0;
   // Accepts nobody any more and closes what is open; what was answered is written as far as the kernel takes it at
   // once. To be called after Service::Stop. Idempotent; the destructor does it too.
   virtual void Stop() = 0;
-  // Sockets, with a session or without.
+  // Sockets, with a session or without, including those in a TLS handshake.
   virtual size_t open_connections() const = 0;
 };
 

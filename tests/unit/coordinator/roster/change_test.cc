@@ -39,7 +39,7 @@ TEST(RosterChangeTest, BadArgumentsAreExplained) {
       {Incremental("server.4=d:1;3"), "no election port"},
       {Incremental("server.4=d:1:1;3"), "different peer and election"},
       {Incremental("server.4=d:1:2|e:1:2;3"), "several addresses"},
-      {Incremental("server.4=d:1:2;3;4"), "TLS"},
+      {Incremental("server.4=d:1:2;3;4"), "secureClientPort"},
       {Incremental("server.4=d\\:1:2;3"), "invalid host"},
       {Incremental("server.4=A:2:9;3"), "would both use a:2"},
       {Incremental("server.4=localhost:1:2;3,server.5=localhost:1:4;5"), "would both use localhost:1"},

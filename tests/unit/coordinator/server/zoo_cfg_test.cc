@@ -148,7 +148,7 @@ TEST(ZooCfgTest, AnIneffectiveKeyIsNamedWithLineAndReason) {
               ElementsAre("line 2: forceSync has no effect: every write is synced before it is acknowledged; this "
                           "cannot be turned off",
                           "line 3: zookeeper.leaderServes has no effect: the leader always serves clients",
-                          HasSubstr("line 4: ssl.keyStore.password has no effect: TLS is not supported")));
+                          HasSubstr("line 4: ssl.keyStore.password has no effect: no listener uses TLS")));
 }
 
 TEST(ZooCfgTest, AskingForWhatIsDoneAnywayIsNoWarning) {

@@ -85,9 +85,9 @@ struct DoorWorld {
   explicit DoorWorld(DoorConfig config = {}, const service::ServiceConfig& service = {})
       : server(&loop, &clock, service) {
     config.port = 0;
-    auto started = Door::Start(config, &loop, server.service(), &clock, [](std::string_view word, const std::string&) {
-      return "answer to " + std::string(word);
-    });
+    auto started =
+        Door::Start(config, &loop, server.service(), &clock,
+                    [](std::string_view word, const access::IdentitySet&) { return "answer to " + std::string(word); });
     SYNOD_CHECK(started.ok()) << started.status();
     door = *std::move(started);
     port = door->port();

@@ -76,7 +76,7 @@ TEST(Door, WhoSpeaksHttp2IsGivenAwayAndNotCounted) {
   int socket = -1;
   auto door = Door::Start(
       config, &world.loop, world.server.service(), &world.clock,
-      [](std::string_view, const std::string&) { return "word"; },
+      [](std::string_view, const access::IdentitySet&) { return "word"; },
       [&](int given, std::string_view read) {
         socket = given;
         taken = read;
