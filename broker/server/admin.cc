@@ -7,6 +7,7 @@
 #include "broker/server/metrics.h"
 #include "coordinator/http/log_level_route.h"
 #include "coordinator/http/prometheus_text.h"
+#include "coordinator/http/tls_metrics.h"
 
 namespace synod::broker::server {
 namespace {
@@ -33,8 +34,9 @@ http::Routes AdminRoutes(FiguresSource figures) {
   const FiguresSource::Async now = [now = std::move(figures.now)](const auto& done) { done(now()); };
   const auto live = [](const node::Figures&) { return http::Response{200, "{\n  \"live\": true\n}\n"}; };
   const auto status = [](const node::Figures& f) { return StatusPage(f, process::ReadProcessUse()); };
-  const auto metrics = [audit = figures.audit](const node::Figures& f) {
-    return http::Response{200, MetricsText(f, process::ReadProcessUse()) + AuditMetrics(audit),
+  const auto metrics = [audit = figures.audit, tls = figures.tls](const node::Figures& f) {
+    const std::string tls_metrics = tls == nullptr ? "" : http::TlsMetricsText("synod_broker_tls_", tls->contexts());
+    return http::Response{200, MetricsText(f, process::ReadProcessUse()) + AuditMetrics(audit) + tls_metrics,
                           http::kPrometheusContentType};
   };
   http::Routes routes;

@@ -12,6 +12,7 @@
 #include "broker/node/figures.h"
 #include "coordinator/audit/log.h"
 #include "coordinator/http/server.h"
+#include "coordinator/tls/reloader.h"
 
 namespace synod::broker::server {
 
@@ -23,6 +24,7 @@ struct FiguresSource {
   // With what other brokers must be asked for; the door waits for it, but not for long.
   Async complete;
   audit::Log* audit = nullptr;  // null while auditing is off
+  const tls::Reloader* tls = nullptr;
 };
 
 http::Routes AdminRoutes(FiguresSource figures);

@@ -20,7 +20,8 @@ namespace {
 
 constexpr char kNotes[] =
     R"(SIGTERM or SIGINT shuts the broker down gracefully: it moves partition leadership and closes client connections.
-A second signal exits immediately. SIGHUP reopens the log file (synod.messages.file) for log rotation.
+A second signal exits immediately. SIGHUP reopens the log file (synod.messages.file) for log rotation,
+and reloads the TLS stores.
 
 Exit codes: 0 graceful shutdown or valid configuration; 1 invalid configuration, failed to start or fatal error;
 2 usage error.

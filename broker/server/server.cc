@@ -178,6 +178,7 @@ void Server::Impl::OpenAdmin() {
   if (!config.admin_enabled) return;
   FiguresSource source;
   source.audit = audit.get();
+  source.tls = &tls_reloader;
   source.now = [this] { return Figures(); };
   source.complete = [this](std::function<void(node::Figures)> done) {
     node == nullptr ? done(Figures()) : node->AskEndOffsets(Figures(), std::move(done));
@@ -434,6 +435,8 @@ void Server::Run() {
 void Server::Stop() {
   impl_->loop.Post([impl = impl_.get()] { impl->Leave(); });
 }
+
+void Server::ReloadTls() { impl_->tls_reloader.ReloadSoon(); }
 
 std::string Server::Summary() const {
   std::vector<std::string> addresses;

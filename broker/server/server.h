@@ -37,6 +37,8 @@ class Server {
   // Any thread, any number of times: hands leaderships over, closes the clients' connections, gives up the
   // registration, closes the logs, then ends Run.
   void Stop();
+  // Any thread: reads the key stores and trust stores again, in the background.
+  void ReloadTls();
 
   // "broker 1 serves on 127.0.0.1:9092, admin http://127.0.0.1:8090".
   std::string Summary() const;

@@ -30,7 +30,7 @@ int NextSignal(const sigset_t& signals, std::chrono::nanoseconds wait) {
 
 }  // namespace
 
-void HandleSignals(std::function<void()> leave) {
+void HandleSignals(std::function<void()> leave, std::function<void()> reload) {
   signal(SIGPIPE, SIG_IGN);
   sigset_t stops;
   sigemptyset(&stops);
@@ -41,10 +41,12 @@ void HandleSignals(std::function<void()> leave) {
   pthread_sigmask(SIG_BLOCK, &handled, nullptr);
   // A thread and not the loop: the second signal must work when the loop hangs. It does not use the log, which may be
   // gone at the end.
-  std::thread([stops, handled, leave = std::move(leave)] {
+  std::thread([stops, handled, leave = std::move(leave), reload = std::move(reload)] {
     int which = 0;
     while (which != SIGTERM && which != SIGINT) {
-      if (sigwait(&handled, &which) == 0 && which == SIGHUP) ReopenLogFile();
+      if (sigwait(&handled, &which) != 0 || which != SIGHUP) continue;
+      ReopenLogFile();
+      if (reload) reload();
     }
     leave();
     const bool asked_again = NextSignal(stops, kLeaveWithin) > 0;

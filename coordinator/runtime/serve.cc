@@ -41,6 +41,11 @@ class ShutdownSwitch {
     server_->stop();
   }
 
+  void RequestReload() {
+    const std::lock_guard lock(mutex_);
+    if (server_ != nullptr) server_->reload();
+  }
+
  private:
   std::mutex mutex_;
   const ServerHandle* server_ = nullptr;  // guarded by mutex_
@@ -83,7 +88,7 @@ int Serve(const ServeOptions& options, const std::function<absl::StatusOr<Server
   if (const absl::Status writable = CheckLogFile(options.log); !writable.ok()) return Fail(writable);
 
   const auto shutdown = std::make_shared<ShutdownSwitch>();  // shared with the signal thread, which outlives main
-  process::HandleSignals([shutdown] { shutdown->RequestShutdown(); });
+  process::HandleSignals([shutdown] { shutdown->RequestShutdown(); }, [shutdown] { shutdown->RequestReload(); });
   StartLog(options);
   process::RaiseFileLimit();
 

@@ -31,16 +31,19 @@ struct ServeOptions {
 
 // A server that has started. It owns the server, which is destroyed with the last copy.
 struct ServerHandle {
-  // Server needs Run(), a thread-safe Stop() that makes Run() return, and Summary(), the ready line.
+  // Server needs Run(), a thread-safe Stop() that makes Run() return, a thread-safe ReloadTls(), and Summary(), the
+  // ready line.
   template <typename Server>
   static ServerHandle Of(std::unique_ptr<Server> started) {
     const std::shared_ptr<Server> server = std::move(started);
-    return {server->Summary(), [server] { server->Run(); }, [server] { server->Stop(); }};
+    return {server->Summary(), [server] { server->Run(); }, [server] { server->Stop(); },
+            [server] { server->ReloadTls(); }};
   }
 
   std::string ready_line;
   std::function<void()> run;
   std::function<void()> stop;
+  std::function<void()> reload;  // at SIGHUP
 };
 
 // Sets up the log and the signals, calls `start`, and runs the server until SIGTERM or SIGINT. Returns the exit code.

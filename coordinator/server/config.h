@@ -36,6 +36,14 @@ struct ListenerSecurity {
   bool metrics_plaintext_allowed = false;  // metricsProvider.httpPort is the same port
 };
 
+struct PeerTlsConfig {
+  bool ssl_quorum = false;        // sslQuorum: connects with TLS
+  bool port_unification = false;  // portUnification: accepts TLS and plaintext
+  tls::Settings settings = {};    // ssl.quorum.*
+
+  bool enabled() const { return ssl_quorum || port_unification; }
+};
+
 struct ServerConfig {
   ServerId id;
   std::string data_dir;
@@ -112,6 +120,7 @@ struct ServerConfig {
   bool audit_enabled = false;          // audit.enable
   std::string audit_file;              // audit.file; empty: in dataDir
   ListenerSecurity listener_security;
+  PeerTlsConfig peer_tls;
   // Keys and values of the files as they are in force, by line; secrets are left out. For operators' commands.
   std::vector<std::pair<std::string, std::string>> given;
   // Keys that have no effect, values that were replaced and what may surprise who comes from ZooKeeper, with the reason

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/server/config.h"
+#include "coordinator/server/peer_tls.h"
 
 namespace synod::server {
 namespace {
@@ -25,6 +26,17 @@ constexpr char kAdminSteps[] =
     "the "
     "admin commands\n";
 
+void CheckPeerTls(const ServerConfig& config, ConfigReport* report) {
+  const absl::StatusOr<transport::PeerTlsOptions> options = LoadPeerTls(config, nullptr);
+  if (!options.ok()) {
+    report->accepted = false;
+    return absl::StrAppend(&report->text, "error: ", options.status().message(), "\n");
+  }
+  if (const std::string warning = OwnCertificateWarning(config, *options); !warning.empty())
+    absl::StrAppend(&report->text, "warning: ", warning, "\n");
+  if (!options->accept_plaintext) report->text += kPeerTlsSteps;
+}
+
 }  // namespace
 
 ConfigReport CheckConfigFile(const std::string& path) {
@@ -35,6 +47,7 @@ ConfigReport CheckConfigFile(const std::string& path) {
   for (const std::string& refusal : refused) absl::StrAppend(&report.text, "error: ", path, ": ", refusal, "\n");
   if (config.ok()) {
     for (const std::string& warning : config->warnings) absl::StrAppend(&report.text, "warning: ", warning, "\n");
+    CheckPeerTls(*config, &report);
   } else {
     absl::StrAppend(&report.text, "error: ", config.status().message(), "\n");
   }

@@ -14,6 +14,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/server/config_access.h"
 #include "coordinator/server/config_listeners.h"
+#include "coordinator/server/config_peer_tls.h"
 
 namespace synod::server {
 namespace {
@@ -28,6 +29,7 @@ class Completion {
     if (c_.data_log_dir.empty()) c_.data_log_dir = c_.data_dir;
     SYNOD_RETURN_IF_ERROR(TakeMyId(my_id));
     SYNOD_RETURN_IF_ERROR(CompleteServers());
+    SYNOD_RETURN_IF_ERROR(CompletePeerTls(&raw_));
     SYNOD_RETURN_IF_ERROR(CompleteClientPort());
     SYNOD_RETURN_IF_ERROR(CompleteTimeouts());
     SYNOD_RETURN_IF_ERROR(CompleteAccessPolicy(&raw_));

@@ -214,6 +214,8 @@ void AddEnsemble(RawConfig* raw, Setters* setters) {
       {"formWithoutPeers", FormWithoutPeers(raw)},
       {"ensembleId", LineageId(&c.lineage)},
       {"quorumListenOnAllIPs", Boolean(&raw->listen_on_all)},
+      {"sslQuorum", Boolean(&c.peer_tls.ssl_quorum)},
+      {"portUnification", Boolean(&c.peer_tls.port_unification)},
       {"standaloneEnabled", Boolean(&c.standalone_enabled)},
       {"reconfigEnabled", BooleanOrFalse(raw, &c.reconfig_enabled)},
       {"peerType", Text(&raw->peer_type)},

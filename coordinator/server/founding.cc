@@ -187,7 +187,13 @@ absl::StatusOr<std::string> Bootstrap(const ServerConfig& config) {
   SYNOD_ASSIGN_OR_RETURN(const storage::DirectoryLocks locks, LockDataDirectory(config));
   SYNOD_RETURN_IF_ERROR(CheckEmptyForBootstrap(config));
   SYNOD_RETURN_IF_ERROR(CheckFounding(config, options));
-  for (const PeerProbe& peer : ProbePeers(config)) {
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<PeerProbe> peers, ProbePeers(config));
+  for (const PeerProbe& peer : peers) {
+    if (peer.refused) {
+      return absl::FailedPreconditionError(
+          absl::StrFormat("server %d at %s is running and may belong to an ensemble, but cannot be asked: %s",
+                          ServerNumber(peer.server), peer.address, peer.error));
+    }
     if (peer.ensemble == EnsembleId(0)) continue;
     return absl::FailedPreconditionError(
         absl::StrFormat("server %d at %s already belongs to ensemble %016x; start this server without --bootstrap to "

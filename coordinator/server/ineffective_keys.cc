@@ -7,10 +7,11 @@ constexpr bool kFatal = true;
 
 constexpr std::string_view kOneSnapshot =
     "there is one snapshot, which is updated in place, so there is nothing to purge";
-constexpr std::string_view kTls = "TLS is not supported; client and peer connections are not encrypted";
 constexpr std::string_view kTlsUnused = "no listener uses TLS with this setting";
 constexpr std::string_view kSasl = "SASL is not supported; the authentication schemes are digest and ip";
-constexpr std::string_view kPeerSasl = "peers do not authenticate each other; keep the peer ports on a private network";
+constexpr std::string_view kPeerSasl =
+    "peers do not use SASL; set sslQuorum=true to authenticate them with certificates";
+constexpr std::string_view kPeerTlsOff = "neither sslQuorum nor portUnification is true";
 constexpr std::string_view kBuiltInProviders =
     "org.apache.zookeeper.server.auth.DigestAuthenticationProvider|"
     "org.apache.zookeeper.server.auth.IPAuthenticationProvider";
@@ -66,6 +67,9 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"leader.*", "", "the leader applies flow control to each follower automatically"},
     {"learner.*", "", kPeerSockets},
     {"follower.*", "", kPipeline},
+    {"sslQuorumReloadCertFiles", "false|no", kPeerTlsOff},
+    {"ssl.quorum.allowReverseDnsLookup", "false|no", "certificates are compared with the server.N hosts, never by DNS"},
+    {"ssl.quorum.*", "", "neither sslQuorum nor portUnification is true, or TLS does not use this key"},
     {"ensembleAuthName", "", "ensemble name authentication is not supported"},
 
     // data
@@ -97,9 +101,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
 
     // clients
     {"ssl.*", "", kTlsUnused},
-    {"sslQuorum", "false|no", kTls, kFatal},
-    {"sslQuorumReloadCertFiles", "false|no", kTls},
-    {"portUnification", "false|no", kTls, kFatal},
     {"client.certReload", "false|no", kTlsUnused},
     {"fips-mode", "*", ""},
     {"authProvider*", kBuiltInProviders, "Java classes are not loaded; the authentication schemes are digest and ip",

@@ -28,7 +28,8 @@ using runtime::Arguments;
 
 constexpr char kNotes[] =
     R"(SIGTERM or SIGINT shuts the server down gracefully: it transfers leadership and closes client connections.
-A second signal exits immediately. SIGHUP reopens the log file (logFile) for log rotation.
+A second signal exits immediately. SIGHUP reopens the log file (logFile) for log rotation,
+and reloads the TLS stores.
 
 Exit codes: 0 graceful shutdown or check passed; 1 failed to start, fatal error or check failed; 2 usage error.
 

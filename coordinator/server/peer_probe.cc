@@ -6,7 +6,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/server_number.h"
+#include "coordinator/base/status_macros.h"
 #include "coordinator/roster/roster.h"
+#include "coordinator/server/peer_tls.h"
 #include "coordinator/transport/probe.h"
 
 namespace synod::server {
@@ -35,14 +37,15 @@ std::optional<bool> HasQuorumBySrvr(const ServerConfig& config, ServerId peer) {
   return absl::StrContains(*answer, "\nMode: ") ? std::optional(true) : std::nullopt;
 }
 
-PeerProbe ProbeOnePeer(const ServerConfig& config, const node::Seed& seed) {
+PeerProbe ProbeOnePeer(const ServerConfig& config, const node::Seed& seed, const std::shared_ptr<tls::Context>& tls) {
   PeerProbe probe;
   probe.server = seed.server;
   probe.address = seed.address;
   const absl::StatusOr<transport::ProbeResult> result =
-      transport::Probe(seed.address, config.id, seed.server, kPeerProbeTimeout);
+      transport::Probe(seed.address, config.id, seed.server, kPeerProbeTimeout, tls);
   if (!result.ok()) {
     probe.error = std::string(result.status().message());
+    probe.reachable = probe.refused = absl::IsUnauthenticated(result.status());
     return probe;
   }
   probe.reachable = true;
@@ -59,11 +62,13 @@ PeerProbe ProbeOnePeer(const ServerConfig& config, const node::Seed& seed) {
 
 }  // namespace
 
-std::vector<PeerProbe> ProbePeers(const ServerConfig& config) {
+absl::StatusOr<std::vector<PeerProbe>> ProbePeers(const ServerConfig& config) {
+  SYNOD_ASSIGN_OR_RETURN(const transport::PeerTlsOptions options, LoadPeerTls(config, nullptr));
+  const std::shared_ptr<tls::Context> tls = options.dial_with_tls ? options.context : nullptr;
   std::vector<std::future<PeerProbe>> running;
   for (const node::Seed& seed : config.seeds) {
     if (seed.server == config.id) continue;
-    running.push_back(std::async(std::launch::async, [&config, &seed] { return ProbeOnePeer(config, seed); }));
+    running.push_back(std::async(std::launch::async, [&] { return ProbeOnePeer(config, seed, tls); }));
   }
   std::vector<PeerProbe> probes;
   probes.reserve(running.size());

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "coordinator/consensus/types.h"
 #include "coordinator/interfaces/lineage.h"
 #include "coordinator/server/config.h"
@@ -15,8 +16,9 @@ struct PeerProbe {
   ServerId server;
   std::string address;  // host:peerPort
   bool reachable = false;
-  std::string error;    // why it is not
-  EnsembleId ensemble;  // 0: none, or not known
+  bool refused = false;  // it is reachable, but TLS keeps it from answering
+  std::string error;     // why it has not answered
+  EnsembleId ensemble;   // 0: none, or not known
   interfaces::Lineage lineage;
   // Empty if the server cannot tell. One that is superseded or of an earlier release does not tell its log end. The
   // latter tells whether it has a quorum only if its client port can be reached.
@@ -25,7 +27,7 @@ struct PeerProbe {
 };
 
 // Asks all servers but this one, in parallel, and returns their answers in the order of config.seeds. The servers'
-// connections, terms and logs are not affected.
-std::vector<PeerProbe> ProbePeers(const ServerConfig& config);
+// connections, terms and logs are not affected. An error means that the stores for TLS cannot be read.
+absl::StatusOr<std::vector<PeerProbe>> ProbePeers(const ServerConfig& config);
 
 }  // namespace synod::server

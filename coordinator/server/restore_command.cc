@@ -56,7 +56,7 @@ class RestoreRun {
     SYNOD_RETURN_IF_ERROR(ReadSource());
     PrintSource();
     SYNOD_RETURN_IF_ERROR(CheckLoss());
-    const std::vector<PeerProbe> probes = ProbeOldAndNewServers(config_, options_, source_);
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<PeerProbe> probes, ProbeOldAndNewServers(config_, options_, source_));
     for (const PeerProbe& probe : probes) PrintProbe(probe);
     SYNOD_RETURN_IF_ERROR(CheckOldEnsemble(config_, options_, source_, probes));
     SYNOD_RETURN_IF_ERROR(Plan(probes));

@@ -37,6 +37,8 @@ absl::Status CheckProbe(const PeerProbe& probe, const RestoreOptions& options, c
     return absl::FailedPreconditionError(
         absl::StrCat("server ", ServerNumber(probe.server), " at ", Printable(probe.address), " ", what));
   };
+  if (probe.refused)
+    return refuse("is running and may have a quorum, but cannot be asked: " + probe.error + "; stop it first");
   if (!probe.has_quorum.has_value()) return refuse("runs an older release and may have a quorum; stop it first");
   if (*probe.has_quorum) {
     return refuse(options.backup.empty()
@@ -103,9 +105,9 @@ absl::Status CheckOldMajority(const ServerConfig& config, const RestoreSource& s
 
 }  // namespace
 
-std::vector<PeerProbe> ProbeOldAndNewServers(const ServerConfig& config, const RestoreOptions& options,
-                                             const RestoreSource& source) {
-  std::vector<PeerProbe> probes = ProbePeers(config);
+absl::StatusOr<std::vector<PeerProbe>> ProbeOldAndNewServers(const ServerConfig& config, const RestoreOptions& options,
+                                                             const RestoreSource& source) {
+  SYNOD_ASSIGN_OR_RETURN(std::vector<PeerProbe> probes, ProbePeers(config));
   if (options.clone) return probes;
   ServerConfig unlisted = config;
   unlisted.seeds.clear();
@@ -115,8 +117,12 @@ std::vector<PeerProbe> ProbeOldAndNewServers(const ServerConfig& config, const R
     if (!address.empty() && std::none_of(config.seeds.begin(), config.seeds.end(), same))
       unlisted.seeds.push_back({server, consensus::MemberRole::kVoter, address});
   }
-  for (PeerProbe& probe : ProbePeers(unlisted)) {
-    if (probe.lineage.IdOr(probe.ensemble) == source.lineage.IdOr(source.ensemble)) probes.push_back(std::move(probe));
+  SYNOD_ASSIGN_OR_RETURN(std::vector<PeerProbe> old_servers, ProbePeers(unlisted));
+  for (PeerProbe& probe : old_servers) {
+    // What refuses the probe may be the old server, unless the operator knows better.
+    const bool is_old = probe.refused ? !options.old_servers_stopped
+                                      : probe.lineage.IdOr(probe.ensemble) == source.lineage.IdOr(source.ensemble);
+    if (is_old) probes.push_back(std::move(probe));
   }
   return probes;
 }

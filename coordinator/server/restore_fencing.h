@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "coordinator/node/formation.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/peer_probe.h"
@@ -14,8 +15,8 @@ namespace synod::server {
 
 // Asks the servers of the file and, except for a clone, the source's voters that the file does not list. Of the latter
 // only those that still belong to the source's lineage are returned.
-std::vector<PeerProbe> ProbeOldAndNewServers(const ServerConfig& config, const RestoreOptions& options,
-                                             const RestoreSource& source);
+absl::StatusOr<std::vector<PeerProbe>> ProbeOldAndNewServers(const ServerConfig& config, const RestoreOptions& options,
+                                                             const RestoreSource& source);
 
 // FailedPrecondition, with what to do: a server has a quorum or a newer history, or the old voters could still form a
 // majority and the operator has not confirmed that they are stopped.

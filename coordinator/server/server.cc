@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <limits>
 #include <optional>
 #include <system_error>
 #include <thread>
@@ -28,6 +27,8 @@
 #include "coordinator/server/disk.h"
 #include "coordinator/server/doors.h"
 #include "coordinator/server/own_name.h"
+#include "coordinator/server/part_configs.h"
+#include "coordinator/server/peer_tls.h"
 #include "coordinator/server/ports.h"
 #include "coordinator/server/roster_follower.h"
 #include "coordinator/server/server_facts.h"
@@ -37,6 +38,7 @@
 #include "coordinator/statemachine/command_codec.h"
 #include "coordinator/statemachine/settings.h"
 #include "coordinator/storage/files/sync_thread.h"
+#include "coordinator/tls/reloader.h"
 #include "coordinator/transport/peer_transport.h"
 
 namespace synod::server {
@@ -60,11 +62,6 @@ class NoPeers final : public interfaces::Transport {
   size_t QueuedBytes(ServerId) const override { return 0; }
 };
 
-uint32_t Ticks(absl::Duration duration, absl::Duration tick) {
-  return static_cast<uint32_t>(std::max<int64_t>(
-      absl::ToInt64Nanoseconds(duration + tick - absl::Nanoseconds(1)) / absl::ToInt64Nanoseconds(tick), 1));
-}
-
 std::string SecureBytes(size_t n) {
   std::string bytes;
   while (bytes.size() < n) {
@@ -72,37 +69,6 @@ std::string SecureBytes(size_t n) {
     bytes.append(reinterpret_cast<const char*>(&word), std::min(sizeof word, n - bytes.size()));
   }
   return bytes;
-}
-
-node::NodeConfig NodeConfigOf(const ServerConfig& config, const consensus::Identity& self) {
-  node::NodeConfig out;
-  out.core.self = self;
-  out.core.election_ticks_min = Ticks(config.election_timeout_min, out.tick);
-  out.core.election_ticks_max = std::max(Ticks(config.election_timeout_max, out.tick), out.core.election_ticks_min + 1);
-  // A short election timeout needs heartbeats that keep within it, several of them.
-  out.core.heartbeat_ticks = std::clamp<uint32_t>(out.core.election_ticks_min / 4, 1, out.core.heartbeat_ticks);
-  out.seeds = config.seeds;
-  for (const node::Seed& seed : config.seeds) {
-    if (seed.server == config.id) out.address = seed.address;
-  }
-  out.core.log_cache_bytes = config.log_cache_bytes;
-  out.form_without_peers = config.form_without_peers;
-  out.formation_guards = {.lineage = config.lineage,
-                          .listen_first = config.reconfig_enabled && ListensForPeers(config)};
-  out.snapshot_every_bytes = config.snapshot_every_bytes;
-  out.snapshot_every_records = config.snapshot_every_records;
-  out.memory_limit_bytes = config.memory_limit_bytes;
-  return out;
-}
-
-// What the file does not say is the default, written as the empty value.
-std::vector<std::pair<std::string, std::string>> SettingsOf(const ServerConfig& config) {
-  auto text = [](std::optional<bool> flag) { return std::string(!flag ? "" : *flag ? "yes" : "no"); };
-  return {{std::string(statemachine::kSuperDigestSetting), config.super_digest},
-          {std::string(statemachine::kSkipAclSetting), text(config.skip_acl)},
-          {std::string(statemachine::kEnforceQuotaSetting), text(config.enforce_quota)},
-          {std::string(statemachine::kExtendedTypesSetting), text(config.extended_types)},
-          {std::string(statemachine::kMembershipSetting), config.membership}};
 }
 
 // datadir.autocreate
@@ -115,24 +81,6 @@ absl::Status CheckDirectories(const ServerConfig& config) {
         absl::StrCat(directory, " is not a directory; create it, or set datadir.autocreate=true"));
   }
   return absl::OkStatus();
-}
-
-service::ServiceConfig ServiceConfigOf(const ServerConfig& config) {
-  service::ServiceConfig out;
-  out.session_timeout_min = config.session_timeout_min;
-  out.session_timeout_max = config.session_timeout_max;
-  out.max_data_bytes = config.max_data_bytes;
-  out.max_connections = config.max_connections == 0 ? std::numeric_limits<uint32_t>::max() : config.max_connections;
-  out.max_outstanding = config.max_outstanding;
-  out.external_acls = config.external_acls;
-  out.read_only_mode = config.read_only_mode;
-  out.slow_operation = config.slow_operation;
-  out.container_idle = config.container_idle;
-  out.removals_per_minute = config.removals_per_minute;
-  out.settings = SettingsOf(config);
-  out.reconfig_enabled = config.reconfig_enabled;
-  out.standalone_enabled = config.standalone_enabled;
-  return out;
 }
 
 }  // namespace
@@ -201,6 +149,7 @@ struct Server::Impl {
   std::unique_ptr<audit::Log> audit;  // null while auditing is off
   std::unique_ptr<service::Service> service;
   std::unique_ptr<transport::PeerTransport> transport;
+  transport::PeerTlsOptions peer_tls;
   std::unique_ptr<NoPeers> no_peers;
   std::unique_ptr<node::Node> node;
   std::unique_ptr<service::NodeAdapter> adapter;
@@ -221,6 +170,8 @@ absl::Status Server::Impl::Build() {
   SYNOD_RETURN_IF_ERROR(CheckDirectories(config));
   AwaitOwnName(config);
   DisableReconfigWithoutPeerPort(&config);
+  SYNOD_ASSIGN_OR_RETURN(peer_tls, LoadPeerTls(config, &tls_reloader));
+  if (const std::string warning = OwnCertificateWarning(config, peer_tls); !warning.empty()) SLOG_WARN("{}", warning);
   // Long before they are listened at: to form a data directory takes a while, and must not be done for nothing.
   SYNOD_RETURN_IF_ERROR(CheckPorts(config));
   SYNOD_ASSIGN_OR_RETURN(listener_tls, LoadListenerContexts(config, &tls_reloader));
@@ -276,6 +227,7 @@ void Server::Impl::BuildNode() {
   } else {
     transport::PeerTransportOptions options;
     options.listen_address = HostPort(config.peer_listen_address, config.peer_port);
+    options.tls = peer_tls;
     transport = std::make_unique<transport::PeerTransport>(&loop, &clock, random.Fork(), options, hello);
   }
   node::NodeDependencies deps;
@@ -358,6 +310,7 @@ frontdoor::AdminProcess Server::Impl::AdminProcess() const {
   info.resident_bytes = use.resident_bytes;
   info.open_files = use.open_files;
   info.max_files = use.max_files;
+  info.tls = tls_reloader.contexts();
   info.disk_free_bytes = FreeDiskBytes(config);
   info.memory_limit_bytes = config.memory_limit_bytes;
   info.backups = backups->Metrics();
@@ -471,6 +424,8 @@ void Server::Run() {
 void Server::Stop() {
   impl_->loop.Post([impl = impl_.get()] { impl->Leave(); });
 }
+
+void Server::ReloadTls() { impl_->tls_reloader.ReloadSoon(); }
 
 std::string Server::Summary() const {
   const ServerConfig& config = impl_->config;

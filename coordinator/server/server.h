@@ -38,6 +38,8 @@ class Server {
   void Run();
   // Any thread, any number of times: hands leadership over if leading, closes the clients' connections, then ends Run.
   void Stop();
+  // Any thread: reads the key stores and trust stores again, in the background.
+  void ReloadTls();
 
   // "server 1 serves clients on 127.0.0.1:2281 (gRPC) and 127.0.0.1:2181 (ZooKeeper), peers on 127.0.0.1:2888, admin
   // http://127.0.0.1:8080".

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <optional>
 
 #include "absl/strings/escaping.h"
@@ -153,6 +154,16 @@ std::string HostNamesOf(const X509* certificate) {
   std::string names = absl::StrJoin(AlternativeHosts(certificate), ", ");
   if (names.empty()) names = CommonNameOf(certificate);
   return names.empty() ? "no host name" : Printable(names.substr(0, kMentionedBytesMax));
+}
+
+bool ShareHostName(X509* first, X509* second) {
+  const auto covers_one = [](X509* certificate, const X509* other) {
+    std::vector<std::string> hosts = AlternativeHosts(other);
+    if (hosts.empty()) hosts.push_back(CommonNameOf(other));
+    return std::any_of(hosts.begin(), hosts.end(),
+                       [&](const std::string& host) { return IsForHost(certificate, host); });
+  };
+  return covers_one(first, second) || covers_one(second, first);
 }
 
 absl::Time NotAfter(const X509* certificate) { return FromAsn1Time(X509_get0_notAfter(certificate)); }

@@ -23,6 +23,8 @@ std::string DistinguishedName(const X509_NAME* name);
 std::string Mention(const X509* certificate);
 // "a.example, 10.0.0.1" or "no host name", safe to print.
 std::string HostNamesOf(const X509* certificate);
+// Whether there is a host that both are for.
+bool ShareHostName(X509* first, X509* second);
 
 absl::Time NotAfter(const X509* certificate);
 // Unauthenticated unless it is valid now.

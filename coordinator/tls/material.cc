@@ -152,8 +152,18 @@ absl::Status LoadedMaterial::CheckReplaces(const LoadedMaterial& old, const Sett
                         absl::InvalidArgumentError("the chain lacks its intermediate, " + Mention(old_chain[1].get())));
     }
   }
-  if (!settings.shared_trust || !old.VerifyChain(old_chain, std::nullopt).ok()) return absl::OkStatus();
-  return AboutStore(settings.key_store, VerifyChain(chain, std::nullopt).status());
+  if (!settings.shared_trust) return absl::OkStatus();
+  for (const std::optional<Role> role :
+       {std::optional<Role>(), std::optional(Role::kServer), std::optional(Role::kClient)}) {
+    if (old.VerifyChain(old_chain, role).ok())
+      SYNOD_RETURN_IF_ERROR(AboutStore(settings.key_store, VerifyChain(chain, role).status()));
+  }
+  if (!settings.verify_host_name || chain_pem_ == old.chain_pem_ || ShareHostName(chain[0].get(), old_chain[0].get()))
+    return absl::OkStatus();
+  return AboutStore(settings.key_store, absl::InvalidArgumentError(absl::StrCat(
+                                            Mention(chain[0].get()), " is for ", HostNamesOf(chain[0].get()),
+                                            ", but the one in use is for ", HostNamesOf(old_chain[0].get()),
+                                            "; restart the server if that is intended")));
 }
 
 absl::Time LoadedMaterial::not_after() const {

@@ -105,6 +105,11 @@ struct Frame {
   size_t bytes = 0;          // of the whole frame; 0: not all of it is here, `needed` bytes in all would be
   size_t needed = 0;
 };
+// A TLS record starts with its type and version. The third byte of a handshake frame is 0, because the frame is short.
+inline constexpr size_t kTlsPrefixBytes = 3;
+inline bool IsTlsRecord(std::string_view input) {
+  return input.size() >= kTlsPrefixBytes && (input[0] == 0x15 || input[0] == 0x16) && input[1] == 3 && input[2] != 0;
+}
 // DataLoss: too long (over `max_bytes`), empty, or the checksum is wrong.
 absl::StatusOr<Frame> ReadFrame(std::string_view input, size_t max_bytes);
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
+#include "coordinator/tls/connection.h"
 
 namespace synod::transport {
 namespace {
@@ -27,7 +28,8 @@ PeerConnection::PeerConnection(asio::io_context* context, std::unique_ptr<net::B
 
 PeerConnection::~PeerConnection() = default;
 
-void PeerConnection::Start() {
+void PeerConnection::Start(std::string_view received) {
+  end_ = received.copy(in_.data(), in_.size());
   deadline_.expires_after(absl::ToChronoNanoseconds(limits_.handshake_timeout));
   deadline_.async_wait([self = shared_from_this()](const asio::error_code& error) {
     if (error || !self->open_ || self->established_) return;
@@ -68,6 +70,8 @@ void PeerConnection::Read() {
 
 void PeerConnection::OnRead(net::IoResult result) {
   if (!open_ || draining_) return;
+  // With TLS 1.3 the first read tells a client that its certificate was refused.
+  if (tls::IsTlsError(result.error)) return Fail(absl::UnauthenticatedError(result.error.message()));
   if (result.error) return Fail(net::StreamErrorToStatus(result.error));
   silent_intervals_ = 0;
   end_ += result.bytes;
@@ -75,7 +79,15 @@ void PeerConnection::OnRead(net::IoResult result) {
   if (open_ && !draining_) Read();
 }
 
+void PeerConnection::FailOnTlsRecord() {
+  const std::string_view alert = tls::kHandshakeAlert;
+  if (writing_.empty()) stream_->Write({&alert, 1});
+  Fail(absl::UnauthenticatedError(
+      "the other side uses TLS, but this server uses plaintext; compare their sslQuorum and portUnification"));
+}
+
 void PeerConnection::Parse() {
+  if (!established_ && IsTlsRecord({in_.data(), end_})) return FailOnTlsRecord();
   while (open_ && !draining_) {
     size_t limit = established_ ? kMaxFrameBytes : kMaxHandshakeFrameBytes;
     absl::StatusOr<Frame> frame = ReadFrame(std::string_view(in_).substr(begin_, end_ - begin_), limit);

@@ -45,8 +45,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
                  Owner* owner);
   ~PeerConnection();
 
-  // Begins reading and the handshake's deadline.
-  void Start();
+  // Begins reading and the handshake's deadline. `received`: less than a frame header, already read from the stream.
+  void Start(std::string_view received = {});
   // The peer is known: larger frames are taken, the deadline is off and keep-alives begin.
   void Establish();
 
@@ -76,6 +76,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void Read();
   void OnRead(net::IoResult result);
   void Parse();
+  void FailOnTlsRecord();
   void MakeRoom(size_t needed);
   void OnWritten(std::error_code error);
   void KeepAlive();

@@ -33,6 +33,7 @@ PeerTransport::PeerTransport(process::Loop* loop, const Clock* clock, Random ran
       incarnation_(random_.Next()),
       hello_(hello),
       resolver_(&loop->context(), options_.look_up),
+      security_(loop, options_.tls, options_.limits.handshake_timeout),
       flush_queue_(loop, [](const auto& batch) {
         for (const ConnectionPtr& connection : batch) connection->Flush();
       }) {}
@@ -85,35 +86,6 @@ void PeerTransport::ListenAtName(const std::string& host, uint64_t attempt) {
 
 uint16_t PeerTransport::port() const { return acceptor_ == nullptr ? listen_port_ : acceptor_->port(); }
 
-void PeerTransport::OnAccepted(net::AcceptedSocket socket) {
-  if (Strangers() >= options_.max_strangers) {
-    SLOG_WARN_LIMITED("peer port: refused a connection from {}: {} others have not completed their handshake",
-                      socket.peer().address().to_string(), options_.max_strangers);
-  } else if (auto stream = net::MakeTcpStream(&loop_->context(), std::move(socket))) {
-    Adopt(std::move(stream), /*dialled=*/false, ServerId(0));
-  }
-}
-
-size_t PeerTransport::Strangers() const {
-  return static_cast<size_t>(std::count_if(sessions_.begin(), sessions_.end(), [](const auto& item) {
-    return !item.second.dialled && item.second.phase != Session::Phase::kEstablished;
-  }));
-}
-
-void PeerTransport::Adopt(std::unique_ptr<net::ByteStream> stream, bool dialled, ServerId peer) {
-  PeerConnection::Owner* owner = this;
-  auto connection = std::make_shared<PeerConnection>(&loop_->context(), std::move(stream), options_.limits, owner);
-  Session& session = sessions_[connection.get()];
-  session.connection = connection;
-  session.dialled = dialled;
-  session.peer = peer;
-  if (dialled) {
-    peers_.at(peer).dialled = connection;
-    SayHello(&session);
-  }
-  connection->Start();
-}
-
 // ---- Dialling ----
 
 absl::Duration PeerTransport::Backoff(ServerId id, Peer* peer) {
@@ -147,17 +119,17 @@ void PeerTransport::DialNow(ServerId id) {
     return;
   }
   peer.address = peer.addresses[peer.dials++ % peer.addresses.size()];
-  auto done = [this, id, dial = peer.dial](absl::StatusOr<std::unique_ptr<net::ByteStream>> stream) {
+  auto done = [this, id, dial = peer.dial](absl::StatusOr<PeerLink> link) {
     auto found = peers_.find(id);
     if (found == peers_.end() || found->second.dial != dial) return;
     Peer& peer = found->second;
     peer.dial_pending = false;
     if (peer.live != nullptr) return;
-    if (stream.ok()) return Adopt(*std::move(stream), /*dialled=*/true, id);
-    LogConnectFailure(id, std::string(stream.status().message()));
+    if (link.ok()) return Adopt(*std::move(link), /*dialled=*/true, id);
+    LogConnectFailure(id, std::string(link.status().message()));
     ScheduleDial(id, Backoff(id, &peer));
   };
-  Dial(&loop_->context(), &resolver_, peer.address, options_.connect_timeout, scope_.Bind(done));
+  DialLink(peer.address, done);
 }
 
 // ---- Handshake ----
@@ -215,6 +187,9 @@ void PeerTransport::OnHello(Session* session, const Frame& frame) {
   handshake->hello.lineage = session->lineage;
   ServerId sender = handshake->hello.identity.server;
   HandshakeView view{hello_, session->dialled ? session->peer : ServerId(0), Admits(handshake->hello)};
+  // First, so that a stranger's hello does not appear in the log under a member's name.
+  if (const absl::Status proof = CheckCertificate(*session, sender); !proof.ok())
+    return Refuse(connection, session->peer, proof);
   absl::Status check = CheckHandshake(view, *handshake);
   if (!check.ok()) return Refuse(connection, view.sender_known ? sender : session->peer, check);
   session->handshake = *std::move(handshake);
@@ -266,8 +241,8 @@ void PeerTransport::Established(Session* session) {
   }
   connection->Establish();
   peer.failures.Reset();
-  SLOG_INFO_LIMITED("connected to server {} at {}{}", ServerNumber(id),
-                    session->dialled ? peer.address : connection->PeerName(),
+  SLOG_INFO_LIMITED("connected to server {} at {}{}{}", ServerNumber(id),
+                    session->dialled ? peer.address : connection->PeerName(), session->encrypted ? " over TLS" : "",
                     peer_restarted ? "; it has restarted" : "");
   const PeerHello hello = peer.hello;
   if (peer_restarted) listener_->OnPeerDown(id);
@@ -307,6 +282,8 @@ void PeerTransport::OnClosed(PeerConnection* connection, const absl::Status& why
     const std::string reason(why.message());
     if (found->second.dialled) {
       LogConnectFailure(found->second.peer, reason);
+    } else if (absl::IsUnauthenticated(why)) {
+      SLOG_WARN_LIMITED("peer port: closed the connection from {}: {}", connection->PeerName(), reason);
     } else if (absl::IsDataLoss(why)) {
       SLOG_WARN_LIMITED("peer port: closed the connection from {}, which is not a Synod server: {}",
                         connection->PeerName(), reason);

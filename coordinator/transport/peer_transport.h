@@ -8,6 +8,7 @@
 #include <asio/ip/address.hpp>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,7 @@
 #include "coordinator/process/name_resolver.h"
 #include "coordinator/transport/handshake.h"
 #include "coordinator/transport/peer_connection.h"
+#include "coordinator/transport/peer_security.h"
 
 namespace synod::transport {
 
@@ -35,6 +37,7 @@ struct PeerTransportOptions {
   size_t max_strangers = 64;                       // accepted connections that have not said who they are
   absl::Duration listen_retry = absl::Seconds(1);  // while the own host name does not resolve
   process::NameLookUp look_up = process::SystemLookUp;
+  PeerTlsOptions tls = {};
 };
 
 // Loop thread only. The listener is never called from within a call to this class, only from the loop.
@@ -83,6 +86,8 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
     ServerId peer;                // dialled: whom; accepted: 0 until its hello
     Handshake handshake;          // the peer's
     interfaces::Lineage lineage;  // the peer's, which precedes its hello
+    bool encrypted = false;
+    std::optional<tls::PeerCertificate> unmatched;  // see PeerLink
   };
 
   // PeerConnection::Owner
@@ -92,7 +97,8 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   absl::Status ListenAt(const std::string& host, const asio::ip::address& address);
   void ListenAtName(const std::string& host, uint64_t attempt);
   void OnAccepted(net::AcceptedSocket socket);
-  void Adopt(std::unique_ptr<net::ByteStream> stream, bool dialled, ServerId peer);
+  void DialLink(const std::string& address, PeerSecurity::Done done);
+  void Adopt(PeerLink link, bool dialled, ServerId peer);
   size_t Strangers() const;
   void ScheduleDial(ServerId id, absl::Duration delay);
   void DialNow(ServerId id);
@@ -100,6 +106,9 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
 
   // Whether the server may connect.
   bool Admits(const interfaces::PeerHello& peer) const;
+  // A7. The second is for the frames that name no sender: whoever passes it could also say hello as that server.
+  absl::Status CheckCertificate(const Session& session, ServerId claimed) const;
+  bool IsSomeServer(const Session& session) const;
   void SayHello(Session* session);
   // The handshake's frames. Each may close and forget the connection.
   void OnHandshakeFrame(Session* session, const Frame& frame);
@@ -134,6 +143,7 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   interfaces::TransportListener* listener_ = nullptr;
   interfaces::PeerHello hello_;
   process::NameResolver resolver_;
+  PeerSecurity security_;
   uint16_t listen_port_ = 0;  // as configured
   std::unique_ptr<net::Acceptor> acceptor_;
   std::map<ServerId, Peer> peers_;

@@ -1,4 +1,6 @@
 // How PeerTransport handles the frames of lineage_frames.h.
+#include "coordinator/base/log.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/transport/lineage_frames.h"
 #include "coordinator/transport/peer_transport.h"
 
@@ -8,12 +10,20 @@ void PeerTransport::OnLineage(Session* session, const Frame& frame) {
   const auto told = DecodeLineage(frame.payload);
   if (!told.ok()) return Refuse(session->connection.get(), session->peer, told.status());
   session->lineage = told->second;
-  listener_->OnLineage(told->first, told->second);
+  // Otherwise the hello that follows is refused, with the reason.
+  if (IsSomeServer(*session)) listener_->OnLineage(told->first, told->second);
 }
 
 void PeerTransport::OnProbe(Session* session) {
   const ConnectionPtr connection = session->connection;
-  EncodeProbeReply(listener_->OnProbe(), connection->lane(Lane::kUrgent));
+  if (IsSomeServer(*session)) {
+    EncodeProbeReply(listener_->OnProbe(), connection->lane(Lane::kUrgent));
+  } else {
+    const std::string reason = "the certificate '" + Printable(session->unmatched->subject.substr(0, 100)) +
+                               "' does not match the host name of any other server";
+    SLOG_WARN_LIMITED("peer port: refused a probe from {}: {}", connection->PeerName(), reason);
+    EncodeRefused(reason, connection->lane(Lane::kUrgent));
+  }
   connection->CloseAfterFlush();
   Disconnected(connection.get(), absl::OkStatus());
 }

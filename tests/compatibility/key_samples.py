@@ -18,6 +18,7 @@ enforce.auth.identities=digest:bob:lK75jTNcA+U9vtVEw5vB51mj/w4= enforce.auth.grp
 znode.container.maxPerMinute=10000 watchWindowMb=16 memoryLimitMb=1000 diskReserveMb=1 snapCount=100000 snapSizeLimitInKb=32768
 preAllocSize=1024 logCacheMb=4 logRetainMb=64 DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4= skipACL=no
 enforceQuota=true extendedTypesEnabled=true logLevel=warn logFormat=text logFile=@DIR@/messages slowOperationMs=500
+sslQuorum=false portUnification=false
 ensembleId=0123456789abcdef audit.enable=true audit.file=@DIR@/audit
 """, """
 dataDir=@DIR@ clientPort=12700 clientPortAddress=127.0.0.1 grpcPort=12701 diskReserveMb=1 preAllocSize=1024

@@ -3,11 +3,13 @@
 # a test, and what is like them.
 option(SYNOD_FUZZ "This tree is for the fuzzers; needs clang" OFF)
 
-set(sources connection.cc kafka.cc kafka_frames.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
+set(sources key_store.cc
+  connection.cc kafka.cc kafka_frames.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
   coordinator_file.cc backup_file.cc record_batch.cc partition_log.cc broker_file.cc grpc_session.cc server_message.cc configuration.cc)
 # Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
 set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc coordinator/server/server_list.cc
   coordinator/server/config.cc coordinator/server/config_completion.cc coordinator/server/config_keys.cc
+  coordinator/server/config_peer_tls.cc
   coordinator/server/ineffective_keys.cc broker/server/config.cc broker/server/config_completion.cc
   broker/server/config_keys.cc broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/config_security.cc
   coordinator/runtime/config_file.cc coordinator/runtime/config_values.cc coordinator/runtime/key_table.cc

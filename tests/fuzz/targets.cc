@@ -24,6 +24,7 @@ const std::vector<Target>& Targets() {
       {"broker_file", RunBrokerFile, 0, BrokerFileSeeds},
       {"znode", RunZnode, 0, ZnodeSeeds},
       {"configuration", RunConfiguration, 0, ConfigurationSeeds},
+      {"key_store", RunKeyStore, 0, KeyStoreSeeds},
       {"create", RunRequest, 1},
       {"delete", RunRequest, 2},
       {"exists", RunRequest, 3},

@@ -92,5 +92,8 @@ std::vector<Seed> ZnodeSeeds();
 // Which of the configuration files, and its text.
 void RunConfiguration(const Target& target, std::string_view input);
 std::vector<Seed> ConfigurationSeeds();
+// A JKS or PEM store.
+void RunKeyStore(const Target& target, std::string_view input);
+std::vector<Seed> KeyStoreSeeds();
 
 }  // namespace synod::fuzz

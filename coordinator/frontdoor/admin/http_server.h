@@ -25,6 +25,7 @@
 #include "coordinator/frontdoor/admin/slow_log.h"
 #include "coordinator/frontdoor/commands/facts.h"
 #include "coordinator/http/server.h"
+#include "coordinator/http/tls_metrics.h"
 
 namespace synod::frontdoor {
 
@@ -63,6 +64,7 @@ struct AdminProcess {
   uint64_t resident_bytes = 0;
   uint64_t open_files = 0;
   uint64_t max_files = 0;
+  http::TlsContexts tls = {};
   uint64_t disk_free_bytes = 0;
   uint64_t memory_limit_bytes = 0;
   BackupMetrics backups = {};

@@ -6,6 +6,7 @@
 #include "absl/strings/str_format.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/http/prometheus_text.h"
+#include "coordinator/http/tls_metrics.h"
 
 namespace synod::frontdoor {
 namespace {
@@ -164,7 +165,7 @@ std::string MetricsText(const Measured& measured, const AdminProcess& process) {
       .Add(process.disk_free_bytes);
   out.Gauge("synod_memory_limit_bytes", "Limit on synod_state_bytes; 0 if none").Add(process.memory_limit_bytes);
   out.AddProcessUse(process.cpu_us, process.resident_bytes);
-  return out.Take();
+  return out.Take() + http::TlsMetricsText("synod_tls_", process.tls);
 }
 
 }  // namespace synod::frontdoor

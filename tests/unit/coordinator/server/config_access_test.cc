@@ -20,12 +20,12 @@ constexpr char kEnforcingFile[] = "dataDir=/d\nenforce.auth.enabled=true\nenforc
 constexpr char kListedHash[] = "lK75jTNcA+U9vtVEw5vB51mj/w4=";
 
 TEST(ConfigAccessTest, AProtectionThatIsNotOfferedStopsTheStart) {
-  for (const char* line : {"sslQuorum=true", "sslQuorum=1", "portUnification=true", "quorum.auth.enableSasl=true",
-                           "quorum.auth.learnerRequireSasl=true", "quorum.auth.serverRequireSasl=TRUE",
-                           "sessionRequireClientSASLAuth=true", "requireClientAuthScheme=sasl",
-                           "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
-                           "DigestAuthenticationProvider.enabled=false",
-                           "DigestAuthenticationProvider.digestAlg=SHA3-256", "enforce.auth.enable=true"}) {
+  for (const char* line :
+       {"sslQuorum=1", "quorum.auth.enableSasl=true", "quorum.auth.learnerRequireSasl=true",
+        "quorum.auth.serverRequireSasl=TRUE", "sessionRequireClientSASLAuth=true", "requireClientAuthScheme=sasl",
+        "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+        "DigestAuthenticationProvider.enabled=false", "DigestAuthenticationProvider.digestAlg=SHA3-256",
+        "enforce.auth.enable=true"}) {
     for (const char* prefix : {"", "zookeeper."}) {
       EXPECT_THAT(Error(absl::StrCat("dataDir=/d\n", prefix, line)), HasSubstr(absl::StrCat("line 2: ", prefix, line)));
     }
@@ -69,10 +69,10 @@ TEST(ConfigAccessTest, CheckConfigNamesEveryRefusalAndTheSteps) {
   testing::Process accepted(directory.path(), {"--check-config", file});
   EXPECT_EQ(accepted.Wait(), 0);
   EXPECT_THAT(accepted.Output(), AllOf(HasSubstr("set enforce.auth.grpc=warn"), HasSubstr("zoo.cfg: accepted\n")));
-  std::ofstream(file, std::ios::app) << "sslQuorum=true\ngroup.1=1\n";
+  std::ofstream(file, std::ios::app) << "quorum.auth.enableSasl=true\ngroup.1=1\n";
   testing::Process refused(directory.path(), {"--check-config", file});
   EXPECT_EQ(refused.Wait(), 1);
-  EXPECT_THAT(refused.Output(), AllOf(HasSubstr("line 4: sslQuorum=true"), HasSubstr("line 5: group.1=1"),
+  EXPECT_THAT(refused.Output(), AllOf(HasSubstr("line 4: quorum.auth.enableSasl=true"), HasSubstr("line 5: group.1=1"),
                                       HasSubstr("step: then remove the refused keys")));
 }
 

@@ -1,0 +1,13 @@
+// What the node and the service take from a server's configuration.
+#pragma once
+
+#include "coordinator/node/node.h"
+#include "coordinator/server/config.h"
+#include "coordinator/service/service.h"
+
+namespace synod::server {
+
+node::NodeConfig NodeConfigOf(const ServerConfig& config, const consensus::Identity& self);
+service::ServiceConfig ServiceConfigOf(const ServerConfig& config);
+
+}  // namespace synod::server
