@@ -1,5 +1,6 @@
 #include "broker/server/admin.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -28,9 +29,23 @@ std::string AuditMetrics(const audit::Log* log) {
   return out.Take();
 }
 
+http::Route RestrictedLogLevelRoute(const std::vector<std::string>& administrators, audit::Sink* audit) {
+  const auto is_administrator = [administrators](const http::Request& request) {
+    return !request.certificate_subject.empty() &&
+           std::find(administrators.begin(), administrators.end(), request.certificate_subject) != administrators.end();
+  };
+  const auto identities = [](const http::Request& request) -> std::vector<std::string> {
+    if (request.certificate_subject.empty()) return {};
+    return {"User:" + request.certificate_subject};
+  };
+  return http::LogLevelRoute(is_administrator, {audit, identities},
+                             "this needs an administrator: use HTTPS (synod.admin.ssl.enable) with a client "
+                             "certificate whose subject is in synod.admin.users");
+}
+
 }  // namespace
 
-http::Routes AdminRoutes(FiguresSource figures) {
+http::Routes AdminRoutes(FiguresSource figures, const std::optional<std::vector<std::string>>& administrators) {
   const FiguresSource::Async now = [now = std::move(figures.now)](const auto& done) { done(now()); };
   const auto live = [](const node::Figures&) { return http::Response{200, "{\n  \"live\": true\n}\n"}; };
   const auto status = [](const node::Figures& f) { return StatusPage(f, process::ReadProcessUse()); };
@@ -44,7 +59,8 @@ http::Routes AdminRoutes(FiguresSource figures) {
                   {"/ready", PageOf(now, ReadyPage)},
                   {"/status", PageOf(now, status)},
                   {"/metrics", PageOf(std::move(figures.complete), metrics)},
-                  http::LogLevelRoute(nullptr, {figures.audit})};
+                  administrators ? RestrictedLogLevelRoute(*administrators, figures.audit)
+                                 : http::LogLevelRoute(nullptr, {figures.audit})};
   return routes;
 }
 

@@ -8,6 +8,9 @@
 #pragma once
 
 #include <functional>
+#include <optional>
+#include <string>
+#include <vector>
 
 #include "broker/node/figures.h"
 #include "coordinator/audit/log.h"
@@ -27,6 +30,8 @@ struct FiguresSource {
   const tls::Reloader* tls = nullptr;
 };
 
-http::Routes AdminRoutes(FiguresSource figures);
+// `administrators`: the subjects of the certificates that may change something (A13). nullopt: the broker uses no
+// security, so callers on its own machine may.
+http::Routes AdminRoutes(FiguresSource figures, const std::optional<std::vector<std::string>>& administrators = {});
 
 }  // namespace synod::broker::server

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "broker/cluster/topic_config.h"
+#include "broker/server/config_admin.h"
 #include "broker/server/config_auth_file.h"
 #include "broker/server/config_authorizer.h"
 #include "broker/server/config_completion.h"
@@ -58,6 +59,7 @@ class Parser {
     raw_.config.options.topic_defaults = cluster::ReadTopicDefaults(topic_defaults_).values;
     SYNOD_RETURN_IF_ERROR(CompleteConfig(host_name, &raw_));
     SYNOD_RETURN_IF_ERROR(CompleteAuthorizer(&raw_));
+    SYNOD_RETURN_IF_ERROR(CompleteAdminSecurity(&raw_));
     for (const auto& [why, properties] : without_effect_) {
       std::vector<std::string> unused;
       for (const Property* property : properties) {

@@ -57,11 +57,14 @@ struct BrokerConfig {
   bool admin_enabled = true;                // synod.admin.enable
   std::string admin_address = "127.0.0.1";  // synod.admin.address
   uint16_t admin_port = 8090;               // synod.admin.port; 0: any free one
-  std::string message_level = "info";       // synod.messages.level
-  std::string message_format = "text";      // synod.messages.format
-  std::string message_file;                 // synod.messages.file; default standard error
-  bool audit_enabled = false;               // synod.audit.enable
-  std::string audit_file;                   // synod.audit.file; empty: in the log directory
+  std::optional<tls::Settings> admin_tls;   // synod.admin.ssl.*
+  // synod.admin.users, as subjects. nullopt: the broker uses no security, and changes need no administrator.
+  std::optional<std::vector<std::string>> admin_users;
+  std::string message_level = "info";   // synod.messages.level
+  std::string message_format = "text";  // synod.messages.format
+  std::string message_file;             // synod.messages.file; default standard error
+  bool audit_enabled = false;           // synod.audit.enable
+  std::string audit_file;               // synod.audit.file; empty: in the log directory
   // Keys and values in force, by key; secrets are left out. For operators.
   std::vector<std::pair<std::string, std::string>> given;
   // For the log at the start.

@@ -63,6 +63,8 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"principal.builder.class", "", kNoJava},
     {"security.providers", "", kNoJava},
     {"ssl.*", "", kTls},
+    {"synod.admin.ssl.*", "", kTls},
+    {"synod.admin.users", "", "the admin listener is disabled"},
     {"sasl.jaas.config", "", "brokers read only listener.name.LISTENER.MECHANISM.sasl.jaas.config"},
     {"sasl.*", "", kSasl},
     {"java.security.*", "", kSasl},

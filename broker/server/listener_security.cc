@@ -216,6 +216,7 @@ absl::StatusOr<ListenerSecurity> LoadListenerSecurity(const BrokerConfig& config
 }
 
 absl::Status CheckListenerSecurity(const BrokerConfig& config) {
+  if (config.admin_tls) SYNOD_RETURN_IF_ERROR(tls::Context::Load(*config.admin_tls, tls::Role::kServer).status());
   return SecurityLoader(config, nullptr, std::make_shared<auth::ScramUsers>()).Run().status();
 }
 

@@ -132,6 +132,7 @@ struct Server::Impl {
   process::WorkerThread disk_reads;
   process::WorkerThread validation;
   tls::Reloader tls_reloader;
+  std::shared_ptr<tls::Context> admin_tls;
   const std::shared_ptr<auth::ScramUsers> scram_users = std::make_shared<auth::ScramUsers>();
   ListenerSecurity security;
   std::unique_ptr<LogDirectory> directory;
@@ -156,6 +157,9 @@ struct Server::Impl {
 
 absl::Status Server::Impl::Start() {
   SYNOD_ASSIGN_OR_RETURN(security, LoadListenerSecurity(config, &tls_reloader, scram_users));
+  if (config.admin_tls) {
+    SYNOD_ASSIGN_OR_RETURN(admin_tls, tls_reloader.Load(*config.admin_tls, tls::Role::kServer));
+  }
   SYNOD_RETURN_IF_ERROR(OpenDirectory());
   SYNOD_ASSIGN_OR_RETURN(audit, OpenAuditLog(config));
   // From now on /ready says what is missing.
@@ -183,7 +187,8 @@ void Server::Impl::OpenAdmin() {
   source.complete = [this](std::function<void(node::Figures)> done) {
     node == nullptr ? done(Figures()) : node->AskEndOffsets(Figures(), std::move(done));
   };
-  auto started = http::Server::Start({config.admin_address, config.admin_port}, &loop, AdminRoutes(std::move(source)));
+  auto started = http::Server::Start({.address = config.admin_address, .port = config.admin_port, .tls = admin_tls},
+                                     &loop, AdminRoutes(std::move(source), config.admin_users));
   if (started.ok()) {
     admin = *std::move(started);
   } else {
@@ -444,7 +449,9 @@ std::string Server::Summary() const {
     addresses.push_back(HostPort(listener.address, impl_->listeners->port(listener.name)));
   }
   std::string text = absl::StrCat("broker ", impl_->options.id.value(), " serves on ", absl::StrJoin(addresses, ", "));
-  if (admin_port() != 0) absl::StrAppend(&text, ", admin http://", HostPort(impl_->config.admin_address, admin_port()));
+  const char* const scheme = impl_->admin_tls == nullptr ? "http://" : "https://";
+  if (admin_port() != 0)
+    absl::StrAppend(&text, ", admin ", scheme, HostPort(impl_->config.admin_address, admin_port()));
   return text;
 }
 

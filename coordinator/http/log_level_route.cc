@@ -71,9 +71,11 @@ Response ChangeLevel(const Request& request) {
 }
 
 // Empty if the request may change the level.
-std::string_view RefusalOf(const Request& request, const std::function<bool(const Request&)>& is_authenticated) {
+std::string_view RefusalOf(const Request& request, const std::function<bool(const Request&)>& is_authenticated,
+                           std::string_view refusal) {
   if (IsFromBrowser(request)) return "browsers may not change the log level; use curl";
-  if (IsLocal(request) || (is_authenticated && is_authenticated(request))) return "";
+  if (is_authenticated && is_authenticated(request)) return "";
+  if (!refusal.empty() || IsLocal(request)) return refusal;
   return "without authentication, the request must be sent on the server's own machine, directly to localhost or a "
          "loopback address";
 }
@@ -97,11 +99,11 @@ Response AnswerChange(const Request& request, std::string_view refusal, const Lo
 
 }  // namespace
 
-Route LogLevelRoute(std::function<bool(const Request&)> is_authenticated, LogLevelAudit audit) {
+Route LogLevelRoute(std::function<bool(const Request&)> is_authenticated, LogLevelAudit audit, std::string refusal) {
   Handler get = [](const Request& /*request*/, const LoopCaller& /*loop*/) { return CurrentLevel(); };
-  Handler put = [is_authenticated = std::move(is_authenticated), audit = std::move(audit)](const Request& request,
-                                                                                           const LoopCaller& /*loop*/) {
-    return AnswerChange(request, RefusalOf(request, is_authenticated), audit);
+  Handler put = [is_authenticated = std::move(is_authenticated), audit = std::move(audit),
+                 refusal = std::move(refusal)](const Request& request, const LoopCaller& /*loop*/) {
+    return AnswerChange(request, RefusalOf(request, is_authenticated, refusal), audit);
   };
   return {kLogLevelPath, std::move(get), std::move(put)};
 }

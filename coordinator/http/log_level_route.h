@@ -23,7 +23,8 @@ struct LogLevelAudit {
 // with 403 if it comes from a web page, or if the caller is neither authenticated nor on this machine.
 //
 // `is_authenticated` says whether a request has an identity that the operator has listed. It is null on a listener
-// without authentication.
-Route LogLevelRoute(std::function<bool(const Request&)> is_authenticated = nullptr, LogLevelAudit audit = {});
+// without authentication. With a `refusal`, callers on this machine must be authenticated too, or get that message.
+Route LogLevelRoute(std::function<bool(const Request&)> is_authenticated = nullptr, LogLevelAudit audit = {},
+                    std::string refusal = "");
 
 }  // namespace synod::http

@@ -26,10 +26,11 @@ class Setup:
         self.refused = [(self.ca.issue("old", days=(-10, -1)), ("CN=old", "expired")), (foreign, ("CN=mallory",)),
                         (None, ("no certificate",))]
         own = self.ca.issue("server", use_rsa=kind == "JKS")
+        key_store = {"PEM": lambda: own.pem, "PKCS12": own.pkcs12, "JKS": own.jks}[kind]()
         self.trust_store = self.ca.cert if kind == "PEM" else self.ca.trust_store(kind)
         self.server = site.coordinator(1)
         self.server.configure([], {
-            "secureClientPort": self.server.port, "ssl.keyStore.location": {"PEM": lambda: own.pem, "PKCS12": own.pkcs12, "JKS": own.jks}[kind](),
+            "secureClientPort": self.server.port, "ssl.keyStore.location": key_store,
             "ssl.keyStore.password": STORE_PASSWORD, "ssl.trustStore.location": self.trust_store, "ssl.trustStore.password": STORE_PASSWORD,
             "serverCnxnFactory": "org.apache.zookeeper.server.NettyServerCnxnFactory", "standaloneEnabled": None, "reconfigEnabled": None,
         }).start().wait_ready()
@@ -90,10 +91,12 @@ def zkcli_with_pkcs12_stores(site):
                   "ssl.keyStore.location": key_store, "ssl.keyStore.password": STORE_PASSWORD,
                   "ssl.trustStore.location": setup.trust_store, "ssl.trustStore.password": STORE_PASSWORD, "ssl.trustStore.type": "PKCS12"}
     # Debian's zookeeper.jar does not list all parts of Netty that TLS needs.
-    jars = ":".join(f"/usr/share/java/{name}.jar" for name in ("zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"))
+    jars = ":".join(f"/usr/share/java/{name}.jar"
+                    for name in ("zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"))
     flags = " ".join([*JVM, "-cp", jars, *(f"-Dzookeeper.{key}={value}" for key, value in properties.items())])
-    with subprocess.Popen([*LIMITED, "/usr/share/zookeeper/bin/zkCli.sh", "-server", address], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, bufsize=1, env={**os.environ, "CLIENT_JVMFLAGS": flags}) as shell:
+    with subprocess.Popen([*LIMITED, "/usr/share/zookeeper/bin/zkCli.sh", "-server", address], stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, bufsize=1,
+                          env={**os.environ, "CLIENT_JVMFLAGS": flags}) as shell:
         shell.stdin.write("whoami\ncreate /shell\n")
         lines = []
         while "Created /shell" not in "".join(lines):

@@ -24,7 +24,8 @@ def start_single(site, ca, settings):
 
 
 def listening_ports(host):
-    with open(f"/proc/{host.process.pid}/net/tcp", encoding="ascii") as v4, open(f"/proc/{host.process.pid}/net/tcp6", encoding="ascii") as v6:
+    table = f"/proc/{host.process.pid}/net/tcp"
+    with open(table, encoding="ascii") as v4, open(f"{table}6", encoding="ascii") as v6:
         return {int(row[1].split(":")[1], 16) for row in map(str.split, [*v4, *v6]) if row[3] == "0A"}
 
 
@@ -126,8 +127,8 @@ def a6_a_reload_keeps_connections_until_their_issuer_is_distrusted(site):
     old, new = Authority(site.path, "old-ca"), Authority(site.path, "new-ca")
     key_store = replace(os.path.join(site.path, "keys"), old.issue("first").pem)
     trust_store = replace(os.path.join(site.path, "trust"), old.cert, new.cert)
-    server = start_single(site, old, {"ssl.keyStore.location": key_store, "ssl.trustStore.location": trust_store, "client.certReload": "true",
-                                      "tickTime": 10000})
+    server = start_single(site, old, {"ssl.keyStore.location": key_store, "ssl.trustStore.location": trust_store,
+                                      "client.certReload": "true", "tickTime": 10000})
     alice, bob = old.issue("alice"), new.issue("bob")
     sessions = [Session(SECURE, old.client_context(one), timeout=200000) for one in (alice, bob)]
     streams = [open_stream(Grpc(SECURE, old, one), {"connect": {"timeout_ms": 200000}}) for one in (alice, bob)]
@@ -245,7 +246,8 @@ def a12_strangers_are_bounded(site):
     start_single(site, ca, {**settings, "nio.sessionlessCnxnTimeout": 3000})
     admitted, stranger, silent = Session(SECURE, ca.client_context(alice), timeout=200000), Session(port, timeout=200000), connect(SECURE)
     token = {"scheme": "digest", "credential": base64.b64encode(TOKEN.encode()).decode()}
-    late, requests = open_stream(Grpc(port), {"connect": {"timeout_ms": 200000}}, {"requests": [{"sequence": 1, "authenticate": {"credential": token}}]})
+    late, requests = open_stream(Grpc(port), {"connect": {"timeout_ms": 200000}},
+                                 {"requests": [{"sequence": 1, "authenticate": {"credential": token}}]})
     next(late)
     stream, _ = open_stream(Grpc(port), {"connect": {"timeout_ms": 200000}})
     check("no accepted identity within 3s" in error_of(lambda: list(stream)), "a stream that does not authenticate")

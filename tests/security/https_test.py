@@ -1,0 +1,89 @@
+#!/usr/bin/python3
+"""A4, A6, A8, A13: HTTPS on the admin ports of both programs and on the metrics port, with curl."""
+import os
+import sys
+
+from harness import DEADLINE_SECONDS, check, equal, eventually, main
+from pki import Authority
+from tls_clients import connect, curl, logs, replace, stores, until_closed
+
+PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
+SET_LEVEL = ("-X", "PUT", "-d", '{"level": "info"}')
+
+
+def wait_for(url, **options):
+    eventually(lambda: curl(url, **options)[0] == 200, f"{url} is served", DEADLINE_SECONDS)
+
+
+def coordinator_with_client_certificates(site):
+    ca, server = Authority(site.path), site.coordinator(1)
+    admin, alice = ca.issue("admin", subject="CN=admin,O=Example"), ca.issue("alice")
+    key_store = replace(os.path.join(site.path, "keys"), ca.issue("first").pem)
+    server.configure([server], {
+        "admin.forceHttps": "true", "admin.needClientAuth": "true", **stores(alice, "ssl.quorum."),
+        "ssl.quorum.keyStore.location": key_store,
+        "adminUsers": f"x509:{admin.subject},ip:10.0.0.5", "metricsProvider.className": PROMETHEUS, "metricsProvider.httpsPort": 27443,
+        **stores(ca.issue("metrics"), "metricsProvider.ssl.")}).start()
+    url = f"https://localhost:{server.admin_port}"
+    wait_for(f"{url}/ready", authority=ca, certificate=alice)
+    logs(server, f"admin https://127.0.0.1:{server.admin_port}")
+    check("keyStore.location" not in server.log(), "a key that is used has drawn a warning")
+    for certificate, alert in ((ca.issue("old", days=(-10, -1)), "certificate expired"),
+                               (Authority(site.path, "other").issue("mallory"), "unknown ca"), (None, "certificate required")):
+        status, error = curl(f"{url}/ready", authority=ca, certificate=certificate)
+        check(status == 0 and alert in error, f"{status} {error} instead of {alert}")
+    logs(server, "refused an HTTPS connection from 127.0.0.1", "CN=old", "expired")
+    equal(curl(f"http://localhost:{server.admin_port}/ready"), (400, "this port accepts only HTTPS\n"), "plain HTTP")
+    equal(until_closed(connect(server.admin_port)), b"", "a connection without a ClientHello")
+    for path, words in (("/slow", ()), ("/commands/dump", ()), ("/log/level", SET_LEVEL)):
+        equal([curl(url + path, *words, authority=ca, certificate=one)[0] for one in (admin, alice)], [200, 401], path)
+    equal(curl(f"{url}/slow", "-H", "X-Forwarded-For: 10.0.0.5", authority=ca, certificate=alice)[0], 401,
+          "ZooKeeper CVE-2024-51504: an address in a header")
+
+    metrics = "https://localhost:27443/metrics"
+    check("znode_count" in curl(metrics, authority=ca, certificate=alice)[1], "the metrics")
+    equal((curl(metrics, authority=ca)[0], curl("http://localhost:7000/metrics")[0]), (0, 0), "metrics without a certificate or TLS")
+
+    renewed = Authority(site.path, "renewed")
+    replace(key_store, renewed.issue("second").pem)
+    wait_for(f"{url}/ready", authority=renewed, certificate=alice)
+
+
+def coordinator_with_unified_ports(site):
+    ca, server = Authority(site.path), site.coordinator(1)
+    admin = ca.issue("admin")
+    server.configure([server], {
+        "admin.portUnification": "true", **stores(ca.issue("server"), "ssl.quorum."), "adminUsers": "x509:CN=admin",
+        "metricsProvider.className": PROMETHEUS, "metricsProvider.httpsPort": 27443, "metricsProvider.httpPort": 27443,
+        "metricsProvider.ssl.keyStore.location": admin.pem, "metricsProvider.ssl.need.client.auth": "false"}).start().wait_ready()
+    slow = f"://localhost:{server.admin_port}/slow"
+    equal([curl(f"http{slow}")[0], curl(f"https{slow}", authority=ca)[0], curl(f"https{slow}", authority=ca, certificate=admin)[0]],
+          [401, 401, 200], "/slow in plaintext, without and with a certificate")
+    equal([curl(f"{scheme}://localhost:27443/metrics", authority=ca)[0] for scheme in ("http", "https")], [200, 200], "the metrics")
+
+
+def broker_needs_an_administrator_for_changes(site):
+    ca = Authority(site.path)
+    admin, alice = ca.issue("admin", subject="CN=admin,O=Example"), ca.issue("alice")
+    key_store = replace(os.path.join(site.path, "keys"), ca.issue("first").pem)
+    settings = {"synod.admin.ssl.enable": "true", "ssl.keystore.location": key_store, "ssl.keystore.type": "PEM",
+                "synod.admin.ssl.truststore.location": ca.cert, "synod.admin.users": f"User:CN=other;User:{admin.subject}"}
+    broker = site.broker(1).configure(site.start_ensemble(1), settings).start()
+    url = f"https://localhost:{broker.admin_port}"
+    wait_for(f"{url}/ready", authority=ca)
+    equal([curl(f"{url}/log/level", *SET_LEVEL, authority=ca, certificate=one)[0] for one in (admin, alice, None)], [200, 403, 403],
+          "changes of the log level")
+    equal(curl(f"{url}/ready", authority=ca, certificate=Authority(site.path, "other").issue("admin", subject=admin.subject))[0], 0,
+          "the administrator's subject from another authority")
+    renewed = Authority(site.path, "renewed")
+    replace(key_store, renewed.issue("second").pem)
+    wait_for(f"{url}/ready", authority=renewed)
+    broker.stop()
+    broker.configure(site.coordinators.values(), {**settings, "synod.admin.ssl.client.auth": "required"}).start()
+    wait_for(f"{url}/live", authority=renewed, certificate=alice)
+    equal(curl(f"{url}/live", authority=renewed)[0], 0, "a client without a certificate")
+
+
+if __name__ == "__main__":
+    sys.exit(main("https", [coordinator_with_client_certificates, coordinator_with_unified_ports,
+                            broker_needs_an_administrator_for_changes]))
