@@ -136,9 +136,20 @@ class SecurityCompletion {
       SYNOD_RETURN_IF_ERROR(keys.CheckBuiltIn("principal.builder.class"));
     if (!secured) return absl::OkStatus();
     SYNOD_RETURN_IF_ERROR(keys.CheckBuiltIn("security.providers"));
+    SYNOD_RETURN_IF_ERROR(CheckPrefixIsLowercase(listener));
     ListenerSecurityConfig& out = security_.listeners[listener.name];
     if (UsesTls(listener)) SYNOD_RETURN_IF_ERROR(TakeTls(listener, keys, &out));
     return UsesSasl(listener) ? TakeSasl(listener, keys, &out) : absl::OkStatus();
+  }
+
+  // Kafka ignores listener.name.CLIENTS.ssl.client.auth=required, and admits everybody.
+  absl::Status CheckPrefixIsLowercase(const Listener& listener) const {
+    const std::string prefix = PrefixOf(listener);
+    for (const auto& [key, property] : raw_.given) {
+      if (absl::StartsWithIgnoreCase(key, prefix) && !key.starts_with(prefix) && key.ends_with(kClientAuthKey))
+        return InvalidProperty(property, absl::StrCat("would have no effect: write ", prefix, kClientAuthKey));
+    }
+    return absl::OkStatus();
   }
 
   // The key without a prefix is meant for the TLS listeners, if there are any.

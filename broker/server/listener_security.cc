@@ -52,6 +52,18 @@ auth::OAuthKeys OAuthKeysOf(const MechanismConfig& mechanism) {
   };
 }
 
+// A certificate for the wrong host would otherwise go unnoticed until this broker leads a partition. The other brokers
+// may have other trust stores, so this is no error.
+void WarnIfRefusable(const tls::Context& context, const cluster::Endpoint& endpoint) {
+  const std::shared_ptr<const tls::Material> material = context.material();
+  const auto own = material->Verify(material->certificate_chain_pem(), tls::Role::kServer);
+  absl::Status status = own.status();
+  if (own.ok() && context.settings().verify_host_name) status = tls::CheckHostName(*own, endpoint.host);
+  if (status.ok()) return;
+  SLOG_WARN("listener {}: other brokers may refuse this broker's certificate: {}", endpoint.listener,
+            std::string(status.message()));
+}
+
 class SecurityLoader {
  public:
   // Without a reloader the settings are only checked.
@@ -89,7 +101,10 @@ class SecurityLoader {
     constexpr tls::Role kRole = tls::Role::kServer;
     SYNOD_ASSIGN_OR_RETURN(at->tls, reloader_ != nullptr ? reloader_->Load(*settings.tls, kRole)
                                                          : tls::Context::Load(*settings.tls, kRole));
-    if (IsInterBroker(*at)) result_.peers.tls = at->tls;
+    if (IsInterBroker(*at)) {
+      result_.peers.tls = at->tls;
+      WarnIfRefusable(*at->tls, config_.endpoints[0]);
+    }
     if (settings.principal_rules.empty()) return absl::OkStatus();
     const absl::StatusOr<PrincipalRules> rules = PrincipalRules::Parse(settings.principal_rules);
     SYNOD_RETURN_IF_ERROR(Within("ssl.principal.mapping.rules", rules.status()));

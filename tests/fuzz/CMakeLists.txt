@@ -4,7 +4,7 @@
 option(SYNOD_FUZZ "This tree is for the fuzzers; needs clang" OFF)
 
 set(sources key_store.cc
-  connection.cc kafka.cc kafka_frames.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
+  connection.cc kafka.cc kafka_frames.cc kafka_sasl.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
   coordinator_file.cc backup_file.cc record_batch.cc partition_log.cc broker_file.cc grpc_session.cc server_message.cc configuration.cc)
 # Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
 set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc coordinator/server/server_list.cc
@@ -14,6 +14,7 @@ set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc
   broker/server/config_keys.cc broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/config_security.cc
   coordinator/runtime/config_file.cc coordinator/runtime/config_values.cc coordinator/runtime/key_table.cc
   coordinator/server/config_listeners.cc coordinator/server/config_access.cc coordinator/server/config_authentication.cc broker/server/config_admin.cc broker/server/config_auth_file.cc
+  broker/frontdoor/sasl_session.cc
   broker/frontdoor/frame_reader.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
   broker/server/config_authorizer.cc broker/server/log_directory.cc tests/sim/ensemble_wire.cc)
 if(SYNOD_FUZZ)

@@ -19,6 +19,7 @@ const std::vector<Target>& Targets() {
       {"kafka_request", RunKafkaRequest},
       {"kafka_response", RunKafkaResponse},
       {"kafka_frames", RunKafkaFrames, 0, KafkaFramesSeeds},
+      {"kafka_sasl", RunKafkaSasl, 0, KafkaSaslSeeds},
       {"record_batch", RunRecordBatch, 0, RecordBatchSeeds},
       {"partition_log", RunPartitionLog, 0, PartitionLogSeeds},
       {"broker_file", RunBrokerFile, 0, BrokerFileSeeds},

@@ -71,6 +71,9 @@ void RunKafkaResponse(const Target& target, std::string_view input);
 // The size of the pieces in which a connection's bytes come, and the bytes.
 void RunKafkaFrames(const Target& target, std::string_view input);
 std::vector<Seed> KafkaFramesSeeds();
+// Frames on a SASL listener, each behind two bytes: the seconds that pass before it, and its size.
+void RunKafkaSasl(const Target& target, std::string_view input);
+std::vector<Seed> KafkaSaslSeeds();
 // A batch of a producer.
 void RunRecordBatch(const Target& target, std::string_view input);
 std::vector<Seed> RecordBatchSeeds();

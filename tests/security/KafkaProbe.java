@@ -46,7 +46,7 @@ public final class KafkaProbe {
         .mapToDouble(entry -> (Double) entry.getValue().metricValue()).sum();
   }
 
-  /** Sends a record, and more until the client has re-authenticated as often as asked. Returns the number of lost connections. */
+  /** Sends a record, and more until the client has re-authenticated as often as asked. Returns how often it has. */
   private static double produce(JsonNode command) throws Exception {
     Properties settings = new Properties();
     command.get("settings").fields().forEachRemaining(field -> settings.put(field.getKey(), field.getValue().asText()));
@@ -55,11 +55,11 @@ public final class KafkaProbe {
       long deadline = System.currentTimeMillis() + 60_000;
       while (true) {
         producer.send(new ProducerRecord<>(command.get("topic").asText(), command.get("value").asText())).get();
-        if (metric(producer, "successful-reauthentication-total") >= command.get("reauthentications").asInt()) break;
+        double renewals = metric(producer, "successful-reauthentication-total");
+        if (renewals >= command.get("reauthentications").asInt()) return renewals;
         if (System.currentTimeMillis() > deadline) throw new IllegalStateException("the client does not re-authenticate");
         Thread.sleep(50);
       }
-      return metric(producer, "connection-close-total");
     } finally {
       producer.close(Duration.ZERO);
     }

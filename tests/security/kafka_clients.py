@@ -51,7 +51,8 @@ class Java:
         classes = os.path.join(directory, "probe")
         if not os.path.exists(classes):
             source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "KafkaProbe.java")
-            subprocess.run(["javac", *(f"-J{option}" for option in JVM_OPTIONS), "-proc:none", "-cp", jars, "-d", classes, source], check=True)
+            subprocess.run(["javac", *(f"-J{option}" for option in JVM_OPTIONS), "-proc:none", "-cp", jars, "-d", classes, source],
+                           check=True)
         kerberos = [f"-Djava.security.krb5.conf={realm.config}"] if realm else []
         self.process = subprocess.Popen(["java", *JVM_OPTIONS, *kerberos, "-cp", f"{classes}:{jars}", "KafkaProbe"], stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, text=True)
@@ -76,7 +77,8 @@ class Java:
             settings |= {"sasl.login.callback.handler.class": "KafkaProbe$GivenToken",
                          "sasl.jaas.config": f'{OAUTH_MODULE} required token="{who.token}";'}
         elif who.mechanism:
-            settings["sasl.jaas.config"] = password_entry(PLAIN_MODULE if who.mechanism == "PLAIN" else SCRAM_MODULE, who.user, who.secret())
+            module = PLAIN_MODULE if who.mechanism == "PLAIN" else SCRAM_MODULE
+            settings["sasl.jaas.config"] = password_entry(module, who.user, who.secret())
         return settings | ({"sasl.mechanism": who.mechanism} if who.mechanism else {})
 
     def ask(self, servers, who, **command):
@@ -90,9 +92,8 @@ class Java:
     def produce(self, servers, who, topic, value):
         self.ask(servers, who, topic=topic, value=value, reauthentications=0)
 
-    def produce_until_reauthenticated(self, servers, who, topic, times):
-        """Returns how many connections the client lost meanwhile."""
-        return self.ask(servers, who, topic=topic, value="again", reauthentications=times)
+    def produce_until_reauthenticated(self, servers, who, topic):
+        self.ask(servers, who, topic=topic, value="again", reauthentications=1)
 
 
 class Kcat:
@@ -156,7 +157,8 @@ class KafkaPython:
     def _connect_once(self, servers, who):
         """A producer would retry a refused connection until its timeout."""
         host, port = servers.split(",")[0].split(":")
-        connection = kafka.BrokerConnection(host, int(port), socket.AF_INET, request_timeout_ms=1000 * DEADLINE_SECONDS, **self.settings(who))
+        connection = kafka.BrokerConnection(host, int(port), socket.AF_INET, request_timeout_ms=1000 * DEADLINE_SECONDS,
+                                            **self.settings(who))
         try:
             eventually(lambda: connection.connect() and (connection.connected() or connection.disconnected()), "connects", DEADLINE_SECONDS)
             response = connection.send(kafka.protocol.metadata.MetadataRequest[1]([]))

@@ -145,9 +145,11 @@ def cve_2022_34917_claimed_sizes_allocate_nothing(site):
     equal(Wire(broker).log_in(plain_token("alice"))[0], 0)
     equal(brokers.metric(broker, "synod_broker_unauthenticated_connections"), 200)
     check(data_kib() - before < 200 * 32, f"200 claims of 64 KiB took {data_kib() - before} KiB")
-    for wire in (large := [Wire(broker) for _ in range(40)]):
+    wires += [Wire(broker) for _ in range(40)]
+    eventually(lambda: brokers.metric(broker, "synod_broker_unauthenticated_connections") == 240, "all are accepted", DEADLINE_SECONDS)
+    for wire in wires[200:]:
         wire.socket.sendall(struct.pack(">i", 500000))
-    eventually(lambda: brokers.metric(broker, "synod_broker_unauthenticated_connections") == 232, f"32 of {len(large)} stay", DEADLINE_SECONDS)
+    eventually(lambda: brokers.metric(broker, "synod_broker_unauthenticated_connections") == 232, "32 of them stay", DEADLINE_SECONDS)
     wire = Wire(broker)
     equal([wire.ask(request(API_VERSIONS, 0)) is None for _ in range(5)], [False] * 4 + [True], "responses cannot pile up")
 
@@ -188,7 +190,8 @@ def settings_that_would_not_be_honored_stop_the_start(site):
         check(brokers.password_of("broker") not in done.stdout + done.stderr, "A18: no password is printed")
         return done.stdout + done.stderr
 
-    check("warning" not in verify({"ssl.endpoint.identification.algorithm": "", "connections.max.reauth.ms": 5}, 0), "all keys are used")
+    output = verify({"ssl.endpoint.identification.algorithm": "", "connections.max.reauth.ms": 5}, 0)
+    check("no effect" not in output, f"all keys are used: {output}")
     check("no effect" in verify({own + "gssapi.sasl.jaas.config": "x"}, 0), "a key of a mechanism that is off is a warning")
     check("does not apply to the SASL_SSL listener" in verify({"ssl.client.auth": "required"}, 0), "as in Kafka")
     for changes, message in (
@@ -196,6 +199,7 @@ def settings_that_would_not_be_honored_stop_the_start(site):
         ({own + "plain.sasl.jaas.config": None, "sasl.jaas.config": good[own + "plain.sasl.jaas.config"]}, "there is no JAAS entry"),
         ({own + "plain.sasl.jaas.config": None, "java.security.auth.login.config": f"{site.path}/absent"}, f"{site.path}/absent"),
         ({own + "plain.sasl.server.callback.handler.class": "com.example.Handler"}, "Java classes are not loaded"),
+        ({"listener.name.SSL.ssl.client.auth": "required"}, "write listener.name.ssl.ssl.client.auth"),
         ({"sasl.login.class": "com.example.Login"}, "Java classes are not loaded"),
         ({"principal.builder.class": "com.example.Builder"}, "Java classes are not loaded"),
         ({"security.providers": "com.example.Provider"}, "Java classes are not loaded"),
