@@ -11,15 +11,14 @@ namespace synod::broker::cluster {
 
 bool AclImage::Publish(const ClusterImage& image) {
   if (image.cluster_id_lost()) return false;
-  const uint64_t before = table_.generation();
-  std::erase_if(pending_, [&](const auto& entry) {
+  const size_t applied = std::erase_if(pending_, [&](const auto& entry) {
     // The rest of this transaction is still to come, and may delete /cluster/id.
     if (entry.second.mzxid == image.zxid() + 1) return false;
     Apply(entry.second);
     return true;
   });
   table_.SetComplete(forbidden_directories_.empty());
-  return table_.generation() != before;
+  return applied > 0;
 }
 
 void AclImage::Apply(const ZnodeChange& change) {

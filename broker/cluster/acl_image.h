@@ -1,7 +1,6 @@
 // The ACLs within the cluster image. Unlike the rest of the image they fail closed (A14).
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -15,7 +14,7 @@ namespace synod::broker::cluster {
 class AclImage {
  public:
   void Take(const ZnodeChange& change) { pending_[change.path] = change; }
-  // Applies what is collected, unless the image has lost its cluster id. Returns whether the table changed.
+  // Applies what is collected, unless the image has lost its cluster id. Returns whether there was anything.
   bool Publish(const ClusterImage& image);
 
   const access::AclTable& table() const { return table_; }

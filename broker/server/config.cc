@@ -86,7 +86,7 @@ class Parser {
   }
 
   absl::Status Take(const Property& property) {
-    if (IsCompleted(property.key) || IsAuthorizerKey(property.key)) return absl::OkStatus();
+    if (IsCompleted(property.key)) return absl::OkStatus();
     if (keys_.HasSetter(property.key)) return keys_.Set(property.key, property);
     const cluster::TopicDefaults topics = cluster::ReadTopicDefaults({{property.key, property.value}});
     if (!topics.used.empty()) return TakeTopicDefault(property, topics);

@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "broker/server/config_authorizer.h"
 #include "broker/server/config_security.h"
 #include "broker/server/listeners.h"
 #include "coordinator/base/status_macros.h"
@@ -191,6 +192,7 @@ class Completion {
 }  // namespace
 
 bool IsCompleted(std::string_view key) {
+  if (IsAuthorizerKey(key)) return true;
   return std::find(std::begin(kCompleted), std::end(kCompleted), key) != std::end(kCompleted);
 }
 

@@ -368,6 +368,7 @@ void Server::Impl::OnImage(const cluster::ImageDelta& delta) {
 }
 
 void Server::Impl::CheckAdvertised() {
+  if (options.authorizer) return;  // it would deny the anonymous request
   worker.Post([endpoints = endpoints, id = options.id] {
     for (const cluster::Endpoint& endpoint : endpoints) {
       if (endpoint.protocol != "PLAINTEXT") continue;  // the check has no credentials
