@@ -55,6 +55,7 @@ log.roll.ms=100000
 node.id=1 zookeeper.connect=127.0.0.1:12700 log.dir=@DIR@ log.retention.minutes=10 log.roll.hours=1 security.inter.broker.protocol=PLAINTEXT
 """, """
 broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ log.retention.hours=1
+authorizer.class.name=kafka.security.authorizer.AclAuthorizer super.users=User:admin allow.everyone.if.no.acl.found=false
 """]
 
 # In the documentation's tables, but accepted with the same kind of warning as an unknown key.

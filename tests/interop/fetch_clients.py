@@ -27,6 +27,7 @@ def main():
         "Curator": functools.partial(java_class_path, os.path.join(HERE, "curator"), os.path.join(build, "curator")),
         "kafkajs": functools.partial(drivers.kafkajs_modules, kafka),
         **{f"Kafka's Java client {version}": functools.partial(drivers.java, version, kafka) for version in drivers.JAVA_VERSIONS},
+        **{f"Kafka's tools {version}": functools.partial(drivers.tools, version, kafka) for version in drivers.JAVA_VERSIONS},
     }
     for name, fetch in clients.items():
         try:

@@ -121,6 +121,14 @@ def java(version, build):
     return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", class_path, "synod.interop.Driver"]
 
 
+def tools(version, build):
+    """How Kafka's command-line tools of a version are run; the next word is the class of one (Tool.java)."""
+    artifact = "kafka_2.13" if version.startswith("3.") else "kafka-tools"
+    class_path = java_class_path(os.path.join(HERE, "tools"), os.path.join(build, f"tools-{version}"), f"-Dkafka.version={version}",
+                                 f"-Dkafka.tools={artifact}")
+    return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", class_path, "synod.interop.Tool"]
+
+
 def kafkajs_modules(build):
     return node_modules(os.path.join(HERE, "kafkajs"), os.path.join(build, "kafkajs"))
 

@@ -16,6 +16,7 @@
 #include "tests/sim/brokers/memory_below.h"
 #include "tests/sim/brokers/producer.h"
 #include "tests/sim/brokers/synod_below.h"
+#include "tests/sim/brokers/tenant.h"
 
 namespace synod::sim {
 namespace {
@@ -70,7 +71,11 @@ class Cluster {
                                              hide_restores);
       faults_.AddRestores(restores_.get());
     }
-    const broker::BrokerOptions common = Options(&random_);
+    broker::BrokerOptions common = Options(&random_);
+    // On both kinds of ensemble, and without restores, which take acknowledged ACLs back.
+    common.authorizer = options.seed % 16 == 6 || options.seed % 16 == 7;
+    common.super_users = {broker::access::kAnonymous};
+    if (common.authorizer) tenant_ = std::make_unique<Tenant>(&world_, &network_, NextClient(), brokers);
     for (int id = 1; id <= brokers; ++id)
       brokers_.push_back(std::make_unique<SimBroker>(&world_, &network_, below_.get(), id, common));
     for (int32_t i = 0; i < 3; ++i) steady_.push_back({"alpha", i});
@@ -101,6 +106,7 @@ class Cluster {
     for (const auto& producer : producers_) producer->Start();
     for (const auto& member : members_) member->Start();
     admin_->Start();
+    if (tenant_ != nullptr) tenant_->Start();
     if (restores_ != nullptr) restores_->BackUp();
     faults_.Begin();
     LoseMembers();
@@ -109,6 +115,7 @@ class Cluster {
     StepUntil(kSettlePhase, [this] { return WhyNotQuiet().empty(); });
     if (failure_.empty() && !WhyNotQuiet().empty()) Fail("not quiet long after the faults ended: " + WhyNotQuiet());
     if (failure_.empty()) judge_.JudgeLogs();
+    if (tenant_ != nullptr) JudgeAcls();
     LookForViolations();
     if (failure_.empty() && restores_ == nullptr) RemoveAndRestoreZnodes();
     LookForViolations();
@@ -176,7 +183,18 @@ class Cluster {
     calm_ = true;
     faults_.End();
     admin_->Stop();
+    if (tenant_ != nullptr) tenant_->Stop();
     for (const auto& producer : producers_) producer->Drain();
+  }
+
+  void JudgeAcls() {
+    const auto znode = below_->Get("/kafka-acl/Topic/beta");
+    for (const std::string& why : {tenant_->violation(), tenant_->LostEntry(znode.has_value() ? znode->data : "")}) {
+      if (!why.empty()) Fail(why);
+    }
+    counts_["ACL changes"] += tenant_->changes();
+    counts_["fetches allowed by ACLs"] += tenant_->allowed();
+    counts_["fetches denied"] += tenant_->denied();
   }
 
   std::string WhyNotQuiet() {
@@ -302,6 +320,7 @@ class Cluster {
   std::vector<TopicPartition> steady_;
   int clients_ = 0;
   std::unique_ptr<Administrator> admin_;
+  std::unique_ptr<Tenant> tenant_;  // null without an authorizer
   std::vector<std::unique_ptr<SimProducer>> producers_;
   std::vector<std::unique_ptr<GroupMember>> members_;
   std::map<std::string, std::string> backup_;  // the last content of the znodes of kRemovedTopic

@@ -48,6 +48,9 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "lost directories",
                                  "replicas quarantined",
                                  "restores",
+                                 "ACL changes",
+                                 "fetches allowed by ACLs",
+                                 "fetches denied",
                                  "backups restored again",
                                  "brokers down during a restore"}) {
     EXPECT_GT(total[must], 0u) << must;

@@ -4,10 +4,16 @@
 #include <cstring>
 #include <utility>
 
+#include "tests/sim/brokers/tenant.h"
+
 namespace synod::sim {
 
 Served::Served(Executor* loop, broker::handlers::Dispatch* dispatch, std::shared_ptr<Wire> wire)
-    : loop_(loop), wire_(std::move(wire)), connection_(&limits_, dispatch, {"sim", "PLAINTEXT"}, this) {}
+    : loop_(loop),
+      wire_(std::move(wire)),
+      connection_(&limits_, dispatch,
+                  {"sim", "PLAINTEXT", "", wire_->caller() == kTenantNode ? "User:tenant" : broker::access::kAnonymous},
+                  this) {}
 
 void Served::Received(const std::string& bytes) {
   input_ += bytes;

@@ -36,6 +36,7 @@ class Wire : public std::enable_shared_from_this<Wire> {
   // Nothing is heard here any more; the other end is told behind all that was sent.
   void Close(int end);
   void Attach(End broker) { ends_[1] = std::move(broker); }
+  NodeNumber caller() const { return ends_[0].node; }
 
  private:
   friend class BrokerNetwork;

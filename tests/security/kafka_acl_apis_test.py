@@ -1,0 +1,278 @@
+#!/usr/bin/python3
+"""A1, A14, A15: every API that a broker serves, asked without an identity, with too few permissions and with just enough."""
+import json
+import os
+import sys
+
+import kafka_site
+from harness import DEADLINE_SECONDS, check, equal, eventually, main
+from kafka_acl_site import (
+    DENIALS,
+    EVERY_ACL,
+    OPERATIONS,
+    connect,
+    create_topics,
+    creation,
+    fetch_request,
+    filter_of,
+    grant,
+    produce,
+    produce_request,
+    revoke,
+    start,
+    wait_for_coordinator,
+)
+from kafka_wire import APIS, batch, errors
+
+OPEN = {"ApiVersions", "SaslHandshake", "SaslAuthenticate"}
+# These filter their answers and deny nothing; test_answers_are_filtered covers them.
+FILTERED = {"ListGroups", "DescribeCluster"}
+# The newest served version, where the codec has a newer one.
+NEWEST = {"Produce": 10, "ListOffsets": 8, "InitProducerId": 4}
+# What a permission also allows.
+IMPLIED_BY = {"Describe": {"Read", "Write", "Delete", "Alter"}, "DescribeConfigs": {"AlterConfigs"}}
+TOPIC, CLUSTER = DENIALS["Topic"], DENIALS["Cluster"]
+
+
+def cases(topic_id):
+    """API, request, the permissions that it needs, and optionally its versions, its error and other permissions that suffice."""
+    partitions = [{"name": "t", "partitions": [{}]}]
+    by_topic = [{"topic": "t", "partitions": [{}]}]
+    offsets = [{"name": "t", "partition_indexes": [0]}]
+    topic_config, broker_config = ({"resources": [{"resource_type": kind, "resource_name": name}]} for kind, name in ((2, "t"), (4, "1")))
+    new_topic = {"topics": [{"name": "new", "num_partitions": 1, "replication_factor": 1}], "validate_only": True}
+    replica = {"error": TOPIC}
+    return [
+        ("Produce", produce_request("t"), ["Write Topic t"], {"first": 3}),
+        ("Fetch", fetch_request("t", topic_id), ["Read Topic t"]),
+        ("Fetch", fetch_request("t", topic_id, replica_id=2), ["ClusterAction Cluster"], {**replica, "last": 14}),
+        ("ListOffsets", {"topics": partitions}, ["Describe Topic t"], {"or": "ClusterAction Cluster"}),
+        ("ListOffsets", {"topics": partitions, "replica_id": 2}, ["ClusterAction Cluster"], replica),
+        ("OffsetForLeaderEpoch", {"topics": by_topic}, ["Describe Topic t"], {"or": "ClusterAction Cluster"}),
+        ("OffsetForLeaderEpoch", {"topics": by_topic, "replica_id": 2}, ["ClusterAction Cluster"], {**replica, "first": 3}),
+        ("DeleteRecords", {"topics": partitions, "timeout_ms": 9999}, ["Delete Topic t"]),
+        ("InitProducerId", {}, ["IdempotentWrite Cluster"], {"or": "Write Topic t"}),
+        ("InitProducerId", {}, ["Write Topic t"], {"or": "IdempotentWrite Cluster", "error": CLUSTER}),
+        ("InitProducerId", {"transactional_id": "x"}, ["Write TransactionalId x"]),
+        ("FindCoordinator", {"key": "g", "coordinator_keys": ["g"]}, ["Describe Group g"]),
+        ("FindCoordinator", {"key": "x", "coordinator_keys": ["x"], "key_type": 1}, ["Describe TransactionalId x"], {"first": 1}),
+        *((api, {"group_id": "g"}, ["Read Group g"])
+          for api in ("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat")),
+        ("OffsetCommit", {"group_id": "g", "topics": partitions}, ["Read Group g", "Read Topic t"]),
+        ("OffsetFetch", {"group_id": "g", "topics": offsets, "groups": [{"group_id": "g", "topics": offsets}]},
+         ["Describe Group g", "Describe Topic t"]),
+        ("OffsetDelete", {"group_id": "g", "topics": partitions}, ["Delete Group g", "Read Topic t"]),
+        ("DescribeGroups", {"groups": ["g"]}, ["Describe Group g"]),
+        ("DeleteGroups", {"groups_names": ["g"]}, ["Delete Group g"]),
+        ("Metadata", {"topics": [{"name": "t"}]}, ["Describe Topic t"]),
+        ("Metadata", {"topics": [{"topic_id": topic_id}]}, ["Describe Topic t"], {"first": 12}),
+        ("CreateTopics", new_topic, ["Create Topic new"], {"or": "Create Cluster"}),
+        ("CreateTopics", new_topic, ["Create Cluster"], {"or": "Create Topic new", "error": TOPIC}),
+        ("DeleteTopics", {"topics": [{"name": "new"}], "topic_names": ["new"], "timeout_ms": 60000}, ["Delete Topic new"]),
+        ("CreatePartitions", {"topics": [{"name": "t", "count": 2}], "validate_only": True}, ["Alter Topic t"]),
+        ("DescribeConfigs", topic_config, ["DescribeConfigs Topic t"]),
+        ("DescribeConfigs", broker_config, ["DescribeConfigs Cluster"]),
+        *((api, request, [need]) for api in ("AlterConfigs", "IncrementalAlterConfigs")
+          for request, need in ((topic_config, "AlterConfigs Topic t"), (broker_config, "AlterConfigs Cluster"))),
+        ("DescribeLogDirs", {}, ["Describe Cluster"], {"first": 3}),
+        ("ElectLeaders", {"topic_partitions": [{"topic": "t", "partitions": [0]}]}, ["Alter Cluster"]),
+        ("AlterPartitionReassignments", {"topics": partitions}, ["Alter Cluster"]),
+        ("ListPartitionReassignments", {}, ["Describe Cluster"]),
+        ("DescribeAcls", EVERY_ACL, ["Describe Cluster"]),
+        ("CreateAcls", {"creations": [creation("Allow carol Read Topic other")]}, ["Alter Cluster"]),
+        ("DeleteAcls", {"filters": [filter_of("Allow carol Read Topic other")]}, ["Alter Cluster"]),
+        ("DescribeClientQuotas", {}, ["DescribeConfigs Cluster"]),
+        ("AlterClientQuotas", {"entries": [{"entity": [{"entity_type": "user", "entity_name": "carol"}]}]}, ["AlterConfigs Cluster"]),
+        ("DescribeUserScramCredentials", {}, ["Describe Cluster"]),
+        ("AlterUserScramCredentials", {"deletions": [{"name": "carol", "mechanism": 1}]}, ["Alter Cluster"]),
+    ]
+
+
+def all_but(need, alternative):
+    """Every permission on every resource of the cases that does not give `need`."""
+    excluded = set()
+    for text in filter(None, (need, alternative)):
+        operation, resource = text.split(" ", 1)
+        # Write on any topic is enough for a producer id.
+        resources = (resource, "Topic new") if text == "Write Topic t" else (resource,)
+        excluded |= {f"{name} {one}" for name in {operation, *IMPLIED_BY.get(operation, ())} for one in resources}
+    return {f"{operation} {resource}" for operation in OPERATIONS if operation != "All"
+            for resource in ("Topic t", "Topic new", "Group g", "TransactionalId x", "Cluster")} - excluded
+
+
+def served_apis(broker):
+    """Also those that ApiVersions does not announce."""
+    samples = [line for line in broker.page("/metrics").splitlines() if line.startswith("synod_broker_authorization_denials_total{")]
+    return {line.split('"')[1] for line in samples}
+
+
+def test_every_api_needs_its_permissions(site):
+    (broker,) = start(site)
+    admin, alice, bob, anonymous = (connect(broker, user) for user in ("admin", "alice", "bob", None))
+    table = cases(create_topics(admin, "t", "other")[0])
+    wait_for_coordinator(admin, "g")
+    equal(errors(admin.ask("OffsetCommit", group_id="g", topics=[{"name": "other", "partitions": [{}]}])), set())
+    equal(served_apis(broker), {case[0] for case in table} | OPEN | FILTERED, "the served APIs and those of this test")
+    for name in OPEN:
+        check(not errors(connect(broker).ask(name, 0)) & set(DENIALS.values()), f"{name} is open")
+    for name, request, needs, *rest in table:
+        more = rest[0] if rest else {}
+        versions = range(more.get("first", APIS[name].first), more.get("last", NEWEST.get(name, APIS[name].last)) + 1)
+        for need in needs:
+            revoke(admin)
+            grant(admin, *(f"Allow alice {text}" for text in needs), *(f"Allow bob {text}" for text in all_but(need, more.get("or"))))
+            for version in versions:
+                what = f"{name} v{version} without {need}"
+                equal(errors(bob.ask(name, version, **request)), {more.get("error", DENIALS[need.split()[1]])}, what)
+                first_denial = more.get("error", DENIALS[needs[0].split()[1]])
+                equal(errors(anonymous.ask(name, version, **request)), {first_denial}, f"anonymous {what}")
+                allowed = alice.ask(name, version, **request)
+                check(allowed and not errors(allowed) & set(DENIALS.values()), f"{name} v{version} with {needs}: {allowed}")
+        check(kafka_site.metric(broker, "synod_broker_authorization_denials_total", api=name) >= 2 * len(versions), f"{name} is counted")
+    equal(anonymous.ask("DescribeLogDirs", 0)["results"], [], "a version without an error code")
+    kafka_site.wait_for_log(broker, "denied Produce to User:bob from 127.0.0.1: Topic:t: no Write permission")
+
+
+def bits(*operations):
+    return sum(1 << OPERATIONS[name] for name in operations)
+
+
+def test_answers_are_filtered(site):
+    (broker,) = start(site)
+    admin, alice = connect(broker, "admin"), connect(broker, "alice")
+    _, hidden_id = create_topics(admin, "seen", "hidden")
+    for group in ("mine", "theirs"):
+        wait_for_coordinator(admin, group)
+        topics = [{"name": name, "partitions": [{"committed_offset": 5}]} for name in ("seen", "hidden")]
+        equal(errors(admin.ask("OffsetCommit", group_id=group, topics=topics)), set())
+    grant(admin, "Allow alice Write Topic seen", "Allow alice Read Group mine", "Allow alice Create Topic made*",
+          "Allow alice Describe Topic ma*")
+
+    for version, topics in ((0, []), (1, None), (12, None)):
+        equal([topic["name"] for topic in alice.ask("Metadata", version, topics=topics)["topics"]], ["seen"])
+    for version in (0, 12):
+        there, missing = (alice.ask("Metadata", version, topics=[{"name": name}])["topics"] for name in ("hidden", "absent"))
+        equal(there, [{**missing[0], "name": "hidden"}], "a denial does not tell whether the topic exists")
+    equal(alice.ask("Metadata", topics=[{"topic_id": hidden_id}])["topics"][0]["name"], None)
+    deleted = alice.ask("DeleteTopics", topics=[{"topic_id": hidden_id}, {"topic_id": b"x" * 16}])["responses"]
+    equal([(topic["name"], topic["error_code"]) for topic in deleted], [(None, TOPIC), (None, 100)])
+
+    asked = alice.ask("Metadata", topics=[{"name": "made1"}, {"name": "maybe"}])["topics"]
+    equal([topic["name"] for topic in asked if topic["error_code"] == TOPIC], ["maybe"], "automatic creation needs Create")
+    made = alice.ask("CreateTopics", topics=[{"name": "made2", "num_partitions": 1, "replication_factor": 1}])["topics"][0]
+    equal((made["error_code"], made["topic_config_error_code"], made["configs"]), (0, TOPIC, []))
+    equal([topic["name"] for topic in admin.ask("Metadata")["topics"]], ["hidden", "made1", "made2", "seen"])
+
+    equal([group["group_id"] for group in alice.ask("ListGroups")["groups"]], ["mine"])
+    equal([topic["name"] for topic in alice.ask("OffsetFetch", 7, group_id="mine")["topics"]], ["seen"])
+    groups = alice.ask("OffsetFetch", groups=[{"group_id": "theirs"}, {"group_id": "mine"}])["groups"]
+    equal({group["group_id"]: [topic["name"] for topic in group["topics"]] for group in groups}, {"mine": ["seen"], "theirs": []})
+    named = alice.ask("OffsetFetch", 7, group_id="mine", topics=[{"name": "hidden", "partition_indexes": [0]}])
+    equal(named["topics"][0]["partitions"][0]["committed_offset"], -1)
+    mixed = alice.ask("Produce", 9, **produce_request("hidden", "seen"))["responses"]
+    equal({topic["name"]: errors(topic) for topic in mixed}, {"hidden": {TOPIC}, "seen": set()})
+
+    operations = {"include_topic_authorized_operations": True, "include_cluster_authorized_operations": True}
+    metadata = alice.ask("Metadata", 10, topics=[{"name": "seen"}], **operations)
+    equal((metadata["topics"][0]["topic_authorized_operations"], metadata["cluster_authorized_operations"]), (bits("Write", "Describe"), 0))
+    described = alice.ask("DescribeGroups", groups=["mine"], include_authorized_operations=True)
+    equal(described["groups"][0]["authorized_operations"], bits("Read", "Describe"))
+    grant(admin, "Allow alice Alter Cluster")
+    cluster = alice.ask("DescribeCluster", include_cluster_authorized_operations=True)
+    equal(cluster["cluster_authorized_operations"], bits("Alter", "Describe"))
+    equal(len(alice.ask("ListGroups")["groups"]), 2, "Describe on the cluster lists all groups")
+
+
+def end_offset(admin, topic):
+    response = admin.ask("ListOffsets", 8, replica_id=-2, topics=[{"name": topic, "partitions": [{"timestamp": -1}]}])
+    return response["topics"][0]["partitions"][0]["offset"]
+
+
+def test_cve_2018_17196_crafted_batches_need_the_transactional_id(site):
+    (broker,) = start(site)
+    admin, alice = connect(broker, "admin"), connect(broker, "alice")
+    create_topics(admin, "t", "u")
+    grant(admin, "Allow alice Write Topic *")
+    transactional, plain = batch(b"x", transactional=True), batch(b"x")
+    for transactional_id in (None, "theirs"):
+        equal(produce(alice, "t", records=transactional, transactional_id=transactional_id), {DENIALS["TransactionalId"]})
+    request = produce_request("t", "u")
+    request["topic_data"][1]["partition_data"][0]["records"] = transactional
+    equal(errors(alice.ask("Produce", 9, **request)), {DENIALS["TransactionalId"]}, "behind a plain partition")
+    check(produce(alice, "t", records=plain + transactional), "behind a plain batch")
+    equal(connect(broker, "bob").ask("Produce", 9, **produce_request("t", acks=0)), None, "a denied acks=0 closes the connection")
+    equal([end_offset(admin, topic) for topic in "tu"], [0, 0])
+
+
+def test_a_waiting_fetch_ends_with_the_revocation(site):
+    (broker,) = start(site)
+    admin, alice = connect(broker, "admin"), connect(broker, "alice")
+    create_topics(admin, "t")
+    grant(admin, "Allow alice Read Topic t")
+    alice.send("Fetch", 12, **fetch_request("t", max_wait_ms=60000, min_bytes=1))
+    eventually(lambda: kafka_site.metric(broker, "synod_broker_requests_total", api="Fetch") == 1, "the fetch waits", DEADLINE_SECONDS)
+    revoke(admin)
+    equal(produce(admin, "t"), set())
+    response = alice.receive()
+    equal((errors(response), response["responses"][0]["partitions"][0]["records"]), ({TOPIC}, b""))
+
+
+def test_cve_2018_1288_only_brokers_fetch_as_followers(site):
+    leader, follower = start(site, {"super.users": "User:admin", "replica.lag.time.max.ms": 600000}, numbers=(1, 2))
+    admin, alice, bob = (connect(leader, user) for user in ("admin", "alice", "bob"))
+    grant(admin, "Allow broker ClusterAction Cluster", "Allow * All Topic *")
+    (topic_id,) = create_topics(admin, "t", replicas=(1, 2))
+    eventually(lambda: len(admin.ask("Metadata")["topics"][0]["partitions"][0]["isr_nodes"]) == 2, "both are in sync", DEADLINE_SECONDS)
+    equal(produce(admin, "t"), set())
+
+    # The follower's session ends with its permission, so the high watermark stands still.
+    revoke(admin, "Allow broker ClusterAction Cluster")
+    equal(produce(admin, "t", acks=1), set())
+    kafka_site.wait_for_log(follower, "CLUSTER_AUTHORIZATION_FAILED")
+    epoch = int(json.loads(site.synod("stat", "--json", "/brokers/ids/2").stdout)["stat"]["czxid"])
+    for client in (alice, connect(leader)):
+        as_follower = fetch_request("t", topic_id, offset=2, replica_state={"replica_id": 2, "replica_epoch": epoch}, session_epoch=0)
+        equal(errors(client.ask("Fetch", 16, **as_follower)), {TOPIC, CLUSTER})
+    equal(alice.ask("Fetch", 12, **fetch_request("t"))["responses"][0]["partitions"][0]["high_watermark"], 1)
+
+    # A session is of no use to another principal, nor to its own after a revocation.
+    grant(admin, "Allow bob ClusterAction Cluster")
+    stranger = {"replica_state": {"replica_id": 9, "replica_epoch": 1}}
+    session = bob.ask("Fetch", 16, **fetch_request("t", topic_id, session_epoch=0, **stranger))["session_id"]
+    check(session != 0, "a session was opened")
+    equal(errors(alice.ask("Fetch", 16, session_id=session, session_epoch=1, **stranger)), {CLUSTER})
+    equal(errors(alice.ask("Fetch", 16, session_id=session, session_epoch=1)), {70})
+    equal(errors(bob.ask("Fetch", 16, session_id=session, session_epoch=1, **stranger)), set())
+    revoke(admin, "Allow bob ClusterAction Cluster")
+    equal(errors(bob.ask("Fetch", 16, session_id=session, session_epoch=2, **stranger)), {CLUSTER})
+
+    grant(admin, "Allow broker ClusterAction Cluster")
+    equal(produce(admin, "t"), set(), "replication resumes")
+
+
+def test_denials_and_changes_are_audited(site):
+    (broker,) = start(site, {"synod.audit.enable": "true"})
+    admin, alice = connect(broker, "admin"), connect(broker, "alice")
+    create_topics(admin, "t")
+    produce(alice, "t")
+    grant(admin, "Allow alice Write Topic t*")
+    revoke(admin)
+
+    def lines():
+        with open(os.path.join(broker.data, "audit.log"), encoding="utf-8") as file:
+            records = [json.loads(line) for line in file if line.endswith("\n")]
+        return [(r["operation"], r["result"], *r["identities"], r["resource"], r.get("detail")) for r in records if r["operation"] in APIS]
+
+    acl = ("User:admin", "Topic:PREFIXED:t", "Allow User:alice Write from *")
+    invoked = ("invoked", "User:admin", "Cluster:kafka-cluster", None)
+    eventually(lambda: len(lines()) >= 6, "the audit log is written", DEADLINE_SECONDS)
+    equal(lines(), [("CreateTopics", "success", "User:admin", "Topic:t", None),
+                    ("Produce", "denied", "User:alice", "Topic:t", "no Write permission"),
+                    ("CreateAcls", *invoked), ("CreateAcls", "success", *acl), ("DeleteAcls", *invoked), ("DeleteAcls", "success", *acl)])
+
+
+if __name__ == "__main__":
+    sys.exit(main("kafka_acl_apis", [
+        test_every_api_needs_its_permissions, test_answers_are_filtered, test_cve_2018_17196_crafted_batches_need_the_transactional_id,
+        test_a_waiting_fetch_ends_with_the_revocation, test_cve_2018_1288_only_brokers_fetch_as_followers,
+        test_denials_and_changes_are_audited]))

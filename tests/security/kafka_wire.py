@@ -1,0 +1,147 @@
+"""A client that sends any Kafka request in any version. Messages are dicts with the field names of broker/protocol/messages.txt."""
+import os
+import socket
+import struct
+import sys
+
+from harness import DEADLINE_SECONDS, ROOT, equal
+from kafka.record.default_records import DefaultRecordBatchBuilder
+
+sys.path.append(os.path.join(ROOT, "broker", "protocol"))
+
+import generate  # noqa: E402
+
+APIS = {api.name: api for api in generate.parse(os.path.join(ROOT, "broker", "protocol", "messages.txt"))}
+FORMATS = {"bool": ">?", "i8": ">b", "i16": ">h", "i32": ">i", "i64": ">q", "f64": ">d", "uuid": "16s"}
+EMPTY = {"str": "", "bytes": b"", "records": b"", "uuid": bytes(16)}
+
+
+def varint(number):
+    return bytes([number]) if number < 0x80 else bytes([number & 0x7F | 0x80]) + varint(number >> 7)
+
+
+def default_of(field):
+    if field.default is not None:
+        return field.default == "true" or int(field.default, 0)
+    if field.null_from is not None:
+        return None
+    return [] if field.list else EMPTY.get(field.type, 0)
+
+
+class Codec:
+    """For one version of one API."""
+
+    def __init__(self, api, version, data=b""):
+        self.version, self.flexible, self.data, self.at = version, version >= api.flexible, data, 0
+
+    def fields(self, layout, tagged):
+        return [field for field in layout.fields if field.first <= self.version <= field.last and (field.tag is not None) == tagged]
+
+    def length(self, kind, value):
+        size = -1 if value is None else len(value)
+        return varint(size + 1) if self.flexible else struct.pack(">h" if kind == "str" else ">i", size)
+
+    def write_one(self, field, value):
+        if field.struct:
+            return self.write(field.struct, value)
+        if field.type in FORMATS:
+            return struct.pack(FORMATS[field.type], value)
+        value = value.encode() if isinstance(value, str) else value
+        return self.length(field.type, value) + (value or b"")
+
+    def write(self, layout, values):
+        equal(set(values) - {field.name for field in layout.fields}, set(), f"unknown fields of {layout.path}")
+        out = b""
+        for field in self.fields(layout, False):
+            value = values.get(field.name, default_of(field))
+            out += (self.length("list", value) + b"".join(self.write_one(field, item) for item in value or ()) if field.list
+                    else self.write_one(field, value))
+        tagged = [(field.tag, self.write_one(field, values[field.name])) for field in self.fields(layout, True) if field.name in values]
+        if self.flexible:
+            out += varint(len(tagged)) + b"".join(varint(tag) + varint(len(data)) + data for tag, data in tagged)
+        return out
+
+    def take(self, size):
+        self.at += size
+        return self.data[self.at - size:self.at]
+
+    def unpack(self, form):
+        return struct.unpack(form, self.take(struct.calcsize(form)))[0]
+
+    def read_varint(self):
+        byte = self.take(1)[0]
+        return byte if byte < 0x80 else byte & 0x7F | self.read_varint() << 7
+
+    def read_length(self, kind):
+        return self.read_varint() - 1 if self.flexible else self.unpack(">h" if kind == "str" else ">i")
+
+    def read_one(self, field):
+        if field.struct:
+            return self.read(field.struct)
+        if field.type in FORMATS:
+            return self.unpack(FORMATS[field.type])
+        size = self.read_length(field.type)
+        return None if size < 0 else self.take(size).decode() if field.type == "str" else self.take(size)
+
+    def read_field(self, field):
+        return [self.read_one(field) for _ in range(self.read_length("list"))] if field.list else self.read_one(field)
+
+    def read(self, layout):
+        values = {field.name: self.read_field(field) for field in self.fields(layout, False)}
+        tagged = {field.tag: field for field in self.fields(layout, True)}
+        for _ in range(self.read_varint() if self.flexible else 0):
+            field, _size = tagged[self.read_varint()], self.read_varint()
+            values[field.name] = self.read_field(field)
+        return values
+
+
+class Connection:
+    """To a port on loopback. With a user it authenticates by PLAIN."""
+
+    def __init__(self, port, user=None, password=None, source="127.0.0.1"):
+        self.socket = socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS, (source, 0))
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.file, self.asked = self.socket.makefile("rb"), None
+        if user:
+            equal(self.ask("SaslHandshake", mechanism="PLAIN")["error_code"], 0)
+            equal(self.ask("SaslAuthenticate", auth_bytes=f"\0{user}\0{password}".encode())["error_code"], 0)
+
+    def send(self, api_name, version=None, /, **values):
+        """In the newest version of the codec, unless one is given."""
+        api = APIS[api_name]
+        self.asked = api, api.last if version is None else version
+        codec = Codec(*self.asked)
+        frame = struct.pack(">hhih", api.key, codec.version, 1, -1) + b"\0" * codec.flexible + codec.write(api.messages["Request"], values)
+        self.socket.sendall(struct.pack(">i", len(frame)) + frame)
+
+    def receive(self):
+        """None if the broker closes the connection."""
+        size = self.file.read(4)
+        if not size:
+            return None
+        api, version = self.asked
+        codec = Codec(api, version, self.file.read(struct.unpack(">i", size)[0]))
+        codec.take(4 + (codec.flexible and api.name != "ApiVersions"))
+        response = codec.read(api.messages["Response"])
+        equal(codec.at, len(codec.data), f"bytes read of the response to {api.name}")
+        return response
+
+    def ask(self, api_name, version=None, /, **values):
+        self.send(api_name, version, **values)
+        return self.receive()
+
+
+def errors(response):
+    """All error codes in a response, except 0."""
+    if isinstance(response, list):
+        return set().union(*map(errors, response))
+    if not isinstance(response, dict):
+        return set()
+    return ({response.get("error_code", 0)} - {0}) | errors(list(response.values()))
+
+
+def batch(value, transactional=False):
+    producer = (7, 0, 0) if transactional else (-1, -1, -1)
+    builder = DefaultRecordBatchBuilder(2, 0, transactional, *producer, 1 << 20)
+    builder.append(0, None, None, value, [])
+    return bytes(builder.build())
