@@ -28,12 +28,14 @@ int SupplyDigestProperty(Gsasl* library, Gsasl_session* session, Gsasl_property 
   return gsasl_property_set(session, property, password->second.Reveal().c_str());
 }
 
-// Whether the text is a list of NAME=VALUE and NAME="VALUE". The library's parser is given nothing else, because it
-// assumes a value after each name.
+// Whether the text is a list of NAME=VALUE and NAME="VALUE" that includes the realm, as RFC 2831 requires once the
+// server has offered one. The library is given nothing else: GNU SASL 2.2.0 crashes on a response without charset and
+// realm.
 bool IsDigestResponse(std::string_view text) {
   if (text.size() >= kDigestResponseBytesMax || text.find('\0') != std::string_view::npos) return false;
-  size_t directives = 0;
-  for (size_t at = 0; (at = text.find_first_not_of(", \t\r\n", at)) != std::string_view::npos; ++directives) {
+  bool has_realm = false;
+  for (size_t at = 0; (at = text.find_first_not_of(", \t\r\n", at)) != std::string_view::npos;) {
+    has_realm |= text.substr(at).starts_with("realm=");
     at = text.find_first_not_of("abcdefghijklmnopqrstuvwxyz-", at);
     if (at == std::string_view::npos || text[at++] != '=') return false;
     if (text.substr(at).starts_with('"')) {
@@ -46,7 +48,7 @@ bool IsDigestResponse(std::string_view text) {
     }
     if (at < text.size() && text[at] != ',') return false;
   }
-  return directives > 0;
+  return has_realm;
 }
 
 class DigestMd5Exchange final : public Exchange {

@@ -1,5 +1,6 @@
 #include "coordinator/server/config.h"
 
+#include <cstdlib>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -18,7 +19,16 @@ using Verdict = runtime::KeyVerdict::Kind;
 
 class Parser {
  public:
-  explicit Parser(std::vector<std::string>* refused) : refused_(refused) {}
+  Parser(std::vector<std::string>* refused, auth::JaasProperties jvm_properties) : refused_(refused) {
+    raw_.config.sasl.jvm_properties = std::move(jvm_properties);
+  }
+
+  absl::StatusOr<ServerConfig> Parse(std::string_view text, std::string_view my_id,
+                                     std::optional<std::string_view> dynamic) {
+    SYNOD_RETURN_IF_ERROR(TakeFile(text));
+    SYNOD_RETURN_IF_ERROR(TakeDynamicFile(dynamic));
+    return Complete(my_id);
+  }
 
   absl::Status TakeFile(std::string_view text) {
     SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties,
@@ -125,6 +135,15 @@ std::string ValueOf(const std::vector<Property>& properties, const std::string& 
   return value;
 }
 
+// In the order in which zkServer.sh passes them to Java.
+auth::JaasProperties JvmPropertiesOfEnvironment() {
+  std::string flags;
+  for (const char* name : {"SERVER_JVMFLAGS", "JVMFLAGS"}) {
+    if (const char* value = std::getenv(name)) absl::StrAppend(&flags, value, " ");
+  }
+  return auth::JvmProperties(flags);
+}
+
 absl::StatusOr<ServerConfig> Load(const std::string& text, std::vector<std::string>* refused) {
   SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties, process::ParseProperties(text));
   for (Property& property : properties) {
@@ -138,18 +157,17 @@ absl::StatusOr<ServerConfig> Load(const std::string& text, std::vector<std::stri
     SYNOD_ASSIGN_OR_RETURN(dynamic, runtime::ReadConfigFile(dynamic_path));
   }
   const absl::StatusOr<std::string> my_id = runtime::ReadConfigFile(data_dir + "/myid");
-  return ParseConfig(text, my_id.value_or(""), dynamic ? std::optional<std::string_view>(*dynamic) : std::nullopt,
-                     refused);
+  Parser parser(refused, JvmPropertiesOfEnvironment());
+  SYNOD_ASSIGN_OR_RETURN(ServerConfig config, parser.Parse(text, my_id.value_or(""), dynamic));
+  SYNOD_RETURN_IF_ERROR(LoadSaslMechanism(&config));
+  return config;
 }
 
 }  // namespace
 
 absl::StatusOr<ServerConfig> ParseConfig(std::string_view text, std::string_view my_id,
                                          std::optional<std::string_view> dynamic, std::vector<std::string>* refused) {
-  Parser parser(refused);
-  SYNOD_RETURN_IF_ERROR(parser.TakeFile(text));
-  SYNOD_RETURN_IF_ERROR(parser.TakeDynamicFile(dynamic));
-  return parser.Complete(my_id);
+  return Parser(refused, {}).Parse(text, my_id, dynamic);
 }
 
 absl::StatusOr<ServerConfig> LoadConfig(const std::string& path, std::vector<std::string>* refused) {

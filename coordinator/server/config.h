@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/access/policy.h"
+#include "coordinator/auth/zookeeper_login.h"
 #include "coordinator/node/formation.h"
 #include "coordinator/roster/roster.h"
 #include "coordinator/tls/settings.h"
@@ -42,6 +43,15 @@ struct PeerTlsConfig {
   tls::Settings settings = {};    // ssl.quorum.*
 
   bool enabled() const { return ssl_quorum || port_unification; }
+};
+
+struct SaslConfig {
+  auth::JaasProperties jvm_properties;  // of SERVER_JVMFLAGS and JVMFLAGS, until the JAAS file is read
+  std::string jaas_file;                // java.security.auth.login.config
+  std::string section;                  // sasl.serverconfig; empty: Server
+  bool allow_failed_clients = false;    // allowSaslFailedClients
+  auth::ZooKeeperLoginOptions login;
+  auth::ZooKeeperLogin mechanism;  // set by LoadConfig; without a server, SASL is off
 };
 
 struct ServerConfig {
@@ -108,6 +118,7 @@ struct ServerConfig {
   uint64_t log_cache_bytes = 4 << 20;                                 // logCacheMb
   absl::Duration container_idle = absl::Seconds(60);                  // znode.container.checkIntervalMs
   uint32_t removals_per_minute = 10000;                               // znode.container.maxPerMinute
+  SaslConfig sasl;
   // Settings of the ensemble (statemachine/settings.h): what the leader's file says is written into the log. nullopt:
   // the file is silent, which means the default, not "as before".
   std::string super_digest;            // DigestAuthenticationProvider.superDigest
@@ -145,7 +156,7 @@ inline bool ListensForPeers(const ServerConfig& config) {
 absl::StatusOr<ServerConfig> ParseConfig(std::string_view text, std::string_view my_id,
                                          std::optional<std::string_view> dynamic = std::nullopt,
                                          std::vector<std::string>* refused = nullptr);
-// Reads file, dynamicConfigFile and myid. NotFound naming the missing one.
+// Reads file, dynamicConfigFile, myid and the JAAS file. NotFound naming the missing one of the first three.
 absl::StatusOr<ServerConfig> LoadConfig(const std::string& path, std::vector<std::string>* refused = nullptr);
 
 }  // namespace synod::server

@@ -109,9 +109,14 @@ absl::Status CompleteAccessPolicy(RawConfig* raw) {
   policy.grpc_warns_only = raw->grpc_enforcement == "warn";
   if (policy.schemes.empty()) return absl::InvalidArgumentError("enforce.auth.enabled requires enforce.auth.schemes");
   for (const std::string& scheme : policy.schemes) {
-    if (scheme == "sasl" || !IsAuthenticationScheme(scheme)) {
-      return absl::InvalidArgumentError(absl::StrCat(
-          "enforce.auth.schemes: \"", scheme, "\" is not a supported authentication scheme; use digest, ip or x509"));
+    if (!IsAuthenticationScheme(scheme)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("enforce.auth.schemes: \"", scheme,
+                       "\" is not a supported authentication scheme; use digest, ip, x509 or sasl"));
+    }
+    if (scheme == access::kSaslScheme && raw->config.sasl.jaas_file.empty()) {
+      return absl::InvalidArgumentError(
+          "enforce.auth.schemes lists sasl, but java.security.auth.login.config names no JAAS file");
     }
   }
   if (!raw->allowed_identities.empty()) {
@@ -121,6 +126,14 @@ absl::Status CompleteAccessPolicy(RawConfig* raw) {
         "enforce.auth.identities is not set, so any client can authenticate: any password yields a digest identity, "
         "and "
         "any address an ip identity. List the identities that may use this server");
+  }
+  const auto is_sasl = [](const std::string& scheme) { return scheme == access::kSaslScheme; };
+  if (!policy.grpc_warns_only && std::all_of(policy.schemes.begin(), policy.schemes.end(), is_sasl)) {
+    warnings.emplace_back(
+        "only sasl identities are accepted, and gRPC has no SASL: brokers and the synod command are refused unless "
+        "they "
+        "are administrators. To admit them, use enforce.auth.enabled=true with enforce.auth.schemes=sasl,x509 or "
+        "sasl,digest");
   }
   if (policy.grpc_warns_only) {
     warnings.emplace_back(

@@ -8,9 +8,16 @@
 
 namespace synod::server {
 
-// Whether CompleteAuthentication reads this line from RawConfig::authentication. `key` is canonical.
+// These keys are collected in RawConfig::authentication, and interpreted together.
+void AddAuthenticationKeys(RawConfig* raw, runtime::Setters* setters);
+// Whether the line belongs there although it has no setter: superUser.NAME and authProvider.NAME. `key` is canonical.
 bool IsAuthenticationKey(const std::string& key, const std::string& value);
 
+// Adds the keys that the file lacks from config.sasl.jvm_properties, and sets config.sasl, the super users and what
+// sessionRequireClientSASLAuth enforces. Reads no file.
 absl::Status CompleteAuthentication(RawConfig* raw);
+
+// Sets config->sasl.mechanism from the JAAS file, if one is named. Reads it and the keytab, but opens no socket.
+absl::Status LoadSaslMechanism(ServerConfig* config);
 
 }  // namespace synod::server

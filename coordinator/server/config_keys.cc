@@ -13,6 +13,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/frontdoor/commands/words.h"
+#include "coordinator/server/config_authentication.h"
 #include "coordinator/server/config_listeners.h"
 #include "coordinator/server/ineffective_keys.h"
 
@@ -280,6 +281,7 @@ runtime::KeyTable MakeKeyTable(RawConfig* raw) {
   AddListenerSecurityKeys(raw, &setters);
   AddEnsemble(raw, &setters);
   AddData(raw, &setters);
+  AddAuthenticationKeys(raw, &setters);
   return {Dialect::kZooKeeper, std::move(setters), IneffectiveKeys(), {kDynamicFile}};
 }
 

@@ -33,7 +33,7 @@ struct RawConfig {
   std::string allowed_identities;
   std::string admin_users;
   std::string grpc_enforcement = "enforce";
-  std::map<std::string, Property> authentication;  // by canonical key; see IsAuthenticationKey
+  std::map<std::string, Property> authentication;  // by canonical key; see config_authentication.h
 };
 
 // "skipACL" of "zookeeper.skipACL": ZooKeeper makes a system property zookeeper.X of a key X it does not know, and

@@ -82,6 +82,7 @@ absl::Status CompleteClientTls(RawConfig* raw) {
         " still admit clients without TLS; once all clients use TLS, keep only secureClientPort"));
   }
   security.client = std::move(settings);
+  raw->config.external_acls = true;
   return absl::OkStatus();
 }
 

@@ -13,6 +13,7 @@
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/frontdoor/commands/words.h"
+#include "coordinator/frontdoor/zookeeper/sasl_server.h"
 #include "coordinator/server/server_facts.h"
 
 namespace synod::server {
@@ -168,6 +169,11 @@ bool Doors::HasDescriptorsFor(size_t others) {
 
 absl::Status Doors::OpenZooKeeper(const ServerConfig& config) {
   frontdoor::zookeeper::DoorConfig listener = DoorConfigOf(config);
+  if (const SaslConfig& sasl = config.sasl; sasl.mechanism.server != nullptr) {
+    listener.session.sasl =
+        std::make_shared<frontdoor::zookeeper::SaslServer>(sasl.mechanism, sasl.allow_failed_clients, deps_.loop);
+    SLOG_INFO("clients can authenticate with SASL {}, as configured in {}", sasl.mechanism.name, sasl.jaas_file);
+  }
   listener.has_room = [this](size_t open) { return grpc_connections_->HasRoom(open) && HasDescriptorsFor(open + 1); };
   listener.tls.context = deps_.tls.client;
   listener.tls.take_http2 = [this](net::SecuredStream client, int socket) {

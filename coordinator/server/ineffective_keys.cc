@@ -8,7 +8,7 @@ constexpr bool kFatal = true;
 constexpr std::string_view kOneSnapshot =
     "there is one snapshot, which is updated in place, so there is nothing to purge";
 constexpr std::string_view kTlsUnused = "no listener uses TLS with this setting";
-constexpr std::string_view kSasl = "SASL is not supported; the authentication schemes are digest and ip";
+constexpr std::string_view kSaslClient = "it configures the SASL client of ZooKeeper's Java library";
 constexpr std::string_view kPeerSasl =
     "peers do not use SASL; set sslQuorum=true to authenticate them with certificates";
 constexpr std::string_view kPeerTlsOff = "neither sslQuorum nor portUnification is true";
@@ -103,26 +103,20 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"ssl.*", "", kTlsUnused},
     {"client.certReload", "false|no", kTlsUnused},
     {"fips-mode", "*", ""},
-    {"authProvider*", kBuiltInProviders, "Java classes are not loaded; the authentication schemes are digest and ip",
-     kFatal},
+    {"authProvider*", kBuiltInProviders,
+     "Java classes are not loaded; the authentication schemes are digest, ip, x509 and sasl", kFatal},
     {"enforce.auth*", "", "the only keys under enforce.auth are enabled, schemes, identities and grpc", kFatal},
     {"DigestAuthenticationProvider.enabled", "true|yes", "digest authentication cannot be disabled", kFatal},
     {"DigestAuthenticationProvider.digestAlg", "sha1|sha-1",
      "only SHA-1 digests are supported; IDs computed with another algorithm would never match", kFatal},
     {"IPAuthenticationProvider.usexforwardedfor", "false|no",
      "the client address is always taken from the connection, never from a header"},
-    {"superUser", "", "use DigestAuthenticationProvider.superDigest to define a superuser"},
-    {"SASLAuthenticationProvider.superPassword", "", kSasl},
-    {"sessionRequireClientSASLAuth", "false|no", "SASL is not supported, so no client could connect", kFatal},
-    {"allowSaslFailedClients", "", kSasl},
-    {"requireClientAuthScheme", "", kSasl, kFatal},
-    {"letAnySaslUserDoX", "", kSasl},
-    {"requireKerberosConfig", "", kSasl},
-    {"security.auth_to_local", "", kSasl},
-    {"server.principal", "", kSasl},
-    {"server.realm", "", kSasl},
-    {"kerberos.*", "", kSasl},
-    {"sasl.*", "", kSasl},
+    {"letAnySaslUserDoX", "", "a sasl ACL entry matches only the user that it names"},
+    {"requireKerberosConfig", "", "a server with a Krb5LoginModule always needs a usable keytab"},
+    {"server.principal", "", kSaslClient},
+    {"server.realm", "", kSaslClient},
+    {"kerberos.*", "", kSaslClient},
+    {"sasl.*", "", kSaslClient},
     {"quorum.auth.enableSasl", "false|no", kPeerSasl, kFatal},
     {"quorum.auth.learnerRequireSasl", "false|no", kPeerSasl, kFatal},
     {"quorum.auth.serverRequireSasl", "false|no", kPeerSasl, kFatal},

@@ -28,6 +28,12 @@ sessionlessCnxnTimeout=10000 zookeeper.snapCount=100000
 dataDir=@DIR@ clientPort=12700 clientPortAddress=127.0.0.1 diskReserveMb=1 preAllocSize=1024 admin.serverPort=12704
 secureClientPort=-1 client.portUnification=false client.certReload=false admin.forceHttps=false admin.portUnification=false
 admin.needClientAuth=false metricsProvider.httpsPort=-1
+""", """
+dataDir=@DIR@ clientPort=12700 grpcPort=12701 admin.serverPort=12704 diskReserveMb=1 preAllocSize=1024
+java.security.auth.login.config=@DIR@/jaas sasl.serverconfig=Server sessionRequireClientSASLAuth=true requireClientAuthScheme=sasl
+allowSaslFailedClients=true superUser=admin superUser.1=root X509AuthenticationProvider.superUser=CN=admin security.auth_to_local=DEFAULT
+SASLAuthenticationProvider.superPassword=b kerberos.removeHostFromPrincipal=true kerberos.removeRealmFromPrincipal=true
+java.security.krb5.conf=@DIR@/krb5.conf authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider
 """]
 
 BROKER = ["""

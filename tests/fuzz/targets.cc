@@ -26,6 +26,7 @@ const std::vector<Target>& Targets() {
       {"znode", RunZnode, 0, ZnodeSeeds},
       {"configuration", RunConfiguration, 0, ConfigurationSeeds},
       {"key_store", RunKeyStore, 0, KeyStoreSeeds},
+      {"zookeeper_login", RunZooKeeperLogin, 0, ZooKeeperLoginSeeds},
       {"create", RunRequest, 1},
       {"delete", RunRequest, 2},
       {"exists", RunRequest, 3},

@@ -98,5 +98,8 @@ std::vector<Seed> ConfigurationSeeds();
 // A JKS or PEM store.
 void RunKeyStore(const Target& target, std::string_view input);
 std::vector<Seed> KeyStoreSeeds();
+// Which of JAAS text, auth_to_local rules and a DIGEST-MD5 response, and its text.
+void RunZooKeeperLogin(const Target& target, std::string_view input);
+std::vector<Seed> ZooKeeperLoginSeeds();
 
 }  // namespace synod::fuzz

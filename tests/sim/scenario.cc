@@ -31,6 +31,7 @@ void MakeTight(ServerOptions* server, Random* random) {
 
 ServerOptions DrawServer(Random* random) {
   ServerOptions server;
+  server.service.external_acls = true;
   server.service.session_timeout_min = absl::Seconds(1);
   server.node.snapshot_every_records = random->Between(20, 200);
   server.node.snapshot_slice = absl::Microseconds(random->Between(1, random->OneIn(2) ? 10 : 100));
@@ -121,6 +122,8 @@ Scenario DrawScenario(int voters, Random* random) {
     scenario.clients.push_back(DrawClient(random, value_bytes, scenario.time_per_mille));
     scenario.clients.back().large_multis =
         upgrade_at > absl::ZeroDuration() && scenario.clients.back().kind != ClientKind::kLibrary;
+    scenario.clients.back().external_acls =
+        upgrade_at > absl::ZeroDuration() && scenario.clients.back().kind == ClientKind::kBare;
     under_way += scenario.clients.back().outstanding;
   }
   // The more is under way at once on one register, the longer it takes to judge its history: without bound.

@@ -151,6 +151,9 @@ void SimClient::MakeCreate(uint64_t dice, const std::string& value, Op* op) {
     txn.else_ops = {service::CheckOp{"/seq"}};
     op->request.operation = std::move(txn);
   } else {
+    if (options_.external_acls && values_ % 4 == 0) {
+      create.acl = access::Acl{{access::kAllPermissions, "world", "anyone"}, {access::kRead, "sasl", "bob"}};
+    }
     op->request.operation = std::move(create);
   }
 }
@@ -178,7 +181,14 @@ void SimClient::Settle(Op op, const service::Reply& reply) {
   ToldUpTo(reply.zxid);
   if (op.sequential) {
     if (reply.results.size() > statemachine::kMaxMultiOps) ++counts_["large multis"];
-    if (error == tree::Error::kTooLarge) ++counts_["large multis refused"];
+    const auto* create = std::get_if<service::CreateOp>(&op.request.operation);
+    if (create != nullptr && create->acl) {
+      if (error == tree::Error::kInvalidAcl) Violated("a sasl ACL was applied by the rules of an older version (A3)");
+      if (error == tree::Error::kOk) ++counts_["sasl ACLs"];
+      if (error == tree::Error::kTooLarge) ++counts_["sasl ACLs refused"];
+    } else if (error == tree::Error::kTooLarge) {
+      ++counts_["large multis refused"];
+    }
     const std::string& path = reply.results.empty() ? reply.result.path : reply.results.back().path;
     if (error == tree::Error::kOk && !created_.insert(path).second)
       Violated("one sequential name was given twice (S2)");

@@ -102,6 +102,8 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "large multis",
                                  "roster changes",
                                  "large multis refused",
+                                 "sasl ACLs",
+                                 "sasl ACLs refused",
                                  "idle znodes removed"}) {
     EXPECT_GT(total[must], 0u) << must;
   }

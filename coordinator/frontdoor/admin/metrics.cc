@@ -35,6 +35,7 @@ void ZooKeeperNames(const std::vector<commands::Figure>& figures, PrometheusText
 }
 
 void DoorNames(const commands::DoorCounters& door, PrometheusText* out) {
+  out->Counter("synod_sasl_failures", "SASL logins that failed").Add(door.sasl_failures);
   out->Counter("synod_connections_throttled", "ZooKeeper connections rejected by the connection rate limit")
       .Add(door.throttled);
   out->Counter("synod_bytes_sent", "Bytes sent to ZooKeeper clients").Add(door.bytes_sent);

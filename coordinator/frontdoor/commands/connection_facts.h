@@ -45,6 +45,7 @@ struct DoorCounters {
   uint64_t min_response_bytes = 0;
   uint64_t max_response_bytes = 0;
   uint64_t large_requests_rejected = 0;
+  uint64_t sasl_failures = 0;
 };
 
 // Loop only.

@@ -210,6 +210,11 @@ bool ClientSession::TakeRequest(std::string_view payload) {
     service_->Ping(id_, 0);
     return true;
   }
+  if (decoded->shape.op == OpCode::kSasl && options_->sasl && decoded->shape.more->answer == ErrorNumber::kOk) {
+    SubmitBatch();
+    TakeSasl(decoded->shape.xid, payload);
+    return true;
+  }
   if (auto* auth = std::get_if<service::Authenticate>(&decoded->operation); auth && auth->credential.scheme == "x509") {
     // As in ZooKeeper, the request's bytes are ignored and the certificate counts.
     const auto certificate = service::CertificateCredentials(options_->policy, host_->CertificateSubject());
@@ -370,6 +375,7 @@ void ClientSession::OnConnected(const service::ConnectResult& result) {
 void ClientSession::OnReply(service::Reply&& reply) {
   if (finished_) return;
   bool proof = authenticating_ && shapes_.front_position() == proof_position_;
+  if (sasl_) CompleteSaslReply(&reply);
   ShapeQueue::Item item = shapes_.Pop();
   const Shape& shape = item.shape;
   if (shape.more && shape.more->reconfig) return StartReconfig(std::move(item), reply.zxid);

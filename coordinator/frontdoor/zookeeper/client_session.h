@@ -3,12 +3,14 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/time/time.h"
 #include "coordinator/access/policy.h"
+#include "coordinator/auth/exchange.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/frontdoor/commands/connection_facts.h"
@@ -19,6 +21,8 @@
 
 namespace synod::frontdoor::zookeeper {
 
+struct SaslServer;
+
 struct ClientSessionOptions {
   size_t frame_bytes_max = 1048575;  // jute.maxbuffer; a longer or negative length ends the connection (section 1)
   // A reader slower than this is cut off; its largest frame does not count. Events, and the replies to reads between
@@ -28,6 +32,7 @@ struct ClientSessionOptions {
   bool local_reads_linearizable = false;  // linearizableReads: every read is a barrier (section 15)
   // A request that it denies is answered with -124, and the connection is closed.
   access::Policy policy;
+  std::shared_ptr<SaslServer> sasl = nullptr;  // null: a SASL request is answered with a null token
 };
 
 // What the sessions of one door share, one at a time: loop only, outlives them.
@@ -134,11 +139,22 @@ class ClientSession final : public service::Connection {
     bool answered = false;
     TaskScope scope;
   };
+  // From the first SASL request on. A connection has one exchange.
+  struct Sasl {
+    enum class State : uint8_t { kIdle, kComputing, kQueued };
+    State state = State::kIdle;
+    std::shared_ptr<auth::Exchange> exchange;
+    // While kQueued: the request's position in shapes_, its reply, and what it has proved.
+    uint32_t position = 0;
+    std::optional<std::string> token;
+    access::IdentitySet identities;
+    TaskScope scope;
+  };
   static constexpr size_t kUngrantedReadBytes = 4 << 10;
 
   bool Blocked() const {
     return finished_ || phase_ == Phase::kConnecting || phase_ == Phase::kOver || flow_paused_ || output_paused_ ||
-           authenticating_ ||
+           authenticating_ || (sasl_ && sasl_->state != Sasl::State::kIdle) ||
            (reconfig_ && !reconfig_->answered && reconfig_->deferred.size() > options_->frame_bytes_max);
   }
   bool CompleteHeldFrame(std::string_view* bytes);
@@ -153,6 +169,10 @@ class ClientSession final : public service::Connection {
   void DeferRequest(std::string_view payload);
   void StartReconfig(ShapeQueue::Item item, Zxid zxid);
   void AnswerReconfig(service::ReconfigureResult result);
+  void TakeSasl(int32_t xid, std::string_view payload);
+  void SubmitSaslStep(int32_t xid, auth::Step step);
+  void CompleteSaslReply(service::Reply* reply);
+  void RecordSaslLogin(const auth::Step& step);
   void SubmitBatch();
   std::string* Out();
   void Appended(size_t before);
@@ -188,6 +208,7 @@ class ClientSession final : public service::Connection {
   size_t largest_ = 0;  // frame since the output was empty
   ShapeQueue shapes_;
   std::unique_ptr<Reconfig> reconfig_;
+  std::unique_ptr<Sasl> sasl_;
   absl::Duration opened_;
   absl::Duration taken_;  // when the bytes in work came
 

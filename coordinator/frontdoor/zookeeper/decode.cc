@@ -138,7 +138,7 @@ ErrorNumber ReadReconfig(JuteReader* in, DecodedRequest* out) {
   return Judge(*in);
 }
 
-// Nobody here has a JAAS configuration: a null token, and the client goes on without (7.4).
+// The answer of a server without SASL: a null token (7.4). With SASL, ClientSession reads the token itself.
 ErrorNumber ReadSasl(JuteReader* in, DecodedRequest* out) {
   in->Buffer();
   if (in->ok()) AnswerWith(ErrorNumber::kOk, out);

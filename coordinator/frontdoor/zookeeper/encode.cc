@@ -155,7 +155,7 @@ void AppendRareBody(const Shape& shape, const service::Reply& reply, std::string
       AppendMultiRead(PartsOf(shape), reply, out);
       break;
     case OpCode::kSasl:
-      writer.Buffer(std::nullopt);
+      writer.Buffer(reply.data);
       break;
     case OpCode::kGetEphemerals:
       AppendStrings(reply.children, &writer);
@@ -247,7 +247,9 @@ void EncodeReply(const Shape& shape, service::Reply* reply, std::string* out) {
   if (shape.op == OpCode::kMulti && !answered && !reply->results.empty()) error = ErrorNumber::kOk;
   const bool out_of_band = shape.op == OpCode::kAuth || shape.op == OpCode::kSasl;
   const size_t frame = BeginReply(shape.xid, out_of_band ? Zxid(0) : reply->zxid, error, out);
-  if (error != ErrorNumber::kOk) return;
+  // Java's client reads a token from every reply while it authenticates.
+  const bool failed_login = shape.op == OpCode::kSasl && error != ErrorNumber::kMarshallingError;
+  if (error != ErrorNumber::kOk && !failed_login) return;
   AppendBody(shape, *reply, out);
   JuteWriter(out).EndFrame(frame);
 }

@@ -23,9 +23,8 @@ TEST(ConfigAccessTest, AProtectionThatIsNotOfferedStopsTheStart) {
   for (const char* line :
        {"sslQuorum=1", "quorum.auth.enableSasl=true", "quorum.auth.learnerRequireSasl=true",
         "quorum.auth.serverRequireSasl=TRUE", "sessionRequireClientSASLAuth=true", "requireClientAuthScheme=sasl",
-        "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
-        "DigestAuthenticationProvider.enabled=false", "DigestAuthenticationProvider.digestAlg=SHA3-256",
-        "enforce.auth.enable=true"}) {
+        "authProvider.1=com.example.Provider", "DigestAuthenticationProvider.enabled=false",
+        "DigestAuthenticationProvider.digestAlg=SHA3-256", "enforce.auth.enable=true"}) {
     for (const char* prefix : {"", "zookeeper."}) {
       EXPECT_THAT(Error(absl::StrCat("dataDir=/d\n", prefix, line)), HasSubstr(absl::StrCat("line 2: ", prefix, line)));
     }
@@ -37,6 +36,19 @@ TEST(ConfigAccessTest, KeysThatTurnNothingOnAreAccepted) {
                      "authProvider.1=org.apache.zookeeper.server.auth.IPAuthenticationProvider\n")
                   .warnings,
               ::testing::IsEmpty());
+}
+
+TEST(ConfigAccessTest, SubjectsKeepTheirCommasInLists) {  // A8
+  const access::Policy policy = Parsed(
+                                    "dataDir=/d\nX509AuthenticationProvider.superUser=CN=root,O=b\n"
+                                    "adminUsers=x509:CN=a, O=b\\\\, ip:c,sasl:bob, x509:CN=d:e,OU=f:g,ip:::1\n")
+                                    .policy;
+  EXPECT_TRUE(policy.admin_users ==
+              (std::vector<access::Identity>{
+                  {"x509", "CN=a,O=b\\, ip:c"}, {"sasl", "bob"}, {"x509", "CN=d:e,OU=f:g"}, {"ip", "::1"}}));
+  EXPECT_TRUE(policy.IsAdministrator(policy.Establish({"x509", "CN=root,O=b"})));
+  EXPECT_FALSE(policy.IsAdministrator(policy.Establish({"sasl", "CN=root,O=b"})));
+  EXPECT_FALSE(policy.IsAdministrator(policy.Establish({"sasl", "super"})));
 }
 
 TEST(ConfigAccessTest, EnforcementWithoutAnAllowListIsAWarning) {

@@ -184,7 +184,7 @@ TEST(ZooCfgTest, WhatWouldCountVotesOrLetClientsInAnotherWayIsAnError) {
   EXPECT_THAT(Parsed("dataDir=/d\nsessionRequireClientSASLAuth=false\n").warnings, IsEmpty());
   EXPECT_THAT(Error("dataDir=/d\nenforce.auth.enabled=true\n"), HasSubstr("requires enforce.auth.schemes"));
   EXPECT_THAT(Error("dataDir=/d\nenforce.auth.enabled=true\nenforce.auth.schemes=digest,sasl\n"),
-              HasSubstr("\"sasl\" is not a supported authentication scheme"));
+              HasSubstr("names no JAAS file"));
 }
 
 TEST(ZooCfgTest, DynamicConfigFileHoldsTheServerLines) {

@@ -1,0 +1,23 @@
+// What the connections of a listener share for SASL (A10).
+#pragma once
+
+#include <utility>
+
+#include "coordinator/auth/runner.h"
+#include "coordinator/auth/zookeeper_login.h"
+#include "coordinator/base/executor.h"
+
+namespace synod::frontdoor::zookeeper {
+
+struct SaslServer {
+  // `loop` outlives it.
+  SaslServer(auth::ZooKeeperLogin login, bool allow_failed_clients, Executor* loop)
+      : login(std::move(login)), allow_failed_clients(allow_failed_clients), loop(loop) {}
+
+  const auth::ZooKeeperLogin login;
+  const bool allow_failed_clients;  // allowSaslFailedClients
+  Executor* const loop;
+  auth::Runner runner{auth::Runner::Options()};
+};
+
+}  // namespace synod::frontdoor::zookeeper

@@ -1,0 +1,184 @@
+#!/usr/bin/python3
+"""SASL DIGEST-MD5 on ZooKeeper's protocol (A9, A10), with real clients and beside the real ZooKeeper."""
+import os
+import re
+import struct
+import subprocess
+import sys
+import threading
+from unittest import mock
+
+from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from kazoo.exceptions import NoAuthError
+from kazoo.security import ACL, CREATOR_ALL_ACL, Id
+from puresasl.client import SASLClient
+from zookeeper_sasl import (
+    AUTH_FAILED,
+    DIGEST_MODULE,
+    EXISTS,
+    JVM,
+    PROVIDER,
+    SASL,
+    SASL_REQUIRED,
+    WHO_AM_I,
+    Wire,
+    buffer,
+    check_kazoo_is_refused,
+    curator,
+    digest,
+    digest_server,
+    kazoo,
+    raises,
+    serves,
+    write_jaas,
+    zkcli,
+)
+
+USERS = {"alice": "alice-secret", "bob": "bob-secret", "admin": "admin-secret", "super": "unused"}
+
+
+def client(user, password=None):
+    return SASLClient("zk-sasl-md5", "zookeeper", **digest(user, password or USERS[user]))
+
+
+def login(port, user, password=None):
+    """The last error of the exchange, and what whoAmI says afterwards."""
+    with Wire(port) as wire:
+        sasl = client(user, password)
+        error, _ = wire.sasl(sasl.process(wire.sasl(b"")[1]))
+        return error, wire.identities()
+
+
+def real_clients(site):
+    (server,) = site.start_ensemble(1, digest_server(site, **USERS, carol="pässword, \\\"quoted\\\""))
+    with kazoo(server.address, digest("alice", USERS["alice"])) as alice, kazoo(server.address, digest("bob", USERS["bob"])) as bob:
+        alice.create("/alice", b"private", CREATOR_ALL_ACL)
+        equal(alice.get_acls("/alice")[0], [ACL(31, Id("sasl", "alice"))])
+        raises(NoAuthError, bob.get, "/alice")
+    with kazoo(server.address) as anonymous:
+        raises(NoAuthError, anonymous.get, "/alice")
+    check_kazoo_is_refused(server.address, digest("alice", "wrong"))
+
+    def section(user, password):
+        return f'{DIGEST_MODULE} username="{user}" password="{password}";'
+
+    jaas = write_jaas(site, "client.jaas", Client=section("alice", USERS["alice"]), Wrong=section("alice", "wrong"),
+                      Unknown=section("nobody", "wrong"), Carol=section("carol", "pässword, \\\"quoted\\\""))
+    flags = [f"-Djava.security.auth.login.config={jaas}", "-Dzookeeper.fips-mode=false"]
+    equal(curator(server.address, flags, "Client", "Wrong", "Unknown", "Carol"),
+          {"Client": "sasl:alice", "Wrong": "AuthFailed", "Unknown": "AuthFailed", "Carol": "sasl:carol"})
+    check("\nprivate\n" in zkcli(server.address, flags, "get", "/alice"), "zkCli.sh reads its znode")
+    refused = zkcli(server.address, [*flags, "-Dzookeeper.sasl.clientconfig=Wrong"], "get", "/alice")
+    check("AuthFailed" in refused and "private" not in refused, refused)
+    check('failed to authenticate with DIGEST-MD5 as "alice": the password is wrong' in server.log(), server.log())
+    check("-secret" not in server.log() + server.page("/commands/configuration"), "a password is shown")
+    check("\nsynod_sasl_failures 4\n" in server.page("/metrics"), "the failures are counted")
+
+
+def replies(port):
+    with Wire(port) as anonymous, Wire(port) as garbled:
+        garbled.sasl(b"")
+        return {"right": login(port, "alice"), "wrong": login(port, "alice", "wrong"), "unknown": login(port, "nobody", "wrong"),
+                "super user": login(port, "admin"), "none": anonymous.identities(), "garbage": garbled.sasl(b"username,nonce")}
+
+
+def replies_of_zookeeper(site, settings):
+    port, directory = site.base_port + 1500, os.path.join(site.path, f"zookeeper-{len(os.listdir(site.path))}")
+    properties = [f"-D{'' if key.startswith('java.') else 'zookeeper.'}{key}={value}" for key, value in settings.items()]
+    os.makedirs(directory)
+    with open(os.path.join(directory, "zoo.cfg"), "w", encoding="utf-8") as file:
+        file.write(f"dataDir={directory}\nclientPort={port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\npreAllocSize=64\n")
+    command = ["java", *JVM, *properties, "-cp", "/usr/share/java/zookeeper.jar", "org.apache.zookeeper.server.ZooKeeperServerMain"]
+    with subprocess.Popen([*command, file.name], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        try:
+            eventually(lambda: serves(port), "ZooKeeper serves", DEADLINE_SECONDS)
+            return replies(port)
+        finally:
+            process.kill()
+
+
+def same_replies_as_zookeeper(site):
+    base = {**digest_server(site, **USERS), "superUser.1": "admin"}
+    for settings, wrong in (({}, (AUTH_FAILED, None)), ({"allowSaslFailedClients": "true"}, (0, [])),
+                            ({"sessionRequireClientSASLAuth": "true", "allowSaslFailedClients": "true"}, (SASL_REQUIRED, None))):
+        (server,) = site.start_ensemble(1, {**base, **settings})
+        ours = replies(server.port)
+        server.stop()
+        equal(ours["wrong"], wrong)
+        equal(ours, replies_of_zookeeper(site, {**base, **settings}))
+
+
+def identity_belongs_to_the_connection(site):  # A8
+    (server,) = site.start_ensemble(1, {**digest_server(site, **USERS), "allowSaslFailedClients": "true"})
+    with Wire(server.port) as first:
+        challenge = first.sasl(b"")[1]
+        response = client("alice").process(challenge)
+        # Requests around the last step keep their order, and only the later one sees the identity.
+        first.send((WHO_AM_I, b""), (SASL, buffer(response)), (WHO_AM_I, b""), (EXISTS, buffer(b"/") + b"\0"))
+        answers = [first.receive() for _ in range(4)]
+        equal([(xid, error, b"alice" in body) for xid, error, body in answers], [(2, 0, False), (3, 0, False), (4, 0, True), (5, 0, False)])
+        equal(first.sasl(b""), (0, None))  # a connection has one exchange
+        with Wire(server.port, first.session, first.password) as resumed:
+            equal((resumed.session, resumed.identities()), (first.session, []))
+            resumed.sasl(b"")
+            equal((resumed.sasl(response), resumed.identities()), ((0, None), []))  # a replay
+    with Wire(server.port) as wire:
+        wire.send((SASL, struct.pack(">i", 100)))
+        equal(wire.receive()[1], -5)
+        wire.send((SASL, buffer(bytes(100_000))))
+        equal(wire.receive(), None)
+    with Wire(server.port) as wire:  # GNU SASL crashes on a response without charset and realm
+        nonce = re.search(b'nonce="[^"]*"', wire.sasl(b"")[1])[0]
+        equal(wire.sasl(b'username="bob",%s,nc=00000001,cnonce="c",digest-uri="zookeeper/r",response=%032d' % (nonce, 0)), (0, None))
+    for _ in range(20):  # connections that end while their step runs
+        with Wire(server.port) as wire:
+            wire.send((SASL, buffer(b"")), (SASL, buffer(b"a=b")))
+    equal(login(server.port, "bob"), (0, ["sasl:bob"]))
+
+
+def required_on_an_ensemble(site):
+    settings = {**digest_server(site, **USERS), "requireClientAuthScheme": "sasl", "superUser": "admin",
+                "enforce.auth.identities": "sasl:alice,sasl:super", "SASLAuthenticationProvider.superPassword": "from-the-key"}
+    servers = site.start_ensemble(3, settings)
+    check("gRPC has no SASL" in servers[0].log(), "the start says that gRPC callers are refused")
+    check("authentication required" in site.synod("ls", "/", code=None).stderr, "gRPC does not bypass SASL")
+    equal(login(servers[0].port, "bob"), (0, SASL_REQUIRED))
+    equal(login(servers[0].port, "super"), (SASL_REQUIRED, None))
+    with kazoo(site.connect_string(), digest("alice", USERS["alice"]), randomize_hosts=False) as alice:
+        alice.create("/mine", b"1", CREATOR_ALL_ACL, ephemeral=True)
+        session, changed = alice.client_id, threading.Event()
+        servers[0].stop()
+        equal(alice.retry(alice.get, "/mine", lambda _: changed.set())[0], b"1")
+        equal(alice.client_id, session)
+        for user, password in (("admin", USERS["admin"]), ("super", "from-the-key")):
+            with kazoo(servers[2].address, digest(user, password)) as other:
+                other.retry(other.set, "/mine", b"2")
+        check(changed.wait(DEADLINE_SECONDS), "the watch fires")
+
+
+def jvm_flags(site):
+    jaas = write_jaas(site, "flags.jaas", Other=f'{DIGEST_MODULE} user_alice="${{secret}}";')
+    flags = f"-Xmx1g -Djava.security.auth.login.config={jaas} -Dsecret=alice-secret -Dzookeeper.sessionRequireClientSASLAuth=true"
+    with mock.patch.dict(os.environ, SERVER_JVMFLAGS=flags, JVMFLAGS="-Dzookeeper.sasl.serverconfig=Other -Dzookeeper.skipACL=yes"):
+        (server,) = site.start_ensemble(1)
+    equal((login(server.port, "alice"), login(server.port, "alice", "wrong")), ((0, ["sasl:alice"]), (SASL_REQUIRED, None)))
+    check("-Dzookeeper.skipACL in SERVER_JVMFLAGS or JVMFLAGS has no effect" in server.log(), server.log())
+
+
+def unusable_configurations_stop_the_start(site):  # A2
+    server, key = site.coordinator(1), "java.security.auth.login.config"
+    for settings, message in (
+            ({key: os.path.join(site.path, "missing")}, "missing: No such file or directory"),
+            ({key: site.path}, "Is a directory"),
+            ({key: write_jaas(site, "a", Server=f'{DIGEST_MODULE} user_a="a-secret"')}, "a: line 3: expected an option name or ';'"),
+            ({key: write_jaas(site, "b", Server="com.example.Ldap required;")}, "com.example.Ldap is not supported"),
+            ({key: write_jaas(site, "c", Server=f"{DIGEST_MODULE};")}, "it has no users"),
+            ({key: write_jaas(site, "d", Client=f"{DIGEST_MODULE};"), "sessionRequireClientSASLAuth": "true"}, 'section "Server"'),
+            ({**PROVIDER, "enforce.auth.enabled": "true", "enforce.auth.schemes": "sasl"}, "names no JAAS file")):
+        done = run(server.program, server.configure([server], settings).config, code=None)
+        check(done.returncode != 0 and message in done.stderr and "a-secret" not in done.stderr, f"{settings}: {done.stderr}")
+
+
+if __name__ == "__main__":
+    sys.exit(main("zookeeper-digest", [real_clients, same_replies_as_zookeeper, identity_belongs_to_the_connection, required_on_an_ensemble,
+                                       jvm_flags, unusable_configurations_stop_the_start]))
