@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <limits>
+#include <mutex>
 #include <optional>
 #include <utility>
 
@@ -35,7 +36,7 @@ struct Client::Impl : StreamHandler {
       session.emplace(servers.addresses, servers.chroot, std::move(options.credentials), times, seed,
                       std::move(options.on_session));
     }
-    loop.emplace([this] { return Step(); });
+    loop.emplace([this] { return Step(); }, options.tls_context);
     if (!options.session) calls.emplace(&*loop, servers, std::move(options.credentials), times, seed);
     loop->Post([] {});  // connect now, not with the first operation
   }
@@ -114,6 +115,10 @@ struct Client::Impl : StreamHandler {
     held_until_ns.store(held == absl::InfiniteDuration() ? std::numeric_limits<int64_t>::max()
                                                          : absl::ToInt64Nanoseconds(held));
     session_id.store(session->session_id());
+    const bool attached = session->state() == SessionState::kConnected;
+    if (attached && connection_errors.empty()) return;
+    const std::lock_guard lock(errors_mutex);
+    connection_errors = attached ? "" : session->LastErrors();
   }
   void Deliver() {
     for (auto& task : session->TakeDeliveries()) task();
@@ -149,6 +154,8 @@ struct Client::Impl : StreamHandler {
   bool ended = false;
   std::atomic<int64_t> held_until_ns = std::numeric_limits<int64_t>::min();
   std::atomic<int64_t> session_id = 0;
+  std::mutex errors_mutex;  // held to change connection_errors, and by other threads to read it
+  std::string connection_errors;
   std::optional<StreamLoop> loop;
 };
 
@@ -165,6 +172,9 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Create(ClientOptions options) {
   }
   for (const Credential& credential : options.credentials) {
     if (!IsUtf8(credential.scheme)) return absl::InvalidArgumentError("the scheme of a credential must be valid UTF-8");
+  }
+  if (options.tls_context == nullptr) {
+    SYNOD_ASSIGN_OR_RETURN(options.tls_context, LoadTls(options.tls));
   }
   const uint64_t seed = options.seed != 0 ? options.seed : DrawSeed();
   return std::unique_ptr<Client>(new Client(std::make_unique<Impl>(std::move(options), std::move(servers), seed)));
@@ -293,6 +303,10 @@ absl::Duration Client::HeldUntil() const {
   return until == std::numeric_limits<int64_t>::min() ? -absl::InfiniteDuration() : absl::Nanoseconds(until);
 }
 int64_t Client::session_id() const { return impl_->session_id.load(); }
+std::string Client::ConnectionErrors() const {
+  const std::lock_guard lock(impl_->errors_mutex);
+  return impl_->connection_errors;
+}
 bool Client::OnCallbackThread() const { return impl_->loop->OnLoopThread(); }
 
 }  // namespace synod::client

@@ -9,8 +9,10 @@
 namespace synod::client {
 
 struct EnsembleClient::Impl {
-  Impl(absl::Duration timeout, std::vector<Credential> credentials)
-      : timeout(timeout), credentials(std::move(credentials)), loop([] { return absl::InfiniteDuration(); }) {}
+  Impl(absl::Duration timeout, std::vector<Credential> credentials, TlsContext tls)
+      : timeout(timeout),
+        credentials(std::move(credentials)),
+        loop([] { return absl::InfiniteDuration(); }, std::move(tls)) {}
 
   template <typename Reply, typename Request>
   void Send(const std::string& address, const std::string& method, Request request, absl::Duration limit,
@@ -60,7 +62,11 @@ EnsembleClient::EnsembleClient(std::vector<std::string> addresses, absl::Duratio
     : EnsembleClient(std::move(addresses), timeout, {}) {}
 EnsembleClient::EnsembleClient(std::vector<std::string> addresses, absl::Duration timeout,
                                std::vector<Credential> credentials)
-    : addresses_(std::move(addresses)), impl_(std::make_unique<Impl>(timeout, std::move(credentials))) {}
+    : EnsembleClient(std::move(addresses), timeout, std::move(credentials), nullptr) {}
+EnsembleClient::EnsembleClient(std::vector<std::string> addresses, absl::Duration timeout,
+                               std::vector<Credential> credentials, TlsContext tls)
+    : addresses_(std::move(addresses)),
+      impl_(std::make_unique<Impl>(timeout, std::move(credentials), std::move(tls))) {}
 EnsembleClient::~EnsembleClient() = default;
 
 std::vector<absl::StatusOr<v1::StatusReply>> EnsembleClient::StatusOfAll() {

@@ -22,9 +22,10 @@ constexpr char kWatchMethod[] = "/synod.v1.Coordination/Watch";
 struct Follow::Impl : StreamHandler {
   Impl(FollowOptions options, ServerList list, FollowCallbacks callbacks, uint64_t seed)
       : connect_timeout(options.connect_timeout),
+        tls(options.tls_context),
         addresses(list.addresses),
         follower(std::move(list), std::move(options), std::move(callbacks), seed) {
-    loop.emplace([this] { return Step(); });
+    loop.emplace([this] { return Step(); }, tls);
     loop->Post([] {});  // connect now
   }
   ~Impl() override {
@@ -73,6 +74,7 @@ struct Follow::Impl : StreamHandler {
   }
 
   const absl::Duration connect_timeout;
+  const TlsContext tls;
   const std::vector<std::string> addresses;
   Follower follower;
   std::unique_ptr<ByteStream> stream;
@@ -99,6 +101,9 @@ absl::StatusOr<std::unique_ptr<Follow>> Follow::Start(FollowOptions options, Fol
   }
   if (options.connect_timeout <= absl::ZeroDuration()) {
     return absl::InvalidArgumentError("the connect timeout must be positive");
+  }
+  if (options.tls_context == nullptr) {
+    SYNOD_ASSIGN_OR_RETURN(options.tls_context, LoadTls(options.tls));
   }
   const uint64_t seed = options.seed != 0 ? options.seed : DrawSeed();
   return std::unique_ptr<Follow>(

@@ -8,6 +8,7 @@
 #include "coordinator/access/schemes.h"
 #include "coordinator/base/check.h"
 #include "coordinator/client/requests.h"
+#include "coordinator/client/tls_relay.h"
 
 namespace synod::client {
 namespace {
@@ -165,6 +166,20 @@ void Session::CheckRequestDeadlines(absl::Duration now) {
   }
 }
 
+void Session::CheckTlsMismatch() {
+  const auto mismatch = [](const auto& error) { return error.second.starts_with(kTlsMismatch); };
+  if (session_id_ != 0 || last_errors_.size() < addresses_.size() ||
+      !std::all_of(last_errors_.begin(), last_errors_.end(), mismatch))
+    return;
+  const Error error{ErrorCode::kUnavailable, Effect::kNotDone, "cannot connect to any server: " + LastErrors()};
+  const auto has_deadline = [](const Pending& pending) { return pending.deadline != absl::InfiniteDuration(); };
+  for (Pending& pending : requests_) {
+    if (has_deadline(pending)) Answer(pending, error, {});
+  }
+  std::erase_if(requests_, has_deadline);
+  deadlines_.clear();
+}
+
 // ---- connecting ----
 
 void Session::StartConnecting(absl::Duration now) {
@@ -206,6 +221,7 @@ void Session::Break(const absl::Status& why, bool cancel, bool wait, absl::Durat
   if (wait || rotation_.RoundComplete()) {
     rotation_.NewRound();
     retry_at_ = now + backoff_.Next();
+    CheckTlsMismatch();
   }
 }
 

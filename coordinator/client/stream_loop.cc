@@ -1,7 +1,6 @@
 #include "coordinator/client/stream_loop.h"
 
 #include <grpcpp/alarm.h>
-#include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/support/byte_buffer.h>
 #include <time.h>
@@ -18,11 +17,12 @@
 #include <vector>
 
 #include "coordinator/base/check.h"
+#include "coordinator/client/channels.h"
+#include "coordinator/client/tls_probe.h"
 
 namespace synod::client {
 namespace {
 
-constexpr int kMaxMessageBytes = 64 * 1024 * 1024;
 constexpr char kSessionMethod[] = "/synod.v1.Coordination/Session";
 
 // What the completion queue hands back. Deletes itself or not, as its owner decides.
@@ -49,6 +49,11 @@ absl::Status ToAbsl(const grpc::Status& status) {
   return absl::Status(static_cast<absl::StatusCode>(status.error_code()), message);
 }
 
+// Why TLS ended a channel; empty if it did not.
+std::string TlsFailure(const Channels::Channel& channel) {
+  return channel.relay != nullptr ? channel.relay->failure() : channel.failure;
+}
+
 grpc::ByteBuffer ToBuffer(std::string bytes) {
   grpc::Slice slice(bytes);
   return grpc::ByteBuffer(&slice, 1);
@@ -58,25 +63,6 @@ std::string ToString(const grpc::ByteBuffer& buffer) {
   grpc::Slice slice;
   if (!buffer.DumpToSingleSlice(&slice).ok()) return "";
   return std::string(reinterpret_cast<const char*>(slice.begin()), slice.size());
-}
-
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, absl::Duration connect_timeout) {
-  grpc::ChannelArguments args;
-  // Subchannels of their own: the global pool would share the back-off of an earlier attempt with this one.
-  args.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  args.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 20);
-  args.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 50);
-  // In spite of its name the limit of one attempt to connect.
-  args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, static_cast<int>(absl::ToInt64Milliseconds(connect_timeout)));
-  args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  args.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
-  // Bandwidth probes cost a ping per burst; a fixed window of this size does.
-  args.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
-  args.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, 4 * 1024 * 1024);
-  args.SetMaxReceiveMessageSize(kMaxMessageBytes);
-  args.SetMaxSendMessageSize(kMaxMessageBytes);
-  return grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
 }
 
 gpr_timespec GprTime(absl::Duration monotonic) {
@@ -103,7 +89,7 @@ uint64_t DrawSeed() {
 
 // Members are the loop thread's but for the inbox.
 struct StreamLoop::Impl : Tag {
-  explicit Impl(Step step) : step(std::move(step)) {}
+  Impl(Step step, TlsContext tls) : step(std::move(step)), channels(std::move(tls)) {}
 
   // The alarm rang: tasks were posted, or the loop is to end.
   void Done(bool) override {
@@ -144,16 +130,13 @@ struct StreamLoop::Impl : Tag {
 
   struct Stream;
   struct UnaryCall;
-  struct Kept {
-    std::shared_ptr<grpc::Channel> channel;
-    std::unique_ptr<grpc::GenericStub> stub;
-  };
 
   Step step;
   grpc::CompletionQueue queue;
-  std::map<std::string, Kept> kept;         // for unary calls
-  std::set<grpc::ClientContext*> contexts;  // of what is under way, for the end
-  int live = 0;                             // streams and calls with tags in the queue
+  Channels channels;
+  std::map<std::string, std::shared_ptr<Channels::Channel>> kept;  // for unary calls
+  std::set<grpc::ClientContext*> contexts;                         // of what is under way, for the end
+  int live = 0;                                                    // streams and calls with tags in the queue
   bool begun = false;
   bool stopping = false;
   std::thread thread;
@@ -163,6 +146,8 @@ struct StreamLoop::Impl : Tag {
   std::vector<absl::AnyInvocable<void()>> inbox;
   bool alarm_set = false;
   grpc::Alarm alarm;
+
+  std::optional<TlsProbes> probes{[this](TlsProbes::Task task) { Post(std::move(task)); }};
 };
 
 // A stream outlives its ByteStream until its last tag has come back, then deletes itself.
@@ -172,8 +157,9 @@ struct StreamLoop::Impl::Stream {
          absl::Duration connect_timeout, StreamHandler* handler)
       : loop(loop),
         handler(handler),
-        channel(MakeChannel(address, connect_timeout)),
-        stub(channel),
+        address(address),
+        channel(loop->channels.Open(address, connect_timeout)),
+        stub(channel->handle),
         only_request(std::move(only_request)) {
     ++loop->live;
     loop->contexts.insert(&context);
@@ -189,6 +175,7 @@ struct StreamLoop::Impl::Stream {
   void Started(bool ok) {
     --tags;
     if (!ok) return End();
+    started = true;
     if (handler != nullptr) handler->OnStarted();
     if (only_request.has_value()) {
       ++tags;
@@ -227,8 +214,20 @@ struct StreamLoop::Impl::Stream {
   void Finished(bool) {
     --tags;
     finished = true;
-    if (handler != nullptr) std::exchange(handler, nullptr)->OnEnded(ToAbsl(status));
+    if (handler != nullptr) std::exchange(handler, nullptr)->OnEnded(Explained());
     Settle();
+  }
+  // A plaintext stream does not wait for the probe, which would delay a failover: the next attempt has its result.
+  absl::Status Explained() {
+    absl::Status plain = ToAbsl(status);
+    if (loop->channels.use_tls()) {
+      const std::string failure = TlsFailure(*channel);
+      return failure.empty() ? plain : absl::UnavailableError(failure);
+    }
+    const std::string why(plain.message());
+    if (started || !absl::IsUnavailable(plain) || why.ends_with("refused") || why.starts_with("DNS")) return plain;
+    loop->probes->Check(address, nullptr);
+    return absl::UnavailableError(loop->probes->Explain(address, why));
   }
   void Settle() {
     if (finished && tags == 0) delete this;
@@ -236,7 +235,8 @@ struct StreamLoop::Impl::Stream {
 
   Impl* loop;
   StreamHandler* handler;  // null: abandoned
-  std::shared_ptr<grpc::Channel> channel;
+  const std::string address;
+  std::shared_ptr<Channels::Channel> channel;
   grpc::GenericStub stub;
   std::optional<std::string> only_request;
   grpc::ClientContext context;
@@ -244,6 +244,7 @@ struct StreamLoop::Impl::Stream {
   grpc::ByteBuffer incoming;
   grpc::Status status;
   int tags = 0;
+  bool started = false;
   bool finishing = false;
   bool finished = false;
   MemberTag<Stream, &Stream::Started> started_tag{this};
@@ -276,8 +277,8 @@ struct StreamLoop::Impl::Stream {
 };
 
 struct StreamLoop::Impl::UnaryCall {
-  UnaryCall(Impl* loop, Kept* kept, absl::AnyInvocable<void(CallOutcome)> done)
-      : loop(loop), kept(kept), done(std::move(done)) {
+  UnaryCall(Impl* loop, const std::string& address, absl::AnyInvocable<void(CallOutcome)> done)
+      : loop(loop), address(address), channel(loop->kept.at(address)), stub(channel->handle), done(std::move(done)) {
     ++loop->live;
     loop->contexts.insert(&context);
   }
@@ -287,25 +288,28 @@ struct StreamLoop::Impl::UnaryCall {
   }
 
   void Begin() {
-    const grpc_connectivity_state state = kept->channel->GetState(true);
+    // The relay holds the request back until the connection stands.
+    if (loop->channels.use_tls()) return loop->stopping ? Fail("the client was closed") : Send();
+    const grpc_connectivity_state state = channel->handle->GetState(true);
     if (state == GRPC_CHANNEL_READY) return Send();
     if (loop->stopping) return Fail("the client was closed");
     if (state == GRPC_CHANNEL_SHUTDOWN || (state == GRPC_CHANNEL_TRANSIENT_FAILURE && was_connecting))
-      return Fail("connection refused");
+      return loop->probes->Check(address, [this] { Fail(loop->probes->Explain(address, "connection refused")); });
+    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) loop->probes->Check(address, nullptr);
     was_connecting = was_connecting || state == GRPC_CHANNEL_CONNECTING;
     const absl::Duration until = std::min(connect_until, MonotonicNow() + absl::Milliseconds(200));
-    kept->channel->NotifyOnStateChange(state, GprTime(until), &loop->queue, static_cast<Tag*>(&state_tag));
+    channel->handle->NotifyOnStateChange(state, GprTime(until), &loop->queue, static_cast<Tag*>(&state_tag));
   }
   void StateChanged(bool) {
-    if (MonotonicNow() >= connect_until && kept->channel->GetState(false) != GRPC_CHANNEL_READY)
-      return Fail("timed out while connecting");
+    if (MonotonicNow() >= connect_until && channel->handle->GetState(false) != GRPC_CHANNEL_READY)
+      return Fail(loop->probes->Explain(address, "timed out while connecting"));
     Begin();
   }
   void Send() {
     outcome.sent = true;
     const int64_t ms = std::max<int64_t>(1, absl::ToInt64Milliseconds(timeout));
     context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(ms, GPR_TIMESPAN)));
-    call = kept->stub->PrepareUnaryCall(&context, method, request, &loop->queue);
+    call = stub.PrepareUnaryCall(&context, method, request, &loop->queue);
     call->StartCall();
     call->Finish(&reply, &status, static_cast<Tag*>(&finished_tag));
   }
@@ -313,9 +317,20 @@ struct StreamLoop::Impl::UnaryCall {
     outcome.status = ToAbsl(status);
     outcome.details = status.error_details();
     if (status.ok()) outcome.reply = ToString(reply);
+    if (!status.ok() && loop->channels.use_tls()) ExplainTls();
     Deliver();
   }
-  void Fail(const char* why) {
+  void ExplainTls() {
+    outcome.sent = channel->relay != nullptr && !channel->relay->StopUnlessEstablished();
+    if (const std::string failure = TlsFailure(*channel); !failure.empty() && outcome.details.empty())
+      outcome.status = absl::UnavailableError(failure);
+    // Without details it is the transport's error, after which this connection may take no more calls.
+    const auto kept = loop->kept.find(address);
+    if (absl::IsUnavailable(outcome.status) && outcome.details.empty() && kept != loop->kept.end() &&
+        kept->second == channel)
+      loop->kept.erase(kept);
+  }
+  void Fail(const std::string& why) {
     outcome.status = absl::UnavailableError(why);
     Deliver();
   }
@@ -325,7 +340,9 @@ struct StreamLoop::Impl::UnaryCall {
   }
 
   Impl* loop;
-  Kept* kept;
+  const std::string address;
+  const std::shared_ptr<Channels::Channel> channel;
+  grpc::GenericStub stub;
   absl::AnyInvocable<void(CallOutcome)> done;
   std::string method;
   grpc::ByteBuffer request;
@@ -341,7 +358,9 @@ struct StreamLoop::Impl::UnaryCall {
   MemberTag<UnaryCall, &UnaryCall::Finished> finished_tag{this};
 };
 
-StreamLoop::StreamLoop(Step step) : impl_(std::make_unique<Impl>(std::move(step))) {
+StreamLoop::StreamLoop(Step step) : StreamLoop(std::move(step), nullptr) {}
+
+StreamLoop::StreamLoop(Step step, TlsContext tls) : impl_(std::make_unique<Impl>(std::move(step), std::move(tls))) {
   impl_->thread = std::thread([impl = impl_.get()] { impl->Run(); });
 }
 
@@ -352,6 +371,7 @@ StreamLoop::~StreamLoop() {
     for (grpc::ClientContext* context : impl->contexts) context->TryCancel();
   });
   impl_->thread.join();
+  impl_->probes.reset();
   impl_->queue.Shutdown();
   void* tag = nullptr;
   bool ok = false;
@@ -385,12 +405,10 @@ std::unique_ptr<ByteStream> StreamLoop::OpenAnswers(const std::string& address, 
 void StreamLoop::Call(const std::string& address, const std::string& method, const std::string& request,
                       absl::Duration connect_timeout, absl::Duration timeout,
                       absl::AnyInvocable<void(CallOutcome)> done) {
-  Impl::Kept& kept = impl_->kept[address];
-  if (kept.channel == nullptr) {
-    kept.channel = MakeChannel(address, connect_timeout);
-    kept.stub = std::make_unique<grpc::GenericStub>(kept.channel);
-  }
-  auto* call = new Impl::UnaryCall(impl_.get(), &kept, std::move(done));  // deletes itself
+  std::shared_ptr<Channels::Channel>& kept = impl_->kept[address];
+  if (kept == nullptr || (kept->relay != nullptr && kept->relay->finished()))
+    kept = impl_->channels.Open(address, connect_timeout);
+  auto* call = new Impl::UnaryCall(impl_.get(), address, std::move(done));  // deletes itself
   call->method = method;
   call->request = ToBuffer(request);
   call->connect_until = MonotonicNow() + connect_timeout;

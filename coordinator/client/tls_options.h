@@ -20,4 +20,8 @@ using TlsContext = std::shared_ptr<tls::Context>;
 // the files again when they connect, and keep the old stores while the new ones are unusable.
 absl::StatusOr<TlsContext> LoadTls(const std::optional<tls::Settings>& settings);
 
+// Reads the files of a context of LoadTls again if they have changed; every new connection does this. An error says
+// why the old stores stay in use. It does nothing for other contexts. Any thread.
+absl::Status RefreshTls(tls::Context* context);
+
 }  // namespace synod::client

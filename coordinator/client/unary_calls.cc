@@ -9,6 +9,7 @@
 #include "coordinator/access/schemes.h"
 #include "coordinator/client/convert.h"
 #include "coordinator/client/requests.h"
+#include "coordinator/client/tls_relay.h"
 
 namespace synod::client {
 namespace {
@@ -130,11 +131,14 @@ void UnaryCalls::OnOutcome(const std::shared_ptr<Pending>& pending, CallOutcome 
   pending->server = (pending->server + 1) % servers_.addresses.size();
   const bool round = ++pending->tried % servers_.addresses.size() == 0;
   const absl::Duration at = round ? now + pending->backoff.Next() : now;
-  if (at < pending->deadline) {
+  const bool tls_mismatch = round && std::all_of(pending->errors.begin(), pending->errors.end(),
+                                                 [](const auto& why) { return why.second.starts_with(kTlsMismatch); });
+  if (at < pending->deadline && !tls_mismatch) {
     waiting_.emplace(at, pending);
     return;
   }
-  error.message = "no server completed the request before the timeout; servers tried:";
+  error.message = tls_mismatch ? "cannot connect to any server:"
+                               : "no server completed the request before the timeout; servers tried:";
   for (const auto& [server, why] : pending->errors) absl::StrAppend(&error.message, " ", server, " (", why, ")");
   Fail(*pending, error);
 }

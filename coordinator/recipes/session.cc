@@ -69,6 +69,7 @@ struct Session::Impl {
     copy.credentials = options.credentials;
     copy.max_pending_requests = options.max_pending_requests;
     copy.seed = options.seed;
+    copy.tls_context = options.tls_context;
     return copy;
   }
 
@@ -186,6 +187,10 @@ Session::~Session() { impl_->End(); }
 
 absl::StatusOr<std::unique_ptr<Session>> Session::Create(ClientOptions options, bool renew) {
   if (!options.session) return absl::InvalidArgumentError("recipes need a session");
+  // Loaded once, so that a later session does not fail on files that are being replaced.
+  if (options.tls_context == nullptr) {
+    SYNOD_ASSIGN_OR_RETURN(options.tls_context, client::LoadTls(options.tls));
+  }
   auto impl = std::make_unique<Impl>(std::move(options), renew);
   {
     std::lock_guard lock(impl->mutex);

@@ -38,7 +38,7 @@ def the_example_gets_cxx20_and_no_warning_flags():
 def it_builds_the_client_alone():
     run("ninja", "-C", PROJECT / "build", "-j2", env={"CCACHE_BASEDIR": WORK, "CCACHE_NOHASHDIR": 1})
     equal({path.stem for path in (PROJECT / "build").rglob("*.a")},
-          {"libsynod_proto", *(f"libcoordinator_{folder}" for folder in ("base", "access", "client", "recipes"))})
+          {"libsynod_proto", *(f"libcoordinator_{folder}" for folder in ("base", "access", "tls", "client", "recipes"))})
 
 
 def it_installs_nothing():

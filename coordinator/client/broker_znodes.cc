@@ -1,0 +1,29 @@
+#include "coordinator/client/broker_znodes.h"
+
+#include <algorithm>
+
+namespace synod::client {
+
+Acl BrokerZnodeAcl(const Acl& owners, std::string_view path) {
+  if (owners.empty()) return OpenAcl();
+  for (const std::string_view root : {"/config/users", "/consumers", "/delegation_token"}) {
+    if (path.starts_with(root) && (path.size() == root.size() || path[root.size()] == '/')) return owners;
+  }
+  Acl acl = owners;
+  acl.push_back({kRead, "world", "anyone"});
+  return acl;
+}
+
+Acl OwnersOf(const Acl& acl) {
+  Acl owners = acl;
+  std::erase_if(owners, [](const AclEntry& entry) { return entry.scheme == "world"; });
+  return owners;
+}
+
+bool IsWorldWritable(const Acl& acl) {
+  return std::any_of(acl.begin(), acl.end(), [](const AclEntry& entry) {
+    return entry.scheme == "world" && (entry.permissions & ~uint32_t{kRead}) != 0;
+  });
+}
+
+}  // namespace synod::client
