@@ -200,6 +200,7 @@ std::string EncodeBroker(const BrokerInfo& broker, int64_t timestamp_ms) {
                {"timestamp", absl::StrCat(timestamp_ms)},
                {"features", Json::object()},
                {"log_dir_id", broker.registration.log_dir_id}};
+  if (!broker.ensemble_identity.empty()) json["ensemble_identity"] = broker.ensemble_identity;
   if (broker.leaving) json["leaving"] = true;
   return Text(json);
 }
@@ -223,6 +224,8 @@ absl::StatusOr<BrokerInfo> DecodeBroker(std::string_view data, BrokerId id, int6
     broker.endpoints.push_back(std::move(endpoint));
   }
   if (Member(json, "rack") != nullptr) SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &broker.rack));
+  if (const Parsed* identity = Member(json, "ensemble_identity"); identity != nullptr && identity->is_string())
+    broker.ensemble_identity = identity->get<std::string>();
   const Parsed* leaving = Member(json, "leaving");
   broker.leaving = leaving != nullptr && *leaving == true;
   return broker;

@@ -8,6 +8,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/client/tls_relay.h"
 
 namespace synod::broker::coordination {
 namespace {
@@ -17,6 +18,7 @@ using client::ReadStrength;
 
 // A client that the servers refused, for its version or its credentials, is not replaced in a hurry.
 constexpr absl::Duration kRefusedPause = absl::Seconds(1);
+constexpr absl::Duration kTlsErrorInterval = absl::Seconds(1);
 constexpr uint32_t kPage = 10'000;  // names, or about 1 MB
 
 cluster::Value ValueOf(client::Data data, const client::Stat& stat) {
@@ -81,6 +83,7 @@ absl::StatusOr<std::unique_ptr<Ensemble>> Ensemble::Start(EnsembleOptions option
   SYNOD_RETURN_IF_ERROR(client::ServerList::Parse(options.servers + options.chroot).status());
   std::unique_ptr<Ensemble> ensemble(new Ensemble(std::move(options), loop, std::move(on_session)));
   SYNOD_RETURN_IF_ERROR(ensemble->Connect());
+  ensemble->WatchTlsErrors("");
   return ensemble;
 }
 
@@ -100,7 +103,9 @@ auto Ensemble::OnLoop(Done done) {
 auto Ensemble::RefusalCheck() {
   return [report = OnLoop<std::string>([this](const std::string& reason) { OnRefused(reason); })](
              const client::Error& error) mutable {
-    if (error.code == ErrorCode::kAuthFailed || error.code == ErrorCode::kNoAuth) report(error.ToString());
+    if (error.code == ErrorCode::kAuthFailed || error.code == ErrorCode::kNoAuth ||
+        error.code == ErrorCode::kInvalidAcl)
+      report(error.ToString());
   };
 }
 
@@ -109,10 +114,23 @@ void Ensemble::OnRefused(const std::string& reason) {
   if (!refusal_.ok()) return;
   refusal_ = absl::PermissionDeniedError(absl::StrCat(
       "the ensemble at ", options_.servers, " refuses this broker (", reason, "): ",
-      options_.credentials.empty()
+      options_.credentials.empty() && options_.tls != nullptr
+          ? "check the subject of the certificate in zookeeper.ssl.keystore.location, and that the ensemble asks for it"
+      : options_.credentials.empty()
           ? "if it requires authentication, set synod.zookeeper.auth.file to a file that holds USER:PASSWORD"
           : "check the credentials in synod.zookeeper.auth.file, and that the ensemble accepts the scheme digest"));
   SLOG_ERROR("{}", std::string(refusal_.message()));
+}
+
+std::string Ensemble::ConnectionErrors() const { return client_->ConnectionErrors(); }
+
+void Ensemble::WatchTlsErrors(std::string logged) {
+  loop_->PostAfter(kTlsErrorInterval, scope_.Bind([this, logged = std::move(logged)] {
+    std::string errors = ConnectionErrors();
+    if (errors != logged && errors.find(client::kTlsMismatch) != std::string::npos)
+      SLOG_WARN_LIMITED("cannot connect to the ensemble: {}; check zookeeper.connect and zookeeper.ssl.*", errors);
+    WatchTlsErrors(std::move(errors));
+  }));
 }
 
 // ---- the session ----
@@ -124,6 +142,7 @@ absl::Status Ensemble::Connect() {
   options.disconnect_grace = options_.disconnect_grace;
   options.seed = options_.seed;
   options.credentials = options_.credentials;
+  options.tls_context = options_.tls;
   options.on_session = [this, loop = loop_, generation = ++generation_,
                         token = scope_.token()](client::SessionState state) {
     loop->Post([this, generation, token, state] {
@@ -138,7 +157,9 @@ absl::Status Ensemble::Connect() {
 // First of all, so that whatever is called finds it. Only once: a chroot that somebody removed stays removed (B9).
 void Ensemble::MakeChroot() {
   if (chroot_.root().empty() || chroot_made_) return;
-  client_->Multi(MakeNode(chroot_.root()),
+  std::vector<client::Operation> operations = MakeNode(chroot_.root());
+  SetOwner(options_.owner, chroot_, &operations);
+  client_->Multi(std::move(operations),
                  OnLoop<client::Result<client::MultiOutcome>>([this](client::Result<client::MultiOutcome> result) {
                    const client::Error error = result.ok() ? result->error : result.error();
                    chroot_made_ = error.ok();
@@ -197,6 +218,7 @@ void Ensemble::Close(Task done) {
 void Ensemble::Commit(std::vector<cluster::Write> writes, absl::AnyInvocable<void(cluster::WriteOutcome)> done) {
   const size_t count = writes.size();
   Operations operations = OperationsOf(std::move(writes), chroot_);
+  SetOwner(options_.owner, chroot_, &operations.operations);
   auto answer = OnLoop<cluster::WriteOutcome>(std::move(done));
   client_->Multi(std::move(operations.operations),
                  [answer = std::move(answer), check = RefusalCheck(), write_of = std::move(operations.write_of),

@@ -77,6 +77,8 @@ class Ensemble final : public cluster::Store {
   absl::Status Connect();
   void Renew();
   void MakeChroot();
+  // Logs each new reason why TLS with a server fails. `logged` is the last one.
+  void WatchTlsErrors(std::string logged);
   void OnState(uint64_t generation, client::SessionState state);
   void Tell(SessionState state);
   void OnRefused(const std::string& reason);

@@ -64,6 +64,7 @@ absl::Status ImageWatcher::Begin() {
   reader.session = false;
   reader.seed = options_.seed;
   reader.credentials = options_.credentials;
+  reader.tls_context = options_.tls;
   SYNOD_ASSIGN_OR_RETURN(reader_, client::Client::Create(std::move(reader)));
   client::FollowOptions follow;
   follow.servers = options_.servers + options_.chroot;
@@ -74,6 +75,7 @@ absl::Status ImageWatcher::Begin() {
   follow.progress = options_.progress;
   follow.seed = options_.seed;
   follow.credentials = options_.credentials;
+  follow.tls_context = options_.tls;
   SYNOD_ASSIGN_OR_RETURN(follow_, client::Follow::Start(std::move(follow), Callbacks()));
   return absl::OkStatus();
 }

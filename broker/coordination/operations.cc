@@ -3,6 +3,8 @@
 #include <set>
 #include <utility>
 
+#include "coordinator/client/broker_znodes.h"
+
 namespace synod::broker::coordination {
 namespace {
 
@@ -104,6 +106,15 @@ std::vector<Operation> MakeNode(const std::string& path) {
   for (std::string& parent : ParentsOf(path)) operations.push_back(MakeIfMissing(std::move(parent)));
   operations.push_back(MakeIfMissing(path));
   return operations;
+}
+
+void SetOwner(const client::Acl& owner, const client::Chroot& chroot, std::vector<Operation>* operations) {
+  if (owner.empty()) return;
+  for (Operation& operation : *operations) {
+    // The chroot's ancestors may be shared with other applications.
+    if (operation.kind == Operation::Kind::kCreate && operation.path.size() >= chroot.root().size())
+      operation.acl = client::BrokerZnodeAcl(owner, chroot.Strip(operation.path));
+  }
 }
 
 cluster::WriteOutcome OutcomeOf(const client::Result<client::MultiOutcome>& result, const std::vector<size_t>& write_of,

@@ -22,6 +22,9 @@ Operations OperationsOf(std::vector<cluster::Write> writes, const client::Chroot
 // Creates the node and all above it, as far as they are missing.
 std::vector<client::Operation> MakeNode(const std::string& path);
 
+// Gives the znodes that `operations` create at or below the chroot the ACL of `owner` (A16). Empty: they are open.
+void SetOwner(const client::Acl& owner, const client::Chroot& chroot, std::vector<client::Operation>* operations);
+
 // `write_of` as OperationsOf gave it, for `writes` writes.
 cluster::WriteOutcome OutcomeOf(const client::Result<client::MultiOutcome>& result, const std::vector<size_t>& write_of,
                                 size_t writes);

@@ -17,6 +17,7 @@
 #include "broker/model/options.h"
 #include "broker/server/security_config.h"
 #include "broker/users/quota_window.h"
+#include "coordinator/base/secret.h"
 #include "coordinator/tls/settings.h"
 
 namespace synod::broker::server {
@@ -49,9 +50,9 @@ struct BrokerConfig {
   absl::Duration ensemble_within = absl::Seconds(18);  // zookeeper.connection.timeout.ms: at the start
   absl::Duration disconnect_grace = absl::Milliseconds(200);  // synod.disconnect.grace.ms
   std::string ensemble_auth_file;                             // synod.zookeeper.auth.file; empty: no credentials
-  std::string ensemble_digest;                // "user:password", which LoadConfig reads from that file. Never printed
-  std::optional<tls::Settings> ensemble_tls;  // zookeeper.ssl.*; nullopt: plaintext
-  bool ensemble_set_acl = false;              // zookeeper.set.acl
+  Secret ensemble_digest;                                     // "user:password", which LoadConfig reads from that file
+  std::optional<tls::Settings> ensemble_tls;                  // zookeeper.ssl.*; nullopt: plaintext
+  bool ensemble_set_acl = false;                              // zookeeper.set.acl
   // ---- operations ----
   bool controlled_shutdown = true;          // controlled.shutdown.enable
   bool admin_enabled = true;                // synod.admin.enable

@@ -47,7 +47,7 @@ absl::Status LoadAuthFile(BrokerConfig* config) {
     return absl::InvalidArgumentError(absl::StrCat(where, "the file is longer than ", kMaxAuthFileBytes, " bytes"));
   const absl::StatusOr<std::string> digest = ParseDigest(text);
   if (!digest.ok()) return absl::InvalidArgumentError(absl::StrCat(where, digest.status().message()));
-  config->ensemble_digest = *digest;
+  config->ensemble_digest = Secret(*digest);
   struct stat info = {};
   if (stat(path.c_str(), &info) == 0 && (info.st_mode & S_IROTH) != 0)
     config->warnings.push_back(

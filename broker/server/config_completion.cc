@@ -13,6 +13,7 @@
 #include "absl/strings/str_split.h"
 #include "broker/server/config_authorizer.h"
 #include "broker/server/config_security.h"
+#include "broker/server/ensemble_security.h"
 #include "broker/server/listeners.h"
 #include "coordinator/base/status_macros.h"
 
@@ -31,7 +32,9 @@ constexpr std::string_view kCompleted[] = {"advertised.listeners",
                                            "node.id",
                                            "reserved.broker.max.id",
                                            "security.inter.broker.protocol",
-                                           "zookeeper.connect"};
+                                           "zookeeper.connect",
+                                           "zookeeper.set.acl",
+                                           "zookeeper.ssl.client.enable"};
 
 constexpr char kConnect[] = "zookeeper.connect";
 
@@ -47,6 +50,7 @@ class Completion {
     SYNOD_RETURN_IF_ERROR(TakeEnsemble());
     SYNOD_RETURN_IF_ERROR(CompleteListeners(host_name_, &raw_));
     SYNOD_RETURN_IF_ERROR(CompleteSecurity(&raw_));
+    SYNOD_RETURN_IF_ERROR(CompleteEnsembleSecurity(&raw_));
     return CheckTogether();
   }
 

@@ -14,7 +14,7 @@ constexpr std::string_view kTls = "no listener uses this TLS setting";
 constexpr std::string_view kSasl = "no listener uses this SASL setting";
 constexpr std::string_view kTokens = "delegation tokens are not supported";
 constexpr std::string_view kEnsembleTls =
-    "connections to the ensemble are not encrypted; keep them on a private network and remove this key";
+    "connections to the ensemble do not use this setting; TLS needs zookeeper.ssl.client.enable=true";
 constexpr std::string_view kPolicy =
     "Java classes are not loaded, so the policy would not be enforced; remove this key if that is acceptable";
 constexpr std::string_view kNoJava = "Java classes are not loaded";
@@ -49,12 +49,8 @@ constexpr runtime::IneffectiveKey kTable[] = {
     // who may do what
     {"create.topic.policy.class.name", "", kPolicy, kRefused},
     {"alter.config.policy.class.name", "", kPolicy, kRefused},
-    {"zookeeper.ssl.client.enable", "false", kEnsembleTls, kRefused},
     {"zookeeper.ssl.*", "", kEnsembleTls},
     {"zookeeper.clientcnxnsocket", "", "the broker does not use ZooKeeper's Java client"},
-    {"zookeeper.set.acl", "false",
-     "the cluster's znodes would be open to every client of the ensemble; remove this key if that is acceptable",
-     kRefused},
     {"config.providers*", "",
      "config providers are not supported, so values like ${file:...} would be read literally; replace them with the "
      "actual values and remove this key",

@@ -14,12 +14,14 @@
 #include "broker/coordination/ensemble.h"
 #include "broker/coordination/image_watcher.h"
 #include "broker/coordination/registrar.h"
+#include "broker/coordination/znode_protection.h"
 #include "broker/frontdoor/listener.h"
 #include "broker/node/node.h"
 #include "broker/peers/peer_fetches.h"
 #include "broker/server/admin.h"
 #include "broker/server/advertised.h"
 #include "broker/server/audit_log.h"
+#include "broker/server/ensemble_security.h"
 #include "broker/server/listener_security.h"
 #include "broker/server/log_directory.h"
 #include "coordinator/auth/scram.h"
@@ -135,6 +137,7 @@ struct Server::Impl {
   std::shared_ptr<tls::Context> admin_tls;
   const std::shared_ptr<auth::ScramUsers> scram_users = std::make_shared<auth::ScramUsers>();
   ListenerSecurity security;
+  EnsembleAccess ensemble_access;
   std::unique_ptr<LogDirectory> directory;
   std::unique_ptr<audit::Log> audit;  // null while auditing is off
   cluster::ClusterImage image;
@@ -160,6 +163,7 @@ absl::Status Server::Impl::Start() {
   if (config.admin_tls) {
     SYNOD_ASSIGN_OR_RETURN(admin_tls, tls_reloader.Load(*config.admin_tls, tls::Role::kServer));
   }
+  SYNOD_ASSIGN_OR_RETURN(ensemble_access, LoadEnsembleAccess(config, &tls_reloader));
   SYNOD_RETURN_IF_ERROR(OpenDirectory());
   SYNOD_ASSIGN_OR_RETURN(audit, OpenAuditLog(config));
   // From now on /ready says what is missing.
@@ -209,9 +213,11 @@ bool Server::Impl::Await(absl::Duration within, Ready ready) {
 
 absl::Status Server::Impl::NoEnsemble(absl::string_view what) const {
   SYNOD_RETURN_IF_ERROR(ensemble->refusal());
+  const std::string errors = ensemble->ConnectionErrors();
   return absl::UnavailableError(absl::StrCat(
       "the ensemble at ", config.ensemble, " ", what, " within ", absl::FormatDuration(config.ensemble_within),
-      "; check that it is running and that zookeeper.connect lists its client ports"));
+      "; check that it is running and that zookeeper.connect lists its client ports",
+      errors.find("TLS") == std::string::npos ? "" : " (" + errors + ")"));
 }
 
 template <typename T, typename Ask>
@@ -228,18 +234,18 @@ absl::StatusOr<T> Server::Impl::AskEnsemble(Ask ask) {
 }
 
 absl::Status Server::Impl::FindCluster() {
-  coordination::EnsembleOptions how;
-  how.servers = config.ensemble;
-  how.chroot = config.chroot;
-  how.session_timeout = config.session_timeout;
-  how.disconnect_grace = config.disconnect_grace;
-  if (!config.ensemble_digest.empty()) how.credentials = {{"digest", config.ensemble_digest}};
-  SYNOD_ASSIGN_OR_RETURN(ensemble,
-                         coordination::Ensemble::Start(how, &loop, [this](SessionState state) { OnSession(state); }));
+  SYNOD_ASSIGN_OR_RETURN(ensemble, coordination::Ensemble::Start(ensemble_access.options, &loop,
+                                                                 [this](SessionState state) { OnSession(state); }));
   SYNOD_ASSIGN_OR_RETURN(std::string cluster_id, AskEnsemble<std::string>([&](auto done) {
                            coordination::FindClusterId(ensemble.get(), directory->identity().cluster_id, FreshId(),
                                                        std::move(done));
                          }));
+  if (config.ensemble_set_acl) {
+    SYNOD_ASSIGN_OR_RETURN(const auto warnings,
+                           coordination::ClaimZnodes(ensemble_access.options, options.id, ensemble_access.identity,
+                                                     config.ensemble_within));
+    for (const std::string& warning : warnings) SLOG_WARN("{}", warning);
+  }
   if (options.id == kNoBroker) {
     SYNOD_ASSIGN_OR_RETURN(options.id, AskEnsemble<BrokerId>([&](auto done) {
                              coordination::DrawBrokerId(ensemble.get(), config.reserved_broker_max_id, std::move(done));
@@ -285,7 +291,8 @@ absl::Status Server::Impl::FollowCluster() {
   coordination::ImageWatcherOptions how;
   how.servers = config.ensemble;
   how.chroot = config.chroot;
-  if (!config.ensemble_digest.empty()) how.credentials = {{"digest", config.ensemble_digest}};
+  how.credentials = ensemble_access.options.credentials;
+  how.tls = ensemble_access.options.tls;
   SYNOD_ASSIGN_OR_RETURN(
       watcher, coordination::ImageWatcher::Start(how, &image, &loop,
                                                  [this](const cluster::ImageDelta& delta) { OnImage(delta); }));
@@ -317,6 +324,7 @@ absl::Status Server::Impl::Register() {
   how.broker.registration.log_dir_id = directory->identity().directory_id;
   how.broker.endpoints = endpoints;
   how.broker.rack = options.rack;
+  how.broker.ensemble_identity = ensemble_access.identity;
   how.stranger_wait = kStrangerWait;
   coordination::RegistrarCallbacks callbacks;
   callbacks.registered = [this](const Registration& registration) { OnRegistered(registration); };

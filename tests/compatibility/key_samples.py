@@ -56,7 +56,7 @@ log.cleaner.delete.retention.ms=1000 log.index.interval.bytes=1024 log.cleaner.m
 log.message.timestamp.after.max.ms=1000 log.message.timestamp.before.max.ms=1000 log.message.timestamp.type=LogAppendTime
 log.cleaner.min.cleanable.ratio=0.1 log.cleaner.min.compaction.lag.ms=1000 log.preallocate=false producer.id.expiration.ms=1000
 log.retention.bytes=1000000 log.retention.ms=100000 log.segment.bytes=1048576 log.index.size.max.bytes=1048576 log.roll.jitter.ms=0
-log.roll.ms=100000
+log.roll.ms=100000 zookeeper.set.acl=false zookeeper.ssl.client.enable=false
 """, """
 node.id=1 zookeeper.connect=127.0.0.1:12700 log.dir=@DIR@ log.retention.minutes=10 log.roll.hours=1 security.inter.broker.protocol=PLAINTEXT
 """, """

@@ -37,7 +37,7 @@ TEST_F(AuthFileTest, OneLineIsTakenAsItWasTyped) {
        {"kafka:a b:c ", "kafka:a b:c \n", "\xef\xbb\xbfkafka:a b:c \r\n", "digest:kafka:a b:c "}) {
     const absl::StatusOr<BrokerConfig> config = Load(content);
     ASSERT_TRUE(config.ok()) << config.status();
-    EXPECT_EQ(config->ensemble_digest, "kafka:a b:c ");
+    EXPECT_EQ(config->ensemble_digest.Reveal(), "kafka:a b:c ");
     EXPECT_TRUE(config->warnings.empty());
   }
 }

@@ -310,7 +310,7 @@ TEST(BrokerConfig, WhatContradictsIsAnError) {
 TEST(BrokerConfig, WhatWouldOpenWhatTheFileClosesIsAnError) {
   for (const char* line :
        {"authorizer.class.name=org.apache.ranger.RangerKafkaAuthorizer", "create.topic.policy.class.name=a.B",
-        "alter.config.policy.class.name=a.B", "zookeeper.ssl.client.enable=true", "zookeeper.set.acl=true",
+        "alter.config.policy.class.name=a.B", "zookeeper.ssl.client.enable=yes", "zookeeper.set.acl=true",
         "remote.log.storage.system.enable=true", "config.providers=file", "security.inter.broker.protocol=SSL"}) {
     EXPECT_THAT(ErrorOf(line), StartsWith(absl::StrCat("line 5: ", line, ": "))) << line;
   }
@@ -319,6 +319,14 @@ TEST(BrokerConfig, WhatWouldOpenWhatTheFileClosesIsAnError) {
       Parse("authorizer.class.name=\nzookeeper.set.acl=false\nzookeeper.ssl.client.enable=false\n");
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_THAT(config->warnings, IsEmpty());
+}
+
+// A16. tests/security/broker_znodes_test.py checks the znodes themselves.
+TEST(BrokerConfig, ProtectingZnodesNeedsAnIdentity) {
+  EXPECT_THAT(ErrorOf("zookeeper.set.acl=true\nzookeeper.ssl.client.enable=true\n"), HasSubstr("needs an identity"));
+  absl::StatusOr<BrokerConfig> config = Parse("zookeeper.set.acl=true\nsynod.zookeeper.auth.file=/a\n");
+  ASSERT_TRUE(config.ok()) << config.status();
+  EXPECT_TRUE(config->ensemble_set_acl);
 }
 
 TEST(BrokerConfig, KeysThatShutClientsOutStopTheStart) {

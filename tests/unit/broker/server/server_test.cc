@@ -178,11 +178,11 @@ TEST_F(ServerTest, CredentialsOpenAProtectedChrootAndARefusalNamesTheKey) {
 
   BrokerConfig config = Config();
   EXPECT_THAT(RunningBroker(config).status().message(), HasSubstr("set synod.zookeeper.auth.file"));
-  config.ensemble_digest = "kafka:hunter3";
+  config.ensemble_digest = Secret("kafka:hunter3");
   EXPECT_THAT(
       RunningBroker(config).status().message(),
       AllOf(HasSubstr("check the credentials in synod.zookeeper.auth.file"), ::testing::Not(HasSubstr("hunter"))));
-  config.ensemble_digest = "kafka:hunter2";
+  config.ensemble_digest = Secret("kafka:hunter2");
   RunningBroker broker(config);
   ASSERT_TRUE(broker.status().ok()) << broker.status();
   EXPECT_TRUE(Eventually([&] { return broker.Ready() == 200; }));

@@ -1,0 +1,26 @@
+// How a broker proves itself to the ensemble: zookeeper.ssl.*, synod.zookeeper.auth.file and zookeeper.set.acl (A16).
+#pragma once
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "broker/coordination/ensemble.h"
+#include "broker/server/config.h"
+#include "broker/server/config_keys.h"
+#include "coordinator/tls/reloader.h"
+
+namespace synod::broker::server {
+
+// Reads the keys, and warns if Kafka's ACLs or SCRAM credentials would be kept in open znodes. Opens no file.
+absl::Status CompleteEnsembleSecurity(RawConfig* raw);
+
+struct EnsembleAccess {
+  coordination::EnsembleOptions options;
+  // "digest:USER", or without a digest "x509:SUBJECT"; empty: neither. Everybody can read it in the registration.
+  std::string identity;
+};
+
+// Loads the stores, which `reloader` then keeps up to date.
+absl::StatusOr<EnsembleAccess> LoadEnsembleAccess(const BrokerConfig& config, tls::Reloader* reloader);
+
+}  // namespace synod::broker::server
