@@ -40,7 +40,7 @@ synod_library(frontdoor/commands PROFILE light DEPS roster service tree access b
 synod_library(frontdoor/zookeeper DEPS audit auth tls roster frontdoor/commands service statemachine watches tree access net process base)
 synod_library(frontdoor/admin PROFILE light DEPS frontdoor/commands service tree access http base LIBS nlohmann_json::nlohmann_json)
 synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
-  DEPS auth tls client recipes roster backup base LIBS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
+  DEPS auth tls client recipes roster backup process base LIBS PkgConfig::KERBEROS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
 synod_library(server DEPS auth frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage backup node statemachine runtime base)
 synod_binary(synod-coordinator server)
 synod_binary(synod cli)

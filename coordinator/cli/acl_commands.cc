@@ -101,10 +101,12 @@ int SetAcl(Environment& env, const AclOptions& o) {
   return PrintSet(env, o, 1, &*written);
 }
 
-int Authenticate(Environment& env, const std::string& scheme, const std::string& text) {
+int Authenticate(Environment& env, const std::string& scheme, std::string text) {
   if (!env.shell)
     return env.UsageError(
         "auth and addauth work only in the shell; for a single command, use `synod --auth SCHEME:CREDENTIAL ...`");
+  if (scheme.find(':') != std::string::npos) return env.UsageError("the scheme comes first: auth digest USER:PASSWORD");
+  if (scheme == "digest" && !env.AskForPassword(&text)) return kExitUsage;
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
   auto done = client->Authenticate({scheme, text});
@@ -177,7 +179,9 @@ void AddAuth(CLI::App& app, Environment& env, Run& run) {
   auto words = std::make_shared<std::pair<std::string, std::string>>();
   CLI::App* verb = app.add_subcommand("auth", "Add credentials to the shell's session");
   verb->add_option("SCHEME", words->first, "Authentication scheme, such as digest")->required();
-  verb->add_option("CREDENTIAL", words->second, "For the digest scheme: USER:PASSWORD")->required();
+  verb->add_option("CREDENTIAL", words->second,
+                   "For the digest scheme: USER:PASSWORD, or USER to be asked for the password")
+      ->required();
   verb->footer("Example (in the shell):\n  auth digest me:secret");
   verb->callback(
       [words, &env, &run] { run = [words, &env] { return Authenticate(env, words->first, words->second); }; });

@@ -39,7 +39,8 @@ std::string PermissionsText(uint32_t permissions) {
 
 absl::StatusOr<client::AclEntry> ParseAclEntry(std::string_view text) {
   const auto wrong = [&](std::string_view why) {
-    return absl::InvalidArgumentError(absl::StrCat("\"", Sv(text), "\": ", Sv(why)));
+    const std::string_view shown = text.starts_with(kPasswordScheme) ? "digest-password:***" : text;
+    return absl::InvalidArgumentError(absl::StrCat("\"", Sv(shown), "\": ", Sv(why)));
   };
   const size_t first = text.find(':');
   const size_t last = text.rfind(':');
@@ -62,9 +63,13 @@ absl::StatusOr<client::AclEntry> ParseAclEntry(std::string_view text) {
 
 absl::StatusOr<client::Acl> ParseAcl(std::string_view text) {
   client::Acl out;
+  const bool has_password = text.find(kPasswordScheme) != std::string_view::npos;
   while (!text.empty()) {
     const size_t comma = text.find(',');
     auto entry = ParseAclEntry(text.substr(0, comma));
+    // After a comma in a password, the rest of the password looks like the next entry.
+    if (!entry.ok() && has_password && !out.empty())
+      return absl::InvalidArgumentError(absl::StrCat("entry ", out.size() + 1, " of the ACL is not scheme:id:perms"));
     if (!entry.ok()) return entry.status();
     out.push_back(*std::move(entry));
     if (comma == std::string_view::npos) return out;

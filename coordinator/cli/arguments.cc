@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/cli/credential_arguments.h"
 #include "coordinator/cli/zkcli_commands.h"
 
 namespace synod::cli {
@@ -111,6 +112,13 @@ class ArgumentScanner {
     return absl::InvalidArgumentError(absl::StrCat(what, "; ", HelpHint(out_.verb)));
   }
 
+  // A word that was not understood may be a misplaced password (A18).
+  std::string Shown(const std::string& word) const {
+    const bool credential = out_.verb == "auth" || out_.verb == "addauth" ||
+                            (absl::StrContains(word, ":") && MayHoldPassword(absl::StrJoin(words_, " ")));
+    return credential ? "***" : word;
+  }
+
   std::vector<CLI::App*> Subcommands() const {
     return scope_->get_subcommands([](CLI::App*) { return true; });
   }
@@ -130,7 +138,8 @@ class ArgumentScanner {
       return absl::OkStatus();
     }
     const std::vector<CLI::App*> subcommands = Subcommands();
-    if (subcommands.empty()) return Invalid("unexpected argument \"" + word + "\"; quote a value that contains spaces");
+    if (subcommands.empty())
+      return Invalid("unexpected argument \"" + Shown(word) + "\"; quote a value that contains spaces");
     for (CLI::App* subcommand : subcommands) {
       if (!subcommand->check_name(word)) continue;
       absl::StrAppend(&out_.verb, out_.verb.empty() ? "" : " ", subcommand->get_name());
@@ -138,10 +147,10 @@ class ArgumentScanner {
       Enter(subcommand);
       return absl::OkStatus();
     }
-    if (!out_.verb.empty()) return NeedsSubcommand(word);
+    if (!out_.verb.empty()) return NeedsSubcommand(Shown(word));
     const std::string hint =
         ZkCliVerbHint(word).value_or("`synod --help` lists the commands, as does `help` in the shell");
-    return absl::InvalidArgumentError(absl::StrCat("unknown command: ", word, "; ", hint));
+    return absl::InvalidArgumentError(absl::StrCat("unknown command: ", Shown(word), "; ", hint));
   }
 
   // The verb's own options hide the global ones.
@@ -156,7 +165,7 @@ class ArgumentScanner {
   }
 
   absl::Status UnknownOption(const std::string& word) const {
-    return Invalid("unknown option " + word + "; put -- before a value that starts with a dash");
+    return Invalid("unknown option " + Shown(word) + "; put -- before a value that starts with a dash");
   }
 
   absl::Status TakeLongOption(const std::string& word) {

@@ -33,8 +33,8 @@ BackupClient::BackupClient(Environment* env, std::vector<std::string> addresses,
     : env_(*env),
       credentials_(std::move(credentials)),
       interrupts_(*interrupts),
-      ensemble_(std::move(addresses), std::min(env->settings.timeout, kBackupProbeTimeout), credentials_),
-      loop_([] { return absl::InfiniteDuration(); }) {}
+      ensemble_(std::move(addresses), std::min(env->settings.timeout, kBackupProbeTimeout), credentials_, env->tls()),
+      loop_([] { return absl::InfiniteDuration(); }, env->tls()) {}
 
 void BackupClient::AddCredentials(google::protobuf::RepeatedPtrField<v1::OperatorCredential>* out) const {
   for (const client::Credential& credential : credentials_) {

@@ -249,7 +249,8 @@ int Bench(Environment& env, BenchOptions o) {
   if (client == nullptr) return kExitUsage;
   if (const int code = Prepare(env, *client, o.plan); code != kExitOk) return code;
   if (!env.FillCredentials(&o.plan.credentials)) return kExitUsage;
-  client::EnsembleClient ensemble(o.plan.addresses, absl::Seconds(2), o.plan.credentials);
+  o.plan.tls = env.tls();
+  client::EnsembleClient ensemble(o.plan.addresses, absl::Seconds(2), o.plan.credentials, o.plan.tls);
   Interrupts interrupts;
   const Measured measured = RunLoad(o, ensemble, interrupts);
   if (env.settings.json) {

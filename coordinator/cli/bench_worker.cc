@@ -181,7 +181,7 @@ class BenchWorker::Stream : public client::StreamHandler {
 BenchWorker::BenchWorker(const BenchPlan& plan, size_t first, size_t step, const std::atomic<bool>* measuring)
     : plan_(plan), measuring_(measuring), data_(BenchData(plan)) {
   for (size_t i = first; i < plan.sessions; i += step) streams_.push_back(std::make_unique<Stream>(this, i));
-  loop_ = std::make_unique<client::StreamLoop>([this] { return Step(); });
+  loop_ = std::make_unique<client::StreamLoop>([this] { return Step(); }, plan.tls);
   loop_->Post([] {});
 }
 

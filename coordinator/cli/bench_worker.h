@@ -21,6 +21,7 @@ struct BenchPlan {
   BenchOperation operation = BenchOperation::kSet;
   std::vector<std::string> addresses;
   std::vector<client::Credential> credentials;
+  client::TlsContext tls;
   std::string root;  // node under which each session has a node of its own, with `nodes` children
   size_t sessions = 12;
   size_t outstanding = 64;  // per session

@@ -1,10 +1,14 @@
 #include "coordinator/cli/broker_access.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "coordinator/cli/kafka_security.h"
 
 namespace synod::cli {
 namespace {
@@ -13,7 +17,35 @@ using Json = nlohmann::json;
 
 constexpr char kRegistrations[] = "/brokers/ids";
 
-client::Result<std::vector<std::string>> AddressesIn(client::BlockingClient& client, client::ReadStrength strength) {
+struct RegisteredListener {
+  std::string name;
+  std::string protocol;
+  std::string address;
+};
+
+std::vector<RegisteredListener> ListenersOf(const std::string& registration) {
+  std::vector<RegisteredListener> listeners;
+  const Json json = Json::parse(registration, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object()) return listeners;
+  const auto endpoints = json.find("endpoints");
+  const auto protocols = json.find("listener_security_protocol_map");
+  if (endpoints == json.end() || !endpoints->is_array()) return listeners;
+  for (const Json& endpoint : *endpoints) {
+    if (!endpoint.is_string()) continue;
+    const std::string text = endpoint.get<std::string>();
+    const size_t end = text.find("://");
+    if (end == std::string::npos) continue;
+    const std::string name = text.substr(0, end);
+    const bool mapped = protocols != json.end() && protocols->is_object() && protocols->contains(name);
+    const Json protocol = mapped ? (*protocols)[name] : Json(name);
+    if (protocol.is_string()) listeners.push_back({name, protocol.get<std::string>(), text.substr(end + 3)});
+  }
+  return listeners;
+}
+
+// Adds all the brokers' listeners to *offered, for messages.
+client::Result<std::vector<std::string>> AddressesIn(client::BlockingClient& client, client::ReadStrength strength,
+                                                     const ListenerChoice& choice, std::set<std::string>* offered) {
   std::vector<std::string> addresses;
   auto ids = client.GetChildren(kRegistrations, false, strength);
   if (!ids.ok() && ids.error().code == client::ErrorCode::kNoNode) return addresses;
@@ -21,13 +53,16 @@ client::Result<std::vector<std::string>> AddressesIn(client::BlockingClient& cli
   for (const std::string& id : ids->names) {
     auto registration = client.Get(absl::StrCat(kRegistrations, "/", id), strength);
     if (!registration.ok()) continue;  // it went meanwhile
-    if (auto address = ClientAddress(registration->data.value_or(""))) addresses.push_back(*std::move(address));
+    const std::string json = registration->data.value_or("");
+    if (auto address = ClientAddress(json, choice)) addresses.push_back(*std::move(address));
+    for (const RegisteredListener& listener : ListenersOf(json))
+      offered->insert(absl::StrCat(listener.name, " (", listener.protocol, ")"));
   }
   return addresses;
 }
 
 // Empty after a message, with the exit code in *code.
-std::string Registered(Environment& env, int* code) {
+std::string Registered(Environment& env, const ListenerChoice& choice, int* code) {
   client::BlockingClient* client = env.Reader();
   if (client == nullptr) {
     *code = kExitUsage;
@@ -35,15 +70,22 @@ std::string Registered(Environment& env, int* code) {
   }
   // Any broker that lives knows the others, so that old news is good enough, and records flow without a quorum too.
   // Only "there is none" must be true now.
-  auto addresses = AddressesIn(*client, client::ReadStrength::kLocal);
-  if (!addresses.ok() || addresses->empty()) addresses = AddressesIn(*client, client::ReadStrength::kLinearizable);
+  std::set<std::string> offered;
+  auto addresses = AddressesIn(*client, client::ReadStrength::kLocal, choice, &offered);
+  if (!addresses.ok() || addresses->empty())
+    addresses = AddressesIn(*client, client::ReadStrength::kLinearizable, choice, &offered);
   if (!addresses.ok()) {
     *code = env.Fail(addresses.error(), kRegistrations);
     env.Notice(
         "the broker addresses are read from the ensemble; use --brokers HOST:PORT to connect to the brokers directly");
     return "";
   }
-  if (addresses->empty()) {
+  if (addresses->empty() && !offered.empty()) {
+    *code =
+        env.Refuse(absl::StrCat("no broker has a ", choice.protocol, " listener", choice.name.empty() ? "" : " named ",
+                                choice.name, "; they have ", absl::StrJoin(offered, ", "),
+                                ". Use --command-config with a file that sets security.protocol"));
+  } else if (addresses->empty()) {
     *code = env.Refuse(absl::StrCat(
         "no broker is registered ", env.Chroot().empty() ? "in the ensemble" : "under " + env.Chroot(),
         "; set --servers to the brokers' zookeeper.connect, including the chroot, or use --brokers HOST:PORT"));
@@ -53,28 +95,37 @@ std::string Registered(Environment& env, int* code) {
 
 }  // namespace
 
-std::optional<std::string> ClientAddress(const std::string& registration) {
-  const Json json = Json::parse(registration, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) return std::nullopt;
-  const auto endpoints = json.find("endpoints");
-  const auto protocols = json.find("listener_security_protocol_map");
-  if (endpoints == json.end() || !endpoints->is_array()) return std::nullopt;
-  for (const Json& endpoint : *endpoints) {
-    if (!endpoint.is_string()) continue;
-    const std::string text = endpoint.get<std::string>();
-    const size_t end = text.find("://");
-    if (end == std::string::npos) continue;
-    const std::string listener = text.substr(0, end);
-    const bool mapped = protocols != json.end() && protocols->is_object() && protocols->contains(listener);
-    if ((mapped ? (*protocols)[listener] : Json(listener)) == "PLAINTEXT") return text.substr(end + 3);
+std::optional<std::string> ClientAddress(const std::string& registration, const ListenerChoice& choice) {
+  std::vector<RegisteredListener> listeners = ListenersOf(registration);
+  if (choice.protocol != "PLAINTEXT" && !listeners.empty())
+    std::rotate(listeners.begin(), listeners.begin() + 1, listeners.end());
+  for (const RegisteredListener& listener : listeners) {
+    if (listener.protocol == choice.protocol &&
+        (choice.name.empty() || absl::EqualsIgnoreCase(listener.name, choice.name)))
+      return listener.address;
   }
   return std::nullopt;
 }
 
+std::shared_ptr<const KafkaSecurity> BrokerSecurity(Environment& env, int* code) {
+  auto security = ReadKafkaSecurity(env.settings.command_config);
+  if (!security.ok()) {
+    const absl::Status& status = security.status();
+    *code = absl::IsUnauthenticated(status) ? env.Fail(status) : env.UsageError(std::string(status.message()));
+    return nullptr;
+  }
+  if (!(*security)->warning.empty()) env.Notice(env.settings.command_config + ": " + (*security)->warning);
+  return *std::move(security);
+}
+
 BrokerAccess ConnectToBrokers(Environment& env, rd_kafka_type_t type, KafkaOptions options) {
   BrokerAccess access;
+  if (options.security == nullptr) options.security = BrokerSecurity(env, &access.code);
+  if (options.security == nullptr) return access;
   if (options.brokers.empty()) options.brokers = env.settings.brokers;
-  if (options.brokers.empty()) options.brokers = Registered(env, &access.code);
+  if (options.brokers.empty()) options.brokers = options.security->bootstrap_servers;
+  if (options.brokers.empty())
+    options.brokers = Registered(env, {options.security->protocol, env.settings.broker_listener}, &access.code);
   if (options.brokers.empty()) return access;
   options.timeout = env.settings.timeout;
   auto client = KafkaClient::Create(type, std::move(options));

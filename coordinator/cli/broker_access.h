@@ -10,16 +10,24 @@
 
 namespace synod::cli {
 
-// host:port of the listener that takes clients without TLS, from the JSON that a broker registers itself with. nullopt:
-// it has none.
-std::optional<std::string> ClientAddress(const std::string& registration);
+struct ListenerChoice {
+  std::string protocol = "PLAINTEXT";
+  std::string name = {};  // empty: any with the protocol
+};
+
+// host:port of the chosen listener, from the JSON that a broker registers itself with. nullopt: it has none. A secured
+// listener for clients is preferred to the one for the other brokers, which is the first.
+std::optional<std::string> ClientAddress(const std::string& registration, const ListenerChoice& choice = {});
+
+// Reads --command-config. Null after a message, with the exit code in *code.
+std::shared_ptr<const KafkaSecurity> BrokerSecurity(Environment& env, int* code);
 
 struct BrokerAccess {
   std::unique_ptr<KafkaClient> client;  // null after a message
   int code = kExitOk;                   // then the exit code
 };
-// To the brokers that `options` names, or else --brokers, or else to those that are registered in the ensemble, below
-// the chroot of
+// To the brokers that `options` names, or else --brokers or --command-config, or else to those that are registered in
+// the ensemble, below the chroot of
 // --servers. The timeout is that of the settings.
 BrokerAccess ConnectToBrokers(Environment& env, rd_kafka_type_t type = RD_KAFKA_CONSUMER, KafkaOptions options = {});
 

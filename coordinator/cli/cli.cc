@@ -38,7 +38,11 @@ constexpr char kFooter[] =
     "  SYNOD_SERVERS   default for --servers\n"
     "  SYNOD_BROKERS   default for --brokers\n"
     "  SYNOD_AUTH      default for --auth; unlike an argument, it is not visible to other users of the machine\n"
-    "  SYNOD_AUTH_FILE default for --auth-file\n\n"
+    "  SYNOD_AUTH_FILE default for --auth-file\n"
+    "  SYNOD_TLS, SYNOD_CACERT, SYNOD_CERT, SYNOD_KEY, SYNOD_CLIENT_CONFIG, SYNOD_COMMAND_CONFIG\n"
+    "                  defaults for the options of the same names\n"
+    "  SYNOD_CERT_PASSWORD, SYNOD_CACERT_PASSWORD\n"
+    "                  passwords of the files of --cert (or --key) and --cacert\n\n"
     "Examples:\n"
     "  synod create /app \"hello\"\n"
     "  synod get /app\n"
@@ -53,6 +57,34 @@ std::string CheckTime(const std::string& text, int max_days, absl::Duration* out
     return text + " is longer than the limit of " + std::to_string(max_days) + "d";
   *out = *time;
   return "";
+}
+
+void AddTlsOptions(CLI::App& app, TlsArguments& tls) {
+  app.add_flag("--tls", tls.enabled, "Connect to the ensemble with TLS; --cacert and --cert imply it")
+      ->envname("SYNOD_TLS");
+  app.add_option("--cacert", tls.cacert, "Trusted CA certificates: a PEM, PKCS12 or JKS file (default: the system's)")
+      ->envname("SYNOD_CACERT");
+  app.add_option("--cert", tls.cert, "Client certificate: a PEM file, or a PKCS12 or JKS key store")
+      ->envname("SYNOD_CERT");
+  app.add_option("--key", tls.key, "Private key in PEM, if the file of --cert does not hold it")->envname("SYNOD_KEY");
+  app.add_option("--cacert-password-file", tls.cacert_password_file, "File with the password of --cacert");
+  app.add_option("--cert-password-file", tls.cert_password_file, "File with the password of --cert or --key");
+  app.add_flag("--insecure-skip-host-name-check", tls.skip_host_name_check,
+               "Accept a trusted server certificate that is for another host");
+  app.add_option("--client-config,--client-configuration,--zk-tls-config-file", tls.client_config,
+                 "Properties file with the TLS settings of zkCli.sh or of Kafka's zookeeper-shell.sh")
+      ->envname("SYNOD_CLIENT_CONFIG");
+}
+
+// Before any command runs: it may read standard input, and the shell must ask only once.
+bool AskForPasswords(Environment& env) {
+  for (std::string& credential : env.settings.auth) {
+    if (!credential.starts_with("digest:")) continue;
+    std::string digest = credential.substr(credential.find(':') + 1);
+    if (!env.AskForPassword(&digest)) return false;
+    credential = "digest:" + digest;
+  }
+  return true;
 }
 
 void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
@@ -76,12 +108,19 @@ void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
   CLI::Option* brokers =
       app.add_option("--brokers", settings.brokers,
                      "Bootstrap servers for the Kafka commands: host:port,... (default: looked up in the ensemble)");
+  CLI::Option* command_config =
+      app.add_option("--command-config", settings.command_config,
+                     "Kafka client properties for the brokers: security.protocol, ssl.* and sasl.*");
+  app.add_option("--broker-listener", settings.broker_listener,
+                 "Listener to use of the brokers that are looked up in the ensemble (default: by security.protocol)");
   // A shell's session acts for whoever it was started for, and those added by `auth`; and it keeps the brokers it was
   // given.
   if (shell) return;
   brokers->envname("SYNOD_BROKERS");
+  command_config->envname("SYNOD_COMMAND_CONFIG");
   app.add_option("--auth", settings.auth,
-                 "Authenticate with SCHEME:CREDENTIAL, such as digest:USER:PASSWORD; repeatable")
+                 "Authenticate with SCHEME:CREDENTIAL, such as digest:USER:PASSWORD; digest:USER asks for the "
+                 "password; repeatable")
       ->allow_extra_args(false)
       ->envname("SYNOD_AUTH");
   app.add_option(
@@ -89,6 +128,7 @@ void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
          "Authenticate with the USER:PASSWORD in a file, such as a server's dataDir/synod-admin.token; repeatable")
       ->allow_extra_args(false)
       ->envname("SYNOD_AUTH_FILE");
+  AddTlsOptions(app, settings.tls);
 }
 
 // Parses, with CLI11's exceptions stopped here. Returns -1 to go on, otherwise the exit code.
@@ -119,6 +159,8 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
         &AddTopic,  &AddGroup,      &AddBroker, &AddUser,   &AddProduce, &AddConsume, &AddBackup}) {
     add(app, env, run);
   }
+  AddCerts(app, env, run);
+  AddCluster(app, env, run);
   AddZkCliVerbs(app, env, run);
 }
 
@@ -126,6 +168,8 @@ std::vector<std::string> VerbNames() {
   return {"create", "get", "set", "delete", "rm", "ls", "tree", "stat", "exists", "count", "watch", "multi", "txn",
           "acl", "auth", "whoami", "quota", "ephemerals", "export", "import", "lock", "elect", "ensemble", "bench",
           "topic", "group", "broker", "user", "produce", "consume", "backup", "help", "quit",
+          // Of security.
+          "certs", "cluster",
           // Of zkCli.sh.
           "deleteall", "getAcl", "setAcl", "addauth", "getAllChildrenNumber", "getEphemerals", "listquota", "setquota",
           "config", "delquota", "sync", "addWatch", "removewatches", "close"};
@@ -135,6 +179,7 @@ std::vector<std::string> SubVerbNames(const std::string& verb) {
   if (verb == "ensemble")
     return {"status",  "members",     "add",      "remove",   "promote", "demote",
             "replace", "set-address", "transfer", "snapshot", "digest"};
+  if (verb == "cluster") return {"secure", "unsecure"};
   if (verb == "acl") return {"get", "set"};
   if (verb == "quota") return {"get", "set", "rm"};
   if (verb == "topic")
@@ -180,6 +225,7 @@ int RunCommandLine(std::vector<std::string> arguments, const std::string& defaul
     env.io.out << "synod " << version << "\n";
     return kExitOk;
   }
+  if (!AskForPasswords(env)) return kExitUsage;
   // A single command has no session whose writes it could see: another server may not have applied yet what the last
   // command wrote.
   if (run && !env.settings.strength_given) env.settings.strength = client::ReadStrength::kLinearizable;

@@ -58,7 +58,9 @@ void AddElect(CLI::App& app, Environment& env, Run& run);
 void AddEnsemble(CLI::App& app, Environment& env, Run& run);    // ensemble_commands.cc
 void AddBench(CLI::App& app, Environment& env, Run& run);       // bench_command.cc
 void AddZkCliVerbs(CLI::App& app, Environment& env, Run& run);  // zkcli_commands.cc
+void AddCerts(CLI::App& app, Environment& env, Run& run);       // certs_command.cc
 // Of the brokers.
+void AddCluster(CLI::App& app, Environment& env, Run& run);  // cluster_commands.cc
 void AddTopic(CLI::App& app, Environment& env, Run& run);    // topic_commands.cc
 void AddGroup(CLI::App& app, Environment& env, Run& run);    // group_commands.cc
 void AddBroker(CLI::App& app, Environment& env, Run& run);   // broker_commands.cc

@@ -16,6 +16,7 @@
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/membership_change.h"
+#include "coordinator/client/tls_relay.h"
 
 namespace synod::cli {
 namespace {
@@ -82,7 +83,7 @@ int Status(Environment& env) {
   const auto addresses = env.Addresses();
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials);
+  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials, env.tls());
   const auto answers = ensemble.StatusOfAll();
   if (const absl::Status refused = CheckAuthenticated(answers); !refused.ok()) return env.Fail(refused);
   Rows rows = {{"ID", "SERVER", "ROLE", "TERM", "READY", "APPLIED", "ZXID", "ZNODES", "SESSIONS", "WATCHES", "MEMORY",
@@ -100,6 +101,7 @@ int Status(Environment& env) {
     if (!answers[i].ok()) {
       rows.push_back({"-", addresses[i], "unreachable"});
       notes += addresses[i] + " is unreachable: " + Why(answers[i]) + "\n";
+      if (Why(answers[i]).starts_with(client::kTlsMismatch)) ++refusing;
       continue;
     }
     const v1::StatusReply& s = *answers[i];
@@ -147,7 +149,7 @@ int Members(Environment& env) {
   const auto addresses = env.Addresses();
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials);
+  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials, env.tls());
   const auto answers = ensemble.MembersOfAll();
   const v1::MembersReply* best = BestMembersReply(answers);
   if (best == nullptr) {
@@ -212,7 +214,7 @@ int Transfer(Environment& env, std::optional<uint32_t> target) {
   const auto addresses = env.Addresses();
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(5)), credentials);
+  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(5)), credentials, env.tls());
   const auto statuses = ensemble.StatusOfAll();
   if (const absl::Status one = CheckOneEnsemble(addresses, statuses); !one.ok()) return env.Fail(one);
   for (size_t i = 0; i < statuses.size(); ++i) {
@@ -248,7 +250,7 @@ int Snapshot(Environment& env) {
   const auto addresses = env.Addresses();
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, std::max(env.settings.timeout, absl::Seconds(60)), credentials);
+  client::EnsembleClient ensemble(addresses, std::max(env.settings.timeout, absl::Seconds(60)), credentials, env.tls());
   Rows rows = {{"SERVER", "INDEX", "RECORDS", "MILLISECONDS"}};
   std::vector<std::string> json;
   size_t done = 0;
@@ -281,7 +283,7 @@ int Digest(Environment& env) {
   const auto addresses = env.Addresses();
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, env.settings.timeout, credentials);
+  client::EnsembleClient ensemble(addresses, env.settings.timeout, credentials, env.tls());
   // Servers that still apply are asked again: digests compare at one index only.
   std::vector<absl::StatusOr<v1::DigestReply>> answers;
   std::map<uint64_t, std::set<std::string>> by_index;

@@ -10,6 +10,7 @@
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/cli/password_prompt.h"
 #include "coordinator/client/server_list.h"
 
 namespace synod::cli {
@@ -20,13 +21,40 @@ std::unique_ptr<client::BlockingClient> Environment::Make(client::ClientOptions 
   options.session_timeout = settings.session_timeout;
   options.request_timeout = settings.timeout;
   if (!FillCredentials(&options.credentials)) return nullptr;
+  options.tls_context = tls_;
   auto made = client::BlockingClient::Create(std::move(options));
   if (made.ok()) return *std::move(made);
   UsageError(std::string(made.status().message()));
   return nullptr;
 }
 
+bool Environment::LoadTls() {
+  if (tls_ != nullptr) return true;
+  const auto wanted = TlsSettingsOf(settings.tls);
+  const absl::StatusOr<client::TlsContext> loaded = wanted.ok() ? client::LoadTls(*wanted) : wanted.status();
+  if (loaded.ok()) {
+    tls_ = *loaded;
+  } else {
+    UsageError(std::string(loaded.status().message()));
+  }
+  return loaded.ok();
+}
+
+// Scripts are not asked: for them a digest without a password is an identity of its own, as in ZooKeeper.
+bool Environment::AskForPassword(std::string* digest) {
+  if (digest->empty() || digest->find(':') != std::string::npos || !(io.in_is_terminal || io.err_is_terminal))
+    return true;
+  const absl::StatusOr<std::string> password = PromptPassword("Password for " + Printable(*digest) + ": ");
+  if (absl::IsCancelled(password.status())) {
+    UsageError("no password was entered");
+    return false;
+  }
+  if (password.ok() && !password->empty()) *digest += ":" + *password;
+  return true;
+}
+
 bool Environment::FillCredentials(std::vector<client::Credential>* out) {
+  if (!LoadTls()) return false;
   *out = credentials_;
   for (const std::string& text : settings.auth) {
     auto credential = ParseCredential(text);
@@ -57,6 +85,7 @@ std::optional<client::FollowOptions> Environment::FollowOptions() {
   client::FollowOptions options;
   options.servers = settings.servers;
   if (!FillCredentials(&options.credentials)) return std::nullopt;
+  options.tls_context = tls_;
   return options;
 }
 

@@ -14,6 +14,7 @@
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/exit_code.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/tls_arguments.h"
 #include "coordinator/client/blocking.h"
 #include "coordinator/client/ensemble_client.h"
 #include "coordinator/client/follow.h"
@@ -30,6 +31,9 @@ struct Settings {
   bool json = false;
   std::vector<std::string> auth;  // SCHEME:CREDENTIAL each
   std::vector<std::string> auth_files;
+  TlsArguments tls;
+  std::string command_config;   // Kafka's client properties
+  std::string broker_listener;  // empty: chosen by its security protocol
 };
 
 struct Streams {
@@ -50,8 +54,12 @@ class Environment {
   client::BlockingClient* Reader();
   // For writes (each done exactly once), ephemerals and watches: a session.
   client::BlockingClient* Session();
-  // Whom to act for. False after a message.
+  // Whom to act for. Also loads the TLS stores. False after a message.
   bool FillCredentials(std::vector<client::Credential>* out);
+  // For every connection to the ensemble; null: plaintext. REQUIRES: FillCredentials has succeeded.
+  const client::TlsContext& tls() const { return tls_; }
+  // On a terminal, turns a digest's USER into USER:PASSWORD. False after a message.
+  bool AskForPassword(std::string* digest);
   // Servers and credentials of a Follow; nullopt after a message.
   std::optional<client::FollowOptions> FollowOptions();
   // Whom everything after this acts for. InvalidArgument: malformed.
@@ -102,11 +110,13 @@ class Environment {
 
  private:
   std::unique_ptr<client::BlockingClient> Make(client::ClientOptions options, bool session);
+  bool LoadTls();
   void OnSession(client::SessionState state);
   void Print(std::string_view error, std::string_view what);
 
   std::vector<client::Credential> credentials_;  // besides settings.auth
-  bool unreachable_ = false;                     // what the last command that failed found
+  client::TlsContext tls_;
+  bool unreachable_ = false;  // what the last command that failed found
   std::atomic<bool> session_over_ = false;
   std::mutex wake_mutex_;  // guards wake_
   Interrupts* wake_ = nullptr;

@@ -183,6 +183,7 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
     case ErrorCode::kNoQuorum:
     case ErrorCode::kTimeout:
     case ErrorCode::kUnavailable:
+      if (error.message.starts_with("cannot connect to any server")) return error.message;  // TLS has said why
       text =
           "no quorum, or no server responded in time: check --servers, start the servers that are down (see `synod "
           "ensemble status`), or increase --timeout";

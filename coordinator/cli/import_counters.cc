@@ -54,7 +54,8 @@ EnsembleHistory AskEnsembleHistory(Environment& env) {
   std::vector<client::Credential> credentials;
   if (!env.FillCredentials(&credentials)) return {};
   for (const std::string& address : env.Addresses()) {
-    const auto status = client::EnsembleClient({address}, env.settings.timeout, credentials).StatusOfAll().front();
+    const auto status =
+        client::EnsembleClient({address}, env.settings.timeout, credentials, env.tls()).StatusOfAll().front();
     if (status.ok() && status->ensemble_id().find_first_not_of('0') != std::string::npos)
       return {status->ensemble_id(), status->history_floor(), status->state_machine_version()};
   }
@@ -67,6 +68,7 @@ std::optional<client::Stat> AskChildlessStat(Environment& env, client::ReadStren
   options.session = false;
   options.request_timeout = env.settings.timeout;
   if (!env.FillCredentials(&options.credentials)) return std::nullopt;
+  options.tls_context = env.tls();
   const auto reader = client::BlockingClient::Create(std::move(options));
   if (!reader.ok()) return std::nullopt;
   const auto found = (*reader)->Get("/zookeeper/config", strength);
@@ -75,7 +77,7 @@ std::optional<client::Stat> AskChildlessStat(Environment& env, client::ReadStren
 }
 
 ImportCounters::ImportCounters(Environment& env, client::BlockingClient& client)
-    : env_(env), client_(client), loop_([] { return absl::InfiniteDuration(); }) {}
+    : env_(env), client_(client), loop_([] { return absl::InfiniteDuration(); }, env.tls()) {}
 
 void ImportCounters::Add(const std::string& path, uint32_t next_sequence, bool is_root) {
   if (next_sequence != 0) parents_[path] = {.exported = true, .next = next_sequence};

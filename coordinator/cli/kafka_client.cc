@@ -6,7 +6,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/cli/kafka_connection.h"
+#include "coordinator/cli/kafka_security.h"
+#include "coordinator/client/stream_loop.h"
 
 namespace synod::cli {
 namespace {
@@ -77,6 +82,8 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(rd_kafka_type_t
   Conf conf(rd_kafka_conf_new());
   char why[512] = "";
   auto properties = client->options_.properties;
+  const KafkaSecurity* const security = client->options_.security.get();
+  if (security != nullptr) properties.insert(security->properties.begin(), security->properties.end());
   properties["bootstrap.servers"] = client->options_.brokers;
   properties["client.id"] = "synod";
   // No request outlives the caller's patience, nor does the end of a client whose broker is gone.
@@ -90,9 +97,21 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(rd_kafka_type_t
   rd_kafka_conf_set_log_cb(conf.get(), [](const rd_kafka_t*, int, const char*, const char*) {});
   rd_kafka_conf_set_error_cb(conf.get(), &KafkaClient::OnError);
   if (client->options_.on_delivered) rd_kafka_conf_set_dr_msg_cb(conf.get(), &KafkaClient::OnDelivered);
+  const bool bearer = security != nullptr && security->mechanism_name == "OAUTHBEARER";
+  if (bearer) {
+    rd_kafka_conf_enable_sasl_queue(conf.get(), 1);
+    rd_kafka_conf_set_oauthbearer_token_refresh_cb(conf.get(), [](rd_kafka_t* handle, const char*, void* self) {
+      RefreshBearerToken(*static_cast<KafkaClient*>(self)->options_.security, handle);
+    });
+  }
   client->handle_ = rd_kafka_new(type, conf.get(), why, sizeof why);
   if (client->handle_ == nullptr) return absl::InvalidArgumentError(why);
   (void)conf.release();  // the handle's now
+  if (bearer) {
+    const Owned<rd_kafka_error_t, rd_kafka_error_destroy> error(
+        rd_kafka_sasl_background_callbacks_enable(client->handle_));
+    if (error != nullptr) return absl::InternalError(rd_kafka_error_string(error.get()));
+  }
   return client;
 }
 
@@ -106,7 +125,15 @@ int KafkaClient::timeout_ms() const {
 
 void KafkaClient::OnError(rd_kafka_t*, int error, const char* reason, void* self) {
   // "2/2 brokers are down" says less than the error before it.
-  if (error != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) static_cast<KafkaClient*>(self)->trouble_ = reason;
+  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return;
+  KafkaClient& client = *static_cast<KafkaClient*>(self);
+  client.trouble_ = reason;
+  const bool login = error == RD_KAFKA_RESP_ERR__AUTHENTICATION;
+  // With TLS 1.3 a refused client certificate is an error of the first read.
+  if (!login && error != RD_KAFKA_RESP_ERR__SSL && client.trouble_.find("SSL routines") == std::string::npos) return;
+  client.refusing_.insert(client.trouble_.substr(0, client.trouble_.find(": ")));
+  client.refusal_ = reason;
+  client.refused_login_ = login;
 }
 
 void KafkaClient::OnDelivered(rd_kafka_t*, const rd_kafka_message_t* message, void* self) {
@@ -124,7 +151,29 @@ absl::Status KafkaClient::NobodyAnswers() {
                                              trouble.empty() ? "" : " (", trouble, trouble.empty() ? "" : ")"));
 }
 
+absl::Status KafkaClient::AwaitSecureConnection() {
+  const std::vector<std::string> addresses = absl::StrSplit(options_.brokers, absl::ByAnyChar(", "), absl::SkipEmpty());
+  const absl::Duration deadline = client::MonotonicNow() + options_.timeout;
+  do {
+    const rd_kafka_metadata_t* got = nullptr;
+    const auto error = rd_kafka_metadata(handle_, 0, nullptr, &got, std::min(timeout_ms(), 200));
+    const MetadataAnswer unused(got);
+    if (error != RD_KAFKA_RESP_ERR__TRANSPORT) return absl::OkStatus();
+    rd_kafka_poll(handle_, 0);
+  } while (!refused_login_ && refusing_.size() < addresses.size() && client::MonotonicNow() < deadline);
+  if (refusing_.empty()) return NobodyAnswers();
+  if (refused_login_) return absl::UnauthenticatedError(refusal_);
+  // librdkafka does not say what is wrong with a certificate.
+  for (const std::string& address : addresses) {
+    const std::string problem = KafkaConnection::TlsProblem(address, options_.security->tls);
+    if (!problem.empty()) return absl::UnavailableError(absl::StrCat("cannot connect to ", address, ": ", problem));
+  }
+  return absl::UnavailableError(refusal_);
+}
+
 absl::StatusOr<KafkaCluster> KafkaClient::Metadata(rd_kafka_topic_t* only) {
+  if (answers_ < 0 && options_.security != nullptr && options_.security->protocol != "PLAINTEXT")
+    SYNOD_RETURN_IF_ERROR(AwaitSecureConnection());
   const rd_kafka_metadata_t* got = nullptr;
   const auto error = rd_kafka_metadata(handle_, only == nullptr ? 1 : 0, only, &got, timeout_ms());
   if (error == RD_KAFKA_RESP_ERR__TRANSPORT || error == RD_KAFKA_RESP_ERR__TIMED_OUT) return NobodyAnswers();

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,11 +69,14 @@ absl::Status KafkaStatus(rd_kafka_resp_err_t error, std::string_view what);
 
 PartitionList ToList(const Offsets& offsets);
 
+struct KafkaSecurity;
+
 struct KafkaOptions {
   std::string brokers;  // host:port,host:port; one that answers is enough
   absl::Duration timeout = absl::Seconds(10);
   std::map<std::string, std::string> properties;                // librdkafka's own
   std::function<void(const rd_kafka_message_t&)> on_delivered;  // of producers: each record's end, good or bad
+  std::shared_ptr<const KafkaSecurity> security = nullptr;      // null: PLAINTEXT
 };
 
 // One thread uses it, and every call waits for its answer, for no longer than the timeout.
@@ -86,6 +90,7 @@ class KafkaClient {
 
   rd_kafka_t* handle() const { return handle_; }
   const std::string& brokers() const { return options_.brokers; }
+  const std::shared_ptr<const KafkaSecurity>& security() const { return options_.security; }
   int timeout_ms() const;
 
   // Brokers and all topics.
@@ -113,6 +118,8 @@ class KafkaClient {
   explicit KafkaClient(KafkaOptions options) : options_(std::move(options)) {}
   static void OnError(rd_kafka_t* handle, int error, const char* reason, void* self);
   static void OnDelivered(rd_kafka_t* handle, const rd_kafka_message_t* message, void* self);
+  // Waits for the first connection, but not after a login has failed, or TLS with every bootstrap broker.
+  absl::Status AwaitSecureConnection();
   absl::StatusOr<KafkaCluster> Metadata(rd_kafka_topic_t* only);
   // For each partition the first offset whose record is of that time or later, RD_KAFKA_OFFSET_END if there is none.
   // For RD_KAFKA_OFFSET_BEGINNING and _END instead of a time: where the log begins, and where the next record will go.
@@ -122,6 +129,9 @@ class KafkaClient {
   rd_kafka_t* handle_ = nullptr;
   int32_t answers_ = -1;  // a broker that did; -1: none yet
   std::string trouble_;
+  std::set<std::string> refusing_;  // the connections on which TLS or SASL has failed, by librdkafka's names
+  std::string refusal_;             // the last such failure
+  bool refused_login_ = false;      // it was SASL's
 };
 
 }  // namespace synod::cli

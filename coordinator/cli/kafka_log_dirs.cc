@@ -1,21 +1,17 @@
 #include "coordinator/cli/kafka_log_dirs.h"
 
-#include <netdb.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <string_view>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/cli/kafka_connection.h"
 
 namespace synod::cli {
 namespace {
 
-// Length 18, API key 35, version 4, correlation id 1, client id, no header tags, all topics (null), no tags.
-constexpr std::string_view kLogDirsRequest("\0\0\0\x12\0\x23\0\x04\0\0\0\x01\0\x05synod\0\0\0", 22);
-constexpr int64_t kMaxLogDirsResponse = 64 << 20;
+constexpr uint16_t kDescribeLogDirsKey = 35;
+// Version 4: no header tags, all topics (null), no tags.
+constexpr std::string_view kLogDirsRequest("\0\0\0", 3);
 
 // Reads the fields of a flexible Kafka message. Past the end, it returns zeros and ok() is false.
 class KafkaFieldReader {
@@ -60,7 +56,6 @@ class KafkaFieldReader {
 
 bool ParseLogDirs(std::string_view response, LogDirUsage* usage) {
   KafkaFieldReader in(response);
-  in.Bytes(4);  // correlation id
   in.SkipTags();
   in.Bytes(4);  // throttle time
   if (in.Integer(2) != 0) return false;
@@ -84,45 +79,16 @@ bool ParseLogDirs(std::string_view response, LogDirUsage* usage) {
   return in.ok();
 }
 
-bool ExchangeLogDirs(const addrinfo& peer, absl::Duration timeout, std::string* response) {
-  const int fd = socket(peer.ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) return false;
-  const absl::Cleanup closer = [fd] { close(fd); };
-  const timeval limit = absl::ToTimeval(timeout);
-  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-  setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-  const auto receive = [fd, response](size_t size) {
-    response->resize(size);
-    for (size_t have = 0; have < size;) {
-      const ssize_t got = recv(fd, response->data() + have, size - have, 0);
-      if (got <= 0) return false;
-      have += static_cast<size_t>(got);
-    }
-    return true;
-  };
-  if (connect(fd, peer.ai_addr, peer.ai_addrlen) != 0) return false;
-  if (send(fd, kLogDirsRequest.data(), kLogDirsRequest.size(), MSG_NOSIGNAL) < 0 || !receive(4)) return false;
-  const int64_t size = KafkaFieldReader(*response).Integer(4);
-  return size <= kMaxLogDirsResponse && receive(static_cast<size_t>(size));
-}
-
 }  // namespace
 
-absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, absl::Duration timeout) {
-  const size_t colon = address.rfind(':');
-  std::string host = address.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (colon == std::string::npos || getaddrinfo(host.c_str(), address.c_str() + colon + 1, &hints, &found) != 0)
-    return absl::UnavailableError(absl::StrCat("cannot resolve \"", address, "\""));
-  const Owned<addrinfo, freeaddrinfo> peers(found);
-  for (const addrinfo* peer = peers.get(); peer != nullptr; peer = peer->ai_next) {
-    std::string response;
-    LogDirUsage usage;
-    if (ExchangeLogDirs(*peer, timeout, &response) && ParseLogDirs(response, &usage)) return usage;
-  }
+absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, const KafkaSecurity& security,
+                                            absl::Duration timeout) {
+  const auto connection = KafkaConnection::Open(address, security, timeout);
+  const absl::StatusOr<std::string> response =
+      connection.ok() ? (*connection)->Call(kDescribeLogDirsKey, 4, kLogDirsRequest) : connection.status();
+  if (!response.ok()) return absl::UnavailableError(absl::StrCat(address, ": ", response.status().message()));
+  LogDirUsage usage;
+  if (ParseLogDirs(*response, &usage)) return usage;
   return absl::UnavailableError(absl::StrCat("no valid response from ", address));
 }
 

@@ -18,6 +18,7 @@ struct LogDirUsage {
 
 // Asks the broker at host:port. `timeout` limits each step: connecting, sending and every read. Unavailable on any
 // failure.
-absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, absl::Duration timeout);
+absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, const KafkaSecurity& security,
+                                            absl::Duration timeout);
 
 }  // namespace synod::cli

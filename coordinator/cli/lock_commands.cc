@@ -106,6 +106,7 @@ bool Hold::Connect() {
   options.session_timeout = env_.settings.session_timeout;
   options.disconnect_grace = times_.disconnect_grace;
   if (!env_.FillCredentials(&options.credentials)) return false;
+  options.tls_context = env_.tls();
   options.on_session = [this](client::SessionState) { interrupts_.Wake(); };
   auto session = recipes::Session::Create(std::move(options), /*renew=*/false);
   if (!session.ok()) {

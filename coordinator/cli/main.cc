@@ -6,23 +6,27 @@
 
 #include <iostream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "coordinator/base/build_version.h"
 #include "coordinator/cli/cli.h"
+#include "coordinator/cli/credential_arguments.h"
 #include "coordinator/cli/exit_code.h"
 
 int main(int argc, char** argv) {
   // A reader that goes away (synod ls | head) ends us by a failed write, not by a signal in the middle of a session.
   signal(SIGPIPE, SIG_IGN);
+  std::vector<std::string> arguments(argv + 1, argv + argc);
+  synod::cli::HideCredentialArguments(argc, argv);
   const char* servers = getenv("SYNOD_SERVERS");
   const bool given = servers != nullptr && *servers != '\0';
-  const int code = synod::cli::RunCommandLine(std::vector<std::string>(argv + 1, argv + argc),
-                                              given ? servers : "127.0.0.1:2281,127.0.0.1:2282,127.0.0.1:2283",
-                                              isatty(STDIN_FILENO) && isatty(STDOUT_FILENO),
-                                              {std::cin, std::cout, std::cerr, isatty(STDIN_FILENO) != 0,
-                                               isatty(STDERR_FILENO) != 0, isatty(STDOUT_FILENO) != 0},
-                                              synod::kBuildVersion);
+  const int code =
+      synod::cli::RunCommandLine(std::move(arguments), given ? servers : "127.0.0.1:2281,127.0.0.1:2282,127.0.0.1:2283",
+                                 isatty(STDIN_FILENO) && isatty(STDOUT_FILENO),
+                                 {std::cin, std::cout, std::cerr, isatty(STDIN_FILENO) != 0, isatty(STDERR_FILENO) != 0,
+                                  isatty(STDOUT_FILENO) != 0},
+                                 synod::kBuildVersion);
   if (std::cout.flush()) return code;
   // A reader that went away wanted no more; anything else is output that the user misses.
   pollfd out = {STDOUT_FILENO, POLLOUT, 0};

@@ -302,7 +302,7 @@ int ChangeMembership(Environment& env, const MembershipChange& change) {
   const std::vector<std::string> addresses = env.Addresses();
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
-  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials);
+  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials, env.tls());
   if (const absl::Status one = CheckOneEnsemble(addresses, ensemble.StatusOfAll()); !one.ok()) return env.Fail(one);
   return MembershipCommand(env, change, ensemble).Execute();
 }

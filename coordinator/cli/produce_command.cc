@@ -102,7 +102,7 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
 absl::StatusOr<int64_t> BatchLimit(KafkaClient& client, const std::string& topic) {
   int64_t limit = 1'000'000;  // librdkafka's own, below the brokers' default
   const absl::Status found = client.Topic(topic).status();
-  if (absl::IsUnavailable(found)) return found;
+  if (absl::IsUnavailable(found) || absl::IsUnauthenticated(found)) return found;
   if (!found.ok()) return limit;  // writing to it may create it
   auto settings = SettingsOf(client, topic);
   if (!settings.ok()) return limit;
@@ -130,6 +130,7 @@ int Produce(Environment& env, const ProduceOptions& o) {
     auto limit = BatchLimit(*asking.client, o.topic);
     if (!limit.ok()) return FailBrokers(env, limit.status());
     options.brokers = asking.client->brokers();
+    options.security = asking.client->security();
     options.properties["batch.size"] = absl::StrCat(*limit);
   }
   Outcomes outcomes;

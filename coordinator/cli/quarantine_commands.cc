@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/base/system_clock.h"
+#include "coordinator/cli/cluster_acl.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
@@ -125,8 +126,10 @@ std::string Holdings(const QuarantinedTopic& topic) {
 
 int CommitForTopic(Environment& env, client::BlockingClient& client, const QuarantinedTopic& topic,
                    std::vector<std::vector<client::Operation>> multis, const char* json_name, const std::string& text) {
+  const client::Result<ClusterAcl> acl = ClusterAcl::Read(client);
+  if (!acl.ok()) return env.Fail(acl.error(), "the topic " + topic.name);
   for (std::vector<client::Operation>& operations : multis) {
-    const auto outcome = client.Multi(std::move(operations));
+    const auto outcome = client.Multi(acl->Apply(std::move(operations)));
     const client::Error error = outcome.ok() ? outcome->error : outcome.error();
     if (!error.ok()) return env.Fail(error, "the topic " + topic.name);
   }

@@ -9,9 +9,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/cli/broker_access.h"
 #include "coordinator/cli/cluster_text.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/cli/kafka_security.h"
 #include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/cli/reassignment_run.h"
@@ -61,7 +63,7 @@ class MoveCommand {
       : env_(env),
         options_(options),
         name_(std::move(name)),
-        store_(client),
+        store_(client, {options.security->protocol, env.settings.broker_listener}),
         run_(&store_, options, [this](const PartitionMove& move) { moved_.push_back(move); }) {}
 
   int DryRun() {
@@ -253,6 +255,9 @@ int MoveReplicas(Environment& env, const MoveArguments& arguments) {
   client::BlockingClient* client = arguments.dry_run ? env.Reader() : env.Session();
   if (client == nullptr) return kExitUsage;
   ReassignmentOptions options;
+  int code = kExitOk;
+  options.security = BrokerSecurity(env, &code);
+  if (options.security == nullptr) return code;
   options.goal.leaving.insert(arguments.brokers.begin(), arguments.brokers.end());
   options.goal.rebalance = arguments.rebalance;
   options.goal.topics.insert(arguments.topics.begin(), arguments.topics.end());

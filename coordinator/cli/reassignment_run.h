@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -24,6 +25,7 @@ struct ReassignmentOptions {
   size_t max_moves = 10;
   bool cancel = false;  // instead of the goal, take back the moves that an earlier command left running
   absl::Duration broker_timeout = absl::Seconds(3);
+  std::shared_ptr<const KafkaSecurity> security;  // not null
 };
 
 struct PartitionMove {

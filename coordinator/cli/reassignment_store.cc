@@ -175,8 +175,11 @@ ReassignmentStore::~ReassignmentStore() {
 }
 
 absl::Status ReassignmentStore::Lock(const std::string& command) {
-  const auto outcome = client_->Multi(
-      {EnsureZnode("/synod"), client::Operation::Create(kMovesLockPath, command, client::CreateMode::kEphemeral)});
+  const client::Result<ClusterAcl> acl = ClusterAcl::Read(*client_);
+  if (!acl.ok()) return EnsembleFailure(acl.error(), "/synod");
+  acl_ = *acl;
+  const auto outcome = client_->Multi(acl_.Apply(
+      {EnsureZnode("/synod"), client::Operation::Create(kMovesLockPath, command, client::CreateMode::kEphemeral)}));
   const client::Error error = outcome.ok() ? outcome->error : outcome.error();
   locked_ = error.ok();
   if (locked_) return absl::OkStatus();
@@ -226,7 +229,7 @@ absl::StatusOr<std::vector<client::ReadResult>> ReassignmentStore::ReadZnodes(co
 
 absl::Status ReassignmentStore::Commit(std::vector<client::Compare> compares, std::vector<client::Operation> operations,
                                        const std::string& subject) {
-  const auto outcome = client_->Txn(std::move(compares), std::move(operations));
+  const auto outcome = client_->Txn(std::move(compares), acl_.Apply(std::move(operations)));
   const client::Error error = outcome.ok() ? outcome->error : outcome.error();
   if (!error.ok()) return EnsembleFailure(error, subject);
   return outcome->succeeded ? absl::OkStatus() : absl::AbortedError(subject + " is being changed concurrently");
@@ -240,7 +243,7 @@ absl::StatusOr<ClusterLayout> ReassignmentStore::ReadLayout() {
     const ZnodeJson json = ParseZnode(broker.data);
     if (!absl::SimpleAtoi(broker.name, &id) || !ZnodeMember(json, "endpoints").is_array()) continue;
     layout.racks[id] = ZnodeString(ZnodeMember(json, "rack"));
-    layout.addresses[id] = ClientAddress(broker.data.value_or("")).value_or("");
+    layout.addresses[id] = ClientAddress(broker.data.value_or(""), listener_).value_or("");
   }
   // Before the topics: a recovery that ends in between has then written its replica lists.
   SYNOD_ASSIGN_OR_RETURN(const auto recoveries, ReadChildren("/synod/recovery"));

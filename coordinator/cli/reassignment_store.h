@@ -8,9 +8,12 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "coordinator/cli/broker_access.h"
+#include "coordinator/cli/cluster_acl.h"
 #include "coordinator/cli/replica_plan.h"
 #include "coordinator/cli/throttle_edits.h"
 #include "coordinator/client/blocking.h"
@@ -67,7 +70,8 @@ struct BrokerRoles {
 class ReassignmentStore {
  public:
   // `client` must outlive this. Lock and the writes need one with a session.
-  explicit ReassignmentStore(client::BlockingClient* client) : client_(client) {}
+  ReassignmentStore(client::BlockingClient* client, ListenerChoice listener)
+      : client_(client), listener_(std::move(listener)) {}
   ~ReassignmentStore();
   ReassignmentStore(const ReassignmentStore&) = delete;
 
@@ -98,6 +102,8 @@ class ReassignmentStore {
                       const std::string& subject);
 
   client::BlockingClient* const client_;
+  const ListenerChoice listener_;
+  ClusterAcl acl_;  // read by Lock
   bool locked_ = false;
 };
 

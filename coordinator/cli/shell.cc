@@ -6,13 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <iostream>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
-#include "absl/strings/str_split.h"
 #include "coordinator/cli/cli.h"
+#include "coordinator/cli/credential_arguments.h"
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/input.h"
@@ -35,6 +34,7 @@ constexpr char kHelp[] =
     "topic create|list|describe|delete|alter|quarantine|adopt|purge|rebalance|recover\n"
     "group list|describe|reset-offsets|delete   broker list|drain\n"
     "produce TOPIC VALUE ... [-k KEY]    consume TOPIC [--from beginning|end|OFFSET|-N] [--group GROUP] [--until-end]\n"
+    "certs DIRECTORY [--host NAME] [--user NAME]   cluster secure|unsecure\n"
     "help                                COMMAND --help          quit\n"
     "As in zkCli.sh: deleteall, getAcl, setAcl, addauth, sync, getAllChildrenNumber, getEphemerals, listquota,\n"
     "setquota, delquota, addWatch, removewatches, config, close\n";
@@ -122,12 +122,16 @@ bool RunEntered(Environment& env, const std::string& text, int* first_failed) {
   return true;
 }
 
-// Also removes passwords that the file holds.
+// Also removes the passwords that the file holds, at once: the shell may never end in order.
 void LoadHistory(const std::string& file) {
+  struct stat info = {};
+  if (stat(file.c_str(), &info) == 0 && S_ISREG(info.st_mode)) chmod(file.c_str(), 0600);
   read_history(file.c_str());
+  const int lines = history_length;
   for (int i = history_length - 1; i >= 0; --i) {
     if (MayHoldPassword(history_get(history_base + i)->line)) free_history_entry(remove_history(i));
   }
+  if (history_length < lines) write_history(file.c_str());
 }
 
 int RunInteractive(Environment& env) {
@@ -221,15 +225,6 @@ std::vector<std::string> Completions(Environment& env, const std::string& start,
   auto only = client->Exists(out[0], client::ReadStrength::kSession);
   if (only.ok() && only->stat.has_value() && only->stat->num_children > 0) out[0] += "/";
   return out;
-}
-
-bool MayHoldPassword(const std::string& line) {
-  // Not by SplitWords: a line with a typing error holds the password too.
-  const std::string lower = absl::AsciiStrToLower(line);
-  for (const absl::string_view word : absl::StrSplit(lower, absl::ByAnyChar(" \t\n'\"="))) {
-    if (word == "auth" || word == "addauth" || word == "--auth" || word == "--zookeeper-auth") return true;
-  }
-  return absl::StrContains(lower, "digest-password");
 }
 
 int RunShell(Environment& env, bool interactive) {

@@ -14,7 +14,4 @@ int RunShell(Environment& env, bool interactive);
 // `word`.
 std::vector<std::string> Completions(Environment& env, const std::string& start, const std::string& word);
 
-// Whether the line may hold a password, which must not be saved in the history.
-bool MayHoldPassword(const std::string& line);
-
 }  // namespace synod::cli

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "coordinator/cli/cluster_acl.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/subtree.h"
 
@@ -34,7 +35,11 @@ std::string EncodeEntity(const EntitySettings& settings) {
 }
 
 client::Error CreateUserZnode(client::BlockingClient& client, const std::string& path, std::string data) {
-  const auto created = client.Create(path, std::move(data));
+  const client::Result<ClusterAcl> acl = ClusterAcl::Read(client);
+  if (!acl.ok()) return acl.error();
+  client::CreateOptions options;
+  options.acl = acl->For(path);
+  const auto created = client.Create(path, std::move(data), std::move(options));
   return created.ok() ? client::Error() : created.error();
 }
 

@@ -64,7 +64,7 @@ const Plan& FloorPlan() {
       {"coordinator/recipes", {"coordinator/client"}},
       {"coordinator/cli",
        {"coordinator/tls", "coordinator/auth", "coordinator/roster", "coordinator/client", "coordinator/recipes",
-        "coordinator/backup", "coordinator/storage/files", "proto"}},
+        "coordinator/backup", "coordinator/process", "coordinator/storage/files", "proto"}},
 
       {"broker/model", {}},
       {"broker/access", {"broker/model"}},
@@ -110,6 +110,7 @@ const std::vector<HeaderLimit>& HeaderLimits() {
       {"coordinator/interfaces",
        "coordinator/consensus",
        {"coordinator/consensus/types.h", "coordinator/consensus/message.h", "coordinator/consensus/core.h"}},
+      {"coordinator/cli", "coordinator/process", {"coordinator/process/properties.h"}},
       {"coordinator/storage", "coordinator/consensus", {"coordinator/consensus/types.h"}},
       {"coordinator/transport",
        "coordinator/consensus",

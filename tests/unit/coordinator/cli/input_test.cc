@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "absl/strings/str_replace.h"
+#include "coordinator/cli/credential_arguments.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/json_output.h"

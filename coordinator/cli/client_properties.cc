@@ -1,0 +1,38 @@
+#include "coordinator/cli/client_properties.h"
+
+#include <cerrno>
+#include <fstream>
+#include <utility>
+#include <vector>
+
+#include "coordinator/base/status_macros.h"
+#include "coordinator/cli/input.h"
+#include "coordinator/process/properties.h"
+
+namespace synod::cli {
+
+absl::StatusOr<ClientProperties> ClientProperties::Read(const std::string& path) {
+  std::ifstream in(path, std::ios::binary);
+  if (!in.is_open()) return absl::ErrnoToStatus(errno, "cannot open the file");
+  SYNOD_ASSIGN_OR_RETURN(const std::string text, ReadToEnd(in));
+  SYNOD_ASSIGN_OR_RETURN(std::vector<process::Property> lines, process::ParseProperties(text));
+  ClientProperties properties;
+  for (process::Property& line : lines) properties.values_[line.key] = std::move(line.value);
+  return properties;
+}
+
+std::optional<std::string> ClientProperties::Find(const std::string& key) const {
+  const auto found = values_.find(key);
+  return found == values_.end() ? std::nullopt : std::optional(found->second);
+}
+
+bool ClientProperties::HasKeyWithPrefix(const std::string& prefix) const {
+  const auto first = values_.lower_bound(prefix);
+  return first != values_.end() && first->first.starts_with(prefix);
+}
+
+tls::Lookup ClientProperties::lookup() const {
+  return [this](const std::string& key) { return Find(key); };
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,136 @@
+#!/usr/bin/env python3
+"""Brokers connect to the ensemble with TLS, and protect their znodes (A16)."""
+import json
+import os
+import shutil
+import signal
+import sys
+
+from cli_support import TIMEOUT, fails, identity, logs, start_tls_ensemble, write
+from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from pki import STORE_PASSWORD, Authority
+
+
+def start(site, number, settings, chroot="/kafka"):
+    broker = site.broker(number)
+    broker.stop(signal.SIGTERM)
+    return broker.configure([], {"zookeeper.connect": site.coordinator(1).address + chroot, **settings}).start()
+
+
+def refuses_to_start(broker, reason):
+    check(broker.process.wait(DEADLINE_SECONDS) != 0 and reason in broker.log(), f"{broker.name} did not stop with {reason!r}")
+
+
+def check_protected(owner, stranger, scheme):
+    """`owner` and `stranger` are options of synod."""
+    nodes = [node for node in map(json.loads, run("synod", *owner, "export", "/").stdout.splitlines()) if "acl" in node]
+    check(any(node["path"].startswith("/consumers/g/offsets/t/") for node in nodes), f"offsets are among {nodes}")
+    for node in nodes:
+        entries = [entry for entry in node["acl"] if not entry.startswith(scheme)]
+        equal(entries, [] if node["path"].startswith(("/consumers", "/config/users")) else ["world:anyone:r"], node["path"])
+    for command in (("create", "/kafka-acl"), ("create", "/synod/forged"), ("set", "/brokers/topics/t", "x"), ("delete", "/controller"),
+                    ("rm", "-R", "-f", "/brokers"), ("ls", "/consumers"), ("get", "/config/users/alice")):
+        fails(1, "NoAuth", *stranger, *command)
+    run("synod", *stranger, "broker", "list")
+
+
+def use_cluster(options):
+    run("synod", *options, "topic", "create", "t", "--partitions", 2, "--replication-factor", 1)
+    run("synod", *options, "produce", "t", "one")
+    equal(run("synod", *options, "consume", "t", "--from", "beginning", "--until-end", "--group", "g").stdout, "one\n")
+
+
+def ensemble_tls(authority, key_store):
+    return {"zookeeper.ssl.client.enable": "true", "zookeeper.clientCnxnSocket": "org.apache.zookeeper.ClientCnxnSocketNetty",
+            "zookeeper.ssl.keystore.location": key_store, "zookeeper.ssl.keystore.password": STORE_PASSWORD,
+            "zookeeper.ssl.truststore.location": authority.cert}
+
+
+def a_new_cluster_belongs_to_the_brokers_certificate(site):
+    authority = Authority(site.path)
+    [server] = start_tls_ensemble(site, authority.issue("server").pem, authority.cert)
+    shared, host = authority.issue("broker"), authority.issue("host")
+    owner, stranger = (["--servers", f"{server.address}/kafka", *identity(certificate)] for certificate in (shared, host))
+    site.synod(*identity(shared), "create", "-p", "/kafka/config/users/alice", "{}")
+    settings = {**ensemble_tls(authority, shared.pkcs12()), "zookeeper.set.acl": "true"}
+    for broker in [start(site, number, settings) for number in (1, 2)]:
+        check("zookeeper." not in broker.wait_ready().log(), f"{broker.name} has no warning")
+    use_cluster(stranger)
+    run("synod", *owner, "broker", "drain", 2)
+    run("synod", *owner, "user", "quota", "bob", "--produce", "1M")
+    check_protected(owner, stranger, "x509:CN=broker:")
+    fails(1, "NoAuth", *identity(host), "--servers", server.address, "rm", "-R", "-f", "/kafka")
+    refuses_to_start(start(site, 3, {**settings, **ensemble_tls(authority, host.pkcs12())}), "belongs to x509:CN=broker")
+    refuses_to_start(start(site, 4, {"zookeeper.set.acl": "true"}), "the broker needs an identity")
+
+
+def a_running_cluster_is_secured_and_opened_again(site):
+    [server] = site.start_ensemble(1)
+    secret = write(site.path, "broker.auth", "kafka:broker-password\n")
+    stranger = ["--servers", f"{server.address}/kafka", *TIMEOUT]
+    owner = [*stranger, "--auth-file", secret]
+    known = {"synod.zookeeper.auth.file": secret}
+    protecting = {**known, "zookeeper.set.acl": "true"}
+    start(site, 1, {}).wait_ready()
+    use_cluster(stranger)
+    run("synod", *stranger, "create", "-p", "/config/users/alice", "{}")
+    fails(1, "no broker runs with zookeeper.set.acl=true", *owner, "cluster", "secure")
+    refuses_to_start(start(site, 2, protecting), "would lock out broker 1")
+    start(site, 1, known).wait_ready()
+    logs(start(site, 2, protecting).wait_ready(), "run `synod cluster secure`")
+    typo = {**protecting, "synod.zookeeper.auth.file": write(site.path, "typo.auth", "kafka:broker-pasword\n")}
+    refuses_to_start(start(site, 3, typo), "digest:kafka with another password")
+    fails(1, "restart these brokers with zookeeper.set.acl=true: 1", *owner, "cluster", "secure")
+    start(site, 1, protecting).wait_ready()
+    fails(1, "NoAuth", *stranger, "cluster", "secure")
+    # A znode that it may not change stops the first run halfway.
+    other = ["--auth", "digest:other:password"]
+    run("synod", *stranger, *other, "create", "/config/foreign", "--acl", "auth::a,world:anyone:r")
+    fails(1, "run the command again", *owner, "cluster", "secure")
+    run("synod", *owner, *other, "cluster", "secure")
+    equal(json.loads(run("synod", *owner, "--json", "cluster", "secure").stdout)["changed"], 0, "changes of a second run")
+    run("synod", *stranger, "topic", "create", "later")
+    check_protected(owner, stranger, "digest:kafka:")
+    check(all("broker-pas" not in host.log() for host in site.hosts()), "no log has the password")
+
+    fails(1, "zookeeper.set.acl=false: 1, 2", *owner, "cluster", "unsecure")
+    site.broker(2).stop(signal.SIGTERM)
+    start(site, 1, known).wait_ready()
+    run("synod", *owner, "cluster", "unsecure")
+    start(site, 1, {}).wait_ready()
+    run("synod", *stranger, "topic", "delete", "later")
+    run("synod", *stranger, "ls", "-R", "/consumers")
+
+
+def without_a_chroot_other_znodes_are_left_alone(site):
+    site.start_ensemble(1)
+    site.synod("create", "/app")
+    secret = write(site.path, "broker.auth", "kafka:broker-password\n")
+    logs(start(site, 1, {"synod.zookeeper.auth.file": secret, "zookeeper.set.acl": "true"}, "").wait_ready(), "no chroot and / is open")
+    check("/ is open" in site.synod("--auth-file", secret, "cluster", "secure").stderr, "the command warns too")
+    site.synod("create", "/app/child")
+    site.synod("create", "/brokers/forged", code=1)
+    broker = site.broker(2).configure(site.coordinators.values(), {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"})
+    logs(broker.start(), "every client of the ensemble can change Kafka's ACLs")
+
+
+def a_broker_explains_tls_failures_and_reloads(site):
+    old, new = Authority(site.path, "old"), Authority(site.path, "new")
+    [server] = start_tls_ensemble(site, old.issue("server-1").pem, old.cert)
+    refuses_to_start(start(site, 2, {"zookeeper.connection.timeout.ms": 4000}), "the port requires TLS")
+    keys, trust = shutil.copy(old.issue("broker-old").pem, f"{site.path}/keys"), shutil.copy(old.cert, f"{site.path}/trust")
+    broker = start(site, 1, {**ensemble_tls(old, keys), "zookeeper.ssl.truststore.location": trust}).wait_ready()
+    server.stop()
+    start_tls_ensemble(site, new.issue("server-2").pem, new.cert)
+    logs(broker, "untrusted issuer")
+    renewed = new.issue("broker-new")
+    os.replace(shutil.copy(renewed.pem, f"{keys}.new"), keys)
+    os.replace(shutil.copy(new.cert, f"{trust}.new"), trust)
+    options = ["--servers", f"{server.address}/kafka", *identity(renewed), "--brokers", broker.address]
+    eventually(lambda: run("synod", *options, "topic", "create", "t", code=None).returncode == 0, "the broker writes again",
+               DEADLINE_SECONDS)
+
+
+if __name__ == "__main__":
+    sys.exit(main("broker-znodes", [a_new_cluster_belongs_to_the_brokers_certificate, a_running_cluster_is_secured_and_opened_again,
+                                    without_a_chroot_other_znodes_are_left_alone, a_broker_explains_tls_failures_and_reloads]))
