@@ -87,7 +87,7 @@ def each_failure_says_which_it_is(site):
     logs(server, "unknown_ca")
     equal(run("synod", "--servers", named, *identity(alice), "get", "--raw", "/a").stdout, "", "the refused writes were not applied")
     fails(3, "refused this side's certificate: it has expired", "--servers", named,
-         , *identity(authority.issue("old", days=(-10, -1))), "get", "/a")
+          *identity(authority.issue("old", days=(-10, -1))), "get", "/a")
     fails(2, "--key needs --cert", "--key", alice.key, "get", "/a")
     fails(2, "--cacert", "--cacert", os.path.join(site.path, "missing"), "get", "/a")
 
