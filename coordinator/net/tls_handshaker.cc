@@ -2,6 +2,7 @@
 
 #include <asio/steady_timer.hpp>
 #include <atomic>
+#include <deque>
 #include <map>
 #include <set>
 #include <utility>
@@ -21,6 +22,8 @@ constexpr size_t kClientHelloBytesMax = 16 << 10;
 constexpr size_t kHandshakeBytesMax = 256 << 10;
 // How long a refused connection stays open, so that a reset does not overtake the alert.
 constexpr absl::Duration kAlertLinger = absl::Seconds(1);
+// ClientHellos in the worker's queue; enough to keep it busy.
+constexpr size_t kQueuedHellosMax = 8;
 
 // The part of a handshake that the worker thread uses. The loop leaves it alone from Compute until Computed.
 struct HandshakeWork {
@@ -173,8 +176,26 @@ class ThreadedHandshaker final : public TlsHandshaker {
       if (const absl::Status header = CheckClientHelloHeader(tls.received); !header.ok())
         return Refuse(handshake, tls::kHandshakeAlert, header);
       if (tls.received.size() < kHelloHeaderBytes) return WaitForInput(handshake);
+      hellos_.emplace_back(handshake);
+      return AnswerHellos();
     }
     Compute(handshake);
+  }
+
+  // Handshakes that have begun overtake new ones. Otherwise each one in a large burst would get its first step and time
+  // out before its second.
+  void AnswerHellos() {
+    for (; !hellos_.empty() && queued_hellos_ < kQueuedHellosMax; hellos_.pop_front()) {
+      const Handshake handshake = hellos_.front().lock();
+      if (handshake == nullptr || handshake->ended) continue;
+      ++queued_hellos_;
+      Compute(handshake);
+      auto next = scope_.Bind([this] {
+        --queued_hellos_;
+        AnswerHellos();
+      });
+      worker_.Post([this, next] { loop_->Post(next); });
+    }
   }
 
   // The worker gets no reference to the stream, which must be destroyed on the loop.
@@ -259,6 +280,8 @@ class ThreadedHandshaker final : public TlsHandshaker {
   process::Loop* const loop_;
   const HandshakeLimits limits_;
   std::set<Handshake> pending_;
+  std::deque<std::weak_ptr<PendingHandshake>> hellos_;  // not yet given to the worker
+  size_t queued_hellos_ = 0;
   size_t accepted_ = 0;
   std::map<asio::ip::address, size_t> accepted_by_address_;
   std::map<const tls::Context*, std::weak_ptr<TlsStreamGroup>> groups_;
