@@ -7,12 +7,17 @@ import contextlib
 import re
 import select
 import subprocess
+import sys
 import tempfile
 from collections import defaultdict
 from pathlib import Path
 
 import key_samples
 from harness import TIMEOUT, check, equal, eventually, program, run
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "security"))
+
+import pki  # noqa: E402
 
 # Added to every file: if the server does not warn about this key, its silence about the others means nothing.
 CONTROL = "compatibility.control.key"
@@ -59,6 +64,7 @@ def missing(entries, scratch):
         files[name, number].append(line)
     for (name, number), lines in files.items():
         directory = Path(tempfile.mkdtemp(dir=scratch))
+        pki.Authority(directory, "tls")
         warnings = WARNINGS[name](directory, [line.replace("@DIR@", str(directory)) for line in lines])
         named = set(re.findall(r"[\w.]*\w", " ".join(warnings)))
         check(CONTROL in named, f"{name} does not warn about the unknown key {CONTROL}; adapt config_keys.py to how it reports one")

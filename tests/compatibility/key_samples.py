@@ -1,7 +1,7 @@
 """A valid value for every configuration key that has an effect. Read only when a release is recorded.
 
 Each string is one configuration file; keys that exclude each other, or are other names of one key, are in different files. @DIR@ is a
-scratch directory.
+scratch directory, and @DIR@/tls.pem holds a key and its certificate.
 """
 
 COORDINATOR = ["""
@@ -25,9 +25,12 @@ dataDir=@DIR@ clientPort=12700 clientPortAddress=127.0.0.1 grpcPort=12701 diskRe
 dynamicConfigFile=@DIR@/dynamic adminPort=12704 connectionMaxTokens=100 connectionTokenFillTime=1 connectionTokenFillCount=1
 sessionlessCnxnTimeout=10000 zookeeper.snapCount=100000
 """, """
-dataDir=@DIR@ clientPort=12700 clientPortAddress=127.0.0.1 diskReserveMb=1 preAllocSize=1024 admin.serverPort=12704
-secureClientPort=-1 client.portUnification=false client.certReload=false admin.forceHttps=false admin.portUnification=false
-admin.needClientAuth=false metricsProvider.httpsPort=-1
+dataDir=@DIR@ diskReserveMb=1 preAllocSize=1024 admin.serverPort=12704 secureClientPort=12700 secureClientPortAddress=127.0.0.1
+ssl.keyStore.location=@DIR@/tls.pem ssl.trustStore.location=@DIR@/tls.pem client.portUnification=false client.certReload=true
+outstandingHandshake.limit=100 netty.server.outstandingHandshake.limit=100 admin.forceHttps=true admin.portUnification=false
+admin.needClientAuth=true ssl.quorum.keyStore.location=@DIR@/tls.pem ssl.quorum.trustStore.location=@DIR@/tls.pem
+metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider metricsProvider.httpHost=127.0.0.1
+metricsProvider.httpsPort=12705 metricsProvider.ssl.keyStore.location=@DIR@/tls.pem metricsProvider.ssl.need.client.auth=false
 """, """
 dataDir=@DIR@ clientPort=12700 grpcPort=12701 admin.serverPort=12704 diskReserveMb=1 preAllocSize=1024
 java.security.auth.login.config=@DIR@/jaas sasl.serverconfig=Server sessionRequireClientSASLAuth=true requireClientAuthScheme=sasl
@@ -60,7 +63,8 @@ log.roll.ms=100000 zookeeper.set.acl=false zookeeper.ssl.client.enable=false
 """, """
 node.id=1 zookeeper.connect=127.0.0.1:12700 log.dir=@DIR@ log.retention.minutes=10 log.roll.hours=1 security.inter.broker.protocol=PLAINTEXT
 """, """
-broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ log.retention.hours=1
+broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ log.retention.hours=1 synod.admin.ssl.enable=true
+synod.admin.ssl.keystore.location=@DIR@/tls.pem synod.admin.ssl.client.auth=none synod.admin.users=CN=admin
 authorizer.class.name=kafka.security.authorizer.AclAuthorizer super.users=User:admin allow.everyone.if.no.acl.found=false
 """]
 
