@@ -1,4 +1,5 @@
 # TLS, authentication and authorization, with real processes and real clients. Each NAME_test.py is a suite.
+# peer_tls and tls_stores cover A6 and A7.
 file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
 foreach(script ${scripts})
   string(REGEX REPLACE "_test\\.py$" "" name ${script})
