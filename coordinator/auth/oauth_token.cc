@@ -41,6 +41,13 @@ TokenJson ParseTokenSegment(std::string_view segment) {
   return absl::WebSafeBase64Unescape(Sv(segment), &text) ? ParseTokenJson(text) : TokenJson();
 }
 
+// cjose ends the process on some malformed base64, so it is given only the canonical form. Empty: `text` is no base64.
+std::string CanonicalBase64Url(std::string_view text) {
+  std::string bytes;
+  if (!absl::WebSafeBase64Unescape(Sv(text), &bytes) && !absl::Base64Unescape(Sv(text), &bytes)) return "";
+  return absl::WebSafeBase64Escape(bytes);
+}
+
 // Empty: it is missing, or no string.
 std::string TextMember(const TokenJson& object, const std::string& name) {
   const auto member = object.find(name);
@@ -104,6 +111,7 @@ struct SigningKeys::Key {
   std::string kind;       // as KeyKindOfAlgorithm
   std::string algorithm;  // empty: any of its kind
   std::unique_ptr<cjose_jwk_t, decltype(&cjose_jwk_release)> jwk;
+  size_t signature_bytes = 0;  // a signature of another size is not shown to cjose
 };
 
 absl::StatusOr<SigningKeys> SigningKeys::Parse(std::string_view jwks) {
@@ -118,11 +126,11 @@ absl::StatusOr<SigningKeys> SigningKeys::Parse(std::string_view jwks) {
     if (entry.contains("use") && TextMember(entry, "use") != "sig") continue;
     if (entry.contains("key_ops") && !MemberHolds(entry, "key_ops", "verify")) continue;
     const bool rsa = type == "RSA";
-    if (TextMember(entry, rsa ? "n" : "x").empty() || TextMember(entry, rsa ? "e" : "y").empty()) continue;
-    TokenJson public_part;
-    for (const char* name : {"kty", "n", "e", "crv", "x", "y"}) {
-      if (std::string value = TextMember(entry, name); !value.empty()) public_part[name] = std::move(value);
-    }
+    const std::string first = CanonicalBase64Url(TextMember(entry, rsa ? "n" : "x"));
+    const std::string second = CanonicalBase64Url(TextMember(entry, rsa ? "e" : "y"));
+    if (first.empty() || second.empty()) continue;
+    const TokenJson public_part = {
+        {"kty", type}, {"crv", TextMember(entry, "crv")}, {rsa ? "n" : "x", first}, {rsa ? "e" : "y", second}};
     const std::string text = public_part.dump(-1, ' ', false, TokenJson::error_handler_t::replace);
     cjose_err error = {};
     Key key = {TextMember(entry, "kid"),
@@ -130,7 +138,10 @@ absl::StatusOr<SigningKeys> SigningKeys::Parse(std::string_view jwks) {
                TextMember(entry, "alg"),
                {cjose_jwk_import(text.data(), text.size(), &error), &cjose_jwk_release}};
     ERR_clear_error();
-    if (key.jwk == nullptr || (rsa && cjose_jwk_get_keysize(key.jwk.get(), &error) < kRsaBitsMin)) continue;
+    if (key.jwk == nullptr) continue;
+    const size_t bits = cjose_jwk_get_keysize(key.jwk.get(), &error);
+    if (rsa && bits < kRsaBitsMin) continue;
+    key.signature_bytes = (bits + 7) / 8 * (rsa ? 1 : 2);
     keys.keys_.push_back(std::make_shared<const Key>(std::move(key)));
   }
   return keys;
@@ -149,14 +160,17 @@ absl::StatusOr<VerifiedToken> SigningKeys::Verify(std::string_view token, const 
                                                    " is not allowed; use RS256, PS256, ES256 or a longer one"));
   }
   if (header.contains("crit")) return absl::UnauthenticatedError("the token has a critical header extension");
-  if (segments[1].empty() || segments[2].empty())
-    return absl::UnauthenticatedError("the token has no claims or no signature");
+  for (const std::string_view segment : segments) {
+    if (segment.empty() || CanonicalBase64Url(segment) != segment)
+      return absl::UnauthenticatedError("a part of the token is empty, or is not unpadded base64url");
+  }
   const std::string id = TextMember(header, "kid");
   bool known = false;
   for (const std::shared_ptr<const Key>& key : keys_) {
     if (!id.empty() && key->id != id) continue;
     known = true;
     if (key->kind != kind || (!key->algorithm.empty() && key->algorithm != algorithm)) continue;
+    if (segments[2].size() * 3 / 4 != key->signature_bytes) continue;
     if (IsSignedBy(token, key->jwk.get())) return CheckClaims(ParseTokenSegment(segments[1]), rules, now);
   }
   if (known && !id.empty()) return absl::UnauthenticatedError("the token's signature is wrong");

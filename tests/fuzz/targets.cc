@@ -21,6 +21,7 @@ const std::vector<Target>& Targets() {
       {"kafka_frames", RunKafkaFrames, 0, KafkaFramesSeeds},
       {"kafka_sasl", RunKafkaSasl, 0, KafkaSaslSeeds},
       {"record_batch", RunRecordBatch, 0, RecordBatchSeeds},
+      {"sasl_message", RunSaslMessage, 0, SaslMessageSeeds},
       {"partition_log", RunPartitionLog, 0, PartitionLogSeeds},
       {"broker_file", RunBrokerFile, 0, BrokerFileSeeds},
       {"znode", RunZnode, 0, ZnodeSeeds},

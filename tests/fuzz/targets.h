@@ -77,6 +77,9 @@ std::vector<Seed> KafkaSaslSeeds();
 // A batch of a producer.
 void RunRecordBatch(const Target& target, std::string_view input);
 std::vector<Seed> RecordBatchSeeds();
+// Messages of PLAIN, SCRAM or OAUTHBEARER, one a line; also a credential, a key set or a token response.
+void RunSaslMessage(const Target& target, std::string_view input);
+std::vector<Seed> SaslMessageSeeds();
 
 // ---- brokers ----
 

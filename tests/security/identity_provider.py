@@ -24,12 +24,16 @@ def _number(value, size=None):
 
 
 class SigningKey:
-    def __init__(self, key_id, rsa_bits=None, **members):
+    def __init__(self, key_id, rsa_bits=None, curve=None, **members):
         self.id, self.algorithm = key_id, "RS256" if rsa_bits else "ES256"
-        self.private = rsa.generate_private_key(65537, rsa_bits) if rsa_bits else ec.generate_private_key(ec.SECP256R1())
+        self.private = rsa.generate_private_key(65537, rsa_bits) if rsa_bits else ec.generate_private_key(curve or ec.SECP256R1())
         public = self.private.public_key().public_numbers()
-        self.jwk = {"kid": key_id, **members, **({"kty": "RSA", "n": _number(public.n), "e": _number(public.e)} if rsa_bits else
-                                                 {"kty": "EC", "crv": "P-256", "x": _number(public.x, 32), "y": _number(public.y, 32)})}
+        if rsa_bits:
+            self.jwk = {"kty": "RSA", "n": _number(public.n), "e": _number(public.e)}
+        else:
+            size = (public.curve.key_size + 7) // 8
+            self.jwk = {"kty": "EC", "crv": f"P-{public.curve.key_size}", "x": _number(public.x, size), "y": _number(public.y, size)}
+        self.jwk.update(kid=key_id, **members)
 
     def token(self, subject="alice", algorithm=None, headers=None, **changes):
         """A valid token, but for `changes`; a claim of None is left out."""

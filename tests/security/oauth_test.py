@@ -8,6 +8,7 @@ import time
 
 import pki
 from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ec
 from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from identity_provider import AUDIENCE, CLIENT_SECRET, LOGIN_MODULE, IdentityProvider, SigningKey, base64url
 from kafka import KafkaProducer
@@ -40,12 +41,14 @@ def only_valid_tokens_pass(site):
     site.start_ensemble(1)
     key, curve = SigningKey("rsa", 2048), SigningKey("ec", alg="ES256")
     weak, encryption = SigningKey("weak", 1024), SigningKey("enc", use="enc")
-    with IdentityProvider([key, curve, weak, encryption]) as provider:
+    long_curve = SigningKey("p521", curve=ec.SECP521R1())
+    with IdentityProvider([key, curve, long_curve, weak, encryption]) as provider:
         broker = configure(site, provider, {"sasl.oauthbearer.expected.audience": f"other, {AUDIENCE}", BACKOFF_MAX: 3_600_000,
                                             "sasl.oauthbearer.clock.skew.seconds": 600}).start().wait_ready()
         good, now = key.token(), int(time.time())
         eventually(lambda: login(broker, good), "a valid token is accepted", DEADLINE_SECONDS)
         accepted = {"ES256": curve.token(), "PS256": key.token(algorithm="PS256"), "RS512": key.token(algorithm="RS512"),
+                    "ES512": long_curve.token(algorithm="ES512"),
                     "no key id": curve.token(headers={}), "several audiences": key.token(aud=["x", AUDIENCE]),
                     "expired within the skew": key.token(exp=now - 5), "early within the skew": key.token(nbf=now + 500)}
         equal([name for name, token in accepted.items() if not login(broker, token)], [], "valid tokens that were refused")
@@ -59,6 +62,8 @@ def only_valid_tokens_pass(site):
             "CVE-2026-33557: HMAC with the public key": forged(good, {"alg": "HS256", "kid": "rsa"},
                                                                lambda text: hmac.digest(public, text, "sha256")),
             "CVE-2026-33557: other claims": f"{header}.{key.token('admin').split('.')[1]}.{signature}",
+            "malformed base64, on which cjose aborts": good.rpartition(".")[0] + ".A=",
+            "short signature": forged(good, {"alg": "PS256", "kid": "rsa"}, lambda _: b"x"),
             "CVE-2026-33557: foreign key": foreign.token(), "its own key": foreign.token(headers={"jwk": foreign.jwk}),
             "CVE-2026-110952: other issuer": key.token(iss="https://other.invalid"), "CVE-2026-110952: no issuer": key.token(iss=None),
             "CVE-2026-110952: other audience": key.token(aud=AUDIENCE + "2"), "CVE-2026-110952: no audience": key.token(aud=None),
@@ -84,7 +89,7 @@ def keys_rotate_and_outlast_an_outage(site):
         eventually(lambda: login(broker, old.token(name="alice")), "the provider is back", DEADLINE_SECONDS)
         equal(login(broker, old.token()), False, "a token without the configured claim")
         provider.failing, provider.keys, reads = True, [new], provider.key_reads
-        eventually(lambda: not login(broker, new.token(name="alice")) and provider.key_reads > reads + 1, "refreshes fail", DEADLINE_SECONDS)
+        eventually(lambda: not login(broker, new.token(name="alice")) and provider.key_reads > reads + 1, "reads fail", DEADLINE_SECONDS)
         equal(login(broker, old.token(name="alice")), True, "the last keys during an outage")
         provider.failing = False
         eventually(lambda: login(broker, new.token(name="alice")), "the new key is accepted", DEADLINE_SECONDS)
