@@ -25,6 +25,15 @@ size_t RecordBytes(const protocol::FetchResponse& response) {
   return bytes;
 }
 
+// Zero if the client is within its quota.
+int32_t ThrottleMs(Throttler::Direction* direction, const Quota& quota, absl::Duration now) {
+  const absl::Duration delay = direction->meters.Delay(quota.meter, quota.rate, now);
+  const int64_t ms = std::min<int64_t>(absl::ToInt64Milliseconds(absl::Ceil(delay, absl::Milliseconds(1))), INT32_MAX);
+  direction->throttled_responses += ms > 0 ? 1 : 0;
+  direction->throttled_ms += static_cast<uint64_t>(ms);
+  return static_cast<int32_t>(ms);
+}
+
 }  // namespace
 
 void Throttler::Configure(const auth::KafkaEntity& entity, const std::map<std::string, std::string>& config) {
@@ -36,21 +45,14 @@ void Throttler::Configure(const auth::KafkaEntity& entity, const std::map<std::s
   fetch_.quotas.Set(entity, rate(auth::kConsumerByteRate));
 }
 
-int32_t Throttler::ThrottleMs(Direction* direction, const Quota& quota) const {
-  const absl::Duration delay = direction->meters.Delay(quota.meter, quota.rate, clock_->Monotonic());
-  const int64_t ms = std::min<int64_t>(absl::ToInt64Milliseconds(absl::Ceil(delay, absl::Milliseconds(1))), INT32_MAX);
-  direction->throttled_responses += ms > 0 ? 1 : 0;
-  direction->throttled_ms += static_cast<uint64_t>(ms);
-  return static_cast<int32_t>(ms);
-}
-
 template <typename Response, typename BytesOf>
 void Throttler::Meter(Direction* direction, const Quota& quota, BytesOf bytes_of,
                       handlers::Respond<Response>* respond) {
   *respond = [this, direction, quota, bytes_of, next = std::move(*respond)](const Response& response) mutable {
+    const absl::Duration now = clock_->Monotonic();
     if (const size_t bytes = bytes_of(response); bytes > 0)
-      direction->meters.Charge(quota.meter, static_cast<int64_t>(bytes), clock_->Monotonic());
-    const int32_t ms = ThrottleMs(direction, quota);
+      direction->meters.Charge(quota.meter, static_cast<int64_t>(bytes), now);
+    const int32_t ms = ThrottleMs(direction, quota, now);
     if (ms == 0) return next(response);
     Response throttled = response;
     throttled.throttle_time_ms = ms;
@@ -71,7 +73,7 @@ bool Throttler::MeterFetch(const handlers::RequestInfo& info, protocol::FetchReq
   const std::optional<Quota> quota = QuotaOf(fetch_.quotas, info);
   if (!quota) return true;
   // Otherwise every new connection would get records, however far the client is over its quota.
-  if (const int32_t ms = ThrottleMs(&fetch_, *quota); ms > 0) {
+  if (const int32_t ms = ThrottleMs(&fetch_, *quota, clock_->Monotonic()); ms > 0) {
     protocol::FetchResponse empty;
     empty.throttle_time_ms = ms;
     (*respond)(empty);

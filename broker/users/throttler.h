@@ -46,8 +46,6 @@ class Throttler {
   const Direction& fetch() const { return fetch_; }
 
  private:
-  // Zero if the client is within its quota.
-  int32_t ThrottleMs(Direction* direction, const Quota& quota) const;
   template <typename Response, typename BytesOf>
   void Meter(Direction* direction, const Quota& quota, BytesOf bytes_of, handlers::Respond<Response>* respond);
 
