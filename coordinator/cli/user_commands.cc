@@ -59,9 +59,11 @@ absl::StatusOr<std::string> OnlyLineOf(std::istream& in) {
   std::string first;
   lines.Next(&first);
   for (std::string more; lines.Next(&more);) {
-    if (!more.empty()) return absl::InvalidArgumentError("expected one line, with the password");
+    if (!absl::StripAsciiWhitespace(more).empty())
+      return absl::InvalidArgumentError("expected one line, with the password");
   }
   if (!lines.status().ok()) return lines.status();
+  if (first.ends_with('\r')) first.pop_back();
   return first;
 }
 
@@ -110,6 +112,8 @@ int SetUserPassword(Environment& env, const UserArguments& a, bool is_new) {
   if (read->empty()) return env.UsageError(source + ": the password is empty");
   if (!IsUtf8(*read) || read->find('\0') != std::string::npos)
     return env.UsageError(source + ": the password is not UTF-8 text");
+  if (absl::StripAsciiWhitespace(*read).size() != read->size())
+    env.Notice("the white space at the start or end of the line is part of the password");
   const Secret password(*read);
   const int code = EditEntity(env, EntityOf(a), [&](EntitySettings* settings) -> int {
     std::map<auth::ScramHash, int32_t> old = CredentialsIn(*settings);

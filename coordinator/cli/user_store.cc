@@ -43,8 +43,7 @@ client::Error CreateUserZnode(client::BlockingClient& client, const std::string&
   return created.ok() ? client::Error() : created.error();
 }
 
-int CreateAncestors(Environment& env, const std::string& path) {
-  client::BlockingClient* const client = env.Session();
+int CreateAncestors(Environment& env, client::BlockingClient* client, const std::string& path) {
   if (client == nullptr) return kExitUsage;
   for (size_t end = path.find('/', 1); end != std::string::npos; end = path.find('/', end + 1)) {
     const std::string ancestor = path.substr(0, end);
@@ -63,7 +62,7 @@ int CreateChrootIfMissing(Environment& env, client::BlockingClient& client) {
   if (const auto root = client.Get("/"); root.ok() || root.error().code != client::ErrorCode::kNoNode) return kExitOk;
   Environment outside(env.settings, env.io);
   outside.settings.servers.resize(env.settings.servers.size() - chroot.size());
-  const int code = CreateAncestors(outside, chroot + "/");
+  const int code = CreateAncestors(outside, outside.Session(), chroot + "/");
   outside.CloseSession();
   return code;
 }
@@ -123,7 +122,7 @@ int EditEntity(Environment& env, const auth::KafkaEntity& entity, absl::Function
       if (!written.ok()) error = written.error();
     } else {
       if (const int code = CreateChrootIfMissing(env, *client); code != kExitOk) return code;
-      if (const int code = CreateAncestors(env, path); code != kExitOk) return code;
+      if (const int code = CreateAncestors(env, client, path); code != kExitOk) return code;
       error = CreateUserZnode(*client, path, EncodeEntity(after));
     }
     if (error.ok()) break;

@@ -117,8 +117,9 @@ def the_command_line_manages_users(site):
     synod(site, "user", "quota", user, "--produce", "0", code=2)
     file = os.path.join(site.path, "password")
     with open(file, "wb") as out:
-        out.write(b"\xef\xbb\xbf new secret \r\n")
-    synod(site, "user", "passwd", user, "--password-file", file, "--mechanism", "SCRAM-SHA-512")
+        out.write(b"\xef\xbb\xbf new secret \r\n \r\n")
+    done = synod(site, "user", "passwd", user, "--password-file", file, "--mechanism", "SCRAM-SHA-512")
+    check("white space" in done.stderr, "a notice about the spaces")
     eventually(lambda: scram_login(broker, user, " new secret ", 512), "the new password is accepted", DEADLINE_SECONDS)
     equal([scram_login(broker, user, PASSWORD, bits) for bits in (256, 512)], [False, False], "logins with the old password")
     quotas = [{"user": user, "producer_byte_rate": 1 << 20}, {"user": user, "client_id": None, "consumer_byte_rate": 2048}]
