@@ -1,19 +1,13 @@
 #!/usr/bin/python3
-"""A14: ACLs as they are stored, changed and kept, and the tools that manage them."""
+"""A14: ACLs as they are stored, changed and kept."""
 import json
-import os
-import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import kafka_site
-from harness import CLIENTS, DEADLINE_SECONDS, ROOT, check, equal, eventually, main, run
+from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from kafka_acl_site import DENIALS, EVERY_ACL, connect, create_topics, creation, filter_of, grant, listed, produce, revoke, settings, start
 from kafka_wire import errors
-
-sys.path.append(os.path.join(ROOT, "tests", "interop", "kafka"))
-
-import drivers  # noqa: E402
 
 DENIED = {DENIALS["Topic"]}
 INVALID_REQUEST, POLICY_VIOLATION, SECURITY_DISABLED = 42, 44, 54
@@ -24,14 +18,6 @@ def kafka_json(permission, user):
     """As Kafka 3.9 writes it."""
     entry = {"principal": f"User:{user}", "permissionType": permission, "operation": "Write", "host": "*"}
     return json.dumps({"acls": [entry], "version": 1})
-
-
-def client_properties(site, user):
-    path = os.path.join(site.path, f"{user}.properties")
-    with open(path, "w", encoding="utf-8") as file:
-        entry = kafka_site.password_entry(kafka_site.PLAIN_MODULE, user)
-        file.write(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={entry}\n")
-    return path
 
 
 def test_cve_2024_27309_removing_one_acl_keeps_the_others(site):
@@ -146,61 +132,6 @@ def test_an_unreadable_znode_denies(site):
         equal(produce(connect(broker, "alice"), topic), DENIED, f"{path} is closed to the broker")
 
 
-def test_kafka_acls_tool(site):
-    (broker,) = start(site)
-    create_topics(connect(broker, "admin"), "orders-eu")
-    for version in drivers.JAVA_VERSIONS:
-        def lines(user, *commands):
-            common = ["--bootstrap-server", kafka_site.address(broker, "SASL_PLAINTEXT"), "--command-config", client_properties(site, user)]
-            return "".join("\t".join([*common, *command.split()]) + "\n" for command in commands)
-
-        producer = "--allow-principal User:alice --producer --topic orders- --resource-pattern-type prefixed"
-        script = lines("admin", f"--add {producer}", "--add --allow-principal User:bob --consumer --topic * --group g",
-                       "--add --deny-principal User:bob --deny-host 10.0.0.1 --cluster", "--list",
-                       "--list --topic orders-eu --resource-pattern-type match", f"--remove --force {producer}",
-                       "--remove --force --cluster --group g --topic *", "--list") + lines("alice", "--list")
-        tool = "kafka.admin.AclCommand" if version.startswith("3.") else "org.apache.kafka.tools.AclCommand"
-        done = subprocess.run([*drivers.tools(version, os.path.join(CLIENTS, "kafka")), tool], input=script, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=4 * DEADLINE_SECONDS, check=False)
-        outputs = done.stdout.split("=====")
-        equal(len(outputs), 9, done.stdout)
-        equal([outputs[step].count("principal=") for step in (3, 4, 7)], [7, 5, 0], done.stdout)
-        check("(principal=User:bob, host=10.0.0.1, operation=ALL, permissionType=DENY)" in outputs[3], outputs[3])
-        check("ClusterAuthorizationException" in outputs[8], outputs[8])
-
-
-def test_synod_topic_acl(site):
-    (broker,) = start(site)
-    create_topics(connect(broker, "admin"), "orders")
-
-    def synod(user, command, **options):
-        return site.synod("--command-config", client_properties(site, user), *command.split(), **options)
-
-    def acls(command):
-        return [" ".join(json.loads(line).values()) for line in synod("admin", f"--json topic acl {command}").stdout.splitlines()]
-
-    synod("alice", "produce orders", stdin="early\n", code=1)
-    check("not authorized" in synod("alice", "topic acl add --allow-principal User:alice --cluster", code=1).stderr, "the reason")
-    equal(acls("add --allow-principal User:alice --producer --topic ord --resource-pattern-type prefixed"),
-          [f"Topic ord prefixed User:alice Allow {operation} *" for operation in ("Create", "Describe", "Write")])
-    equal(acls("add --allow-principal User:bob --consumer --topic orders --group g"),
-          ["Group g literal User:bob Allow Read *", *(f"Topic orders literal User:bob Allow {name} *" for name in ("Describe", "Read"))])
-    denial = ["Cluster kafka-cluster literal User:* Deny ClusterAction 10.0.0.1"]
-    equal(acls("add --deny-principal User:* --deny-host 10.0.0.1 --operation CLUSTER_ACTION --cluster"), denial)
-    synod("alice", "produce orders", stdin="hello\n")
-    consumer = ["kcat", "-b", kafka_site.address(broker, "SASL_PLAINTEXT"), "-Xsecurity.protocol=SASL_PLAINTEXT", "-Xsasl.mechanism=PLAIN",
-                "-Xsasl.username=bob", f"-Xsasl.password={kafka_site.password_of('bob')}", "-Xauto.offset.reset=earliest", "-c1", "-G", "g"]
-    equal(subprocess.run([*consumer, "orders"], capture_output=True, text=True, timeout=DEADLINE_SECONDS, check=True).stdout, "hello\n")
-    equal([len(acls(f"list {words}")) for words in ("", "--topic orders", "--topic orders --resource-pattern-type match")], [7, 2, 5])
-    equal(acls("list --principal User:*"), denial)
-    for words in ("add --topic t", "add --allow-principal alice --topic t", "add --allow-principal User:a --operation Write --group g",
-                  "add --allow-principal User:a --consumer --topic t", "remove --topic orders"):
-        synod("admin", f"topic acl {words}", code=2)
-    equal(len(acls("remove --allow-principal User:bob --consumer --topic orders --group g")), 3)
-    equal(acls("remove --force --cluster"), denial)
-    equal(len(acls("list")), 3)
-
-
 def test_a15_without_an_authorizer(site):
     (broker,) = start(site, {"authorizer.class.name": None})
     kafka_site.wait_for_log(broker, "there is no authorizer, so every client .* can fetch as a follower")
@@ -222,4 +153,4 @@ if __name__ == "__main__":
     sys.exit(main("kafka_acls", [
         test_cve_2024_27309_removing_one_acl_keeps_the_others, test_concurrent_changes_through_different_brokers_lose_nothing,
         test_limits_and_invalid_acls, test_acls_hold_from_the_start_and_through_outages, test_an_unreadable_znode_denies,
-        test_kafka_acls_tool, test_synod_topic_acl, test_a15_without_an_authorizer]))
+        test_a15_without_an_authorizer]))

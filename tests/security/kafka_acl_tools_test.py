@@ -1,0 +1,81 @@
+#!/usr/bin/python3
+"""A14: Kafka's kafka-acls tool and `synod topic acl`."""
+import json
+import os
+import subprocess
+import sys
+
+import kafka_site
+from harness import CLIENTS, DEADLINE_SECONDS, ROOT, check, equal, main
+from kafka_acl_site import connect, create_topics, start
+
+sys.path.append(os.path.join(ROOT, "tests", "interop", "kafka"))
+
+import drivers  # noqa: E402
+
+
+def client_properties(site, user):
+    path = os.path.join(site.path, f"{user}.properties")
+    with open(path, "w", encoding="utf-8") as file:
+        entry = kafka_site.password_entry(kafka_site.PLAIN_MODULE, user)
+        file.write(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config={entry}\n")
+    return path
+
+
+def test_kafka_acls_tool(site):
+    (broker,) = start(site)
+    create_topics(connect(broker, "admin"), "orders-eu")
+    for version in drivers.JAVA_VERSIONS:
+        def lines(user, *commands):
+            common = ["--bootstrap-server", kafka_site.address(broker, "SASL_PLAINTEXT"), "--command-config", client_properties(site, user)]
+            return "".join("\t".join([*common, *command.split()]) + "\n" for command in commands)
+
+        producer = "--allow-principal User:alice --producer --topic orders- --resource-pattern-type prefixed"
+        script = lines("admin", f"--add {producer}", "--add --allow-principal User:bob --consumer --topic * --group g",
+                       "--add --deny-principal User:bob --deny-host 10.0.0.1 --cluster", "--list",
+                       "--list --topic orders-eu --resource-pattern-type match", f"--remove --force {producer}",
+                       "--remove --force --cluster --group g --topic *", "--list") + lines("alice", "--list")
+        tool = "kafka.admin.AclCommand" if version.startswith("3.") else "org.apache.kafka.tools.AclCommand"
+        done = subprocess.run([*drivers.tools(version, os.path.join(CLIENTS, "kafka")), tool], input=script, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=4 * DEADLINE_SECONDS, check=False)
+        outputs = done.stdout.split("=====")
+        equal(len(outputs), 9, done.stdout)
+        equal([outputs[step].count("principal=") for step in (3, 4, 7)], [7, 5, 0], done.stdout)
+        check("(principal=User:bob, host=10.0.0.1, operation=ALL, permissionType=DENY)" in outputs[3], outputs[3])
+        check("ClusterAuthorizationException" in outputs[8], outputs[8])
+
+
+def test_synod_topic_acl(site):
+    (broker,) = start(site)
+    create_topics(connect(broker, "admin"), "orders")
+
+    def synod(user, command, **options):
+        return site.synod("--command-config", client_properties(site, user), *command.split(), **options)
+
+    def acls(command):
+        return [" ".join(json.loads(line).values()) for line in synod("admin", f"--json topic acl {command}").stdout.splitlines()]
+
+    synod("alice", "produce orders", stdin="early\n", code=1)
+    check("not authorized" in synod("alice", "topic acl add --allow-principal User:alice --cluster", code=1).stderr, "the reason")
+    equal(acls("add --allow-principal User:alice --producer --topic ord --resource-pattern-type prefixed"),
+          [f"Topic ord prefixed User:alice Allow {operation} *" for operation in ("Create", "Describe", "Write")])
+    equal(acls("add --allow-principal User:bob --consumer --topic orders --group g"),
+          ["Group g literal User:bob Allow Read *", *(f"Topic orders literal User:bob Allow {name} *" for name in ("Describe", "Read"))])
+    denial = ["Cluster kafka-cluster literal User:* Deny ClusterAction 10.0.0.1"]
+    equal(acls("add --deny-principal User:* --deny-host 10.0.0.1 --operation CLUSTER_ACTION --cluster"), denial)
+    synod("alice", "produce orders", stdin="hello\n")
+    consumer = ["kcat", "-b", kafka_site.address(broker, "SASL_PLAINTEXT"), "-Xsecurity.protocol=SASL_PLAINTEXT", "-Xsasl.mechanism=PLAIN",
+                "-Xsasl.username=bob", f"-Xsasl.password={kafka_site.password_of('bob')}", "-Xauto.offset.reset=earliest", "-c1", "-G", "g"]
+    equal(subprocess.run([*consumer, "orders"], capture_output=True, text=True, timeout=DEADLINE_SECONDS, check=True).stdout, "hello\n")
+    equal([len(acls(f"list {words}")) for words in ("", "--topic orders", "--topic orders --resource-pattern-type match")], [7, 2, 5])
+    equal(acls("list --principal User:*"), denial)
+    for words in ("add --topic t", "add --allow-principal alice --topic t", "add --allow-principal User:a --operation Write --group g",
+                  "add --allow-principal User:a --consumer --topic t", "remove --topic orders"):
+        synod("admin", f"topic acl {words}", code=2)
+    equal(len(acls("remove --allow-principal User:bob --consumer --topic orders --group g")), 3)
+    equal(acls("remove --force --cluster"), denial)
+    equal(len(acls("list")), 3)
+
+
+if __name__ == "__main__":
+    sys.exit(main("kafka_acl_tools", [test_kafka_acls_tool, test_synod_topic_acl]))
