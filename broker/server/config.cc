@@ -78,7 +78,10 @@ class Parser {
   // A18: decides what messages may show of the line.
   absl::Status Mark(Property* property) const {
     const std::string& key = property->key;
-    if (IsCompleted(key) || keys_.HasSetter(key) || !cluster::ReadTopicDefaults({{key, property->value}}).used.empty())
+    const bool security = key.starts_with("ssl.") || key.starts_with("synod.admin.ssl.") || key.starts_with("sasl.") ||
+                          key.starts_with("listener.name.") || key.starts_with("zookeeper.ssl.");
+    if (IsCompleted(key) || IsAuthorizerKey(key) || (security && !property->hide_key) || keys_.HasSetter(key) ||
+        !cluster::ReadTopicDefaults({{key, property->value}}).used.empty())
       return runtime::MarkKnownKey(property);
     if (keys_.Classify(key, property->value).kind == runtime::KeyVerdict::Kind::kUnknown)
       runtime::MarkUnknownKey(property);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/server/config.h"
+#include "broker/server/config_check.h"
 #include "broker/server/listener_security.h"
 #include "broker/server/server.h"
 #include "coordinator/base/build_version.h"
@@ -67,6 +68,13 @@ absl::StatusOr<int> ServeOrVerify(const runtime::Arguments& arguments) {
   return secure.ok() ? PrintSettings(*config) : runtime::Fail(secure);
 }
 
+absl::StatusOr<int> CheckConfig(const runtime::Arguments& arguments) {
+  SYNOD_RETURN_IF_ERROR(arguments.CheckOperandsAtMost(0));
+  const ConfigReport report = CheckConfigFile(arguments.Value("--check-config"), arguments.Values("--override"));
+  std::fputs(report.text.c_str(), stdout);
+  return report.accepted ? runtime::kExitSuccess : runtime::kExitFailure;
+}
+
 std::vector<runtime::Mode> Modes() {
   const runtime::Option overrides{"--override", runtime::Option::Kind::kRepeatedValue};
   return {
@@ -78,6 +86,10 @@ std::vector<runtime::Mode> Modes() {
        "Validate the configuration, print its warnings and settings, and exit.",
        {{"--verify"}, overrides},
        ServeOrVerify},
+      {"--check-config FILE [--override KEY=VALUE]...",
+       "Report whether a broker would start with FILE, what it would open and to whom, and how to close each gap.",
+       {{"--check-config", runtime::Option::Kind::kValue}, overrides},
+       CheckConfig},
   };
 }
 

@@ -87,7 +87,8 @@ class Parser {
   }
 
   absl::Status Take(const std::string& key, Property property) {
-    if (keys_.HasSetter(key) || key == kDynamicFile || absl::StartsWith(key, "server.")) {
+    if (keys_.HasSetter(key) || key == kDynamicFile || absl::StartsWith(key, "server.") ||
+        IsAuthenticationKey(key, property.value) || (TlsKeys::Covers(key) && !property.hide_key)) {
       SYNOD_RETURN_IF_ERROR(runtime::MarkKnownKey(&property));
     } else if (keys_.Classify(key, property.value).kind == Verdict::kUnknown) {
       runtime::MarkUnknownKey(&property);

@@ -3,7 +3,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/printable.h"
+#include "coordinator/base/status_macros.h"
 #include "coordinator/server/config.h"
+#include "coordinator/server/open_access.h"
 #include "coordinator/server/peer_tls.h"
 
 namespace synod::server {
@@ -26,15 +29,20 @@ constexpr char kAdminSteps[] =
     "the "
     "admin commands\n";
 
-void CheckPeerTls(const ServerConfig& config, ConfigReport* report) {
-  const absl::StatusOr<transport::PeerTlsOptions> options = LoadPeerTls(config, nullptr);
-  if (!options.ok()) {
-    report->accepted = false;
-    return absl::StrAppend(&report->text, "error: ", options.status().message(), "\n");
-  }
-  if (const std::string warning = OwnCertificateWarning(config, *options); !warning.empty())
-    absl::StrAppend(&report->text, "warning: ", warning, "\n");
-  if (!options->accept_plaintext) report->text += kPeerTlsSteps;
+void AddReportLine(absl::string_view kind, absl::string_view text, ConfigReport* report) {
+  absl::StrAppend(&report->text, Printable(absl::StrCat(kind, ": ", text)), "\n");
+}
+
+// Loads the stores. An incomplete configuration, without its refused keys, is not described.
+absl::Status CheckStores(const ServerConfig& config, ConfigReport* report) {
+  SYNOD_ASSIGN_OR_RETURN(const transport::PeerTlsOptions peers, LoadPeerTls(config, nullptr));
+  if (const std::string warning = OwnCertificateWarning(config, peers); !warning.empty())
+    AddReportLine("warning", warning, report);
+  tls::Reloader reloader;
+  SYNOD_ASSIGN_OR_RETURN(const ListenerContexts contexts, LoadListenerContexts(config, &reloader));
+  if (report->accepted) report->text += DescribeOpenAccess(config, contexts, peers.context.get());
+  if (!peers.accept_plaintext) report->text += kPeerTlsSteps;
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -44,12 +52,13 @@ ConfigReport CheckConfigFile(const std::string& path) {
   const absl::StatusOr<ServerConfig> config = LoadConfig(path, &refused);
   ConfigReport report;
   report.accepted = config.ok() && refused.empty();
-  for (const std::string& refusal : refused) absl::StrAppend(&report.text, "error: ", path, ": ", refusal, "\n");
+  for (const std::string& refusal : refused) AddReportLine("error", absl::StrCat(path, ": ", refusal), &report);
   if (config.ok()) {
-    for (const std::string& warning : config->warnings) absl::StrAppend(&report.text, "warning: ", warning, "\n");
-    CheckPeerTls(*config, &report);
-  } else {
-    absl::StrAppend(&report.text, "error: ", config.status().message(), "\n");
+    for (const std::string& warning : config->warnings) AddReportLine("warning", warning, &report);
+  }
+  if (const absl::Status loaded = config.ok() ? CheckStores(*config, &report) : config.status(); !loaded.ok()) {
+    report.accepted = false;
+    AddReportLine("error", loaded.message(), &report);
   }
   if (!refused.empty()) report.text += kRefusalSteps;
   if (config.ok() && config->policy.enforced()) {

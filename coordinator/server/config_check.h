@@ -7,10 +7,11 @@ namespace synod::server {
 
 struct ConfigReport {
   bool accepted = false;  // no line of the file stops the start
-  std::string text;       // lines that begin with "error:", "warning:" or "step:", then the verdict
+  std::string text;       // "error:" and "warning:" lines, a runtime::AccessReport, "step:" lines, then the verdict
 };
 
-// Reads the file, its dynamicConfigFile and myid. Opens no port and no data, so it can run beside a live server.
+// Reads the file, its dynamicConfigFile, myid, stores and JAAS file. Opens no port and no data, so it can run beside a
+// live server.
 ConfigReport CheckConfigFile(const std::string& path);
 
 }  // namespace synod::server

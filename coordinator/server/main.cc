@@ -136,7 +136,7 @@ std::vector<runtime::Mode> Modes() {
        {{"--verify", kValue}},
        Verify},
       {"--check-config FILE",
-       "Report whether a server would start with FILE, and what to change first.",
+       "Report whether a server would start with FILE, what it would open and to whom, and what to change.",
        {{"--check-config", kValue}},
        CheckConfig},
   };

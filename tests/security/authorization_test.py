@@ -9,8 +9,10 @@ import re
 import sys
 from pathlib import Path
 
+import kafka_site
 from coordinator_clients import ANONYMOUS, Caller, Grpc, ZooKeeper, ask, audit_lines, await_audit, digest_id, encoded, fetch, protos, wire
 from harness import ROOT, check, equal, main
+from pki import Authority
 
 # The callers, from the weakest. A row's level is the first caller that is admitted.
 NOBODY, WRONG, USER, ADMIN = range(4)
@@ -134,8 +136,9 @@ def check_grpc(port, callers):
             equal(status, "OK" if rank >= USER else denial, f"watches that are set by connecting, caller {rank}")
 
 
-def check_http(port, callers):
-    pages = {**ROUTES, **{f"/commands/{alias}": COMMANDS[name] for name, aliases in command_aliases().items() for alias in aliases}}
+def check_http(port, callers, with_aliases=True):
+    names = command_aliases() if with_aliases else {name: [name] for name in COMMANDS}
+    pages = {**ROUTES, **{f"/commands/{alias}": COMMANDS[name] for name, aliases in names.items() for alias in aliases}}
     for rank, caller in enumerate(callers):
         for path, level in pages.items():
             # ZooKeeper's CVE-2024-51504: the header must not give the caller the administrator's address.
@@ -218,6 +221,23 @@ def callers_with_addresses(site):
     await_audit(Path(server.data, "audit.log"), operation="fourLetterWord", resource="wchp", result="denied", address="127.0.0.3")
 
 
+def callers_with_certificates(site):
+    authority = Authority(str(Path(site.path, "pki")))
+    stores = {"keyStore.location": authority.issue("server").pem, "trustStore.location": authority.cert}
+    port = site.coordinator(1).port + 50
+    settings = {prefix + key: value for prefix in ("ssl.", "ssl.quorum.") for key, value in stores.items()}
+    settings |= {"secureClientPort": port, "ssl.clientAuth": "want", "admin.portUnification": "true"}
+    server = start(site, "x509", "x509:CN=bob", "x509:CN=ops", settings)
+    callers = [Caller(authority=authority, certificate=name and authority.issue(name)) for name in (None, "eve", "bob", "ops")]
+    check_opcodes(port, callers)
+    check_grpc(port, callers)
+    check_http(server.admin_port, callers, with_aliases=False)
+    check_words(port, callers)
+    log = Path(server.data, "audit.log")
+    await_audit(log, operation="synod.v1.Ensemble.Snapshot", result="success", identities=["x509:CN=ops"], address="127.0.0.1")
+    await_audit(log, operation="login", result="denied", identities=["x509:CN=eve"])
+
+
 def the_admin_routes_of_a_broker(site):
     site.start_ensemble(1)
     broker = site.start_brokers([1])[0]
@@ -228,8 +248,27 @@ def the_admin_routes_of_a_broker(site):
         for headers, status in (({"X-Forwarded-For": "192.0.2.1"}, 403), ({"Origin": "http://localhost"}, 403), ({}, 200)):
             equal(fetch(broker.admin_port, "/log/level", caller, "PUT", '{"level": "info"}', headers)[0], status, headers)
 
+    authority = Authority(str(Path(site.path, "pki")))
+    settings = {"synod.admin.ssl.enable": "true", "synod.admin.users": "User:CN=ops"}
+    broker = site.broker(2).configure(site.coordinators.values(), {**settings, **kafka_site.tls(authority, authority.issue("broker"))})
+    kafka_site.wait_for_log(broker.start(), "admin https://")
+    for name in (None, "eve", "ops"):
+        caller = Caller(authority=authority, certificate=name and authority.issue(name))
+        for path in BROKER_ROUTES.keys() - {"/ready"}:
+            equal(fetch(broker.admin_port, path, caller)[0], 200, path)
+        equal(fetch(broker.admin_port, "/log/level", caller, "PUT", '{"level": "info"}')[0], 200 if name == "ops" else 403, name)
+
 
 if __name__ == "__main__":
     sys.exit(
-        main("authorization", [every_operation_has_a_row, callers_with_passwords, callers_with_addresses, the_admin_routes_of_a_broker])
+        main(
+            "authorization",
+            [
+                every_operation_has_a_row,
+                callers_with_passwords,
+                callers_with_addresses,
+                callers_with_certificates,
+                the_admin_routes_of_a_broker,
+            ],
+        )
     )

@@ -46,10 +46,14 @@ class Caller:
     authority: object = None  # a pki.Authority: connect with TLS
     certificate: object = None
 
+    @functools.cached_property
+    def _tls(self):
+        return self.authority.client_context(self.certificate)
+
     def connect(self, port):
         plain = socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS, (self.source, 0))
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return self.authority.client_context(self.certificate).wrap_socket(plain, server_hostname="localhost") if self.authority else plain
+        return self._tls.wrap_socket(plain, server_hostname="localhost") if self.authority else plain
 
 
 ANONYMOUS = Caller()

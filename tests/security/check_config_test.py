@@ -1,0 +1,159 @@
+#!/usr/bin/python3
+"""A2, A3: what `--check-config` reports on both servers."""
+
+import sys
+from pathlib import Path
+
+import kafka_site
+from coordinator_clients import digest_id
+from harness import check, equal, main, run
+from pki import LOOPBACK, STORE_PASSWORD, Certificate
+
+
+def report(host, *words, code=0):
+    """The facts of each section, by the beginning of its first line up to a comma."""
+    sections, facts = {}, None
+    for line in run(host.program, "--check-config", host.config, *words, code=code).stdout.splitlines():
+        if not line.startswith("  "):
+            facts = sections.setdefault(line.split(", ")[0] if line.startswith("listener") else line.split(":")[0], [])
+        facts.append(line.strip())
+    return {name: "\n".join(lines) for name, lines in sections.items()}
+
+
+def says(sections, name, *parts):
+    for part in parts:
+        check(part in sections[name], f"{part!r} is not in:\n{sections[name]}")
+
+
+def with_gaps(sections):
+    return {name for name, text in sections.items() if "\nnext: " in text}
+
+
+def issue(site, name, days=(-1, 90)):
+    """An authority that is far from its expiry, and a certificate from it."""
+    authority = Certificate(site.path, "ca", None, authority=True, days=(-1, 365))
+    return authority, Certificate(site.path, name, authority, hosts=LOOPBACK, days=days)
+
+
+def secured(site, days=(-1, 90)):
+    authority, certificate = issue(site, "server", days)
+    store = certificate.pkcs12()
+    stores = {"keyStore.location": store, "keyStore.password": STORE_PASSWORD, "trustStore.location": authority.cert}
+    return {
+        **{prefix + key: value for prefix in ("ssl.", "ssl.quorum.") for key, value in stores.items()},
+        "secureClientPort": 2281,
+        "sslQuorum": "true",
+        "admin.forceHttps": "true",
+        "enforce.auth.enabled": "true",
+        "enforce.auth.schemes": "x509,digest",
+        "enforce.auth.identities": f"x509:CN=app,digest:{digest_id('bob:x')}",
+        "adminUsers": "x509:CN=ops",
+        "audit.enable": "true",
+    }
+
+
+LINES = [f"server.{number}=127.0.0.1:{2887 + number}:{3887 + number}" for number in (1, 2, 3)]
+
+
+def an_open_coordinator_gets_a_step_for_each_gap(site):
+    server = site.coordinator(1).configure(LINES, {"clientPort": 2181, "clientPortAddress": "0.0.0.0", "skipACL": "yes"})
+    sections = report(server)
+    says(sections, "listener: clientPort", "0.0.0.0:2181 (reachable from the network)", "encryption: none", "allow: anybody")
+    says(sections, "listener: peer port", "127.0.0.1:2888 (this machine only)", "all data: anybody", "portUnification=true")
+    says(sections, "four-letter commands", "remove cons, dump, wchc, wchp")
+    says(sections, "administrators", "synod-admin.token", "every client (skipACL=yes)")
+    listeners = {f"listener: {name}" for name in ("clientPort", "grpcPort", "peer port")}
+    equal(with_gaps(sections), {*listeners, "four-letter commands", "administrators", "znode ACLs", "audit log"})
+    equal(sorted(path.name for path in Path(server.data).iterdir()), ["myid", "synod-admin.token"], "the check creates nothing")
+    server.configure(LINES, {"enforce.auth.enabled": "true", "enforce.auth.schemes": "digest"})
+    says(report(server), "listener: clientPort", "allow: anybody", "set enforce.auth.identities")
+
+
+def a_secured_coordinator_has_no_gap(site):
+    sections = report(site.coordinator(1).configure(LINES, secured(site)))
+    equal(
+        {name for name in sections if name.startswith("listener")} - {"listener: peer port"},
+        {"listener: secureClientPort", "listener: admin.serverPort"},
+    )
+    says(
+        sections,
+        "listener: secureClientPort",
+        "encryption: TLS\n",
+        "CN=server, expires on",
+        "certificate from ssl.trustStore.location",
+        "x509:CN=app; digest:bob; administrators",
+    )
+    says(sections, "listener: peer port", "a certificate for their own host")
+    says(sections, "step", "first with sslQuorum=false and portUnification=true")
+    equal(with_gaps(sections), set())
+
+
+def a_migration_and_an_expiring_certificate_show_their_next_step(site):
+    migrating = {"clientPort": 2181, "sslQuorum": "false", "portUnification": "true", "enforce.auth.grpc": "warn"}
+    sections = report(site.coordinator(1).configure(LINES, {**secured(site, days=(-1, 10)), **migrating}))
+    says(sections, "listener: clientPort", "allow: digest:bob; administrators", "over gRPC: anybody", "then remove clientPort")
+    says(sections, "listener: secureClientPort", "(in 9 days)", "renew the certificate in ssl.keyStore.location")
+    says(sections, "listener: peer port", "all data: anybody", "restart each with sslQuorum=true")
+
+
+def a_coordinator_loads_its_stores_and_jaas_file(site):
+    settings, jaas = secured(site), Path(site.path, "jaas.conf")
+    jaas.write_text("Server {\n", encoding="utf-8")
+    for key, value, named in (
+        ("ssl.keyStore.password", "wrong", "ssl.keyStore"),
+        ("ssl.quorum.trustStore.location", "/missing", "ssl.quorum.trustStore"),
+        ("java.security.auth.login.config", jaas, str(jaas)),
+    ):
+        server = site.coordinator(1).configure(LINES, {**settings, key: value})
+        sections = report(server, code=1)
+        says(sections, "error", named)
+        says(sections, server.config, "would refuse to start")
+
+
+def an_open_broker_gets_a_step_for_each_gap(site):
+    broker = site.broker(1).configure([site.coordinator(1)])
+    sections = report(broker, "--override", "listeners=PLAINTEXT://0.0.0.0:9092")
+    says(sections, "listener: PLAINTEXT", "0.0.0.0:9092 (reachable", "anybody, as User:ANONYMOUS", "may do: everything")
+    says(sections, "ensemble", "every client of the ensemble", "synod cluster secure")
+    equal(with_gaps(sections), {"listener: PLAINTEXT", "administrators", "ensemble", "audit log"})
+    equal(list(Path(broker.data).iterdir()), [], "the check creates nothing")
+
+
+def a_secured_broker_has_no_gap_and_loads_its_stores(site):
+    broker, (authority, certificate) = site.broker(1), issue(site, "broker")
+    stores = kafka_site.tls(authority, certificate)
+    settings = {
+        **kafka_site.listeners(broker, "SSL", "SASL_SSL"),
+        **kafka_site.plain("SASL_SSL", "alice"),
+        **stores,
+        **{f"zookeeper.{key}": value for key, value in stores.items()},
+        "ssl.client.auth": "required",
+        "zookeeper.ssl.client.enable": "true",
+        "zookeeper.set.acl": "true",
+        "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer",
+        "super.users": "User:CN=broker",
+        "synod.audit.enable": "true",
+    }
+    sections = report(broker.configure([site.coordinator(1)], settings))
+    says(sections, "listener: SSL", "CN=broker, expires on", "certificate from ssl.truststore.location", "may do: what ACLs allow")
+    says(sections, "listener: SASL_SSL", "log in with PLAIN")
+    says(sections, "administrators", "User:CN=broker")
+    equal(with_gaps(sections), set())
+    for key in ("ssl.keystore.password", "zookeeper.ssl.keystore.password", "listener.name.sasl_ssl.plain.sasl.jaas.config"):
+        says(report(broker, "--override", f"{key}=wrong", code=1), "error", key.rpartition(".")[0])
+
+
+if __name__ == "__main__":
+    sys.exit(
+        main(
+            "check_config",
+            [
+                an_open_coordinator_gets_a_step_for_each_gap,
+                a_secured_coordinator_has_no_gap,
+                a_migration_and_an_expiring_certificate_show_their_next_step,
+                a_coordinator_loads_its_stores_and_jaas_file,
+                an_open_broker_gets_a_step_for_each_gap,
+                a_secured_broker_has_no_gap_and_loads_its_stores,
+            ],
+        )
+    )
