@@ -1,6 +1,5 @@
 #include "coordinator/tls/certificate.h"
 
-#include <arpa/inet.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
@@ -60,6 +59,15 @@ std::string Rfc2253Attribute(const X509_NAME_ENTRY* entry) {
   return out;
 }
 
+std::string AddressText(std::string_view bytes) {
+  const auto at = [bytes](size_t i) -> unsigned { return static_cast<unsigned char>(bytes[i]); };
+  if (bytes.size() == 4) return absl::StrCat(at(0), ".", at(1), ".", at(2), ".", at(3));
+  std::string text;
+  for (size_t i = 0; i + 1 < bytes.size(); i += 2)
+    absl::StrAppend(&text, i == 0 ? "" : ":", absl::Hex(at(i) << 8 | at(i + 1)));
+  return text;
+}
+
 std::vector<std::string> AlternativeHosts(const X509* certificate) {
   const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
@@ -67,12 +75,7 @@ std::vector<std::string> AlternativeHosts(const X509* certificate) {
   for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
     const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
     if (name->type == GEN_DNS) hosts.emplace_back(BytesOf(name->d.dNSName));
-    if (name->type != GEN_IPADD) continue;
-    const std::string_view address = BytesOf(name->d.iPAddress);
-    char text[INET6_ADDRSTRLEN] = "?";
-    if (address.size() == 4 || address.size() == 16)
-      inet_ntop(address.size() == 4 ? AF_INET : AF_INET6, address.data(), text, sizeof text);
-    hosts.emplace_back(text);
+    if (name->type == GEN_IPADD) hosts.push_back(AddressText(BytesOf(name->d.iPAddress)));
   }
   return hosts;
 }
