@@ -13,6 +13,7 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/base/log.",
     "coordinator/base/log_rate_limiter.",
     "coordinator/base/stall_tracker.",
+    "coordinator/audit/log",
     "coordinator/auth/",
     "coordinator/backup/private_file.",
     "coordinator/http/",

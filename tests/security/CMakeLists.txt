@@ -5,3 +5,4 @@ foreach(script ${scripts})
   string(REGEX REPLACE "_test\\.py$" "" name ${script})
   synod_script_test(security_${name} COMMAND ${script} SERVERS LABELS full COST 30)
 endforeach()
+# check_config_test.py covers A2, secure_port_test.py A5, and secrets_test.py A18.

@@ -1,4 +1,4 @@
-// enforce.auth.* on the listeners of a whole server. tests/security/authorization_test.py tries every operation.
+// A1: enforce.auth.* on a whole server. tests/security/authorization_test.py tries every operation.
 #include <string>
 #include <vector>
 
