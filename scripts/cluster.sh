@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Runs a Synod cluster on this machine's loopback interface. A cluster is an ensemble of synod-coordinator servers, and optionally
 # brokers. All its files are in one directory, so several clusters can run side by side.
-#   scripts/cluster.sh up [--servers 3|5] [--brokers N] [--data DIR] [--base-port P] [--set KEY=VALUE]... [--broker-set KEY=VALUE]...
+#   scripts/cluster.sh up [--servers 3|5] [--brokers N] [--secure] [--data DIR] [--base-port P] [--set KEY=VALUE]... [--broker-set KEY=VALUE]...
 #                                                     start the processes that are not running and wait until they are ready; --set
 #                                                     adds a line to the zoo.cfg of a new cluster, --broker-set to the
-#                                                     server.properties of new brokers; a higher --brokers adds brokers to a cluster
+#                                                     server.properties of new brokers; a higher --brokers adds brokers to a cluster;
+#                                                     --secure gives a new cluster certificates, TLS on every port, ACLs and audit logs
 #   scripts/cluster.sh status          [--data DIR]   print each process's role and addresses
 #   scripts/cluster.sh kill ID [SIGNAL] [--data DIR]  send a signal (default KILL); STOP pauses, CONT resumes, TERM shuts down gracefully
 #   scripts/cluster.sh start ID        [--data DIR]   start a server or broker that is down
@@ -15,6 +16,7 @@
 # ID is a server's number, or broker-N. DIR defaults to run/default.
 # Server N listens on ports P+N (ZooKeeper clients), P+100+N (gRPC), P+200+N (quorum) and P+5900+N (admin HTTP). P+300+N is reserved as the
 # election port in zoo.cfg. Broker N listens on P+6911+N (Kafka clients; 9092 for broker 1 by default) and P+5920+N (admin HTTP).
+# A secure cluster's brokers also accept SCRAM users on P+6921+N.
 # P defaults to the first of 2180, 3180, ... whose ports are free.
 # SYNOD_BIN_DIR is the directory of the programs to run.
 set -euo pipefail
@@ -47,11 +49,12 @@ print_help() {
 
 command=${1:-}
 [[ -n $command ]] && shift
-servers= brokers= base= words=() settings=() broker_settings=()
+servers= brokers= base= secure=false words=() settings=() broker_settings=()
 while (($# > 0)); do
   case "$1" in
     --servers) servers=${2:?--servers needs 3 or 5}; shift 2 ;;
     --brokers) brokers=${2:?--brokers needs a number}; shift 2 ;;
+    --secure) secure=true; shift ;;
     --data) data=${2:?--data needs a directory}; shift 2 ;;
     --base-port) base=${2:?--base-port needs a number}; shift 2 ;;
     --set) [[ ${2:-} == ?*=* ]] || fail "--set needs KEY=VALUE"; settings+=("$2"); shift 2 ;;
@@ -74,12 +77,15 @@ peer_port() { echo $((base + 200 + $1)); }
 election_port() { echo $((base + 300 + $1)); }
 admin_port() { echo $((base + 5900 + $1)); }
 broker_port() { echo $((base + 6911 + $1)); }
+broker_scram_port() { echo $((base + 6921 + $1)); }
 broker_admin_port() { echo $((base + 5920 + $1)); }
 dir_of() { echo "$data/$1"; }
 config_of() { if [[ $1 == broker-* ]]; then echo "$data/$1/server.properties"; else echo "$data/$1/zoo.cfg"; fi; }
 program_of() { if [[ $1 == broker-* ]]; then echo synod-broker; else echo synod-coordinator; fi; }
 ready_url() {
-  if [[ $1 == broker-* ]]; then echo "http://127.0.0.1:$(broker_admin_port "${1#broker-}")"; else echo "http://127.0.0.1:$(admin_port "${1#server-}")"; fi
+  local host=http://127.0.0.1
+  ! $secure || host=https://127.0.0.1
+  if [[ $1 == broker-* ]]; then echo "$host:$(broker_admin_port "${1#broker-}")"; else echo "$host:$(admin_port "${1#server-}")"; fi
 }
 # As people call it: "server 1", "broker 1".
 name_of() { echo "${1/-/ }"; }
@@ -92,6 +98,7 @@ load() {
   [[ -f $data/cluster ]] || fail "no cluster in $data; start one: $self up --data $data"
   read -r servers base brokers <"$data/cluster"
   brokers=${brokers:-0}
+  if [[ -f $data/secure ]]; then secure=true; else secure=false; fi
 }
 
 # The member that the word ID means.
@@ -167,17 +174,65 @@ end_members() {
   done
 }
 
+# ---- security ----
+# All processes are on one host, so they share its certificate. The brokers are the user `broker` to the ensemble.
+create_certificates() {
+  [[ -x $bin/synod ]] || fail "$bin/synod is missing; $missing_hint"
+  "$bin/synod" certs "$data/tls" --host localhost,127.0.0.1 --user admin --user broker >/dev/null
+}
+
+# The two lines that name a key store and a trust store; the arguments are their keys and the certificate's directory.
+stores() { printf '%s.location=%s\n' "$1" "$data/tls/$3/keystore.pem" "$2" "$data/tls/ca.pem"; }
+
+secure_server_settings() {
+  echo "secureClientPort=$(client_port "$1")"
+  echo "secureClientPortAddress=127.0.0.1"
+  stores ssl.keyStore ssl.trustStore hosts/localhost
+  stores ssl.quorum.keyStore ssl.quorum.trustStore hosts/localhost
+  printf '%s\n' sslQuorum=true admin.forceHttps=true enforce.auth.enabled=true enforce.auth.schemes=x509 adminUsers=x509:CN=admin \
+    X509AuthenticationProvider.superUser=CN=admin audit.enable=true
+}
+
+secure_broker_settings() {
+  echo "listeners=SSL://127.0.0.1:$(broker_port "$1"),SASL_SSL://127.0.0.1:$(broker_scram_port "$1")"
+  stores ssl.keystore ssl.truststore hosts/localhost
+  stores zookeeper.ssl.keystore zookeeper.ssl.truststore users/broker
+  printf '%s\n' inter.broker.listener.name=SSL ssl.client.auth=required sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512 \
+    authorizer.class.name=kafka.security.authorizer.AclAuthorizer 'super.users=User:CN=admin;User:CN=localhost' \
+    zookeeper.ssl.client.enable=true zookeeper.set.acl=true synod.admin.ssl.enable=true synod.admin.users=CN=admin synod.audit.enable=true
+}
+
+print_client_settings() {
+  local user=$data/tls/users/admin
+  printf '\nTo connect as the administrator:\n'
+  printf '  export SYNOD_SERVERS=%s\n' "$(addresses "$servers" client_port)"
+  printf '  export SYNOD_CLIENT_CONFIG=%q\n' "$user/zookeeper-client.properties"
+  ((brokers == 0)) || printf '  export SYNOD_COMMAND_CONFIG=%q\n' "$user/kafka-client.properties"
+  printf '  synod ls /\n'
+  printf '  zkCli.sh -server %s -client-configuration %q ls /\n' "$(addresses "$servers" client_port)" "$user/zookeeper-client.properties"
+  ((brokers == 0)) || printf '  kcat -b %s -F %q -L\n' "$(addresses "$brokers" broker_port)" "$user/kcat.conf"
+  printf '  curl --cacert %q %s/status\n' "$data/tls/ca.pem" "$(ready_url server-1)"
+  printf 'Another user: synod certs %q --user NAME\n' "$data/tls"
+  ((brokers == 0)) || printf 'A SCRAM user, for SASL_SSL on %s: synod user add NAME\n' "$(addresses "$brokers" broker_scram_port)"
+}
+
+# ---- configuration files ----
 write_config() {
   local id=$1 dir other
   dir=$(dir_of "server-$id")
   mkdir -p "$dir/data"
+  ! $secure || chmod 700 "$dir"
   echo "$id" >"$dir/data/myid"
   {
     echo "# Written by $self."
     echo "tickTime=2000"
     echo "dataDir=$dir/data"
-    echo "clientPort=$(client_port "$id")"
-    echo "clientPortAddress=127.0.0.1"
+    if $secure; then
+      secure_server_settings "$id"
+    else
+      echo "clientPort=$(client_port "$id")"
+      echo "clientPortAddress=127.0.0.1"
+    fi
     echo "grpcPort=$(grpc_port "$id")"
     echo "admin.serverPort=$(admin_port "$id")"
     for ((other = 1; other <= servers; other++)); do
@@ -191,11 +246,12 @@ write_broker_config() {
   local id=$1 dir
   dir=$(dir_of "broker-$id")
   mkdir -p "$dir/data"
+  ! $secure || chmod 700 "$dir"
   {
     echo "# Written by $self."
     echo "broker.id=$id"
     echo "zookeeper.connect=$(addresses "$servers" client_port)"
-    echo "listeners=PLAINTEXT://127.0.0.1:$(broker_port "$id")"
+    if $secure; then secure_broker_settings "$id"; else echo "listeners=PLAINTEXT://127.0.0.1:$(broker_port "$id")"; fi
     echo "log.dirs=$dir/data"
     echo "default.replication.factor=$((brokers < 3 ? brokers : 3))"
     echo "synod.admin.port=$(broker_admin_port "$id")"
@@ -218,6 +274,7 @@ broker_ports_are_free() {
   local id
   for ((id = $1; id <= brokers; id++)); do
     port_is_free "$(broker_port "$id")" && port_is_free "$(broker_admin_port "$id")" || return 1
+    ! $secure || port_is_free "$(broker_scram_port "$id")" || return 1
   done
 }
 choose_base() {
@@ -228,12 +285,17 @@ choose_base() {
 }
 
 # ---- what servers say ----
-is_ready() { curl --noproxy '*' -fsS -m 2 -o /dev/null "$(ready_url "$1")/ready" 2>/dev/null; }
+admin_page() {
+  local trust=()
+  ! $secure || trust=(--cacert "$data/tls/ca.pem")
+  curl --noproxy '*' "${trust[@]}" -fsS -m 2 "$(ready_url "$1")$2" 2>/dev/null
+}
+is_ready() { admin_page "$1" /ready >/dev/null; }
 # Fields of a member's /status, given as Python expressions over `s`, or a "-" for each if it does not answer.
 describe() {
   local member=$1
   shift
-  curl --noproxy '*' -fsS -m 2 "$(ready_url "$member")/status" 2>/dev/null | python3 -I -c '
+  admin_page "$member" /status | python3 -I -c '
 import json, sys
 fields = sys.argv[1:]
 try:
@@ -269,11 +331,12 @@ print_table() {
       pid=-
     fi
     # shellcheck disable=SC2059
-    printf "$format" "$id" "$pid" "$role" "$term" "127.0.0.1:$(grpc_port "$id")" "127.0.0.1:$(peer_port "$id")" "http://127.0.0.1:$(admin_port "$id")"
+    printf "$format" "$id" "$pid" "$role" "$term" "127.0.0.1:$(grpc_port "$id")" "127.0.0.1:$(peer_port "$id")" "$(ready_url "server-$id")"
   done
   echo "ZooKeeper's clients: $(addresses "$servers" client_port)"
   if [[ -n $leads ]]; then echo "server $leads leads"; else echo "no server leads"; fi
   ((brokers == 0)) || print_brokers
+  ! $secure || print_client_settings
 }
 
 print_brokers() {
@@ -292,7 +355,7 @@ print_brokers() {
       pid=-
     fi
     # shellcheck disable=SC2059
-    printf "$format" "broker-$id" "$pid" "$role" "$leads" "$follows" "127.0.0.1:$(broker_port "$id")" "http://127.0.0.1:$(broker_admin_port "$id")"
+    printf "$format" "broker-$id" "$pid" "$role" "$leads" "$follows" "127.0.0.1:$(broker_port "$id")" "$(ready_url "broker-$id")"
   done
   echo "Kafka's clients: $(addresses "$brokers" broker_port)"
 }
@@ -305,6 +368,8 @@ case "$command" in
       read -r have_servers have_base have_brokers <"$data/cluster"
       [[ -z $servers || $servers == "$have_servers" ]] || fail "$data holds a cluster of $have_servers servers, not $servers"
       [[ -z $base || $base == "$have_base" ]] || fail "$data holds a cluster at base port $have_base, not $base"
+      ! $secure || [[ -f $data/secure ]] || fail "$data holds a cluster that was created without --secure; name another directory with --data"
+      [[ ! -f $data/secure ]] || secure=true
       servers=$have_servers base=$have_base have_brokers=${have_brokers:-0} brokers=${brokers:-${have_brokers:-0}}
       ((brokers >= have_brokers)) || fail "$data holds a cluster with $have_brokers brokers; --brokers can add brokers but not remove them"
       broker_ports_are_free $((have_brokers + 1)) || fail "ports for the new brokers are in use: $(addresses "$brokers" broker_port)"
@@ -318,6 +383,7 @@ case "$command" in
         choose_base
       fi
       mkdir -p "$data"
+      if $secure; then create_certificates; touch "$data/secure"; else rm -f "$data/secure"; fi
       for ((id = 1; id <= servers; id++)); do write_config "$id"; done
     fi
     for ((id = have_brokers + 1; id <= brokers; id++)); do write_broker_config "$id"; done
