@@ -2,6 +2,9 @@
 
 #include <gsasl.h>
 
+#include <algorithm>
+#include <array>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -28,27 +31,35 @@ int SupplyDigestProperty(Gsasl* library, Gsasl_session* session, Gsasl_property 
   return gsasl_property_set(session, property, password->second.Reveal().c_str());
 }
 
-// Whether the text is a list of NAME=VALUE and NAME="VALUE" that includes the realm, as RFC 2831 requires once the
-// server has offered one. The library is given nothing else: GNU SASL 2.2.0 crashes on a response without charset and
-// realm.
-bool IsDigestResponse(std::string_view text) {
-  if (text.size() >= kDigestResponseBytesMax || text.find('\0') != std::string_view::npos) return false;
+// The directives that the library knows, without white space between them, so that it cannot read the text otherwise
+// than we do. nullopt: the text is no list of NAME=VALUE and NAME="VALUE", or lacks the realm, which RFC 2831 requires
+// once the server has offered one. GNU SASL 2.2.0 crashes if it finds neither a charset nor a realm.
+std::optional<std::string> CanonicalDigestResponse(std::string_view text) {
+  static constexpr std::array kKnown = {"username",   "realm",    "nonce",  "cnonce",  "nc",     "qop",
+                                        "digest-uri", "response", "maxbuf", "charset", "cipher", "authzid"};
+  if (text.size() >= kDigestResponseBytesMax || text.find('\0') != std::string_view::npos) return std::nullopt;
+  std::string canonical;
   bool has_realm = false;
   for (size_t at = 0; (at = text.find_first_not_of(", \t\r\n", at)) != std::string_view::npos;) {
-    has_realm |= text.substr(at).starts_with("realm=");
+    const size_t start = at;
     at = text.find_first_not_of("abcdefghijklmnopqrstuvwxyz-", at);
-    if (at == std::string_view::npos || text[at++] != '=') return false;
-    if (text.substr(at).starts_with('"')) {
+    if (at == std::string_view::npos || text[at] != '=') return std::nullopt;
+    const std::string_view name = text.substr(start, at - start);
+    if (text.substr(++at).starts_with('"')) {
       at = text.find('"', at + 1);
-      if (at++ == std::string_view::npos) return false;
+      if (at++ == std::string_view::npos) return std::nullopt;
     } else if (const size_t end = text.find_first_of(",\" \t\r\n", at); end != at && at < text.size()) {
       at = end;
     } else {
-      return false;
+      return std::nullopt;
     }
-    if (at < text.size() && text[at] != ',') return false;
+    if (at < text.size() && text[at] != ',') return std::nullopt;
+    if (std::find(kKnown.begin(), kKnown.end(), name) == kKnown.end()) continue;
+    has_realm |= name == "realm";
+    canonical.append(canonical.empty() ? "" : ",").append(text.substr(start, at - start));
   }
-  return has_realm;
+  if (!has_realm) return std::nullopt;
+  return canonical;
 }
 
 class DigestMd5Exchange final : public Exchange {
@@ -62,9 +73,10 @@ class DigestMd5Exchange final : public Exchange {
     ++messages_;
     if (messages_ == 1) return Challenge();
     if (messages_ > 2 || session_ == nullptr) return {.reason = "the exchange is over"};
-    if (!IsDigestResponse(message)) return {.reason = "the DIGEST-MD5 response is malformed"};
+    const std::optional<std::string> response = CanonicalDigestResponse(message);
+    if (!response) return {.reason = "the DIGEST-MD5 response is malformed"};
     std::string reply;
-    const int code = LibraryStep(message, &reply);
+    const int code = LibraryStep(*response, &reply);
     const std::string user = Property(GSASL_AUTHID), authorization_id = Property(GSASL_AUTHZID);
     if (code == GSASL_NO_PASSWORD) return {.user = user, .reason = "the user is unknown"};
     if (code == GSASL_AUTHENTICATION_ERROR) return {.user = user, .reason = "the password is wrong"};
@@ -84,11 +96,10 @@ class DigestMd5Exchange final : public Exchange {
     return {.state = Step::State::kContinue, .reply = std::move(challenge)};
   }
 
-  int LibraryStep(std::string_view message, std::string* reply) {
-    const std::string terminated(message);
+  int LibraryStep(const std::string& message, std::string* reply) {
     char* output = nullptr;
     size_t length = 0;
-    const int code = gsasl_step(session_, terminated.c_str(), terminated.size(), &output, &length);
+    const int code = gsasl_step(session_, message.c_str(), message.size(), &output, &length);
     if (code != GSASL_OK && code != GSASL_NEEDS_MORE) return code;
     if (length > 0) reply->assign(output, length);
     gsasl_free(output);

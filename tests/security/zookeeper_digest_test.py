@@ -1,5 +1,8 @@
 #!/usr/bin/python3
 """SASL DIGEST-MD5 on ZooKeeper's protocol (A9, A10), with real clients and beside the real ZooKeeper."""
+import contextlib
+import ctypes
+import json
 import os
 import re
 import struct
@@ -10,8 +13,10 @@ from unittest import mock
 
 from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from kazoo.exceptions import NoAuthError
-from kazoo.security import ACL, CREATOR_ALL_ACL, Id
+from kazoo.security import ACL, CREATOR_ALL_ACL, Id, make_digest_acl_credential
+from pki import Authority
 from puresasl.client import SASLClient
+from tls_clients import logs, stores
 from zookeeper_sasl import (
     AUTH_FAILED,
     DIGEST_MODULE,
@@ -34,6 +39,7 @@ from zookeeper_sasl import (
     zkcli,
 )
 
+CONNECTION_LOSS = -4
 USERS = {"alice": "alice-secret", "bob": "bob-secret", "admin": "admin-secret", "super": "unused"}
 
 
@@ -72,7 +78,6 @@ def real_clients(site):
     check("AuthFailed" in refused and "private" not in refused, refused)
     check('failed to authenticate with DIGEST-MD5 as "alice": the password is wrong' in server.log(), server.log())
     check("-secret" not in server.log() + server.page("/commands/configuration"), "a password is shown")
-    check("\nsynod_sasl_failures 4\n" in server.page("/metrics"), "the failures are counted")
 
 
 def replies(port):
@@ -127,13 +132,71 @@ def identity_belongs_to_the_connection(site):  # A8
         equal(wire.receive()[1], -5)
         wire.send((SASL, buffer(bytes(100_000))))
         equal(wire.receive(), None)
-    with Wire(server.port) as wire:  # GNU SASL crashes on a response without charset and realm
-        nonce = re.search(b'nonce="[^"]*"', wire.sasl(b"")[1])[0]
-        equal(wire.sasl(b'username="bob",%s,nc=00000001,cnonce="c",digest-uri="zookeeper/r",response=%032d' % (nonce, 0)), (0, None))
     for _ in range(20):  # connections that end while their step runs
         with Wire(server.port) as wire:
             wire.send((SASL, buffer(b"")), (SASL, buffer(b"a=b")))
     equal(login(server.port, "bob"), (0, ["sasl:bob"]))
+
+
+def malformed_responses_harm_nobody(site):  # A9: GNU SASL crashes if it finds neither a charset nor a realm, or a name without a value
+    (server,) = site.start_ensemble(1, digest_server(site, **USERS))
+    rest = b'username="bob",nonce=$,nc=00000001,cnonce="c",digest-uri="zookeeper/r",response=%032d' % 0
+    beginnings = (b"", b' realm="r",', b'\trealm=r,', b'\r\nrealm="r",', b'x="realm=r",', b'x=realm=r,', b'x="\\",realm=r,y=",',
+                  b'realm ="r",', b"realm,", b"realm=,", b'realm="",', b'realm="r",charset,', b'realm="r",authzid="",', b"realm=\xff,",
+                  b'realm="r",qop=auth-conf,cipher=rc4,', b"a" * 3000 + b"=b,realm=r,", b'realm="r,', b'=,,realm=r,')
+    with contextlib.ExitStack() as stack:
+        wires = [stack.enter_context(Wire(server.port)) for _ in beginnings]
+        for wire, beginning in zip(wires, beginnings, strict=True):
+            nonce = re.search(b'nonce=("[^"]*")', wire.sasl(b"")[1])[1]
+            wire.send((SASL, buffer(beginning + rest.replace(b"$", nonce))))
+        equal([(wire.receive() or (0, "closed"))[1] for wire in wires], [AUTH_FAILED] * len(wires))
+    with Wire(server.port) as wire:  # RFC 2831 allows white space and unknown directives
+        response = client("bob").process(wire.sasl(b"")[1])
+        equal((wire.sasl(b" " + response + b', x-y="1,2"')[0], wire.identities()), (0, ["sasl:bob"]))
+    check(f"\nsynod_sasl_failures {len(beginnings)}\n" in server.page("/metrics"), "each failure is counted")
+
+
+def over_tls_and_audited(site):  # A17
+    ca, server = Authority(site.path), site.coordinator(1)
+    server.configure([], {**digest_server(site, **USERS), **stores(ca.issue("server")), "secureClientPort": server.port,
+                          "audit.enable": "true", "standaloneEnabled": None, "reconfigEnabled": None}).start().wait_ready()
+    certificate = ca.issue("app", subject="CN=app")
+    tls = {"use_ssl": True, "ca": ca.cert, "certfile": certificate.cert, "keyfile": certificate.key}
+    with kazoo(server.address, digest("alice", USERS["alice"]), **tls) as alice:
+        alice.create("/both", b"", CREATOR_ALL_ACL)
+        equal(sorted(acl.id for acl in alice.get_acls("/both")[0]), [("sasl", "alice"), ("x509", "CN=app")])
+    check_kazoo_is_refused(server.address, digest("bob", "wrong"), **tls)
+
+    def logins():
+        with open(os.path.join(server.data, "audit.log"), encoding="utf-8") as file:
+            lines = [json.loads(line) for line in file if line.endswith("\n")]
+        return [(line["result"], line.get("identities"), line["detail"]) for line in lines if "DIGEST-MD5" in line.get("detail", "")]
+
+    eventually(lambda: len(logins()) >= 2, "both logins are audited", DEADLINE_SECONDS)
+    equal(logins()[:2], [("success", ["sasl:alice"], "DIGEST-MD5"), ("denied", None, 'DIGEST-MD5 as "bob": the password is wrong')])
+
+
+def c_client_with_digest_credentials(site):  # A8. Debian's build has neither SASL nor TLS.
+    (server,) = site.start_ensemble(1, {"enforce.auth.enabled": "true", "enforce.auth.schemes": "digest",
+                                        "enforce.auth.identities": f"digest:{make_digest_acl_credential('app', 'right')}"})
+    library = ctypes.CDLL("libzookeeper_mt.so.2")
+    library.zookeeper_init.restype = ctypes.c_void_p
+    library.zoo_set_debug_level(0)
+
+    def exists(credential):
+        handle = ctypes.c_void_p(library.zookeeper_init(server.address.encode(), None, 30000, None, None, 0))
+        try:
+            eventually(lambda: library.zoo_state(handle) == 3, "the C client connects", DEADLINE_SECONDS)
+            if credential:
+                equal(library.zoo_add_auth(handle, b"digest", credential, len(credential), None, None), 0)
+            return library.zoo_exists(handle, b"/", 0, None)
+        finally:
+            library.zookeeper_close(handle)
+
+    equal(exists(b"app:right"), 0)
+    for credential in (b"app:wrong", None):  # the library may notice the end of the connection before it reads the reply
+        check((error := exists(credential)) in (SASL_REQUIRED, CONNECTION_LOSS), f"{credential}: {error}")
+    logs(server, "the client has no accepted identity")
 
 
 def required_on_an_ensemble(site):
@@ -180,5 +243,6 @@ def unusable_configurations_stop_the_start(site):  # A2
 
 
 if __name__ == "__main__":
-    sys.exit(main("zookeeper-digest", [real_clients, same_replies_as_zookeeper, identity_belongs_to_the_connection, required_on_an_ensemble,
-                                       jvm_flags, unusable_configurations_stop_the_start]))
+    sys.exit(main("zookeeper-digest", [real_clients, same_replies_as_zookeeper, identity_belongs_to_the_connection,
+                                       malformed_responses_harm_nobody, over_tls_and_audited, c_client_with_digest_credentials,
+                                       required_on_an_ensemble, jvm_flags, unusable_configurations_stop_the_start]))

@@ -48,9 +48,9 @@ def kazoo(hosts, sasl=None, **options):
         client.close()
 
 
-def check_kazoo_is_refused(hosts, sasl):
+def check_kazoo_is_refused(hosts, sasl, **options):
     """It gets a session, and gives up for good when the login fails."""
-    client, states = KazooClient(hosts, timeout=10, sasl_options=sasl), []
+    client, states = KazooClient(hosts, timeout=10, sasl_options=sasl, **options), []
     client.add_listener(states.append)
     try:
         client.start_async()
