@@ -94,7 +94,7 @@ std::string WithCase(const std::string& name, bool lower) {
 
 absl::StatusOr<PrincipalRules::Rule> PrincipalRules::TakeRule(std::string_view* text) {
   const std::string shown = Printable(*text);
-  const absl::Status malformed = absl::InvalidArgumentError(absl::StrCat(
+  absl::Status malformed = absl::InvalidArgumentError(absl::StrCat(
       "\"", shown, "\" does not begin with DEFAULT or RULE:PATTERN/REPLACEMENT/, with an optional L or U"));
   if (!text->starts_with(kRulePrefix)) return malformed;
   text->remove_prefix(kRulePrefix.size());
@@ -131,7 +131,7 @@ absl::StatusOr<PrincipalRules> PrincipalRules::Parse(std::string_view text) {
 }
 
 absl::StatusOr<std::string> PrincipalRules::Map(std::string_view subject) const {
-  const std::string whole(subject);
+  std::string whole(subject);
   for (const Rule& rule : rules_) {
     if (rule.pattern == nullptr) return whole;
     if (!re2::RE2::FullMatch(whole, *rule.pattern)) continue;

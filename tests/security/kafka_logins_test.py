@@ -86,6 +86,10 @@ def every_client_with_every_credential(site):
             try_certificates(scene, client)
             try_mechanisms(scene, client)
         scene.refuses(Kcat(), Credentials("SSL", scene.ca, scene.unmapped))
+        with Realm(os.path.join(site.path, "impostor")) as impostor:  # the same names, with other keys
+            impostor.keytab("kafka/localhost")
+            for client in (Kcat(), KafkaPython()):
+                scene.refuses(client, Credentials("SASL_SSL", scene.ca, mechanism="GSSAPI", user="alice", realm=impostor))
         servers, alice = brokers.address(scene.broker, "SSL"), Credentials("SSL", scene.ca, scene.alice)
         equal(Kcat().consume(servers, alice, TOPIC), scene.produced)
         check("refused" not in Kcat().run(servers, alice, "-L"), "no refused client has created its topic")

@@ -143,8 +143,9 @@ def cve_2022_34917_claimed_sizes_allocate_nothing(site):
     for wire in wires:
         wire.socket.sendall(struct.pack(">i", 65536) + bytes(2048))
     equal(Wire(broker).log_in(plain_token("alice"))[0], 0)
+    grown = data_kib() - before
+    check(grown < 200 * 32, f"200 claims of 64 KiB took {grown} KiB")
     equal(brokers.metric(broker, "synod_broker_unauthenticated_connections"), 200)
-    check(data_kib() - before < 200 * 32, f"200 claims of 64 KiB took {data_kib() - before} KiB")
     wires += [Wire(broker) for _ in range(40)]
     eventually(lambda: brokers.metric(broker, "synod_broker_unauthenticated_connections") == 240, "all are accepted", DEADLINE_SECONDS)
     for wire in wires[200:]:
