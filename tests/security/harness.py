@@ -6,7 +6,8 @@ sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__f
 
 from hosts import BIN, DEADLINE_SECONDS, ROOT, TOKEN, Broker, Coordinator, Site, check, equal, eventually, main, run  # noqa: E402
 
-__all__ = ["BIN", "CLIENTS", "DEADLINE_SECONDS", "ROOT", "TOKEN", "Broker", "Coordinator", "Site", "check", "equal", "eventually", "main", "run"]
+__all__ = ["BIN", "CLIENTS", "DEADLINE_SECONDS", "ROOT", "TOKEN", "Broker", "Coordinator", "Site", "check", "equal", "eventually", "main",
+           "run"]
 
 # What tests/interop/fetch_clients.py has fetched: curator/ and kafka/.
 CLIENTS = os.path.join(os.path.dirname(BIN), "tests", "interop")

@@ -54,8 +54,8 @@ class Certificate:
 
     def pkcs12(self):
         encryption = serialization.BestAvailableEncryption(STORE_PASSWORD.encode())
-        return _write(f"{self.base}.p12",
-                      pkcs12.serialize_key_and_certificates(b"key", self.private_key, self.certificate, [self.issuer.certificate], encryption))
+        store = pkcs12.serialize_key_and_certificates(b"key", self.private_key, self.certificate, [self.issuer.certificate], encryption)
+        return _write(f"{self.base}.p12", store)
 
     def jks(self):
         """Starts a JVM."""

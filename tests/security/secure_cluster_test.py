@@ -9,7 +9,8 @@ from harness import BIN, DEADLINE_SECONDS, ROOT, check, equal, eventually, main
 
 CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
 # Debian's zookeeper.jar does not list all parts of Netty that TLS needs.
-JARS = ":".join(f"/usr/share/java/{name}.jar" for name in ("zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"))
+JARS = ":".join(f"/usr/share/java/{name}.jar"
+                for name in ("zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"))
 ENVIRONMENT = {**os.environ, "SYNOD_BIN_DIR": BIN, "PATH": f"{BIN}:/usr/share/zookeeper/bin:{os.environ['PATH']}", "no_proxy": "*",
                "CLIENT_JVMFLAGS": f"-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp {JARS}"}
 
@@ -55,8 +56,8 @@ def the_printed_commands_work_and_strangers_are_refused(site):
 
         shell(exports + "echo 'a password' | synod user add alice\n"
               "synod topic acl add --allow-principal User:alice --operation Read --topic orders")
-        consume = ('kcat -b 127.0.0.1:19102 -X security.protocol=SASL_SSL -X "ssl.ca.location=$1/tls/ca.pem" -X sasl.mechanism=SCRAM-SHA-512 '
-                   '-X sasl.username=alice -X "sasl.password=a password" -C -t orders -e -q')
+        consume = ('kcat -b 127.0.0.1:19102 -X security.protocol=SASL_SSL -X "ssl.ca.location=$1/tls/ca.pem" '
+                   '-X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=alice -X "sasl.password=a password" -C -t orders -e -q')
         eventually(lambda: shell(consume, data, succeeds=None).strip() == "one", "both brokers know the user and the ACL", DEADLINE_SECONDS)
         eventually(lambda: any(audited(os.path.join(data, f"server-{n}", "data", "audit.log"), operation="create", resource="/greeting")
                                for n in (1, 2, 3)), "the create is audited", DEADLINE_SECONDS)
