@@ -110,6 +110,7 @@ Settings ReadKafkaCommon(std::string name, KeyReader& keys) {
   return {
       .name = std::move(name),
       .key_store = ReadStoreKeys(keys, "keystore.location", "keystore.password", "keystore.type"),
+      .key_path = keys.Text("keystore.key.location"),
       .key_password = keys.Password("key.password"),
       .trust_store = ReadStoreKeys(keys, "truststore.location", "truststore.password", "truststore.type"),
       .verify_host_name = ReadEndpointIdentification(keys),
@@ -128,6 +129,7 @@ Settings ReadZooKeeperKeys(KeyReader& keys, bool quorum) {
   Settings settings;
   settings.key_store = ReadStoreKeys(keys, "keyStore.location", "keyStore.password", "keyStore.type");
   settings.key_store.password_path = keys.Text("keyStore.passwordPath");
+  settings.key_path = keys.Text("keyStore.keyPath");
   settings.trust_store = ReadStoreKeys(keys, "trustStore.location", "trustStore.password", "trustStore.type");
   settings.trust_store.password_path = keys.Text("trustStore.passwordPath");
   const int auth = keys.Choice("clientAuth", {"none", "want", "need"}, "use none, want or need");
