@@ -31,6 +31,7 @@ outstandingHandshake.limit=100 netty.server.outstandingHandshake.limit=100 admin
 admin.needClientAuth=true ssl.quorum.keyStore.location=@DIR@/tls.pem ssl.quorum.trustStore.location=@DIR@/tls.pem
 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider metricsProvider.httpHost=127.0.0.1
 metricsProvider.httpsPort=12705 metricsProvider.ssl.keyStore.location=@DIR@/tls.pem metricsProvider.ssl.need.client.auth=false
+ssl.keyStore.keyPath=@DIR@/tls.pem ssl.quorum.keyStore.keyPath=@DIR@/tls.pem
 """, """
 dataDir=@DIR@ clientPort=12700 grpcPort=12701 admin.serverPort=12704 diskReserveMb=1 preAllocSize=1024
 java.security.auth.login.config=@DIR@/jaas sasl.serverconfig=Server sessionRequireClientSASLAuth=true requireClientAuthScheme=sasl
@@ -65,6 +66,7 @@ node.id=1 zookeeper.connect=127.0.0.1:12700 log.dir=@DIR@ log.retention.minutes=
 """, """
 broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ log.retention.hours=1 synod.admin.ssl.enable=true
 synod.admin.ssl.keystore.location=@DIR@/tls.pem synod.admin.ssl.client.auth=none synod.admin.users=CN=admin
+synod.admin.ssl.keystore.key.location=@DIR@/tls.pem
 authorizer.class.name=kafka.security.authorizer.AclAuthorizer super.users=User:admin allow.everyone.if.no.acl.found=false
 """]
 
