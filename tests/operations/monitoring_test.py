@@ -7,7 +7,7 @@ import urllib.parse
 from pathlib import Path
 
 import yaml
-from hosts import DEADLINE_SECONDS, ROOT, check, equal, eventually, main
+from hosts import DEADLINE_SECONDS, ROOT, check, equal, eventually, main, run
 from machines import PACKAGING, page
 
 MONITORING = PACKAGING / "monitoring"
@@ -21,8 +21,9 @@ HEALTHY = {
                     "synod_role": None, "synod_role/1": 1, "uptime": "0+60000x90", "max_file_descriptor_count": 1000,
                     "fsynctime_count": "0+100x90", "fsynctime_sum": "0+500x90", "synod_last_index": "5+9x90",
                     "synod_applied_index": "0+9x90", "synod_backup_last_success_timestamp_seconds/2": 1, "synod_disk_free_bytes": 10**11,
-                    "synod_state_bytes": 800},
-    "broker": {"up": 1, "synod_broker_ready": 1, "process_max_fds": 1000, "synod_broker_disk_free_bytes": 10**11},
+                    "synod_state_bytes": 800, "synod_tls_certificate_expiry_seconds": 30 * 86400},
+    "broker": {"up": 1, "synod_broker_ready": 1, "process_max_fds": 1000, "synod_broker_disk_free_bytes": 10**11,
+               "synod_broker_tls_certificate_expiry_seconds": 30 * 86400},
 }
 # The alerts that must fire, and no others; the role; its changes.
 CASES = [
@@ -69,6 +70,14 @@ CASES = [
     ("BrokerDiskFull", "broker", {"synod_broker_disk_full/1": 1}),
     ("BrokerDiskLow", "broker", {"synod_broker_disk_free_bytes/1": 10**9}),
     ("BrokerDiskLow", "broker", {"synod_broker_disk_free_bytes/1": f"{10**11}-{5 * 10**8}x90"}),
+    ("CertificateExpiring", "coordinator", {"synod_tls_certificate_expiry_seconds/2": 6 * 86400}),
+    ("CertificateExpiring CertificateExpiryImminent", "coordinator", {"synod_tls_certificate_expiry_seconds/2": -60}),
+    ("CertificateExpiring CertificateExpiryImminent", "broker", {"synod_broker_tls_certificate_expiry_seconds/2": 3600}),
+    ("CertificateReloadFailed", "coordinator", {"synod_tls_reload_failures_total/1": "0x80 1x9"}),
+    ("CertificateReloadFailed", "broker", {"synod_broker_tls_reload_failures_total/1": "0x80 1x9"}),
+    ("", "coordinator", {"synod_tls_reload_failures_total/1": "0x9 1x80", "synod_audit_dropped_lines_total/1": "0x9 7x80"}),  # long ago
+    ("AuditLinesDropped", "coordinator", {"synod_audit_dropped_lines_total/3": "0x80 7x9"}),
+    ("AuditLinesDropped", "broker", {"synod_broker_audit_dropped_lines_total/3": "0x80 7x9"}),
 ]
 
 
@@ -111,7 +120,14 @@ def each_alert_links_to_a_section_that_exists(_):
 
 
 def prometheus_answers_every_query_from_a_running_cluster(site):
-    servers, brokers = site.start_ensemble(), site.start_brokers([1, 2])
+    # Only servers with a certificate have the metrics of TLS.
+    certificates = Path(site.path, "tls")
+    run("synod", "certs", certificates, "--host", "localhost,127.0.0.1")
+    key_store, trust_store = certificates / "hosts/localhost/keystore.pem", certificates / "ca.pem"
+    servers = site.start_ensemble(settings={"client.portUnification": "true", "ssl.keyStore.location": key_store,
+                                            "ssl.trustStore.location": trust_store})
+    brokers = site.start_brokers([1, 2], {"zookeeper.ssl.client.enable": "true", "zookeeper.ssl.keystore.location": key_store,
+                                          "zookeeper.ssl.truststore.location": trust_store})
     config = yaml.safe_load((MONITORING / "prometheus.yml").read_text())
     config["global"] = {"scrape_interval": "1s", "evaluation_interval": "1s"}
     config["rule_files"] = [str(MONITORING / name) for name in config["rule_files"]]

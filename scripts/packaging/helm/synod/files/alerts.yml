@@ -224,3 +224,39 @@ groups:
         annotations:
           summary: "{{ $value }} partitions wait for a broker's report after the ensemble lost history"
           runbook_url: file:///usr/share/doc/synod/troubleshooting.md#partitions-are-offline-or-under-replicated
+  - name: synod-security
+    rules:
+      - alert: SynodCertificateExpiring
+        expr: >-
+          min by (synod_cluster, job, instance) (synod_tls_certificate_expiry_seconds{job="synod-coordinator"}) < 7 * 86400
+          or min by (synod_cluster, job, instance) (synod_broker_tls_certificate_expiry_seconds{job="synod-broker"}) < 7 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} has less than a week left"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-certificate-expires
+      - alert: SynodCertificateExpiryImminent
+        expr: >-
+          min by (synod_cluster, job, instance) (synod_tls_certificate_expiry_seconds{job="synod-coordinator"}) < 86400
+          or min by (synod_cluster, job, instance) (synod_broker_tls_certificate_expiry_seconds{job="synod-broker"}) < 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} has expired, or will within a day"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-certificate-expires
+      - alert: SynodCertificateReloadFailed
+        expr: >-
+          increase(synod_tls_reload_failures_total{job="synod-coordinator"}[1h]) > 0
+          or increase(synod_broker_tls_reload_failures_total{job="synod-broker"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refused the new key store or trust store of {{ $labels.endpoint }}"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-certificate-is-not-reloaded
+      - alert: SynodAuditLinesDropped
+        expr: >-
+          increase(synod_audit_dropped_lines_total{job="synod-coordinator"}[1h]) > 0
+          or increase(synod_broker_audit_dropped_lines_total{job="synod-broker"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost lines of its audit log"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#audit-lines-are-dropped
