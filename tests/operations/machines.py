@@ -5,6 +5,7 @@ Everything happens in mount namespaces of the test, so the real system directori
 import json
 import os
 import shlex
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -42,7 +43,8 @@ def set_up_system(addresses):
     enter_namespace()
     os.umask(0o022)
     mount("-t", "tmpfs", "-o", "mode=755", "tmpfs", "/run")
-    for name in ("bin", "programs", "synod", "synod-chart", "synod-admin", *(f"layer/{path}" for path in MOUNT_POINTS)):
+    for name in ("bin", "programs", "synod", "synod-chart", "synod-admin", "synod-tls", "synod-secrets/jaas",
+                 *(f"layer/{path}" for path in MOUNT_POINTS)):
         os.makedirs(f"/run/{name}")
     mount("--bind", BIN, "/run/programs")
     etc = Path("/run/layer/etc")
@@ -74,10 +76,12 @@ def helm(*words, values=None, code=0):
     return done.stderr if code else done.stdout
 
 
-def page(host, port, path):
-    """The body of an HTTP page, or None if it is not served with status 200."""
+def page(host, port, path, scheme="HTTP"):
+    """The body of a page, or None if it is not served with status 200. Like the kubelet, it accepts any certificate."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     try:
-        with urllib.request.urlopen(f"http://{host}:{port}{path}", timeout=10) as reply:
+        with urllib.request.urlopen(f"{scheme.lower()}://{host}:{port}{path}", timeout=10, context=context) as reply:
             return reply.read().decode()
     except OSError:
         return None

@@ -49,7 +49,7 @@ class Pod:
             return self._object("ConfigMap", source["configMap"]["name"], source["configMap"])
         if "secret" in source:
             directory = self._object("Secret", source["secret"]["secretName"], source["secret"])
-            for file in directory.iterdir():
+            for file in filter(Path.is_file, directory.iterdir()):
                 os.chown(file, 0, self.template["spec"]["securityContext"]["fsGroup"])
                 file.chmod(source["secret"]["defaultMode"])
             return directory
@@ -101,9 +101,12 @@ class Pod:
         file = self.directory / "log"
         return file.read_text(errors="replace") if file.exists() else ""
 
-    def _get(self, path, port="admin"):
+    def _get(self, path, port="admin", scheme="HTTP"):
         check(self.process.poll() is None, f"{self.name} exited with {self.process.returncode}")
-        return page(self.address, next(entry["containerPort"] for entry in self.container["ports"] if entry["name"] == port), path)
+        return page(self.address, next(entry["containerPort"] for entry in self.container["ports"] if entry["name"] == port), path, scheme)
+
+    def page(self, path):
+        return self._get(**{**self.container["livenessProbe"]["httpGet"], "path": path}) or ""
 
     def probe(self, kind):
         return self._get(**self.container[f"{kind}Probe"]["httpGet"]) is not None
@@ -113,12 +116,13 @@ class Pod:
         return self
 
     def status(self):
-        return json.loads(self._get("/status") or "{}")
+        return json.loads(self.page("/status") or "{}")
 
 
 class Release:
     def __init__(self, site):
         self.site, self.path, self.values, self.manifests, self.pods = site, Path(site.path), VALUES, {}, {}
+        self.after_restart = lambda: None
 
     def coordinator(self, ordinal):
         return self.pods[f"synod-coordinator-{ordinal}"]
@@ -149,6 +153,19 @@ class Release:
                 (self.path / "new").replace(self.path / kind / name / key)
         return [name for role in ("coordinator", "broker") for name in self._reconcile(role)]
 
+    def write_secret(self, name, files):
+        """Replaces the files of a Secret as the kubelet does, by turning one symbolic link to a new directory."""
+        directory = self.path / "Secret" / name
+        directory.mkdir(parents=True, exist_ok=True)
+        version = directory / f"..{len(os.listdir(directory))}"
+        version.mkdir()
+        for key, content in files.items():
+            (version / key).write_bytes(content)
+        (directory / "..new").symlink_to(version.name)
+        (directory / "..new").replace(directory / "..data")
+        for key in files.keys() - os.listdir(directory):
+            (directory / key).symlink_to(f"..data/{key}")
+
     def uninstall(self):
         """The volumes stay."""
         while self.pods:
@@ -169,6 +186,7 @@ class Release:
             elif self.pods[name].template != spec["template"]:
                 self.pods[name].stop(signal.SIGTERM)
                 self.add_pod(role, ordinal).start().wait()
+                self.after_restart()
                 yield name
 
     def synod(self, *words, **options):

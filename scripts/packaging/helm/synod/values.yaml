@@ -15,6 +15,12 @@ admin:
   # A Secret whose key `token` holds USER:PASSWORD. Default: the chart generates one, and keeps it across `helm upgrade`.
   existingSecret: ""
 
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. Setting it turns TLS on.
+  existingSecret: ""
+  # Default: require. A running release must pass through off, accept, prefer and require, one upgrade each.
+  mode: ""
+
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 10001
@@ -32,6 +38,8 @@ coordinator:
   # Keys of zoo.cfg. Keep memoryLimitMb at about half of the container's memory limit.
   config:
     memoryLimitMb: 1024
+  # Secrets with files that these keys name, such as a JAAS file or a keytab. Each is mounted at /run/synod-secrets/NAME.
+  secrets: []
   storage:
     size: 10Gi
     className: ""
@@ -52,6 +60,9 @@ broker:
   # Keys of server.properties.
   config:
     default.replication.factor: 3
+  secrets: []
+  # Adds a SASL_SSL listener on port 9094. Set sasl.enabled.mechanisms in `config`.
+  saslListener: false
   # The time that a restarted broker gets to rejoin the in-sync replicas before the next one is updated or evicted.
   minReadySeconds: 30
   storage:

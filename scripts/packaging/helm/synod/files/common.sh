@@ -2,6 +2,10 @@
 # What the scripts of the pods share. The replica counts are files of the ConfigMap, so changing them restarts no pod.
 set -euo pipefail
 chart=$(dirname "${BASH_SOURCE[0]}")
+# The mode comes from the pod, not from the ConfigMap, so a container that restarts during an upgrade keeps the mode of its pod.
+export TLS_MODE=${TLS_MODE:-off} TLS_DIR=/run/synod-tls
+# Kerberos' replay cache; its default directory is read-only here.
+export KRB5RCACHEDIR=/run/synod
 
 log() { echo "${0##*/}: $*" >&2; }
 

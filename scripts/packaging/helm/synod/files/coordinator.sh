@@ -28,8 +28,25 @@ print(*next(((server["server"], server["lineage_id"]) for server in servers), ()
   for other in $(seq "$(replicas coordinator)"); do echo "server.$other=$(address "$other")"; done >"$servers"
 }
 
+write_tls_config() {
+  local prefix
+  for prefix in ssl ssl.quorum; do
+    echo "$prefix.keyStore.location=$TLS_DIR/tls.crt"
+    echo "$prefix.keyStore.keyPath=$TLS_DIR/tls.key"
+    echo "$prefix.trustStore.location=$TLS_DIR/ca.crt"
+  done
+  [[ $TLS_MODE == accept ]] || echo "sslQuorum=true"
+  if [[ $TLS_MODE == require ]]; then
+    printf '%s\n' secureClientPort=2181 "secureClientPortAddress=$LISTEN_ADDRESS" grpcPort=2281 admin.forceHttps=true
+  else
+    printf '%s=true\n' portUnification client.portUnification admin.portUnification
+  fi
+}
+
 write_config() {
   cat "$chart/zoo.cfg"
+  [[ $TLS_MODE == require ]] || echo "clientPort=2181"
+  [[ $TLS_MODE == off ]] || write_tls_config
   echo "dataDir=$data"
   echo "dynamicConfigFile=$servers"
   echo "clientPortAddress=$LISTEN_ADDRESS"

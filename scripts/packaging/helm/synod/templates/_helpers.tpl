@@ -9,6 +9,36 @@
 {{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* off, accept, prefer or require. `helm upgrade --reuse-values` of an older release has none of the defaults under `tls`. */}}
+{{- define "synod.tls.mode" -}}
+{{- $tls := .Values.tls | default dict -}}
+{{- if $tls.existingSecret -}}
+{{ $tls.mode | default "require" }}
+{{- else if and $tls.mode (ne $tls.mode "off") -}}
+{{ fail (printf "tls.mode is %s; set tls.existingSecret to the Secret with the certificate" $tls.mode) }}
+{{- else -}}
+off
+{{- end -}}
+{{- end }}
+
+{{/* The ports of each role, by name. */}}
+{{- define "synod.ports" -}}
+{{- $mode := include "synod.tls.mode" . -}}
+coordinator: {client: 2181, grpc: 2281, peer: 2888, admin: 8080}
+broker:
+  admin: 8090
+  {{- if ne $mode "require" }}
+  client: 9092
+  {{- end }}
+  {{- if ne $mode "off" }}
+  tls: 9093
+  {{- end }}
+  {{- if .Values.broker.saslListener }}
+  {{- if eq $mode "off" }}{{ fail "broker.saslListener needs TLS; set tls.existingSecret" }}{{ end }}
+  sasl: 9094
+  {{- end }}
+{{- end }}
+
 {{/* Takes (list $ COMPONENT). Pods carry only these labels, so a new chart version alone restarts nothing. */}}
 {{- define "synod.selector" -}}
 app.kubernetes.io/name: synod
@@ -35,7 +65,6 @@ helm.sh/chart: {{ $root.Chart.Name }}-{{ $root.Chart.Version }}
 {{- define "synod.coordinator.config" -}}
 reconfigEnabled=true
 standaloneEnabled=false
-clientPort=2181
 admin.serverPort=8080
 {{- include "synod.properties" .Values.coordinator.config }}
 {{- end }}
@@ -56,8 +85,11 @@ nodeSelector: {{ toJson (last .).nodeSelector }}
 tolerations: {{ toJson (last .).tolerations }}
 {{- end }}
 
-{{/* The fields that all containers share; `env` is last, so that a caller can add to it. */}}
+{{/* The fields that all containers share; `env` is last, so that a caller can add to it. Takes (list $ VALUES). */}}
 {{- define "synod.container" -}}
+{{- $secrets := (last .).secrets -}}
+{{- with first . -}}
+{{- $mode := include "synod.tls.mode" . -}}
 {{- $repository := required "set image.repository to an image built from scripts/packaging/Containerfile" .Values.image.repository -}}
 image: {{ printf "%s:%s" $repository (default .Chart.AppVersion .Values.image.tag) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -71,6 +103,12 @@ volumeMounts:
   - {name: scratch, mountPath: /run/synod}
   - {name: chart, mountPath: /run/synod-chart, readOnly: true}
   - {name: admin, mountPath: /run/synod-admin, readOnly: true}
+  {{- if ne $mode "off" }}
+  - {name: tls, mountPath: /run/synod-tls, readOnly: true}
+  {{- end }}
+  {{- range $index, $secret := $secrets }}
+  - {name: secret-{{ $index }}, mountPath: /run/synod-secrets/{{ $secret }}, readOnly: true}
+  {{- end }}
 env:
   - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
   - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
@@ -80,9 +118,19 @@ env:
   - {name: SYNOD_SERVERS, value: "{{ include "synod.name" . }}-coordinator.{{ include "synod.domain" . }}:2181"}
   - {name: SYNOD_AUTH_FILE, value: /run/synod-admin/token}
   - {name: TMPDIR, value: /run/synod}
+  {{- if ne $mode "off" }}
+  - {name: TLS_MODE, value: {{ $mode }}}
+  {{- end }}
+  {{- if has $mode (list "prefer" "require") }}
+  - {name: SYNOD_CACERT, value: /run/synod-tls/ca.crt}
+  - {name: SYNOD_CERT, value: /run/synod-tls/tls.crt}
+  - {name: SYNOD_KEY, value: /run/synod-tls/tls.key}
+  - {name: SYNOD_COMMAND_CONFIG, value: /run/synod-chart/kafka-client.properties}
+  {{- end }}
+{{- end }}
 {{- end }}
 
-{{/* All volumes except `data`. Takes (list $ OPTIONAL); a hook runs before the release's objects are created. */}}
+{{/* All volumes except `data`. Takes (list $ VALUES OPTIONAL); a hook runs before the release's objects are created. */}}
 {{- define "synod.volumes" -}}
 {{- $root := first . -}}
 - name: scratch
@@ -94,4 +142,12 @@ env:
     secretName: {{ $root.Values.admin.existingSecret | default (printf "%s-admin" (include "synod.name" $root)) | quote }}
     optional: {{ last . }}
     defaultMode: 288  # 0440
+{{- if ne (include "synod.tls.mode" $root) "off" }}
+- name: tls
+  secret: {secretName: {{ quote $root.Values.tls.existingSecret }}, optional: {{ last . }}, defaultMode: 288}
+{{- end }}
+{{- range $index, $secret := (index . 1).secrets }}
+- name: secret-{{ $index }}
+  secret: {secretName: {{ quote $secret }}, defaultMode: 288}
+{{- end }}
 {{- end }}

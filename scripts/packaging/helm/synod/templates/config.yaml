@@ -14,7 +14,13 @@ data:
   broker-replicas: {{ quote $brokers }}
   zoo.cfg: | {{- include "synod.coordinator.config" . | nindent 4 }}
   server.properties: | {{- include "synod.broker.config" . | nindent 4 }}
-  {{- (.Files.Glob "files/*.sh").AsConfig | nindent 2 }}
+  tls-mode: {{ include "synod.tls.mode" . | quote }}
+  kafka-client.properties: |
+    security.protocol=SSL
+    ssl.ca.location=/run/synod-tls/ca.crt
+    ssl.certificate.location=/run/synod-tls/tls.crt
+    ssl.key.location=/run/synod-tls/tls.key
+  {{- (.Files.Glob "files/{backup,broker,common,coordinator,shrink}.sh").AsConfig | nindent 2 }}
 {{- if not .Values.admin.existingSecret }}
 {{- $secret := printf "%s-admin" $name }}
 {{- $new := printf "synod-admin:%s" (randAlphaNum 32) | b64enc }}

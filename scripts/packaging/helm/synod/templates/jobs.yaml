@@ -16,15 +16,17 @@ spec:
       restartPolicy: Never
       containers:
         - name: shrink
-          # Argo CD also runs this hook before the first installation, when there is no ConfigMap and nothing to remove.
           command:
             - bash
             - -c
-            - test ! -e /run/synod-chart/shrink.sh || exec bash /run/synod-chart/shrink.sh {{ int .Values.coordinator.replicas }} {{ int .Values.broker.replicas }}
-          {{- include "synod.container" . | nindent 10 }}
+            - {{ .Files.Get "files/before-upgrade.sh" | toJson }}
+            - before-upgrade.sh
+            - "{{ int .Values.coordinator.replicas }}"
+            - "{{ int .Values.broker.replicas }}"
+          {{- include "synod.container" (list . .Values.jobs) | nindent 10 }}
           resources: {{- toYaml .Values.jobs.resources | nindent 12 }}
       volumes:
-        {{- include "synod.volumes" (list . true) | nindent 8 }}
+        {{- include "synod.volumes" (list . .Values.jobs true) | nindent 8 }}
         - name: data
           emptyDir: {}
 {{- if .Values.backup.enabled }}
@@ -49,10 +51,10 @@ spec:
           containers:
             - name: backup
               command: [bash, /run/synod-chart/backup.sh, "{{ int .Values.backup.keep }}"]
-              {{- include "synod.container" . | nindent 14 }}
+              {{- include "synod.container" (list . .Values.jobs) | nindent 14 }}
               resources: {{- toYaml .Values.jobs.resources | nindent 16 }}
           volumes:
-            {{- include "synod.volumes" (list . false) | nindent 12 }}
+            {{- include "synod.volumes" (list . .Values.jobs false) | nindent 12 }}
             - name: data
               persistentVolumeClaim:
                 claimName: {{ required "set backup.existingClaim to the claim that receives the backups" .Values.backup.existingClaim | quote }}

@@ -17,6 +17,13 @@ spec:
     # Only the headless Services have this port, and they also list the pods that are not ready.
     - port: admin
       interval: 15s
+      {{- if eq (include "synod.tls.mode" .) "require" }}
+      scheme: https
+      tlsConfig:
+        ca: {secret: {name: {{ quote .Values.tls.existingSecret }}, key: ca.crt}}
+        # Prometheus connects to the pods' addresses. All pods have the same certificate.
+        serverName: {{ $name }}-coordinator.{{ include "synod.domain" . }}
+      {{- end }}
       relabelings:
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_label_app_kubernetes_io_component], targetLabel: job, replacement: synod-$1}
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}

@@ -1,4 +1,5 @@
-{{- $ports := dict "coordinator" (dict "client" 2181 "grpc" 2281 "peer" 2888 "admin" 8080) "broker" (dict "client" 9092 "admin" 8090) }}
+{{- $ports := include "synod.ports" . | fromYaml }}
+{{- $probe := eq (include "synod.tls.mode" .) "require" | ternary "port: admin, scheme: HTTPS" "port: admin" }}
 {{- range $role := list "coordinator" "broker" }}
 {{- $values := get $.Values $role }}
 {{- if gt (int $values.replicas) 0 }}
@@ -33,7 +34,7 @@ spec:
   {{- end }}
   selector: {{- $selector | nindent 4 }}
   ports:
-    {{- range $port, $number := pick (get $ports $role) "client" "grpc" }}
+    {{- range $port, $number := pick (get $ports $role) "client" "grpc" "tls" "sasl" }}
     - {name: {{ $port }}, port: {{ $number }}, targetPort: {{ $port }}}
     {{- end }}
 ---
@@ -80,9 +81,12 @@ spec:
       containers:
         - name: {{ $role }}
           command: [bash, /run/synod-chart/{{ $role }}.sh]
-          {{- include "synod.container" $ | nindent 10 }}
+          {{- include "synod.container" (list $ $values) | nindent 10 }}
             {{- with $values.ensembleId }}
             - {name: ENSEMBLE_ID, value: {{ quote . }}}
+            {{- end }}
+            {{- if $values.saslListener }}
+            - {name: SASL_LISTENER, value: "true"}
             {{- end }}
           resources: {{- toYaml $values.resources | nindent 12 }}
           ports:
@@ -90,16 +94,16 @@ spec:
             - {name: {{ $port }}, containerPort: {{ $number }}}
             {{- end }}
           # Up to 15 minutes to load the data. Liveness never depends on a quorum.
-          startupProbe: {httpGet: {path: /live, port: admin}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 450}
-          livenessProbe: {httpGet: {path: /live, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+          startupProbe: {httpGet: {path: /live, {{ $probe }}}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 450}
+          livenessProbe: {httpGet: {path: /live, {{ $probe }}}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe:
-            httpGet: {path: /ready, port: admin}
+            httpGet: {path: /ready, {{ $probe }}}
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 2
             # In place of the StatefulSet's minReadySeconds, which parallel pods and disruption budgets ignore.
             successThreshold: {{ div (add (int $values.minReadySeconds) 5) 3 }}
-      volumes: {{- include "synod.volumes" (list $ false) | nindent 8 }}
+      volumes: {{- include "synod.volumes" (list $ $values false) | nindent 8 }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
