@@ -20,7 +20,7 @@ packaging=(debhelper dpkg-dev)
 tests=(
   libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev libclang-rt-14-dev clang-14 iproute2 git
   # the tests of the packages, and of compatibility
-  lintian systemd logrotate man-db groff-base adduser procps python3-grpcio python3-protobuf python3-clang-14
+  lintian systemd logrotate man-db groff-base adduser ca-certificates procps python3-grpcio python3-protobuf python3-clang-14
   # the real ZooKeeper and its clients
   zookeeper python3-kazoo default-jre-headless default-jdk-headless maven
   # Kafka's clients
