@@ -112,7 +112,7 @@ absl::Status PeerSecurity::CheckServer(const tls::PeerCertificate& certificate, 
   }
   absl::Status refusal;
   for (const std::string& address : addresses) {
-    const absl::Status match = tls::CheckHostName(certificate, HostOfAddress(address));
+    absl::Status match = tls::CheckHostName(certificate, HostOfAddress(address));
     if (match.ok()) return match;
     refusal.Update(match);
   }

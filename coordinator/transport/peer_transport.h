@@ -88,6 +88,7 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
     interfaces::Lineage lineage;  // the peer's, which precedes its hello
     bool encrypted = false;
     std::optional<tls::PeerCertificate> unmatched;  // see PeerLink
+    bool foreign_certificate = false;               // `unmatched` was found to be no server's
   };
 
   // PeerConnection::Owner

@@ -10,8 +10,10 @@ void PeerTransport::OnLineage(Session* session, const Frame& frame) {
   const auto told = DecodeLineage(frame.payload);
   if (!told.ok()) return Refuse(session->connection.get(), session->peer, told.status());
   session->lineage = told->second;
-  // Otherwise the hello that follows is refused, with the reason.
-  if (IsSomeServer(*session)) listener_->OnLineage(told->first, told->second);
+  // Checked only once for a stranger, who could otherwise stall the loop by repeating this frame. The hello that
+  // follows is refused, with the reason.
+  session->foreign_certificate = session->foreign_certificate || !IsSomeServer(*session);
+  if (!session->foreign_certificate) listener_->OnLineage(told->first, told->second);
 }
 
 void PeerTransport::OnProbe(Session* session) {

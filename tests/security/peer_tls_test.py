@@ -96,6 +96,8 @@ def a7_a_certificate_fits_only_its_own_server_id(site):
     for stranger in strangers:
         for request in (hello(3, 1), hello(9, 1, ensemble), frame(PROBE), successor + hello(3, 1)):
             equal(answer(one, ca.client_context(stranger), request)[0], REFUSED, stranger.subject)
+    # If each frame cost a check of the certificate, the handshake would time out first.
+    equal(answer(one, ca.client_context(strangers[0]), successor * 20000 + hello(3, 1))[0], REFUSED, "many frames from a stranger")
     with connect(one) as plain:  # CVE-2018-8012
         plain.sendall(successor + hello(3, 1))
         equal(plain.recv(100)[:2], b"\x15\x03")
