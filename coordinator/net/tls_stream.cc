@@ -195,11 +195,15 @@ class TlsStream final : public ByteStream, private TlsStreamGroup::Member {
     constexpr size_t kWorthwhileBytes = 4096;
     if (read_error_ || HoldsInput() || buffer.size() < kWorthwhileBytes)
       return ByteStream::AsyncRead(buffer, std::move(done));
-    plain_->AsyncRead(buffer.subspan(0, kTlsBatchBytes), [this, buffer, done = std::move(done)](IoResult raw) mutable {
+    // A large buffer needs no copy. Decryption writes at most one record more than it has consumed, namely the one that
+    // the previous read has begun, so it never overtakes ciphertext that starts one record into the buffer.
+    const bool in_place = buffer.size() >= 8 * kTlsRecordBytes;
+    const absl::Span<char> target = buffer.subspan(in_place ? kTlsRecordBytes : 0, kTlsBatchBytes);
+    plain_->AsyncRead(target, [this, buffer, target, in_place, done = std::move(done)](IoResult raw) mutable {
       if (read_error_) return done({0, read_error_});
-      char* scratch = ThreadScratch().input.data();
-      std::memcpy(scratch, buffer.data(), raw.bytes);
-      const IoResult result = ReadResult(Absorb(scratch, raw, buffer));
+      char* ciphertext = in_place ? target.data() : ThreadScratch().input.data();
+      if (!in_place) std::memcpy(ciphertext, target.data(), raw.bytes);
+      const IoResult result = ReadResult(Absorb(ciphertext, raw, buffer));
       if (result.would_block()) return AsyncRead(buffer, std::move(done));
       done(result);
     });
