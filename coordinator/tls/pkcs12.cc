@@ -56,7 +56,7 @@ absl::StatusOr<StoreContents> ReadPkcs12(std::string_view bytes, const StoreAcce
   const auto verify = [&store](const char* text, int size) { return PKCS12_verify_mac(store.get(), text, size); };
   if (!access.password.empty() && PKCS12_mac_present(store.get()) && !WithPkcs12Password(access.password, verify))
     return absl::InvalidArgumentError("the password is wrong, or the PKCS12 store is damaged");
-  const absl::Status locked = absl::InvalidArgumentError(
+  absl::Status locked = absl::InvalidArgumentError(
       access.password.empty()
           ? "the PKCS12 store is encrypted, but no password is set"
           : "the PKCS12 store cannot be decrypted: a password is wrong, or its cipher is unsupported");
