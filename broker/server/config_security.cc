@@ -177,6 +177,12 @@ class SecurityCompletion {
       return absl::InvalidArgumentError(absl::StrCat("listener ", listener.name, " uses ", listener.protocol,
                                                      " but has no key store: set ssl.keystore.location"));
     }
+    if (settings->client_auth != tls::ClientAuth::kNone && settings->trust_store.empty()) {
+      config_.warnings.push_back(absl::StrCat(
+          "listener ", listener.name,
+          " has no trust store, so it accepts client certificates of every public certificate authority; set "
+          "ssl.truststore.location"));
+    }
     out->tls = *std::move(settings);
     if (!UsesSasl(listener)) {
       if (const Property* rules = keys.Find("ssl.principal.mapping.rules")) out->principal_rules = rules->value;

@@ -79,7 +79,8 @@ absl::Status TlsConnection::Accept(tls::Context* context, bool plaintext_allowed
     ERR_clear_error();
     const int result = SSL_accept(ssl_);
     if (result == 1) return absl::OkStatus();
-    if (WaitToRetry(result, 0, ReadDeadline())) continue;
+    // Not the idle timeout: a client that has just started, such as a JVM, can compute for longer between two messages.
+    if (WaitToRetry(result, 0, request_deadline_)) continue;
     ++context->counters().failed_handshakes;
     const int error = SSL_get_error(ssl_, result);
     if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE)

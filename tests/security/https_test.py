@@ -1,11 +1,13 @@
 #!/usr/bin/python3
 """A4, A6, A8, A13: HTTPS on the admin ports of both programs and on the metrics port, with curl."""
 import os
+import signal
 import sys
+import time
 
-from harness import DEADLINE_SECONDS, check, equal, eventually, main
+from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from pki import Authority
-from tls_clients import connect, curl, logs, replace, stores, until_closed
+from tls_clients import SteppedClient, connect, curl, logs, replace, stores, until_closed
 
 PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 SET_LEVEL = ("-X", "PUT", "-d", '{"level": "info"}')
@@ -56,10 +58,18 @@ def coordinator_with_unified_ports(site):
         "admin.portUnification": "true", **stores(ca.issue("server"), "ssl.quorum."), "adminUsers": "x509:CN=admin",
         "metricsProvider.className": PROMETHEUS, "metricsProvider.httpsPort": 27443, "metricsProvider.httpPort": 27443,
         "metricsProvider.ssl.keyStore.location": admin.pem, "metricsProvider.ssl.need.client.auth": "false"}).start().wait_ready()
-    slow = f"://localhost:{server.admin_port}/slow"
-    equal([curl(f"http{slow}")[0], curl(f"https{slow}", authority=ca)[0], curl(f"https{slow}", authority=ca, certificate=admin)[0]],
+    url = f"://localhost:{server.admin_port}/slow"
+    equal([curl(f"http{url}")[0], curl(f"https{url}", authority=ca)[0], curl(f"https{url}", authority=ca, certificate=admin)[0]],
           [401, 401, 200], "/slow in plaintext, without and with a certificate")
     equal([curl(f"{scheme}://localhost:27443/metrics", authority=ca)[0] for scheme in ("http", "https")], [200, 200], "the metrics")
+
+    slow = SteppedClient(ca.client_context())
+    with connect(server.admin_port) as slow.socket:
+        slow.send()
+        slow.receive()
+        time.sleep(2)  # twice the idle timeout
+        slow.ask(b"GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        equal(slow.answer(12), b"HTTP/1.1 200", "a client that pauses in its handshake")
 
 
 def broker_needs_an_administrator_for_changes(site):
@@ -78,12 +88,35 @@ def broker_needs_an_administrator_for_changes(site):
     renewed = Authority(site.path, "renewed")
     replace(key_store, renewed.issue("second").pem)
     wait_for(f"{url}/ready", authority=renewed)
+    broker.process.send_signal(signal.SIGHUP)
+    logs(broker, "TLS for admin: the stores are the same as those in use")
+    metrics = curl(f"{url}/metrics", authority=renewed)[1]
+    for name in ("reloads_total", "handshake_failures_total"):
+        check(f'synod_broker_tls_{name}{{endpoint="admin"}} 0\n' not in metrics and f"synod_broker_tls_{name}{{" in metrics, name)
     broker.stop()
     broker.configure(site.coordinators.values(), {**settings, "synod.admin.ssl.client.auth": "required"}).start()
     wait_for(f"{url}/live", authority=renewed, certificate=alice)
     equal(curl(f"{url}/live", authority=renewed)[0], 0, "a client without a certificate")
 
 
+def client_certificates_without_a_trust_store_are_refused_or_draw_a_warning(site):
+    keys, server, broker = Authority(site.path).issue("server").pem, site.coordinator(1), site.broker(1)
+    public = "every public certificate authority"
+    for settings, code, words in (
+            ({"secureClientPort": 22281, "ssl.keyStore.location": keys}, 0, public),
+            ({"admin.forceHttps": "true", "admin.needClientAuth": "true", "ssl.quorum.keyStore.location": keys}, 1, "trustStore.location")):
+        said = run("synod-coordinator", "--check-config", server.configure([server], settings).config, code=code).stdout
+        check(words in said, said)
+    listener = {"listeners": "SSL://127.0.0.1:29093", "advertised.listeners": "SSL://localhost:29093", "inter.broker.listener.name": "SSL"}
+    for settings, code, words in (
+            ({**listener, "ssl.client.auth": "required"}, 0, public),
+            ({"synod.admin.ssl.enable": "true", "synod.admin.ssl.client.auth": "required"}, 1, "needs a trust store")):
+        broker.configure([server], {"ssl.keystore.location": keys, **settings})
+        done = run("synod-broker", "--verify", broker.config, code=code)
+        check(words in done.stdout + done.stderr, done.stdout + done.stderr)
+
+
 if __name__ == "__main__":
     sys.exit(main("https", [coordinator_with_client_certificates, coordinator_with_unified_ports,
-                            broker_needs_an_administrator_for_changes]))
+                            broker_needs_an_administrator_for_changes,
+                            client_certificates_without_a_trust_store_are_refused_or_draw_a_warning]))

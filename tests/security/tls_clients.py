@@ -1,7 +1,9 @@
 """Clients for the secure client port: ZooKeeper's protocol by hand, four-letter words, gRPC, and curl."""
+import contextlib
 import glob
 import os
 import socket
+import ssl
 import struct
 import subprocess
 import sys
@@ -65,6 +67,42 @@ def curl(url, *words, authority=None, certificate=None):
     done = subprocess.run(["curl", "-sS", "--noproxy", "*", "-m", str(DEADLINE_SECONDS), "-w", "%{http_code}", *options, *words, url],
                           capture_output=True, text=True, check=False)
     return int(done.stdout[-3:]), done.stdout[:-3] + done.stderr
+
+
+class SteppedClient:
+    """A TLS client whose handshake advances only when it is told to. Its ClientHello is ready before it connects."""
+
+    def __init__(self, context):
+        self.socket = None
+        self.input, self.output = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self.tls = context.wrap_bio(self.input, self.output, server_hostname="localhost")
+        self.step()
+
+    def step(self):
+        with contextlib.suppress(ssl.SSLWantReadError):
+            self.tls.do_handshake()
+            return True
+        return False
+
+    def send(self):
+        self.socket.sendall(self.output.read())
+
+    def receive(self):
+        received = self.socket.recv(65536)
+        check(received, "the server has closed the connection")
+        self.input.write(received)
+
+    def ask(self, request):
+        while not self.step():
+            self.receive()
+        self.tls.write(request)
+        self.send()
+
+    def answer(self, size):
+        while True:
+            self.receive()
+            with contextlib.suppress(ssl.SSLWantReadError):
+                return self.tls.read(size)
 
 
 class Session:
