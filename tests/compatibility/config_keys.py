@@ -49,6 +49,8 @@ def _coordinator_warnings(directory, lines):
 
 
 def _broker_warnings(directory, lines):
+    (directory / "jaas").write_text(
+        'KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_a="b"; };\n')
     (directory / "file").write_text("\n".join(lines))
     output = run(program("synod-broker"), "--verify", directory / "file", "--override", f"{CONTROL}=1")
     return [line for line in output.splitlines() if line.startswith("warning")]
@@ -64,7 +66,7 @@ def missing(entries, scratch):
         files[name, number].append(line)
     for (name, number), lines in files.items():
         directory = Path(tempfile.mkdtemp(dir=scratch))
-        pki.Authority(directory, "tls")
+        pki.Authority(directory, "tls").issue("peer").pkcs12()
         warnings = WARNINGS[name](directory, [line.replace("@DIR@", str(directory)) for line in lines])
         named = set(re.findall(r"[\w.]*\w", " ".join(warnings)))
         check(CONTROL in named, f"{name} does not warn about the unknown key {CONTROL}; adapt config_keys.py to how it reports one")

@@ -1,7 +1,8 @@
 """A valid value for every configuration key that has an effect. Read only when a release is recorded.
 
 Each string is one configuration file; keys that exclude each other, or are other names of one key, are in different files. @DIR@ is a
-scratch directory, and @DIR@/tls.pem holds a key and its certificate.
+scratch directory, and @DIR@/tls.pem holds a key and its certificate. That is the authority @DIR@/tls.crt, which has issued the key
+store @DIR@/peer.p12.
 """
 
 COORDINATOR = ["""
@@ -38,6 +39,12 @@ java.security.auth.login.config=@DIR@/jaas sasl.serverconfig=Server sessionRequi
 allowSaslFailedClients=true superUser=admin superUser.1=root X509AuthenticationProvider.superUser=CN=admin security.auth_to_local=DEFAULT
 SASLAuthenticationProvider.superPassword=b kerberos.removeHostFromPrincipal=true kerberos.removeRealmFromPrincipal=true
 java.security.krb5.conf=@DIR@/krb5.conf authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider
+""", """
+dataDir=@DIR@ clientPort=12700 grpcPort=12701 admin.serverPort=12704 diskReserveMb=1 preAllocSize=1024 server.1=127.0.0.1:12702:12703
+standaloneEnabled=false sslQuorum=true sslQuorumReloadCertFiles=true ssl.quorum.keyStore.location=@DIR@/peer.p12
+ssl.quorum.keyStore.type=PKCS12 ssl.quorum.keyStore.password=store-password-7f3a ssl.quorum.trustStore.location=@DIR@/tls.crt
+ssl.quorum.trustStore.type=PEM ssl.quorum.clientAuth=need ssl.quorum.hostnameVerification=true ssl.quorum.clientHostnameVerification=true
+ssl.quorum.protocol=TLSv1.3 ssl.quorum.enabledProtocols=TLSv1.3 ssl.quorum.ciphersuites=TLS_AES_128_GCM_SHA256
 """]
 
 BROKER = ["""
@@ -68,6 +75,14 @@ broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ log.retention.hours
 synod.admin.ssl.keystore.location=@DIR@/tls.pem synod.admin.ssl.client.auth=none synod.admin.users=CN=admin
 synod.admin.ssl.keystore.key.location=@DIR@/tls.pem
 authorizer.class.name=kafka.security.authorizer.AclAuthorizer super.users=User:admin allow.everyone.if.no.acl.found=false
+""", """
+broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ listeners=SSL://127.0.0.1:12710,SASL_SSL://127.0.0.1:12712
+inter.broker.listener.name=SASL_SSL ssl.keystore.location=@DIR@/peer.p12 ssl.keystore.type=PKCS12 ssl.keystore.password=store-password-7f3a
+ssl.key.password=store-password-7f3a ssl.truststore.location=@DIR@/tls.crt ssl.truststore.type=PEM ssl.client.auth=required
+listener.name.sasl_ssl.ssl.client.auth=none ssl.enabled.protocols=TLSv1.3 ssl.cipher.suites=TLS_AES_128_GCM_SHA256
+ssl.endpoint.identification.algorithm=https ssl.principal.mapping.rules=DEFAULT sasl.enabled.mechanisms=PLAIN
+sasl.mechanism.inter.broker.protocol=PLAIN java.security.auth.login.config=@DIR@/jaas connections.max.reauth.ms=100000
+connection.failed.authentication.delay.ms=10 sasl.server.max.receive.size=100000
 """]
 
 # In the documentation's tables, but accepted with the same kind of warning as an unknown key.
