@@ -202,6 +202,15 @@ secure_broker_settings() {
     zookeeper.ssl.client.enable=true zookeeper.set.acl=true synod.admin.ssl.enable=true synod.admin.users=CN=admin synod.audit.enable=true
 }
 
+# The brokers have no chroot, so whoever may write / could replace /controller. Done once: the administrator may change it later.
+restrict_root() {
+  [[ ! -f $data/root-restricted ]] || return 0
+  env -u SYNOD_CACERT -u SYNOD_CERT -u SYNOD_KEY -u SYNOD_AUTH -u SYNOD_AUTH_FILE "$bin/synod" --servers "$(addresses "$servers" client_port)" \
+    --client-config "$data/tls/users/admin/zookeeper-client.properties" --timeout 60s \
+    acl set / x509:CN=admin:cdrwa,x509:CN=broker:cdrwa,world:anyone:r >/dev/null || fail "cannot set the ACL of /"
+  touch "$data/root-restricted"
+}
+
 print_client_settings() {
   local user=$data/tls/users/admin
   printf '\nTo connect as the administrator:\n'
@@ -383,6 +392,7 @@ case "$command" in
         choose_base
       fi
       mkdir -p "$data"
+      rm -f "$data/root-restricted"
       if $secure; then create_certificates; touch "$data/secure"; else rm -f "$data/secure"; fi
       for ((id = 1; id <= servers; id++)); do write_config "$id"; done
     fi
@@ -391,6 +401,7 @@ case "$command" in
     for member in $(all_servers); do start_member "$member"; done
     # shellcheck disable=SC2046
     wait_until_ready $(all_servers)
+    if $secure && ((brokers > 0)); then restrict_root; fi
     for member in $(all_brokers); do start_member "$member"; done
     # shellcheck disable=SC2046
     wait_until_ready $(all_brokers)

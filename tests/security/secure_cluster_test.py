@@ -51,7 +51,8 @@ def the_printed_commands_work_and_strangers_are_refused(site):
         shell('synod certs "$1/tls" --user guest', data)
         guest = exports.replace("users/admin", "users/guest")
         equal(shell(guest + "synod get /greeting").strip(), "hello")
-        for forbidden in ("synod ensemble snapshot", "synod create /brokers/topics/forged", "synod produce orders two"):
+        for forbidden in ("synod ensemble snapshot", "synod create /brokers/topics/forged", "synod produce orders two",
+                          "synod create -p /kafka-acl/Topic/orders", "synod delete /controller", "synod create /consumers"):
             shell(guest + forbidden, succeeds=False)
 
         shell(exports + "echo 'a password' | synod user add alice\n"
