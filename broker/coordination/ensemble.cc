@@ -219,6 +219,7 @@ void Ensemble::Commit(std::vector<cluster::Write> writes, absl::AnyInvocable<voi
   const size_t count = writes.size();
   Operations operations = OperationsOf(std::move(writes), chroot_);
   SetOwner(options_.owner, chroot_, &operations.operations);
+  if (options_.owner.empty()) AddDigestToRegistration(options_.credentials, chroot_, &operations.operations);
   auto answer = OnLoop<cluster::WriteOutcome>(std::move(done));
   client_->Multi(std::move(operations.operations),
                  [answer = std::move(answer), check = RefusalCheck(), write_of = std::move(operations.write_of),

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/cluster/znode_layout.h"
 #include "coordinator/client/broker_znodes.h"
 
 namespace synod::broker::coordination {
@@ -114,6 +115,18 @@ void SetOwner(const client::Acl& owner, const client::Chroot& chroot, std::vecto
     // The chroot's ancestors may be shared with other applications.
     if (operation.kind == Operation::Kind::kCreate && operation.path.size() >= chroot.root().size())
       operation.acl = client::BrokerZnodeAcl(owner, chroot.Strip(operation.path));
+  }
+}
+
+void AddDigestToRegistration(const std::vector<client::Credential>& credentials, const client::Chroot& chroot,
+                             std::vector<Operation>* operations) {
+  if (credentials.empty() || credentials.front().scheme != "digest") return;
+  for (Operation& operation : *operations) {
+    if (operation.kind != Operation::Kind::kCreate ||
+        cluster::ParseImagePath(chroot.Strip(operation.path)).kind != cluster::ImagePath::Kind::kBroker)
+      continue;
+    operation.acl = {{client::kAllPermissions, "digest", client::DigestId(credentials.front().credential)},
+                     {client::kAllPermissions & ~uint32_t{client::kAdmin}, "world", "anyone"}};
   }
 }
 

@@ -22,6 +22,10 @@ constexpr char kShareOneIdentity[] =
     "all brokers must have one identity: the same synod.zookeeper.auth.file or, without that key, the same certificate "
     "subject in zookeeper.ssl.keystore.location";
 
+// Without a chroot, whoever may write / could create these first. A top-level znode with a child cannot be deleted.
+constexpr const char* kReservedPaths[] = {"/admin/delete_topics", "/config/users", "/kafka-acl/Topic",
+                                          "/kafka-acl-extended/prefixed"};
+
 // Paths are relative to the chroot.
 class ZnodeClaim {
  public:
@@ -35,7 +39,13 @@ class ZnodeClaim {
     SYNOD_RETURN_IF_ERROR(CheckOwner(client::kAclOwnerPath, claimed));
     const bool open = client::IsWorldWritable(cluster);
     if (open) SYNOD_RETURN_IF_ERROR(CheckRunningBrokers(self));
-    if (claimed.empty()) {
+    // As an interrupted `synod cluster unsecure` leaves it: it names nobody.
+    if (client::IsWorldWritable(claimed)) {
+      const auto written =
+          client_.SetAcl(client::kAclOwnerPath, client::BrokerZnodeAcl(options_.owner, client::kAclOwnerPath));
+      if (!written.ok()) return Failure(client::kAclOwnerPath, written.error());
+    }
+    if (claimed.empty() || client::IsWorldWritable(claimed)) {
       // In a new cluster, an operator or `synod user` may have created a few znodes before the first broker.
       if (!open) SYNOD_RETURN_IF_ERROR(ProtectExisting());
       SYNOD_RETURN_IF_ERROR(Claim());
@@ -83,12 +93,21 @@ class ZnodeClaim {
       return brokers.error().code == client::ErrorCode::kNoNode ? absl::OkStatus() : Failure(parent, brokers.error());
     for (const client::ListEntry& entry : brokers->entries) {
       const auto other = cluster::DecodeBroker(entry.data.value_or(""), self, 0);
-      if (entry.name == absl::StrCat(self.value()) || !other.ok() || other->ensemble_identity == identity_) continue;
-      return absl::FailedPreconditionError(absl::StrCat(
-          "zookeeper.set.acl=true would lock out broker ", Printable(entry.name), ", which ",
-          other->ensemble_identity.empty() ? "has no identity" : "is " + Printable(other->ensemble_identity),
-          " while this broker is ", Printable(identity_), "; ", kShareOneIdentity,
-          ". Restart all brokers with that identity before you set this key"));
+      if (entry.name == absl::StrCat(self.value()) || !other.ok()) continue;
+      std::string theirs = other->ensemble_identity;
+      if (theirs == identity_) {
+        SYNOD_ASSIGN_OR_RETURN(const client::Acl acl, AclOf(ChildPath(parent, entry.name)));
+        const auto other_digest = [this](const client::AclEntry& owner) {
+          return owner.scheme == "digest" && owner.id != options_.owner.front().id;
+        };
+        if (std::none_of(acl.begin(), acl.end(), other_digest)) continue;
+        theirs += " with another password";
+      }
+      return absl::FailedPreconditionError(
+          absl::StrCat("zookeeper.set.acl=true would lock out broker ", Printable(entry.name), ", which ",
+                       theirs.empty() ? "has no identity" : "is " + Printable(theirs), " while this broker is ",
+                       Printable(identity_), "; ", kShareOneIdentity,
+                       ". Restart all brokers with that identity before you set this key"));
     }
     return absl::OkStatus();
   }
@@ -113,6 +132,11 @@ class ZnodeClaim {
   // Of brokers that start together, one creates the znode and the others compare.
   absl::Status Claim() {
     std::vector<client::Operation> operations = MakeNode(client::kAclOwnerPath);
+    if (options_.chroot.empty()) {
+      for (const char* path : kReservedPaths) {
+        for (client::Operation& operation : MakeNode(path)) operations.push_back(std::move(operation));
+      }
+    }
     SetOwner(options_.owner, client::Chroot(), &operations);
     const auto outcome = client_.Multi(std::move(operations));
     SYNOD_ASSIGN_OR_RETURN(const client::Acl claimed, AclOf(client::kAclOwnerPath));
@@ -132,7 +156,7 @@ class ZnodeClaim {
     } else if (open_root) {
       warnings.emplace_back(
           "zookeeper.connect has no chroot and / is open, so every client of the ensemble can create and delete "
-          "top-level znodes such as /kafka-acl; restrict it with `synod acl set /`");
+          "top-level znodes such as /controller; restrict it with `synod acl set /`");
     }
     return warnings;
   }

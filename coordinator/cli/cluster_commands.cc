@@ -124,7 +124,10 @@ client::Result<std::vector<std::string>> BrokersWithOtherAcl(client::BlockingCli
     const std::string path = "/brokers/ids/" + id;
     const auto node = client.GetAcl(path);
     if (!node.ok() && node.error().code != client::ErrorCode::kNoNode) return node.error();
-    if (node.ok() && !SameAcl(node->acl, target.For(path))) brokers.push_back(id);
+    if (!node.ok()) continue;
+    const bool ready =
+        target.owners().empty() ? client::IsWorldWritable(node->acl) : SameAcl(node->acl, target.For(path));
+    if (!ready) brokers.push_back(id);
   }
   return brokers;
 }
@@ -160,7 +163,7 @@ int ConvertCluster(Environment& env, bool secure) {
   if (const auto root = client->GetAcl("/"); secure && root.ok() && client::IsWorldWritable(root->acl)) {
     env.Notice(
         "the cluster has no chroot and / is open, so any client can still create and delete top-level znodes such as "
-        "/kafka-acl; restrict it with `synod acl set /`");
+        "/controller; restrict it with `synod acl set /`");
   }
   return kExitOk;
 }

@@ -77,8 +77,12 @@ def a_running_cluster_is_secured_and_opened_again(site):
     fails(1, "no broker runs with zookeeper.set.acl=true", *owner, "cluster", "secure")
     refuses_to_start(start(site, 2, protecting), "would lock out broker 1")
     start(site, 1, known).wait_ready()
-    logs(start(site, 2, protecting).wait_ready(), "run `synod cluster secure`")
     typo = {**protecting, "synod.zookeeper.auth.file": write(site.path, "typo.auth", "kafka:broker-pasword\n")}
+    refuses_to_start(start(site, 4, typo), "would lock out broker 1, which is digest:kafka with another password")
+    check("digest:kafka:x" in run("synod", *stranger, "acl", "get", "/brokers/ids/1").stdout, "the hash is hidden")
+    # What an interrupted `cluster unsecure` leaves.
+    run("synod", *stranger, "create", "-p", "/synod/acl_owner")
+    logs(start(site, 2, protecting).wait_ready(), "run `synod cluster secure`")
     refuses_to_start(start(site, 3, typo), "digest:kafka with another password")
     fails(1, "restart these brokers with zookeeper.set.acl=true: 1", *owner, "cluster", "secure")
     start(site, 1, protecting).wait_ready()
@@ -109,7 +113,10 @@ def without_a_chroot_other_znodes_are_left_alone(site):
     logs(start(site, 1, {"synod.zookeeper.auth.file": secret, "zookeeper.set.acl": "true"}, "").wait_ready(), "no chroot and / is open")
     check("/ is open" in site.synod("--auth-file", secret, "cluster", "secure").stderr, "the command warns too")
     site.synod("create", "/app/child")
-    site.synod("create", "/brokers/forged", code=1)
+    for path in ("/brokers/forged", "/kafka-acl/Topic/t", "/kafka-acl-extended/prefixed/Topic", "/config/users/admin",
+                 "/admin/delete_topics/t"):
+        site.synod("rm", "-R", "-f", "/" + path.split("/")[1], code=1)
+        check("NoAuth" in site.synod("create", "-p", path, code=1).stderr, f"a stranger cannot create {path}")
     broker = site.broker(2).configure(site.coordinators.values(), {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"})
     logs(broker.start(), "every client of the ensemble can change Kafka's ACLs")
 
