@@ -114,7 +114,7 @@ class ArgumentScanner {
 
   // A word that was not understood may be a misplaced password (A18).
   std::string Shown(const std::string& word) const {
-    const bool credential = out_.verb == "auth" || out_.verb == "addauth" ||
+    const bool credential = out_.verb == "auth" || out_.verb == "addauth" || out_.verb.starts_with("user ") ||
                             (absl::StrContains(word, ":") && MayHoldPassword(absl::StrJoin(words_, " ")));
     return credential ? "***" : word;
   }

@@ -71,6 +71,9 @@ class CertsCommand {
   }
 
   absl::Status Execute() {
+    // A mistyped directory must not look like a renewal.
+    if (options_.renew && !storage::PosixFileSystem().Exists(options_.directory + "/ca.pem"))
+      return absl::NotFoundError(options_.directory + "/ca.pem is missing, so there is nothing to renew");
     SYNOD_ASSIGN_OR_RETURN(directory_, CertsDirectory::Open(options_.directory));
     if (subjects_.empty()) SelectAll();
     for (Subject& subject : subjects_) SYNOD_RETURN_IF_ERROR(Decide(&subject));

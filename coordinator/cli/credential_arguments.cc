@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
@@ -32,6 +33,11 @@ bool MayHoldPassword(const std::string& line) {
     if (word == "digest" && lower.find(':', lower.find("digest")) != std::string::npos) return true;
     if (word == "--password" || word == "--secret") return true;
   }
+  // `user add NAME PASSWORD` is refused, but easily typed.
+  const std::vector<absl::string_view> words = absl::StrSplit(lower, absl::ByAnyChar(" \t"), absl::SkipEmpty());
+  if (words.size() > 3 && !absl::StrContains(lower, " --") && words[0] == "user" &&
+      (words[1] == "add" || words[1] == "passwd"))
+    return true;
   // A digest's hash in an ACL is enough to guess the password offline.
   for (const char* marker : {"digest-password", "digest:", "password=", "secret=", "jaas.config"}) {
     if (absl::StrContains(lower, marker)) return true;

@@ -67,7 +67,10 @@ bool Environment::FillCredentials(std::vector<client::Credential>* out) {
   for (const std::string& path : settings.auth_files) {
     auto credential = ReadCredentialFile(path);
     if (!credential.ok()) {
-      UsageError("--auth-file " + path + ": " + std::string(credential.status().message()));
+      // USER:PASSWORD in place of the file's name (A18).
+      const size_t colon = path.find(':');
+      const std::string shown = colon == std::string::npos ? path : path.substr(0, colon) + ":***";
+      UsageError("--auth-file " + shown + ": " + std::string(credential.status().message()));
       return false;
     }
     out->push_back(*std::move(credential));

@@ -31,6 +31,9 @@ constexpr absl::Duration kBearerTokenInterval = absl::Seconds(30);
 
 absl::Status ReadKafkaTls(const ClientProperties& file, KafkaSecurity* out) {
   SYNOD_ASSIGN_OR_RETURN(tls::Settings settings, tls::ReadKafkaSettings("brokers", file.lookup()));
+  if (!file.Get("ssl.crl.location").empty())
+    return absl::InvalidArgumentError("ssl.crl.location: certificate revocation lists are not supported");
+  if (const auto pem = file.Find("ssl.ca.pem")) settings.trust_store = {.key = "ssl.ca.pem", .pem = Secret(*pem)};
   if (const auto path = file.Find("ssl.ca.location")) settings.trust_store = {.key = "ssl.ca.location", .path = *path};
   if (const auto path = file.Find("ssl.certificate.location")) {
     settings.key_store = {.key = "ssl.certificate.location", .path = *path};

@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 
+import cli_support
 import kafka_site
 from cli_support import TIMEOUT, fails, write
 from harness import DEADLINE_SECONDS, check, equal, main, run
@@ -34,6 +35,8 @@ def certificates_of_synod_certs(site):
             (3, "untrusted issuer", {**trusting, "ssl.truststore.location": foreign.cert}),
             (3, "requires a client certificate", trusting),
             (3, "refused this side's certificate", {**trusting, "ssl.keystore.location": foreign.issue("mallory").pem}),
+            (3, "untrusted issuer", {**trusting, "ssl.ca.pem": cli_support.read(foreign.cert).replace("\n", "\\n")}),
+            (2, "ssl.crl.location", {**trusting, "ssl.crl.location": f"{root}/revoked.pem"}),
             (2, "security.protocol must be", {"security.protocol": "TLS"}),
             (2, "needs sasl.jaas.config", {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN"})):
         fails(code, reason, *TIMEOUT, "--brokers", address, "--command-config", write(site.path, "bad", settings), "topic", "list")

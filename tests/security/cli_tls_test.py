@@ -164,6 +164,8 @@ def certs_creates_what_servers_and_java_accept(site):
     fails(1, "both a host and a user", "certs", root, "--user", "localhost")
     for bad in (("--host", "a:2181"), ("--host", "../a"), ("--host", "a,"), ("--user", "../a"), ("--user", "a,O=b")):
         fails(2, bad[0], "certs", root, *bad)
+    fails(1, "nothing to renew", "certs", root + "-mistyped", "--renew")
+    check(not os.path.exists(root + "-mistyped"), "no second CA is created")
     equal(files_of(root), before, "the files after refusals")
     renewed = [json.loads(line) for line in run("synod", "--json", "certs", root, "--renew", "--days", 30).stdout.splitlines()]
     equal([(item["action"], item["hosts"]) for item in renewed],
@@ -180,6 +182,7 @@ def passwords_stay_out_of_sight(site):
     [server] = site.start_ensemble(1)
     secret = TOKEN.split(":")[1]
     for words in (["--auth", "digest", TOKEN, "whoami"], ["--auth", TOKEN, "whoami"], ["auth", "digest", "me", secret],
+                  ["--auth-file", TOKEN, "whoami"], ["user", "add", "me", secret],
                   ["acl", "set", "/", f"digest-password:me:{secret}"], ["acl", "set", "/", f"digest-password:me:a:r,{secret}:r"]):
         done = site.synod(*words, code=None)
         check(done.returncode != 0 and secret not in done.stdout + done.stderr, f"{words}: {done}")
@@ -207,7 +210,7 @@ def passwords_stay_out_of_sight(site):
             os.write(terminal, b"get /private\n")
             eventually(lambda: shows(b"private-data"), "the typed password is accepted", DEADLINE_SECONDS)
             check(not shows(secret.encode()), "the password is not echoed")
-            os.write(terminal, f"adauth digest {TOKEN}\nwhoami --auht digest:{TOKEN}\nquit\n".encode())
+            os.write(terminal, f"adauth digest {TOKEN}\nwhoami --auht digest:{TOKEN}\nuser add me {secret}\nquit\n".encode())
             shell.wait(DEADLINE_SECONDS)
         finally:
             shell.kill()
