@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A14: Kafka's kafka-acls tool and `synod topic acl`."""
+"""A14: Kafka's kafka-acls and kafka-configs tools, and `synod topic acl`."""
 import json
 import os
 import subprocess
@@ -22,27 +22,47 @@ def client_properties(site, user):
     return path
 
 
+def run_tool(site, broker, version, tool, commands):
+    """Runs each (user, options) in one JVM, until one fails; returns their outputs."""
+    script = "".join("\t".join(["--bootstrap-server", kafka_site.address(broker, "SASL_PLAINTEXT"), "--command-config",
+                                client_properties(site, user), *options.split()]) + "\n" for user, options in commands)
+    package = "kafka.admin" if version.startswith("3.") else "org.apache.kafka.tools"
+    done = subprocess.run([*drivers.tools(version, os.path.join(CLIENTS, "kafka")), f"{package}.{tool}"], input=script,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=4 * DEADLINE_SECONDS, check=False)
+    outputs = done.stdout.split("=====")
+    equal(len(outputs), len(commands), f"the commands that ran, of which the last must fail: {done.stdout}")
+    return outputs
+
+
 def test_kafka_acls_tool(site):
     (broker,) = start(site)
     create_topics(connect(broker, "admin"), "orders-eu")
     for version in drivers.JAVA_VERSIONS:
-        def lines(user, *commands):
-            common = ["--bootstrap-server", kafka_site.address(broker, "SASL_PLAINTEXT"), "--command-config", client_properties(site, user)]
-            return "".join("\t".join([*common, *command.split()]) + "\n" for command in commands)
-
         producer = "--allow-principal User:alice --producer --topic orders- --resource-pattern-type prefixed"
-        script = lines("admin", f"--add {producer}", "--add --allow-principal User:bob --consumer --topic * --group g",
-                       "--add --deny-principal User:bob --deny-host 10.0.0.1 --cluster", "--list",
-                       "--list --topic orders-eu --resource-pattern-type match", f"--remove --force {producer}",
-                       "--remove --force --cluster --group g --topic *", "--list") + lines("alice", "--list")
-        tool = "kafka.admin.AclCommand" if version.startswith("3.") else "org.apache.kafka.tools.AclCommand"
-        done = subprocess.run([*drivers.tools(version, os.path.join(CLIENTS, "kafka")), tool], input=script, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=4 * DEADLINE_SECONDS, check=False)
-        outputs = done.stdout.split("=====")
-        equal(len(outputs), 9, done.stdout)
-        equal([outputs[step].count("principal=") for step in (3, 4, 7)], [7, 5, 0], done.stdout)
+        commands = (f"--add {producer}", "--add --allow-principal User:bob --consumer --topic * --group g",
+                    "--add --deny-principal User:bob --deny-host 10.0.0.1 --cluster", "--list",
+                    "--list --topic orders-eu --resource-pattern-type match", f"--remove --force {producer}",
+                    "--remove --force --cluster --group g --topic *", "--list")
+        outputs = run_tool(site, broker, version, "AclCommand", [*(("admin", options) for options in commands), ("alice", "--list")])
+        equal([outputs[step].count("principal=") for step in (3, 4, 7)], [7, 5, 0], "".join(outputs))
         check("(principal=User:bob, host=10.0.0.1, operation=ALL, permissionType=DENY)" in outputs[3], outputs[3])
         check("ClusterAuthorizationException" in outputs[8], outputs[8])
+
+
+def test_kafka_configs_tool(site):
+    (broker,) = start(site)
+    for number, version in enumerate(drivers.JAVA_VERSIONS):
+        entity = f"--entity-type users --entity-name user{number}"
+        commands = (f"--alter {entity} --add-config SCRAM-SHA-512=[iterations=8192,password=secret]",
+                    f"--alter {entity} --add-config producer_byte_rate=1024,consumer_byte_rate=2048",
+                    f"--alter {entity} --delete-config consumer_byte_rate", f"--describe {entity}")
+        denied = ("alice", f"--alter {entity} --delete-config SCRAM-SHA-512")
+        outputs = run_tool(site, broker, version, "ConfigCommand", [*(("admin", options) for options in commands), denied])
+        check("producer_byte_rate=1024.0" in outputs[3] and "SCRAM-SHA-512=iterations=8192" in outputs[3], outputs[3])
+        check("ClusterAuthorizationException" in outputs[4], outputs[4])
+        stored = [json.loads(line) for line in site.synod("--json", "user", "describe", f"user{number}").stdout.splitlines()]
+        equal(stored, [{"user": f"user{number}", "credentials": [{"mechanism": "SCRAM-SHA-512", "iterations": 8192}]},
+                       {"user": f"user{number}", "producer_byte_rate": 1024}])
 
 
 def test_synod_topic_acl(site):
@@ -78,4 +98,4 @@ def test_synod_topic_acl(site):
 
 
 if __name__ == "__main__":
-    sys.exit(main("kafka_acl_tools", [test_kafka_acls_tool, test_synod_topic_acl]))
+    sys.exit(main("kafka_acl_tools", [test_kafka_acls_tool, test_kafka_configs_tool, test_synod_topic_acl]))

@@ -2,6 +2,7 @@
 """A14: ACLs as they are stored, changed and kept."""
 import json
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import kafka_site
@@ -37,6 +38,14 @@ def test_cve_2024_27309_removing_one_acl_keeps_the_others(site):
     check(" error " not in broker.log() and "User:ANONYMOUS" not in broker.log(), "the broker does not deny its own requests")
 
 
+def check_listed(broker, condition, what):
+    """A broker lists every acknowledged change, unless it has waited a second for the ensemble in vain."""
+    admin, begun = connect(broker, "admin"), time.monotonic()
+    if not condition(listed(admin)):
+        check(time.monotonic() - begun >= 1, what)
+        eventually(lambda: condition(listed(admin)), what, DEADLINE_SECONDS)
+
+
 def test_concurrent_changes_through_different_brokers_lose_nothing(site):
     brokers = start(site, numbers=(1, 2, 3))
 
@@ -45,13 +54,14 @@ def test_concurrent_changes_through_different_brokers_lose_nothing(site):
         for turn in range(10):
             # The znode of "churn" is deleted and created again all the time.
             grant(admin, f"Allow u{number}-{turn} Read Topic shared", f"Allow u{number} Read Topic churn")
-            check(("churn", f"User:u{number}") in listed(connect(brokers[turn % 3], "admin")), "another broker lists the new ACL")
+            check_listed(brokers[turn % 3], lambda acls: ("churn", f"User:u{number}") in acls, "another broker lists the new ACL")
             equal(revoke(connect(brokers[(turn + 1) % 3], "admin"), f"Allow u{number} Read Topic churn"), 1)
 
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(change, range(4)))
+    expected = sorted(("shared", f"User:u{number}-{turn}") for number in range(4) for turn in range(10))
     for broker in brokers:
-        equal(listed(connect(broker, "admin")), sorted(("shared", f"User:u{number}-{turn}") for number in range(4) for turn in range(10)))
+        check_listed(broker, lambda acls: acls == expected, f"{broker.name} lists all ACLs that were added and not removed")
 
 
 def test_limits_and_invalid_acls(site):

@@ -10,7 +10,9 @@ import subprocess
 import sys
 import termios
 
+from cli_support import fails, identity, start_tls_ensemble, write
 from harness import BIN, CLIENTS, DEADLINE_SECONDS, check, equal, eventually, main, run
+from pki import Authority
 from sasl_wire import PLAIN_MODULE, SCRAM_MODULE, Connection, sasl_listener, sasl_port, scram_login
 
 # SASLprep would change it; Kafka does not apply that.
@@ -102,7 +104,8 @@ def at_the_prompt(site, user, answers):
 def the_command_line_manages_users(site):
     site.start_ensemble(1)
     user = "CN=\u00e4, O=a/b"
-    check("no broker has used" in synod(site, "user", "add", user, stdin=PASSWORD + "\n").stderr, "a notice before the first broker")
+    notices = synod(site, "user", "add", user, stdin=PASSWORD + "\n").stderr
+    check("no broker has used" in notices, f"the notices: {notices}")
     broker = start_broker(site)
     equal([scram_login(broker, user, PASSWORD, bits) for bits in (256, 512)], [True, True], "logins of a user older than the broker")
     stored = json.loads(synod(site, "get", "/config/users/CN%3D%C3%A4%2C%20O%3Da%2Fb").stdout)
@@ -137,6 +140,32 @@ def the_command_line_manages_users(site):
     equal([line["user"] for line in lines(site, "user", "list")], ["typed"], "users")
 
 
+def users_are_managed_over_tls_on_a_protected_tree(site):
+    authority = Authority(site.path)
+    [server] = start_tls_ensemble(site, authority.issue("server").pem, authority.cert)
+    certificate = authority.issue("broker")
+    stranger = ["--servers", server.address + CHROOT, *identity(certificate)]
+    digest, password = write(site.path, "broker.auth", "kafka:broker-password\n"), write(site.path, "password", "secret\n")
+    owner = [*stranger, "--auth-file", digest]
+    run("synod", *owner, "user", "add", "early", "--password-file", password)
+    broker = site.broker(1)
+    broker.configure([], {"zookeeper.connect": server.address + CHROOT, "zookeeper.ssl.client.enable": "true",
+                          "zookeeper.ssl.keystore.location": certificate.pem, "zookeeper.ssl.truststore.location": authority.cert,
+                          "synod.zookeeper.auth.file": digest, "zookeeper.set.acl": "true", **sasl_listener(broker, JAAS)})
+    broker.start().wait_ready()
+    equal(run("synod", *owner, "user", "add", "late", "--password-file", password).stderr, "", "notices on a protected tree")
+    run("synod", *owner, "user", "quota", "late", "--client-id", "batch", "--produce", "1M")
+    eventually(lambda: scram_login(broker, "early", "secret") and scram_login(broker, "late", "secret"), "logins", DEADLINE_SECONDS)
+    for path in ("early", "late", "late/clients/batch"):
+        fails(1, "NoAuth", *stranger, "get", f"/config/users/{path}")
+    for words in (("add", "other", "--password-file", password), ("passwd", "late", "--password-file", password), ("delete", "early"),
+                  ("quota", "--client-id", "batch", "--produce", "1"), ("list",), ("describe", "late")):
+        error = run("synod", *stranger, "user", *words, code=1).stderr
+        check("NoAuth" in error or "is not readable" in error, f"a stranger's user {words[0]}: {error}")
+    run("synod", *owner, "user", "delete", "early")
+    equal([json.loads(line)["user"] for line in run("synod", *owner, "--json", "user", "list").stdout.splitlines()], ["late"], "users")
+
+
 def the_admin_client_manages_users(site):
     site.start_ensemble(1)
     broker = start_broker(site)
@@ -168,4 +197,5 @@ def the_admin_client_manages_users(site):
 
 
 if __name__ == "__main__":
-    sys.exit(main("security-users", [crafted_messages_are_refused, the_command_line_manages_users, the_admin_client_manages_users]))
+    sys.exit(main("security-users", [crafted_messages_are_refused, the_command_line_manages_users,
+                                     users_are_managed_over_tls_on_a_protected_tree, the_admin_client_manages_users]))
