@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "broker/access/host_address.h"
+#include "broker/access/principal.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/utf8.h"
@@ -60,6 +61,22 @@ std::optional<std::string> ProblemOfResource(const ResourcePattern& resource) {
         "the resource name '", Printable(resource.name),
         "' is not a valid znode name: it must not be '.' or '..', or contain '/' or control characters");
   }
+  return std::nullopt;
+}
+
+// Kafka stores these entries, which then protect nothing.
+std::optional<std::string> ProblemOfDeny(const ResourcePattern& resource, const AclEntry& entry) {
+  const auto never_matches = [](const char* part, const std::string& value, const char* advice) {
+    return absl::StrCat("the ", part, " '", Printable(value),
+                        "' would never match, so nothing would be denied: ", advice);
+  };
+  if (entry.host != kWildcard && !CanonicalAddress(entry.host).has_value())
+    return never_matches("host", entry.host, "use * or a single IP address");
+  if (!entry.principal.starts_with(kUserPrefix))
+    return never_matches("principal", entry.principal, "write User:NAME, with a capital U");
+  const bool every_topic = resource.pattern == PatternType::kLiteral && resource.name == kWildcard;
+  if (resource.type == ResourceType::kTopic && !every_topic && absl::StrContains(resource.name, '*'))
+    return never_matches("topic name", resource.name, "use a PREFIXED name without *, or the LITERAL name * for all");
   return std::nullopt;
 }
 
@@ -126,12 +143,7 @@ std::optional<std::string> ProblemOfAcl(const ResourcePattern& resource, const A
   if (NameOf(entry.operation).empty())
     return absl::StrCat("operation ", static_cast<int>(entry.operation), " is not valid in an ACL");
   if (NameOf(entry.permission).empty()) return "the permission type of an ACL must be ALLOW or DENY";
-  // Kafka stores such an entry, which then protects nothing.
-  if (entry.permission == Permission::kDeny && entry.host != kWildcard && !CanonicalAddress(entry.host).has_value()) {
-    return absl::StrCat("the host '", Printable(entry.host),
-                        "' would never match, so nothing would be denied: use * or a single IP address");
-  }
-  return std::nullopt;
+  return entry.permission == Permission::kDeny ? ProblemOfDeny(resource, entry) : std::nullopt;
 }
 
 }  // namespace synod::broker::access
