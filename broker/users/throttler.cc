@@ -25,10 +25,15 @@ size_t RecordBytes(const protocol::FetchResponse& response) {
   return bytes;
 }
 
+// A muted connection stays open even if its client has given up and reconnected, so without a limit a client far over
+// its quota would use up the broker's connections. Kafka closes it after connections.max.idle.ms, which has this
+// default.
+constexpr absl::Duration kThrottleMax = absl::Minutes(10);
+
 // Zero if the client is within its quota.
 int32_t ThrottleMs(Throttler::Direction* direction, const Quota& quota, absl::Duration now) {
-  const absl::Duration delay = direction->meters.Delay(quota.meter, quota.rate, now);
-  const int64_t ms = std::min<int64_t>(absl::ToInt64Milliseconds(absl::Ceil(delay, absl::Milliseconds(1))), INT32_MAX);
+  const absl::Duration delay = std::min(direction->meters.Delay(quota.meter, quota.rate, now), kThrottleMax);
+  const int64_t ms = absl::ToInt64Milliseconds(absl::Ceil(delay, absl::Milliseconds(1)));
   direction->throttled_responses += ms > 0 ? 1 : 0;
   direction->throttled_ms += static_cast<uint64_t>(ms);
   return static_cast<int32_t>(ms);

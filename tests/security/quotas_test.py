@@ -102,6 +102,8 @@ def users_have_their_own_quotas_and_replication_has_none(site):
     equal(metric(broker, "synod_broker_quota_meters", "Fetch"), 0, "meters for the follower")
     with login("alice", "one") as one, login("alice", "two") as two:
         equal((produce(one, 8000), produce(two, 8000) > 0), (0, True), "the client ids of a user share the user's quota")
+    with login("alice", "one") as connection:
+        equal(produce(connection, 100_000), 600_000, "the longest throttle time")
     for user in ("alice", "bob"):
         with login(user, "one") as first, login(user, "one") as second:
             throttle_ms, size = fetch(first)
