@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/status_macros.h"
 
 namespace synod::cli {
 namespace {
@@ -46,6 +47,47 @@ void AppendAcls(const rd_kafka_AclBinding_t** bindings, size_t count, std::vecto
   }
 }
 
+// librdkafka drops the error of this response: a caller that is not authorized gets an empty list.
+absl::StatusOr<std::vector<KafkaAcl>> DescribeKafkaAcls(KafkaClient& client, const KafkaAcl& filter) {
+  const auto event =
+      AskAboutAcls(client, {filter},
+                   [](rd_kafka_t* rk, rd_kafka_AclBinding_t** filters, size_t, const rd_kafka_AdminOptions_t* options,
+                      rd_kafka_queue_t* queue) { rd_kafka_DescribeAcls(rk, filters[0], options, queue); });
+  // A broker without an authorizer does not announce the API.
+  if (absl::IsFailedPrecondition(event.status())) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(event.status().message(), "; check that the brokers set authorizer.class.name"));
+  }
+  if (!event.ok()) return event.status();
+  size_t count = 0;
+  const auto** bindings = rd_kafka_DescribeAcls_result_acls(rd_kafka_event_DescribeAcls_result(event->get()), &count);
+  std::vector<KafkaAcl> acls;
+  AppendAcls(bindings, count, &acls);
+  return acls;
+}
+
+// For a caller that sees no ACL at all. If there really is none, it may do everything with the cluster or nothing, so
+// another read that needs a permission on the cluster reveals the dropped error.
+absl::Status CheckClusterIsReadable(KafkaClient& client) {
+  const absl::StatusOr<KafkaCluster> cluster = client.Cluster();
+  if (!cluster.ok() || cluster->brokers.empty()) return cluster.status();
+  const Owned<rd_kafka_ConfigResource_t, rd_kafka_ConfigResource_destroy> broker(
+      rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_BROKER, absl::StrCat(cluster->brokers.front().id).c_str()));
+  const auto event = client.Ask(
+      [&](rd_kafka_t* rk, const rd_kafka_AdminOptions_t* options, rd_kafka_queue_t* queue) {
+        rd_kafka_ConfigResource_t* all[] = {broker.get()};
+        rd_kafka_DescribeConfigs(rk, all, 1, options, queue);
+      },
+      KafkaClient::Whom::kAnybody);
+  if (!event.ok()) return event.status();
+  size_t count = 0;
+  const auto** results =
+      rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(event->get()), &count);
+  if (count == 1 && rd_kafka_ConfigResource_error(results[0]) == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED)
+    return absl::FailedPreconditionError("not authorized: listing ACLs needs the Describe permission on the cluster");
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::vector<KafkaAcl> CreateKafkaAcls(KafkaClient& client, const std::vector<KafkaAcl>& acls, absl::Status* status) {
@@ -80,20 +122,11 @@ std::vector<KafkaAcl> DeleteKafkaAcls(KafkaClient& client, const std::vector<Kaf
 }
 
 absl::StatusOr<std::vector<KafkaAcl>> ListKafkaAcls(KafkaClient& client, const KafkaAcl& filter) {
-  const auto event =
-      AskAboutAcls(client, {filter},
-                   [](rd_kafka_t* rk, rd_kafka_AclBinding_t** filters, size_t, const rd_kafka_AdminOptions_t* options,
-                      rd_kafka_queue_t* queue) { rd_kafka_DescribeAcls(rk, filters[0], options, queue); });
-  // A broker without an authorizer does not announce the API.
-  if (absl::IsFailedPrecondition(event.status())) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(event.status().message(), "; check that the brokers set authorizer.class.name"));
-  }
-  if (!event.ok()) return event.status();
-  size_t count = 0;
-  const auto** bindings = rd_kafka_DescribeAcls_result_acls(rd_kafka_event_DescribeAcls_result(event->get()), &count);
-  std::vector<KafkaAcl> acls;
-  AppendAcls(bindings, count, &acls);
+  auto acls = DescribeKafkaAcls(client, filter);
+  if (!acls.ok() || !acls->empty()) return acls;
+  const auto all = DescribeKafkaAcls(client, KafkaAcl());
+  if (!all.ok()) return all.status();
+  if (all->empty()) SYNOD_RETURN_IF_ERROR(CheckClusterIsReadable(client));
   return acls;
 }
 

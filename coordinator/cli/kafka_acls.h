@@ -25,7 +25,7 @@ struct KafkaAcl {
 std::vector<KafkaAcl> CreateKafkaAcls(KafkaClient& client, const std::vector<KafkaAcl>& acls, absl::Status* status);
 // The same for those that were deleted.
 std::vector<KafkaAcl> DeleteKafkaAcls(KafkaClient& client, const std::vector<KafkaAcl>& filters, absl::Status* status);
-// librdkafka drops the error of this response: a caller that is not authorized gets an empty list.
+// A caller that has DescribeConfigs but not Describe on the cluster gets an empty list instead of an error.
 absl::StatusOr<std::vector<KafkaAcl>> ListKafkaAcls(KafkaClient& client, const KafkaAcl& filter);
 
 }  // namespace synod::cli

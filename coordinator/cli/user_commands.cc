@@ -134,6 +134,7 @@ int SetUserPassword(Environment& env, const UserArguments& a, bool is_new) {
     return kExitOk;
   });
   if (code != kExitOk) return code;
+  NoticeIfReadableByAll(env, EntityOf(a));
   if (is_new) return ReportUserChange(env, "created", *a.name, "Created user " + *a.name + ".");
   return ReportUserChange(env, "changed", *a.name, "Changed the password of user " + *a.name + ".");
 }

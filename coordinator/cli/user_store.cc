@@ -7,6 +7,7 @@
 #include "coordinator/cli/cluster_acl.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/subtree.h"
+#include "coordinator/client/broker_znodes.h"
 
 namespace synod::cli {
 namespace {
@@ -99,6 +100,14 @@ int ReadEntities(Environment& env, const std::string& user_node, std::map<std::s
   }
   if (entities->empty()) NoticeIfNoCluster(env, *client);
   return kExitOk;
+}
+
+void NoticeIfReadableByAll(Environment& env, const auth::KafkaEntity& entity) {
+  const auto node = env.Session()->GetAcl(std::string(kEntitiesRoot) + entity.Path());
+  if (!node.ok() || client::OwnersOf(node->acl) == node->acl) return;
+  env.Notice(
+      "every client of the ensemble can read the salted keys and guess the password offline, until the brokers' "
+      "znodes are protected with zookeeper.set.acl=true (docs/broker_znodes.md)");
 }
 
 int EditEntity(Environment& env, const auth::KafkaEntity& entity, absl::FunctionRef<int(EntitySettings*)> edit) {

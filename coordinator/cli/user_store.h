@@ -19,4 +19,7 @@ int ReadEntities(Environment& env, const std::string& user_node, std::map<std::s
 // Writes by compare-and-set, and calls `edit` again after a conflict. `edit` returns an exit code too.
 int EditEntity(Environment& env, const auth::KafkaEntity& entity, absl::FunctionRef<int(EntitySettings*)> edit);
 
+// For an entity whose credentials EditEntity has just written.
+void NoticeIfReadableByAll(Environment& env, const auth::KafkaEntity& entity);
+
 }  // namespace synod::cli

@@ -77,6 +77,8 @@ def test_synod_topic_acl(site):
 
     synod("alice", "produce orders", stdin="early\n", code=1)
     check("not authorized" in synod("alice", "topic acl add --allow-principal User:alice --cluster", code=1).stderr, "the reason")
+    equal(acls("list"), [])
+    check("not authorized" in synod("alice", "topic acl list", code=1).stderr, "a denied list is not an empty list")
     equal(acls("add --allow-principal User:alice --producer --topic ord --resource-pattern-type prefixed"),
           [f"Topic ord prefixed User:alice Allow {operation} *" for operation in ("Create", "Describe", "Write")])
     equal(acls("add --allow-principal User:bob --consumer --topic orders --group g"),
@@ -95,6 +97,9 @@ def test_synod_topic_acl(site):
     equal(len(acls("remove --allow-principal User:bob --consumer --topic orders --group g")), 3)
     equal(acls("remove --force --cluster"), denial)
     equal(len(acls("list")), 3)
+    synod("bob", "topic acl list --topic orders", code=1)
+    acls("add --allow-principal User:bob --operation Describe --cluster")
+    equal(synod("bob", "topic acl list --topic absent").stdout, "")
 
 
 if __name__ == "__main__":

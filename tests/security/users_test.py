@@ -105,7 +105,7 @@ def the_command_line_manages_users(site):
     site.start_ensemble(1)
     user = "CN=\u00e4, O=a/b"
     notices = synod(site, "user", "add", user, stdin=PASSWORD + "\n").stderr
-    check("no broker has used" in notices, f"the notices: {notices}")
+    check("no broker has used" in notices and "every client of the ensemble can read" in notices, f"the notices: {notices}")
     broker = start_broker(site)
     equal([scram_login(broker, user, PASSWORD, bits) for bits in (256, 512)], [True, True], "logins of a user older than the broker")
     stored = json.loads(synod(site, "get", "/config/users/CN%3D%C3%A4%2C%20O%3Da%2Fb").stdout)
