@@ -6,6 +6,8 @@
 #       measures the brokers: throughput, latency, offset commits, idle cost and failover
 #   scripts/bench.sh backup [--znodes N] [--rounds N] [--seconds N] [--help]
 #       measures backups under write load: duration, write latency and server memory
+#   scripts/bench.sh tls [--quick] [--rows LIST] [--rounds N] [--help]
+#       compares writes and producing without and with TLS, and sends 2,000 handshakes at once
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -14,6 +16,7 @@ case "${1:-}" in
   zookeeper) programs=(synod-coordinator zookeeper_load) ;;
   kafka) programs=(synod-coordinator synod-broker kafka_load) ;;
   backup) programs=(synod-coordinator synod) ;;
+  tls) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; [[ ${1:-} == -h || ${1:-} == --help ]] && exit 0; exit 2 ;;
 esac
 which=$1

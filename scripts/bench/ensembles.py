@@ -18,10 +18,10 @@ def die_with_parent():
     ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
 
 
-def ask(port, word, timeout=1.0):
+def ask(port, word, timeout=1.0, tls=None):
     """The answer to a four-letter word; empty if there is none."""
     try:
-        with socket.create_connection(("127.0.0.1", port), timeout) as s:
+        with socket.create_connection(("127.0.0.1", port), timeout) as plain, tls.wrap_socket(plain, server_hostname="127.0.0.1") if tls else plain as s:
             s.settimeout(timeout)
             s.sendall(word.encode())
             text = b""
@@ -34,11 +34,14 @@ def ask(port, word, timeout=1.0):
 
 class Ensemble:
     name = ""
+    client_port_key = "clientPort"
+    tls = None  # the ssl.SSLContext of its clients
 
     def __init__(self, directory, base_port):
         self.directory = os.path.join(directory, self.name.lower())
         self.base = base_port
         self.processes = [None] * SERVERS
+        self.extra_keys = []
 
     # What the subclasses say.
     def command(self, config):
@@ -64,9 +67,9 @@ class Ensemble:
             os.makedirs(os.path.join(directory, "data"))
             with open(os.path.join(directory, "data", "myid"), "w") as f:
                 f.write(f"{i + 1}\n")
-            keys = ["tickTime=2000", "initLimit=10", "syncLimit=5", f"dataDir={directory}/data", f"clientPort={self.ports[i]}",
+            keys = ["tickTime=2000", "initLimit=10", "syncLimit=5", f"dataDir={directory}/data", f"{self.client_port_key}={self.ports[i]}",
                     "maxClientCnxns=0", "4lw.commands.whitelist=*"]
-            keys += self.own_keys(i)
+            keys += self.own_keys(i) + self.extra_keys
             keys += [f"server.{k + 1}=127.0.0.1:{self.base + 11 + k}:{self.base + 21 + k}" for k in range(SERVERS)]
             with open(os.path.join(directory, "zoo.cfg"), "w") as f:
                 f.write("\n".join(keys) + "\n")
@@ -89,7 +92,7 @@ class Ensemble:
     def roles(self):
         found = []
         for port in self.ports:
-            modes = [line.split(": ")[1] for line in ask(port, "srvr").splitlines() if line.startswith("Mode: ")]
+            modes = [line.split(": ")[1] for line in ask(port, "srvr", tls=self.tls).splitlines() if line.startswith("Mode: ")]
             found.append(modes[0] if modes else "")
         return found
 
@@ -143,13 +146,15 @@ class ZooKeeper(Ensemble):
     heap = "1g"
 
     def command(self, config):
-        return ["java", f"-Xmx{self.heap}", "-cp", "/usr/share/java/zookeeper.jar", "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
+        # The manifest of Debian's jar lacks the parts of Netty that TLS needs.
+        jars = ":".join(f"/usr/share/java/{name}.jar" for name in ("zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"))
+        return ["java", f"-Xmx{self.heap}", "-cp", jars, "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
 
     def own_keys(self, i):
         return ["admin.enableServer=false"]
 
     def version(self):
-        line = next(line for line in ask(self.ports[0], "srvr").splitlines() if line.startswith("Zookeeper version"))
+        line = next(line for line in ask(self.ports[0], "srvr", tls=self.tls).splitlines() if line.startswith("Zookeeper version"))
         java = subprocess.run(["java", "-version"], capture_output=True, text=True, check=True).stderr.splitlines()[0]
         return f"{line.split(': ')[1].split('-')[0]}, -Xmx{self.heap}, {java}"
 
@@ -161,8 +166,12 @@ class Synod(Ensemble):
     def command(self, config):
         return [os.path.join(self.binaries, "synod-coordinator"), config]
 
+    @property
+    def admin_ports(self):
+        return [self.base + 41 + i for i in range(SERVERS)]
+
     def own_keys(self, i):
-        return [f"grpcPort={self.base + 31 + i}", f"admin.serverPort={self.base + 41 + i}"]
+        return [f"grpcPort={self.base + 31 + i}", f"admin.serverPort={self.admin_ports[i]}"]
 
     def version(self):
         line = subprocess.run([self.command("")[0], "--version"], capture_output=True, text=True, check=False).stdout.strip()

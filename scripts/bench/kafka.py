@@ -30,10 +30,10 @@ class Cluster:
             raise BenchError(f"{' '.join(command)}: {done.stderr.strip()}")
         return done.stdout
 
-    def start_fresh(self, *settings):
+    def start_fresh(self, *settings, secure=False):
         self.stop()
         shutil.rmtree(self.directory, ignore_errors=True)
-        self.call("up", "--brokers", 3, *(word for setting in settings for word in ("--broker-set", setting)))
+        self.call("up", "--brokers", 3, *(["--secure"] if secure else []), *(word for setting in settings for word in ("--broker-set", setting)))
 
     def stop(self):
         if os.path.exists(os.path.join(self.directory, "cluster")):

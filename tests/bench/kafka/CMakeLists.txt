@@ -1,3 +1,5 @@
 # The load generator of scripts/bench.sh kafka: librdkafka, as applications use it, and raw frames where that would be the bottleneck.
-add_executable(kafka_load EXCLUDE_FROM_ALL client.cc commits.cc failover.cc latency.cc main.cc ../measure.cc produce.cc topic.cc wire.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+synod_batches(sources kafka_load ${sources} ${PROJECT_SOURCE_DIR}/tests/bench/measure.cc)
+add_executable(kafka_load EXCLUDE_FROM_ALL ${sources})
 target_link_libraries(kafka_load PRIVATE synod_flags absl::strings absl::str_format rdkafka Threads::Threads)

@@ -22,6 +22,13 @@ KafkaPtr<rd_kafka_t> MakeClient(rd_kafka_type_t type, const std::vector<std::pai
   return client;
 }
 
+std::vector<std::pair<std::string, std::string>> SettingsFor(
+    const Cluster& cluster, std::vector<std::pair<std::string, std::string>> settings) {
+  settings.emplace_back("bootstrap.servers", cluster.brokers);
+  settings.insert(settings.end(), cluster.properties.begin(), cluster.properties.end());
+  return settings;
+}
+
 std::vector<int32_t> Leaders(rd_kafka_t* client, const std::string& topic) {
   const KafkaPtr<rd_kafka_topic_t> handle(rd_kafka_topic_new(client, topic.c_str(), nullptr));
   const rd_kafka_metadata_t* found = nullptr;

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "tests/bench/kafka/modes.h"
+
 namespace synod::bench {
 
 struct KafkaDeleter {
@@ -29,6 +31,10 @@ using DeliveryReport = void (*)(rd_kafka_t*, const rd_kafka_message_t*, void*);
 // A producer or consumer with these settings; fails on one that librdkafka refuses. `opaque` is what callbacks get.
 KafkaPtr<rd_kafka_t> MakeClient(rd_kafka_type_t type, const std::vector<std::pair<std::string, std::string>>& settings,
                                 DeliveryReport report = nullptr, void* opaque = nullptr);
+
+// `settings`, with the cluster's brokers and properties.
+std::vector<std::pair<std::string, std::string>> SettingsFor(
+    const Cluster& cluster, std::vector<std::pair<std::string, std::string>> settings = {});
 
 // The leader of every partition; -1: none now. Empty: the topic is not known.
 std::vector<int32_t> Leaders(rd_kafka_t* client, const std::string& topic);

@@ -18,7 +18,7 @@ struct Round {
   size_t open = 0;
 };
 
-void OnDelivered(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
+void OnFailoverDelivered(rd_kafka_t*, const rd_kafka_message_t* message, void* opaque) {
   if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR)
     Fail(absl::StrCat("a message was not stored: ", rd_kafka_err2str(message->err)));
   auto* const round = static_cast<Round*>(opaque);
@@ -58,7 +58,7 @@ void RunFailover(const Cluster& cluster, const FailoverOptions& options) {
                                     {"reconnect.backoff.ms", "20"},
                                     {"reconnect.backoff.max.ms", "50"},
                                     {"log_level", "2"}},
-                                   OnDelivered, &round);
+                                   OnFailoverDelivered, &round);
   const KafkaPtr<rd_kafka_topic_t> topic(rd_kafka_topic_new(producer.get(), options.topic.c_str(), nullptr));
   WriteAll(producer.get(), topic.get(), &round);
   if (::kill(options.victim, SIGKILL) != 0) Fail(absl::StrCat("kill: ", std::strerror(errno)));

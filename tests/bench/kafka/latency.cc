@@ -13,7 +13,7 @@
 namespace synod::bench {
 namespace {
 
-void OnDelivered(rd_kafka_t*, const rd_kafka_message_t* message, void*) {
+void OnTimedDelivered(rd_kafka_t*, const rd_kafka_message_t* message, void*) {
   if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR)
     Fail(absl::StrCat("a message was not stored: ", rd_kafka_err2str(message->err)));
 }
@@ -89,7 +89,7 @@ void RunLatency(const Cluster& cluster, const ProduceOptions& options) {
   const auto producer = MakeClient(
       RD_KAFKA_PRODUCER,
       {{"bootstrap.servers", cluster.brokers}, {"acks", options.acks}, {"linger.ms", absl::StrCat(options.linger_ms)}},
-      OnDelivered);
+      OnTimedDelivered);
   const KafkaPtr<rd_kafka_topic_t> topic(rd_kafka_topic_new(producer.get(), options.topic.c_str(), nullptr));
   std::string payload(std::max(options.message_bytes, sizeof(int64_t)), 'x');
 

@@ -16,6 +16,7 @@ int Main(int argc, char** argv) {
   Cluster cluster;
   app.add_option("--brokers", cluster.brokers, "host:port,host:port")->required();
   app.add_option("--pids", cluster.processes, "Processes whose processor time is measured")->delimiter(',');
+  app.add_option("--property", cluster.properties, "KEY VALUE for librdkafka, in the modes topic and produce");
   std::string topic;
   app.add_option("--topic", topic)->required();
 

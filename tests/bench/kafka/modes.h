@@ -4,14 +4,16 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
 namespace synod::bench {
 
 struct Cluster {
-  std::string brokers;           // host:port,host:port
-  std::vector<pid_t> processes;  // whose processor time is measured
+  std::string brokers;                            // host:port,host:port
+  std::vector<pid_t> processes;                   // whose processor time is measured
+  std::map<std::string, std::string> properties;  // librdkafka's, for the modes topic and produce
 };
 
 struct TopicOptions {

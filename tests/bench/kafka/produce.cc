@@ -55,11 +55,10 @@ std::string CompressibleText(size_t bytes) {
 void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
   Acknowledged acknowledged;
   const auto producer = MakeClient(RD_KAFKA_PRODUCER,
-                                   {{"bootstrap.servers", cluster.brokers},
-                                    {"acks", options.acks},
-                                    {"linger.ms", absl::StrCat(options.linger_ms)},
-                                    {"compression.codec", options.codec},
-                                    {"queue.buffering.max.messages", "100000"}},
+                                   SettingsFor(cluster, {{"acks", options.acks},
+                                                         {"linger.ms", absl::StrCat(options.linger_ms)},
+                                                         {"compression.codec", options.codec},
+                                                         {"queue.buffering.max.messages", "100000"}}),
                                    OnDelivered, &acknowledged);
   const KafkaPtr<rd_kafka_topic_t> topic(rd_kafka_topic_new(producer.get(), options.topic.c_str(), nullptr));
   const std::string text = CompressibleText(kTextBytes + options.message_bytes);

@@ -12,7 +12,7 @@
 namespace synod::bench {
 namespace {
 
-constexpr int kPatienceMs = 30'000;
+constexpr int kTopicPatienceMs = 30'000;
 
 KafkaPtr<rd_kafka_NewTopic_t> Describe(const TopicOptions& options) {
   std::array<char, 512> why{};
@@ -41,12 +41,12 @@ KafkaPtr<rd_kafka_NewTopic_t> Describe(const TopicOptions& options) {
 
 void CreateTopic(const Cluster& cluster, const TopicOptions& options) {
   const int64_t begun = NowNanoseconds();
-  const auto client = MakeClient(RD_KAFKA_PRODUCER, {{"bootstrap.servers", cluster.brokers}});
+  const auto client = MakeClient(RD_KAFKA_PRODUCER, SettingsFor(cluster));
   const auto topic = Describe(options);
   const KafkaPtr<rd_kafka_queue_t> queue(rd_kafka_queue_new(client.get()));
   rd_kafka_NewTopic_t* topics[] = {topic.get()};
   rd_kafka_CreateTopics(client.get(), topics, 1, nullptr, queue.get());
-  const KafkaPtr<rd_kafka_event_t> event(rd_kafka_queue_poll(queue.get(), kPatienceMs));
+  const KafkaPtr<rd_kafka_event_t> event(rd_kafka_queue_poll(queue.get(), kTopicPatienceMs));
   if (event == nullptr) Fail("no answer to CreateTopics");
   if (rd_kafka_event_error(event.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) Fail(rd_kafka_event_error_string(event.get()));
   size_t count = 0;
@@ -61,7 +61,7 @@ void CreateTopic(const Cluster& cluster, const TopicOptions& options) {
     if (leaders.size() == static_cast<size_t>(options.partitions) &&
         std::count(leaders.begin(), leaders.end(), -1) == 0)
       break;
-    if (NowNanoseconds() - begun > kPatienceMs * kNanosecondsPerMillisecond)
+    if (NowNanoseconds() - begun > kTopicPatienceMs * kNanosecondsPerMillisecond)
       Fail(absl::StrCat(options.name, " has partitions without a leader"));
     usleep(20'000);
   }

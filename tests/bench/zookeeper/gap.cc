@@ -16,13 +16,13 @@ namespace {
 constexpr int64_t kRetry = 5 * kNanosecondsPerMillisecond;
 // After which a server that took the connection but does not answer the greeting is left for the next one.
 constexpr int64_t kGreeting = 250 * kNanosecondsPerMillisecond;
-constexpr int64_t kPatience = 60 * kNanosecondsPerSecond;
+constexpr int64_t kGapPatience = 60 * kNanosecondsPerSecond;
 
 // A client as it should be: one write at a time; if the connection ends it takes its session to the next server at
 // once, then tries every 5 ms, and sends the unanswered write again.
-class Writer final : public SessionOwner {
+class GapWriter final : public SessionOwner {
  public:
-  Writer(Loop& loop, const Target& target, size_t server, std::string path)
+  GapWriter(Loop& loop, const Target& target, size_t server, std::string path)
       : loop_(loop), target_(target), server_(server), path_(std::move(path)), session_(loop, *this, server) {
     Connect();
   }
@@ -97,7 +97,7 @@ class Writer final : public SessionOwner {
     tried_ = NowNanoseconds();
     retry_at_ = never_;
     greeting_until_ = tried_ + kGreeting;
-    session_.Open(target_.ports[server_], target_.session_timeout_ms);
+    session_.Open(target_.ports[server_], target_.session_timeout_ms, target_.tls);
   }
 
   Loop& loop_;
@@ -118,9 +118,9 @@ class Writer final : public SessionOwner {
   int losses_ = 0;
 };
 
-void PollUntil(Loop& loop, std::vector<std::unique_ptr<Writer>>& writers, const char* what,
+void PollUntil(Loop& loop, std::vector<std::unique_ptr<GapWriter>>& writers, const char* what,
                const std::function<bool()>& condition) {
-  const int64_t limit = NowNanoseconds() + kPatience;
+  const int64_t limit = NowNanoseconds() + kGapPatience;
   while (!condition()) {
     int64_t next = NowNanoseconds() + 100 * kNanosecondsPerMillisecond;
     for (const auto& writer : writers) next = std::min(next, writer->Tick(NowNanoseconds()));
@@ -136,11 +136,11 @@ void RunGap(const Target& target, const GapOptions& options) {
     Fail("gap needs the pid of every server, and a victim among them");
   }
   Loop loop;
-  std::vector<std::unique_ptr<Writer>> writers;
+  std::vector<std::unique_ptr<GapWriter>> writers;
   const size_t survivor = (options.victim + 1) % target.ports.size();
-  writers.push_back(std::make_unique<Writer>(loop, target, survivor, "/gap-survivor"));
+  writers.push_back(std::make_unique<GapWriter>(loop, target, survivor, "/gap-survivor"));
   // A client of a paused server notices by its own patience, not by anything that servers do.
-  if (!options.pause) writers.push_back(std::make_unique<Writer>(loop, target, options.victim, "/gap-victim"));
+  if (!options.pause) writers.push_back(std::make_unique<GapWriter>(loop, target, options.victim, "/gap-victim"));
   const auto all = [&](auto condition) { return std::all_of(writers.begin(), writers.end(), condition); };
 
   const int64_t begun = NowNanoseconds();

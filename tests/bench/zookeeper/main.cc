@@ -27,6 +27,9 @@ int Main(int argc, char** argv) {
   app.add_option("--ports", target.ports, "Client ports of the servers, on 127.0.0.1")->delimiter(',')->required();
   app.add_option("--pids", target.processes, "Their processes, whose processor time is measured")->delimiter(',');
   app.add_option("--session-timeout", target.session_timeout_ms, "Milliseconds")->capture_default_str();
+  app.add_option_function<std::pair<std::string, std::string>>(
+      "--tls", [&](const auto& files) { target.tls = LoadTlsContext(files.first, files.second); },
+      "Use mutual TLS: the trust store and the key store, as PEM files");
   app.fallthrough();
 
   ThroughputOptions throughput;

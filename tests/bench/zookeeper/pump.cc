@@ -18,7 +18,7 @@ int64_t After(int64_t now, double seconds) {
 Pump::Pump(Loop& loop, const Target& target, size_t sessions, size_t first) : loop_(loop), target_(target) {
   for (size_t i = 0; i < sessions; ++i) {
     sessions_.push_back(std::make_unique<Session>(loop, *this, i));
-    sessions_.back()->Open(target.PortOf(first + i), target.session_timeout_ms);
+    sessions_.back()->Open(target.PortOf(first + i), target.session_timeout_ms, target.tls);
   }
   last_reply_ = NowNanoseconds();
   PollUntil(After(last_reply_, kUntilDone), [this] { return open_ == sessions_.size(); });

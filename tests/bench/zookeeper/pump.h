@@ -19,6 +19,7 @@ struct Target {
   std::vector<uint16_t> ports;   // of the servers, on loopback
   std::vector<pid_t> processes;  // of the servers, for their processor time; may be empty
   int32_t session_timeout_ms = 30'000;
+  TlsContext tls;  // null: plaintext
 
   uint16_t PortOf(size_t session) const { return ports[session % ports.size()]; }
 };

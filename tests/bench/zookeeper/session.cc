@@ -23,8 +23,9 @@ void SessionOwner::OnLost(Session& session, const std::string& why) {
 
 Session::~Session() { Close(); }
 
-void Session::Open(uint16_t port, int32_t timeout_ms) {
+void Session::Open(uint16_t port, int32_t timeout_ms, const TlsContext& tls) {
   Close();
+  if (tls != nullptr) tls_.emplace(tls);
   timeout_ms_ = timeout_ms;
   fd_ = ::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd_ < 0) Fail(absl::StrCat("no socket: ", std::strerror(errno)));
@@ -55,6 +56,7 @@ void Session::Close() {
   state_ = State::kClosed;
   ++epoch_;
   waits_to_write_ = false;
+  tls_.reset();
   out_.clear();
   sent_ = 0;
   partial_.clear();
@@ -111,8 +113,9 @@ void Session::Ping() {
 
 void Session::Flush() {
   if (state_ != State::kOpen && state_ != State::kGreeting) return;
-  while (sent_ < out_.size()) {
-    const ssize_t n = ::send(fd_, out_.data() + sent_, out_.size() - sent_, MSG_NOSIGNAL);
+  std::string& bytes = tls_ ? tls_->Encrypt(&out_) : out_;
+  while (sent_ < bytes.size()) {
+    const ssize_t n = ::send(fd_, bytes.data() + sent_, bytes.size() - sent_, MSG_NOSIGNAL);
     if (n > 0) {
       sent_ += static_cast<size_t>(n);
     } else if (errno == EAGAIN) {
@@ -121,11 +124,11 @@ void Session::Flush() {
       return Lose(absl::StrCat("send: ", std::strerror(errno)));
     }
   }
-  if (sent_ == out_.size()) {
-    out_.clear();
+  if (sent_ == bytes.size()) {
+    bytes.clear();
     sent_ = 0;
   }
-  if (waits_to_write_ != !out_.empty()) loop_.WaitToWrite(*this, !out_.empty());
+  if (waits_to_write_ != !bytes.empty()) loop_.WaitToWrite(*this, !bytes.empty());
 }
 
 void Session::OnWritable() {
@@ -144,7 +147,7 @@ void Session::OnReadable(int64_t now) {
   char* const buffer = loop_.buffer_.data();
   const size_t kept = partial_.size();
   std::memcpy(buffer, partial_.data(), kept);
-  const ssize_t n = ::recv(fd_, buffer + kept, Loop::kBufferBytes - kept, 0);
+  const ssize_t n = ::recv(fd_, buffer + kept, Loop::kBufferBytes - kept - TlsFilter::kRecordBytes, 0);
   if (n == 0) return Lose("the server closed the connection");
   if (n < 0) {
     if (errno == EAGAIN || errno == EINTR) return;
@@ -152,7 +155,9 @@ void Session::OnReadable(int64_t now) {
   }
   heard_ = now;
   const uint32_t epoch = epoch_;
-  std::string_view rest(buffer, kept + static_cast<size_t>(n));
+  const auto received = static_cast<size_t>(n);
+  std::string_view rest(buffer,
+                        kept + (tls_ ? tls_->Decrypt({buffer + kept, Loop::kBufferBytes - kept}, received) : received));
   while (rest.size() >= 4) {
     const int32_t size = FrameReader(rest).Int();
     if (size < 0 || static_cast<size_t>(size) > Loop::kBufferBytes / 2) {

@@ -12,9 +12,11 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "tests/bench/zookeeper/tls_filter.h"
 #include "tests/bench/zookeeper/wire.h"
 
 namespace synod::bench {
@@ -52,7 +54,8 @@ class Session {
   Session& operator=(const Session&) = delete;
 
   // Connects to 127.0.0.1:port; with the identity of this session if it had one. `timeout_ms` of the session.
-  void Open(uint16_t port, int32_t timeout_ms);
+  // `tls` may be null.
+  void Open(uint16_t port, int32_t timeout_ms, const TlsContext& tls);
   // Closes the socket; the session lives on at the server.
   void Close();
 
@@ -105,8 +108,9 @@ class Session {
   uint32_t epoch_ = 0;  // of the connection: a callback may have replaced it
   bool waits_to_write_ = false;
   int32_t timeout_ms_ = 0;
+  std::optional<TlsFilter> tls_;
   std::string out_;
-  size_t sent_ = 0;      // of out_
+  size_t sent_ = 0;      // of out_, or of its encrypted form
   std::string partial_;  // the beginning of a frame that has not come in full
   std::deque<Request> outstanding_;
   int64_t pinged_ = INT64_MAX;  // without an answer yet

@@ -10,10 +10,10 @@
 namespace synod::bench {
 namespace {
 
-constexpr int64_t kPatience = 30 * kNanosecondsPerSecond;
+constexpr int64_t kCrowdPatience = 30 * kNanosecondsPerSecond;
 
 void PollUntil(Loop& loop, const char* what, const std::function<bool()>& condition) {
-  const int64_t deadline = NowNanoseconds() + kPatience;
+  const int64_t deadline = NowNanoseconds() + kCrowdPatience;
   while (!condition()) {
     loop.Poll(NowNanoseconds() + kNanosecondsPerSecond);
     if (NowNanoseconds() > deadline) Fail(absl::StrCat("not within 30 s: ", what));
@@ -57,7 +57,7 @@ class Crowd : public SessionOwner {
   void OpenNext() {
     if (begun_ == sessions_.size()) return;
     const size_t i = begun_++;
-    sessions_[i]->Open(target_.PortOf(i), target_.session_timeout_ms);
+    sessions_[i]->Open(target_.PortOf(i), target_.session_timeout_ms, target_.tls);
   }
 
   size_t begun_ = 0;
@@ -81,7 +81,7 @@ class Watchers final : public Crowd {
   // the cores that the servers send with.
   void WaitForEvents() {
     constexpr timespec kPause = {0, 300'000};
-    const int64_t deadline = NowNanoseconds() + kPatience;
+    const int64_t deadline = NowNanoseconds() + kCrowdPatience;
     while (events_ < sessions_.size()) {
       nanosleep(&kPause, nullptr);
       while (loop_.Poll(0) > 0) {
@@ -111,7 +111,7 @@ class Watchers final : public Crowd {
 class Writer final : public SessionOwner {
  public:
   Writer(Loop& loop, const Target& target) : loop_(loop), session_(loop, *this, 0) {
-    session_.Open(target.PortOf(0), target.session_timeout_ms);
+    session_.Open(target.PortOf(0), target.session_timeout_ms, target.tls);
     PollUntil(loop, "the writer's session", [this] { return session_.open(); });
   }
   void Await() {
@@ -205,14 +205,14 @@ class Prober final : public SessionOwner {
     constexpr int64_t kRetry = 5 * kNanosecondsPerMillisecond;
     const int64_t limit =
         NowNanoseconds() + static_cast<int64_t>(patience * static_cast<double>(kNanosecondsPerSecond));
-    session_.Open(target_.PortOf(0), target_.session_timeout_ms);
+    session_.Open(target_.PortOf(0), target_.session_timeout_ms, target_.tls);
     while (answered_ == 0) {
       const int64_t now = NowNanoseconds();
       if (now > limit) Fail(absl::StrCat("the server does not serve after ", patience, " s: ", why_));
       if (lost_ && now >= retry_) {
         lost_ = false;
         retry_ = now + kRetry;
-        session_.Open(target_.PortOf(0), target_.session_timeout_ms);
+        session_.Open(target_.PortOf(0), target_.session_timeout_ms, target_.tls);
       }
       loop_.Poll(lost_ ? retry_ : now + kNanosecondsPerSecond);
     }
