@@ -2,9 +2,10 @@
 # Fault-injection test with real servers. It runs all workloads at once while servers are killed, paused, partitioned, restarted, wiped
 # and corrupted, and while an operator changes the membership and takes backups. It checks the recorded histories, and ends with a forced
 # recovery and a restore. The last line of its report is `N passed, N failed, N skipped`.
-#   scripts/chaos.sh [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--faults all|KIND,...] [--sanitized]
+#   scripts/chaos.sh [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--secure] [--faults all|KIND,...] [--sanitized]
 #                   [--directory DIR]
 # --brokers: also run three brokers, with producers, consumers and broker faults.
+# --secure: use mutual TLS on every connection, enforce.auth, SASL, ACLs and audit logs; also renew the certificates under load.
 # --faults: inject only these kinds (or all), each at least once even if that exceeds --minutes. An unknown name lists the kinds.
 # --sanitized: run servers and brokers built with the address and undefined-behaviour sanitizers; any finding aborts the process.
 # DIR (default run/chaos/DATE-seed-S) receives the report and timeline.svg, and after a failure the histories, logs and data.

@@ -8,6 +8,7 @@ if(TARGET synod-coordinator)
   add_dependencies(chaos_test synod-coordinator lock_holder)
 
   # A campaign of all workloads and faults at once: scripts/chaos.sh. A short one, in which every kind of fault comes, is a test.
+  # It is the secure one, because the other suites here use plaintext.
   file(GLOB campaign CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/campaign/*.cc)
   list(FILTER campaign EXCLUDE REGEX "/(main|[a-z_]*_test)\\.cc$")
   synod_test_library(chaos_campaign SOURCES ${campaign} workload.cc change_workload.cc
@@ -16,7 +17,7 @@ if(TARGET synod-coordinator)
   synod_test_program(synod-chaos SOURCES campaign/main.cc DEPS chaos_campaign)
   add_dependencies(synod-chaos synod-coordinator synod-broker synod)
   synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own_mounts.sh $<TARGET_FILE:synod-chaos> --minutes 0.5
-    --brokers --faults all SERIAL)
+    --brokers --secure --faults all SERIAL)
   if(TARGET synod)
     add_dependencies(chaos_test synod)
     synod_test(tour_test SOURCES tour_test.cc LABELS release SERVERS)

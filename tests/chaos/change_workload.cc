@@ -24,6 +24,7 @@ class ChangeWorkload::Worker {
         random_(load->options_.seed + number) {
     client::ClientOptions options;
     options.servers = absl::StrJoin(load->options_.servers, ",");
+    options.tls_context = load->options_.tls;
     options.session_timeout = absl::Seconds(30);
     options.seed = load->options_.seed * 1000 + static_cast<uint64_t>(number) + 1;
     client_ = *BlockingClient::Create(std::move(options));
@@ -131,6 +132,7 @@ void ChangeWorkload::Failed(const std::string& why) {
 absl::Status ChangeWorkload::Start() {
   client::ClientOptions options;
   options.servers = absl::StrJoin(options_.servers, ",");
+  options.tls_context = options_.tls;
   auto client = BlockingClient::Create(std::move(options));
   if (!client.ok()) return client.status();
   auto created = (*client)->Create(options_.path, std::nullopt);

@@ -13,12 +13,14 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "coordinator/client/tls_options.h"
 #include "coordinator/client/types.h"
 
 namespace synod::testing {
 
 struct ChangeWorkloadOptions {
   std::vector<std::string> servers;  // gRPC addresses
+  client::TlsContext tls;            // null: plaintext
   std::string path = "/changes";     // made by Start; everything happens below it
   int clients = 4;
   uint64_t seed = 1;

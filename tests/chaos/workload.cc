@@ -93,6 +93,7 @@ RegisterWorkload::~RegisterWorkload() {
 std::unique_ptr<BlockingClient> RegisterWorkload::Connect(uint64_t seed) const {
   client::ClientOptions options;
   options.servers = absl::StrJoin(options_.servers, ",");
+  options.tls_context = options_.tls;
   options.session_timeout = options_.session_timeout;
   options.request_timeout = absl::Seconds(5);
   options.seed = seed;

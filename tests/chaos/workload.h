@@ -19,6 +19,7 @@ namespace synod::testing {
 
 struct WorkloadOptions {
   std::vector<std::string> servers;  // gRPC addresses
+  client::TlsContext tls;            // null: plaintext
   int clients = 12;
   // Nodes that are created once and then only set: every version is accounted for. Two more are also created and
   // deleted.

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/client/ensemble_client.h"
+#include "coordinator/client/tls_relay.h"
 #include "tests/support/places.h"
 
 namespace synod::testing {
@@ -57,32 +59,43 @@ absl::StatusOr<int> FreeBasePort() {
   return absl::ResourceExhaustedError("no free block of ports between 14000 and 32000");
 }
 
-// One HTTP/1.0 GET; the status code, or 0 if there was no answer in time.
-int HttpGetCode(int port, const std::string& path, int timeout_ms) {
-  const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  timeval limit{timeout_ms / 1000, (timeout_ms % 1000) * 1000};
-  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-  setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-  const sockaddr_in address = Loopback(port);
-  const std::string request = absl::StrCat("GET ", path, " HTTP/1.0\r\nHost: localhost\r\n\r\n");
-  std::string answer;
-  if (connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&
-      send(fd, request.data(), request.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(request.size())) {
-    char buffer[512];
-    for (ssize_t n; answer.size() < 16 && (n = recv(fd, buffer, sizeof buffer, 0)) > 0;) answer.append(buffer, n);
-  }
-  close(fd);
-  return answer.size() >= 12 && answer.starts_with("HTTP/") ? std::atoi(answer.c_str() + 9) : 0;
-}
-
 std::string Binary() { return BinaryDirectory() + "/synod-coordinator"; }
 
 // A connection of its own per question: none that a killed server has left behind in backoff.
-client::EnsembleClient Ask(const std::string& address, absl::Duration timeout) {
-  return client::EnsembleClient({address}, timeout);
+client::EnsembleClient Ask(const std::string& address, client::TlsContext tls, absl::Duration timeout) {
+  return client::EnsembleClient({address}, timeout, {}, std::move(tls));
 }
 
 }  // namespace
+
+LoopbackConnection::LoopbackConnection(int port, client::TlsContext tls, absl::Duration timeout) {
+  if (tls != nullptr) {
+    auto relay = client::TlsRelay::Start({absl::StrCat("127.0.0.1:", port), std::move(tls), timeout, /*http2=*/false});
+    SYNOD_CHECK(relay.ok()) << relay.status();
+    relay_ = *std::move(relay);
+  }
+  fd_ = relay_ != nullptr ? relay_->TakeSocket() : socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const timeval limit = absl::ToTimeval(timeout);
+  setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+  setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
+  if (relay_ != nullptr) return;
+  const int yes = 1;
+  setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+  const sockaddr_in address = Loopback(port);
+  if (connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) shutdown(fd_, SHUT_RDWR);
+}
+
+LoopbackConnection::~LoopbackConnection() { close(fd_); }
+
+bool LoopbackConnection::Send(std::string_view bytes) const {
+  return send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(bytes.size());
+}
+
+std::string LoopbackConnection::Receive(size_t bytes) const {
+  std::string received(bytes, '\0');
+  if (recv(fd_, received.data(), bytes, MSG_WAITALL) != static_cast<ssize_t>(bytes)) received.clear();
+  return received;
+}
 
 absl::StatusOr<std::unique_ptr<RealCluster>> RealCluster::Start(const RealClusterOptions& options) {
   if (::access(Binary().c_str(), X_OK) != 0) return absl::NotFoundError(absl::StrCat(Binary(), " is not there"));
@@ -93,6 +106,7 @@ absl::StatusOr<std::unique_ptr<RealCluster>> RealCluster::Start(const RealCluste
     SYNOD_CHECK(mkdtemp(directory.data()) != nullptr) << directory;
   }
   std::unique_ptr<RealCluster> cluster(new RealCluster(directory, base_port, options));
+  if (options.secure) SYNOD_RETURN_IF_ERROR(cluster->CreateCertificates());
   for (int id : cluster->ids()) SYNOD_RETURN_IF_ERROR(cluster->StartServer(id));
   return cluster;
 }
@@ -101,6 +115,7 @@ RealCluster::RealCluster(std::string directory, int base_port, const RealCluster
     : directory_(std::move(directory)),
       base_port_(base_port),
       size_(options.servers),
+      secure_(options.secure),
       keep_(std::getenv("SYNOD_KEEP") != nullptr) {
   const int configured = options.spare_server ? spare_id() : size_;
   SYNOD_CHECK(size_ >= 1 && configured <= 9);
@@ -147,13 +162,47 @@ void RealCluster::WriteConfig(int id, const RealClusterOptions& options) const {
   std::ofstream config(config_file(id));
   config << "tickTime=2000\ninitLimit=10\nsyncLimit=5\n"
          << "dataDir=" << directory << "/data\n"
-         << "clientPort=" << port(id, kClient) << "\n"
+         << (secure_ ? "secureClientPort=" : "clientPort=") << port(id, kClient) << "\n"
          << "grpcPort=" << port(id, kGrpc) << "\n"
          << "admin.serverPort=" << port(id, kAdmin) << "\n";
+  if (secure_) {
+    config << StoreProperties("ssl.keyStore", "ssl.trustStore", "hosts/localhost")
+           << StoreProperties("ssl.quorum.keyStore", "ssl.quorum.trustStore", "hosts/localhost")
+           << "sslQuorum=true\nadmin.forceHttps=true\nenforce.auth.enabled=true\nenforce.auth.schemes=x509\n"
+           << "adminUsers=x509:CN=admin\nX509AuthenticationProvider.superUser=CN=admin\n"
+           << "audit.enable=true\naudit.file=" << directory << "/audit.log\n";
+  }
   for (const std::string& line : options.config) config << line << "\n";
   for (int other = 1; other <= std::max(size_, id); ++other)
     config << "server." << other << "=" << peer_line(other) << "\n";
   SYNOD_CHECK(config.flush().good()) << directory;
+}
+
+absl::Status RealCluster::CreateCertificates() {
+  const std::vector<std::string> arguments = {"certs",        certificates(),  "--host=localhost,127.0.0.1",
+                                              "--user=admin", "--user=broker", "--user=app"};
+  ServerProcess tool("synod certs", BinaryDirectory() + "/synod", arguments, directory_ + "/certs.log");
+  SYNOD_RETURN_IF_ERROR(tool.Start());
+  tool.Wait();
+  if (tool.HowItEnded() != "exit code 0") return absl::InternalError("`synod certs` failed; see " + tool.log());
+  admin_tls_ = TlsOf("admin");
+  return absl::OkStatus();
+}
+
+std::string RealCluster::StoreProperties(const std::string& key_store, const std::string& trust_store,
+                                         const std::string& owner) const {
+  return absl::StrCat(key_store, ".location=", certificates(), "/", owner, "/keystore.pem\n", trust_store,
+                      ".location=", certificates(), "/ca.pem\n");
+}
+
+client::TlsContext RealCluster::TlsOf(const std::string& user) const {
+  if (!secure_) return nullptr;
+  tls::Settings settings;
+  settings.key_store.path = absl::StrCat(certificates(), "/users/", user, "/keystore.pem");
+  settings.trust_store.path = certificates() + "/ca.pem";
+  auto loaded = client::LoadTls(settings);
+  SYNOD_CHECK(loaded.ok()) << loaded.status();
+  return *std::move(loaded);
 }
 
 std::vector<int> RealCluster::ids() const {
@@ -217,7 +266,11 @@ void RealCluster::WipeData(int id) {
   }
 }
 
-bool RealCluster::Ready(int id) { return HttpGetCode(port(id, kAdmin), "/ready", 500) == 200; }
+bool RealCluster::Ready(int id) {
+  const LoopbackConnection http(port(id, kAdmin), admin_tls_, absl::Milliseconds(500));
+  // "HTTP/1.x 200"
+  return http.Send("GET /ready HTTP/1.0\r\nHost: localhost\r\n\r\n") && http.Receive(12).ends_with(" 200");
+}
 
 absl::Status RealCluster::WaitReady(const std::vector<int>& ids, absl::Duration timeout) {
   const absl::Time deadline = absl::Now() + timeout;
@@ -233,11 +286,11 @@ absl::Status RealCluster::WaitReady(const std::vector<int>& ids, absl::Duration 
 }
 
 absl::StatusOr<v1::StatusReply> RealCluster::Status(int id, absl::Duration timeout) {
-  return std::move(Ask(grpc_address(id), timeout).StatusOfAll().front());
+  return std::move(Ask(grpc_address(id), admin_tls_, timeout).StatusOfAll().front());
 }
 
 absl::StatusOr<v1::MembersReply> RealCluster::Members(int id, absl::Duration timeout) {
-  return std::move(Ask(grpc_address(id), timeout).MembersOfAll().front());
+  return std::move(Ask(grpc_address(id), admin_tls_, timeout).MembersOfAll().front());
 }
 
 absl::StatusOr<int> RealCluster::WaitLeader(absl::Duration timeout) {
@@ -269,7 +322,7 @@ absl::StatusOr<std::string> RealCluster::WaitEqualDigests(const std::vector<int>
     size_t answered = 0;
     std::vector<std::string> said;
     for (int id : ids) {
-      const auto reply = Ask(grpc_address(id), absl::Seconds(1)).DigestOfAll().front();
+      const auto reply = Ask(grpc_address(id), admin_tls_, absl::Seconds(1)).DigestOfAll().front();
       if (!reply.ok()) continue;
       ++answered;
       digests[reply->applied_index()].insert(reply->digest());

@@ -10,13 +10,19 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "coordinator/client/tls_options.h"
 #include "synod/v1/ensemble.pb.h"
 #include "tests/support/server_process.h"
+
+namespace synod::client {
+class TlsRelay;
+}  // namespace synod::client
 
 namespace synod::testing {
 
@@ -30,9 +36,28 @@ struct RealClusterOptions {
   bool own_wall_clocks = false;
   // Also configures a server that is no member and is not started: spare_id().
   bool spare_server = false;
+  // Mutual TLS on every port, enforce.auth and the audit log. The users are `admin`, `broker` and `app`.
+  bool secure = false;
   // The port of a proxy that `from` reaches when it connects to the peer port `port` of `to`. The configuration files
   // have the real ports.
   std::function<int(int from, int to, int port)> route;
+};
+
+// A blocking connection to a port on loopback. A failure to connect shows in the first send or receive. One thread.
+class LoopbackConnection {
+ public:
+  // Over TLS unless `tls` is null. `timeout` applies to each send and receive.
+  LoopbackConnection(int port, client::TlsContext tls, absl::Duration timeout);
+  ~LoopbackConnection();
+  LoopbackConnection(const LoopbackConnection&) = delete;
+
+  bool Send(std::string_view bytes) const;
+  // Empty unless all of the bytes arrive.
+  std::string Receive(size_t bytes) const;
+
+ private:
+  std::unique_ptr<client::TlsRelay> relay_;
+  int fd_ = -1;
 };
 
 // Not thread-safe. The thread that starts servers must outlive them: the kernel ties their lives to it.
@@ -63,6 +88,16 @@ class RealCluster {
   // Where the server keeps its log and snapshot.
   std::string data_directory(int id) const;
 
+  // ---- security ----
+  bool secure() const { return secure_; }
+  // The directory of `synod certs`.
+  std::string certificates() const { return directory_ + "/tls"; }
+  // The properties KEY_STORE.location and TRUST_STORE.location for `owner`: "hosts/localhost" or "users/NAME".
+  std::string StoreProperties(const std::string& key_store, const std::string& trust_store,
+                              const std::string& owner) const;
+  // For the clients of a user. Null unless the cluster is secure.
+  client::TlsContext TlsOf(const std::string& user) const;
+
   // ---- processes ----
   // FailedPrecondition: it runs already.
   absl::Status StartServer(int id);
@@ -79,6 +114,7 @@ class RealCluster {
   bool Running(int id);
   // As ServerProcess.
   std::string HowItEnded(int id) const { return servers_.at(id).process->HowItEnded(); }
+  pid_t pid(int id) const { return servers_.at(id).process->pid(); }
   // From now on its wall clock is off by so much, whether it runs or not. REQUIRES: own_wall_clocks.
   void SetWallClock(int id, absl::Duration off);
   // Empties the data directory. REQUIRES: it does not run.
@@ -107,6 +143,7 @@ class RealCluster {
   };
 
   RealCluster(std::string directory, int base_port, const RealClusterOptions& options);
+  absl::Status CreateCertificates();
   void WriteConfig(int id, const RealClusterOptions& options) const;
   std::vector<std::string> Variables(int id, const RealClusterOptions& options) const;
   ServerProcess& process(int id) { return *servers_.at(id).process; }
@@ -115,6 +152,8 @@ class RealCluster {
   const std::string directory_;
   const int base_port_;
   const int size_;
+  const bool secure_;
+  client::TlsContext admin_tls_;
   std::map<int, Server> servers_;
   bool keep_ = false;
 };

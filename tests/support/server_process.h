@@ -41,6 +41,8 @@ class ServerProcess {
   std::string HowItEnded() const;
 
   const std::string& log() const { return log_; }
+  // 0: it does not run.
+  pid_t pid() const { return pid_; }
 
  private:
   const std::string name_, program_, log_;

@@ -59,6 +59,7 @@ class LibraryDoor final : public Door {
   void Connect() {
     client::ClientOptions options;
     options.servers = absl::StrJoin(options_.grpc, ",");
+    options.tls_context = options_.tls;
     options.session_timeout = options_.session_timeout;
     options.request_timeout = absl::Seconds(5);
     auto client = client::BlockingClient::Create(std::move(options));
@@ -80,8 +81,7 @@ class LibraryDoor final : public Door {
 
 class ZooKeeperDoor final : public Door {
  public:
-  ZooKeeperDoor(const LoadOptions& options, int number)
-      : client_(options.zookeeper, static_cast<size_t>(number), options.session_timeout) {}
+  ZooKeeperDoor(const LoadOptions& options, int number) : client_(options, static_cast<size_t>(number)) {}
   void Create(const std::string& path) override { client_.Create(path, "", 0); }
   ListNode Read(const std::string& path) override {
     ZooKeeperClient::Node node;

@@ -13,6 +13,7 @@
 #include "coordinator/base/check.h"
 #include "tests/chaos/campaign/file_damage.h"
 #include "tests/chaos/campaign/load.h"
+#include "tests/chaos/campaign/security.h"
 #include "tests/support/eventually.h"
 #include "tests/support/places.h"
 
@@ -30,16 +31,12 @@ constexpr int kPeers = 10;
 int NodeOf(size_t broker) { return static_cast<int>(broker) + 7; }
 
 // How often the broker has said that it serves: once in each life.
-int64_t TimesServing(const std::string& log) {
-  std::ifstream in(log);
-  int64_t times = 0;
-  for (std::string line; std::getline(in, line);) times += line.find(" serves on ") != std::string::npos ? 1 : 0;
-  return times;
-}
+int64_t TimesServing(const std::string& log) { return CountLines(log, " serves on "); }
 
 std::unique_ptr<client::BlockingClient> ReaderOf(const RealCluster& cluster) {
   client::ClientOptions options;
   options.servers = absl::StrJoin(cluster.grpc_addresses(), ",");
+  options.tls_context = cluster.TlsOf("admin");
   options.session = false;
   options.request_timeout = absl::Seconds(1);
   auto client = client::BlockingClient::Create(std::move(options));
@@ -107,13 +104,15 @@ void BrokerCluster::Start(const RealCluster& cluster, size_t broker) {
   config << "broker.id=" << id << "\nzookeeper.connect=" << absl::StrJoin(coordinators, ",")
          << "\nlisteners=CLIENTS://127.0.0.1:" << ports_.back() << ",PEERS://127.0.0.1:" << peer_port
          << "\nadvertised.listeners=CLIENTS://127.0.0.1:" << ports_.back() << ",PEERS://127.0.0.1:" << told
-         << "\nlistener.security.protocol.map=CLIENTS:PLAINTEXT,PEERS:PLAINTEXT\ninter.broker.listener.name=PEERS"
+         << "\ninter.broker.listener.name=PEERS"
          << "\nlog.dirs="
          << data_of(broker)
          // Both shorter than some faults: others take over, and it comes back to a cluster that went on.
          << "\nzookeeper.session.timeout.ms=2000\nreplica.lag.time.max.ms=2000"
          // Soon after it came back it leads again, and others read what its disk has.
-         << "\nleader.imbalance.check.interval.seconds=2\nsynod.admin.enable=false\n";
+         << "\nleader.imbalance.check.interval.seconds=2\nsynod.admin.enable=false\n"
+         << (cluster.secure() ? SecureBrokerProperties(cluster)
+                              : "listener.security.protocol.map=CLIENTS:PLAINTEXT,PEERS:PLAINTEXT\n");
   SYNOD_CHECK(config.flush().good()) << own;
   brokers_.push_back(std::make_unique<ServerProcess>(absl::StrCat("broker ", id), BinaryDirectory() + "/synod-broker",
                                                      own + "/server.properties", own + "/log"));
@@ -126,6 +125,21 @@ std::string BrokerCluster::data_of(size_t broker) const {
 
 std::string BrokerCluster::bootstrap() const {
   return absl::StrJoin(ports_, ",", [](std::string* out, int port) { absl::StrAppend(out, "127.0.0.1:", port); });
+}
+
+absl::Status BrokerCluster::WaitServing() const {
+  for (const auto& broker : brokers_) {
+    if (!Eventually([&] { return TimesServing(broker->log()) > 0; }))
+      return absl::DeadlineExceededError("a broker does not serve; see " + broker->log());
+  }
+  return absl::OkStatus();
+}
+
+std::vector<pid_t> BrokerCluster::pids() const {
+  std::vector<pid_t> pids;
+  pids.reserve(brokers_.size());
+  for (const auto& broker : brokers_) pids.push_back(broker->pid());
+  return pids;
 }
 
 std::optional<Fault> BrokerCluster::Strike() {

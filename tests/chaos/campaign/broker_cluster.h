@@ -28,6 +28,9 @@ class BrokerCluster {
 
   // host:port,host:port of all, for Kafka's clients.
   std::string bootstrap() const;
+  std::vector<pid_t> pids() const;
+  // Until all have started for the first time.
+  absl::Status WaitServing() const;
 
   // nullopt: none of the kinds can come now.
   std::optional<Fault> Strike();

@@ -12,10 +12,12 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "coordinator/base/status_macros.h"
 #include "tests/chaos/campaign/broker_cluster.h"
 #include "tests/chaos/campaign/disaster.h"
 #include "tests/chaos/campaign/load.h"
 #include "tests/chaos/campaign/nemesis.h"
+#include "tests/chaos/campaign/security.h"
 #include "tests/chaos/campaign/timeline.h"
 #include "tests/support/eventually.h"
 
@@ -42,7 +44,7 @@ class Campaign {
   explicit Campaign(const CampaignOptions& options)
       : options_(options),
         random_(options.seed),
-        kinds_(options.faults.empty() ? FaultKinds(options.servers, options.brokers) : options.faults),
+        kinds_(options.faults.empty() ? FaultKinds(options) : options.faults),
         pace_(std::min(1.0, absl::FDivDuration(options.length, kFaultWithRest * static_cast<int64_t>(kinds_.size())))) {
   }
 
@@ -58,6 +60,7 @@ class Campaign {
       Judge(mended);
       Report(begin, end);
       if (failed_ == 0) Disasters();
+      if (failed_ == 0 && options_.secure) JudgeSecurity();
     }
     Finish();
     return failed_;
@@ -69,9 +72,10 @@ class Campaign {
     cluster.servers = options_.servers;
     cluster.directory = options_.directory + "/servers";
     cluster.config = {"minSessionTimeout=1000", "linearizableReads=true", "reconfigEnabled=true",
-                      "adminUsers=ip:127.0.0.1",
                       // Small, so that a short campaign too sees segments end, snapshots, and the log cut behind them.
                       "preAllocSize=4096", "snapSizeLimitInKb=4096", "logRetainMb=8", "diskReserveMb=16"};
+    cluster.secure = options_.secure;
+    if (!options_.secure) cluster.config.emplace_back("adminUsers=ip:127.0.0.1");
     cluster.route = [this](int from, int to, int port) { return network_.Route(from, to, port); };
     cluster.own_wall_clocks = true;
     cluster.spare_server = true;
@@ -97,12 +101,18 @@ class Campaign {
     load.length = options_.length + kOvertimeMax;
     load.session_timeout = absl::Seconds(4);
     load.seed = options_.seed;
+    load.tls = cluster_->TlsOf("app");
     std::vector makers{
         RegisterLoad, ZooKeeperRegisterLoad, ElementsLoad, LockLoad, EphemeralLoad, WatchLoad, AppendLoad, QueueLoad};
     if (options_.brokers) {
       brokers_ = std::make_unique<BrokerCluster>(*cluster_, &network_, cluster.directory,
                                                  Common(kinds_, BrokerCluster::Kinds()), random_.Next());
       load.brokers = brokers_->bootstrap();
+      if (options_.secure) {
+        SYNOD_RETURN_IF_ERROR(brokers_->WaitServing());
+        SYNOD_ASSIGN_OR_RETURN(kafka_login_, AddKafkaUser(*cluster_));
+      }
+      load.kafka = kafka_login_;
       makers.push_back(MessageLoad);
     }
     for (const auto make : makers) {
@@ -115,8 +125,8 @@ class Campaign {
 
   // Faults, one or a few at a time, for as long as the campaign lasts.
   absl::Status Break() {
-    nemesis_.emplace(cluster_.get(), &network_, bad_disk_, Common(kinds_, Nemesis::Kinds(options_.servers)),
-                     random_.Next());
+    nemesis_.emplace(cluster_.get(), &network_, bad_disk_,
+                     Common(kinds_, Nemesis::Kinds(options_.servers, options_.secure)), random_.Next());
     const absl::Time end = absl::Now() + options_.length;
     while (absl::Now() < end || !Missing().empty()) {
       if (absl::Now() > end + kOvertimeMax)
@@ -217,6 +227,7 @@ class Campaign {
     if (brokers_ != nullptr) {
       LoadOptions load;
       load.brokers = brokers_->bootstrap();
+      load.kafka = kafka_login_;
       load.topic = "disasters";
       loads_.push_back(MessageLoad(load));
       const absl::Status started = loads_[0]->Start();
@@ -238,6 +249,14 @@ class Campaign {
     const std::string wrong = stopped.ok() ? loads_[0]->Judge() : std::string(stopped.message());
     Check("no acknowledged message was lost with the ensemble",
           wrong.empty() ? absl::OkStatus() : absl::InternalError(wrong.substr(0, 2000)));
+  }
+
+  // Last, because recovery and restore must not lose a protection either.
+  void JudgeSecurity() {
+    std::vector<pid_t> processes = brokers_ != nullptr ? brokers_->pids() : std::vector<pid_t>();
+    for (const int id : cluster_->ids()) processes.push_back(cluster_->pid(id));
+    Check("no port accepts plaintext", CheckOnlyTls(processes));
+    Check("the audit logs name the clients", CheckAudited(*cluster_));
   }
 
   void Report(int64_t begin, int64_t end) {
@@ -322,6 +341,7 @@ class Campaign {
   std::unique_ptr<RealCluster> cluster_;
   std::optional<Nemesis> nemesis_;
   std::unique_ptr<BrokerCluster> brokers_;
+  std::map<std::string, std::string> kafka_login_;
   std::vector<std::unique_ptr<Load>> loads_;
   std::vector<Fault> faults_;
   std::string report_;
@@ -332,9 +352,9 @@ class Campaign {
 
 }  // namespace
 
-std::vector<std::string> FaultKinds(int servers, bool brokers) {
-  std::vector<std::string> kinds = Nemesis::Kinds(servers);
-  if (brokers) {
+std::vector<std::string> FaultKinds(const CampaignOptions& options) {
+  std::vector<std::string> kinds = Nemesis::Kinds(options.servers, options.secure);
+  if (options.brokers) {
     for (const std::string& kind : BrokerCluster::Kinds()) kinds.push_back(kind);
   }
   kinds.insert(kinds.end(), {kForcedRecovery, kRestoreBackup});

@@ -13,6 +13,7 @@ struct CampaignOptions {
   absl::Duration length = absl::Minutes(1);  // of the time with faults
   int servers = 3;
   bool brokers = false;  // three of them on top, with messages and faults of their own
+  bool secure = false;   // mutual TLS, authentication, ACLs and audit logs everywhere
   uint64_t seed = 1;
   // Those that come, of FaultKinds: each at least once, be the length what it may. Empty: any, as far as there is time.
   std::vector<std::string> faults;
@@ -20,7 +21,7 @@ struct CampaignOptions {
 };
 
 // The kinds of fault that can hit such an ensemble.
-std::vector<std::string> FaultKinds(int servers, bool brokers);
+std::vector<std::string> FaultKinds(const CampaignOptions& options);
 
 // Runs it and prints the report; the last line is `N passed, N failed`. Returns how many failed.
 int RunCampaign(const CampaignOptions& options);

@@ -25,6 +25,7 @@ constexpr size_t kWritesPerSession = 10;
 std::unique_ptr<client::BlockingClient> EraClient(const RealCluster& cluster, absl::Duration request_timeout) {
   client::ClientOptions options;
   options.servers = absl::StrJoin(cluster.grpc_addresses(), ",");
+  options.tls_context = cluster.TlsOf("app");
   options.session_timeout = absl::Seconds(40);
   options.request_timeout = request_timeout;
   auto client = client::BlockingClient::Create(std::move(options));

@@ -67,6 +67,7 @@ class Elements final : public Load {
   std::unique_ptr<client::BlockingClient> Connect() const {
     client::ClientOptions options;
     options.servers = absl::StrJoin(options_.grpc, ",");
+    options.tls_context = options_.tls;
     options.session_timeout = options_.session_timeout;
     options.request_timeout = absl::Seconds(5);
     auto client = client::BlockingClient::Create(std::move(options));
@@ -87,7 +88,7 @@ class Elements final : public Load {
   }
 
   void ByZooKeeper(int number) {
-    ZooKeeperClient client(options_.zookeeper, static_cast<size_t>(number), options_.session_timeout);
+    ZooKeeperClient client(options_, static_cast<size_t>(number));
     Run(number, [&](const std::string& element) {
       constexpr int32_t kSequential = 2;
       const ZooKeeperResult created = client.Create(absl::StrCat(kElements, "/e-"), element, kSequential);

@@ -63,6 +63,7 @@ class EphemeralNodes final : public Load {
   std::unique_ptr<client::BlockingClient> Connect(bool session) const {
     client::ClientOptions options;
     options.servers = absl::StrJoin(options_.grpc, ",");
+    options.tls_context = options_.tls;
     options.session = session;
     options.session_timeout = options_.session_timeout;
     options.request_timeout = absl::Seconds(5);
@@ -104,7 +105,7 @@ class EphemeralNodes final : public Load {
 
   void LiveByZooKeeper(int number, const std::string& path, bool in_order) {
     constexpr int32_t kEphemeral = 1;
-    ZooKeeperClient owner(options_.zookeeper, static_cast<size_t>(number), options_.session_timeout);
+    ZooKeeperClient owner(options_, static_cast<size_t>(number));
     int64_t invoked = CampaignNow();
     if (owner.Create(path, "", kEphemeral) != ZooKeeperResult::kOk) return;
     log_.Add(number, {invoked, CampaignNow(), true, true});

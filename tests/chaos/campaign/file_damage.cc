@@ -82,7 +82,8 @@ DamagedFile DamageServer(const std::string& data_directory, Random& random) {
 
 DamagedFile DamageBroker(const std::string& log_directory, Random& random) {
   std::vector<Target> targets;
-  for (const fs::path& file : FilesBelow(log_directory, [](const fs::path& p) { return p.extension() == ".log"; })) {
+  const auto is_segment = [](const fs::path& path) { return path.extension() == ".log" && path.stem() != "audit"; };
+  for (const fs::path& file : FilesBelow(log_directory, is_segment)) {
     const size_t bytes = fs::file_size(file);
     if (bytes > 0) targets.push_back({file, bytes});
   }

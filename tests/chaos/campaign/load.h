@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "coordinator/client/tls_options.h"
 
 namespace synod::testing {
 
@@ -60,6 +61,8 @@ struct LoadOptions {
   absl::Duration length;           // of the campaign
   absl::Duration session_timeout;  // that the servers grant as it is
   uint64_t seed = 1;
+  client::TlsContext tls;                    // null: plaintext
+  std::map<std::string, std::string> kafka;  // librdkafka's properties for TLS and SASL
 };
 
 // Start, Stop and Judge are called once each, in this order, by one thread.

@@ -27,6 +27,7 @@ class Locks final : public Load {
     for (int i = 1; i <= kContenders; ++i) {
       client::ClientOptions options;
       options.servers = absl::StrJoin(options_.grpc, ",");
+      options.tls_context = options_.tls;
       options.session_timeout = options_.session_timeout;
       auto session = recipes::Session::Create(std::move(options));
       if (!session.ok()) return session.status();

@@ -14,12 +14,13 @@ namespace {
 
 // "all", or their names. False: one of them cannot come; says so.
 bool ParseFaults(const std::string& names, synod::testing::CampaignOptions* options) {
-  const std::vector<std::string> kinds = synod::testing::FaultKinds(options->servers, options->brokers);
+  const std::vector<std::string> kinds = synod::testing::FaultKinds(*options);
   options->faults = names == "all" ? kinds : std::vector<std::string>(absl::StrSplit(names, ','));
   for (const std::string& name : options->faults) {
     if (std::find(kinds.begin(), kinds.end(), name) != kinds.end()) continue;
-    std::cerr << "there is no fault '" << name << "' with " << options->servers << " servers and "
-              << (options->brokers ? "" : "no ") << "brokers; there are\n  " << absl::StrJoin(kinds, "\n  ") << "\n";
+    std::cerr << "there is no fault '" << name << "' with " << options->servers << " servers, "
+              << (options->brokers ? "" : "no ") << "brokers and " << (options->secure ? "" : "no ")
+              << "--secure; there are\n  " << absl::StrJoin(kinds, "\n  ") << "\n";
     return false;
   }
   return true;
@@ -34,8 +35,8 @@ int main(int argc, char** argv) {
   bool good = true;
   for (int i = 1; good && i < argc; ++i) {
     const std::string name = argv[i];
-    if (name == "--brokers") {
-      options.brokers = true;
+    if (name == "--brokers" || name == "--secure") {
+      (name == "--brokers" ? options.brokers : options.secure) = true;
       continue;
     }
     const std::string value = ++i < argc ? argv[i] : "";
@@ -56,8 +57,8 @@ int main(int argc, char** argv) {
     }
   }
   if (!good) {
-    std::cerr << "usage: synod-chaos [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--faults all|KIND,...] "
-                 "[--directory DIR]\n";
+    std::cerr << "usage: synod-chaos [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--secure] "
+                 "[--faults all|KIND,...] [--directory DIR]\n";
     return 2;
   }
   if (!faults.empty() && !ParseFaults(faults, &options)) return 2;

@@ -19,7 +19,10 @@ constexpr absl::Duration kBetweenMessages = absl::Milliseconds(2);
 constexpr absl::Duration kReadOn = absl::Seconds(5);
 constexpr int kProducer = 1, kConsumer = 2;
 
-std::unique_ptr<cli::KafkaClient> KafkaOf(rd_kafka_type_t type, cli::KafkaOptions options) {
+std::unique_ptr<cli::KafkaClient> KafkaOf(rd_kafka_type_t type, const LoadOptions& load,
+                                          cli::KafkaOptions options = {}) {
+  options.brokers = load.brokers;
+  options.properties.insert(load.kafka.begin(), load.kafka.end());
   // By default it stays away from a broker that refused it for up to ten seconds.
   options.properties["reconnect.backoff.max.ms"] = "200";
   options.properties["topic.metadata.refresh.fast.interval.ms"] = "100";
@@ -33,11 +36,11 @@ class LogReader {
  public:
   explicit LogReader(const LoadOptions& options)
       : topic_(options.topic),
-        client_(KafkaOf(RD_KAFKA_CONSUMER, {.brokers = options.brokers,
-                                            .properties = {{"group.id", "not-used"},
-                                                           {"enable.auto.commit", "false"},
-                                                           // A log that became shorter is told, not passed over.
-                                                           {"auto.offset.reset", "error"}}})) {
+        client_(KafkaOf(RD_KAFKA_CONSUMER, options,
+                        {.properties = {{"group.id", "not-used"},
+                                        {"enable.auto.commit", "false"},
+                                        // A log that became shorter is told, not passed over.
+                                        {"auto.offset.reset", "error"}}})) {
     cli::Offsets start;
     for (int32_t i = 0; i < kPartitions; ++i) start[{topic_, i}] = 0;
     SYNOD_CHECK(rd_kafka_assign(client_->handle(), cli::ToList(start).get()) == RD_KAFKA_RESP_ERR_NO_ERROR);
@@ -82,7 +85,7 @@ class Messages final : public Load {
   int clients() const override { return 2; }
 
   absl::Status Start() override {
-    const auto admin = KafkaOf(RD_KAFKA_PRODUCER, {.brokers = options_.brokers});
+    const auto admin = KafkaOf(RD_KAFKA_PRODUCER, options_);
     absl::Status created;
     Eventually([&] {
       created = cli::CreateTopic(*admin, {.name = options_.topic,
@@ -129,16 +132,15 @@ class Messages final : public Load {
   // Not idempotent: librdkafka 2.0 itself doubles records then, now and again (interop/kafka/faults_test.py).
   void Produce() {
     std::deque<int64_t> invoked;  // by number
-    const auto producer = KafkaOf(RD_KAFKA_PRODUCER, {.brokers = options_.brokers,
-                                                      .properties = {{"acks", "all"},
-                                                                     {"linger.ms", "1"},
-                                                                     {"retry.backoff.ms", "50"},
-                                                                     {"message.timeout.ms", "60000"}},
-                                                      .on_delivered = [&](const rd_kafka_message_t& message) {
-                                                        const auto number =
-                                                            reinterpret_cast<uintptr_t>(message._private);
-                                                        Delivered(message, number, invoked[number]);
-                                                      }});
+    const auto producer = KafkaOf(RD_KAFKA_PRODUCER, options_,
+                                  {.properties = {{"acks", "all"},
+                                                  {"linger.ms", "1"},
+                                                  {"retry.backoff.ms", "50"},
+                                                  {"message.timeout.ms", "60000"}},
+                                   .on_delivered = [&](const rd_kafka_message_t& message) {
+                                     const auto number = reinterpret_cast<uintptr_t>(message._private);
+                                     Delivered(message, number, invoked[number]);
+                                   }});
     while (!stopping_) {
       const std::string value = std::to_string(invoked.size());
       const auto error = rd_kafka_producev(producer->handle(), RD_KAFKA_V_TOPIC(options_.topic.c_str()),

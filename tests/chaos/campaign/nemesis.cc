@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "tests/chaos/campaign/load.h"
+#include "tests/chaos/campaign/security.h"
 
 namespace synod::testing {
 namespace {
@@ -16,6 +17,7 @@ namespace {
 constexpr absl::Duration kUntilReady = absl::Seconds(60);
 constexpr char kFillDisk[] = "fill-disk";
 constexpr char kTakeBackup[] = "backup";
+constexpr char kRenew[] = "renew-certificates";
 
 // The end of a log.
 std::string LastWords(const std::string& log) {
@@ -65,15 +67,17 @@ const std::vector<Nemesis::Kind>& Nemesis::All() {
       {"remove-leader", &Nemesis::RemoveLeader},
       {"demote", &Nemesis::Demote},
       {kTakeBackup, &Nemesis::Backup, true},
+      {kRenew, &Nemesis::Renew},
   };
   return *kKinds;
 }
 
-std::vector<std::string> Nemesis::Kinds(int servers) {
+std::vector<std::string> Nemesis::Kinds(int servers, bool secure) {
   std::vector<std::string> names;
   for (const Kind& kind : All()) {
     if (kind.servers_min <= servers) names.emplace_back(kind.name);
   }
+  if (!secure) std::erase(names, kRenew);
   return names;
 }
 
@@ -312,6 +316,10 @@ std::string Nemesis::Demote() {
 std::string Nemesis::Backup() {
   operator_.Backup();
   return "from any server";
+}
+std::string Nemesis::Renew() {
+  trouble_.Update(RenewCertificates(*cluster_));
+  return "of all hosts and users";
 }
 
 }  // namespace synod::testing

@@ -47,7 +47,7 @@ class Nemesis {
   const std::string& notes() const { return notes_; }
 
   // All kinds that mean something to so many servers.
-  static std::vector<std::string> Kinds(int servers);
+  static std::vector<std::string> Kinds(int servers, bool secure);
 
  private:
   struct Kind;
@@ -88,6 +88,7 @@ class Nemesis {
   std::string RemoveLeader();
   std::string Demote();
   std::string Backup();
+  std::string Renew();
 
   RealCluster* const cluster_;
   Network* const network_;

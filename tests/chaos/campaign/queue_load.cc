@@ -43,6 +43,7 @@ class WorkQueue final : public Load {
     End();
     client::ClientOptions options;
     options.servers = absl::StrJoin(options_.grpc, ",");
+    options.tls_context = options_.tls;
     options.session = false;
     const auto client = client::BlockingClient::Create(std::move(options));
     if (!client.ok()) return client.status();
@@ -81,6 +82,7 @@ class WorkQueue final : public Load {
   std::unique_ptr<recipes::Session> Connect() const {
     client::ClientOptions options;
     options.servers = absl::StrJoin(options_.grpc, ",");
+    options.tls_context = options_.tls;
     options.session_timeout = options_.session_timeout;
     auto session = recipes::Session::Create(std::move(options));
     SYNOD_CHECK(session.ok()) << session.status();

@@ -30,6 +30,7 @@ class Registers final : public Load {
   WorkloadOptions Options(const LoadOptions& options) {
     WorkloadOptions load;
     load.servers = options.grpc;
+    load.tls = options.tls;
     load.clients = kRegisterClients;
     load.generation = absl::Seconds(15);
     load.generations = 1 + static_cast<int>(options.length / load.generation);

@@ -20,6 +20,11 @@ std::string NextToolLog(const RealCluster& cluster) {
 
 std::vector<std::string> WithAllServers(const RealCluster& cluster, std::vector<std::string> arguments) {
   arguments.insert(arguments.end(), {"--servers", absl::StrJoin(cluster.grpc_addresses(), ",")});
+  if (cluster.secure()) {
+    const std::string admin = cluster.certificates() + "/users/admin/";
+    arguments.insert(arguments.end(), {"--client-config", admin + "zookeeper-client.properties", "--command-config",
+                                       admin + "kafka-client.properties"});
+  }
   return arguments;
 }
 

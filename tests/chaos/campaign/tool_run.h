@@ -15,7 +15,7 @@ namespace synod::testing {
 class ToolRun {
  public:
   ToolRun(const RealCluster& cluster, const std::string& program, const std::vector<std::string>& arguments);
-  // `synod` with all servers of the cluster.
+  // `synod` with all servers of the cluster, as its administrator.
   ToolRun(const RealCluster& cluster, std::vector<std::string> arguments);
 
   // Returns the output after exit code 0. FailedPrecondition: another exit code. Internal: it crashed or hangs.

@@ -23,6 +23,7 @@ class Watches final : public Load {
       : options_(options), began_(kChangers), by_zookeeper_(options, "/changes") {
     ChangeWorkloadOptions load;
     load.servers = options.grpc;
+    load.tls = options.tls;
     load.clients = kChangers;
     load.seed = options.seed;
     load.after_step = [this](int client) {
@@ -41,6 +42,7 @@ class Watches final : public Load {
   absl::Status Start() override {
     client::FollowOptions stream;
     stream.servers = absl::StrJoin(options_.grpc, ",");
+    stream.tls_context = options_.tls;
     stream.path = "/changes";
     stream.recursive = true;
     stream.after = client::Cursor{0};
@@ -55,6 +57,7 @@ class Watches final : public Load {
 
     client::ClientOptions session;
     session.servers = absl::StrJoin(options_.grpc, ",");
+    session.tls_context = options_.tls;
     // As long as those of the changing clients: no fault lasts so long.
     session.session_timeout = absl::Seconds(30);
     auto watcher = client::BlockingClient::Create(std::move(session));

@@ -1,10 +1,5 @@
 #include "tests/chaos/campaign/zookeeper_client.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
 
 #include "tests/bench/zookeeper/wire.h"
@@ -57,7 +52,7 @@ ZooKeeperResult ZooKeeperClient::Close() {
 }
 
 ZooKeeperResult ZooKeeperClient::Call(int32_t op, std::string_view record, std::string* body) {
-  if (fd_ < 0) {
+  if (!connection_) {
     const ZooKeeperResult connected = Connect();
     if (connected != ZooKeeperResult::kOk) return connected;
   }
@@ -81,28 +76,18 @@ ZooKeeperResult ZooKeeperClient::Call(int32_t op, std::string_view record, std::
     }
     break;
   }
-  Disconnect();
+  connection_.reset();
   return ZooKeeperResult::kNoAnswer;
 }
 
 ZooKeeperResult ZooKeeperClient::Connect() {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  address.sin_port = htons(static_cast<uint16_t>(ports_[at_++ % ports_.size()]));
-  fd_ = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  const timeval limit = absl::ToTimeval(kPatienceOfAnswer);
-  const int yes = 1;
-  setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
-  setsockopt(fd_, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
-  setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-  const auto timeout = static_cast<int32_t>(absl::ToInt64Milliseconds(session_timeout_));
+  connection_.emplace(options_.zookeeper[at_++ % options_.zookeeper.size()], options_.tls, kPatienceOfAnswer);
+  const auto timeout = static_cast<int32_t>(absl::ToInt64Milliseconds(options_.session_timeout));
   const std::string hello =
       Record().Int(0).Long(last_zxid_).Int(timeout).Long(session_).Text(password_).Bool(false).bytes();
   std::string frame;
-  if (connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 || !Send(hello) ||
-      !Receive(&frame)) {
-    Disconnect();
+  if (!Send(hello) || !Receive(&frame)) {
+    connection_.reset();
     return ZooKeeperResult::kNotSent;
   }
   bench::FrameReader reader(frame);
@@ -112,7 +97,7 @@ ZooKeeperResult ZooKeeperClient::Connect() {
   const std::string password(reader.Bytes());
   if (!reader.ok() || granted <= 0) {
     // The next one is new.
-    Disconnect();
+    connection_.reset();
     session_ = 0;
     password_ = std::string(password_.size(), '\0');
     return ZooKeeperResult::kSessionExpired;
@@ -122,27 +107,14 @@ ZooKeeperResult ZooKeeperClient::Connect() {
   return ZooKeeperResult::kOk;
 }
 
-void ZooKeeperClient::Disconnect() {
-  if (fd_ >= 0) close(fd_);
-  fd_ = -1;
-}
-
-bool ZooKeeperClient::Send(std::string_view payload) {
-  const std::string frame = Record().Text(payload).bytes();
-  return send(fd_, frame.data(), frame.size(), MSG_NOSIGNAL) == static_cast<ssize_t>(frame.size());
-}
+bool ZooKeeperClient::Send(std::string_view payload) { return connection_->Send(Record().Text(payload).bytes()); }
 
 bool ZooKeeperClient::Receive(std::string* frame) {
-  const auto whole = [this](size_t bytes) {
-    std::string out(bytes, '\0');
-    const ssize_t got = recv(fd_, out.data(), bytes, MSG_WAITALL);
-    return got == static_cast<ssize_t>(bytes) ? out : std::string();
-  };
-  const std::string head = whole(4);
+  const std::string head = connection_->Receive(4);
   if (head.empty()) return false;
   const int32_t size = bench::FrameReader(head).Int();
   if (size <= 0 || size > 1 << 20) return false;
-  *frame = whole(static_cast<size_t>(size));
+  *frame = connection_->Receive(static_cast<size_t>(size));
   return !frame->empty();
 }
 

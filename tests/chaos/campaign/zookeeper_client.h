@@ -3,13 +3,15 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "absl/time/time.h"
 #include "coordinator/client/types.h"
+#include "tests/chaos/campaign/load.h"
+#include "tests/support/real_cluster.h"
 
 namespace synod::testing {
 
@@ -32,10 +34,8 @@ class ZooKeeperClient {
     int32_t version = 0;
   };
 
-  // Ports on loopback; it begins with the one at `first`.
-  ZooKeeperClient(std::vector<int> ports, size_t first, absl::Duration session_timeout)
-      : ports_(std::move(ports)), at_(first), session_timeout_(session_timeout) {}
-  ~ZooKeeperClient() { Disconnect(); }
+  // It begins with the server at `first`.
+  ZooKeeperClient(LoadOptions options, size_t first) : options_(std::move(options)), at_(first) {}
   ZooKeeperClient(const ZooKeeperClient&) = delete;
 
   // `flags`: 1 binds the node to the session, 2 gives it a number.
@@ -57,14 +57,12 @@ class ZooKeeperClient {
   // Sends one request, and receives frames until its reply comes; `body` is what follows the reply's header.
   ZooKeeperResult Call(int32_t op, std::string_view record, std::string* body);
   ZooKeeperResult Connect();
-  void Disconnect();
   bool Send(std::string_view frame);
   bool Receive(std::string* frame);
 
-  const std::vector<int> ports_;
+  const LoadOptions options_;
   size_t at_;
-  const absl::Duration session_timeout_;
-  int fd_ = -1;
+  std::optional<LoopbackConnection> connection_;
   int32_t xid_ = 0;
   int64_t session_ = 0;
   std::string password_ = std::string(16, '\0');

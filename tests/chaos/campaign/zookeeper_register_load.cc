@@ -24,7 +24,7 @@ class ZooKeeperRegisters final : public Load {
   int clients() const override { return kZooKeeperClients; }
 
   absl::Status Start() override {
-    ZooKeeperClient client(options_.zookeeper, 0, options_.session_timeout);
+    ZooKeeperClient client(options_, 0);
     const ZooKeeperResult root = client.Create("/zk", "", 0);
     if (root != ZooKeeperResult::kOk) return absl::UnavailableError(absl::StrCat("error ", static_cast<int>(root)));
     start_ = absl::Now();
@@ -49,7 +49,7 @@ class ZooKeeperRegisters final : public Load {
   }
 
   void Run(int number) {
-    ZooKeeperClient client(options_.zookeeper, static_cast<size_t>(number), options_.session_timeout);
+    ZooKeeperClient client(options_, static_cast<size_t>(number));
     for (int step = 0; !stopping_; ++step) {
       const auto generation = static_cast<int>((absl::Now() - start_) / kGeneration);
       const std::string key = absl::StrCat("/zk/", generation, "-", (step + number) % kNodesAtATime);

@@ -19,7 +19,7 @@ void ZooKeeperWatcher::Stop() {
 }
 
 void ZooKeeperWatcher::Run() {
-  ZooKeeperClient client(options_.zookeeper, 0, options_.session_timeout);
+  ZooKeeperClient client(options_, 0);
   for (; !stopping_; absl::SleepFor(kBetweenAnswers)) {
     if (client.Watch(path_) != ZooKeeperResult::kOk) continue;
     client.TakeEvents();
