@@ -51,6 +51,8 @@ def _coordinator_warnings(directory, lines):
 def _broker_warnings(directory, lines):
     (directory / "jaas").write_text(
         'KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_a="b"; };\n')
+    (directory / "auth").touch(0o600)
+    (directory / "auth").write_text("kafka:password\n")
     (directory / "file").write_text("\n".join(lines))
     output = run(program("synod-broker"), "--verify", directory / "file", "--override", f"{CONTROL}=1")
     return [line for line in output.splitlines() if line.startswith("warning")]

@@ -70,6 +70,8 @@ log.retention.bytes=1000000 log.retention.ms=100000 log.segment.bytes=1048576 lo
 log.roll.ms=100000 zookeeper.set.acl=false zookeeper.ssl.client.enable=false
 """, """
 node.id=1 zookeeper.connect=127.0.0.1:12700 log.dir=@DIR@ log.retention.minutes=10 log.roll.hours=1 security.inter.broker.protocol=PLAINTEXT
+synod.zookeeper.auth.file=@DIR@/auth compression.gzip.level=1 compression.lz4.level=1 compression.zstd.level=1
+max.decompressed.message.bytes=1000000
 """, """
 broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ log.retention.hours=1 synod.admin.ssl.enable=true
 synod.admin.ssl.keystore.location=@DIR@/tls.pem synod.admin.ssl.client.auth=none synod.admin.users=CN=admin
@@ -86,4 +88,5 @@ connection.failed.authentication.delay.ms=10 sasl.server.max.receive.size=100000
 """]
 
 # In the documentation's tables, but accepted with the same kind of warning as an unknown key.
-WITHOUT_EFFECT = {"initLimit", "syncLimit", "log.segment.delete.delay.ms", "log.flush.interval.messages", "log.flush.interval.ms"}
+WITHOUT_EFFECT = {"initLimit", "syncLimit", "log.segment.delete.delay.ms", "log.flush.interval.messages", "log.flush.interval.ms",
+                  "log.local.retention.bytes", "log.local.retention.ms", "log.remote.copy.lag.bytes", "log.remote.copy.lag.ms"}
