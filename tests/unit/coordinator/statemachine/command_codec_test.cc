@@ -180,10 +180,10 @@ TEST(CommandCodec, AnOldCommandsRestsDoNotShowThrough) {
 
 TEST(CommandCodec, ANewerVersionIsAnErrorThatSaysSo) {  // L6
   std::string bytes = EncodeCommand({.operation = SyncOp{"/"}});
-  bytes[0] = 4;
+  bytes[0] = 5;
   absl::Status status = DecodeCommand(bytes).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(status.message(), "command: needs state-machine version 4; this server supports 3");
+  EXPECT_EQ(status.message(), "command: needs state-machine version 5; this server supports 4");
 }
 
 TEST(CommandCodec, AnUnknownOperationIsAnErrorThatSaysSo) {  // L6
@@ -191,7 +191,7 @@ TEST(CommandCodec, AnUnknownOperationIsAnErrorThatSaysSo) {  // L6
   bytes[1] = 99;
   absl::Status status = DecodeCommand(bytes).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(status.message(), "command: unknown operation 99; this server supports state-machine version 3");
+  EXPECT_EQ(status.message(), "command: unknown operation 99; this server supports state-machine version 4");
 }
 
 TEST(CommandCodec, EveryTruncationAndAnythingBehindItIsDataLoss) {
