@@ -1,6 +1,6 @@
 # More load than real servers can take: thousands of sessions, retry storms, no memory, no disk. Each part is for scripts/run_tests.py.
 synod_test_library(overload_clients SOURCES clients.cc crowd.cc flood.cc ../bench/measure.cc ../bench/zookeeper/session.cc
-  DEPS coordinator_process OPTIMIZED)
+  ../bench/zookeeper/tls_filter.cc DEPS coordinator_process OpenSSL::SSL OPTIMIZED)
 synod_test_program(overload_load SOURCES main.cc DEPS overload_clients)
 synod_script_test(overload_processor COMMAND overload_test.py $<TARGET_FILE:overload_load> --part processor SERIAL LABELS full
   SHARE SYNOD_FLOOD_SECONDS=20)

@@ -109,7 +109,7 @@ void Clients::Retire(bench::Session& session) {
 void Clients::Connect(Client& client, int64_t now) {
   client.state = Client::State::kConnecting;
   client.next = now + timeout_ / 3;
-  client.session->Open(target_.PortOf(client.server), target_.session_timeout_ms);
+  client.session->Open(target_.PortOf(client.server), target_.session_timeout_ms, target_.tls);
 }
 
 void Clients::Leave(Client& client, int64_t connect_at) {
