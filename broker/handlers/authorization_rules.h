@@ -68,6 +68,7 @@ void Proceed(Call<Request>& call, Amend amend) {
   using Response = typename Request::Response;
   call.handler(call.info, call.request,
                [respond = std::move(call.respond), amend = std::move(amend)](const Response& original) mutable {
+                 // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): most `amend`s change it.
                  Response response = original;
                  amend(response);
                  respond(response);
@@ -80,8 +81,9 @@ auto TakeRefused(std::vector<Asked>* asked, Refuse refuse) {
   std::vector<typename std::invoke_result_t<Refuse, const Asked&>::value_type> refused;
   std::erase_if(*asked, [&](const Asked& entry) {
     auto refusal = refuse(entry);
-    if (refusal.has_value()) refused.push_back(*std::move(refusal));
-    return refusal.has_value();
+    if (!refusal.has_value()) return false;
+    refused.push_back(*std::move(refusal));
+    return true;
   });
   return refused;
 }

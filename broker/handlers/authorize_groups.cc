@@ -100,6 +100,7 @@ void Authorize(Caller& caller, Call<protocol::OffsetFetchRequest>& call) {
     return Response::Groups{group.group_id, {}, DenialCode(ResourceType::kGroup)};
   });
   std::vector<bool> by_name;  // the handler answers in the order of the request
+  by_name.reserve(call.request.groups.size());
   for (const auto& group : call.request.groups) by_name.push_back(group.topics.has_value());
   Proceed(call, [caller, by_name = std::move(by_name), refused = std::move(refused)](Response& response) mutable {
     for (size_t i = 0; i < response.groups.size(); ++i) HideOffsets(caller, by_name[i], &response.groups[i].topics);

@@ -64,6 +64,7 @@ class OpenAccess {
                                 : "move the clients to an SSL or SASL_SSL listener, then remove this one");
     }
     std::vector<std::string> mechanisms;
+    mechanisms.reserve(security.mechanisms.size());
     for (const MechanismConfig& mechanism : security.mechanisms) mechanisms.push_back(mechanism.name);
     const bool certificate = security.tls && security.tls->client_auth == tls::ClientAuth::kNeed;
     const bool anonymous = mechanisms.empty() && !certificate;

@@ -40,7 +40,7 @@ class Log::Queue {
   explicit Queue(LogOptions options) : options_(std::move(options)), file_(options_.path) {}
 
   absl::Status OpenFile() {
-    const absl::Status opened = file_.Follow();
+    absl::Status opened = file_.Follow();
     if (opened.ok()) return opened;
     return absl::FailedPreconditionError(absl::StrCat(opened.message(), "; set ", options_.key, " to a writable file"));
   }
