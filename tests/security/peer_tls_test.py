@@ -182,6 +182,8 @@ def a7_a_refused_probe_does_not_count_as_a_stopped_server(site):
     ca = Authority(site.path)
     servers = start_secure(site, ca)
     three = servers[2]
+    # --recover needs a write in this server's own log.
+    site.synod("create", "/before", servers=[three])
     three.stop(signal.SIGTERM)
     site.synod("create", "/a")
 
