@@ -14,13 +14,13 @@ set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc
   broker/server/config_keys.cc broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/config_security.cc
   coordinator/runtime/config_file.cc coordinator/runtime/config_values.cc coordinator/runtime/key_table.cc
   coordinator/server/config_listeners.cc coordinator/server/config_access.cc coordinator/server/config_authentication.cc broker/server/config_admin.cc broker/server/config_auth_file.cc
-  broker/frontdoor/sasl_session.cc
+  broker/frontdoor/sasl_session.cc broker/server/ensemble_security.cc
   broker/frontdoor/frame_reader.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
   broker/server/config_authorizer.cc broker/server/log_directory.cc tests/sim/ensemble_wire.cc)
 if(SYNOD_FUZZ)
   list(TRANSFORM wanted PREPEND ${CMAKE_SOURCE_DIR}/)
   list(APPEND sources ${wanted})
-  set(libraries)
+  set(libraries broker_coordination)
 else()
   set(libraries coordinator_server broker_server sim)
 endif()
