@@ -47,6 +47,13 @@ class Crew {
   std::vector<std::thread> threads_;
 };
 
+// Shows that these can hold at the same time. Short holds need not overlap: on a slow disk, a grant takes longer.
+void HoldTogether(const std::vector<Believer*>& holders, const BeliefSampler& sampler) {
+  for (Believer* holder : holders) ASSERT_TRUE(holder->Acquire().ok());
+  ASSERT_TRUE(Eventually([&] { return sampler.most() == static_cast<int>(holders.size()); }));
+  for (Believer* holder : holders) holder->Release();
+}
+
 TEST_F(RecipeChaos, OneHolderAtATimeAndRisingTokensWhileServersAndTheLeaderAreKilled) {  // S7, L7
   ASSERT_NO_FATAL_FAILURE(StartServers());
   constexpr int kHolders = 4;
@@ -101,6 +108,7 @@ TEST_F(RecipeChaos, AWriterIsAloneAndReadersAreNotWhileServersAreKilled) {
     samplers.push_back(std::make_unique<BeliefSampler>(exclusive));
   }
   BeliefSampler reading(readers);
+  ASSERT_NO_FATAL_FAILURE(HoldTogether({believers[0].get(), believers[1].get()}, reading));
   std::atomic<int> grants = 0;
   Crew crew;
   for (auto& believer : believers) {
@@ -243,6 +251,7 @@ TEST_F(RecipeChaos, NeverMoreThanNLeasesAreHeldWhileServersAreKilled) {
     watched.push_back(believers.back().get());
   }
   BeliefSampler sampler(watched);
+  ASSERT_NO_FATAL_FAILURE(HoldTogether({believers[0].get(), believers[1].get()}, sampler));
   std::mutex mutex;
   std::set<int64_t> tokens;
   std::atomic<int> grants = 0;
