@@ -1,0 +1,6 @@
+# Moves from real ZooKeeper servers and back. Each NAME_test.py is a suite.
+file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
+foreach(script ${scripts})
+  string(REGEX REPLACE "_test\\.py$" "" name ${script})
+  synod_script_test(migration_${name} COMMAND ${script} SERVERS LABELS full COST 40)
+endforeach()
