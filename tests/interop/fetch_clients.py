@@ -10,9 +10,10 @@ import os
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "support"), os.path.join(HERE, "kafka")]
+sys.path[:0] = [os.path.join(HERE, "support"), os.path.join(HERE, "kafka"), os.path.join(os.path.dirname(HERE), "migration")]
 
 import drivers  # noqa: E402
+import zookeepers  # noqa: E402
 from ensemble import EnsembleError  # noqa: E402
 from registries import java_class_path  # noqa: E402
 from report import Unavailable  # noqa: E402
@@ -25,6 +26,7 @@ def main():
     kafka = os.path.join(build, "kafka")
     clients = {
         "Curator": functools.partial(java_class_path, os.path.join(HERE, "curator"), os.path.join(build, "curator")),
+        "ZooKeeper's server": functools.partial(zookeepers.class_path, zookeepers.LATEST, build),
         "kafkajs": functools.partial(drivers.kafkajs_modules, kafka),
         **{f"Kafka's Java client {version}": functools.partial(drivers.java, version, kafka) for version in drivers.JAVA_VERSIONS},
         **{f"Kafka's tools {version}": functools.partial(drivers.tools, version, kafka) for version in drivers.JAVA_VERSIONS},

@@ -1,0 +1,136 @@
+"""Real ZooKeeper ensembles on loopback, as the source or the target of a migration."""
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.append(os.path.join(os.path.dirname(HERE), "operations"))
+
+from hosts import BIN, DEADLINE_SECONDS, ROOT, TOKEN, Site, check, equal, eventually, main, run  # noqa: E402
+
+# isort: split
+from ensemble import four_letters  # noqa: E402
+from registries import java_class_path  # noqa: E402
+
+__all__ = ["BIN", "CLIENTS", "DEADLINE_SECONDS", "DEBIAN", "JAVA", "LATEST", "ROOT", "SUPER", "SUPER_SETTINGS", "TOKEN", "Site",
+           "ZooKeeperEnsemble", "check", "class_path", "equal", "eventually", "four_letters", "main", "run"]
+
+# What tests/interop/fetch_clients.py has fetched.
+CLIENTS = os.path.join(os.path.dirname(BIN), "tests", "interop")
+DEBIAN, LATEST = "3.8", "3.9.5"
+JAVA = ["/usr/bin/java", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
+# The super user's digest credentials, and the keys that enable it and TTL znodes in ZooKeeper and in Synod.
+SUPER = "super:test"
+SUPER_SETTINGS = {"DigestAuthenticationProvider.superDigest": "super:D/InIHSb7yEEbrWz8b9l71RjZJU=", "extendedTypesEnabled": "true"}
+
+
+def class_path(version, clients=CLIENTS):
+    """Debian's ZooKeeper for DEBIAN, otherwise that release from Maven Central."""
+    if version == DEBIAN:
+        return "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"
+    return java_class_path(os.path.join(HERE, "zookeeper"), os.path.join(clients, f"zookeeper-{version}"), f"-Dzookeeper.version={version}")
+
+
+class ZooKeeperServer:
+    def __init__(self, ensemble, number, position):
+        self.ensemble, self.id, self.process = ensemble, number, None
+        self.directory = os.path.join(ensemble.path, f"server-{number}")
+        self.config, self.data = os.path.join(self.directory, "zoo.cfg"), os.path.join(self.directory, "data")
+        self.log_data = os.path.join(self.directory, "txnlog") if ensemble.separate_log else self.data
+        self.port, self.quorum_port, self.election_port = (ensemble.base_port + offset + position for offset in (0, 20, 40))
+        self.address, self.quorum_address = f"127.0.0.1:{self.port}", f"127.0.0.1:{self.quorum_port}"
+        os.makedirs(self.data)
+        with open(os.path.join(self.data, "myid"), "w", encoding="utf-8") as file:
+            file.write(f"{number}\n")
+
+    def line(self):
+        return f"server.{self.id}={self.quorum_address}:{self.election_port}"
+
+    def start(self):
+        """Writes zoo.cfg from the ensemble's settings. ZooKeeper turns keys that it does not know into system properties."""
+        ensemble = self.ensemble
+        settings = {"dataDir": self.data, "dataLogDir": self.log_data, "clientPort": self.port, "clientPortAddress": "127.0.0.1",
+                    **ensemble.settings}
+        lines = [f"{key}={value}" for key, value in settings.items() if value is not None]
+        lines += [server.line() for server in ensemble.servers if len(ensemble.servers) > 1]
+        with open(self.config, "w", encoding="utf-8") as file:
+            file.writelines(f"{line}\n" for line in lines)
+        command = [*ensemble.java, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dzookeeper.jmx.log4j.disable=true",
+                   "-cp", class_path(ensemble.version), "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.config]
+        with open(os.path.join(self.directory, "log"), "ab") as log:
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        return self
+
+    def running(self):
+        return self.process is not None and self.process.poll() is None
+
+    def stop(self, how=signal.SIGKILL):
+        if self.running():
+            self.process.send_signal(how)
+            self.process.wait(DEADLINE_SECONDS)
+
+    def freeze(self):
+        self.process.send_signal(signal.SIGSTOP)
+
+    def thaw(self):
+        self.process.send_signal(signal.SIGCONT)
+
+    def srvr(self):
+        """The answer to `srvr` by the names of its lines; empty if the server does not serve."""
+        answer = four_letters(self.port, "srvr") or ""
+        return dict(line.split(": ", 1) for line in answer.splitlines() if ": " in line)
+
+    def wait_ready(self):
+        def ready():
+            check(self.running(), f"ZooKeeper {self.id} has exited:\n{self.log()[-3000:]}")
+            return "Mode" in self.srvr()
+        eventually(ready, f"ZooKeeper {self.id} serves", 2 * DEADLINE_SECONDS)
+        return self
+
+    def log(self):
+        with contextlib.suppress(FileNotFoundError), open(os.path.join(self.directory, "log"), encoding="utf-8", errors="replace") as file:
+            return file.read()
+        return ""
+
+
+class ZooKeeperEnsemble:
+    """One id makes a standalone server. Use it in a `with`, which kills the servers but does not start them."""
+
+    def __init__(self, path, version=DEBIAN, ids=(1, 2, 3), settings=None, base_port=25000, separate_log=False, java=(*JAVA, "-Xmx256m")):
+        self.path, self.version, self.base_port, self.separate_log, self.java = path, version, base_port, separate_log, java
+        self.settings = {"tickTime": 1000, "initLimit": 30, "syncLimit": 15, "maxSessionTimeout": 60000, "maxClientCnxns": 0,
+                         "preAllocSize": 1024, "admin.enableServer": "false", "4lw.commands.whitelist": "*", **SUPER_SETTINGS,
+                         **(settings or {})}
+        self.servers = [ZooKeeperServer(self, number, position) for position, number in enumerate(ids, 1)]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
+
+    def start(self):
+        for server in [server.start() for server in self.servers if not server.running()]:
+            server.wait_ready()
+        return self
+
+    def stop(self):
+        for server in self.servers:
+            server.stop()
+
+    def leader(self):
+        def find():
+            return next((s for s in self.servers if s.running() and s.srvr().get("Mode") in ("leader", "standalone")), None)
+        return eventually(find, "ZooKeeper has a leader", 2 * DEADLINE_SECONDS)
+
+    def followers(self):
+        leader = self.leader()
+        return [server for server in self.servers if server is not leader and server.running()]
+
+    def connect_string(self):
+        return ",".join(server.address for server in self.servers)
+
+    def quorum_string(self):
+        return ",".join(server.quorum_address for server in self.servers)
