@@ -59,12 +59,20 @@ const Plan& FloorPlan() {
        {"coordinator/audit", "coordinator/auth", "coordinator/tls", "coordinator/roster",
         "coordinator/frontdoor/commands", "coordinator/process", "coordinator/service", "coordinator/statemachine",
         "coordinator/watches", "coordinator/tree", "coordinator/access", "coordinator/net"}},
+      {"coordinator/zkdata", {"coordinator/access"}},
+      {"coordinator/zkobserver", {"coordinator/zkdata", "coordinator/roster", "coordinator/tls"}},
+      {"coordinator/migration",
+       {"coordinator/zkdata", "coordinator/statemachine", "coordinator/tree", "coordinator/sessions",
+        "coordinator/interfaces", "coordinator/access"}},
+      {"coordinator/mirror",
+       {"coordinator/zkobserver", "coordinator/zkdata", "coordinator/migration", "coordinator/access", "proto"}},
       {"coordinator/server", {kAll, "proto"}},
       {"coordinator/client", {"coordinator/tls", "coordinator/access", "proto"}},
       {"coordinator/recipes", {"coordinator/client"}},
       {"coordinator/cli",
        {"coordinator/tls", "coordinator/auth", "coordinator/roster", "coordinator/client", "coordinator/recipes",
-        "coordinator/backup", "coordinator/process", "coordinator/storage/files", "proto"}},
+        "coordinator/backup", "coordinator/process", "coordinator/storage/files", "coordinator/statemachine",
+        "coordinator/zkdata", "coordinator/zkobserver", "coordinator/migration", "coordinator/mirror", "proto"}},
 
       {"broker/model", {}},
       {"broker/access", {"broker/model"}},
@@ -158,7 +166,7 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"sys/socket.h", "netinet/", "arpa/inet.h", "netdb.h", "sys/epoll.h"},
        {"coordinator/transport", "coordinator/frontdoor/grpc", "coordinator/http", "coordinator/frontdoor/zookeeper",
         "coordinator/server", "coordinator/client", "coordinator/cli", "broker/peers", "broker/frontdoor",
-        "broker/server", "coordinator/net"}},
+        "broker/server", "coordinator/net", "coordinator/zkobserver"}},
   };
   return *kGroups;
 }

@@ -18,7 +18,8 @@ logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 def connect(hosts, timeout=30, **options):
     """A started client of the super user. It reconnects without a long back-off."""
     options.setdefault("connection_retry", {"max_tries": -1, "delay": 0.05, "backoff": 1, "max_jitter": 0.1})
-    client = KazooClient(hosts, timeout=timeout, auth_data=[("digest", SUPER)], **options)
+    options.setdefault("auth_data", [("digest", SUPER)])
+    client = KazooClient(hosts, timeout=timeout, **options)
     client.start(DEADLINE_SECONDS)
     return client
 
