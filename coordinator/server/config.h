@@ -113,6 +113,7 @@ struct ServerConfig {
   uint64_t snapshot_every_bytes = 32 << 20;                           // snapSizeLimitInKb
   absl::Duration slow_operation = absl::Milliseconds(500);            // slowOperationMs
   bool form_without_peers = false;                                    // formWithoutPeers (D10)
+  bool await_migration = false;                                       // awaitMigration (Z4)
   EnsembleId lineage;                                                 // ensembleId (M8); 0: not given
   uint64_t watch_window_bytes = 16 << 20;                             // watchWindowMb
   uint64_t log_cache_bytes = 4 << 20;                                 // logCacheMb

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -67,6 +68,10 @@ struct ServiceConfig {
   bool reconfig_enabled = false;
   bool external_acls = false;      // TLS or SASL is configured, so an x509 or sasl ACL may raise the version to 4 (A3)
   bool standalone_enabled = true;  // then no change may leave a single voter, as in ZooKeeper
+  // Z4: an empty ensemble that has never mirrored serves no clients.
+  bool await_migration = false;
+  absl::Duration cut_over_hold_max = absl::Seconds(5);  // Z4: a handshake waits min(this, timeout / 6)
+  uint32_t cut_over_handshakes_max = 10'000;            // that wait at a time
   // What this server's configuration says of the ensemble's settings (statemachine/settings.h): the leader writes into
   // the log what differs.
   std::vector<std::pair<std::string, std::string>> settings;
@@ -160,6 +165,10 @@ class Service final : public node::NodeObserver, public statemachine::ApplyObser
   // Changes the roster, on any server (M5). `done` is called once, maybe inside this call: on success, when every step
   // is committed except those of pending servers.
   void Reconfigure(ReconfigureRequest request, absl::AnyInvocable<void(ReconfigureResult)> done);
+  // Logs one of the mirror's operations, on any server; without one it is a linearizable read. The caller must be an
+  // administrator. `done` is called once, maybe inside this call. Unavailable: the outcome is unknown.
+  void Mirror(std::optional<statemachine::Operation> operation,
+              absl::AnyInvocable<void(absl::StatusOr<MirrorDescription>)> done);
   DigestStatus Digest() const;
   // Sessions of the ensemble, by id. On the leader with the time until each expires.
   std::vector<SessionStatus> Sessions() const;

@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -66,6 +68,30 @@ struct ServiceStats {
   uint64_t watch_streams = 0;
 };
 
+// A live migration from ZooKeeper (Z4).
+enum class MigrationPhase : uint8_t { kNone, kAwaiting, kMirroring, kFinishing, kFinished };
+// "none", "awaiting" and so on.
+std::string_view MigrationPhaseName(MigrationPhase phase);
+
+// MirrorState of proto/synod/v1/migration.proto.
+struct MigrationStatus {
+  MigrationPhase phase = MigrationPhase::kNone;
+  uint64_t generation = 0;
+  uint64_t sequence = 0;
+  std::string source;
+  std::optional<Zxid> zxid;  // at which the state equals the source
+  uint64_t digest = 0;       // ZooKeeper's, at that zxid
+};
+
+// DescribeMirrorReply, as far as the service knows it.
+struct MirrorDescription {
+  MigrationStatus migration;
+  bool empty = false;
+  absl::Duration session_timeout_min, session_timeout_max;
+  uint32_t max_data_bytes = 0;
+  bool ttl_enabled = false;
+};
+
 // StatusReply of proto/synod/v1/ensemble.proto, as far as the service knows it.
 struct ServerStatus {
   ServerId server;
@@ -100,6 +126,7 @@ struct ServerStatus {
   uint64_t pending_servers = 0;  // listed, but not yet in their role
   bool roster_changing = false;
   bool removed = false;
+  MigrationStatus migration;  // while it keeps clients out, `refusal` says so and a healthy server is still `ready`
 };
 
 struct MemberStatus {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -40,6 +41,8 @@ struct GrpcServerConfig {
   absl::Duration handshake_timeout = absl::Seconds(10);
   access::Policy policy;
   backup::Source* backups = nullptr;  // outlives Stop; null: no Backup service
+  // Those that clients of this server can authenticate with, for Migration.Describe.
+  std::vector<std::string> acl_schemes;
 };
 
 // What the process knows of itself, for the Ensemble service.
