@@ -22,6 +22,7 @@ struct LoadedDirectory {
 
 // Each directory is ZooKeeper's dataDir or dataLogDir, or the version-2 in it. `log_dir` may be empty. NotFound: no
 // ZooKeeper data. DataLoss, with file and offset: damage other than a torn tail, missing transactions, a wrong digest.
+// FailedPrecondition: the logs seem to be elsewhere. To read a snapshot that has no logs, pass `data_dir` twice.
 absl::StatusOr<LoadedDirectory> LoadDirectory(const std::string& data_dir, const std::string& log_dir);
 
 }  // namespace synod::zkdata

@@ -2,13 +2,13 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
@@ -51,6 +51,7 @@ struct Changes {
   absl::btree_set<int64_t> sessions;
 };
 
+// A value: it can be copied and moved. Not thread-safe.
 class Image {
  public:
   // By path, so a parent precedes its children. The root is "/".
@@ -63,6 +64,9 @@ class Image {
   int64_t zxid() const { return zxid_; }
   // ZooKeeper's tree digest, version 2. Kept up to date by every change.
   uint64_t digest() const { return digest_; }
+  // Whether ZooKeeper can have computed `digest` for this tree. It hashes paths in the JVM's default character set,
+  // which is UTF-8 or, before Java 18 in the C locale, ASCII.
+  bool MatchesDigest(uint64_t digest) const { return digest == digest_ || digest == ascii_digest_; }
   // nullopt: the owner is neither a session of this image nor a container or TTL mark.
   std::optional<Lifetime> LifetimeOf(const Node& node) const;
 
@@ -74,16 +78,41 @@ class Image {
   std::shared_ptr<const access::Acl> Intern(const access::Acl& acl);
 
   // Replays a transaction, also over a fuzzy snapshot that already holds some of it, and raises zxid(). It does not
-  // check order or digest. What it touches is added to `changes`, which may be null.
-  void Apply(Txn txn, Changes* changes);
+  // check order or digest. What it touches is added to `changes`, which may be null. False: it did not fit the tree,
+  // which is normal only while a snapshot is fuzzy (Z1).
+  bool Apply(Txn txn, Changes* changes);
+  // Deletes the ephemerals whose session is unknown, as a ZooKeeper leader does when it starts. Returns their paths.
+  std::vector<std::string> DropOrphans(Changes* changes);
   // DataLoss, with the znode's path: a missing parent, an unresolved ACL or an unknown owner.
   absl::Status CheckSettled() const;
 
  private:
+  struct ByContents {
+    using is_transparent = void;
+    static const access::Acl& Of(const access::Acl& acl) { return acl; }
+    static const access::Acl& Of(const std::shared_ptr<const access::Acl>& acl) { return *acl; }
+    bool operator()(const auto& a, const auto& b) const { return Of(a) < Of(b); }
+  };
+
+  bool Create(TxnPart part, const Txn& txn, Changes* changes);
+  bool Delete(const std::string& path, int64_t zxid, Changes* changes);
+  bool Update(TxnPart part, const Txn& txn, Changes* changes);
+  void CloseSession(const TxnPart& part, const Txn& txn, Changes* changes);
+  // False: there is no such znode, or it had children.
+  bool EraseSubtree(const std::string& path, Changes* changes);
+  // Adds a znode to the digests (`sign` 1) or takes it out (-1).
+  void Count(std::string_view path, const Node& node, int sign);
+  // Takes a znode out of the digests and the owner index.
+  void Forget(const std::string& path, const Node& node);
+
   Nodes nodes_;
   Sessions sessions_;
+  absl::btree_set<std::pair<int64_t, std::string>> owned_;  // owner and path, unless persistent or a container
+  std::set<std::shared_ptr<const access::Acl>, ByContents> acls_;
+  size_t acls_after_sweep_ = 0;
   int64_t zxid_ = 0;
   uint64_t digest_ = 0;
+  uint64_t ascii_digest_ = 0;
 };
 
 // Every znode and session that is not equal in both.

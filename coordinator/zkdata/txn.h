@@ -38,4 +38,7 @@ absl::StatusOr<Txn> ParseTxn(std::string_view payload);
 // Whether `next` can directly follow `last`: it is the next counter, or counter 1 of a later epoch.
 bool Follows(int64_t last, int64_t next);
 
+// As ZooKeeper prints a zxid or a session id: "0x100000002".
+std::string ZxidText(int64_t zxid);
+
 }  // namespace synod::zkdata

@@ -59,7 +59,7 @@ const Plan& FloorPlan() {
        {"coordinator/audit", "coordinator/auth", "coordinator/tls", "coordinator/roster",
         "coordinator/frontdoor/commands", "coordinator/process", "coordinator/service", "coordinator/statemachine",
         "coordinator/watches", "coordinator/tree", "coordinator/access", "coordinator/net"}},
-      {"coordinator/zkdata", {"coordinator/access"}},
+      {"coordinator/zkdata", {"coordinator/access", "coordinator/storage/files"}},
       {"coordinator/zkobserver", {"coordinator/zkdata", "coordinator/roster", "coordinator/tls"}},
       {"coordinator/migration",
        {"coordinator/zkdata", "coordinator/statemachine", "coordinator/tree", "coordinator/sessions",
