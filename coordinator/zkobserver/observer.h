@@ -14,24 +14,20 @@
 #include "coordinator/tls/context.h"
 #include "coordinator/zkdata/image.h"
 #include "coordinator/zkdata/txn.h"
+#include "coordinator/zkobserver/servers.h"
 
 namespace synod::zkobserver {
 
-struct SourceServer {
-  int64_t id = -1;  // -1: not known yet
-  std::string host;
-  uint16_t quorum_port = 0;
-  uint16_t election_port = 0;  // 0: not known
-  std::string client_address;  // empty: not known
-  bool voter = true;
-};
+// "SYNOD" in ASCII. ZooKeeper documents server ids from 1 to 255.
+inline constexpr int64_t kDefaultObserverId = 0x53594e4f44;
 
 struct ObserverOptions {
-  std::vector<SourceServer> servers;  // replaced by the configuration that the leader sends
-  int64_t id = 0;                     // of this observer; it must not be in the configuration
+  std::vector<SourceServer> servers;  // tried in turn, with those of the configuration that a leader has sent
+  int64_t id = kDefaultObserverId;    // of this observer: above 255, and not in the configuration
   std::optional<int64_t> last_zxid;   // the state that the caller has; nullopt asks for a snapshot
   std::shared_ptr<const tls::Context> tls;
   size_t buffer_bytes = size_t{256} << 20;  // of transactions not yet taken; beyond it the connection is closed
+  absl::Duration silence_limit = absl::Seconds(10);  // a leader sends a PING every half tick
 };
 
 // Events arrive in order. Nothing of a connection is delivered before the leader's UPTODATE.
@@ -40,6 +36,7 @@ struct Attached {
   std::vector<SourceServer> servers;
   int64_t epoch = 0;
   std::optional<zkdata::Image> image;  // after a SNAP: the settled state, which replaces the caller's
+  std::optional<uint64_t> digest;      // what the source says the digest of `image` is
 };
 // Commits without a gap, the first of which follows the caller's state.
 struct Commits {
@@ -48,16 +45,17 @@ struct Commits {
 // The answer to RequestSync: all that the leader had proposed by then is committed and was delivered before this.
 struct Synced {
   uint64_t request = 0;
-  int64_t proposed_zxid = 0;  // of the first PING after the answer
+  int64_t proposed_zxid = 0;  // of the first PING after the answer; 0 if none was awaited
 };
-// The observer attaches again by itself, unless the error is `fatal`.
+// The observer attaches again by itself, unless the error is `fatal`. DataLoss, if fatal: the source does not continue
+// the caller's state.
 struct Detached {
   absl::Status why;
   bool fatal = false;
 };
 using Event = std::variant<Attached, Commits, Synced, Detached>;
 
-// Its thread reads the socket and answers PINGs whether or not the caller takes events.
+// Its thread reads the socket and answers PINGs whether or not the caller takes events (Z5).
 class Observer {
  public:
   explicit Observer(ObserverOptions options);
@@ -71,7 +69,10 @@ class Observer {
   // From now on these sessions are named in every PING answer, so the source does not expire them. Empty: none.
   void KeepAlive(zkdata::Image::Sessions sessions);
   // Returns the number that Synced will carry. The request is dropped if the connection ends.
-  uint64_t RequestSync();
+  uint64_t RequestSync(bool await_ping = true);
+  // The source's configuration, with every reconfig received. ZooKeeper 3.4 sends none: then those of the options.
+  std::vector<SourceServer> servers() const;
+  const tls::Context* tls_context() const;
 
  private:
   class Impl;
