@@ -107,16 +107,27 @@ std::string SessionTable::EncodeSession(const Session& session) {
 }
 
 Session* SessionTable::Add(SessionId id, std::string password, bool native, const Ownership& owner) {
-  SYNOD_CHECK_GT(id, SessionId(0));
+  SYNOD_CHECK(id != SessionId(0));
   auto [it, inserted] = sessions_.try_emplace(id, std::make_unique<Session>());
   SYNOD_CHECK(inserted) << "session " << id << " exists";
   Session* session = it->second.get();
   session->id_ = id;
   session->password_ = std::move(password);
   session->native_ = native;
+  if (auto removed = removed_.find(id); removed != removed_.end()) {
+    Replace(removed->second, session);
+    removed_.erase(removed);
+  }
   digest_ += NumberHash(*session);
   SetOwner(session, owner);
   return session;
+}
+
+void SessionTable::Replace(const StoredRange& removed, Session* session) {
+  session->stored_first_ = removed.first;
+  session->stored_end_ = removed.end;
+  session->stored_ = true;
+  session->replaces_ = true;
 }
 
 void SessionTable::SetOwner(Session* session, const Ownership& owner) {
@@ -200,11 +211,14 @@ void SessionTable::BeforeChange(Session* session) {
 template <typename F>
 void SessionTable::EmitSession(Session* session, F&& emit) {
   SessionId id = session->id_;
-  written_.push_back({id, session->stored_first_, session->stored_end_, session->stored_});
+  written_.push_back({id, session->stored_first_, session->stored_end_, session->stored_, session->replaces_});
   const ReplyCache& replies = session->replies_;
   Sequence dropped_end = std::min(session->stored_end_, replies.first());
   for (Sequence s = session->stored_first_; s < dropped_end; ++s) emit(ReplyKey(id, s), std::nullopt);
-  replies.ForEach(session->stored_end_,
+  // Only a replaced session has stored replies beyond the present ones.
+  for (Sequence s = std::max(session->stored_first_, replies.end()); s < session->stored_end_; ++s)
+    emit(ReplyKey(id, s), std::nullopt);
+  replies.ForEach(std::exchange(session->replaces_, false) ? Sequence(0) : session->stored_end_,
                   [&](Sequence s, std::string_view reply) { emit(ReplyKey(id, s), std::string(reply)); });
   emit(SessionKey(id), EncodeSession(*session));
   session->stored_first_ = replies.first();
@@ -217,16 +231,19 @@ void SessionTable::ClearCut() {
   closed_.clear();
   closed_next_ = 0;
   closed_removed_.clear();
-  removed_next_ = SessionId(0);
+  removed_next_.reset();
   saved_.clear();
   saved_next_ = 0;
   saved_bytes_ = 0;
   written_.clear();
 }
 
+absl::btree_map<SessionId, SessionTable::StoredRange>::const_iterator SessionTable::NextTombstone() const {
+  return removed_next_ ? closed_removed_.upper_bound(*removed_next_) : closed_removed_.begin();
+}
+
 bool SessionTable::CutOpen() const {
-  return closed_next_ < closed_.size() || saved_next_ < saved_.size() ||
-         closed_removed_.upper_bound(removed_next_) != closed_removed_.end();
+  return closed_next_ < closed_.size() || saved_next_ < saved_.size() || NextTombstone() != closed_removed_.end();
 }
 
 void SessionTable::CloseChanges() {
@@ -244,7 +261,7 @@ bool SessionTable::WriteClosed(const Emit& emit, const std::function<bool()>& ke
     emit(std::move(record.first), std::move(record.second));
     if (!keep_going()) return !CutOpen();
   }
-  for (auto it = closed_removed_.upper_bound(removed_next_); it != closed_removed_.end(); ++it) {
+  for (auto it = NextTombstone(); it != closed_removed_.end(); ++it) {
     const StoredRange& range = it->second;
     for (Sequence s = range.first; s < range.end; ++s) emit(ReplyKey(range.id, s), std::nullopt);
     emit(SessionKey(range.id), std::nullopt);
@@ -272,6 +289,7 @@ void SessionTable::ReopenChanges() {
       session->stored_first_ = before.first;
       session->stored_end_ = before.end;
       session->stored_ = before.stored;
+      session->replaces_ |= before.replaced;
       note(session);
     } else if (before.stored) {
       removed_[before.id] = before;
@@ -283,7 +301,13 @@ void SessionTable::ReopenChanges() {
     Session* session = FindMutable(closed_[closed_next_]);
     if (session != nullptr && session->changed_in_ == period_ - 1) note(session);
   }
-  removed_.insert(closed_removed_.begin(), closed_removed_.end());
+  for (const auto& [id, range] : closed_removed_) {
+    if (Session* session = FindMutable(id)) {
+      Replace(range, session);
+    } else {
+      removed_[id] = range;
+    }
+  }
   ClearCut();
 }
 
@@ -291,8 +315,7 @@ absl::Status SessionTable::LoadRecord(std::string_view key, std::string_view val
   bool reply = !key.empty() && key[0] == 'r';
   if (!IsKey(key) || key.size() != (reply ? 17u : 9u)) return absl::DataLossError("session record: malformed key");
   uint64_t id = ReadBigEndian(key.substr(1));
-  if (id == 0 || id > static_cast<uint64_t>(INT64_MAX))
-    return absl::DataLossError("session record: impossible session id");
+  if (id == 0) return absl::DataLossError("session record: impossible session id");
   SessionId session(static_cast<int64_t>(id));
   return reply ? LoadReply(session, Sequence(ReadBigEndian(key.substr(9))), value) : LoadSession(session, value);
 }

@@ -62,7 +62,8 @@ class Session {
   Sequence stored_first_ = Sequence(1);
   Sequence stored_end_ = Sequence(1);
   bool stored_ = false;
-  bool loaded_ = true;  // false while only its replies were met (loading)
+  bool replaces_ = false;  // what the store holds belongs to an earlier session with this id
+  bool loaded_ = true;     // false while only its replies were met (loading)
   uint64_t changed_in_ =
       0;  // the period (between two cuts) in which it last changed and was not written since; 0: clean
   uint64_t fixed_hash_ = 0;  // of all but numbers and replies
@@ -111,7 +112,7 @@ class SessionTable {
   }
 
   // ---- changes (the state machine's) ----
-  // REQUIRES an id that is new and greater than 0.
+  // REQUIRES an id that is not 0 and not in the table. An imported id can be negative, or have been here before.
   Session* Add(SessionId id, std::string password, bool native, const Ownership& owner);
   // S4. Raising the generation is the caller's decision; this stores it.
   void SetOwner(Session* session, const Ownership& owner);
@@ -156,6 +157,7 @@ class SessionTable {
     Sequence first;
     Sequence end;
     bool stored = false;
+    bool replaced = false;
   };
   using SavedRecord = std::pair<std::string, std::optional<std::string>>;
 
@@ -166,6 +168,9 @@ class SessionTable {
   // Forgets the running cut and makes room for the next.
   void ClearCut();
   bool CutOpen() const;
+  absl::btree_map<SessionId, StoredRange>::const_iterator NextTombstone() const;
+  // Makes the session's next records replace those of a removed session with its id.
+  static void Replace(const StoredRange& removed, Session* session);
   static uint64_t FixedHash(const Session& session);
   static uint64_t NumberHash(const Session& session);
   static std::string EncodeSession(const Session& session);
@@ -190,8 +195,8 @@ class SessionTable {
   std::vector<SessionId> closed_;
   size_t closed_next_ = 0;
   absl::btree_map<SessionId, StoredRange> closed_removed_;
-  SessionId removed_next_;          // tombstones of closed_removed_ are out up to here
-  std::vector<SavedRecord> saved_;  // old versions of sessions that changed before they were written
+  std::optional<SessionId> removed_next_;  // tombstones of closed_removed_ are out up to here
+  std::vector<SavedRecord> saved_;         // old versions of sessions that changed before they were written
   size_t saved_next_ = 0;
   size_t saved_bytes_ = 0;
   std::vector<StoredRange> written_;  // what the store held of each session emitted or saved, before this cut

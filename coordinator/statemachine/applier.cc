@@ -1,5 +1,6 @@
 #include "coordinator/statemachine/applier.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -38,6 +39,7 @@ void Clear(Outcome* outcome) {
   outcome->grant.last_applied = Sequence(0);
   outcome->repeated = false;
   outcome->gap = false;
+  outcome->reason.clear();
 }
 
 }  // namespace
@@ -61,7 +63,13 @@ absl::Status Applier::Apply(const interfaces::BatchTimes& times, std::string_vie
               .enforce_quota = state_->settings().enforce_quota};
   tree_deletes_left_ = kMaxTreeDelete;
   deleted_path_bytes_left_ = kMaxDeletedPathBytes;
-  if (TraitsOf(command_.operation).actor == Actor::kServer) {
+  // The leader has logged the raise already. This makes sure that no log can leave a state that its version forbids.
+  if (TraitsOf(command_.operation).version == kMigrationVersion)
+    state_->counters.version = std::max(state_->counters.version, kMigrationVersion);
+  if (ClosedByMirror()) {
+    Refuse(kClosedWhileMirroring,
+           "the ensemble mirrors ZooKeeper and serves no clients until the migration is finished");
+  } else if (TraitsOf(command_.operation).actor == Actor::kServer) {
     Execute();
   } else {
     Judge();
@@ -153,6 +161,11 @@ void Applier::Execute() {
                  [this](const SetSettingOp& op) { ApplySetSetting(op); },
                  [this](const ChangeRosterOp& op) { ApplyChangeRoster(op); },
                  [this](const SettleRosterOp& op) { ApplySettleRoster(op); },
+                 [this](const RaiseZxidOp& op) { this->ApplySingle(op); },
+                 [this](const SetStatOp& op) { this->ApplySingle(op); },
+                 [this](const BeginMirrorOp& op) { ApplyBeginMirror(op); },
+                 [this](const MirrorBatchOp& op) { ApplyMirrorBatch(op); },
+                 [this](const FinishMirrorOp& op) { ApplyFinishMirror(op); },
              },
              command_.operation);
 }

@@ -61,6 +61,19 @@ class Applier {
   void ApplyRemoveIdle(const RemoveIdleOp& op);
   tree::Error Apply(const RaiseSequenceOp& op, OpResult* result);
   tree::Error Apply(const JumpZxidOp& op, OpResult* result);
+  tree::Error Apply(const RaiseZxidOp& op, OpResult* result);
+  tree::Error Apply(const SetStatOp& op, OpResult* result);
+  // To the clock floor or `at_least`, whichever is higher.
+  tree::Error JumpZxid(Zxid at_least);
+
+  // Whether the running command must be refused because the ensemble mirrors.
+  bool ClosedByMirror() const;
+  void ApplyBeginMirror(const BeginMirrorOp& op);
+  void ApplyMirrorBatch(const MirrorBatchOp& op);
+  void ApplyFinishMirror(const FinishMirrorOp& op);
+  // Refuses the command unless `generation` is the mirror's.
+  bool AdmitGeneration(uint64_t generation);
+  void Refuse(tree::Error error, std::string reason);
 
   void ApplyCreateSession(const CreateSessionOp& op);
   void ApplyAttachSession(const AttachSessionOp& op);

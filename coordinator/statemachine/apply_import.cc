@@ -20,8 +20,23 @@ tree::Error Applier::Apply(const RaiseSequenceOp& op, OpResult* result) {
   return state_->tree->RaiseSequence(context_, op.path, op.next, &result->stat);
 }
 
-// The caller does not choose the target, so no client can use up the zxids.
-tree::Error Applier::Apply(const JumpZxidOp&, OpResult*) {
+tree::Error Applier::Apply(const SetStatOp& op, OpResult* result) {
+  if (IsTooLarge(op.path)) return tree::Error::kTooLarge;
+  if (op.next_sequence > kMaxImportedSequence) return tree::Error::kBadArguments;
+  const tree::SettableStat wanted{op.ctime_ms, op.mtime_ms,      op.version,
+                                  op.aversion, op.next_sequence, op.keep_higher_sequence};
+  return state_->tree->SetStat(context_, op.path, op.if_mzxid, wanted, &result->stat);
+}
+
+tree::Error Applier::Apply(const JumpZxidOp&, OpResult*) { return JumpZxid(Zxid(0)); }
+
+tree::Error Applier::Apply(const RaiseZxidOp& op, OpResult*) {
+  if (op.above < Zxid(0) || op.above > kMaxImportedZxid) return tree::Error::kBadArguments;
+  return JumpZxid(op.above + 1);
+}
+
+// The target is absolute and bounded, so no client can use up the zxids.
+tree::Error Applier::JumpZxid(Zxid at_least) {
   AclId acl;
   bool admin = false;
   if (state_->tree->GetAcl(context_.caller, "/", &acl, &admin, nullptr) != tree::Error::kOk || !admin)
@@ -29,7 +44,7 @@ tree::Error Applier::Apply(const JumpZxidOp&, OpResult*) {
   const Zxid floor = ClockFloor(context_.wall_ms);
   if (floor > kMaxFloor) return tree::Error::kBadArguments;
   Counters& counters = state_->counters;
-  counters.zxid = std::max(counters.zxid, floor);
+  counters.zxid = std::max({counters.zxid, floor, at_least});
   counters.next_session = std::max(counters.next_session, SessionId(counters.zxid.value() + 1));
   outcome_.zxid = counters.zxid;
   state_->SetSetting(std::string(kHistoryFloorSetting), std::to_string(counters.zxid.value()));

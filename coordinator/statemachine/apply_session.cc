@@ -40,6 +40,8 @@ void Applier::ApplyCreateSession(const CreateSessionOp& op) {
     outcome_.repeated = true;
     return;
   }
+  // Z3. Jumping above the imported ids instead could use up the ids, or pass the floor of a later restore (K5).
+  while (state_->sessions.Find(state_->counters.next_session) != nullptr) ++state_->counters.next_session;
   SessionId id = state_->counters.next_session;
   SYNOD_CHECK_LT(id, SessionId(int64_t{1} << 56)) << "session ids with an empty top byte are used up";
   ++state_->counters.next_session;

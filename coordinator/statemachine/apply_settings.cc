@@ -24,7 +24,7 @@ void Applier::ApplyRaiseVersion(const RaiseVersionOp& op) {
 }
 
 void Applier::ApplySetSetting(const SetSettingOp& op) {
-  if (op.name.empty()) {
+  if (op.name.empty() || op.name == kMirrorSetting) {
     outcome_.error = tree::Error::kBadArguments;
     return;
   }

@@ -12,7 +12,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -20,33 +19,11 @@
 #include "coordinator/base/ids.h"
 #include "coordinator/base/variant_traits.h"
 #include "coordinator/interfaces/roster_state.h"
+#include "coordinator/statemachine/mirror_command.h"
+#include "coordinator/statemachine/operation_traits.h"
 #include "coordinator/tree/error.h"
 
 namespace synod::statemachine {
-
-enum class Actor : uint8_t {
-  kClient,  // checked against the session, generation and sequence number in the command's header
-  kServer,  // the header's session is ignored
-};
-
-// Whether the operation adds data, and is therefore refused when memory or disk space is short.
-enum class Growth : uint8_t {
-  kNever,
-  kAlways,
-  kConditional,  // the operation's Grows() decides
-};
-
-// Has a constructor so that no value can be left out.
-struct OperationTraits {
-  constexpr OperationTraits(uint8_t kind, std::string_view name, uint32_t version, Actor actor, Growth growth)
-      : kind(kind), name(name), version(version), actor(actor), growth(growth) {}
-
-  uint8_t kind;           // its number in the log (docs/formats/command.md); never reused
-  std::string_view name;  // in logs and metrics
-  uint32_t version;       // the first state-machine version that has it; older servers would stop on reading it
-  Actor actor;
-  Growth growth;
-};
 
 // What the server requires of `path` before it logs the operation. For creates and deletes, ZooKeeper reports a missing
 // parent or permission before other defects of the path, so these are left to the state machine.
@@ -55,18 +32,6 @@ enum class PathRule : uint8_t {
   kAbsolute,           // begins with "/" and contains no NUL
   kAbsoluteNotSystem,  // as kAbsolute, and not a system znode
 };
-
-// Marks a field that is stored in eight bytes instead of a varint.
-template <typename Number>
-struct Fixed64 {
-  explicit Fixed64(Number& field) : field(field) {}
-  Number& field;
-};
-
-template <typename Op, typename Function>
-void ForEachField(Op& op, Function&& function) {
-  Op::Fields(op, [&](auto&&... fields) { (function(fields), ...); });
-}
 
 // ---- operations on the tree ----
 
@@ -267,6 +232,30 @@ struct JumpZxidOp {
   static constexpr OperationTraits kTraits{37, "jumpZxid", /*version=*/3, Actor::kClient, Growth::kNever};
   static void Fields(auto&, auto&& visit) { visit(); }
 };
+// As JumpZxidOp, and beyond `above` too, which is at most kMaxImportedZxid.
+struct RaiseZxidOp {
+  Zxid above;
+
+  static constexpr OperationTraits kTraits{38, "raiseZxid", /*version=*/5, Actor::kClient, Growth::kNever};
+  static void Fields(auto& op, auto&& visit) { visit(op.above); }
+};
+// Sets a znode's times, versions and sequence counter exactly; see DataTree::SetStat. Needs ADMIN on the znode.
+struct SetStatOp {
+  std::string path;
+  int64_t ctime_ms = 0;
+  int64_t mtime_ms = 0;
+  int32_t version = 0;
+  int32_t aversion = 0;
+  uint64_t next_sequence = 0;
+  Zxid if_mzxid;                      // 0: any
+  bool keep_higher_sequence = false;  // the sequence counter is never lowered
+
+  static constexpr OperationTraits kTraits{39, "setStat", /*version=*/5, Actor::kClient, Growth::kAlways};
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, ctime_ms, mtime_ms, version, aversion, next_sequence, if_mzxid, keep_higher_sequence] = op;
+    visit(path, ctime_ms, mtime_ms, version, aversion, next_sequence, if_mzxid, keep_higher_sequence);
+  }
+};
 
 // ---- sessions (section 3 of the architecture) ----
 
@@ -385,10 +374,10 @@ struct SettleRosterOp {
   static void Fields(auto& op, auto&& visit) { visit(op.change, op.result); }
 };
 
-using Operation =
-    ExtendedVariant<TreeOp, MultiOp, TxnOp, RaiseSequenceOp, JumpZxidOp, SyncOp, RefusedOp, AuthenticateOp,
-                    CreateSessionOp, AttachSessionOp, CloseSessionOp, ExpireSessionOp, ContinueCloseOp, RemoveIdleOp,
-                    RaiseVersionOp, SetSettingOp, ChangeRosterOp, SettleRosterOp>;
+using Operation = ExtendedVariant<TreeOp, MultiOp, TxnOp, RaiseSequenceOp, JumpZxidOp, SyncOp, RefusedOp,
+                                  AuthenticateOp, CreateSessionOp, AttachSessionOp, CloseSessionOp, ExpireSessionOp,
+                                  ContinueCloseOp, RemoveIdleOp, RaiseVersionOp, SetSettingOp, ChangeRosterOp,
+                                  SettleRosterOp, RaiseZxidOp, SetStatOp, BeginMirrorOp, MirrorBatchOp, FinishMirrorOp>;
 
 const OperationTraits& TraitsOf(const Operation& operation);
 // Null if this version knows no operation of that kind.

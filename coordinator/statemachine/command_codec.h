@@ -16,11 +16,13 @@ namespace synod::statemachine {
 
 // The state-machine version this code knows (L6). A command carries the version it needs; a server that meets a newer
 // one stops.
-inline constexpr uint32_t kVersionKnown = 4;
+inline constexpr uint32_t kVersionKnown = 5;
 // Version 3 adds online membership changes, restored trees and the zxid jump.
 inline constexpr uint32_t kOperationsVersion = 3;
 // Version 4 adds ACLs with the schemes x509 and sasl (external_acls.h).
 inline constexpr uint32_t kExternalAclVersion = 4;
+// Version 5 adds the mirror of a ZooKeeper ensemble, exact Stats, and sessions with any id.
+inline constexpr uint32_t kMigrationVersion = 5;
 
 // Limits of a command, part of state-machine version 1: judged alike on every server, they keep a turn of the loop
 // short (L3). Beyond them: kTooLarge, under the command's number.
@@ -45,6 +47,18 @@ inline constexpr size_t kPasswordBytes = 16;
 inline constexpr uint32_t kLargeMultiVersion = 2;
 inline constexpr size_t kMultiOpBytesMin = 16;
 inline constexpr size_t kMaxLargeMultiOps = 500'000;
+
+// Limits of state-machine version 5.
+inline constexpr size_t kMaxMirrorBatchItems = 5000;  // of all four lists together
+// The paths, data and ACLs of a batch may exceed max_data_bytes by this much.
+inline constexpr size_t kMirrorBatchExtraBytes = 1 << 20;
+inline constexpr size_t kMaxMirrorSourceBytes = 4096;
+// Half of kMaxFloor, so that a restore remains possible and no import can use up the zxids or session ids.
+inline constexpr Zxid kMaxImportedZxid(int64_t{1} << 54);
+inline constexpr uint64_t kMaxImportedSequence = uint64_t{1} << 62;
+// The outcome of what clients and the leader's timers propose while the ensemble mirrors. No client may take it for the
+// end of its session.
+inline constexpr tree::Error kClosedWhileMirroring = tree::Error::kUnimplemented;
 
 // REQUIRES values that the format can carry (no check of meaning).
 std::string EncodeCommand(const Command& command);

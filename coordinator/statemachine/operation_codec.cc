@@ -14,9 +14,16 @@
 namespace synod::statemachine {
 namespace {
 
-// The least that an element of a list takes: an operation has a kind and two fields or more, a compare five fields.
+// The least that an element of a list takes: an operation has a kind and two fields or more, and a field takes a byte.
 constexpr size_t kTreeOpBytesMin = 3;
-constexpr size_t kCompareBytesMin = 5;
+template <typename Element>
+constexpr size_t kElementBytesMin = 1;
+template <>
+constexpr size_t kElementBytesMin<Compare> = 5;
+template <>
+constexpr size_t kElementBytesMin<MirroredSession> = 3;
+template <>
+constexpr size_t kElementBytesMin<MirroredZnode> = 14;
 
 #define SYNOD_ROW(name, proto, grpc, zookeeper) tree::Error::k##name,
 constexpr tree::Error kAllErrors[] = {SYNOD_OPERATION_ERRORS(SYNOD_ROW)};
@@ -70,16 +77,26 @@ class FieldWriter {
     static_assert(std::is_enum_v<Enum>, "the log format has no encoding for a field of this type");
     out_->U8(static_cast<uint8_t>(*field));
   }
-  void Write(const std::vector<Compare>* compares);
+  void Write(const MirrorPosition* position) {
+    Write(&position->zxid);
+    out_->U64(position->digest);
+  }
+  void Write(const std::optional<MirrorPosition>* position) {
+    out_->Bool(position->has_value());
+    if (*position) Write(&**position);
+  }
+  void Write(const Compare* compare) { WriteFields(*compare); }
+  void Write(const MirroredSession* session) { WriteFields(*session); }
+  void Write(const MirroredZnode* znode) { WriteFields(*znode); }
+  template <typename Element>
+  void Write(const std::vector<Element>* list) {
+    out_->Varint(list->size());
+    for (const Element& element : *list) Write(&element);
+  }
   void Write(const std::vector<TreeOp>* ops);
 
   ByteWriter* const out_;
 };
-
-void FieldWriter::Write(const std::vector<Compare>* compares) {
-  out_->Varint(compares->size());
-  for (const Compare& compare : *compares) WriteFields(compare);
-}
 
 void FieldWriter::Write(const std::vector<TreeOp>* ops) {
   out_->Varint(ops->size());
@@ -193,17 +210,27 @@ class FieldReader {
   void Read(Enum* field) {
     *field = ReadEnum(in_, MaxValue(Enum()));
   }
-  void Read(std::vector<Compare>* compares);
+  void Read(MirrorPosition* position) {
+    Read(&position->zxid);
+    position->digest = in_->U64();
+  }
+  void Read(std::optional<MirrorPosition>* position) {
+    position->reset();
+    if (in_->Bool()) Read(&position->emplace());
+  }
+  void Read(Compare* compare) { ReadFields(compare); }
+  void Read(MirroredSession* session) { ReadFields(session); }
+  void Read(MirroredZnode* znode) { ReadFields(znode); }
+  template <typename Element>
+  void Read(std::vector<Element>* list) {
+    list->resize(ReadCount(in_, kElementBytesMin<Element>));
+    for (Element& element : *list) Read(&element);
+  }
   void Read(std::vector<TreeOp>* ops);
 
   ByteReader* const in_;
   std::optional<uint8_t> unknown_kind_;
 };
-
-void FieldReader::Read(std::vector<Compare>* compares) {
-  compares->resize(ReadCount(in_, kCompareBytesMin));
-  for (Compare& compare : *compares) ReadFields(&compare);
-}
 
 void FieldReader::Read(std::vector<TreeOp>* ops) {
   ops->resize(ReadCount(in_, kTreeOpBytesMin));
@@ -228,11 +255,7 @@ int32_t ReadI32(ByteReader* in) {
   return static_cast<int32_t>(v);
 }
 
-SessionId ReadSession(ByteReader* in) {
-  uint64_t v = in->Varint();
-  if (v > static_cast<uint64_t>(INT64_MAX)) in->Fail();
-  return SessionId(static_cast<int64_t>(v));
-}
+SessionId ReadSession(ByteReader* in) { return SessionId(static_cast<int64_t>(in->Varint())); }
 
 tree::Error ReadError(ByteReader* in) { return ReadEnum(in, *std::rbegin(kAllErrors)); }
 

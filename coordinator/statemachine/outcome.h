@@ -43,6 +43,7 @@ struct Outcome {
   SessionGrant grant;      // create and attach session
   bool repeated = false;   // the number had been applied before: this is the first outcome again
   bool gap = false;        // the number is beyond the next one: no effect, no outcome; the sender re-sends (S2)
+  std::string reason;      // why the mirror refused it, for people; not stored
 };
 
 // Told on the loop, in order, by every server for every command.

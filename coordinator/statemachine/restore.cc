@@ -34,6 +34,11 @@ uint32_t DefaultCounterGap(int64_t state_wall_ms, int64_t now_wall_ms) {
 }
 
 absl::Status CheckRestore(const StateMachine& machine, const RestorePlan& plan) {
+  if (machine.settings().mirror.active()) {
+    return absl::FailedPreconditionError(
+        "this state is an unfinished mirror of a ZooKeeper ensemble, which still holds the data: start an empty "
+        "ensemble and run synod migrate again");
+  }
   if (plan.floor <= machine.last_zxid()) {
     return absl::FailedPreconditionError(absl::StrCat("the zxid floor ", plan.floor.value(),
                                                       " is not above the restored zxid ", machine.last_zxid().value()));

@@ -29,6 +29,8 @@ void Settings::Set(std::string_view name, std::string_view value) {
   } else if (name == kRestorePointSetting) {
     restore_zxid = LeadingNumber(value);
     restore_gaps = static_cast<uint64_t>(LeadingNumber(value.substr(value.find(' ') + 1)));
+  } else if (name == kMirrorSetting) {
+    mirror = MirrorState::Decode(value);
   }
 }
 

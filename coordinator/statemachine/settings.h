@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "coordinator/statemachine/mirror_state.h"
+
 namespace synod::statemachine {
 
 // Names as in SetSettingOp; values as text, empty or missing: the default.
@@ -22,6 +24,8 @@ inline constexpr std::string_view kRosterSetting = "roster";
 inline constexpr std::string_view kHistoryFloorSetting = "history_floor";
 // "ZXID GAP" in decimal: the floor of the last restore or recovery, and the sum of the gaps of all of them (K7).
 inline constexpr std::string_view kRestorePointSetting = "restore_point";
+// An encoded MirrorState (Z2). Only the mirror's operations set it.
+inline constexpr std::string_view kMirrorSetting = "mirror";
 
 struct Settings {
   std::string super_digest;    // "user:base64": that digest identity bypasses every ACL; empty: nobody does
@@ -31,6 +35,7 @@ struct Settings {
   int64_t history_floor = 0;
   int64_t restore_zxid = 0;
   uint64_t restore_gaps = 0;
+  MirrorState mirror;
 
   // Takes the setting over if it is one of these; an unknown name changes nothing here.
   void Set(std::string_view name, std::string_view value);

@@ -154,7 +154,7 @@ absl::Status State::FinishLoading(const interfaces::SnapshotMeta& meta, uint32_t
         absl::StrCat("snapshot with digest version ", meta.digest_version, "; this server supports ", kDigestVersion));
   }
   if (!has_counters_) return absl::DataLossError("snapshot: the counters are missing");
-  SYNOD_RETURN_IF_ERROR(tree->FinishLoading());
+  SYNOD_RETURN_IF_ERROR(tree->FinishLoading(/*exact_counters=*/counters.version >= kMigrationVersion));
   SYNOD_RETURN_IF_ERROR(sessions.FinishLoading());
   SYNOD_RETURN_IF_ERROR(FinishTables());
   SYNOD_RETURN_IF_ERROR(window.FinishLoading(counters.zxid));

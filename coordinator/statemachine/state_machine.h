@@ -89,6 +89,8 @@ struct StateMachineOptions {
 //   raise sequence  size; kBadArguments (beyond 2,000,000,000; path rules), kNoNode, kNoAuth (ADMIN),
 //                kNoChildrenForEphemerals
 //   jump zxid    kNoAuth (ADMIN on "/"), kBadArguments (the leader's clock is centuries ahead)
+//   raise zxid   as jump zxid; kBadArguments (negative, or above kMaxImportedZxid)
+//   set stat     size; kBadArguments (beyond kMaxImportedSequence); DataTree::SetStat's
 //   sync         none. refused: its own
 //   create session  kBadArguments (password not 16 bytes, timeout or connection 0). Of the same connection
 //                and password as a session of generation 1: that session again (`repeated`)
@@ -100,7 +102,17 @@ struct StateMachineOptions {
 //   remove idle  kTooLarge (path), then DataTree::RemoveIdle's: kBadArguments (path rules), kNoNode, kBadVersion (of
 //                czxid or mzxid), kNotEmpty, kBadArguments (not of that kind, never used, or its time is not over)
 //   raise version   none
-//   set setting  kBadArguments (empty name), kTooLarge, kBadVersion (the membership, after an online change)
+//   set setting  kBadArguments (empty name, or the mirror's), kTooLarge, kBadVersion (the membership, after an online
+//   change) begin mirror  kBadArguments (caller 0), kTooLarge (source), kBadVersion (finished), kNotEmpty (user znodes)
+//   mirror batch  kBadVersion (never begun), kSessionMoved (generation), kBadVersion (finished, or a gap in the
+//   sequence),
+//                kTooLarge, kBadArguments (a session, znode or zxid that Synod cannot hold, or not in that place)
+//   finish mirror  kBadVersion (never begun), kSessionMoved (generation), kBadVersion (position), kBadArguments (zxid),
+//                kBadVersion (an ephemeral without session)
+//
+// The mirror's three operations act for the server too, and give an Outcome::reason. One that is sent again is
+// `repeated`. While the ensemble mirrors, everything else gives kClosedWhileMirroring after step 2, except the
+// operations on settings, version and roster, and sync and refused without a session.
 class StateMachine final : public interfaces::StateMachine {
  public:
   explicit StateMachine(StateMachineOptions options = {});

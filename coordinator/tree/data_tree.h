@@ -19,6 +19,7 @@
 #include "coordinator/base/ids.h"
 #include "coordinator/tree/error.h"
 #include "coordinator/tree/event.h"
+#include "coordinator/tree/exact_znode.h"
 #include "coordinator/tree/stat.h"
 
 namespace synod::tree {
@@ -106,6 +107,11 @@ class DataTree {
   // K8: the next sequential child of `path` gets at least the number `next`. No event. kBadArguments, kNoNode, kNoAuth
   // (ADMIN), kNoChildrenForEphemerals.
   Error RaiseSequence(const ChangeContext& context, std::string_view path, uint64_t next, Stat* stat);
+  // K8. A new version, ctime or mtime counts as a change of the data, so that caches learn of it, and a TTL continues
+  // from a new mtime. Not in a transaction. kBadArguments (also /zookeeper/config), kNoNode, kNoAuth (ADMIN),
+  // kBadVersion (`if_mzxid`, unless 0), kNoChildrenForEphemerals.
+  Error SetStat(const ChangeContext& context, std::string_view path, Zxid if_mzxid, const SettableStat& wanted,
+                Stat* stat);
   // kBadArguments, kNoNode, kNoAuth (READ), kBadVersion.
   Error Check(const access::Caller& caller, std::string_view path, int32_t version, Stat* stat) const;
 
@@ -146,6 +152,18 @@ class DataTree {
   // A znode older than `zxid` shows it as its pzxid at least, and numbers its first child `first_sequence`. This is not
   // stored per znode, so that leaves stay small and an unused container still counts as unused.
   void SetRestorePoint(Zxid zxid, uint64_t first_sequence);
+
+  // ---- migration (Z2): no permissions, quota limits or events, and not in a transaction ----
+  // Adds or replaces one znode and changes no other. Its TTL continues from its mtime. REQUIRES a valid path and fields
+  // (statemachine::ZnodeProblem), a parent that is not ephemeral, and no children if it becomes ephemeral.
+  void PutZnode(const ChangeContext& context, const ZnodeView& znode);
+  // Does not change the parent. REQUIRES a znode without children that is no system znode.
+  void EraseZnode(std::string_view path);
+  // Parents first, children by name. `visit` must not change the tree. The restore point is applied.
+  void ForEachZnode(const std::function<void(const ZnodeView&)>& visit) const;
+  bool HasUserZnodes() const;
+  // In ascending order.
+  std::vector<SessionId> EphemeralOwners() const;
 
   // ---- all or nothing ----
   // From Begin on changes can be undone as one; Rollback restores tree, counters, digest, change set and drops the
@@ -209,8 +227,9 @@ class DataTree {
   // malformed or parentless.
   static std::unique_ptr<DataTree> ForLoading(access::AclTable* acls = nullptr);
   absl::Status LoadRecord(std::string_view key, std::string_view value);
-  // The system nodes are there, counters agree. Call once after the last LoadRecord.
-  absl::Status FinishLoading();
+  // The system nodes are there, counters agree. Call once after the last LoadRecord. With `exact_counters`, which
+  // PutZnode and SetStat need, a znode may have more children than its counter says.
+  absl::Status FinishLoading(bool exact_counters = false);
 
   // Sum over nodes of a 64-bit hash of (path, record); order-independent, wraps. Kept up incrementally.
   uint64_t digest() const;

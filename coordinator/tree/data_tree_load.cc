@@ -63,7 +63,7 @@ absl::Status DataTree::LoadRecord(std::string_view key, std::string_view value) 
   return absl::OkStatus();
 }
 
-absl::Status DataTree::FinishLoading() {
+absl::Status DataTree::FinishLoading(bool exact_counters) {
   SYNOD_CHECK(impl_->loading);
   for (std::string_view path : {"/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"}) {
     Handle handle = impl_->table.Find(path);
@@ -72,7 +72,7 @@ absl::Status DataTree::FinishLoading() {
   }
   const Handle root = impl_->table.Find("/");
   const Handle zookeeper = impl_->table.Find("/zookeeper");
-  for (Handle h = 1; h < impl_->table.store().end_handle(); ++h) {
+  for (Handle h = 1; !exact_counters && h < impl_->table.store().end_handle(); ++h) {
     // Every child but the system nodes was counted when it was created.
     uint64_t uncounted = h == root ? 1 : h == zookeeper ? 2 : 0;
     const Directory* d = impl_->table.store().directory(h);

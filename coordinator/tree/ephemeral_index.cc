@@ -1,5 +1,7 @@
 #include "coordinator/tree/ephemeral_index.h"
 
+#include <algorithm>
+
 #include "coordinator/base/check.h"
 
 namespace synod::tree {
@@ -32,6 +34,14 @@ void EphemeralIndex::Remove(SessionId owner, Handle handle) {
 Handle EphemeralIndex::Oldest(SessionId owner) const {
   auto session = sessions_.find(owner);
   return session == sessions_.end() ? kNoHandle : *session->second.by_age.begin();
+}
+
+std::vector<SessionId> EphemeralIndex::Owners() const {
+  std::vector<SessionId> owners;
+  owners.reserve(sessions_.size());
+  for (const auto& [owner, session] : sessions_) owners.push_back(owner);
+  std::sort(owners.begin(), owners.end());
+  return owners;
 }
 
 void EphemeralIndex::VisitByPath(SessionId owner, std::string_view from, absl::FunctionRef<bool(Handle)> visit) const {

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
@@ -26,6 +27,8 @@ class EphemeralIndex {
   Handle Oldest(SessionId owner) const;
   // In byte order of the paths, from the first that is not less than `from`, until `visit` returns false.
   void VisitByPath(SessionId owner, std::string_view from, absl::FunctionRef<bool(Handle)> visit) const;
+  // In ascending order.
+  std::vector<SessionId> Owners() const;
   size_t size() const { return size_; }
   // About: 6 bytes a node and order, and a map slot with two tree heads per session.
   size_t memory_bytes() const { return size_ * 12 + sessions_.capacity() * (sizeof(Session) + 9); }
@@ -48,7 +51,7 @@ class EphemeralIndex {
   };
 
   const NodeStore& store_;
-  absl::flat_hash_map<SessionId, Session> sessions_;  // looked up only
+  absl::flat_hash_map<SessionId, Session> sessions_;  // its order is never shown
   size_t size_ = 0;
 };
 

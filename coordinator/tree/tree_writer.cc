@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "coordinator/tree/path.h"
 
@@ -13,6 +14,17 @@ int32_t NextVersion(int32_t version, uint32_t step = 1) {
   if (step == 0) return version;
   auto next = static_cast<int32_t>(static_cast<uint32_t>(version) + step);
   return next == -1 ? 0 : next;
+}
+
+BlobFields BlobFieldsOf(std::string_view path, const ZnodeRecord& record) {
+  BlobFields fields;
+  fields.name = BaseName(path);
+  fields.data = record.data.value_or(std::string_view());
+  fields.aversion = record.aversion;
+  fields.acl = record.acl;
+  fields.ttl_ms = record.ttl_ms;
+  fields.renewed_us = record.renewed_us;
+  return fields;
 }
 
 }  // namespace
@@ -53,15 +65,7 @@ void TreeWriter::AddSystemNodes() {
   }
 }
 
-void TreeWriter::LoadNode(Handle parent, std::string_view path, const ZnodeRecord& record) {
-  BlobFields fields;
-  fields.name = BaseName(path);
-  fields.data = record.data.value_or(std::string_view());
-  fields.aversion = record.aversion;
-  fields.acl = record.acl;
-  fields.ttl_ms = record.ttl_ms;
-  fields.renewed_us = record.renewed_us;
-  Handle handle = AddNode(parent, path, fields, record.kind, !record.data.has_value());
+void TreeWriter::SetFields(Handle handle, const ZnodeRecord& record) {
   Znode& node = store_.at(handle);
   node.czxid = record.czxid;
   node.mzxid = record.mzxid;
@@ -69,14 +73,62 @@ void TreeWriter::LoadNode(Handle parent, std::string_view path, const ZnodeRecor
   node.mtime_ms = record.mtime_ms;
   node.version = record.version;
   if (record.kind == NodeKind::kEphemeral) node.ephemeral_owner = record.ephemeral_owner;
-  if (record.create_counter != 0 || record.pzxid != record.czxid) {
+  if (record.create_counter != 0 || record.pzxid != record.czxid || store_.directory(handle) != nullptr) {
     Directory& d = store_.EnsureDirectory(handle);
     d.create_counter = record.create_counter;
     d.pzxid = record.pzxid;
   }
+}
+
+Handle TreeWriter::LoadNode(Handle parent, std::string_view path, const ZnodeRecord& record) {
+  Handle handle = AddNode(parent, path, BlobFieldsOf(path, record), record.kind, !record.data.has_value());
+  SetFields(handle, record);
   table_.Attach(handle);
   quotas_.OnCreated(handle, path);
   digest_ += Digest(handle);
+  return handle;
+}
+
+void TreeWriter::InsertNode(Handle parent, std::string_view path, const ZnodeRecord& record) {
+  SYNOD_CHECK(!transaction_.has_value());
+  (void)changes_.Created(LoadNode(parent, path, record), path);
+  quotas_.ForgetUsage();
+}
+
+void TreeWriter::ReplaceNode(Handle handle, std::string_view path, const ZnodeRecord& record, uint64_t log_clock_us) {
+  SYNOD_CHECK(!transaction_.has_value());
+  changes_.BeforeChange(handle);
+  table_.LeaveKindIndex(handle);
+  digest_ -= Digest(handle);
+  Znode& node = store_.at(handle);
+  const BlobFields fields = BlobFieldsOf(path, record);
+  const size_t growth = fields.data.size() - NodeStore::Fields(node).data.size();  // wraps
+  // The new blob first: the record's data may lie in the old one.
+  char* old_blob = std::exchange(node.blob, store_.NewBlob(fields, record.kind));
+  store_.FreeBlob(old_blob, node.kind);
+  // The owner and the Directory share their place.
+  if (node.kind == NodeKind::kEphemeral || record.kind == NodeKind::kEphemeral) store_.DropDirectory(handle);
+  node.kind = record.kind;
+  node.flags = record.data.has_value() ? node.flags & ~Znode::kNullData : node.flags | Znode::kNullData;
+  SetFields(handle, record);
+  if (store_.directory(handle) != nullptr) node.directory->childless_since = log_clock_us;
+  digest_ += Digest(handle);
+  data_bytes_ += growth;
+  if (growth != 0) store_.AddBelow(node.parent, 0, growth);
+  table_.EnterKindIndex(handle);
+  if ((node.flags & Znode::kLimits) != 0) quotas_.LimitsChanged(handle, path, true);
+  quotas_.ForgetUsage();
+}
+
+void TreeWriter::EraseNode(Handle handle, std::string_view path) {
+  SYNOD_CHECK(!transaction_.has_value());
+  (void)changes_.BeforeDelete(handle, path);
+  digest_ -= Digest(handle);
+  data_bytes_ -= path.size() + NodeStore::Fields(store_.at(handle)).data.size();
+  table_.Detach(handle);
+  if ((store_.at(handle).flags & Znode::kLimits) != 0) quotas_.LimitsChanged(handle, path, false);
+  store_.Free(handle);
+  quotas_.ForgetUsage();
 }
 
 void TreeWriter::AddEvent(EventType type, const ChangeContext& context, std::string_view path, Handle handle) {

@@ -32,16 +32,21 @@ class TreeWriter {
 
   // Fill an empty tree: as a new one, or znode by znode from a snapshot, parents first.
   void AddSystemNodes();
-  void LoadNode(Handle parent, std::string_view path, const ZnodeRecord& record);
+  Handle LoadNode(Handle parent, std::string_view path, const ZnodeRecord& record);
 
   Handle CreateNode(const ChangeContext& context, Handle parent, std::string_view path, const CreateArgs& args);
   void RemoveNode(const ChangeContext& context, Handle handle, std::string_view path);
   void SetNode(const ChangeContext& context, Handle handle, std::string_view path,
                std::optional<std::string_view> data);
   void SetNodeAcl(Handle handle, AclId acl);
-  // These two cannot be part of a transaction.
+  // These cannot be part of a transaction.
   void SetSequence(const ChangeContext& context, Handle handle, uint64_t next);
   void AdvanceNode(const ChangeContext& context, Handle handle, uint32_t gap);
+  // These three change no other znode and add no event.
+  void InsertNode(Handle parent, std::string_view path, const ZnodeRecord& record);
+  void ReplaceNode(Handle handle, std::string_view path, const ZnodeRecord& record, uint64_t log_clock_us);
+  void EraseNode(Handle handle, std::string_view path);
+  void AddEvent(EventType type, const ChangeContext& context, std::string_view path, Handle handle);
   void AddQuotaExcess(QuotaExcess excess) { quota_excesses_.push_back(std::move(excess)); }
 
   // Transactions do not nest.
@@ -90,7 +95,8 @@ class TreeWriter {
   Handle AddNode(Handle parent, std::string_view path, const BlobFields& fields, NodeKind kind, bool null_data);
   // Frees the old blob or keeps it for Rollback. Call before any other change of the znode.
   void ReplaceBlob(Handle handle, const BlobFields& fields);
-  void AddEvent(EventType type, const ChangeContext& context, std::string_view path, Handle handle);
+  // Sets what is not in the blob.
+  void SetFields(Handle handle, const ZnodeRecord& record);
   void UndoCreated(const Delta& delta);
   void UndoDeleted(const Delta& delta);
   void UndoSet(const Delta& delta);

@@ -112,12 +112,7 @@ void NodeStore::Free(Handle handle) {
   Znode& node = at(handle);
   SYNOD_CHECK(node.alive() && child_count(handle) == 0);
   FreeBlob(node.blob, node.kind);
-  if (node.kind != NodeKind::kEphemeral && node.directory != nullptr) {
-    --directories_;
-    child_list_bytes_ -= node.directory->children.memory_bytes();
-    delete node.directory;
-  }
-  node.directory = nullptr;
+  DropDirectory(handle);
   node.blob = nullptr;
   node.flags = 0;
   node.parent = free_;
@@ -175,6 +170,16 @@ Directory& NodeStore::EnsureDirectory(Handle handle) {
     ++directories_;
   }
   return *node.directory;
+}
+
+void NodeStore::DropDirectory(Handle handle) {
+  Znode& node = at(handle);
+  if (node.kind != NodeKind::kEphemeral && node.directory != nullptr) {
+    --directories_;
+    child_list_bytes_ -= node.directory->children.memory_bytes();
+    delete node.directory;
+  }
+  node.directory = nullptr;
 }
 
 void NodeStore::AddChild(Handle parent, Handle child) {

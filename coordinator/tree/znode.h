@@ -74,7 +74,9 @@ struct BlobFields {
   int32_t aversion = 0;
   AclId acl;
   uint64_t ttl_ms = 0;
-  uint64_t renewed_us = 0;  // log clock of the last data change (L5); kTtl only
+  // kTtl only: log clock of the last data change (L5). It is signed, as an imported change can precede the clock's
+  // start.
+  uint64_t renewed_us = 0;
 };
 
 // A blob holds one reference to its ACL for as long as it exists, and so for as long as Rollback may need it.
@@ -107,6 +109,8 @@ class NodeStore {
   std::string_view name(Handle handle) const { return Name(at(handle)); }
   AclId acl(Handle handle) const;
   Directory& EnsureDirectory(Handle handle);
+  // REQUIRES no children.
+  void DropDirectory(Handle handle);
   const Directory* directory(Handle handle) const {
     const Znode& node = at(handle);
     return node.kind == NodeKind::kEphemeral ? nullptr : node.directory;

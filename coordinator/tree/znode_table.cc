@@ -1,5 +1,7 @@
 #include "coordinator/tree/znode_table.h"
 
+#include <algorithm>
+
 #include "coordinator/base/check.h"
 #include "coordinator/tree/path.h"
 
@@ -79,15 +81,25 @@ void ZnodeTable::Attach(Handle handle) {
     store_.AddBelow(node.parent, 1, NodeStore::Fields(node).data.size());
   }
   index_.Insert(store_.PathHash(handle), handle);
+  EnterKindIndex(handle);
+}
+
+void ZnodeTable::EnterKindIndex(Handle handle) {
+  const Znode& node = store_.at(handle);
   if (node.kind == NodeKind::kEphemeral) ephemerals_.Add(SessionId(node.ephemeral_owner), handle);
   EnterIdle(handle);
+}
+
+void ZnodeTable::LeaveKindIndex(Handle handle) {
+  const Znode& node = store_.at(handle);
+  LeaveIdle(handle);
+  if (node.kind == NodeKind::kEphemeral) ephemerals_.Remove(SessionId(node.ephemeral_owner), handle);
 }
 
 void ZnodeTable::Detach(Handle handle) {
   Znode& node = store_.at(handle);
   SYNOD_CHECK(handle != root_ && store_.child_count(handle) == 0) << "only a leaf can be detached";
-  LeaveIdle(handle);
-  if (node.kind == NodeKind::kEphemeral) ephemerals_.Remove(SessionId(node.ephemeral_owner), handle);
+  LeaveKindIndex(handle);
   index_.Erase(store_.PathHash(handle), handle);
   store_.RemoveChild(node.parent, handle);
   store_.AddBelow(node.parent, uint64_t{0} - 1, uint64_t{0} - NodeStore::Fields(node).data.size());
@@ -104,6 +116,10 @@ std::optional<uint64_t> ZnodeTable::IdleSince(Handle handle) const {
   }
   BlobFields fields = NodeStore::Fields(node);
   constexpr uint64_t kUsPerMs = 1000;
+  if (static_cast<int64_t>(fields.renewed_us) < 0) {
+    const uint64_t ttl_us = fields.ttl_ms * kUsPerMs;
+    return ttl_us - std::min(ttl_us, uint64_t{0} - fields.renewed_us);
+  }
   if (fields.ttl_ms > (UINT64_MAX - fields.renewed_us) / kUsPerMs) return UINT64_MAX;
   return fields.renewed_us + fields.ttl_ms * kUsPerMs;
 }

@@ -55,6 +55,9 @@ class ZnodeTable {
   // Call LeaveIdle before, and EnterIdle after, any change of an attached znode that may change IdleSince.
   void LeaveIdle(Handle handle);
   void EnterIdle(Handle handle);
+  // The same for the ephemeral index too, around a change of kind, owner or czxid.
+  void LeaveKindIndex(Handle handle);
+  void EnterKindIndex(Handle handle);
 
   // Mutable even for readers, because child lists are sorted lazily.
   NodeStore& store() const { return store_; }

@@ -231,9 +231,9 @@ TEST_F(Apply, AnUnknownCommandStopsTheServerAndChangesNothing) {  // L6, counter
 }
 
 TEST_F(Apply, ARaiseBeyondWhatTheCodeKnowsStopsTheServer) {  // L6
-  absl::Status status = h_.TryApplyBytes({EncodeCommand({.operation = RaiseVersionOp{5}})});
+  absl::Status status = h_.TryApplyBytes({EncodeCommand({.operation = RaiseVersionOp{6}})});
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_NE(status.message().find("raised its state-machine version to 5"), std::string::npos);
+  EXPECT_NE(status.message().find("raised its state-machine version to 6"), std::string::npos);
   EXPECT_EQ(h_.machine.version_in_force(), 1u);
 
   Harness newer({.version_known = 2});

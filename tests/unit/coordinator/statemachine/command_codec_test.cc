@@ -64,6 +64,20 @@ std::vector<Command> OneOfEach() {
       SetSettingOp{"name", "value"},
       ChangeRosterOp{"server.1=h:1:2", Zxid(7), Zxid(9), true},
       SettleRosterOp{Zxid(9), ChangeResult::kStalled},
+      RaiseZxidOp{Zxid(INT64_MAX)},
+      SetStatOp{"/a", INT64_MIN, INT64_MAX, INT32_MIN, INT32_MAX, UINT64_MAX, Zxid(3), true},
+      ExpireSessionOp{SessionId(INT64_MIN), OwnerGeneration(2)},
+      BeginMirrorOp{"zk1:2888", UINT64_MAX},
+      MirrorBatchOp{},
+      MirrorBatchOp{1,
+                    2,
+                    {{SessionId(-3), 4, "p"}},
+                    {"/a", ""},
+                    {{"/b", "d", kAcl, {}}, {}},
+                    {SessionId(-5)},
+                    MirrorPosition{Zxid(6), 7},
+                    true},
+      FinishMirrorOp{1, {Zxid(2), UINT64_MAX}, Zxid(3)},
   };
   std::vector<Command> out;
   for (Operation& operation : operations) out.push_back(WithHeader(std::move(operation)));
@@ -125,6 +139,20 @@ TEST(CommandCodec, TheKindAndBodyOfEveryOperationAreStable) {
       {SetSettingOp{"n", "v"}, "21016e0176"},
       {ChangeRosterOp{"t", Zxid(3), Zxid(4), true}, "220174060801"},
       {SettleRosterOp{Zxid(3), ChangeResult::kWithdrawn}, "230601"},
+      {RaiseZxidOp{Zxid(3)}, "2606"},
+      {SetStatOp{"/a", 1, 2, 3, 4, 5, Zxid(6), true}, "27022f6102040608050c01"},
+      {BeginMirrorOp{"s", 3}, "2801730300000000000000"},
+      {MirrorBatchOp{1,
+                     2,
+                     {{SessionId(-1), 3, "p"}},
+                     {"/a"},
+                     {{"/b", "d", acl, {Zxid(1), Zxid(2), Zxid(3), 4, 5, 6, 7, 8, SessionId(9), true, 10}}},
+                     {SessionId(4)},
+                     MirrorPosition{Zxid(5), 6},
+                     true},
+       "29010201ffffffffffffffffff0103017001022f6101022f620264021f01730169020406080a0c0e0809010a0104010a060000000000000"
+       "001"},
+      {FinishMirrorOp{1, {Zxid(2), 3}, Zxid(4)}, "2a0104030000000000000008"},
   };
   std::set<size_t> covered;
   for (const auto& [operation, hex] : samples) {
@@ -180,10 +208,10 @@ TEST(CommandCodec, AnOldCommandsRestsDoNotShowThrough) {
 
 TEST(CommandCodec, ANewerVersionIsAnErrorThatSaysSo) {  // L6
   std::string bytes = EncodeCommand({.operation = SyncOp{"/"}});
-  bytes[0] = 5;
+  bytes[0] = 6;
   absl::Status status = DecodeCommand(bytes).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(status.message(), "command: needs state-machine version 5; this server supports 4");
+  EXPECT_EQ(status.message(), "command: needs state-machine version 6; this server supports 5");
 }
 
 TEST(CommandCodec, AnUnknownOperationIsAnErrorThatSaysSo) {  // L6
@@ -191,7 +219,7 @@ TEST(CommandCodec, AnUnknownOperationIsAnErrorThatSaysSo) {  // L6
   bytes[1] = 99;
   absl::Status status = DecodeCommand(bytes).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(status.message(), "command: unknown operation 99; this server supports state-machine version 4");
+  EXPECT_EQ(status.message(), "command: unknown operation 99; this server supports state-machine version 5");
 }
 
 TEST(CommandCodec, EveryTruncationAndAnythingBehindItIsDataLoss) {
