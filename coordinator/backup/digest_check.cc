@@ -1,5 +1,7 @@
 #include "coordinator/backup/digest_check.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/status_macros.h"
@@ -28,6 +30,11 @@ absl::Status DigestCheck::Add(std::string_view records) {
     SYNOD_RETURN_IF_ERROR(loader_->Add(key, value));
   }
   return absl::OkStatus();
+}
+
+std::unique_ptr<statemachine::StateMachine> DigestCheck::TakeState() {
+  machine_->Install(std::move(loader_), meta_);
+  return std::unique_ptr<statemachine::StateMachine>(static_cast<statemachine::StateMachine*>(machine_.release()));
 }
 
 }  // namespace synod::backup

@@ -8,6 +8,10 @@
 #include "coordinator/backup/header.h"
 #include "coordinator/interfaces/state_machine.h"
 
+namespace synod::statemachine {
+class StateMachine;
+}
+
 namespace synod::backup {
 
 // One thread. It holds the whole state in memory.
@@ -20,6 +24,8 @@ class DigestCheck {
   absl::Status Add(std::string_view records);
   // DataLoss: the records are incomplete, or their digest is not the header's.
   absl::Status Finish() { return loader_->Finish(meta_); }
+  // The state that the records hold. Once. REQUIRES: Finish has succeeded.
+  std::unique_ptr<statemachine::StateMachine> TakeState();
 
  private:
   DigestCheck() = default;

@@ -12,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/backup/digest_check.h"
+#include "coordinator/base/absl_view.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
@@ -97,6 +98,39 @@ absl::StatusOr<BackupClient::Servers> BackupClient::FindServers() {
 }
 
 absl::StatusOr<TakenBackup> BackupClient::Take(const std::string& path, v1::BeginBackupRequest request) {
+  absl::StatusOr<TakenBackup> taken;
+  const auto attempt = [&](const std::string& server, const v1::BeginBackupRequest& complete) {
+    taken = TakeFrom(server, path, complete);
+    return taken.status();
+  };
+  SYNOD_RETURN_IF_ERROR(TryServers(std::move(request), "no backup was taken", attempt));
+  return taken;
+}
+
+absl::StatusOr<std::unique_ptr<statemachine::StateMachine>> BackupClient::Load(v1::BeginBackupRequest request) {
+  std::unique_ptr<statemachine::StateMachine> machine;
+  const auto receive = [&](const std::string& server, const v1::BeginBackupReply& begun) -> absl::Status {
+    SYNOD_ASSIGN_OR_RETURN(const backup::Header header, backup::Header::Decode(begun.header()));
+    SYNOD_ASSIGN_OR_RETURN(backup::DigestCheck digest, backup::DigestCheck::Begin(header));
+    Progress progress(env_.ProgressStream(), "read Synod's state", header.znodes);
+    SYNOD_RETURN_IF_ERROR(
+        ReadChunks(server, begun, &progress, [&](std::string_view records) { return digest.Add(records); }));
+    SYNOD_RETURN_IF_ERROR(digest.Finish());
+    machine = digest.TakeState();
+    return absl::OkStatus();
+  };
+  const auto attempt = [&](const std::string& server, const v1::BeginBackupRequest& complete) -> absl::Status {
+    SYNOD_ASSIGN_OR_RETURN(const v1::BeginBackupReply begun, Begin(server, complete));
+    absl::Status received = receive(server, begun);
+    Finish(server, begun, /*verified=*/false);
+    return received;
+  };
+  SYNOD_RETURN_IF_ERROR(TryServers(std::move(request), "cannot read Synod's state", attempt));
+  return machine;
+}
+
+absl::Status BackupClient::TryServers(v1::BeginBackupRequest request, std::string_view failure,
+                                      const Attempt& attempt) {
   file_failed_ = false;
   AddCredentials(request.mutable_credentials());
   request.set_lease_ms(
@@ -112,19 +146,18 @@ absl::StatusOr<TakenBackup> BackupClient::Take(const std::string& path, v1::Begi
     bool no_quorum = false;
     absl::StatusCode code = absl::StatusCode::kUnavailable;
     for (const std::string& server : servers.reachable) {
-      absl::StatusOr<TakenBackup> taken = TakeFrom(server, path, request);
+      absl::Status taken = attempt(server, request);
       if (taken.ok() || file_failed_ || interrupts_.interrupted()) return taken;
-      servers.errors.push_back(absl::StrCat(server, ": ", taken.status().message()));
-      unavailable |= absl::IsUnavailable(taken.status());
-      no_quorum |= taken.status().message() == "no quorum";
+      servers.errors.push_back(absl::StrCat(server, ": ", taken.message()));
+      unavailable |= absl::IsUnavailable(taken);
+      no_quorum |= taken.message() == "no quorum";
       // Each server has its own token, so a denial says least.
-      if (code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kPermissionDenied)
-        code = taken.status().code();
+      if (code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kPermissionDenied) code = taken.code();
     }
     if (!unavailable || client::MonotonicNow() >= deadline) {
       const bool local_helps = no_quorum && request.archiver_id() == 0;
       return absl::Status(unavailable ? absl::StatusCode::kUnavailable : code,
-                          absl::StrCat("no backup was taken: ", JoinServerErrors(servers.errors),
+                          absl::StrCat(Sv(failure), ": ", JoinServerErrors(servers.errors),
                                        local_helps ? "; --strength local needs no quorum" : ""));
     }
     interrupts_.WaitFor(kBackupRetryDelay);
@@ -141,18 +174,28 @@ absl::StatusOr<TakenBackup> BackupClient::TakeFrom(const std::string& server, co
                                                    const v1::BeginBackupRequest& request) {
   const absl::StatusOr<std::unique_ptr<backup::PrivateFile>> file = backup::PrivateFile::Create(&fs_, path);
   SYNOD_RETURN_IF_ERROR(OfFile(file.status()));
+  SYNOD_ASSIGN_OR_RETURN(const v1::BeginBackupReply begun, Begin(server, request));
+  absl::StatusOr<TakenBackup> taken = Receive(server, begun, path, file->get());
+  Finish(server, begun, taken.ok());
+  return taken;
+}
+
+absl::StatusOr<v1::BeginBackupReply> BackupClient::Begin(const std::string& server,
+                                                         const v1::BeginBackupRequest& request) {
   v1::BeginBackupReply begun;
   SYNOD_RETURN_IF_ERROR(
       Await(Send(server, "Begin", request, std::max(env_.settings.timeout, kBackupBeginTimeout)), &begun));
-  absl::StatusOr<TakenBackup> taken = Receive(server, begun, path, file->get());
+  return begun;
+}
+
+void BackupClient::Finish(const std::string& server, const v1::BeginBackupReply& begun, bool verified) {
   v1::FinishBackupRequest finish;
   AddCredentials(finish.mutable_credentials());
   finish.set_backup_id(begun.backup_id());
-  finish.set_verified(taken.ok());
+  finish.set_verified(verified);
   // If this is lost, the lease releases the snapshot.
   v1::FinishBackupReply finished;
   Await(Send(server, "Finish", finish, kBackupProbeTimeout), &finished, /*interruptible=*/false).IgnoreError();
-  return taken;
 }
 
 absl::StatusOr<TakenBackup> BackupClient::Receive(const std::string& server, const v1::BeginBackupReply& begun,
@@ -162,6 +205,20 @@ absl::StatusOr<TakenBackup> BackupClient::Receive(const std::string& server, con
   backup::BackupWriter writer(file->file());
   SYNOD_RETURN_IF_ERROR(OfFile(writer.Begin(header)));
   Progress progress(env_.ProgressStream(), "backup " + path, header.znodes);
+  const auto add = [&](std::string_view records) {
+    const absl::Status added = digest.Add(records);
+    return added.ok() ? OfFile(writer.Add(records)) : added;
+  };
+  SYNOD_RETURN_IF_ERROR(ReadChunks(server, begun, &progress, add));
+  SYNOD_RETURN_IF_ERROR(digest.Finish());
+  SYNOD_RETURN_IF_ERROR(OfFile(writer.Finish()));
+  SYNOD_RETURN_IF_ERROR(ReadBack(path, *file));
+  SYNOD_RETURN_IF_ERROR(OfFile(file->Commit()));
+  return TakenBackup{std::move(header), writer.size(), server};
+}
+
+absl::Status BackupClient::ReadChunks(const std::string& server, const v1::BeginBackupReply& begun, Progress* progress,
+                                      const std::function<absl::Status(std::string_view)>& add) {
   v1::ReadBackupChunkRequest request;
   AddCredentials(request.mutable_credentials());
   request.set_backup_id(begun.backup_id());
@@ -174,16 +231,11 @@ absl::StatusOr<TakenBackup> BackupClient::Receive(const std::string& server, con
     if (!chunk.last()) next = Send(server, "ReadChunk", request, env_.settings.timeout);
     if (Crc32c(chunk.records()) != chunk.checksum())
       return absl::DataLossError(absl::StrCat("chunk ", number, " was damaged in transit"));
-    SYNOD_RETURN_IF_ERROR(digest.Add(chunk.records()));
-    SYNOD_RETURN_IF_ERROR(OfFile(writer.Add(chunk.records())));
-    progress.Advance(chunk.znodes());
+    SYNOD_RETURN_IF_ERROR(add(chunk.records()));
+    progress->Advance(chunk.znodes());
   }
-  progress.Wipe();
-  SYNOD_RETURN_IF_ERROR(digest.Finish());
-  SYNOD_RETURN_IF_ERROR(OfFile(writer.Finish()));
-  SYNOD_RETURN_IF_ERROR(ReadBack(path, *file));
-  SYNOD_RETURN_IF_ERROR(OfFile(file->Commit()));
-  return TakenBackup{std::move(header), writer.size(), server};
+  progress->Wipe();
+  return absl::OkStatus();
 }
 
 // The closing SHA-256 shows that the file holds the records whose digest was checked.

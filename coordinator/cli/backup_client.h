@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <future>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -13,6 +15,7 @@
 #include "coordinator/cli/environment.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/client/stream_loop.h"
+#include "coordinator/statemachine/state_machine.h"
 #include "coordinator/storage/files/posix_file.h"
 #include "synod/v1/backup.pb.h"
 
@@ -41,11 +44,20 @@ class BackupClient {
   // Writes a verified backup to `path`, or leaves `path` as it was. It tries every server, and tries again until the
   // timeout while one of them is only unavailable. Credentials and lease are added to `request`.
   absl::StatusOr<TakenBackup> Take(const std::string& path, v1::BeginBackupRequest request);
+  // Like Take, but into memory: no file is written, so the server counts it as a backup that was abandoned.
+  absl::StatusOr<std::unique_ptr<statemachine::StateMachine>> Load(v1::BeginBackupRequest request);
   // Whether the last Take failed because of the file, not because of a server.
   bool file_failed() const { return file_failed_; }
   absl::StatusOr<v1::ReadLogReply> ReadLog(const std::string& server, v1::ReadLogRequest request);
 
  private:
+  using Attempt = std::function<absl::Status(const std::string& server, const v1::BeginBackupRequest&)>;
+
+  absl::Status TryServers(v1::BeginBackupRequest request, std::string_view failure, const Attempt& attempt);
+  absl::StatusOr<v1::BeginBackupReply> Begin(const std::string& server, const v1::BeginBackupRequest& request);
+  void Finish(const std::string& server, const v1::BeginBackupReply& begun, bool verified);
+  absl::Status ReadChunks(const std::string& server, const v1::BeginBackupReply& begun, Progress* progress,
+                          const std::function<absl::Status(std::string_view)>& add);
   absl::StatusOr<TakenBackup> TakeFrom(const std::string& server, const std::string& path,
                                        const v1::BeginBackupRequest& request);
   absl::StatusOr<TakenBackup> Receive(const std::string& server, const v1::BeginBackupReply& begun,
