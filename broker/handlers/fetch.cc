@@ -10,16 +10,13 @@ constexpr int16_t kNamesRegistration = 15;
 constexpr int32_t kDebuggingConsumer = -2;
 
 Reader ReaderOf(const RequestInfo& info, const protocol::FetchRequest& request) {
+  const bool names_registration = info.version >= kNamesRegistration && request.replica_state.has_value();
+  const int32_t id = names_registration ? request.replica_state->replica_id : request.replica_id;
+  // A negative id needs only Read permission, so it must not show records that may still be truncated.
+  if (id < 0) return {.kind = id == kDebuggingConsumer ? Reader::Kind::kDebugger : Reader::Kind::kConsumer};
   // A replica that does not say which life of its broker it belongs to proves nothing (B3), and is only a reader.
-  if (info.version < kNamesRegistration) {
-    const bool debugs = request.replica_id >= 0 || request.replica_id == kDebuggingConsumer;
-    return {.kind = debugs ? Reader::Kind::kDebugger : Reader::Kind::kConsumer};
-  }
-  if (!request.replica_state.has_value() || request.replica_state->replica_id == -1) return {};
-  if (request.replica_state->replica_id < 0) return {.kind = Reader::Kind::kDebugger};
-  return {.kind = Reader::Kind::kFollower,
-          .broker = BrokerId(request.replica_state->replica_id),
-          .czxid = request.replica_state->replica_epoch};
+  if (!names_registration) return {.kind = Reader::Kind::kVerifier};
+  return {.kind = Reader::Kind::kFollower, .broker = BrokerId(id), .czxid = request.replica_state->replica_epoch};
 }
 
 void Refuse(ErrorCode error, Respond<protocol::FetchResponse> respond) {

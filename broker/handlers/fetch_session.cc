@@ -95,7 +95,7 @@ void FetchSession::MarkDirty(Entry* entry) {
 
 void FetchSession::OnChange(Entry* entry, replication::PartitionObserver::Change change) {
   using Change = replication::PartitionObserver::Change;
-  const bool reads_to_end = reader_.kind != Reader::Kind::kConsumer;
+  const bool reads_to_end = reader_.reads_to_end();
   switch (change) {
     case Change::kGone:
       entry->partition = nullptr;
@@ -156,8 +156,7 @@ ErrorCode FetchSession::Locate(Entry* entry) {
     }
   }
   if (id_ != 0) Watch(entry);
-  return reader_.kind == Reader::Kind::kDebugger ? ErrorCode::kNone
-                                                 : entry->partition->CheckLeader(entry->wish.current_leader_epoch);
+  return reader_.needs_leader() ? entry->partition->CheckLeader(entry->wish.current_leader_epoch) : ErrorCode::kNone;
 }
 
 void FetchSession::Accept(Entry* entry) {
@@ -207,8 +206,7 @@ void FetchSession::CompareLogs(Entry* entry) {
 }
 
 int64_t FetchSession::LimitOf(const Entry& entry) const {
-  return reader_.kind == Reader::Kind::kConsumer ? entry.partition->high_watermark()
-                                                 : entry.partition->log()->end_offset();
+  return reader_.reads_to_end() ? entry.partition->log()->end_offset() : entry.partition->high_watermark();
 }
 
 size_t FetchSession::ReadableBytes(const Entry& entry) const {

@@ -24,8 +24,12 @@ struct Reader {
   enum class Kind : uint8_t {
     kConsumer,  // up to the high watermark, from the leader
     kFollower,  // up to the end; its offsets say what it has
-    kDebugger   // up to the end, from any replica
+    kDebugger,  // up to the high watermark, from any replica
+    kVerifier   // up to the end, from any replica; it names a broker id, and so needs a replica's permission
   };
+  bool reads_to_end() const { return kind == Kind::kFollower || kind == Kind::kVerifier; }
+  bool needs_leader() const { return kind == Kind::kConsumer || kind == Kind::kFollower; }
+
   Kind kind = Kind::kConsumer;
   BrokerId broker = kNoBroker;  // kFollower
   int64_t czxid = 0;            // kFollower: of its registration

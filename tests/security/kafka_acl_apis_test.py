@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """A1, A14, A15: every API that a broker serves, asked without an identity, with too few permissions and with just enough."""
+import itertools
 import json
 import os
 import sys
@@ -234,6 +235,19 @@ def test_cve_2018_1288_only_brokers_fetch_as_followers(site):
         as_follower = fetch_request("t", topic_id, offset=2, replica_state={"replica_id": 2, "replica_epoch": epoch}, session_epoch=0)
         equal(errors(client.ask("Fetch", 16, **as_follower)), {TOPIC, CLUSTER})
     equal(alice.ask("Fetch", 12, **fetch_request("t"))["responses"][0]["partitions"][0]["high_watermark"], 1)
+
+    # No replica id that needs only Read shows the record above the high watermark.
+    def records(client, version, replica_id, offset):
+        named = {"replica_id": replica_id} if version < 15 else {"replica_state": {"replica_id": replica_id, "replica_epoch": -1}}
+        response = client.ask("Fetch", version, **fetch_request("t", topic_id, offset=offset, **named))
+        equal(errors(response), set())
+        return response["responses"][0]["partitions"][0]["records"]
+
+    for version, replica_id in itertools.product((12, 16), (-1, -2, -3, -99)):
+        equal(records(alice, version, replica_id, 1), b"", f"version {version}, replica id {replica_id}")
+        check(records(alice, version, replica_id, 0), "the committed record is served")
+    check(records(admin, 12, 9, 1), "with ClusterAction, a broker id reads to the end")
+    equal(records(connect(follower, "alice"), 12, -2, 1), b"", "a follower serves the debugging consumer too")
 
     # A session is of no use to another principal, nor to its own after a revocation.
     grant(admin, "Allow bob ClusterAction Cluster")
