@@ -156,7 +156,7 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
        {&AddCreate, &AddGet,        &AddSet,    &AddDelete, &AddRm,      &AddLs,      &AddTree,     &AddStat,
         &AddExists, &AddCount,      &AddWatch,  &AddMulti,  &AddTxn,     &AddAcl,     &AddAuth,     &AddWhoAmI,
         &AddQuota,  &AddEphemerals, &AddExport, &AddImport, &AddLock,    &AddElect,   &AddEnsemble, &AddBench,
-        &AddTopic,  &AddGroup,      &AddBroker, &AddUser,   &AddProduce, &AddConsume, &AddBackup}) {
+        &AddTopic,  &AddGroup,      &AddBroker, &AddUser,   &AddProduce, &AddConsume, &AddBackup,   &AddMigrate}) {
     add(app, env, run);
   }
   AddCerts(app, env, run);
@@ -167,7 +167,7 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
 std::vector<std::string> VerbNames() {
   return {"create", "get", "set", "delete", "rm", "ls", "tree", "stat", "exists", "count", "watch", "multi", "txn",
           "acl", "auth", "whoami", "quota", "ephemerals", "export", "import", "lock", "elect", "ensemble", "bench",
-          "topic", "group", "broker", "user", "produce", "consume", "backup", "help", "quit",
+          "topic", "group", "broker", "user", "produce", "consume", "backup", "migrate", "help", "quit",
           // Of security.
           "certs", "cluster",
           // Of zkCli.sh.

@@ -49,11 +49,12 @@ void AddTxn(CLI::App& app, Environment& env, Run& run);    // txn_command.cc
 void AddAcl(CLI::App& app, Environment& env, Run& run);    // acl_commands.cc
 void AddAuth(CLI::App& app, Environment& env, Run& run);
 void AddWhoAmI(CLI::App& app, Environment& env, Run& run);
-void AddQuota(CLI::App& app, Environment& env, Run& run);   // quota_command.cc
-void AddExport(CLI::App& app, Environment& env, Run& run);  // export_command.cc
-void AddImport(CLI::App& app, Environment& env, Run& run);  // import_command.cc
-void AddBackup(CLI::App& app, Environment& env, Run& run);  // backup_command.cc
-void AddLock(CLI::App& app, Environment& env, Run& run);    // lock_commands.cc
+void AddQuota(CLI::App& app, Environment& env, Run& run);    // quota_command.cc
+void AddExport(CLI::App& app, Environment& env, Run& run);   // export_command.cc
+void AddImport(CLI::App& app, Environment& env, Run& run);   // import_command.cc
+void AddBackup(CLI::App& app, Environment& env, Run& run);   // backup_command.cc
+void AddMigrate(CLI::App& app, Environment& env, Run& run);  // migrate_command.cc
+void AddLock(CLI::App& app, Environment& env, Run& run);     // lock_commands.cc
 void AddElect(CLI::App& app, Environment& env, Run& run);
 void AddEnsemble(CLI::App& app, Environment& env, Run& run);    // ensemble_commands.cc
 void AddBench(CLI::App& app, Environment& env, Run& run);       // bench_command.cc

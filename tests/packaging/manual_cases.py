@@ -41,6 +41,7 @@ def bash_completes_commands_and_options(prefix):
     for line, expected in {
         "synod to": {"topic"},
         "synod --v": {"--version"},
+        "synod migrate --ch": {"--check"},
         "synod topic ": {"create", "list", "describe", "delete", "alter", "quarantine", "adopt", "purge", "rebalance", "recover", "acl"},
         "synod --servers get --json topic cr": {"create"},
         "synod --servers = get to": {"topic"},

@@ -96,6 +96,13 @@ TEST_F(CliTest, HelpNamesExitCodesAndEveryVerbHasExamples) {
   }
 }
 
+TEST_F(CliTest, MigrateNeedsOneModeAndAServerThatCanMirror) {
+  EXPECT_EQ(Synod({"migrate", "--check"}), 2);
+  EXPECT_EQ(Synod({"migrate", "--status", "--replace"}), 2);
+  EXPECT_EQ(Synod({"migrate", "--status"}), 1);
+  EXPECT_THAT(err_, HasSubstr("cannot mirror ZooKeeper; upgrade"));
+}
+
 TEST_F(CliTest, WithoutAQuorumItExitsWithThreeAndNamesTheServers) {
   for (auto& server : servers_) server->Refuse({grpc::StatusCode::UNAVAILABLE, "no leader is known"});
   EXPECT_EQ(Synod({"--timeout", "300ms", "set", "/a", "x"}), 3);

@@ -1,0 +1,67 @@
+"""A `synod migrate` process that runs beside a test."""
+import json
+import os
+import signal
+import subprocess
+import tempfile
+
+from zookeepers import BIN, DEADLINE_SECONDS, TOKEN, check, eventually
+
+
+def migrate(site, *words, **options):
+    """Runs `synod migrate` to its end."""
+    return site.synod("--timeout", DEADLINE_SECONDS, "migrate", *words, admin=True, **options)
+
+
+def mirror_status(site):
+    return json.loads(migrate(site, "--status", "--json").stdout)
+
+
+class Mirror:
+    """Use it in a `with`, which kills the process."""
+
+    def __init__(self, site, source, *words):
+        descriptor, self._log = tempfile.mkstemp(prefix="mirror-", dir=site.path)
+        servers = ",".join(server.address for server in site.coordinators.values())
+        command = [os.path.join(BIN, "synod"), "--servers", servers, "--auth", f"digest:{TOKEN}", "--timeout", "30", "--json",
+                   "migrate", "--from-zookeeper", source, "--report-every", "100ms", *words]
+        self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=descriptor, stderr=descriptor)
+        os.close(descriptor)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.wait()
+
+    def events(self):
+        with open(self._log, encoding="utf-8") as file:
+            return [json.loads(line) for line in file if line.startswith("{") and line.endswith("\n")]
+
+    def messages(self):
+        """The notices, and the error that it ended with."""
+        return "\n".join(event["message"] for event in self.events() if "message" in event)
+
+    def wait_until(self, condition, what):
+        """Returns the first progress report, looking only at the latest each time, that meets the condition."""
+        def met():
+            check(self.process.poll() is None, f"the mirror has exited with {self.process.returncode}:\n{self.messages()}")
+            reports = [event for event in self.events() if event.get("event") == "progress"]
+            return reports[-1] if reports and condition(reports[-1]) else None
+        try:
+            return eventually(met, what, 2 * DEADLINE_SECONDS)
+        except AssertionError as error:
+            raise AssertionError(f"{error}\n{self.messages()}\n{self.events()[-1:]}") from None
+
+    def wait_for(self, ensemble):
+        """Until Synod has all that ZooKeeper has committed by now."""
+        zxid = int(eventually(lambda: ensemble.leader().srvr().get("Zxid"), "ZooKeeper's zxid", DEADLINE_SECONDS), 16)
+        return self.wait_until(lambda report: report["state"] == "mirroring" and report["zxid"] >= zxid, f"the mirror has zxid {zxid:#x}")
+
+    def exits(self, code, text, after=None):
+        if after is not None:
+            self.process.send_signal(signal.Signals(after))
+        self.process.wait(2 * DEADLINE_SECONDS)
+        check(self.process.returncode == code and text in self.messages(),
+              f"the mirror exited with {self.process.returncode}, not with {code} and {text!r}:\n{self.messages()}")
