@@ -37,7 +37,8 @@ constexpr OperationGroup kOperationTable[] = {
     {Channel::kGrpcRequest, Requirement::kNone, "authenticate close_session"},
     {Channel::kGrpcRequest, Requirement::kIdentity,
      "create delete set_data check multi set_acl delete_tree txn exists get_data get_children get_acl list multi_read "
-     "get_ephemerals count_descendants sync add_watch remove_watch check_watch who_am_i raise_sequence jump_zxid"},
+     "get_ephemerals count_descendants sync add_watch remove_watch check_watch who_am_i raise_sequence jump_zxid "
+     "set_stat raise_zxid"},
 
     {Channel::kHttpRoute, Requirement::kNone, "/live /ready /metrics /status"},
     {Channel::kHttpRoute, Requirement::kOperator, "/log/level /slow"},

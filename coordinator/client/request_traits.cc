@@ -138,6 +138,9 @@ void VisitTexts(v1::Request* request, Visit visit) {
       return VisitPath(request->mutable_check_watch(), visit);
     case v1::Request::kRaiseSequence:
       return VisitPath(request->mutable_raise_sequence(), visit);
+    case v1::Request::kSetStat:
+      return VisitPath(request->mutable_set_stat(), visit);
+    case v1::Request::kRaiseZxid:
     case v1::Request::kJumpZxid:
     case v1::Request::kWhoAmI:
     case v1::Request::kCloseSession:
@@ -171,6 +174,8 @@ bool IsWrite(v1::Request::OperationCase operation) {
     case v1::Request::kAuthenticate:
     case v1::Request::kRaiseSequence:
     case v1::Request::kJumpZxid:
+    case v1::Request::kSetStat:
+    case v1::Request::kRaiseZxid:
       return true;
     case v1::Request::kExists:
     case v1::Request::kGetData:

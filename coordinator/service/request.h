@@ -40,8 +40,10 @@ using statemachine::NodeData;
 using statemachine::OnExisting;
 using statemachine::OpResult;
 using statemachine::RaiseSequenceOp;
+using statemachine::RaiseZxidOp;
 using statemachine::SetAclOp;
 using statemachine::SetDataOp;
+using statemachine::SetStatOp;
 using statemachine::TreeOp;
 using statemachine::TxnOp;
 using statemachine::WantedAcl;
@@ -223,9 +225,10 @@ struct Unintelligible {
   size_t Bytes() const { return 0; }
 };
 
-using Operation = ExtendedVariant<TreeOp, MultiOp, TxnOp, Authenticate, CloseSession, Exists, GetData, GetChildren,
-                                  GetAcl, List, MultiRead, GetEphemerals, CountDescendants, WhoAmI, Sync, AddWatch,
-                                  RemoveWatch, CheckWatch, SetWatches, Unintelligible, RaiseSequenceOp, JumpZxidOp>;
+using Operation =
+    ExtendedVariant<TreeOp, MultiOp, TxnOp, Authenticate, CloseSession, Exists, GetData, GetChildren, GetAcl, List,
+                    MultiRead, GetEphemerals, CountDescendants, WhoAmI, Sync, AddWatch, RemoveWatch, CheckWatch,
+                    SetWatches, Unintelligible, RaiseSequenceOp, JumpZxidOp, SetStatOp, RaiseZxidOp>;
 
 // An operation that goes into the log as it is.
 template <typename Op>

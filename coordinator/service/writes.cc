@@ -148,15 +148,19 @@ struct Refuser {
   std::optional<Error> operator()(const Unintelligible& op) const {
     return op.error == Error::kOk ? Error::kBadArguments : op.error;
   }
-  std::optional<Error> operator()(const RaiseSequenceOp& op) const {
-    if (statemachine::IsTooLarge(op.path)) return Error::kTooLarge;
-    return tree::IsValidPath(op.path) ? std::nullopt : std::optional(Error::kBadArguments);
-  }
+  std::optional<Error> operator()(const RaiseSequenceOp& op) const { return OfPath(op.path); }
+  std::optional<Error> operator()(const SetStatOp& op) const { return OfPath(op.path); }
+  std::optional<Error> operator()(const RaiseZxidOp&) const { return std::nullopt; }
   std::optional<Error> operator()(const JumpZxidOp&) const { return std::nullopt; }
   std::optional<Error> operator()(const CloseSession&) const { return std::nullopt; }
   template <NonWriteOperation Op>
   std::optional<Error> operator()(const Op&) const {
     return std::nullopt;
+  }
+
+  static std::optional<Error> OfPath(const std::string& path) {
+    if (statemachine::IsTooLarge(path)) return Error::kTooLarge;
+    return tree::IsValidPath(path) ? std::nullopt : std::optional(Error::kBadArguments);
   }
 };
 
@@ -189,6 +193,8 @@ struct ByteCounter {
   size_t operator()(const TxnOp& op) const { return Held(op.compares) + Held(op.then_ops) + Held(op.else_ops); }
   size_t operator()(const RaiseSequenceOp& op) const { return op.path.size(); }
   size_t operator()(const JumpZxidOp&) const { return 0; }
+  size_t operator()(const SetStatOp& op) const { return op.path.size(); }
+  size_t operator()(const RaiseZxidOp&) const { return 0; }
   size_t operator()(const CloseSession&) const { return 0; }
   template <typename Op>
   size_t operator()(const Op& op) const {
@@ -256,7 +262,7 @@ std::string Explain(Limit limit) {
                           " operations or 1 MiB of ACLs needs state-machine version ", statemachine::kLargeMultiVersion,
                           ", which is enabled once every server is upgraded and connected to the leader; upgrade or "
                           "start the remaining servers, or split the multi. The same holds for raise_sequence and "
-                          "jump_zxid, which need version 3");
+                          "jump_zxid, which need version 3, and for set_stat and raise_zxid, which need version 5");
     case Limit::kExternalAclVersion:
       return absl::StrCat("an ACL with an x509 or sasl identity needs state-machine version ",
                           statemachine::kExternalAclVersion,

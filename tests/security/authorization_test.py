@@ -71,7 +71,7 @@ RPCS = {
     "Backup.ReadLog": (ADMIN, {"archiver_id": 1, "ensemble_id": 1}, "FAILED_PRECONDITION"),
 }
 
-WRITES = "create delete set_data check multi set_acl delete_tree txn raise_sequence jump_zxid"
+WRITES = "create delete set_data check multi set_acl delete_tree txn raise_sequence jump_zxid set_stat raise_zxid"
 READS = (
     "exists get_data get_children get_acl list multi_read get_ephemerals count_descendants sync add_watch remove_watch check_watch who_am_i"
 )

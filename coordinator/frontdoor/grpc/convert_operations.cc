@@ -52,6 +52,10 @@ service::SetDataOp Take(v1::SetData* in) { return {TakePath(in), TakeData(in), i
 service::CheckOp Take(v1::Check* in) { return {TakePath(in), in->version()}; }
 service::SetAclOp Take(v1::SetAcl* in) { return {TakePath(in), TakeAcl(in), in->version()}; }
 service::DeleteTreeOp Take(v1::DeleteTree* in) { return {TakePath(in), in->version(), in->max_nodes(), in->partial()}; }
+service::SetStatOp Take(v1::SetStat* in) {
+  return {TakePath(in),   in->ctime_ms(),      in->mtime_ms(),       in->version(),
+          in->aversion(), in->next_sequence(), Zxid(in->if_mzxid()), in->keep_higher_sequence()};
+}
 
 bool Take(v1::MultiOperation* in, std::vector<service::TreeOp>* out) {
   switch (in->operation_case()) {
@@ -225,6 +229,10 @@ Operation OperationFromProto(v1::Request* in, bool write) {
       return service::RaiseSequenceOp{TakePath(in->mutable_raise_sequence()), in->raise_sequence().next()};
     case v1::Request::kJumpZxid:
       return service::JumpZxidOp{};
+    case v1::Request::kSetStat:
+      return Take(in->mutable_set_stat());
+    case v1::Request::kRaiseZxid:
+      return service::RaiseZxidOp{Zxid(in->raise_zxid().above())};
     case v1::Request::kAuthenticate:
       return TakeAuthenticate(in->mutable_authenticate());
     case v1::Request::kExists:

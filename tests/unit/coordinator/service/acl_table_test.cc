@@ -113,6 +113,14 @@ std::vector<Row> RowsFor<JumpZxidOp>() {  // "/" is open here; statemachine/rest
   return {{"jump zxid", JumpZxidOp{}, {}}};
 }
 template <>
+std::vector<Row> RowsFor<SetStatOp>() {
+  return {{"set stat", SetStatOp{"/p/n", 1, 2, 3, 4, 50, Zxid(0), false}, {kOnNode(kAdmin)}}};
+}
+template <>
+std::vector<Row> RowsFor<RaiseZxidOp>() {  // as JumpZxidOp
+  return {{"raise zxid", RaiseZxidOp{Zxid(1000)}, {}}};
+}
+template <>
 std::vector<Row> RowsFor<MultiOp>() {
   return {{"multi of nothing", MultiOp{}, {}},
           {"multi of two", MultiOp{{Set("/p/n", "x"), Create("/p/new")}}, {{kWrite, kCreate}}},
