@@ -33,6 +33,8 @@ constexpr OperationGroup kOperationTable[] = {
     {Channel::kGrpcMethod, Requirement::kOperator, "synod.v1.Ensemble.Transfer synod.v1.Ensemble.Snapshot"},
     {Channel::kGrpcMethod, Requirement::kAdministrator,
      "synod.v1.Backup.Begin synod.v1.Backup.ReadChunk synod.v1.Backup.Finish synod.v1.Backup.ReadLog"},
+    {Channel::kGrpcMethod, Requirement::kAdministrator,
+     "synod.v1.Migration.Begin synod.v1.Migration.Apply synod.v1.Migration.Finish synod.v1.Migration.Describe"},
 
     {Channel::kGrpcRequest, Requirement::kNone, "authenticate close_session"},
     {Channel::kGrpcRequest, Requirement::kIdentity,

@@ -93,6 +93,7 @@ int Status(Environment& env) {
   std::set<std::string> lineages;
   size_t ready = 0;
   size_t refusing = 0;
+  size_t migrating = 0;  // ready, but closed to clients
   uint64_t damaged = 0;
   std::string notes;  // below the table
   std::string membership;
@@ -110,6 +111,7 @@ int Status(Environment& env) {
     if (!s.not_serving_reason().empty()) {
       notes += addresses[i] + " serves no clients: " + Printable(s.not_serving_reason()) + "\n";
       ++refusing;
+      migrating += s.ready() ? 1 : 0;
     }
     ready += s.ready() ? 1 : 0;
     damaged += s.damaged_records();
@@ -130,7 +132,8 @@ int Status(Environment& env) {
   if (!membership.empty()) env.io.out << membership << "; see `synod ensemble members`.\n";
   if (damaged > 0) env.io.out << damaged << " damaged log records wait for repair from other servers.\n";
   if (ready > 0) {
-    env.io.out << "The ensemble serves";
+    env.io.out << (migrating == ready ? "The ensemble is closed to clients until the migration has finished"
+                                      : "The ensemble serves");
     if (leaders.size() == 1) env.io.out << "; server " << *leaders.begin() << " leads";
     env.io.out << "; " << ready << " of " << addresses.size() << " servers ready." << std::endl;
     return kExitOk;

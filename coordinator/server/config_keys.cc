@@ -213,6 +213,7 @@ void AddEnsemble(RawConfig* raw, Setters* setters) {
       {"electionTimeoutMin", Millis(&c.election_timeout_min, 50, 60000)},
       {"electionTimeoutMax", Millis(&c.election_timeout_max, 50, 120000)},
       {"formWithoutPeers", FormWithoutPeers(raw)},
+      {"awaitMigration", Boolean(&c.await_migration)},
       {"ensembleId", LineageId(&c.lineage)},
       {"quorumListenOnAllIPs", Boolean(&raw->listen_on_all)},
       {"sslQuorum", Boolean(&c.peer_tls.ssl_quorum)},

@@ -132,6 +132,9 @@ absl::Status Doors::OpenGrpc(const ServerConfig& config) {
   door.address = HostPort(config.client_address, grpc_port());
   door.listen = false;
   door.backups = deps_.backups;
+  door.acl_schemes = {"world", "ip", "digest"};
+  if (deps_.tls.client != nullptr) door.acl_schemes.emplace_back("x509");
+  if (config.sasl.mechanism.server != nullptr) door.acl_schemes.emplace_back("sasl");
   door.policy = config.policy;
   door.handshake_timeout = config.sessionless_timeout;
   door.unsent_bytes_max = std::max<size_t>(door.unsent_bytes_max, 16 * size_t{config.max_data_bytes});

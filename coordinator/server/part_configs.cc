@@ -64,6 +64,7 @@ service::ServiceConfig ServiceConfigOf(const ServerConfig& config) {
   out.removals_per_minute = config.removals_per_minute;
   out.settings = SettingsOf(config);
   out.reconfig_enabled = config.reconfig_enabled;
+  out.await_migration = config.await_migration;
   out.standalone_enabled = config.standalone_enabled;
   return out;
 }

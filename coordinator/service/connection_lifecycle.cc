@@ -78,6 +78,12 @@ void ConnectionLifecycle::OnDisconnected(ConnectionId id, bool by_peer) {
 
 void ConnectionLifecycle::Close(ClientConnection& connection, CloseReason reason, std::string_view message) {
   if (connection.closed()) return;
+  // Z4: a client gives its session up for these reasons, and the session may be alive on the source.
+  std::string migration;
+  if ((reason == CloseReason::kSessionExpired || reason == CloseReason::kAuthFailed) && deps_.migration.closed()) {
+    reason = CloseReason::kNoQuorum;
+    message = migration = deps_.migration.Reason();
+  }
   if (message.empty()) message = CloseReasonName(reason);
   ++deps_.metrics.counters().connections_closed[static_cast<size_t>(reason)];
   LogClose(connection, reason, message);
@@ -90,8 +96,8 @@ void ConnectionLifecycle::Close(ClientConnection& connection, CloseReason reason
   connection.client().OnClose(reason, message);
 }
 
-void ConnectionLifecycle::CloseAll(CloseReason reason) {
-  deps_.connections.ForEach([&](ClientConnection& connection) { Close(connection, reason); });
+void ConnectionLifecycle::CloseAll(CloseReason reason, std::string_view message) {
+  deps_.connections.ForEach([&](ClientConnection& connection) { Close(connection, reason, message); });
 }
 
 void ConnectionLifecycle::CloseReadOnlySessions() {

@@ -7,6 +7,7 @@
 #include "coordinator/service/connection_table.h"
 #include "coordinator/service/flow_control.h"
 #include "coordinator/service/leader_channel.h"
+#include "coordinator/service/migration_gate.h"
 #include "coordinator/service/session_watches.h"
 
 namespace synod::service {
@@ -26,6 +27,7 @@ class ConnectionLifecycle {
     LeaderChannel& leader;
     SessionWatches& watches;
     Auditor& auditor;
+    const MigrationGate& migration;
   };
   explicit ConnectionLifecycle(const Dependencies& deps) : deps_(deps) {}
 
@@ -35,7 +37,7 @@ class ConnectionLifecycle {
 
   // Tells the listener; an empty `message` stands for the name of the reason. Does nothing if already closed.
   void Close(ClientConnection& connection, CloseReason reason, std::string_view message = {});
-  void CloseAll(CloseReason reason);
+  void CloseAll(CloseReason reason, std::string_view message = {});
   void CloseReadOnlySessions();
 
  private:

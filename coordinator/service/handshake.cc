@@ -38,6 +38,10 @@ void Handshake::Connect(ConnectionId id, ConnectRequest request) {
   if (!deps_.leader.refusal().empty()) {
     return deps_.lifecycle.Close(*connection, CloseReason::kNoQuorum, deps_.leader.refusal());
   }
+  const bool hold = deps_.migration.closed();
+  if (hold && !MayHold(*connection)) {
+    return deps_.lifecycle.Close(*connection, CloseReason::kNoQuorum, deps_.migration.Reason());
+  }
   std::optional<access::IdentitySet> identities = IdentitiesOf(request.credentials, connection->options().address);
   if (!identities) {
     ++deps_.metrics.counters().auth_failed;
@@ -48,10 +52,40 @@ void Handshake::Connect(ConnectionId id, ConnectRequest request) {
   request.disconnect_grace = std::clamp(request.disconnect_grace, absl::ZeroDuration(), request.timeout);
   // The client has also seen the state at the cursor of each of its watches.
   for (const WatchSet& set : request.rearm) request.last_zxid = std::max(request.last_zxid, set.since.zxid);
-  const Zxid seen = request.last_zxid;
   connection->BeginHandshake({deps_.host.clock->Monotonic(), std::move(request), *std::move(identities)});
-  if (seen > deps_.state.last_zxid()) return catching_up_.Add(id, seen);
-  RequestSession(*connection);
+  if (hold) return held_.push_back(id);
+  CatchUp(*connection);
+}
+
+// ZooKeeper's Java client sleeps for up to a second after each failed attempt, which would lengthen the cut-over.
+bool Handshake::MayHold(const ClientConnection& connection) const {
+  return deps_.migration.phase() == MigrationPhase::kFinishing && !connection.options().numbers_own_writes &&
+         held_.size() < deps_.config.cut_over_handshakes_max;
+}
+
+// A client gives each server of its connect string an equal share of its session timeout. A sixth is that share with
+// three servers of each ensemble, and it leaves time to return to the source if the cut-over is abandoned.
+void Handshake::ResumeHeld(absl::Duration now) {
+  for (ConnectionId id : std::exchange(held_, {})) {
+    ClientConnection* connection = deps_.connections.Find(id);
+    if (connection == nullptr) continue;
+    PendingSession& pending = connection->pending();
+    if (!deps_.migration.closed()) {
+      pending.since = now;
+      CatchUp(*connection);
+    } else if (MayHold(*connection) &&
+               now - pending.since < std::min(deps_.config.cut_over_hold_max, pending.request.timeout / 6)) {
+      held_.push_back(id);
+    } else {
+      deps_.lifecycle.Close(*connection, CloseReason::kNoQuorum, deps_.migration.Reason());
+    }
+  }
+}
+
+void Handshake::CatchUp(ClientConnection& connection) {
+  const Zxid seen = connection.pending().request.last_zxid;
+  if (seen > deps_.state.last_zxid()) return catching_up_.Add(connection.id(), seen);
+  RequestSession(connection);
 }
 
 void Handshake::ResumeCatchingUp(absl::Duration now) {
@@ -99,7 +133,8 @@ void Handshake::Attach(ClientConnection& connection) {
   if (stored == nullptr) {
     // This server may just not have applied the session's creation yet. Only a read barrier rules that out.
     const bool looked_up = connection.if_step<PendingSession::LookingUp>() != nullptr;
-    if (!looked_up && !IsLocalSession(pending.request.session)) return LookUp(connection);
+    const bool local = IsLocalSession(pending.request.session) && deps_.quorum.read_only();
+    if (!looked_up && !local) return LookUp(connection);
     return deps_.lifecycle.Close(connection, CloseReason::kSessionExpired);
   }
   if (!SameSecret(pending.request.password, stored->password())) return RejectPassword(connection);

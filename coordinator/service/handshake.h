@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "coordinator/service/catch_up_list.h"
@@ -29,6 +30,7 @@ class Handshake {
     ConnectionLifecycle& lifecycle;
     WatchRestorer& restorer;
     Auditor& auditor;
+    const MigrationGate& migration;
   };
   explicit Handshake(const Dependencies& deps) : deps_(deps) {}
 
@@ -40,6 +42,8 @@ class Handshake {
   bool CaughtUpWithAClient() const { return catching_up_.AnyReached(deps_.state.last_zxid()); }
   // Continues the connections for which this server has caught up, and closes those that have waited too long.
   void ResumeCatchingUp(absl::Duration now);
+  // Z4: continues the connections that wait for a cut-over if it has ended, and closes those that may wait no longer.
+  void ResumeHeld(absl::Duration now);
 
   // These are for a connection that has no session yet.
   void SendUnsentGrant(ClientConnection& connection);
@@ -48,6 +52,8 @@ class Handshake {
   void CheckTimeouts(ClientConnection& connection, absl::Duration now);
 
  private:
+  bool MayHold(const ClientConnection& connection) const;
+  void CatchUp(ClientConnection& connection);
   void RequestSession(ClientConnection& connection);
   void Create(ClientConnection& connection);
   void Attach(ClientConnection& connection);
@@ -62,6 +68,7 @@ class Handshake {
 
   const Dependencies deps_;
   CatchUpList<ConnectionId> catching_up_;
+  std::vector<ConnectionId> held_;  // their step is CatchingUp, but they are not in catching_up_
 };
 
 }  // namespace synod::service

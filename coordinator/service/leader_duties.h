@@ -37,6 +37,10 @@ class LeaderDuties {
 
   // Proposes what is due. `log_clock_us`: the leader's (L5).
   void Run(uint64_t log_clock_us, absl::Duration now, Propose propose);
+  // The part of Run that leaves sessions and znodes alone (Z4).
+  void RunSettingsOnly(Propose propose) {
+    if (active() && settings_due_) RunSettings(propose);
+  }
   // Every command that nobody waits for: the answer to a proposal, maybe. Goes on with a closing session at once.
   void OnApplied(const statemachine::Command& command, const statemachine::Outcome& outcome, absl::Duration now,
                  Propose propose);

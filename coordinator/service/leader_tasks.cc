@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "coordinator/base/log.h"
+#include "coordinator/service/founding_gate.h"
 #include "coordinator/statemachine/command_codec.h"
 
 namespace synod::service {
@@ -19,8 +20,19 @@ void LeaderTasks::Update(absl::Duration now) {
   duties_.Update(deps_.leader.node().LeadingAndCaughtUp(), deps_.leader.node().term(), now);
 }
 
+// Z4: nothing expires while the clients are kept out, and every session gets its full timeout when the ensemble opens.
+bool LeaderTasks::Suspended() const {
+  return deps_.migration.mirroring() || !deps_.state.Setting(FoundingGate::kSetting).value_or("").empty();
+}
+
 void LeaderTasks::UpdateExpirer(absl::Duration now) {
-  expirer_.Update(deps_.leader.node().LeadingAndCaughtUp(), deps_.leader.node().term(), deps_.state.sessions(), now);
+  const bool expires = deps_.leader.node().LeadingAndCaughtUp() && !Suspended();
+  expirer_.Update(expires, deps_.leader.node().term(), deps_.state.sessions(), now);
+}
+
+void LeaderTasks::StartOver(absl::Duration now) {
+  duties_.Update(/*leading_and_caught_up=*/false, deps_.leader.node().term(), now);
+  Restart(now);
 }
 
 void LeaderTasks::Restart(absl::Duration now) {
@@ -30,6 +42,7 @@ void LeaderTasks::Restart(absl::Duration now) {
 
 void LeaderTasks::Run(absl::Duration now) {
   ExpireSessions(now);
+  if (Suspended()) return duties_.RunSettingsOnly(Proposer());
   duties_.Run(deps_.leader.node().LogClockUs(), now, Proposer());
 }
 

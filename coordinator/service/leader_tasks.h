@@ -9,6 +9,7 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/service/leader_channel.h"
 #include "coordinator/service/leader_duties.h"
+#include "coordinator/service/migration_gate.h"
 #include "coordinator/service/session_expirer.h"
 
 namespace synod::service {
@@ -24,6 +25,7 @@ class LeaderTasks {
     const statemachine::StateMachine& state;
     ServiceMetrics& metrics;
     LeaderChannel& leader;
+    const MigrationGate& migration;
   };
   explicit LeaderTasks(const Dependencies& deps);
 
@@ -31,6 +33,8 @@ class LeaderTasks {
   void Update(absl::Duration now);
   // The same after the leader became available; also drops the expiries that were decided before.
   void Restart(absl::Duration now);
+  // For when mirroring begins or ends: forgets what it knew of sessions and znodes.
+  void StartOver(absl::Duration now);
   // Proposes what is due. Call every ServiceConfig::expiry_tick.
   void Run(absl::Duration now);
   void OnReport(ServerId from, LivenessReport report);
@@ -49,6 +53,7 @@ class LeaderTasks {
   }
 
  private:
+  bool Suspended() const;
   void UpdateExpirer(absl::Duration now);
   void ExpireSessions(absl::Duration now);
   void LogExpiry(SessionId session) const;

@@ -25,9 +25,10 @@ void GetSessions(ByteReader* in, std::vector<OwnedSession>* sessions) {
   for (uint64_t i = 0; i < count; ++i) {
     uint64_t delta = in->Varint();
     uint64_t generation = in->Varint();
-    if (delta == 0 || delta > static_cast<uint64_t>(INT64_MAX) - id) return in->Fail();
-    id += delta;
-    sessions->push_back({SessionId(static_cast<int64_t>(id)), OwnerGeneration(generation)});
+    id += delta;  // modulo 2^64: the id of a session that came from ZooKeeper may be negative
+    const SessionId session(static_cast<int64_t>(id));
+    if (id == 0 || (i > 0 && session <= sessions->back().session)) return in->Fail();
+    sessions->push_back({session, OwnerGeneration(generation)});
   }
 }
 

@@ -5,11 +5,13 @@
 #include <string>
 #include <utility>
 
+#include "coordinator/base/log.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/service/admin_operations.h"
 #include "coordinator/service/apply_dispatcher.h"
 #include "coordinator/service/auditor.h"
 #include "coordinator/service/liveness_exchange.h"
+#include "coordinator/service/mirror_calls.h"
 #include "coordinator/service/random_number.h"
 #include "coordinator/service/roster_changes.h"
 #include "coordinator/service/roster_status.h"
@@ -50,6 +52,7 @@ struct Service::Impl {
   void Sweep(absl::Duration now);
   void DisconnectAfterRemoval(absl::Duration now);
   void UpdateRefusal(const node::NodeStatus& status);
+  void FollowMigration();
   void AnnounceRoster(const node::NodeStatus& status);
   void OnLeaderLost(absl::Duration now);
   void OnReadTurn(const ReadScheduler::Reader& reader);
@@ -62,6 +65,8 @@ struct Service::Impl {
   TaskScope scope;  // of the timers and read barriers of all parts; cancelled by Stop
 
   ServiceMetrics metrics{config.slow_operation, host.on_slow_operation};
+  MigrationGate migration{{config, state}};
+  MigrationPhase migration_phase = MigrationPhase::kNone;  // as FollowMigration last saw it
   ConnectionTable connections;
   Liveness liveness{LivenessOptions(config, incarnation)};
   FlowControl flow{{config, metrics, connections, liveness}};
@@ -70,7 +75,8 @@ struct Service::Impl {
   QuorumMonitor quorum{{config, state, leader}};
   WatchStreams streams{StreamOptions(config), host.loop, &clock, &state, &metrics.counters()};
   SessionWatches watches{{config, state, metrics, connections, streams}};
-  ConnectionLifecycle lifecycle{{config, host, metrics, connections, liveness, flow, leader, watches, auditor}};
+  ConnectionLifecycle lifecycle{
+      {config, host, metrics, connections, liveness, flow, leader, watches, auditor, migration}};
   WriteEncoder encoder{{config, state, metrics}};
   ReadTurns turns{{config, host, scope}, [this](const ReadScheduler::Reader& reader) { OnReadTurn(reader); }};
   SessionResponder responder{{state, metrics, quorum, watches, lifecycle, turns, auditor}};
@@ -78,10 +84,10 @@ struct Service::Impl {
   SessionPipeline pipeline{
       {config, clock, state, metrics, connections, liveness, flow, leader, lifecycle, turns, responder, writer}};
   WatchRestorer restorer{{*host.loop, state, scope, metrics, connections, watches, lifecycle, turns, pipeline}};
-  Handshake handshake{
-      {config, host, state, metrics, connections, liveness, flow, leader, quorum, lifecycle, restorer, auditor}};
-  UnaryCalls calls{{config, clock, state, metrics, flow, leader, quorum, encoder, turns, auditor}};
-  LeaderTasks leader_tasks{{config, clock, state, metrics, leader}};
+  Handshake handshake{{config, host, state, metrics, connections, liveness, flow, leader, quorum, lifecycle, restorer,
+                       auditor, migration}};
+  UnaryCalls calls{{config, clock, state, metrics, flow, leader, quorum, encoder, turns, auditor, migration}};
+  LeaderTasks leader_tasks{{config, clock, state, metrics, leader, migration}};
   LivenessExchange exchange{{clock, connections, liveness, leader, lifecycle, pipeline, leader_tasks}};
   ConnectionDispatcher all_connections{{connections, leader, pipeline, handshake}};
   ApplyDispatcher applied{{clock, state, metrics, connections, liveness, leader, streams, watches, lifecycle, pipeline,
@@ -89,10 +95,11 @@ struct Service::Impl {
   FoundingGate founding;
   AdminOperations admin{{clock, scope, leader}};
   RosterChanges roster_changes{{config, clock, state, connections, leader, host, scope}};
+  MirrorCalls mirror_calls{{config, clock, state, leader, migration}};
   Zxid roster_announced;  // its revision
   std::optional<absl::Duration> removal_grace_end;
-  StatusReporter reporter{
-      {clock, state, metrics, connections, liveness, flow, leader, quorum, streams, watches, leader_tasks, founding}};
+  StatusReporter reporter{{clock, state, metrics, connections, liveness, flow, leader, quorum, streams, watches,
+                           leader_tasks, founding, migration}};
 };
 
 void Service::Impl::ScheduleTick(absl::Duration last_expiry, absl::Duration last_sweep) {
@@ -120,11 +127,13 @@ void Service::Impl::Sweep(absl::Duration now) {
   exchange.CloseUnacknowledged(now);
   all_connections.CheckTimeouts(now);
   handshake.ResumeCatchingUp(now);
+  handshake.ResumeHeld(now);
   calls.ResumeCatchingUp(now);
   calls.CheckTimeouts(now);
   quorum.Probe(now);
   admin.CheckTimeouts(now);
   roster_changes.Sweep(now);
+  mirror_calls.Sweep(now);
   if (!leader.node().LeadingAndCaughtUp()) return;
   if (std::optional<std::string> command = founding.TakeCommand(now)) leader.Submit(*std::move(command));
 }
@@ -162,6 +171,26 @@ void Service::Impl::DisconnectAfterRemoval(absl::Duration now) {
   if (over) removal_grace_end.reset();
 }
 
+// Z4. Called after every change of the state, before any client hears of it.
+void Service::Impl::FollowMigration() {
+  const MigrationPhase phase = migration.phase();
+  if (phase == migration_phase || !leader.running()) return;
+  const MigrationPhase before = std::exchange(migration_phase, phase);
+  const absl::Duration now = clock.Monotonic();
+  leader_tasks.StartOver(now);
+  if (migration.closed()) SLOG_INFO("not serving clients: {}", migration.Reason());
+  if (phase == MigrationPhase::kFinished && before != MigrationPhase::kNone)
+    SLOG_INFO("the migration from ZooKeeper has finished; serving clients");
+  // A snapshot may cover the whole migration, which has replaced all that the clients of this server know.
+  if (before == MigrationPhase::kNone) {
+    const std::string reason = migration.closed() ? migration.Reason() : "the ensemble was migrated; connect again";
+    lifecycle.CloseAll(CloseReason::kNoQuorum, reason);
+    streams.EndAll(WatchEnd::kNoQuorum);
+    calls.FailAll(reason);
+  }
+  host.loop->Post(scope.Bind([this] { handshake.ResumeHeld(clock.Monotonic()); }));
+}
+
 void Service::Impl::AnnounceRoster(const node::NodeStatus& status) {
   const Zxid revision = status.roster.state.revision;
   if (std::exchange(roster_announced, revision) == revision || !host.on_roster) return;
@@ -171,6 +200,7 @@ void Service::Impl::AnnounceRoster(const node::NodeStatus& status) {
 void Service::Impl::OnLeaderLost(absl::Duration now) {
   leader.MarkUnavailable(now);
   calls.OnLeaderChanged(now);
+  mirror_calls.FailSubmitted("the leader changed");
 }
 
 void Service::Impl::OnReadTurn(const ReadScheduler::Reader& reader) {
@@ -189,6 +219,7 @@ void Service::Start(NodePort* node) {
   const absl::Duration now = impl_->clock.Monotonic();
   impl_->leader.Start(node, now);
   impl_->UpdateRefusal(node->Status());
+  impl_->FollowMigration();
   impl_->ScheduleTick(now, now);
 }
 
@@ -200,6 +231,7 @@ void Service::Stop() {
   impl_->streams.EndAll(WatchEnd::kShutdown);
   impl_->admin.FailAllForShutdown();
   impl_->roster_changes.FailAllForShutdown();
+  impl_->mirror_calls.FailAllForShutdown();
   impl_->scope.Cancel();
 }
 
@@ -226,7 +258,8 @@ void Service::Call(CallRequest call, CallDone done) { impl_->calls.Start(std::mo
 
 WatchStreamId Service::OpenWatch(WatchStream* stream, WatchStreamRequest request) {
   const bool running = impl_->leader.running();
-  if (running && impl_->leader.refusal().empty()) return impl_->streams.Open(stream, std::move(request));
+  if (running && impl_->leader.refusal().empty() && !impl_->migration.closed())
+    return impl_->streams.Open(stream, std::move(request));
   stream->OnEnd(running ? WatchEnd::kNoQuorum : WatchEnd::kShutdown, {});
   return WatchStreamId(0);
 }
@@ -244,6 +277,10 @@ RosterStatus Service::Roster() const {
 }
 void Service::Reconfigure(ReconfigureRequest request, absl::AnyInvocable<void(ReconfigureResult)> done) {
   impl_->roster_changes.Start(std::move(request), std::move(done));
+}
+void Service::Mirror(std::optional<statemachine::Operation> operation,
+                     absl::AnyInvocable<void(absl::StatusOr<MirrorDescription>)> done) {
+  impl_->mirror_calls.Start(std::move(operation), std::move(done));
 }
 DigestStatus Service::Digest() const { return impl_->reporter.Digest(); }
 std::vector<SessionStatus> Service::Sessions() const { return impl_->reporter.Sessions(); }
@@ -287,6 +324,8 @@ void Service::OnResubmit() {
   impl_->all_connections.OnLeaderAvailable(now);
   impl_->calls.OnLeaderAvailable();
   impl_->roster_changes.OnLeaderAvailable();
+  impl_->mirror_calls.FailSubmitted("the connection to the leader changed");
+  impl_->mirror_calls.Sweep(now);
   impl_->calls.CheckTimeouts(now);  // retries the failed read barriers
   impl_->leader.ReportLiveness(now);
   impl_->quorum.Probe(now);
@@ -309,9 +348,11 @@ void Service::OnQueueDrained() {
 
 void Service::OnCommand(const statemachine::Command& command, const statemachine::Outcome& outcome,
                         const std::vector<tree::Event>& events) {
+  impl_->FollowMigration();
   impl_->auditor.OnCommand(command, outcome, events);
   impl_->applied.OnCommand(command, outcome, events);
   impl_->roster_changes.OnCommand(command, outcome);
+  impl_->mirror_calls.OnCommand(command, outcome);
 }
 void Service::OnSessionGranted(const statemachine::SessionGrant& grant, uint64_t connection) {
   impl_->applied.OnSessionGranted(grant, ConnectionId(connection));
@@ -323,9 +364,11 @@ void Service::OnSessionEnded(SessionId session, bool expired) {
   impl_->applied.OnSessionEnded(session, expired);
 }
 void Service::OnInstalled() {
+  impl_->FollowMigration();
   impl_->auditor.OnInstalled();
   impl_->applied.OnInstalled();
   impl_->roster_changes.OnSnapshotInstalled();
+  impl_->mirror_calls.FailSubmitted("this server caught up from a snapshot");
 }
 
 }  // namespace synod::service

@@ -61,6 +61,9 @@ ServerStatus StatusReporter::Status() const {
   out.roster_changing = status.roster.state.changing();
   out.removed = status.removed;
   out.ready = out.refusal.empty() && !status.writes_stopped && deps_.quorum.Confirmed(deps_.clock.Monotonic());
+  // Z4: such a server stays ready, so that it can be restarted in turn and is routed to the moment the ensemble opens.
+  if (out.refusal.empty()) out.refusal = deps_.migration.Reason();
+  out.migration = deps_.migration.Status();
   out.commit = status.core.commit;
   out.applied = status.applied;
   out.last = status.core.last;

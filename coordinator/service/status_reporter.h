@@ -27,6 +27,7 @@ class StatusReporter {
     const SessionWatches& watches;
     const LeaderTasks& leader_tasks;
     const FoundingGate& founding;
+    const MigrationGate& migration;
   };
   explicit StatusReporter(const Dependencies& deps) : deps_(deps) {}
 

@@ -30,6 +30,7 @@ void UnaryCalls::Start(CallRequest&& request, CallDone done) {
   call.since = deps_.clock.Monotonic();
   if (!deps_.leader.running()) return Fail(call, ErrorCode::kNoQuorum, "the server is starting or shutting down");
   if (!deps_.leader.refusal().empty()) return Fail(call, ErrorCode::kNoQuorum, deps_.leader.refusal());
+  if (deps_.migration.closed()) return Fail(call, ErrorCode::kNoQuorum, deps_.migration.Reason());
   if (calls_.size() > deps_.config.max_unary_calls || deps_.flow.over_budget()) {
     SLOG_WARN_LIMITED("refused a unary call: {} calls are in progress (limit {}) and unanswered requests hold {} bytes",
                       calls_.size() - 1, deps_.config.max_unary_calls, deps_.flow.outstanding_bytes());
@@ -190,8 +191,8 @@ void UnaryCalls::FailOnDeadline(Call& call) {
   }
 }
 
-void UnaryCalls::FailAllForShutdown() {
-  while (!calls_.empty()) Fail(*calls_.begin()->second, ErrorCode::kNoQuorum, "the server is shutting down");
+void UnaryCalls::FailAll(std::string_view message) {
+  while (!calls_.empty()) Fail(*calls_.begin()->second, ErrorCode::kNoQuorum, message);
 }
 
 void UnaryCalls::Fail(Call& call, ErrorCode error, std::string_view message) {

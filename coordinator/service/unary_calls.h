@@ -12,6 +12,7 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/service/auditor.h"
 #include "coordinator/service/catch_up_list.h"
+#include "coordinator/service/migration_gate.h"
 #include "coordinator/service/quorum_monitor.h"
 #include "coordinator/service/read_turns.h"
 #include "coordinator/service/write_encoder.h"
@@ -33,6 +34,7 @@ class UnaryCalls {
     WriteEncoder& encoder;
     ReadTurns& turns;
     Auditor& auditor;
+    const MigrationGate& migration;
   };
   explicit UnaryCalls(const Dependencies& deps) : deps_(deps) {}
 
@@ -52,7 +54,8 @@ class UnaryCalls {
   void OnSnapshotInstalled();
   // Fails the calls that are past their deadline and retries failed read barriers.
   void CheckTimeouts(absl::Duration now);
-  void FailAllForShutdown();
+  void FailAll(std::string_view message);
+  void FailAllForShutdown() { FailAll("the server is shutting down"); }
 
   // Visits every call.
   uint64_t SumBytes() const;

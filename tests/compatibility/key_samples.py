@@ -20,7 +20,7 @@ znode.container.maxPerMinute=10000 watchWindowMb=16 memoryLimitMb=1000 diskReser
 preAllocSize=1024 logCacheMb=4 logRetainMb=64 DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4= skipACL=no
 enforceQuota=true extendedTypesEnabled=true logLevel=warn logFormat=text logFile=@DIR@/messages slowOperationMs=500
 sslQuorum=false portUnification=false
-ensembleId=0123456789abcdef audit.enable=true audit.file=@DIR@/audit
+ensembleId=0123456789abcdef awaitMigration=false audit.enable=true audit.file=@DIR@/audit
 """, """
 dataDir=@DIR@ clientPort=12700 clientPortAddress=127.0.0.1 grpcPort=12701 diskReserveMb=1 preAllocSize=1024
 dynamicConfigFile=@DIR@/dynamic adminPort=12704 connectionMaxTokens=100 connectionTokenFillTime=1 connectionTokenFillCount=1

@@ -69,6 +69,10 @@ RPCS = {
     "Backup.ReadChunk": (ADMIN, {"backup_id": 1}, "NOT_FOUND"),
     "Backup.Finish": (ADMIN, {"backup_id": 1}, "NOT_FOUND"),
     "Backup.ReadLog": (ADMIN, {"archiver_id": 1, "ensemble_id": 1}, "FAILED_PRECONDITION"),
+    "Migration.Begin": (ADMIN, {}, "INVALID_ARGUMENT"),
+    "Migration.Apply": (ADMIN, {}, "INVALID_ARGUMENT"),
+    "Migration.Finish": (ADMIN, {}, "INVALID_ARGUMENT"),
+    "Migration.Describe": (ADMIN, {}, "OK"),
 }
 
 WRITES = "create delete set_data check multi set_acl delete_tree txn raise_sequence jump_zxid set_stat raise_zxid"

@@ -13,6 +13,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/frontdoor/admin/metrics.h"
 #include "coordinator/frontdoor/admin/recent_latency.h"
@@ -138,6 +139,11 @@ class AdminPages {
     std::optional<View> view = Look(loop);
     if (!view) return JsonResponse(503, Json{{"ready", false}, {"reason", http::kLoopNotResponding}});
     const service::ServerStatus& status = view->status;
+    if (status.ready && !status.refusal.empty()) {
+      return JsonResponse(
+          200,
+          Json{{"ready", true}, {"leader_id", ServerNumber(status.leader)}, {"closed_to_clients", status.refusal}});
+    }
     if (status.ready) return JsonResponse(200, Json{{"ready", true}, {"leader_id", ServerNumber(status.leader)}});
     if (!status.refusal.empty()) return JsonResponse(503, Json{{"ready", false}, {"reason", status.refusal}});
     const char* const reason = status.leader.value() == 0
@@ -160,6 +166,9 @@ class AdminPages {
                              {"leader", member.leader},
                              {"connected", member.connected}});
     }
+    Json migration{{"phase", service::MigrationPhaseName(s.migration.phase)},
+                   {"source", Printable(s.migration.source)},
+                   {"zxid", s.migration.zxid ? Json(s.migration.zxid->value()) : Json()}};
     return JsonResponse(200, Json{{"server_id", ServerNumber(s.server)},
                                   {"role", s.role},
                                   {"term", s.term.value()},
@@ -188,6 +197,7 @@ class AdminPages {
                                   {"version", process.version},
                                   {"uptime_ms", process.uptime_ms},
                                   {"resident_bytes", process.resident_bytes},
+                                  {"migration", std::move(migration)},
                                   {"members", std::move(members)}});
   }
 

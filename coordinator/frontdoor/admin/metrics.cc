@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/http/prometheus_text.h"
 #include "coordinator/http/tls_metrics.h"
@@ -53,6 +54,11 @@ void OwnNames(const service::ServerStatus& status, const service::ServiceStats& 
       .Add(status.waiting_to_serve ? 1 : 0);
   out->Gauge("synod_fence_wait_remaining_seconds", "Time that a restored ensemble still waits before it serves")
       .Add(absl::ToDoubleSeconds(status.fence_wait_remaining));
+  out->Gauge("synod_migration_phase", "Always 1; the labels are the phase and the source of a live migration")
+      .Add(1, {{"phase", std::string(service::MigrationPhaseName(status.migration.phase))},
+               {"source", Printable(status.migration.source)}});
+  out->Gauge("synod_migration_zxid", "ZooKeeper's zxid at which the mirrored state is exact; -1 if there is none")
+      .Add(status.migration.zxid.value_or(Zxid(-1)).value());
   out->Gauge("synod_leader_id", "ID of the leader; 0 if unknown").Add(ServerNumber(status.leader));
   out->Gauge("synod_leader_known", "1 if a leader is known").Add(status.leader != ServerId(0) ? 1 : 0);
   out->Gauge("synod_term", "Current Raft term").Add(status.term.value());

@@ -74,6 +74,7 @@ struct Look {
 void AddState(const Look& look, std::string_view mode, List* out) {
   out->Text("version", look.facts.version);
   out->Text("server_state", mode);
+  if (!look.status.refusal.empty()) out->Text("closed_to_clients", look.status.refusal);
   if (!look.ensemble()) return;
   std::string_view peer = mode == "leader" ? "leading" : mode == "observer" ? "observing" : "following";
   out->Text("peer_state", absl::StrCat(std::string(peer), " - broadcast"));

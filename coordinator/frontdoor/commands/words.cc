@@ -128,7 +128,7 @@ std::string Envi(const CommandContext& context) {
 
 std::string Isro(const CommandContext& context) {
   service::ServerStatus status = context.service->Status();
-  return !Serving(status) ? "null" : status.read_only ? "ro" : "rw";
+  return !Serving(status) || !status.refusal.empty() ? "null" : status.read_only ? "ro" : "rw";
 }
 
 std::string Mntr(const CommandContext& context) {
@@ -173,6 +173,7 @@ std::string Server(const CommandContext& context, bool with_clients) {
     Sizes sizes = ProposalSizes(stats);
     absl::StrAppendFormat(&text, "Proposal sizes last/min/max: %d/%d/%d\n", sizes.last, sizes.min, sizes.max);
   }
+  if (!status.refusal.empty()) absl::StrAppend(&text, "Closed to clients: ", status.refusal, "\n");
   return text;
 }
 

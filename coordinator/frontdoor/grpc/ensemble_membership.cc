@@ -1,5 +1,6 @@
 // The methods of EnsembleService that show and change the membership.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/frontdoor/grpc/convert.h"
 #include "coordinator/frontdoor/grpc/ensemble_service.h"
+#include "coordinator/frontdoor/grpc/status_map.h"
 #include "coordinator/roster/roster.h"
 #include "coordinator/service/credentials.h"
 
@@ -101,6 +103,12 @@ grpc::ServerUnaryReactor* EnsembleService::Members(grpc::CallbackServerContext* 
       reactor->Finish(grpc::Status::OK);
     };
     if (!linearizable) return answer();
+    if (service_->Status().migration.phase != service::MigrationPhase::kNone) {  // Call may be refused (Z4)
+      return service_->Mirror(std::nullopt, [reactor, answer](const absl::StatusOr<service::MirrorDescription>& read) {
+        if (read.ok()) return answer();
+        reactor->Finish(ToStatus(read.status()));
+      });
+    }
     service::CallRequest barrier;
     barrier.request.operation = service::Sync{"/"};
     service_->Call(std::move(barrier), [reactor, answer](const service::Reply& synced) {

@@ -15,6 +15,7 @@
 #include "coordinator/frontdoor/grpc/backup_service.h"
 #include "coordinator/frontdoor/grpc/coordination_service.h"
 #include "coordinator/frontdoor/grpc/ensemble_service.h"
+#include "coordinator/frontdoor/grpc/migration_service.h"
 #include "coordinator/service/credentials.h"
 
 namespace synod::frontdoor {
@@ -50,7 +51,8 @@ class GrpcServerImpl final : public GrpcServer {
                      config.handshake_timeout},
         backup_(loop, config.backups, &authorizer_),
         coordination_(&environment_),
-        ensemble_(loop, service, std::move(process), config.address, &authorizer_) {}
+        ensemble_(loop, service, std::move(process), config.address, &authorizer_),
+        migration_(loop, service, &authorizer_, config.acl_schemes) {}
 
   absl::Status Bind(const GrpcServerConfig& config) {
     QuietLibraries();
@@ -74,6 +76,7 @@ class GrpcServerImpl final : public GrpcServer {
                                static_cast<int>(absl::ToInt64Milliseconds(config.handshake_timeout)));
     builder.RegisterService(&coordination_);
     builder.RegisterService(&ensemble_);
+    builder.RegisterService(&migration_);
     if (config.backups != nullptr) builder.RegisterService(&backup_);
     server_ = builder.BuildAndStart();
     if (server_ == nullptr || (config.listen && port_ == 0))
@@ -133,6 +136,7 @@ class GrpcServerImpl final : public GrpcServer {
   BackupService backup_;
   CoordinationService coordination_;
   EnsembleService ensemble_;
+  MigrationService migration_;
   int port_ = 0;
   bool stopped_ = false;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;

@@ -83,7 +83,8 @@ grpc::Status ToStatus(service::WatchEnd reason) {
               "this server has reached its limit of Watch streams; try another server"};
     case service::WatchEnd::kNoQuorum:
       return {grpc::StatusCode::UNAVAILABLE,
-              "this server has no quorum; resume from the last cursor on another server"};
+              "this server has no quorum or serves no clients (see `synod ensemble status`); resume from the last "
+              "cursor on another server"};
     case service::WatchEnd::kResume:
       return {grpc::StatusCode::UNAVAILABLE, "the server installed a snapshot; resume from the last cursor"};
     case service::WatchEnd::kShutdown:

@@ -143,7 +143,11 @@ TEST(Liveness, DisconnectIsReportedUntilAcknowledgedAndToNewLeaders) {
 }
 
 TEST(LivenessCodec, RoundTripsAndRejectsDamage) {
-  LivenessReport report{77, 300, {{kX, kG}, {kY, OwnerGeneration(1)}, {SessionId(INT64_MAX), kG}}, {{kY, kG}}};
+  LivenessReport report{
+      77,
+      300,
+      {{SessionId(INT64_MIN), kG}, {SessionId(-5), kG}, {kX, kG}, {kY, OwnerGeneration(1)}, {SessionId(INT64_MAX), kG}},
+      {{kY, kG}}};
   std::string bytes = EncodeReport(report);
   LivenessReport back = *DecodeReport(bytes);
   EXPECT_EQ(back.heard, report.heard);
