@@ -132,4 +132,5 @@ class Cluster:
 
 def check_load(result):
     """`result` is that of stop_load."""
-    check(result["acknowledged"] > 0 and not any(result[key] for key in ("missing", "duplicates", "reordered", "errors")), f"the load: {result}")
+    faults = [key for key in ("missing", "duplicates", "reordered", "errors") if result[key]]
+    check(result["acknowledged"] > 0 and not faults, f"the load: {result}")

@@ -49,8 +49,8 @@ def documented_properties(old, new):
 
 def numbered(name, numbers, partitions):
     """Records whose partition does not follow from their key, with binary, repeated and null headers."""
-    return [[n % partitions, f"key-{n % 7}", f"{name}-{n}", NOW_MS - 3_600_000 + n, [["trace", f"\0\xff{n}"], ["trace", ""], ["flag", None]]]
-            for n in numbers]
+    return [[n % partitions, f"key-{n % 7}", f"{name}-{n}", NOW_MS - 3_600_000 + n,
+             [["trace", f"\0\xff{n}"], ["trace", ""], ["flag", None]]] for n in numbers]
 
 
 def fill(kafka):
@@ -99,7 +99,7 @@ def resume(cluster, group, topic, seen):
     values = [record[2] for record in seen + cluster.consume(topic=topic, group=group)]
     equal({record[2] for record in cluster.consume(topic=topic)} - set(values), set(), f"records that {group} has lost")
     duplicates = len(values) - len(set(values))
-    print(f"group {group}: {len(seen)} records before the move, {len(set(values)) - len(seen)} after it, {duplicates} duplicates", flush=True)
+    print(f"group {group}: {len(seen)} records before the move, {len(set(values)) - len(seen)} after, {duplicates} duplicates", flush=True)
     return duplicates
 
 
@@ -124,7 +124,8 @@ def follow_changes(kafka, synod, brokers):
 
 
 def move_to_synod(site, kafka, synod, brokers):
-    seen = {"billing": kafka.consume(topic="orders", group="billing", limit=2500), "ledger": kafka.consume(topic="payments", group="ledger")}
+    seen = {"billing": kafka.consume(topic="orders", group="billing", limit=2500),
+            "ledger": kafka.consume(topic="payments", group="ledger")}
     equal({record[2].split("-")[0] for record in seen["ledger"]}, {"commit"})
     kafka.start_load(topic="live", group="tail")
     before = set(kafka.topics())
