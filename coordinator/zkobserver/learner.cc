@@ -260,12 +260,22 @@ absl::Status Learner::OnUpToDate() {
 absl::Status Learner::OnPing(int64_t zxid) {
   // The leader expects the ACK of NEWLEADER before anything else.
   if (!acknowledged_) return absl::OkStatus();
-  SYNOD_RETURN_IF_ERROR(stream_.Write(EncodePacket(PacketType::kPing, zxid, ping_answer_)));
+  SYNOD_RETURN_IF_ERROR(SendPing(zxid));
   if (attached_) history_.leader_zxid = std::max(history_.leader_zxid, zxid);
   for (const uint64_t request : std::exchange(awaiting_ping_, {})) {
     SYNOD_RETURN_IF_ERROR(deliver_(Synced{request, zxid}, 0));
   }
   return absl::OkStatus();
+}
+
+// In several packets if need be: the leader drops a learner that sends more than jute.maxbuffer in one.
+absl::Status Learner::SendPing(int64_t zxid) {
+  constexpr size_t kPieceBytes = 4096 * (sizeof(int64_t) + sizeof(int32_t));
+  std::string packets;
+  for (size_t at = 0; at == 0 || at < ping_answer_.size(); at += kPieceBytes) {
+    packets += EncodePacket(PacketType::kPing, zxid, std::string_view(ping_answer_).substr(at, kPieceBytes));
+  }
+  return stream_.Write(packets);
 }
 
 absl::Status Learner::OnSync() {
@@ -286,7 +296,7 @@ absl::Status Learner::KeepAlive(const zkdata::Image::Sessions& sessions) {
   ping_answer_.clear();
   for (const auto& [id, timeout_ms] : sessions) ping_answer_ += Long(id) + Int(timeout_ms);
   if (!attached_ || sessions.empty()) return absl::OkStatus();
-  return stream_.Write(EncodePacket(PacketType::kPing, history_.leader_zxid, ping_answer_));
+  return SendPing(history_.leader_zxid);
 }
 
 }  // namespace synod::zkobserver

@@ -91,6 +91,7 @@ class Learner {
   absl::Status OnConfiguration(std::string_view text);
   absl::Status OnUpToDate();
   absl::Status OnPing(int64_t zxid);
+  absl::Status SendPing(int64_t zxid);
   absl::Status OnSync();
   absl::Status Fatal(absl::Status status);
   SourceServer IdentifyLeader() const;

@@ -6,11 +6,13 @@
 
 namespace synod::zkobserver {
 
-VotePoll::VotePoll(const std::vector<SourceServer>& servers, const tls::Context* tls) : votes_(servers.size()) {
+VotePoll::VotePoll(const std::vector<SourceServer>& servers, uint16_t SourceServer::*port, bool ask,
+                   const tls::Context* tls)
+    : votes_(servers.size()) {
   threads_.reserve(servers.size());
   for (size_t i = 0; i < servers.size(); ++i) {
-    threads_.emplace_back([this, server = servers[i], tls, i] {
-      const Vote vote = Ask(server, tls, i);
+    threads_.emplace_back([this, server = servers[i], port, ask, tls, i] {
+      const Vote vote = Poll(server.host, server.*port, ask, tls, i);
       const std::lock_guard lock(mutex_);
       votes_[i] = vote;
       ++finished_;
@@ -30,14 +32,19 @@ std::vector<Vote> VotePoll::Await(absl::Duration timeout) {
   return votes_;
 }
 
-Vote VotePoll::Ask(const SourceServer& server, const tls::Context* tls, size_t index) {
-  const auto connected = Socket::Connect(server.host, server.election_port, absl::InfiniteDuration(), &waker_);
+Vote VotePoll::Poll(const std::string& host, uint16_t port, bool ask, const tls::Context* tls, size_t index) {
+  const auto connected = Socket::Connect(host, port, absl::InfiniteDuration(), &waker_);
   if (!connected.ok()) {
     return {absl::IsUnavailable(connected.status()) ? Vote::State::kUnreachable : Vote::State::kClosed};
   }
   {
     const std::lock_guard lock(mutex_);
     votes_[index].state = Vote::State::kSilent;
+  }
+  Socket& socket = **connected;
+  if (!ask) {
+    char byte = 0;
+    return {socket.Read(&byte, 1).ok() ? Vote::State::kSilent : Vote::State::kClosed};
   }
   // The id must be above the server's, or it hangs up and calls back. It is new each time, because a server first
   // repeats its last message to an id that it knows.
@@ -46,7 +53,6 @@ Vote VotePoll::Ask(const SourceServer& server, const tls::Context* tls, size_t i
   const std::string notification = Int(kObserving) + Long(-1) + Long(-1) + Long(0) + Long(0) + Int(1);
   // Length, state, leader, zxid, election round, epoch.
   char answer[4 + 4 + 4 * 8];
-  Socket& socket = **connected;
   if (!socket.StartTls(tls).ok() ||
       !socket.Write(Long(id) + Int(static_cast<int32_t>(notification.size())) + notification).ok() ||
       !socket.Read(answer, sizeof answer).ok()) {

@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <mutex>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -35,7 +36,11 @@ struct Vote {
 class VotePoll {
  public:
   // `tls` may be null, and outlives this.
-  VotePoll(const std::vector<SourceServer>& servers, const tls::Context* tls);
+  VotePoll(const std::vector<SourceServer>& servers, const tls::Context* tls)
+      : VotePoll(servers, &SourceServer::election_port, true, tls) {}
+  // Only connects to `port`: kSilent means that a process, running or frozen, listens there.
+  VotePoll(const std::vector<SourceServer>& servers, uint16_t SourceServer::*port)
+      : VotePoll(servers, port, false, nullptr) {}
   ~VotePoll();
   VotePoll(const VotePoll&) = delete;
 
@@ -43,7 +48,8 @@ class VotePoll {
   std::vector<Vote> Await(absl::Duration timeout);
 
  private:
-  Vote Ask(const SourceServer& server, const tls::Context* tls, size_t index);
+  VotePoll(const std::vector<SourceServer>& servers, uint16_t SourceServer::*port, bool ask, const tls::Context* tls);
+  Vote Poll(const std::string& host, uint16_t port, bool ask, const tls::Context* tls, size_t index);
 
   Waker waker_;
   std::mutex mutex_;
