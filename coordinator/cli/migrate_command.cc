@@ -1,4 +1,4 @@
-// migrate --from-zookeeper SOURCE, migrate --check, migrate --status.
+// migrate --from-zookeeper SOURCE, migrate --check, migrate --status, migrate --finish.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -12,10 +12,12 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/migrate_check.h"
+#include "coordinator/cli/migrate_finish.h"
 #include "coordinator/cli/migrate_run.h"
 #include "coordinator/cli/migrate_source.h"
 #include "coordinator/cli/migrate_target.h"
 #include "coordinator/cli/operation_text.h"
+#include "coordinator/mirror/history.h"
 #include "coordinator/zkdata/txn.h"
 
 namespace synod::cli {
@@ -31,6 +33,10 @@ struct MigrateOptions {
   bool replace = false;
   int64_t observer_id = zkobserver::kDefaultObserverId;
   std::string report_every = "10s";
+  bool finish = false;
+  bool from_files = false;
+  std::string hook_timeout = "60s";
+  FinishOptions cutover;
 };
 
 int PrintMirrorStatus(Environment& env, const v1::MirrorState& state) {
@@ -66,8 +72,22 @@ int PrintMirrorStatus(Environment& env, const v1::MirrorState& state) {
   return kExitOk;
 }
 
-int RunMigrate(Environment& env, const MigrateOptions& options) {
-  if (options.source.empty() && !options.status)
+// Completes `options->cutover`. Returns what is wrong, or "".
+std::string CheckFinishOptions(const Environment& env, MigrateOptions* options) {
+  FinishOptions& cutover = options->cutover;
+  const std::optional<absl::Duration> timeout = ParseTime(options->hook_timeout);
+  if (!timeout) return "--hook-timeout: " + NotATime(options->hook_timeout);
+  cutover.hook.timeout = *timeout;
+  if (!cutover.log_dirs.empty() && cutover.log_dirs.size() != cutover.data_dirs.size())
+    return "give --zookeeper-log-dir once for each DIR, in the same order";
+  if (options->finish && !options->from_files && cutover.hook.program.empty() && !env.io.in_is_terminal)
+    return "--finish needs a terminal to ask for its steps, or --hook PROGRAM to run them";
+  return "";
+}
+
+int RunMigrate(Environment& env, MigrateOptions options) {
+  if (const std::string wrong = CheckFinishOptions(env, &options); !wrong.empty()) return env.UsageError(wrong);
+  if (options.source.empty() && !options.status && !options.finish)
     return env.UsageError("migrate needs --from-zookeeper with ZooKeeper's addresses or its zoo.cfg, or --status");
   if (options.observer_id < kMinObserverId) {
     return env.UsageError(
@@ -90,6 +110,11 @@ int RunMigrate(Environment& env, const MigrateOptions& options) {
   const absl::StatusOr<v1::DescribeMirrorReply> described = target.Describe();
   if (!described.ok()) return fail(described.status());
   if (options.status) return PrintMirrorStatus(env, described->state());
+  if (options.source.empty()) options.source = described->state().source();
+  if (options.from_files)
+    return RunFinishFromFiles(env, options.source, *described, target, interrupts, options.cutover);
+  if (const absl::Status usable = mirror::CheckTarget(*described); options.finish && !usable.ok()) return fail(usable);
+  if (options.source.empty()) return env.Refuse("this ensemble mirrors nothing; run `synod migrate --from-zookeeper`");
 
   const absl::StatusOr<MigrateSource> source = ResolveSource(options.source, env.settings.timeout);
   if (absl::IsInvalidArgument(source.status()))
@@ -112,6 +137,7 @@ int RunMigrate(Environment& env, const MigrateOptions& options) {
   MigrateRun run(&env, std::move(mirroring), &target, LimitsOf(*described), *report_every, &interrupts);
   run.Report(FindLocalSessions(*source, env.settings.timeout));
   absl::Status status = run.mirror().Start();
+  if (status.ok() && options.finish) return RunFinish(env, run, options.cutover);
   while (status.ok()) status = run.Step(absl::Milliseconds(100));
   return run.Fail(status);
 }
@@ -136,6 +162,23 @@ void AddMigrate(CLI::App& app, Environment& env, Run& run) {
                                 zkobserver::kDefaultObserverId, ")"));
   verb->add_option("--report-every", options->report_every,
                    "TIME between progress lines when the output is not a terminal (default 10s)");
+  CLI::Option* finish =
+      verb->add_flag("--finish", options->finish, "Cut over: stop ZooKeeper and open Synod to clients")
+          ->excludes(check, status);
+  CLI::Option* hook = verb->add_option("--hook", options->cutover.hook.program,
+                                       "PROGRAM that does the steps of the cut-over; default: ask at the terminal")
+                          ->needs(finish);
+  verb->add_option("--hook-timeout", options->hook_timeout, "TIME that one step of the hook may take (default 60s)")
+      ->needs(hook);
+  verb->add_option("--assume-stopped", options->cutover.assumed_stopped,
+                   "Id of a ZooKeeper server that is stopped and stays so; repeatable")
+      ->needs(finish);
+  CLI::Option* files = verb->add_flag("--from-files", options->from_files,
+                                      "Take the last commits from the DIRs of a majority of the stopped servers")
+                           ->needs(finish);
+  files->needs(verb->add_option("DIR", options->cutover.data_dirs, "A ZooKeeper server's dataDir")->needs(files));
+  verb->add_option("--zookeeper-log-dir", options->cutover.log_dirs, "The dataLogDir of each DIR, in the same order")
+      ->needs(files);
   verb->footer(
       "Attaches to ZooKeeper's leader as an observer and copies every commit until it is interrupted. The Synod\n"
       "ensemble must be empty, and is closed to clients until the cut-over. Run it again to continue. It needs an\n"
@@ -143,6 +186,7 @@ void AddMigrate(CLI::App& app, Environment& env, Run& run) {
       "Examples:\n"
       "  synod migrate --check --from-zookeeper zk1:2181,zk2:2181,zk3:2181 --auth-file admin.auth\n"
       "  synod migrate --from-zookeeper /etc/zookeeper/conf/zoo.cfg --auth-file admin.auth\n"
+      "  synod migrate --finish --hook ./cutover.sh --auth-file admin.auth\n"
       "  synod migrate --status --auth-file admin.auth");
   verb->callback([options, &env, &run] { run = [options, &env] { return RunMigrate(env, *options); }; });
 }
