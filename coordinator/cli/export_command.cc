@@ -1,4 +1,5 @@
 #include <condition_variable>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -12,7 +13,9 @@
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/import_counters.h"
 #include "coordinator/cli/progress.h"
+#include "coordinator/cli/pruner.h"
 #include "coordinator/cli/subtree.h"
+#include "coordinator/cli/zookeeper_counters.h"
 #include "coordinator/cli/zookeeper_peer.h"
 
 namespace synod::cli {
@@ -95,6 +98,7 @@ struct ExportOptions {
   std::string zookeeper;  // hosts; "": lines on the standard output
   std::vector<std::string> zookeeper_auth;
   client::OnExisting on_existing = client::OnExisting::kFail;
+  bool mirror = false;
 };
 
 class Exporter {
@@ -109,6 +113,8 @@ class Exporter {
   client::Error Flush();
   client::Error Deliver(const std::vector<ExportNode>& nodes);
   WalkStep Take(WalkedNode& node);
+  // Says what was copied, deletes what --mirror asks for, and raises the sequence counters.
+  int FinishPeer();
   int Finish();
 
   Environment& env_;
@@ -122,7 +128,10 @@ class Exporter {
   int64_t first_zxid_ = 0;
   std::optional<client::Stat> childless_;  // see AskChildlessStat
   absl::Status peer_failed_;
+  int refusal_ = kExitOk;  // the exit code of pruner_, after its message
   ZooKeeperPeer::Written written_;
+  std::map<std::string, uint32_t> sequences_;  // for the peer: the counters that are not 0
+  std::optional<Pruner> pruner_;               // with --mirror
   Witness witness_;
   std::vector<WalkedNode> batch_;
   client::Error failed_;  // with the path
@@ -175,12 +184,15 @@ client::Error Exporter::Deliver(const std::vector<ExportNode>& nodes) {
     return {};
   }
   for (const ExportNode& node : nodes) {
+    if (node.next_sequence != 0) sequences_[node.path] = node.next_sequence;
+    if (pruner_.has_value()) pruner_->Keep(node.path, node.next_sequence);
     if (!IsMasked(node.acl)) continue;
     peer_failed_ = absl::PermissionDeniedError(absl::StrCat(
         node.path,
         ": the digest hashes in its ACL are masked; use --auth with an identity that has ADMIN permission on it"));
   }
-  if (peer_failed_.ok()) {
+  if (pruner_.has_value()) refusal_ = pruner_->CheckSource(*peer_);
+  if (peer_failed_.ok() && refusal_ == kExitOk) {
     auto written = peer_->Write(nodes, o_.on_existing);
     if (written.ok()) {
       written_.created += written->created;
@@ -190,7 +202,7 @@ client::Error Exporter::Deliver(const std::vector<ExportNode>& nodes) {
     }
     peer_failed_ = written.status();
   }
-  return {client::ErrorCode::kInternal, client::Effect::kNotDone, ""};  // said by peer_failed_
+  return {client::ErrorCode::kInternal, client::Effect::kNotDone, ""};  // said by peer_failed_ or refusal_
 }
 
 WalkStep Exporter::Take(WalkedNode& node) {
@@ -213,6 +225,20 @@ WalkStep Exporter::Take(WalkedNode& node) {
   return failed_.ok() ? WalkStep::kGoOn : WalkStep::kStop;
 }
 
+int Exporter::FinishPeer() {
+  env_.io.out << "Copied " << env_.Shown(root_) << " into " << o_.zookeeper << ": " << Grouped(written_.created)
+              << " created, " << Grouped(written_.kept) << " kept, " << Grouped(written_.set) << " set" << std::endl;
+  if (pruner_.has_value()) {
+    if (const absl::Status synced = peer_->Sync(); !synced.ok()) return env_.Fail(synced);
+    if (const int code = pruner_->Prune(*peer_); code != kExitOk) return code;
+    pruner_->Print();
+  }
+  const auto warnings = RaiseZooKeeperSequences(*peer_, sequences_);
+  if (!warnings.ok()) return env_.Fail(warnings.status());
+  for (const std::string& warning : *warnings) env_.Notice("warning: " + warning);
+  return kExitOk;
+}
+
 int Exporter::Finish() {
   if (local_) {
     auto now = client_.CountDescendants(root_, strength_);
@@ -227,9 +253,8 @@ int Exporter::Finish() {
   progress_->Wipe();
   if (peer_ == nullptr) {
     env_.io.out << ExportText(end_) << std::endl;
-  } else {
-    env_.io.out << "Copied " << env_.Shown(root_) << " into " << o_.zookeeper << ": " << Grouped(written_.created)
-                << " created, " << Grouped(written_.kept) << " kept, " << Grouped(written_.set) << " set" << std::endl;
+  } else if (const int code = FinishPeer(); code != kExitOk) {
+    return code;
   }
   if (end_.ephemerals > 0) env_.Notice(absl::StrCat(end_.ephemerals, " ephemeral znodes were skipped"));
   if (local_) env_.Notice("the export was read without a quorum, so acknowledged writes may be missing");
@@ -238,13 +263,21 @@ int Exporter::Finish() {
                              " during the export, so the export is not a point-in-time copy; znodes that did not "
                              "change are exact"));
   }
-  if (end_.masked == 0) return kExitOk;
+  if (end_.masked == 0) return pruner_.has_value() ? pruner_->Verdict() : kExitOk;
   return env_.Refuse(absl::StrCat("the ACLs of ", end_.masked,
                                   " znodes have masked digest hashes and cannot be imported; export again with --auth "
                                   "and an identity that has ADMIN permission on them"));
 }
 
 int Exporter::Run() {
+  if (o_.mirror) {
+    const std::string chroot = ZooKeeperChroot(o_.zookeeper);
+    if (peer_ == nullptr) return env_.UsageError("--mirror needs the servers of --to-zookeeper");
+    if (IsInSystemSubtree(chroot, root_)) return env_.UsageError(kMirrorInSystemSubtree);
+    if (local_) return env_.UsageError("--mirror cannot be used with --strength local, which may miss znodes");
+    pruner_.emplace(env_, chroot, root_);
+    if (root_ == "/") pruner_->Spare("/zookeeper");
+  }
   auto below = client_.CountDescendants(root_, strength_);
   if (!below.ok()) return env_.Fail(below.error(), root_);
   first_zxid_ = below->zxid;
@@ -254,16 +287,16 @@ int Exporter::Run() {
                      root_);
   }
   progress_ = std::make_unique<Progress>(env_.ProgressStream(), "export " + root_, below->count + 1);
-  if (peer_ == nullptr) {
-    const EnsembleHistory history = AskEnsembleHistory(env_);
-    if (history.floor != 0) childless_ = AskChildlessStat(env_, strength_);
+  const EnsembleHistory history = AskEnsembleHistory(env_);
+  if (history.floor != 0) childless_ = AskChildlessStat(env_, strength_);
+  if (peer_ == nullptr)
     env_.io.out << ExportText(ExportHead{root_, history.ensemble_id, history.floor, local_}) << "\n";
-  }
   failed_path_ = root_;
   client::Error error = Walk(client_, root_, {strength_, true}, [this](WalkedNode& node) { return Take(node); });
   if (error.ok()) error = failed_;
   if (error.ok()) error = Flush();
   if (error.ok()) return Finish();
+  if (refusal_ != kExitOk) return refusal_;
   progress_->Wipe();
   const int code = peer_failed_.ok() ? env_.Fail(error, failed_path_) : env_.Fail(peer_failed_);
   env_.Notice(peer_ == nullptr ? "the export is incomplete: it has no end line"
@@ -283,23 +316,29 @@ void AddExport(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("--zookeeper-auth", o->zookeeper_auth,
                    "Authenticate to ZooKeeper with SCHEME:CREDENTIAL; repeatable")
       ->needs(zookeeper);
-  verb->add_option("--on-existing", o->on_existing,
-                   "What to do if a znode exists: fail (default), keep it, or set its data and ACL")
-      ->needs(zookeeper)
-      ->transform(OneOf<client::OnExisting>({{"fail", client::OnExisting::kFail},
-                                             {"keep", client::OnExisting::kKeep},
-                                             {"set", client::OnExisting::kSet}}));
+  auto* on_existing = verb->add_option("--on-existing", o->on_existing,
+                                       "What to do if a znode exists: fail (default), keep it, or set its data and ACL")
+                          ->needs(zookeeper)
+                          ->transform(OneOf<client::OnExisting>({{"fail", client::OnExisting::kFail},
+                                                                 {"keep", client::OnExisting::kKeep},
+                                                                 {"set", client::OnExisting::kSet}}));
+  verb->add_flag("--mirror", o->mirror,
+                 "Also delete the persistent znodes below PATH in ZooKeeper that Synod does not have; makes set the "
+                 "default of --on-existing")
+      ->needs(zookeeper);
   verb->footer(
       "The output is a header line, one line per znode (path, data, ACL, mode) with parents first, and an end line "
       "that says\n"
       "whether the export is a point-in-time copy. Ephemeral znodes are counted and skipped.\n"
       "Exporting requires READ permission on every znode, and ADMIN permission to see the digest hashes in ACLs.\n"
       "With --strength local it works without a quorum, and may miss acknowledged writes.\n"
+      "--to-zookeeper also raises sequence counters, by up to 1,000,000 in all. It does not keep versions or times.\n"
       "Examples:\n"
       "  synod export /app > app.jsonl\n"
       "  synod export / | gzip > tree.jsonl.gz\n"
       "  synod export / --to-zookeeper zk1:2181,zk2:2181,zk3:2181");
-  verb->callback([o, &env, &run] {
+  verb->callback([o, on_existing, &env, &run] {
+    if (o->mirror && on_existing->count() == 0) o->on_existing = client::OnExisting::kSet;
     run = [o, &env] {
       std::unique_ptr<ZooKeeperPeer> peer;
       if (!o->zookeeper.empty()) {

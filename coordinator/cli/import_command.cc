@@ -15,6 +15,7 @@
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/node_writer.h"
 #include "coordinator/cli/progress.h"
+#include "coordinator/cli/pruner.h"
 #include "coordinator/cli/zookeeper_import.h"
 
 namespace synod::cli {
@@ -26,7 +27,8 @@ struct ImportOptions {
   client::OnExisting on_existing = client::OnExisting::kFail;
   uint64_t from_line = 0;
   bool no_zxid_jump = false;
-  std::string zookeeper;  // hosts; then the rest but `into` and `on_existing` is not used
+  bool mirror = false;
+  std::string zookeeper;  // hosts; then `file` and `from_line` are not used
   std::vector<std::string> zookeeper_auth;
 };
 
@@ -35,6 +37,7 @@ class Importer {
   Importer(Environment& env, const ImportOptions& o, client::BlockingClient& client, std::istream& in, uint64_t total)
       : env_(env),
         o_(o),
+        client_(client),
         in_(in),
         progress_(env.ProgressStream(), "import", total),
         writer_(&client, o.on_existing),
@@ -44,10 +47,12 @@ class Importer {
  private:
   // Each returns an exit code; kExitOk goes on.
   int TakeLine(const std::string& text);
+  int BeginMirror();
   int TakeNode(ExportNode node);
   int Flush();
   int JumpZxid();
   int RaiseSequences();
+  int Prune();
   int Finish();
   // After Ctrl-C.
   int Stop();
@@ -60,6 +65,7 @@ class Importer {
 
   Environment& env_;
   const ImportOptions& o_;
+  client::BlockingClient& client_;
   std::istream& in_;
   Progress progress_;
   Interrupts interrupts_;
@@ -72,6 +78,7 @@ class Importer {
   uint64_t first_line_ = 0;  // of those that wait in it
   ImportCounters counters_;
   bool jump_considered_ = false;
+  std::optional<Pruner> pruner_;  // with --mirror, once the header was read
 };
 
 std::optional<std::string> Importer::Target(const std::string& path) const {
@@ -116,7 +123,7 @@ int Importer::TakeLine(const std::string& text) {
   if (auto* head = std::get_if<ExportHead>(&*line)) {
     if (head_.has_value()) return Malformed("unexpected second header line");
     head_ = std::move(*head);
-    return kExitOk;
+    return o_.mirror ? BeginMirror() : kExitOk;
   }
   if (!head_.has_value()) return Malformed("the header line is missing: the input is not the output of `synod export`");
   if (const auto* end = std::get_if<ExportEnd>(&*line)) {
@@ -127,12 +134,23 @@ int Importer::TakeLine(const std::string& text) {
   return TakeNode(std::get<ExportNode>(std::move(*line)));
 }
 
+int Importer::BeginMirror() {
+  const std::string root = *Target(head_->root);
+  if (IsInSystemSubtree(env_.Chroot(), root)) return env_.UsageError(kMirrorInSystemSubtree);
+  if (head_->local)
+    return Malformed("the export was read without a quorum and may lack znodes, so --mirror cannot be used with it");
+  pruner_.emplace(env_, env_.Chroot(), root);
+  if (head_->root == "/") pruner_->Spare(*Target("/zookeeper"));  // an export of / leaves it out
+  return kExitOk;
+}
+
 int Importer::TakeNode(ExportNode node) {
   auto target = Target(node.path);
   if (!target.has_value() && line_ < o_.from_line) return kExitOk;
   if (!target.has_value()) return Malformed(node.path + " is outside the exported subtree " + head_->root);
   // Also of the lines before --from-line: counters are raised last. The parent of the root is not part of the export.
   counters_.Add(*target, node.next_sequence, node.path == head_->root);
+  if (pruner_.has_value()) pruner_->Keep(*target, node.next_sequence);
   if (line_ < o_.from_line) return kExitOk;
   NewNode added{*std::move(target), std::move(node.data), std::move(node.acl), node.mode, node.ttl};
   if (writer_.Full(added)) {
@@ -175,6 +193,7 @@ int Importer::RaiseSequences() {
 int Importer::Flush() {
   if (writer_.empty()) return kExitOk;
   if (interrupts_.interrupted()) return Stop();
+  if (const int code = pruner_.has_value() ? pruner_->CheckSource(client_) : kExitOk; code != kExitOk) return code;
   if (const int code = JumpZxid(); code != kExitOk) return code;
   if (std::optional<NodeWriter::Failure> failure = writer_.Flush()) {
     progress_.Wipe();
@@ -184,6 +203,14 @@ int Importer::Flush() {
   }
   progress_.Set(writer_.done());
   return kExitOk;
+}
+
+int Importer::Prune() {
+  if (!pruner_.has_value() || o_.from_line > line_) return kExitOk;
+  progress_.Wipe();
+  if (end_.has_value() && end_->nodes == node_lines_) return pruner_->Prune(client_);
+  env_.Notice("--mirror deleted nothing, because the export is incomplete");
+  return kExitOk;  // Finish refuses it
 }
 
 int Importer::Finish() {
@@ -198,11 +225,16 @@ int Importer::Finish() {
                       {"kept", writer_.kept()},
                       {"set", writer_.set()},
                       {"complete", end_.has_value()}};
+    if (pruner_.has_value()) {
+      json["deleted"] = pruner_->deleted();
+      json["deleted_subtrees"] = pruner_->DeletedSubtrees();
+    }
     if (!counters_.warnings().empty()) json["warnings"] = counters_.warnings();
     env_.io.out << JsonText(json) << std::endl;
   } else {
     env_.io.out << "Imported into " << env_.Shown(into) << ": " << Grouped(writer_.created()) << " created, "
                 << Grouped(writer_.kept()) << " kept, " << Grouped(writer_.set()) << " set" << std::endl;
+    if (pruner_.has_value()) pruner_->Print();
   }
   for (const std::string& warning : counters_.warnings()) env_.Notice("warning: " + warning);
   if (head_->local) env_.Notice("the export was read without a quorum, so acknowledged writes may be missing");
@@ -212,7 +244,7 @@ int Importer::Finish() {
                                     " were found: lines are missing"));
   }
   if (!end_->consistent) env_.Notice("the subtree changed while it was exported, so this is not a point-in-time copy");
-  return kExitOk;
+  return pruner_.has_value() ? pruner_->Verdict() : kExitOk;
 }
 
 int Importer::Run() {
@@ -228,6 +260,7 @@ int Importer::Run() {
   if (const int code = Flush(); code != kExitOk) return code;
   if (!head_.has_value()) return env_.Refuse("nothing to import: the input has no header line");
   if (const int code = RaiseSequences(); code != kExitOk) return code;
+  if (const int code = Prune(); code != kExitOk) return code;
   return Finish();
 }
 
@@ -245,7 +278,8 @@ uint64_t CountLines(std::istream& in) {
 int Import(Environment& env, const ImportOptions& o) {
   if (const std::string problem = o.into.empty() ? "" : PathUsageProblem(o.into); !problem.empty())
     return env.UsageError("--into " + o.into + ": " + problem);
-  if (!o.zookeeper.empty()) return ImportFromZooKeeper(env, {o.zookeeper, o.into, o.on_existing, o.zookeeper_auth});
+  if (!o.zookeeper.empty())
+    return ImportFromZooKeeper(env, {o.zookeeper, o.into, o.on_existing, o.zookeeper_auth, o.mirror, o.no_zxid_jump});
   std::ifstream file;
   if (o.file != "-") {
     file.open(o.file, std::ios::binary);
@@ -267,11 +301,14 @@ void AddImport(CLI::App& app, Environment& env, Run& run) {
       app.add_subcommand("import", "Import the output of `synod export`, or copy a ZooKeeper ensemble's data");
   auto* file = verb->add_option("FILE", o->file, "The export file, or - for standard input (default)");
   verb->add_option("--into", o->into, "Import under this path instead of the original root");
-  verb->add_option("--on-existing", o->on_existing,
-                   "What to do if a znode exists: fail (default), keep it, or set its data and ACL")
-      ->transform(OneOf<client::OnExisting>({{"fail", client::OnExisting::kFail},
-                                             {"keep", client::OnExisting::kKeep},
-                                             {"set", client::OnExisting::kSet}}));
+  auto* on_existing = verb->add_option("--on-existing", o->on_existing,
+                                       "What to do if a znode exists: fail (default), keep it, or set its data and ACL")
+                          ->transform(OneOf<client::OnExisting>({{"fail", client::OnExisting::kFail},
+                                                                 {"keep", client::OnExisting::kKeep},
+                                                                 {"set", client::OnExisting::kSet}}));
+  verb->add_flag("--mirror", o->mirror,
+                 "Also delete the persistent znodes below the target that the source does not have; makes set the "
+                 "default of --on-existing");
   auto* line = verb->add_option("--from-line", o->from_line, "Resume an interrupted import at this line");
   auto* zookeeper =
       verb->add_option("--from-zookeeper", o->zookeeper,
@@ -280,8 +317,7 @@ void AddImport(CLI::App& app, Environment& env, Run& run) {
           ->excludes(line);
   verb->add_flag("--no-zxid-jump", o->no_zxid_jump,
                  "Keep the zxid and the state-machine version, so a rollback stays possible; the fencing tokens of the "
-                 "exporting ensemble may then repeat")
-      ->excludes(zookeeper);
+                 "source may then repeat, and ZooKeeper's versions and times are not kept");
   verb->add_option("--zookeeper-auth", o->zookeeper_auth,
                    "Authenticate to ZooKeeper with SCHEME:CREDENTIAL; repeatable")
       ->needs(zookeeper);
@@ -292,12 +328,18 @@ void AddImport(CLI::App& app, Environment& env, Run& run) {
       "versions, times and zxids are new. For another ensemble's export, zxids first jump above those of that "
       "ensemble,\n"
       "which needs ADMIN permission on / and ends the possibility of a rollback to release e9708d2.\n"
+      "--from-zookeeper also keeps versions, times and quotas, which needs ADMIN permission on each znode and raises\n"
+      "the state-machine version to 5. Container and TTL znodes become persistent, and ephemeral znodes are skipped.\n"
       "If the imported ACLs restrict access, use --auth with an identity that they allow.\n"
       "Examples:\n"
       "  synod import app.jsonl\n"
       "  synod import --into /copy --on-existing keep < app.jsonl\n"
+      "  synod import --mirror app.jsonl\n"
       "  synod import --from-zookeeper zk1:2181,zk2:2181,zk3:2181 --zookeeper-auth digest:super:secret");
-  verb->callback([o, &env, &run] { run = [o, &env] { return Import(env, *o); }; });
+  verb->callback([o, on_existing, &env, &run] {
+    if (o->mirror && on_existing->count() == 0) o->on_existing = client::OnExisting::kSet;
+    run = [o, &env] { return Import(env, *o); };
+  });
 }
 
 }  // namespace synod::cli

@@ -20,12 +20,11 @@
 namespace synod::cli {
 namespace {
 
-// The most that the servers accept in RaiseSequence. A higher suffix is taken for a part of the name.
-constexpr uint32_t kImportedSequenceMax = 2'000'000'000;
 constexpr uint32_t kSetSequenceVersion = 3;
 constexpr uint32_t kSequenceStepsMax = 1'000'000;  // for a whole import
 constexpr uint32_t kSequenceStepsPerMulti = 250;
 constexpr size_t kSequenceWarningsMax = 10;
+constexpr size_t kSetStatsInFlight = 100;
 
 // One more than the sequence number at the end of `path`; 0 if there is none.
 uint32_t NextAfterSuffix(const std::string& path) {
@@ -41,7 +40,35 @@ bool IsRefusal(client::ErrorCode code) {
   using client::ErrorCode;
   return code == ErrorCode::kNoAuth || code == ErrorCode::kBadArguments || code == ErrorCode::kUnimplemented ||
          code == ErrorCode::kTooLarge || code == ErrorCode::kNoNode || code == ErrorCode::kQuotaExceeded ||
-         code == ErrorCode::kNodeExists || code == ErrorCode::kNoChildrenForEphemerals;
+         code == ErrorCode::kNodeExists || code == ErrorCode::kNoChildrenForEphemerals ||
+         code == ErrorCode::kBadVersion;
+}
+
+// nullopt: the server did not answer.
+std::optional<client::Result<int64_t>> ZxidOrErrorOf(const client::CallOutcome& outcome) {
+  v1::CallReply reply;
+  client::Error error;
+  if (outcome.status.ok() && reply.ParseFromString(outcome.reply)) {
+    error = client::ErrorOf(reply.reply());
+    if (error.ok()) return client::Result<int64_t>(reply.reply().zxid());
+  } else if (!client::ErrorFromDetails(outcome.details, &error) || error.ok()) {
+    return std::nullopt;
+  }
+  return client::Result<int64_t>(std::move(error));
+}
+
+v1::Request SetStatRequest(const std::string& chroot, const ImportedStat& imported) {
+  v1::Request request;
+  v1::SetStat* set = request.mutable_set_stat();
+  set->set_path(client::Chroot(chroot).Add(imported.path));
+  set->set_ctime_ms(imported.stat.ctime_ms);
+  set->set_mtime_ms(imported.stat.mtime_ms);
+  set->set_version(imported.stat.version);
+  set->set_aversion(imported.stat.aversion);
+  set->set_next_sequence(imported.next_sequence);
+  set->set_keep_higher_sequence(!imported.lower_sequence);
+  set->set_if_mzxid(imported.if_mzxid);
+  return request;
 }
 
 }  // namespace
@@ -62,22 +89,30 @@ EnsembleHistory AskEnsembleHistory(Environment& env) {
   return {};
 }
 
-std::optional<client::Stat> AskChildlessStat(Environment& env, client::ReadStrength strength) {
+std::unique_ptr<client::BlockingClient> ClientWithoutChroot(Environment& env) {
   client::ClientOptions options;
-  options.servers = absl::StrJoin(env.Addresses(), ",");  // without the chroot
+  options.servers = absl::StrJoin(env.Addresses(), ",");
   options.session = false;
   options.request_timeout = env.settings.timeout;
-  if (!env.FillCredentials(&options.credentials)) return std::nullopt;
+  if (!env.FillCredentials(&options.credentials)) return nullptr;
   options.tls_context = env.tls();
-  const auto reader = client::BlockingClient::Create(std::move(options));
-  if (!reader.ok()) return std::nullopt;
-  const auto found = (*reader)->Get("/zookeeper/config", strength);
+  auto made = client::BlockingClient::Create(std::move(options));
+  return made.ok() ? *std::move(made) : nullptr;
+}
+
+std::optional<client::Stat> AskChildlessStat(Environment& env, client::ReadStrength strength) {
+  const auto reader = ClientWithoutChroot(env);
+  if (reader == nullptr) return std::nullopt;
+  const auto found = reader->Get("/zookeeper/config", strength);
   if (!found.ok()) return std::nullopt;
   return found->stat;
 }
 
 ImportCounters::ImportCounters(Environment& env, client::BlockingClient& client)
-    : env_(env), client_(client), loop_([] { return absl::InfiniteDuration(); }, env.tls()) {}
+    : env_(env),
+      client_(client),
+      addresses_(env.Addresses()),
+      loop_([] { return absl::InfiniteDuration(); }, env.tls()) {}
 
 void ImportCounters::Add(const std::string& path, uint32_t next_sequence, bool is_root) {
   if (next_sequence != 0) parents_[path] = {.exported = true, .next = next_sequence};
@@ -87,7 +122,7 @@ void ImportCounters::Add(const std::string& path, uint32_t next_sequence, bool i
   if (!parent.exported) parent.next = std::max(parent.next, NextAfterSuffix(path));
 }
 
-client::Result<int64_t> ImportCounters::Call(const v1::Request& request) {
+std::string ImportCounters::Encode(const v1::Request& request) {
   v1::CallRequest call;
   *call.mutable_request() = request;
   std::vector<client::Credential> credentials;
@@ -97,27 +132,28 @@ client::Result<int64_t> ImportCounters::Call(const v1::Request& request) {
     added->set_scheme(credential.scheme);
     added->set_credential(credential.credential);
   }
-  const std::vector<std::string> addresses = env_.Addresses();
-  const absl::Duration timeout = env_.settings.timeout;
+  return call.SerializeAsString();
+}
+
+std::future<client::CallOutcome> ImportCounters::Start(std::string call) {
+  std::promise<client::CallOutcome> promise;
+  std::future<client::CallOutcome> future = promise.get_future();
+  loop_.Post([loop = &loop_, address = addresses_[server_], timeout = env_.settings.timeout, call = std::move(call),
+              promise = std::move(promise)]() mutable {
+    loop->Call(
+        address, "/synod.v1.Coordination/Call", call, std::min(timeout, absl::Seconds(2)), timeout,
+        [promise = std::move(promise)](client::CallOutcome done) mutable { promise.set_value(std::move(done)); });
+  });
+  return future;
+}
+
+client::Result<int64_t> ImportCounters::Call(const v1::Request& request) {
   client::Error error{client::ErrorCode::kUnavailable, client::Effect::kNotDone, "no server answered"};
-  for (size_t tried = 0; tried < addresses.size(); ++tried, server_ = (server_ + 1) % addresses.size()) {
-    std::promise<client::CallOutcome> promise;
-    std::future<client::CallOutcome> future = promise.get_future();
-    loop_.Post([&, promise = std::move(promise)]() mutable {
-      loop_.Call(
-          addresses[server_], "/synod.v1.Coordination/Call", call.SerializeAsString(),
-          std::min(timeout, absl::Seconds(2)), timeout,
-          [promise = std::move(promise)](client::CallOutcome done) mutable { promise.set_value(std::move(done)); });
-    });
-    const client::CallOutcome outcome = future.get();
-    v1::CallReply reply;
-    if (outcome.status.ok() && reply.ParseFromString(outcome.reply)) {
-      error = client::ErrorOf(reply.reply());
-      if (error.ok()) return reply.reply().zxid();
-    } else if (!client::ErrorFromDetails(outcome.details, &error)) {
-      continue;
-    }
-    if (IsRefusal(error.code)) break;
+  for (size_t tried = 0; tried < addresses_.size(); ++tried, server_ = (server_ + 1) % addresses_.size()) {
+    const std::optional<client::Result<int64_t>> result = ZxidOrErrorOf(Start(Encode(request)).get());
+    if (!result.has_value()) continue;
+    if (result->ok() || IsRefusal(result->error().code)) return *result;
+    error = result->error();
   }
   return error;
 }
@@ -129,6 +165,7 @@ client::Error ImportCounters::JumpZxid(int64_t source_floor) {
   v1::Request request;
   request.mutable_jump_zxid();
   const client::Result<int64_t> zxid = Call(request);
+  jumped_to_ = zxid.ok() ? *zxid : INT64_MAX;
   if (zxid.ok() && *zxid > source_floor) return {};
   if (!zxid.ok() && !IsRefusal(zxid.error().code)) return zxid.error();
   const char* why = "the jump needs every server upgraded and running, with a correct clock";
@@ -144,7 +181,59 @@ client::Error ImportCounters::JumpZxid(int64_t source_floor) {
   return {};
 }
 
+client::Error ImportCounters::PassZxid(int64_t source_zxid) {
+  // The clock floor is nearly always enough, and servers of state-machine version 3 can jump to it.
+  if (!jump_requested_) {
+    if (client::Error error = JumpZxid(0); !error.ok()) return error;
+  }
+  if (source_zxid < jumped_to_) return {};
+  v1::Request request;
+  // To the end of the source's epoch, so that its further writes need no further jump.
+  request.mutable_raise_zxid()->set_above(source_zxid | int64_t{UINT32_MAX});
+  const client::Result<int64_t> zxid = Call(request);
+  if (!zxid.ok() && !IsRefusal(zxid.error().code)) return zxid.error();
+  jumped_to_ = zxid.ok() ? *zxid : INT64_MAX;
+  if (zxid.ok()) return {};
+  warnings_.push_back(absl::StrCat("zxids did not jump above the source's ", source_zxid,
+                                   ", so fencing tokens may repeat: ", zxid.error().ToString()));
+  return {};
+}
+
+client::Error ImportCounters::SetStats(std::vector<ImportedStat>* stats) {
+  using client::ErrorCode;
+  for (size_t begin = 0, end = 0; begin < stats->size(); begin = end) {
+    if (set_stat_unsupported_.has_value()) {
+      (*stats)[end++].error = *set_stat_unsupported_;
+      continue;
+    }
+    // The first goes alone: it raises the state-machine version, or shows that this is not possible.
+    end = std::min(stats->size(), begin + (set_stat_works_ ? kSetStatsInFlight : 1));
+    std::vector<std::future<client::CallOutcome>> calls;
+    for (size_t i = begin; i < end; ++i) calls.push_back(Start(Encode(SetStatRequest(env_.Chroot(), (*stats)[i]))));
+    for (size_t i = begin; i < end; ++i) {
+      std::optional<client::Result<int64_t>> result = ZxidOrErrorOf(calls[i - begin].get());
+      if (!result.has_value() || (!result->ok() && !IsRefusal(result->error().code))) {
+        // Waits for a quorum, as JumpZxid does.
+        if (auto synced = client_.Sync("/"); !synced.ok() && !IsRefusal(synced.error().code)) return synced.error();
+        result = Call(SetStatRequest(env_.Chroot(), (*stats)[i]));
+      }
+      if (result->ok()) {
+        set_stat_works_ = true;
+        continue;
+      }
+      client::Error& error = (*stats)[i].error = result->error();
+      if (!IsRefusal(error.code)) return error;
+      if (!set_stat_works_ && (error.code == ErrorCode::kTooLarge || error.code == ErrorCode::kUnimplemented)) {
+        error.message = "it needs state-machine version 5, and so every server upgraded and running";
+        set_stat_unsupported_ = error;
+      }
+    }
+  }
+  return {};
+}
+
 client::Error ImportCounters::StepSequence(const std::string& path, uint32_t next) {
+  if (steps_per_znode_) steps_ = 0;
   const auto found = client_.Get(path, client::ReadStrength::kLinearizable);
   if (!found.ok()) return found.error();
   uint32_t missing = next - std::min(next, NextSequenceOf(found->stat));
@@ -153,7 +242,7 @@ client::Error ImportCounters::StepSequence(const std::string& path, uint32_t nex
             "so large a step needs ADMIN permission on the znode and state-machine version 3, which an import without "
             "--no-zxid-jump turns on when every server is upgraded and running"};
   }
-  const std::string child = ChildPath(path, "synod-import-counter");
+  const std::string child = ChildPath(path, kCounterChild);
   while (missing > 0 && !env_.interrupted()) {
     std::vector<client::Operation> operations;
     for (uint32_t i = 0; i < kSequenceStepsPerMulti && missing > 0; ++i, --missing) {
@@ -191,9 +280,11 @@ client::Error ImportCounters::RaiseSequences(bool keep_version) {
       if (set_first) {
         error = StepSequence(path, parent.next);
       } else if (!keep_version && SetSequence(path, parent.next).ok()) {
-        continue;
+        error = {};
       }
     }
+    if (error.ok()) ++raised_;
+    denied_ = denied_ || error.code == client::ErrorCode::kNoAuth;
     // A missing znode is a container or TTL znode that was deleted meanwhile.
     if (error.ok() || error.code == client::ErrorCode::kNoNode) continue;
     if (!IsRefusal(error.code)) return error;

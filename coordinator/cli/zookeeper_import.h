@@ -1,4 +1,4 @@
-// `synod import --from-zookeeper`: a live ZooKeeper tree, copied and then compared (docs/migration.md).
+// `synod import --from-zookeeper`: a live ZooKeeper tree, copied and then compared (docs/migration_copy.md).
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,8 @@ struct ZooKeeperImportOptions {
   std::string into;   // "": the chroot, or the root
   client::OnExisting on_existing = client::OnExisting::kFail;
   std::vector<std::string> auth;  // for ZooKeeper, SCHEME:CREDENTIAL each
+  bool mirror = false;
+  bool keep_version = false;  // --no-zxid-jump: nothing that would raise the state-machine version
 };
 
 // The exit code.

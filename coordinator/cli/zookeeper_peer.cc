@@ -9,6 +9,7 @@
 #include <mutex>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
 
@@ -35,11 +36,12 @@ struct Call {
   PeerNode* node;
 };
 
-// One node to be written.
+// One node to be written, or a call of CallEach.
 struct WriteCall {
   Shared* shared = nullptr;
   int code = ZOK;
   std::vector<::ACL> entries;
+  client::Stat stat;  // of OnStat
 };
 
 void OnWritten(int code, const void* context) {
@@ -67,21 +69,21 @@ void Finish(const void* context, int code, Take take) {
   if (--call.shared->pending == 0) call.shared->changed.notify_all();
 }
 
+client::Stat FromZooKeeper(const ::Stat& stat) {
+  return {stat.czxid,    stat.mzxid,    stat.pzxid,          stat.ctime,      stat.mtime,      stat.version,
+          stat.cversion, stat.aversion, stat.ephemeralOwner, stat.dataLength, stat.numChildren};
+}
+
+void OnStat(int code, const ::Stat* stat, const void* context) {
+  if (code == ZOK) const_cast<WriteCall*>(static_cast<const WriteCall*>(context))->stat = FromZooKeeper(*stat);
+  OnWritten(code, context);
+}
+
 void OnData(int code, const char* value, int length, const ::Stat* stat, const void* context) {
   Finish(context, code, [&](PeerNode* node) {
     node->data.reset();
     if (value != nullptr && length >= 0) node->data.emplace(value, static_cast<size_t>(length));
-    node->stat.czxid = stat->czxid;
-    node->stat.mzxid = stat->mzxid;
-    node->stat.pzxid = stat->pzxid;
-    node->stat.ctime_ms = stat->ctime;
-    node->stat.mtime_ms = stat->mtime;
-    node->stat.version = stat->version;
-    node->stat.cversion = stat->cversion;
-    node->stat.aversion = stat->aversion;
-    node->stat.ephemeral_owner = stat->ephemeralOwner;
-    node->stat.data_length = stat->dataLength;
-    node->stat.num_children = stat->numChildren;
+    node->stat = FromZooKeeper(*stat);
   });
 }
 
@@ -128,8 +130,19 @@ class Peer final : public ZooKeeperPeer {
   absl::Status Open();
   absl::StatusOr<std::vector<PeerNode>> Read(const std::vector<std::string>& paths) override;
   absl::StatusOr<Written> Write(const std::vector<ExportNode>& nodes, client::OnExisting on_existing) override;
+  absl::StatusOr<std::vector<absl::StatusOr<client::Stat>>> Stats(const std::vector<std::string>& paths) override;
+  absl::StatusOr<std::vector<absl::Status>> Delete(const std::vector<std::string>& paths) override;
+  absl::Status CreateAndDelete(const std::string& path, uint32_t times) override;
+  absl::Status Sync() override;
+  std::string Server() override {
+    const char* address = zoo_get_current_server(handle_);
+    return address == nullptr ? "" : address;
+  }
 
  private:
+  // Starts one call for each path, and all of them again if the connection breaks.
+  absl::StatusOr<std::vector<WriteCall>> CallEach(const std::vector<std::string>& paths,
+                                                  absl::FunctionRef<int(const char*, WriteCall*)> start);
   void Create(const std::vector<ExportNode>& nodes, std::vector<WriteCall>* calls);
   // Sets data and ACL of those that the calls found there.
   void SetExisting(const std::vector<ExportNode>& nodes, std::vector<WriteCall>* calls);
@@ -286,6 +299,8 @@ absl::Status Peer::FailureOf(const std::string& path, int code) const {
       return absl::AlreadyExistsError(absl::StrCat(text, "; use --on-existing keep or set to continue"));
     case ZNONODE:
       return absl::NotFoundError(absl::StrCat(text, ": its parent does not exist in ZooKeeper"));
+    case ZNOTEMPTY:
+      return absl::FailedPreconditionError(text);
     case ZNOAUTH:
       return absl::PermissionDeniedError(text);
     case ZUNIMPLEMENTED:
@@ -325,7 +340,83 @@ absl::StatusOr<ZooKeeperPeer::Written> Peer::Write(const std::vector<ExportNode>
   return BrokenAgain();
 }
 
+absl::StatusOr<std::vector<WriteCall>> Peer::CallEach(const std::vector<std::string>& paths,
+                                                      absl::FunctionRef<int(const char*, WriteCall*)> start) {
+  for (int tries = 0; tries < kTriesMax; ++tries) {
+    std::vector<WriteCall> calls(paths.size());
+    shared_.pending = paths.size();
+    for (size_t i = 0; i < paths.size(); ++i) {
+      calls[i].shared = &shared_;
+      if (const int code = start(paths[i].c_str(), &calls[i]); code != ZOK) OnWritten(code, &calls[i]);
+    }
+    Await();
+    if (std::none_of(calls.begin(), calls.end(), [](const WriteCall& call) { return IsBroken(call.code); }))
+      return calls;
+    SYNOD_RETURN_IF_ERROR(AwaitConnection());
+  }
+  return BrokenAgain();
+}
+
+absl::StatusOr<std::vector<absl::StatusOr<client::Stat>>> Peer::Stats(const std::vector<std::string>& paths) {
+  const auto start = [this](const char* path, WriteCall* call) { return zoo_aexists(handle_, path, 0, OnStat, call); };
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<WriteCall> calls, CallEach(paths, start));
+  std::vector<absl::StatusOr<client::Stat>> stats;
+  for (size_t i = 0; i < paths.size(); ++i) {
+    if (calls[i].code == ZOK) {
+      stats.emplace_back(calls[i].stat);
+    } else {
+      stats.emplace_back(FailureOf(paths[i], calls[i].code));
+    }
+  }
+  return stats;
+}
+
+absl::StatusOr<std::vector<absl::Status>> Peer::Delete(const std::vector<std::string>& paths) {
+  const auto start = [this](const char* path, WriteCall* call) {
+    return zoo_adelete(handle_, path, -1, OnWritten, call);
+  };
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<WriteCall> calls, CallEach(paths, start));
+  std::vector<absl::Status> results(paths.size());
+  for (size_t i = 0; i < paths.size(); ++i) {
+    if (calls[i].code != ZOK && calls[i].code != ZNONODE) results[i] = FailureOf(paths[i], calls[i].code);
+  }
+  return results;
+}
+
+absl::Status Peer::CreateAndDelete(const std::string& path, uint32_t times) {
+  // A multi stays far below ZooKeeper's limit of 1 MB.
+  const size_t per_multi = std::clamp<size_t>(200'000 / (hosts_.size() + path.size() + 50), 1, 500);
+  std::vector<zoo_op_t> operations(2 * per_multi);
+  std::vector<zoo_op_result_t> results(operations.size());
+  for (size_t i = 0; i < operations.size(); i += 2) {
+    zoo_create_op_init(&operations[i], path.c_str(), nullptr, -1, &ZOO_OPEN_ACL_UNSAFE, 0, nullptr, 0);
+    zoo_delete_op_init(&operations[i + 1], path.c_str(), -1);
+  }
+  while (times > 0) {
+    const auto pairs = static_cast<uint32_t>(std::min<size_t>(times, per_multi));
+    // If a broken connection makes it run twice, the counter is only higher.
+    const auto start = [&](const char*, WriteCall* call) {
+      return zoo_amulti(handle_, static_cast<int>(2 * pairs), operations.data(), results.data(), OnWritten, call);
+    };
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<WriteCall> calls, CallEach({path}, start));
+    if (calls[0].code != ZOK) return FailureOf(path, calls[0].code);
+    times -= pairs;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Peer::Sync() {
+  const auto start = [this](const char* path, WriteCall* call) { return zoo_async(handle_, path, OnCreated, call); };
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<WriteCall> calls, CallEach({"/"}, start));
+  return calls[0].code == ZOK ? absl::OkStatus() : FailureOf("sync", calls[0].code);
+}
+
 }  // namespace
+
+std::string ZooKeeperChroot(const std::string& hosts) {
+  const size_t slash = hosts.find('/');
+  return slash == std::string::npos || slash + 1 == hosts.size() ? "" : hosts.substr(slash);
+}
 
 absl::StatusOr<std::unique_ptr<ZooKeeperPeer>> ZooKeeperPeer::Connect(const std::string& hosts,
                                                                       const std::vector<std::string>& auth,

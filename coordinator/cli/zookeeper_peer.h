@@ -22,6 +22,9 @@ struct PeerNode {
   std::vector<std::string> children;  // names, sorted
 };
 
+// The chroot of a connect string, "" if it has none.
+std::string ZooKeeperChroot(const std::string& hosts);
+
 // One thread uses it; the C client has threads of its own behind it.
 class ZooKeeperPeer {
  public:
@@ -44,6 +47,19 @@ class ZooKeeperPeer {
   // parent is missing), PermissionDenied, FailedPrecondition (TTL nodes are switched off there), each naming the first
   // node; others may have been created all the same. Unavailable.
   virtual absl::StatusOr<Written> Write(const std::vector<ExportNode>& nodes, client::OnExisting on_existing) = 0;
+
+  // These fail as a whole only with Unavailable. Otherwise each path has its result, in the order of `paths`.
+  // NotFound, PermissionDenied.
+  virtual absl::StatusOr<std::vector<absl::StatusOr<client::Stat>>> Stats(const std::vector<std::string>& paths) = 0;
+  // A missing znode counts as deleted. FailedPrecondition: it has children; PermissionDenied.
+  virtual absl::StatusOr<std::vector<absl::Status>> Delete(const std::vector<std::string>& paths) = 0;
+
+  // Creates and deletes `path` so many times, each pair within one multi. PermissionDenied, Unavailable.
+  virtual absl::Status CreateAndDelete(const std::string& path, uint32_t times) = 0;
+  // Waits until the server has caught up with its leader.
+  virtual absl::Status Sync() = 0;
+  // host:port of the server that it is connected to; "" if there is none.
+  virtual std::string Server() = 0;
 };
 
 }  // namespace synod::cli

@@ -1,4 +1,4 @@
-"""A tree moves from a real ZooKeeper to Synod and back, by the commands of docs/migration.md.
+"""A tree moves from a real ZooKeeper to Synod and back, by the commands of docs/migration_copy.md.
 
     migration_test.py [--base-port P] [--data DIR] [--only NAME]
 """
@@ -18,7 +18,7 @@ from kazoo.security import make_digest_acl  # noqa: E402  pylint: disable=wrong-
 SUPER = "DigestAuthenticationProvider.superDigest"
 SUPER_DIGEST = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="  # of super:test
 BIN = os.environ.get("SYNOD_BIN_DIR", os.path.join(ROOT, "build", "release", "bin"))
-MANY = 3000
+MANY = 1100  # several batches of every kind
 CREDENTIALS = ["--zookeeper-auth", "digest:super:test", "--auth", "digest:super:test"]
 
 
@@ -51,13 +51,15 @@ def client(ensemble):
 
 def picture(ensemble, root="/"):
     """{path: (data, ACL)} of all persistent nodes, as a client sees them."""
-    k, out, stack = client(ensemble), {}, [root]
-    while stack:
-        path = stack.pop()
-        data, stat = k.get(path)
-        if stat.ephemeralOwner == 0:
-            out[path] = (data, sorted(str(a) for a in k.get_acls(path)[0]))
-            stack += [path.rstrip("/") + "/" + name for name in k.get_children(path) if (path, name) != ("/", "zookeeper")]
+    k, out, level = client(ensemble), {}, [root]
+    while level:
+        calls, level = [(path, k.get_async(path), k.get_acls_async(path)) for path in level], []
+        for path, value, acl in calls:
+            data, stat = value.get(60)
+            if stat.ephemeralOwner == 0:
+                out[path] = (data, sorted(str(a) for a in acl.get(60)[0]))
+                names = k.get_children(path) if stat.numChildren else []
+                level += [path.rstrip("/") + "/" + name for name in names if (path, name) != ("/", "zookeeper")]
     k.stop()
     return out
 
