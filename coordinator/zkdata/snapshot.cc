@@ -23,6 +23,58 @@ constexpr size_t kZxidBlockBytes = 21;
 
 using AclTable = std::map<int64_t, std::shared_ptr<const access::Acl>>;
 
+struct SnapshotEntry {
+  std::string path;
+  Node node;
+};
+
+// Siblings come in the order of a hash table, and sorting them is several times faster than inserting them at random.
+// It sorts by eight bytes of the paths at a time, because following a pointer in each comparison would take longer than
+// all the rest of loading. Paths have no zero byte, so zeros can pad them.
+std::vector<std::pair<uint64_t, SnapshotEntry*>> SortByPath(std::deque<SnapshotEntry>& entries) {
+  std::vector<std::pair<uint64_t, SnapshotEntry*>> order;
+  order.reserve(entries.size());
+  for (SnapshotEntry& entry : entries) order.emplace_back(0, &entry);
+  struct Range {
+    decltype(order)::iterator begin, end;
+    size_t equal_bytes;
+  };
+  const auto by_key = [](const auto& a, const auto& b) { return a.first < b.first; };
+  for (std::vector<Range> todo = {{order.begin(), order.end(), 0}}; !todo.empty();) {
+    const auto [begin, end, equal_bytes] = todo.back();
+    todo.pop_back();
+    for (auto it = begin; it != end; ++it) {
+      uint64_t key = 0;
+      it->second->path.copy(reinterpret_cast<char*>(&key), sizeof key, equal_bytes);
+      it->first = __builtin_bswap64(key);
+    }
+    if (!std::is_sorted(begin, end, by_key)) std::stable_sort(begin, end, by_key);
+    for (auto first = begin, next = begin; first != end; first = next) {
+      while (next != end && next->first == first->first) ++next;
+      if (next - first > 1 && (first->first & 0xff) != 0) todo.push_back({first, next, equal_bytes + 8});
+    }
+  }
+  return order;
+}
+
+// In order of paths, the entries are scattered in memory, so they are fetched ahead. Paths are copied, which puts them
+// in order for every later walk.
+void PutSorted(std::deque<SnapshotEntry>& entries, Image* image) {
+  constexpr size_t kCacheLine = 64;
+  const auto order = SortByPath(entries);
+  for (size_t i = 0; i < order.size(); ++i) {
+    if (i + 16 < order.size()) {
+      for (size_t at = 0; at < sizeof(SnapshotEntry); at += kCacheLine)
+        __builtin_prefetch(reinterpret_cast<const char*>(order[i + 16].second) + at);
+      const SnapshotEntry& soon = *order[i + 8].second;
+      __builtin_prefetch(soon.path.data());
+      for (size_t at = 0; soon.node.data && at < std::min(soon.node.data->size(), 4 * kCacheLine); at += kCacheLine)
+        __builtin_prefetch(soon.node.data->data() + at);
+    }
+    image->Put(order[i].second->path, std::move(order[i].second->node));
+  }
+}
+
 Node ReadNode(JuteReader& in, const AclTable& acls) {
   Node node;
   node.data = in.Buffer();
@@ -47,24 +99,19 @@ void ReadBody(JuteReader& in, SnapshotFile* out) {
     const int64_t key = in.Long();
     acls.emplace(key, image.Intern(in.Acl()));
   }
-  // Siblings come in the order of a hash table. Sorting first is several times faster than inserting at random.
-  using Entry = std::pair<std::string, Node>;
-  std::deque<Entry> entries;
-  std::vector<std::pair<std::string_view, Entry*>> order;
+  std::deque<SnapshotEntry> entries;
   while (in.ok() && in.Peek(kEndMark.size()) != kEndMark) {
     std::string path = in.Path();
     if (entries.empty() != (path == "/")) in.Fail("the root is not the first znode");
-    Entry& entry = entries.emplace_back(std::move(path), ReadNode(in, acls));
-    order.emplace_back(entry.first, &entry);
+    const SnapshotEntry& entry = entries.emplace_back(SnapshotEntry{std::move(path), ReadNode(in, acls)});
     // The mzxid of this znode is the version of the configuration, which need not be a transaction.
-    if (entry.first != "/zookeeper/config")
-      out->fuzzy_until = std::max({out->fuzzy_until, entry.second.mzxid, entry.second.pzxid});
+    if (entry.path != "/zookeeper/config")
+      out->fuzzy_until = std::max({out->fuzzy_until, entry.node.mzxid, entry.node.pzxid});
   }
   if (entries.empty()) in.Fail("there is no root znode");
   in.Take(kEndMark.size());
   if (!in.ok()) return;
-  std::stable_sort(order.begin(), order.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
-  for (const auto& [path, entry] : order) image.Put(std::move(entry->first), std::move(entry->second));
+  PutSorted(entries, &image);
 }
 
 void ReadSeal(JuteReader& in) {
