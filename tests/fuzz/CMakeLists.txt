@@ -3,7 +3,7 @@
 # a test, and what is like them.
 option(SYNOD_FUZZ "This tree is for the fuzzers; needs clang" OFF)
 
-set(sources key_store.cc zookeeper_login.cc sasl_message.cc
+set(sources key_store.cc zookeeper_login.cc zookeeper_files.cc sasl_message.cc
   connection.cc kafka.cc kafka_frames.cc kafka_sasl.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
   coordinator_file.cc backup_file.cc record_batch.cc partition_log.cc broker_file.cc grpc_session.cc server_message.cc configuration.cc)
 # Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
@@ -25,7 +25,7 @@ else()
   set(libraries coordinator_server broker_server sim)
 endif()
 synod_test_library(fuzz_targets SOURCES ${sources} DEPS ${libraries} coordinator_auth coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc
-  coordinator_client coordinator_roster coordinator_storage coordinator_backup sim_disk broker_protocol broker_log broker_cluster)
+  coordinator_client coordinator_roster coordinator_storage coordinator_backup coordinator_zkdata sim_disk broker_protocol broker_log broker_cluster)
 
 if(SYNOD_FUZZ)
   # Everything below the parsers is watched too: that is where a value that they let through does its harm. -w: g++ is whom the warnings

@@ -16,6 +16,8 @@ const std::vector<Target>& Targets() {
       {"coordinator_log", RunCoordinatorLog, 0, CoordinatorLogSeeds},
       {"coordinator_file", RunCoordinatorFile, 0, CoordinatorFileSeeds},
       {"backup_file", RunBackupFile, 0, BackupFileSeeds},
+      {"zookeeper_snapshot", RunZooKeeperSnapshot, 0, ZooKeeperSnapshotSeeds},
+      {"zookeeper_log", RunZooKeeperLog, 0, ZooKeeperLogSeeds},
       {"kafka_request", RunKafkaRequest},
       {"kafka_response", RunKafkaResponse},
       {"kafka_frames", RunKafkaFrames, 0, KafkaFramesSeeds},

@@ -63,6 +63,14 @@ std::vector<Seed> CoordinatorFileSeeds();
 void RunBackupFile(const Target& target, std::string_view input);
 std::vector<Seed> BackupFileSeeds();
 
+// ---- ZooKeeper's files ----
+
+// A snapshot, and a transaction log (grammar: zookeeper_files.cc).
+void RunZooKeeperSnapshot(const Target& target, std::string_view input);
+std::vector<Seed> ZooKeeperSnapshotSeeds();
+void RunZooKeeperLog(const Target& target, std::string_view input);
+std::vector<Seed> ZooKeeperLogSeeds();
+
 // ---- Kafka's clients ----
 
 // A frame without its size: a request of any API; a response behind the key and the version of what it answers.
