@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "coordinator/service/founding_gate.h"
 #include "tests/unit/coordinator/service/watch_fakes.h"
 
 namespace synod::service::testing {
@@ -79,6 +80,19 @@ TEST_F(Mirrored, NothingExpiresUntilAFullTimeoutAfterTheFinish) {
   w.ApplyAll();
   EXPECT_EQ(w.machine.sessions().count(), 0u);
   EXPECT_FALSE(w.machine.tree().HasUserZnodes());
+}
+
+TEST_F(Mirrored, ImportedSessionsOutliveTheFoundingWait) {
+  w.Lead();
+  w.Connect();
+  w.ApplyOther(statemachine::SetSettingOp{std::string(FoundingGate::kSetting), "2 0"});
+  w.loop.Advance(absl::Seconds(20));
+  w.ApplyOther(statemachine::SetSettingOp{std::string(FoundingGate::kSetting), ""});
+  w.loop.Advance(absl::Seconds(5));
+  EXPECT_TRUE(w.node.submitted.empty());
+  w.loop.Advance(absl::Seconds(2));
+  w.ApplyAll();
+  EXPECT_EQ(w.machine.sessions().count(), 0u);
 }
 
 TEST_F(Mirrored, HandshakesWaitForTheCutOverForALimitedTime) {

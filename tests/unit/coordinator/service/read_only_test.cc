@@ -151,7 +151,9 @@ TEST_F(ReadOnly, LocalSessionCannotBeResumed) {
   again.may_read_only = true;
   EXPECT_EQ(Connect(again).closed, CloseReason::kSessionExpired);
   w.Follow(3);
-  EXPECT_EQ(Connect(again).closed, CloseReason::kSessionExpired);
+  FakeDoor& with_quorum = Connect(again);
+  w.loop.Run();  // the read barrier: a session that was mirrored from ZooKeeper may have such an id (Z4)
+  EXPECT_EQ(with_quorum.closed, CloseReason::kSessionExpired);
 }
 
 // 16.1: reads as ever, what needs a quorum is refused at its place.
