@@ -8,6 +8,8 @@
 #       measures backups under write load: duration, write latency and server memory
 #   scripts/bench.sh tls [--quick] [--rows LIST] [--rounds N] [--help]
 #       compares writes and producing without and with TLS, and sends 2,000 handshakes at once
+#   scripts/bench.sh import [--znodes N] [--rounds N] [--help]
+#       compares the import of ZooKeeper's files with the time that ZooKeeper takes to start from them
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -17,9 +19,10 @@ case "${1:-}" in
   kafka) programs=(synod-coordinator synod-broker kafka_load) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
+  import) programs=(synod-coordinator) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; [[ ${1:-} == -h || ${1:-} == --help ]] && exit 0; exit 2 ;;
 esac
-which=$1
+which=${1/#import/import_files}
 shift
 bin=${SYNOD_BIN_DIR:-}
 case " $* " in

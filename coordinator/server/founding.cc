@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -42,6 +43,15 @@ absl::StatusOr<std::unique_ptr<storage::DataDirectory>> OpenStagedDirectory(stor
       &random);
 }
 
+class InstallerSink final : public interfaces::RecordSink {
+ public:
+  explicit InstallerSink(interfaces::SnapshotInstaller* installer) : installer_(installer) {}
+  absl::Status Add(std::string_view key, std::string_view value) override { return installer_->Add(key, value); }
+
+ private:
+  interfaces::SnapshotInstaller* const installer_;
+};
+
 absl::Status WriteFoundingSnapshot(storage::DataDirectory* directory, const service::FoundingState& state) {
   process::WorkerThread executor;
   storage::SnapshotStoreOptions options;
@@ -50,7 +60,8 @@ absl::Status WriteFoundingSnapshot(storage::DataDirectory* directory, const serv
   options.create = true;
   SYNOD_ASSIGN_OR_RETURN(const auto store, storage::RocksDbSnapshotStore::Open(options, &executor));
   SYNOD_ASSIGN_OR_RETURN(const auto installer, store->BeginInstall(state.meta));
-  for (const auto& [key, value] : state.records) SYNOD_RETURN_IF_ERROR(installer->Add(key, value));
+  InstallerSink sink(installer.get());
+  SYNOD_RETURN_IF_ERROR(service::DeliverFoundingState(state, &sink));
   SYNOD_RETURN_IF_ERROR(installer->Finish());
   return directory->SnapshotCreated();
 }
@@ -75,24 +86,6 @@ absl::Status WriteFoundedDirectory(storage::FileSystem* fs, const storage::DataP
 bool HasSynodData(const ServerConfig& config) {
   storage::PosixFileSystem fs;
   return fs.Exists(config.data_dir + "/synod") || fs.Exists(config.data_log_dir + "/synod");
-}
-
-// A server that was started and is still waiting for an ensemble has a directory, but no data.
-absl::Status CheckEmptyForBootstrap(const ServerConfig& config) {
-  storage::PosixFileSystem fs;
-  for (const std::string& directory : {config.data_dir, config.data_log_dir}) {
-    if (!fs.IsDirectory(directory + "/version-2")) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        directory, " is not empty: it holds ZooKeeper's data (version-2); set dataDir and dataLogDir to empty ones"));
-  }
-  if (!HasSynodData(config)) return absl::OkStatus();
-  const absl::StatusOr<storage::StoredState> stored = ReadPresentHardState(config);
-  if (stored.ok() && stored->ensemble == EnsembleId(0)) return absl::OkStatus();
-  const std::string what = stored.ok() ? absl::StrFormat("it belongs to ensemble %016x", stored->ensemble.value())
-                                       : absl::StrCat("its data cannot be read (", stored.status().message(), ")");
-  return absl::FailedPreconditionError(
-      absl::StrCat(config.data_dir, " is not empty: ", what,
-                   ". Start the server without --bootstrap, or set the data aside with --rejoin first"));
 }
 
 std::string SetAsideText(const std::vector<std::string>& paths) {
@@ -135,9 +128,43 @@ absl::Status CheckFounding(const ServerConfig& config, const FoundingOptions& op
                       options.floor.value(), known.value()));
 }
 
+// A server that was started and is still waiting for an ensemble has a directory, but no data.
+absl::Status CheckEmptyDataDirectory(const ServerConfig& config, const char* option) {
+  storage::PosixFileSystem fs;
+  for (const std::string& directory : {config.data_dir, config.data_log_dir}) {
+    if (!fs.IsDirectory(directory + "/version-2")) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        directory, " is not empty: it holds ZooKeeper's data (version-2); set dataDir and dataLogDir to empty ones"));
+  }
+  if (!HasSynodData(config)) return absl::OkStatus();
+  const absl::StatusOr<storage::StoredState> stored = ReadPresentHardState(config);
+  if (stored.ok() && stored->ensemble == EnsembleId(0)) return absl::OkStatus();
+  const std::string what = stored.ok() ? absl::StrFormat("it belongs to ensemble %016x", stored->ensemble.value())
+                                       : absl::StrCat("its data cannot be read (", stored.status().message(), ")");
+  return absl::FailedPreconditionError(absl::StrCat(config.data_dir, " is not empty: ", what,
+                                                    ". Start the server without ", option,
+                                                    ", or set the data aside with --rejoin first"));
+}
+
+absl::Status CheckNoEnsembleAmong(const std::vector<PeerProbe>& peers, const char* option) {
+  for (const PeerProbe& peer : peers) {
+    if (peer.refused) {
+      return absl::FailedPreconditionError(
+          absl::StrFormat("server %d at %s is running and may belong to an ensemble, but cannot be asked: %s",
+                          ServerNumber(peer.server), peer.address, peer.error));
+    }
+    if (peer.ensemble == EnsembleId(0)) continue;
+    return absl::FailedPreconditionError(
+        absl::StrFormat("server %d at %s already belongs to ensemble %016x; start this server without %s to "
+                        "join it",
+                        ServerNumber(peer.server), peer.address, peer.ensemble.value(), option));
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Founded> FoundEnsemble(const ServerConfig& config, const storage::DirectoryLocks& /*locks*/,
                                       const FoundingOptions& options, const interfaces::SnapshotMeta& meta,
-                                      std::map<std::string, std::string> records) {
+                                      std::map<std::string, std::string> records, service::RecordSource bulk) {
   SYNOD_RETURN_IF_ERROR(CheckFounding(config, options));
   Founded founded;
   while (founded.ensemble == EnsembleId(0)) founded.ensemble = EnsembleId(SystemRandom());
@@ -154,7 +181,8 @@ absl::StatusOr<Founded> FoundEnsemble(const ServerConfig& config, const storage:
                                    .voters_needed = founded.voters_needed,
                                    .fence_wait = options.fence_wait,
                                    .wall_ms = SystemClock().WallMillis()};
-  SYNOD_ASSIGN_OR_RETURN(service::FoundingState state, service::MakeFoundingState({meta, std::move(records)}, plan));
+  SYNOD_ASSIGN_OR_RETURN(service::FoundingState state,
+                         service::MakeFoundingState({meta, std::move(records), std::move(bulk)}, plan));
   storage::PosixFileSystem fs;
   SYNOD_ASSIGN_OR_RETURN(const storage::DataPaths staged, storage::BeginSwap(&fs, DataPathsOf(config)));
   SYNOD_RETURN_IF_ERROR(WriteFoundedDirectory(&fs, staged, config, founded.ensemble, lineage, std::move(state)));
@@ -185,21 +213,10 @@ std::string NextSteps(const ServerConfig& config, const FoundingOptions& options
 absl::StatusOr<std::string> Bootstrap(const ServerConfig& config) {
   const FoundingOptions options;
   SYNOD_ASSIGN_OR_RETURN(const storage::DirectoryLocks locks, LockDataDirectory(config));
-  SYNOD_RETURN_IF_ERROR(CheckEmptyForBootstrap(config));
+  SYNOD_RETURN_IF_ERROR(CheckEmptyDataDirectory(config, "--bootstrap"));
   SYNOD_RETURN_IF_ERROR(CheckFounding(config, options));
   SYNOD_ASSIGN_OR_RETURN(const std::vector<PeerProbe> peers, ProbePeers(config));
-  for (const PeerProbe& peer : peers) {
-    if (peer.refused) {
-      return absl::FailedPreconditionError(
-          absl::StrFormat("server %d at %s is running and may belong to an ensemble, but cannot be asked: %s",
-                          ServerNumber(peer.server), peer.address, peer.error));
-    }
-    if (peer.ensemble == EnsembleId(0)) continue;
-    return absl::FailedPreconditionError(
-        absl::StrFormat("server %d at %s already belongs to ensemble %016x; start this server without --bootstrap to "
-                        "join it",
-                        ServerNumber(peer.server), peer.address, peer.ensemble.value()));
-  }
+  SYNOD_RETURN_IF_ERROR(CheckNoEnsembleAmong(peers, "--bootstrap"));
   SYNOD_ASSIGN_OR_RETURN(const Founded founded, FoundEnsemble(config, locks, options, {}, {}));
   return NextSteps(config, options, founded);
 }

@@ -10,6 +10,8 @@
 #include "absl/time/time.h"
 #include "coordinator/interfaces/snapshot_store.h"
 #include "coordinator/server/config.h"
+#include "coordinator/server/peer_probe.h"
+#include "coordinator/service/founding_state.h"
 #include "coordinator/storage/directory_swap.h"
 
 namespace synod::server {
@@ -34,12 +36,17 @@ struct Founded {
 // the directory knows an ensemble of the lineage whose floor is not lower. Changes nothing.
 absl::Status CheckFounding(const ServerConfig& config, const FoundingOptions& options);
 
+// For a command that begins a new lineage, named by its `option`. FailedPrecondition: this server has data, or a peer
+// belongs to an ensemble.
+absl::Status CheckEmptyDataDirectory(const ServerConfig& config, const char* option);
+absl::Status CheckNoEnsembleAmong(const std::vector<PeerProbe>& peers, const char* option);
+
 // Writes an ensemble with new ensemble and storage ids, whose only voter is this server and whose roster is the file's
-// server lines, and swaps it in. Its state is the snapshot of `meta` and `records`, or a fresh one if there are no
-// records. Nothing is deleted. DataLoss: the records do not match `meta`.
+// server lines, and swaps it in. Its state is the snapshot of `meta`, `records` and `bulk`, or a fresh one if there
+// are no records. Nothing is deleted. DataLoss: the records do not match `meta`.
 absl::StatusOr<Founded> FoundEnsemble(const ServerConfig& config, const storage::DirectoryLocks& locks,
                                       const FoundingOptions& options, const interfaces::SnapshotMeta& meta,
-                                      std::map<std::string, std::string> records);
+                                      std::map<std::string, std::string> records, service::RecordSource bulk = nullptr);
 
 // What was done and what the operator does next, as lines of text.
 std::string NextSteps(const ServerConfig& config, const FoundingOptions& options, const Founded& founded);

@@ -16,6 +16,7 @@
 #include "coordinator/server/config.h"
 #include "coordinator/server/config_check.h"
 #include "coordinator/server/founding.h"
+#include "coordinator/server/import_command.h"
 #include "coordinator/server/restore_command.h"
 #include "coordinator/server/server.h"
 #include "coordinator/server/standalone.h"
@@ -126,6 +127,7 @@ std::vector<runtime::Mode> Modes() {
        [](const Arguments& arguments) { return RunOffline(arguments, "--bootstrap", Bootstrap); }},
       RestoreMode(),
       RecoverMode(),
+      ImportZooKeeperMode(),
       {"--rejoin FILE",
        "Move the data of a stopped server to synod.superseded-N, and exit. At its next start the server joins\n"
        "the ensemble of its peers with an empty directory. Use it on old members after a restore or recovery.",

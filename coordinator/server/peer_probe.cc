@@ -1,10 +1,13 @@
 #include "coordinator/server/peer_probe.h"
 
 #include <future>
+#include <map>
+#include <set>
 #include <string_view>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/roster/roster.h"
@@ -27,8 +30,7 @@ std::optional<std::string> ClientAddressOfPeer(const ServerConfig& config, Serve
 }
 
 // `srvr` needs no credentials and cannot be disabled.
-std::optional<bool> HasQuorumBySrvr(const ServerConfig& config, ServerId peer) {
-  const std::optional<std::string> address = ClientAddressOfPeer(config, peer);
+std::optional<bool> HasQuorumBySrvr(const std::optional<std::string>& address) {
   if (!address) return std::nullopt;
   const auto until_closed = [](std::string_view) { return false; };
   const absl::StatusOr<std::string> answer = transport::Exchange(*address, "srvr", until_closed, kPeerProbeTimeout);
@@ -52,7 +54,7 @@ PeerProbe ProbeOnePeer(const ServerConfig& config, const node::Seed& seed, const
   probe.ensemble = result->reply.ensemble;
   probe.lineage = result->reply.lineage;
   if (result->earlier_release) {
-    probe.has_quorum = HasQuorumBySrvr(config, seed.server);
+    probe.has_quorum = HasQuorumBySrvr(ClientAddressOfPeer(config, seed.server));
   } else {
     probe.has_quorum = result->reply.has_quorum;
     if (!probe.lineage.superseded()) probe.last = result->reply.last;
@@ -74,6 +76,24 @@ absl::StatusOr<std::vector<PeerProbe>> ProbePeers(const ServerConfig& config) {
   probes.reserve(running.size());
   for (std::future<PeerProbe>& probe : running) probes.push_back(probe.get());
   return probes;
+}
+
+std::vector<std::string> FindOtherServersOnClientPorts(const ServerConfig& config,
+                                                       const std::vector<PeerProbe>& peers) {
+  std::set<std::string> addresses;
+  if (config.client_port != 0) addresses.insert(HostPort(config.client_address, config.client_port));
+  for (const PeerProbe& peer : peers) {
+    const std::optional<std::string> address = ClientAddressOfPeer(config, peer.server);
+    if (address && !peer.reachable) addresses.insert(*address);
+  }
+  std::map<std::string, std::future<std::optional<bool>>> answers;
+  for (const std::string& address : addresses)
+    answers[address] = std::async(std::launch::async, HasQuorumBySrvr, address);
+  std::vector<std::string> found;
+  for (auto& [address, answer] : answers) {
+    if (answer.get().has_value()) found.push_back(address);
+  }
+  return found;
 }
 
 }  // namespace synod::server

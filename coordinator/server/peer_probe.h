@@ -30,4 +30,8 @@ struct PeerProbe {
 // connections, terms and logs are not affected. An error means that the stores for TLS cannot be read.
 absl::StatusOr<std::vector<PeerProbe>> ProbePeers(const ServerConfig& config);
 
+// The client addresses, this server's included, at which something answers `srvr` although it is not among the
+// reachable `peers`. Before an import, that is ZooKeeper.
+std::vector<std::string> FindOtherServersOnClientPorts(const ServerConfig& config, const std::vector<PeerProbe>& peers);
+
 }  // namespace synod::server

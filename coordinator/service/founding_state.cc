@@ -30,11 +30,43 @@ absl::Status ApplyFoundingEntry(const FoundingPlan& plan, statemachine::StateMac
   return machine->Apply(machine->applied_index() + 1, std::max(machine->applied_term(), Term(1)), batch);
 }
 
+// Merges the records of a map into a sorted stream.
+class MergingSink final : public interfaces::RecordSink {
+ public:
+  MergingSink(const std::map<std::string, std::string>& records, interfaces::RecordSink* sink)
+      : next_(records.begin()), end_(records.end()), sink_(sink) {}
+
+  absl::Status Add(std::string_view key, std::string_view value) override {
+    while (next_ != end_ && next_->first < key) SYNOD_RETURN_IF_ERROR(AddNext());
+    return next_ != end_ && next_->first == key ? AddNext() : sink_->Add(key, value);
+  }
+
+  absl::Status Finish() {
+    while (next_ != end_) SYNOD_RETURN_IF_ERROR(AddNext());
+    return absl::OkStatus();
+  }
+
+ private:
+  absl::Status AddNext() {
+    const auto& [key, value] = *next_++;
+    return sink_->Add(key, value);
+  }
+
+  std::map<std::string, std::string>::const_iterator next_, end_;
+  interfaces::RecordSink* const sink_;
+};
+
 }  // namespace
+
+absl::Status DeliverFoundingState(const FoundingState& state, interfaces::RecordSink* sink) {
+  MergingSink merged(state.records, sink);
+  if (state.bulk) SYNOD_RETURN_IF_ERROR(state.bulk(&merged));
+  return merged.Finish();
+}
 
 absl::Status LoadFoundingState(const FoundingState& state, statemachine::StateMachine* machine) {
   std::unique_ptr<interfaces::StateLoader> loader = machine->NewLoader();
-  for (const auto& [key, value] : state.records) SYNOD_RETURN_IF_ERROR(loader->Add(key, value));
+  SYNOD_RETURN_IF_ERROR(DeliverFoundingState(state, loader.get()));
   SYNOD_RETURN_IF_ERROR(loader->Finish(state.meta));
   machine->Install(std::move(loader), state.meta);
   return absl::OkStatus();
@@ -55,7 +87,7 @@ void UpdateFoundingState(statemachine::StateMachine* machine, FoundingState* sta
 
 absl::StatusOr<FoundingState> MakeFoundingState(FoundingState state, const FoundingPlan& plan) {
   statemachine::StateMachine machine;
-  if (!state.records.empty()) SYNOD_RETURN_IF_ERROR(LoadFoundingState(state, &machine));
+  if (!state.records.empty() || state.bulk) SYNOD_RETURN_IF_ERROR(LoadFoundingState(state, &machine));
   SYNOD_RETURN_IF_ERROR(ApplyFoundingEntry(plan, &machine));
   UpdateFoundingState(&machine, &state);
   return state;

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -12,10 +13,18 @@
 
 namespace synod::service {
 
+// Passes records to the sink in key order, each time it is called.
+using RecordSource = std::function<absl::Status(interfaces::RecordSink*)>;
+
 struct FoundingState {
   interfaces::SnapshotMeta meta;
   std::map<std::string, std::string> records;
+  // Optional: more records, which would be slow to keep in a map. `records` can replace them, but not delete them.
+  RecordSource bulk = nullptr;
 };
+
+// Passes all records of `state` to `sink`, in key order.
+absl::Status DeliverFoundingState(const FoundingState& state, interfaces::RecordSink* sink);
 
 struct FoundingPlan {
   std::string membership;  // the roster

@@ -71,9 +71,10 @@ absl::Status DataDirectory::RefuseForeign() const {
     std::string ours = directory + "/synod";
     if (!fs_->Exists(ours)) {
       if (!fs_->IsDirectory(directory + "/version-2")) continue;
-      return absl::FailedPreconditionError(absl::StrCat(directory,
-                                                        " holds ZooKeeper's data (version-2), which Synod cannot read; "
-                                                        "set dataDir and dataLogDir to empty directories"));
+      return absl::FailedPreconditionError(
+          absl::StrCat(directory,
+                       " holds ZooKeeper's data (version-2); set dataDir and dataLogDir to empty directories. To keep "
+                       "the data, run `synod-coordinator --import-zookeeper` on one host before any server starts"));
     }
     if (!fs_->IsDirectory(ours)) return absl::FailedPreconditionError(absl::StrCat(ours, " is not a directory"));
   }

@@ -62,13 +62,14 @@ def create_ttl(client, path, ttl_ms, data=b""):
 
 
 def fill(client, root="/kinds", extended=True):
-    """One znode of every kind, with Stat fields that differ. `extended`: containers and TTLs, which 3.4 lacks."""
+    """One znode of every kind, with Stat fields that differ. `extended`: containers, TTLs and netmasks, which 3.4 lacks."""
     client.create(root, b"root")
     client.create(f"{root}/null", None)
     client.create(f"{root}/empty", b"")
     client.create(f"{root}/bin\u00e4ry <b>", bytes(range(256)) * 300)
     client.create(f"{root}/ephemeral", b"mine", ephemeral=True)
-    client.create(f"{root}/private", b"secret", acl=[make_digest_acl("ann", "pass", all=True), make_acl("ip", "10.0.0.0/8", read=True)])
+    network = "10.0.0.0/8" if extended else "10.0.0.1"
+    client.create(f"{root}/private", b"secret", acl=[make_digest_acl("ann", "pass", all=True), make_acl("ip", network, read=True)])
     client.create(f"{root}/changed", b"0")
     for version in range(3):
         client.set(f"{root}/changed", str(version).encode())

@@ -1,0 +1,10 @@
+// `synod-coordinator --import-zookeeper`: founds an ensemble from ZooKeeper's files (docs/migration_files.md).
+#pragma once
+
+#include "coordinator/runtime/program.h"
+
+namespace synod::server {
+
+runtime::Mode ImportZooKeeperMode();
+
+}  // namespace synod::server

@@ -1,0 +1,94 @@
+"""What the tests of `synod-coordinator --import-zookeeper` share."""
+import contextlib
+import hashlib
+import socket
+import struct
+from pathlib import Path
+
+from trees import Load, assert_same, connect, connected, fill, picture
+from zookeepers import DEADLINE_SECONDS, SUPER_SETTINGS, check, equal, eventually, run
+
+SETTINGS = {**SUPER_SETTINGS, "maxSessionTimeout": 60000}
+# Snapshots are frequent, so that they are written while the tree changes.
+FUZZY = {"snapCount": 60, "forceSync": "no"}
+
+
+def fingerprint(*directories):
+    """Names, contents and modification times of everything below the directories."""
+    paths = [path for directory in map(Path, directories) for path in (directory, *directory.rglob("*"))]
+    return {path: (path.stat().st_mtime_ns, path.is_file() and hashlib.sha256(path.read_bytes()).digest()) for path in paths}
+
+
+def import_files(target, *sources, options=(), code=0):
+    """Imports ZooKeeper servers or directories into a coordinator, checks that they stay as they are, and returns the output."""
+    words = []
+    for source in sources:
+        words += ["--import-zookeeper", getattr(source, "data", source)]
+        if hasattr(source, "data") and source.log_data != source.data:
+            words += ["--zookeeper-log-dir", source.log_data]
+    before = fingerprint(*words[1::2])
+    done = run("synod-coordinator", *words, *options, target.config, code=code)
+    check(fingerprint(*words[1::2]) == before, "the source is unchanged")
+    return done.stdout + done.stderr
+
+
+def says(output, *phrases):
+    check(all(phrase in output for phrase in phrases), f"expected {phrases} in:\n{output}")
+
+
+@contextlib.contextmanager
+def handshake(port, session=(0, bytes(16)), last_zxid=0, timeout_ms=60000):
+    """Yields the granted (id, password), or None if the session has expired. It is not closed, as after a lost connection."""
+    with socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS) as connection, connection.makefile("rb") as replies:
+        connection.sendall(struct.pack(">iiqiqi16s?", 45, 0, last_zxid, timeout_ms, session[0], 16, session[1], False))
+        _, _, granted_ms, number, _, password = struct.unpack(">iiiqi16s", replies.read(40))
+        yield (number, password) if granted_ms > 0 else None
+
+
+class Source:
+    """Fills a running ZooKeeper, and writes to it until its servers are killed in the middle of the load."""
+
+    def __init__(self, zookeeper, extended=True, writes=600):
+        self.zookeeper = zookeeper
+        self.owner = connect(zookeeper.servers[-1].address, timeout=60)
+        fill(self.owner, extended=extended)
+        self.session = self.owner.client_id
+        # Enough znodes that writes overlap the writing of a snapshot.
+        self.owner.create("/ballast")
+        for batch in range(3):
+            multi = self.owner.transaction()
+            for number in range(200):
+                multi.create(f"/ballast/{batch}-{number}", bytes(1000))
+            multi.commit()
+        self.load = Load(zookeeper.connect_string())
+        self.load.wait_for(writes)
+
+    def kill(self):
+        self.zookeeper.stop()
+        for client in (self.owner, self.load.client):
+            client.stop()
+        self.load.stop()
+
+    def compare(self, server, coordinator):
+        """Restarts ZooKeeper on its files, with `server` in its first quorum; the coordinator must show the same tree."""
+        others = [other for other in self.zookeeper.servers if other is not server]
+        for started in [member.start() for member in [server, *others[-1:]]]:
+            started.wait_ready()
+        with connected(server.address) as theirs, connected(coordinator.address) as ours:
+            expected, found = picture(theirs), picture(ours)
+            if theirs.exists("/zookeeper/config") is None:  # 3.4: Synod's is one more child
+                data, acl, stat = expected["/zookeeper"]
+                expected["/zookeeper"] = (data, acl, stat._replace(numChildren=stat.numChildren + 1, cversion=stat.cversion - 1))
+            assert_same(expected, found)
+            check(len(found) > 650, f"only {len(found)} znodes were compared")
+            equal(ours.create("/kinds/queue/item-", sequence=True), "/kinds/queue/item-0000000007", "the next sequential name")
+            last = max(max(stat.mzxid, stat.pzxid) for _, _, stat in expected.values())
+            step = ours.exists("/kinds/queue").pzxid - last
+            check(0 < step < 1000, f"the zxid continues from {last:x}, but moved by {step}")
+        with handshake(coordinator.port, self.session, last) as resumed:
+            equal(resumed, self.session, "the resumed session")
+        with connected(coordinator.address, client_id=self.session) as client:
+            equal(client.exists("/kinds/ephemeral").ephemeralOwner, client.client_id[0], "the owner of the ephemeral znode")
+        with connected(coordinator.address) as client:
+            eventually(lambda: client.exists("/kinds/ephemeral") is None, "the ephemeral znode ends with its session")
+        self.zookeeper.stop()
