@@ -1,6 +1,6 @@
 #include "coordinator/zkdata/image.h"
 
-#include <isa-l/crc.h>
+#include <zlib.h>
 
 #include <algorithm>
 #include <cstring>
@@ -25,7 +25,7 @@ bool MayBeOldTtl(int64_t owner) { return (static_cast<uint64_t>(owner) & ~kTtlVa
 
 uint32_t ContinueCrc(uint32_t crc, std::string_view bytes) {
   if (bytes.empty()) return crc;
-  return crc32_gzip_refl(crc, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size());
+  return static_cast<uint32_t>(crc32_z(crc, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
 }
 
 uint64_t NodeDigest(std::string_view path, const Node& node) {
