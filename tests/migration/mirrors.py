@@ -3,9 +3,18 @@ import json
 import os
 import signal
 import subprocess
+import sys
 import tempfile
 
-from zookeepers import BIN, DEADLINE_SECONDS, TOKEN, check, eventually
+import trees
+from zookeepers import BIN, DEADLINE_SECONDS, ROOT, TOKEN, check, equal, eventually
+
+sys.path.append(os.path.join(ROOT, "tests", "security"))
+
+from coordinator_clients import Caller, Grpc  # noqa: E402
+
+# A leader then sends a snapshot to whoever is more than 500 commits behind.
+NO_DIFF_FROM_LOGS = {"snapshotSizeFactor": -1}
 
 
 def migrate(site, *words, **options):
@@ -15,6 +24,37 @@ def migrate(site, *words, **options):
 
 def mirror_status(site):
     return json.loads(migrate(site, "--status", "--json").stdout)
+
+
+def says(done, text):
+    check(text in done.stdout + done.stderr, f"{text!r} is not in:\n{done.stdout}{done.stderr}")
+
+
+def attachments(mirror):
+    return ["SNAP" if "with a snapshot" in line else "DIFF" for line in mirror.messages().splitlines() if line.startswith("Attached")]
+
+
+def create_many(client, root, count):
+    client.ensure_path(root)
+    for call in [client.create_async(f"{root}/{number}") for number in range(count)]:
+        call.get(DEADLINE_SECONDS)
+
+
+def open_and_compare(site, zookeeper, client):
+    """Opens Synod without a cut-over, so that ZooKeeper can still be read. `client` must keep its session there."""
+    status = mirror_status(site)
+    position = {"zxid": status["zxid"], "digest": int(status["digest"], 16)}
+
+    def finished():
+        with Grpc(site.coordinator(1).port, Caller(TOKEN)) as rpc:
+            code, answer = rpc.call("synod.v1.Migration.Finish", generation=status["generation"], position=position, zxid=status["zxid"])
+        check(code in ("OK", "UNAVAILABLE"), f"Finish: {code} {answer}")
+        return code == "OK"
+    eventually(finished, "Synod opens", DEADLINE_SECONDS)
+    with trees.connected(site.connect_string(), client_id=client.client_id) as resumed:
+        equal(resumed.client_id, client.client_id, "the session on Synod")
+        trees.assert_same(trees.picture(client), trees.picture(resumed))
+    says(migrate(site, "--from-zookeeper", zookeeper.servers[0].config, code=1), "has finished its migration")
 
 
 class Mirror:

@@ -1,0 +1,93 @@
+#!/usr/bin/python3
+"""`synod migrate` between real ZooKeeper ensembles and real Synod servers, with failures on both sides."""
+import os
+import signal
+import sys
+
+import trees
+from mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, open_and_compare, says
+from zookeepers import DEBIAN, LATEST, ROOT, SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, eventually, main
+
+sys.path.append(os.path.join(ROOT, "tests", "security"))
+
+import pki  # noqa: E402
+
+SYNOD = {**SUPER_SETTINGS, "maxSessionTimeout": 60000}
+
+
+def mirror_through_failures(site, zookeeper, sources):
+    """`sources` are three ways to name the ensemble."""
+    servers = site.start_ensemble(3, SYNOD)
+    load = trees.Load(zookeeper.connect_string(), pause=0.02)
+    trees.fill(load.client)
+    with Mirror(site, sources[0]) as mirror:
+        mirror.wait_for(zookeeper)
+        killed = zookeeper.leader()
+        killed.stop()
+        load.wait_for(30)
+        killed.start()
+        mirror.wait_for(zookeeper)
+        check(len(attachments(mirror)) >= 2, mirror.messages())
+
+        leader = eventually(lambda: next((s for s in servers if s.status().get("role") == "leader"), None), "Synod has a leader")
+        leader.stop()
+        load.wait_for(30)
+        mirror.wait_for(zookeeper)
+        leader.start().wait_ready()
+
+        for server in servers:
+            server.process.send_signal(signal.SIGSTOP)
+        before = attachments(mirror)
+        load.wait_for(200)
+        mirror.wait_until(lambda report: (report["lag_transactions"] or 0) >= 190 and report["lag_ms"] > 0, "the lag is shown")
+        equal(attachments(mirror), before, "attachments while Synod is stalled")
+        for server in servers:
+            server.process.send_signal(signal.SIGCONT)
+        mirror.wait_for(zookeeper)
+        load.stop()
+        mirror.wait_for(zookeeper)
+
+    load.client.create("/while-it-was-down")
+    with Mirror(site, sources[1]) as mirror:
+        check(mirror.wait_for(zookeeper)["digest_verified"], "the digest is verified")
+        equal(attachments(mirror), ["DIFF"], "after a short absence")
+
+    load.client.delete("/load/0", recursive=True)
+    create_many(load.client, "/many", 600)
+    second = trees.Load(zookeeper.connect_string(), root="/second", seed=2, pause=0.02)
+    with Mirror(site, sources[2]) as mirror:
+        mirror.wait_for(zookeeper)
+        equal(attachments(mirror), ["SNAP"], "after a long absence")
+        second.wait_for(50)
+        second.close()
+        mirror.wait_for(zookeeper)
+        with Mirror(site, sources[0]) as successor:
+            mirror.exits(1, "has taken the mirror over")
+            zxid = successor.wait_for(zookeeper)["zxid"]
+            successor.exits(130, "run the command again", after=signal.SIGINT)
+    says(migrate(site, "--status"), f"zxid {zxid:#x}")
+    open_and_compare(site, zookeeper, load.client)
+    load.close()
+
+
+def mirrors_3_8_exactly(site):
+    # Without `conf`, the servers of a connect string come from /zookeeper/config.
+    settings = {**NO_DIFF_FROM_LOGS, "4lw.commands.whitelist": "srvr"}
+    with ZooKeeperEnsemble(os.path.join(site.path, "zookeeper"), DEBIAN, ids=(1, 2, 200), settings=settings) as zookeeper:
+        zookeeper.start()
+        lines = ",".join(server.line() for server in zookeeper.servers)
+        mirror_through_failures(site, zookeeper, [zookeeper.connect_string(), zookeeper.quorum_string(), lines])
+
+
+def mirrors_3_9_exactly_over_quorum_tls(site):
+    authority = pki.Authority(os.path.join(site.path, "pki"))
+    settings = {**NO_DIFF_FROM_LOGS, "sslQuorum": "true", "ssl.quorum.keyStore.location": authority.issue("quorum").pkcs12(),
+                "ssl.quorum.keyStore.password": pki.STORE_PASSWORD, "ssl.quorum.keyStore.type": "PKCS12",
+                "ssl.quorum.trustStore.location": authority.cert, "ssl.quorum.trustStore.type": "PEM"}
+    with ZooKeeperEnsemble(os.path.join(site.path, "zookeeper"), LATEST, settings=settings) as zookeeper:
+        zookeeper.start()
+        mirror_through_failures(site, zookeeper, [server.config for server in zookeeper.servers])
+
+
+if __name__ == "__main__":
+    sys.exit(main("migration-live", [mirrors_3_8_exactly, mirrors_3_9_exactly_over_quorum_tls]))

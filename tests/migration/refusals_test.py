@@ -1,0 +1,91 @@
+#!/usr/bin/python3
+"""`synod migrate --check`, and what the mirror refuses: bad input, znodes that Synod cannot hold, and another ensemble."""
+import json
+import os
+import re
+import shutil
+import sys
+
+import trees
+from kazoo.security import make_acl
+from mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, mirror_status, open_and_compare, says
+from zookeepers import SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, main
+
+
+def checks_first(site, zookeeper, client):
+    source = zookeeper.connect_string()
+    for words, code, text in (([], 2, "needs --from-zookeeper"),
+                              (["--from-zookeeper", "/no/such/zoo.cfg"], 2, "cannot open the file"),
+                              (["--from-zookeeper", "127.0.0.1:70000"], 2, "70000"),
+                              (["--from-zookeeper", site.connect_string()], 2, "is a Synod server"),
+                              (["--from-zookeeper", source, "--observer-id", 2], 2, "could be a server's id"),
+                              (["--from-zookeeper", source, "--observer-id", 300], 2, "has a server.300")):
+        says(migrate(site, *words, code=code), text)
+    says(site.synod("migrate", "--status", code=1), "admin")
+
+    client.create("/large", bytes(20000), acl=[make_acl("world", "anyone", all=True), make_acl("sasl", "ann", all=True)])
+    site.synod("create", "/mine")
+    with trees.connected(source, timeout=5):
+        zxid = zookeeper.leader().srvr()["Zxid"]
+        report = json.loads(migrate(site, "--check", "--json", "--from-zookeeper", source, code=1).stdout)
+        equal(zookeeper.leader().srvr()["Zxid"], zxid, "ZooKeeper's zxid after --check")
+    check("not empty" in report["target_error"], report)
+    for problem, blocking in (("bytes of data", True), ("sasl", False), ("timeout above", False), ("^local sessions", False)):
+        check(any(re.search(problem, f["problem"]) and f["blocking"] == blocking for f in report["findings"]), f"{problem}: {report}")
+    says(migrate(site, "--from-zookeeper", source, code=1), "not empty")
+    site.synod("delete", "/mine")
+    says(migrate(site, "--from-zookeeper", source, code=1), "/large")
+    equal(mirror_status(site)["phase"], "none", "the phase after a refused start")
+    client.delete("/large")
+    says(migrate(site, "--check", "--from-zookeeper", zookeeper.quorum_string()), "could not be asked for local sessions")
+    says(migrate(site, "--check", "--from-zookeeper", zookeeper.servers[0].config), "zoo.cfg enables local sessions")
+
+
+def continues_an_interrupted_update(site, zookeeper, client):
+    with Mirror(site, zookeeper.connect_string()) as mirror:
+        mirror.wait_for(zookeeper)
+        multi = client.transaction()
+        for number in range(1200):
+            multi.create(f"/{number}")
+        multi.create("/too-large", bytes(20000))
+        multi.commit()
+        mirror.exits(1, "/too-large")
+    equal(mirror_status(site)["zxid"], None, "the position between two batches")
+    multi = client.transaction()
+    for path in ["/too-large", *(f"/{number}" for number in range(1, 1200))]:
+        multi.delete(path)
+    multi.commit()
+    with Mirror(site, zookeeper.connect_string()) as mirror:
+        mirror.wait_for(zookeeper)
+        equal(attachments(mirror), ["SNAP"], "after an incomplete update")
+
+
+def refuses_what_it_cannot_mirror(site):
+    site.start_ensemble(1, {**SUPER_SETTINGS, "jute.maxbuffer": 10000, "maxSessionTimeout": 20000})
+    settings = {**NO_DIFF_FROM_LOGS, "extendedTypesEnabled": None}  # which allows no id above 254
+    local = {"localSessionsEnabled": "true", "localSessionsUpgradingEnabled": "true",
+             "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"}
+    path = os.path.join(site.path, "zookeeper")
+    with (ZooKeeperEnsemble(path, ids=(1, 300), settings={**settings, **local}) as zookeeper,
+          trees.connected(zookeeper.start().connect_string()) as client):
+        client.create("/first", ephemeral=True)
+        checks_first(site, zookeeper, client)
+        continues_an_interrupted_update(site, zookeeper, client)
+    source, mirrored = zookeeper.connect_string(), mirror_status(site)
+    says(migrate(site, "--from-zookeeper", source, code=3), "ZooKeeper is unavailable")
+
+    shutil.rmtree(path)
+    with ZooKeeperEnsemble(path, ids=(1, 300), settings=settings) as other, trees.connected(other.start().connect_string()) as client:
+        says(migrate(site, "--from-zookeeper", source, code=1), "--replace")
+        create_many(client, "/other", 30)
+        says(migrate(site, "--from-zookeeper", source, code=1), "another ensemble may be at these addresses")
+        create_many(client, "/more", 600)
+        says(migrate(site, "--from-zookeeper", source, code=1), "does not seem to lead the ensemble that was mirrored")
+        equal([mirror_status(site)[key] for key in ("zxid", "digest")], [mirrored["zxid"], mirrored["digest"]], "Synod's position")
+        with Mirror(site, source, "--replace") as mirror:
+            mirror.wait_for(other)
+        open_and_compare(site, other, client)
+
+
+if __name__ == "__main__":
+    sys.exit(main("migration-refusals", [refuses_what_it_cannot_mirror]))
