@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 #include <ostream>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -20,9 +21,10 @@
 namespace synod::cli {
 namespace {
 
-// ZooKeeper 3.6 and later report it, if `mntr` is allowed.
+// ZooKeeper 3.6 and later report it, if `mntr` is allowed. 3.4 has no local sessions.
 std::optional<uint64_t> LocalSessionsAt(const std::string& address, absl::Duration timeout) {
   const std::string answer = AskFourLetters(address, "mntr", timeout).value_or("");
+  if (answer.starts_with("zk_version\t3.4.")) return 0;
   for (absl::string_view line : absl::StrSplit(answer, '\n')) {
     uint64_t count = 0;
     if (absl::ConsumePrefix(&line, "zk_local_sessions\t") && absl::SimpleAtoi(line, &count)) return count;
@@ -65,26 +67,28 @@ std::vector<migration::Finding> FindLocalSessions(const MigrateSource& source, a
   found.advice =
       "ZooKeeper does not replicate them, so they expire at the cut-over and their clients must open new ones; they "
       "own no ephemeral znodes. To keep them, restart ZooKeeper's servers with localSessionsEnabled=false";
-  size_t answers = 0;
+  std::set<std::string> answered;
   for (const std::string& address : source.client_addresses) {
     const std::optional<uint64_t> count = LocalSessionsAt(address, std::min(timeout, absl::Seconds(5)));
-    if (count) ++answers;
+    if (count) answered.insert(address);
     if (count.value_or(0) == 0) continue;
     found.count += *count;
     found.examples.push_back(absl::StrCat(*count, " on ", Printable(address)));
   }
   if (found.count > 0) return {std::move(found)};
-  if (source.local_sessions.value_or(false)) {
-    found.problem = "servers whose zoo.cfg enables local sessions";
-    found.count = source.servers.size();
-    return {std::move(found)};
+  const bool enabled = source.local_sessions.value_or(false);
+  if (!enabled && (source.local_sessions.has_value() || answered.size() >= source.servers.size())) return {};
+  for (const zkobserver::SourceServer& server : source.servers) {
+    if (enabled || !answered.contains(server.client_address)) found.examples.push_back(zkobserver::ServerName(server));
   }
-  if (source.local_sessions.has_value() || answers >= source.servers.size()) return {};
-  found.problem = "servers that could not be asked for local sessions";
-  found.count = source.servers.size() - answers;
-  found.advice =
-      "if they have localSessionsEnabled=true, sessions without ephemeral znodes expire at the cut-over. To find out, "
-      "give ZooKeeper's zoo.cfg, or all client addresses with `mntr` allowed";
+  found.count = found.examples.size();
+  found.problem =
+      enabled ? "servers whose zoo.cfg enables local sessions" : "servers that could not be asked for local sessions";
+  if (!enabled) {
+    found.advice =
+        "If they have localSessionsEnabled=true, sessions without ephemeral znodes expire at the cut-over. To find "
+        "out, give ZooKeeper's zoo.cfg, or all client addresses with `mntr` allowed";
+  }
   return {std::move(found)};
 }
 

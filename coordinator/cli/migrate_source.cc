@@ -65,7 +65,10 @@ absl::StatusOr<SourceKeys> ReadSourceKeys(const std::string& path) {
 absl::StatusOr<zkobserver::SourceServer> SourceServerOf(int64_t id, const std::string& value,
                                                         const std::string& own_host) {
   const absl::StatusOr<roster::ServerLine> line = roster::ParseServerLine(value);
-  if (!line.ok()) return absl::InvalidArgumentError(absl::StrCat("\"", value, "\": ", line.status().message()));
+  if (!line.ok()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(id < 0 ? "" : absl::StrCat("server.", id, "="), "\"", value, "\": ", line.status().message()));
+  }
   zkobserver::SourceServer server;
   server.id = id;
   server.host = IsWildcardHost(BareHost(line->host)) ? own_host : BareHost(line->host);

@@ -45,6 +45,10 @@ def mirror_through_failures(site, zookeeper, sources):
             server.process.send_signal(signal.SIGCONT)
         mirror.wait_for(zookeeper)
         load.stop()
+        # Pipelined, these make the leader send wrong digests until its next write, which must not stop the mirror.
+        client = load.client
+        for call in [call for _ in range(20) for call in (client.set_async("/", b"root"), client.create_async("/s-", sequence=True))]:
+            call.get()
         mirror.wait_for(zookeeper)
 
     load.client.create("/while-it-was-down")

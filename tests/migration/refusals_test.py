@@ -76,6 +76,7 @@ def refuses_what_it_cannot_mirror(site):
 
     shutil.rmtree(path)
     with ZooKeeperEnsemble(path, ids=(1, 300), settings=settings) as other, trees.connected(other.start().connect_string()) as client:
+        check("local sessions" not in migrate(site, "--check", "--from-zookeeper", source).stdout, "`mntr` shows that there are none")
         says(migrate(site, "--from-zookeeper", source, code=1), "--replace")
         create_many(client, "/other", 30)
         says(migrate(site, "--from-zookeeper", source, code=1), "another ensemble may be at these addresses")
