@@ -223,7 +223,8 @@ client::Error ImportCounters::SetStats(std::vector<ImportedStat>* stats) {
       }
       client::Error& error = (*stats)[i].error = result->error();
       if (!IsRefusal(error.code)) return error;
-      if (!set_stat_works_ && (error.code == ErrorCode::kTooLarge || error.code == ErrorCode::kUnimplemented)) {
+      // An older server calls an operation that it does not know a bad argument.
+      if (!set_stat_works_ && (error.code == ErrorCode::kTooLarge || error.code == ErrorCode::kBadArguments)) {
         error.message = "it needs state-machine version 5, and so every server upgraded and running";
         set_stat_unsupported_ = error;
       }

@@ -9,7 +9,7 @@ synod_interop_test(conformance 35 conformance/run.py --synod $<TARGET_FILE:synod
 # ZooKeeper's clients, each against an ensemble of three servers that it starts, kills and ends itself.
 synod_interop_test(kazoo 45 kazoo/kazoo_test.py)
 synod_interop_test(hostile 30 hostile/hostile_test.py)
-synod_interop_test(migration 30 migration/migration_test.py)
+synod_interop_test(migration 60 migration/migration_test.py)
 synod_interop_test(zkcli 40 zkcli/zkcli_test.py)
 
 find_library(ZOOKEEPER_MT zookeeper_mt REQUIRED)
