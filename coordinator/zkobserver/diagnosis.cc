@@ -29,6 +29,12 @@ absl::Status DiagnoseClosedPort(const SourceServer& server, const tls::Context* 
       status.find("whitelist") != std::string::npos) {
     return absl::InvalidArgumentError("it is a client port; give the quorum port, the first of the server.N line");
   }
+  // An empty ClientHello, padded likewise, which a TLS port answers with an alert.
+  const std::string hello = Long(0x1603030004010000) + Int(0) + Int(-1) + Int(-1);
+  if (tls == nullptr && tls::LooksLikeTls(AskPort(server, nullptr, waker, hello))) {
+    return absl::UnauthenticatedError(
+        "it requires quorum TLS; give a zoo.cfg with sslQuorum and the ssl.quorum.* keys");
+  }
   // The first message of quorum SASL, with an empty token. A server that has SASL answers with the same magic number.
   const std::string magic = Long(static_cast<int64_t>(-uint64_t{0xa0dbcafecafe1234}));
   if (AskPort(server, tls, waker, magic + Int(0) + Int(0) + Int(-1)).starts_with(magic)) {

@@ -8,7 +8,7 @@
 
 namespace synod::zkobserver {
 
-// InvalidArgument: it is a client port. Unimplemented: it requires quorum SASL.
+// InvalidArgument: it is a client port. Unimplemented: it requires quorum SASL. Unauthenticated: it requires TLS.
 // OK: no lasting reason was found. `tls` may be null.
 absl::Status DiagnoseClosedPort(const SourceServer& server, const tls::Context* tls, Waker* waker);
 

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import threading
 import time
+import uuid
 
 from cutover import Hook
 from kazoo.exceptions import KazooException
@@ -47,9 +48,9 @@ UNDONE = ["thaw-followers", "restore-clients"]
 class Move:
     """A ZooKeeper ensemble behind proxies, its future Synod ensemble, and the hook that moves the proxies."""
 
-    def __init__(self, site, stack, version, size, **options):
-        self.site, self.stack = site, stack
-        self.zk = stack.enter_context(ZooKeeperEnsemble(os.path.join(site.path, "zk"), version, settings=ZOOKEEPER_SETTINGS, **options))
+    def __init__(self, site, stack, version, size, settings=None, **options):
+        self.site, self.stack, settings = site, stack, {**ZOOKEEPER_SETTINGS, **(settings or {})}
+        self.zk = stack.enter_context(ZooKeeperEnsemble(os.path.join(site.path, "zk"), version, settings=settings, **options))
         self.zk.start()
         self.synod = site.start_ensemble(size, SYNOD_SETTINGS)
         self.proxies = [stack.enter_context(contextlib.closing(Proxy(25100 + i, each.port))) for i, each in enumerate(self.zk.servers)]
@@ -69,8 +70,8 @@ class Move:
         self.stack.callback(self.tool.kill)
         return self.tool
 
-    def mirror(self):
-        mirror = self.start("--from-zookeeper", self.zk.connect_string(), stdout=subprocess.DEVNULL)
+    def mirror(self, source=None):
+        mirror = self.start("--from-zookeeper", source or self.zk.connect_string(), stdout=subprocess.DEVNULL)
         eventually(lambda: self.status()["zxid"] is not None, "the first copy is complete", DEADLINE_SECONDS)
         return mirror
 
@@ -96,7 +97,7 @@ class Writer:
     """Creates znodes one after the other, and remembers those that were acknowledged."""
 
     def __init__(self, client, root):
-        self.client, self.root, self.acknowledged, self.longest_gap = client, root, {}, 0
+        self.client, self.root, self.acknowledged, self.longest_gap = client, root, [], 0
         self.active, self._busy = threading.Event(), threading.Lock()
         client.create(root)
         threading.Thread(target=self._run, daemon=True).start()
@@ -106,9 +107,9 @@ class Writer:
         while self.active.wait():
             with self._busy, contextlib.suppress(KazooException, KazooTimeoutError):
                 if self.active.is_set():
-                    call = self.client.create_async(f"{self.root}/", sequence=True, include_data=True)
-                    path, stat = call.get(DEADLINE_SECONDS)
-                    self.acknowledged[stat.czxid] = path
+                    token = uuid.uuid4().bytes
+                    path = self.client.create_async(f"{self.root}/", token, sequence=True).get(DEADLINE_SECONDS)
+                    self.acknowledged.append((path, token))
                     self.longest_gap, last = max(self.longest_gap, time.monotonic() - last), time.monotonic()
             time.sleep(0.01)
 
@@ -125,9 +126,10 @@ class Writer:
 
     def check_nothing_lost(self):
         self.pause()
-        equal(list(self.acknowledged), sorted(self.acknowledged), "zxids rise")
-        found = {stat.czxid: path for path, (_, _, stat) in picture(self.client, self.root).items()}
-        equal({zxid: found.get(zxid) for zxid in self.acknowledged}, self.acknowledged, "the acknowledged znodes")
+        found = picture(self.client, self.root)
+        equal([path for path, token in self.acknowledged if path not in found or found[path][0] != token], [], "lost writes")
+        zxids = [found[path][2].czxid for path, _ in self.acknowledged]
+        equal(zxids, sorted(set(zxids)), "zxids rise")
 
 
 class JavaClients:
