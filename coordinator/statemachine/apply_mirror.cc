@@ -63,21 +63,22 @@ void Applier::ApplyBeginMirror(const BeginMirrorOp& op) {
   if (mirror.phase == MirrorPhase::kFinished) return Refuse(tree::Error::kBadVersion, kMirrorFinished);
   outcome_.repeated = op.caller == mirror.caller;
   if (outcome_.repeated) return;
-  if (mirror.phase == MirrorPhase::kNone) {
-    if (state_->tree->HasUserZnodes())
-      return Refuse(tree::Error::kNotEmpty, "this ensemble already has znodes: migrate into an empty ensemble");
-    std::vector<SessionId> own;
-    state_->sessions.ForEach([&](const sessions::Session& session) { own.push_back(session.id()); });
-    for (const SessionId id : own) Close(state_->sessions.FindMutable(id), /*expired=*/true);
-    // It would falsify the pzxids and sequence counters of the source's znodes.
-    if (state_->settings().restore_zxid != 0) state_->SetSetting(std::string(kRestorePointSetting), "");
-  }
+  const bool first = mirror.phase == MirrorPhase::kNone;
+  if (first && state_->tree->HasUserZnodes())
+    return Refuse(tree::Error::kNotEmpty, "this ensemble already has znodes: migrate into an empty ensemble");
   mirror.phase = MirrorPhase::kMirroring;
   ++mirror.generation;
   mirror.caller = op.caller;
   mirror.sequence = 0;
   if (!op.source.empty()) mirror.source = op.source;
   SaveMirror(mirror, state_);
+  if (!first) return;
+  // After the phase has changed, so that the observer knows why they end.
+  std::vector<SessionId> own;
+  state_->sessions.ForEach([&](const sessions::Session& session) { own.push_back(session.id()); });
+  for (const SessionId id : own) Close(state_->sessions.FindMutable(id), /*expired=*/true);
+  // A restore point would falsify the pzxids and sequence counters of the source's znodes.
+  if (state_->settings().restore_zxid != 0) state_->SetSetting(std::string(kRestorePointSetting), "");
 }
 
 void Applier::ApplyMirrorBatch(const MirrorBatchOp& op) {

@@ -115,6 +115,24 @@ std::vector<std::string> SessionCommands() {
   };
 }
 
+// Only for a fresh state.
+std::vector<std::string> MirrorCommands() {
+  const statemachine::MirrorPosition position{Zxid(9), 7};
+  const SessionId owner(-2);
+  statemachine::MirrorBatchOp batch{.generation = 1, .sequence = 1, .sessions = {{owner, 4000, kPassword}}};
+  batch.znodes = {{"/a", "x", std::nullopt, {.children_created = 2, .container = true}},
+                  {"/a/e", "", std::nullopt, {.ephemeral_owner = owner}},
+                  {"/a/t", std::nullopt, std::nullopt, {.ttl_ms = 5}}};
+  return {
+      Unary(statemachine::BeginMirrorOp{"zk", 1}),
+      Unary(batch),
+      Unary(statemachine::MirrorBatchOp{1, 2, {}, {"/a/t"}, {{"/a/e"}}, {owner}, position}),
+      Unary(statemachine::FinishMirrorOp{1, position, Zxid(9)}),
+      Unary(statemachine::SetStatOp{"/a", 1, 2, 3, 4, 5}),
+      Unary(statemachine::RaiseZxidOp{Zxid(99)}),
+  };
+}
+
 }  // namespace
 
 std::vector<std::string> ExampleCommands() {
@@ -139,7 +157,10 @@ std::vector<Seed> CommandSeeds() {
   const auto batch = [](const std::vector<std::string>& commands) {
     return interfaces::EncodeBatch({1000, 1700000000000}, commands);
   };
-  return {{"tree", batch(TreeCommands())}, {"sessions", batch(SessionCommands())}, {"all", batch(ExampleCommands())}};
+  return {{"tree", batch(TreeCommands())},
+          {"sessions", batch(SessionCommands())},
+          {"all", batch(ExampleCommands())},
+          {"mirror", batch(MirrorCommands())}};
 }
 
 }  // namespace synod::fuzz
