@@ -51,11 +51,12 @@ int Ephemerals(Environment& env, const EphemeralOptions& o) {
   if (!o.session.empty()) {
     if (o.all) return env.UsageError("--session and --all cannot be combined");
     uint64_t id = 0;
-    const bool read =
+    bool read =
         absl::StartsWith(o.session, "0x") ? absl::SimpleHexAtoi(o.session, &id) : absl::SimpleAtoi(o.session, &id);
-    if (!read || id == 0)
-      return env.UsageError("--session must be a session ID in decimal or 0x hexadecimal, got " + o.session);
     options.session_id = static_cast<int64_t>(id);
+    if (!read) read = absl::SimpleAtoi(o.session, &options.session_id);  // an id from ZooKeeper can be negative
+    if (!read || options.session_id == 0)
+      return env.UsageError("--session must be a session ID in decimal or 0x hexadecimal, got " + o.session);
   } else if (o.all || !env.shell) {
     // A single command's own session has none.
     options.all_sessions = true;

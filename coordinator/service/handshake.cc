@@ -217,8 +217,8 @@ void Handshake::ActivateReplicated(ClientConnection& connection, const statemach
   ConnectRequest request = std::move(connection.pending().request);
   const bool resumed = request.session != SessionId(0);
   if (resumed) ++deps_.metrics.counters().revalidations;
-  SLOG_DEBUG("{} session 0x{:x} with a timeout of {} ms", resumed ? "resumed" : "created", grant.session.value(),
-             grant.timeout_ms);
+  SLOG_DEBUG("{} session 0x{:x} with a timeout of {} ms", resumed ? "resumed" : "created",
+             static_cast<uint64_t>(grant.session.value()), grant.timeout_ms);
   const sessions::Session* stored = deps_.state.sessions().Find(grant.session);
   SYNOD_CHECK(stored != nullptr);
   const absl::Duration timeout = absl::Milliseconds(grant.timeout_ms);
@@ -251,7 +251,7 @@ void Handshake::ActivateReplicated(ClientConnection& connection, const statemach
 void Handshake::ActivateReadOnly(ClientConnection& connection) {
   PendingSession& pending = connection.pending();
   const SessionId id(kFirstLocalSession | static_cast<int64_t>(SecureRandomNumber(deps_.host) >> 2));
-  SLOG_DEBUG("created read-only session 0x{:x}", id.value());
+  SLOG_DEBUG("created read-only session 0x{:x}", static_cast<uint64_t>(id.value()));
   deps_.auditor.OnLogin(pending.identities, id, "new read-only session");
   deps_.connections.Activate(
       connection,

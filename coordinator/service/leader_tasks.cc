@@ -70,10 +70,10 @@ void LeaderTasks::LogExpiry(SessionId session) const {
     SLOG_INFO_LIMITED(
         "expiring session 0x{:x}: its client disconnected and did not reconnect in time (grace period {} ms, timeout "
         "{} ms)",
-        session.value(), stored->disconnect_grace_ms(), stored->timeout_ms());
+        static_cast<uint64_t>(session.value()), stored->disconnect_grace_ms(), stored->timeout_ms());
   } else {
-    SLOG_INFO_LIMITED("expiring session 0x{:x}: no request or ping within its timeout of {} ms", session.value(),
-                      stored->timeout_ms());
+    SLOG_INFO_LIMITED("expiring session 0x{:x}: no request or ping within its timeout of {} ms",
+                      static_cast<uint64_t>(session.value()), stored->timeout_ms());
   }
 }
 

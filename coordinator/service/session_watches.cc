@@ -23,7 +23,7 @@ ReadContext SessionWatches::ContextOf(ClientConnection& connection) {
 void SessionWatches::ReadAndWatch(ClientConnection& connection, const Operation& operation, Reply* reply) {
   if (SetsWatch(operation) && table_.memory_bytes() + deps_.streams.memory_bytes() >= deps_.config.watch_bytes_max) {
     SLOG_WARN_LIMITED("refused a watch of session 0x{:x}: watches have reached their limit of {} bytes",
-                      connection.session().id.value(), deps_.config.watch_bytes_max);
+                      static_cast<uint64_t>(connection.session().id.value()), deps_.config.watch_bytes_max);
     reply->zxid = deps_.state.last_zxid();
     reply->error = ErrorCode::kOverloaded;
     reply->message = "this server has too many watches; read without a watch or connect to another server";

@@ -85,7 +85,8 @@ void SessionWriter::OnApplied(ClientConnection& connection, Sequence sequence, c
 void SessionWriter::OnGap(ClientConnection& connection, Sequence sequence) {
   ActiveSession& session = connection.session();
   if (!session.replicated().resend.OnGap(sequence, session.queue.LastSent())) return;
-  SLOG_DEBUG("session 0x{:x}: a write before {} was lost; resending", session.id.value(), sequence.value());
+  SLOG_DEBUG("session 0x{:x}: a write before {} was lost; resending", static_cast<uint64_t>(session.id.value()),
+             sequence.value());
   Resend(connection, deps_.clock.Monotonic());
 }
 
@@ -99,7 +100,7 @@ void SessionWriter::ResendIfTimedOut(ClientConnection& connection, absl::Duratio
   ResendPolicy& resend = session.replicated().resend;
   if (!resend.TimedOut(now) || !session.queue.HasSent()) return;
   SLOG_WARN_LIMITED("no write of session 0x{:x} was applied for {} ms; resending its writes to the leader",
-                    session.id.value(), absl::ToInt64Milliseconds(resend.waited(now)));
+                    static_cast<uint64_t>(session.id.value()), absl::ToInt64Milliseconds(resend.waited(now)));
   resend.BackOff();
   Resend(connection, now);
 }

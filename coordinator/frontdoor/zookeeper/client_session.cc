@@ -163,7 +163,7 @@ void ClientSession::TakeOddFrame(std::string_view length) {
     SLOG_WARN_LIMITED(
         "closing the connection of session 0x{:x} from {}: a request of {} bytes exceeds the limit of {} "
         "(jute.maxbuffer)",
-        session_.value(), address_, claimed, options_->frame_bytes_max);
+        static_cast<uint64_t>(session_.value()), address_, claimed, options_->frame_bytes_max);
   }
   Finish();
 }
@@ -249,7 +249,7 @@ void ClientSession::EnforceAuthentication(DecodedRequest* request) {
   SLOG_WARN_LIMITED(
       "closing the connection of session 0x{:x} from {}: authentication is required and the client has no accepted "
       "identity",
-      session_.value(), address_);
+      static_cast<uint64_t>(session_.value()), address_);
   if (audit::Sink* const sink = service_->audit()) {
     sink->Write({.operation = "opcode " + opcode,
                  .result = audit::Result::kDenied,
@@ -296,7 +296,7 @@ void ClientSession::Appended(size_t before) {
   if (unsent > options_->unsent_bytes_max + largest_) {
     SLOG_WARN_LIMITED(
         "closing the connection of session 0x{:x} from {}: the client reads too slowly and {} bytes are unsent",
-        session_.value(), address_, unsent);
+        static_cast<uint64_t>(session_.value()), address_, unsent);
     Cut();
   }
 }

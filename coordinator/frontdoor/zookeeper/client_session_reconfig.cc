@@ -61,7 +61,8 @@ void ClientSession::AnswerReconfig(service::ReconfigureResult result) {
   if (finished_) return;
   // The protocol has no room for the reason.
   if (result.error != roster::Error::kOk)
-    SLOG_WARN_LIMITED("reconfig of session 0x{:x} from {} failed: {}", session_.value(), address_, result.message);
+    SLOG_WARN_LIMITED("reconfig of session 0x{:x} from {} failed: {}", static_cast<uint64_t>(session_.value()),
+                      address_, result.message);
   if (result.unavailable) return Finish();
   const ShapeQueue::Item& item = reconfig_->item;
   item.shape.more->answer = ReconfigErrorNumber(result.error);

@@ -101,8 +101,8 @@ void ClientSession::RecordSaslLogin(const auth::Step& step) {
     absl::StrAppend(&record.detail, ": ", step.reason);
     record.result = audit::Result::kDenied;
     ++workspace_->counters.sasl_failures;
-    SLOG_WARN_LIMITED("session 0x{:x} from {} failed to authenticate with {}", session_.value(), address_,
-                      Printable(record.detail));
+    SLOG_WARN_LIMITED("session 0x{:x} from {} failed to authenticate with {}", static_cast<uint64_t>(session_.value()),
+                      address_, Printable(record.detail));
   }
   if (audit::Sink* sink = service_->audit()) sink->Write(std::move(record));
 }
