@@ -39,7 +39,7 @@ Handle EphemeralIndex::Oldest(SessionId owner) const {
 std::vector<SessionId> EphemeralIndex::Owners() const {
   std::vector<SessionId> owners;
   owners.reserve(sessions_.size());
-  for (const auto& [owner, session] : sessions_) owners.push_back(owner);
+  for (const auto& [owner, session] : sessions_) owners.push_back(owner);  // order-free: sorted below
   std::sort(owners.begin(), owners.end());
   return owners;
 }
