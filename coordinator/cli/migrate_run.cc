@@ -54,7 +54,9 @@ MigrateRun::MigrateRun(Environment* env, mirror::MirrorOptions options, mirror::
       mirror_(WithHooks(std::move(options)), target, &clock_) {}
 
 mirror::MirrorOptions MigrateRun::WithHooks(mirror::MirrorOptions options) {
-  options.notice = [this](std::string_view sentence) { Say(sentence); };
+  options.notice = [this](std::string_view sentence) {
+    if (show_) Say(sentence);
+  };
   options.admit = [this](const zkdata::Image& image) {
     const std::vector<migration::Finding> findings = migration::Examine(image, limits_);
     Report(findings);

@@ -39,7 +39,7 @@ class MigrateRun {
   void Say(std::string_view sentence);
   // Each kind of finding is shown once.
   void Report(const std::vector<migration::Finding>& findings);
-  // Turn it off during a prompt.
+  // Also the mirror's notices. It is off during the cut-over, which expects to lose the source's leader.
   void ShowProgress(bool on);
   // Prints the error; returns the exit code.
   int Fail(const absl::Status& status);
