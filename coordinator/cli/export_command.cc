@@ -17,6 +17,7 @@
 #include "coordinator/cli/subtree.h"
 #include "coordinator/cli/zookeeper_counters.h"
 #include "coordinator/cli/zookeeper_peer.h"
+#include "coordinator/cli/zookeeper_snapshot.h"
 
 namespace synod::cli {
 namespace {
@@ -99,6 +100,8 @@ struct ExportOptions {
   std::vector<std::string> zookeeper_auth;
   client::OnExisting on_existing = client::OnExisting::kFail;
   bool mirror = false;
+  std::string snapshot_dir;
+  std::string backup;
 };
 
 class Exporter {
@@ -326,6 +329,14 @@ void AddExport(CLI::App& app, Environment& env, Run& run) {
                  "Also delete the persistent znodes below PATH in ZooKeeper that Synod does not have; makes set the "
                  "default of --on-existing")
       ->needs(zookeeper);
+  auto* snapshot = verb->add_option("--zookeeper-snapshot", o->snapshot_dir,
+                                    "Write the whole tree, with all Stat fields and sessions, as a ZooKeeper data "
+                                    "directory; needs an administrator")
+                       ->type_name("DIR")
+                       ->excludes(zookeeper);
+  verb->add_option("--from-backup", o->backup, "With --zookeeper-snapshot: read this backup instead of the ensemble")
+      ->type_name("FILE")
+      ->needs(snapshot);
   verb->footer(
       "The output is a header line, one line per znode (path, data, ACL, mode) with parents first, and an end line "
       "that says\n"
@@ -336,8 +347,13 @@ void AddExport(CLI::App& app, Environment& env, Run& run) {
       "Examples:\n"
       "  synod export /app > app.jsonl\n"
       "  synod export / | gzip > tree.jsonl.gz\n"
-      "  synod export / --to-zookeeper zk1:2181,zk2:2181,zk3:2181");
-  verb->callback([o, on_existing, &env, &run] {
+      "  synod export / --to-zookeeper zk1:2181,zk2:2181,zk3:2181\n"
+      "  synod export / --zookeeper-snapshot back --auth-file /var/lib/synod/synod-admin.token");
+  verb->callback([o, on_existing, snapshot, &env, &run] {
+    if (snapshot->count() > 0) {
+      run = [o, &env] { return ExportZooKeeperSnapshot(env, o->path, o->snapshot_dir, o->backup); };
+      return;
+    }
     if (o->mirror && on_existing->count() == 0) o->on_existing = client::OnExisting::kSet;
     run = [o, &env] {
       std::unique_ptr<ZooKeeperPeer> peer;
