@@ -23,6 +23,9 @@ tree::Error Applier::Apply(const RaiseSequenceOp& op, OpResult* result) {
 tree::Error Applier::Apply(const SetStatOp& op, OpResult* result) {
   if (IsTooLarge(op.path)) return tree::Error::kTooLarge;
   if (op.next_sequence > kMaxImportedSequence) return tree::Error::kBadArguments;
+  // Anybody has ADMIN on an open znode, and one number close to 2^31 leaves no room for the gap of a restore (K7).
+  const int64_t highest = std::max<int64_t>({op.version, op.aversion, static_cast<int64_t>(op.next_sequence)});
+  if (highest > kMaxRaisedSequence && !context_.caller.bypass()) return tree::Error::kNoAuth;
   const tree::SettableStat wanted{op.ctime_ms, op.mtime_ms,      op.version,
                                   op.aversion, op.next_sequence, op.keep_higher_sequence};
   return state_->tree->SetStat(context_, op.path, op.if_mzxid, wanted, &result->stat);
@@ -32,6 +35,9 @@ tree::Error Applier::Apply(const JumpZxidOp&, OpResult*) { return JumpZxid(Zxid(
 
 tree::Error Applier::Apply(const RaiseZxidOp& op, OpResult*) {
   if (op.above < Zxid(0) || op.above > kMaxImportedZxid) return tree::Error::kBadArguments;
+  // Anybody has ADMIN on an open "/", and restores (K5) and brokers (K13) rely on a zxid below the clock floor.
+  const Zxid harmless = std::max(state_->counters.zxid, ClockFloor(context_.wall_ms));
+  if (op.above >= harmless && !context_.caller.bypass()) return tree::Error::kNoAuth;
   return JumpZxid(op.above + 1);
 }
 

@@ -118,7 +118,7 @@ std::vector<Row> RowsFor<SetStatOp>() {
 }
 template <>
 std::vector<Row> RowsFor<RaiseZxidOp>() {  // as JumpZxidOp
-  return {{"raise zxid", RaiseZxidOp{Zxid(1000)}, {}}};
+  return {{"raise zxid", RaiseZxidOp{Zxid(0)}, {}}};
 }
 template <>
 std::vector<Row> RowsFor<MultiOp>() {

@@ -292,25 +292,36 @@ TEST_F(Mirror, AnImportSetsAStatAndRaisesTheZxid) {  // K8, Z3
   h_.Unary(
       CreateOp{"/a/b", "", CreateMode::kPersistent, access::Acl{ForAnyone(access::kAllPermissions - access::kAdmin)}});
   SetStatOp op{"/a", -5, INT64_MAX, INT32_MAX, -7, 0, created};
-  const Outcome set = h_.Unary(op);
+  const auto as_super = [this](Operation operation) {
+    return h_.Apply({.identities = {access::Identity{"super", ""}}, .operation = std::move(operation)});
+  };
+  const Outcome set = as_super(op);
   EXPECT_EQ(set.result.stat, (tree::Stat{created, set.zxid, created + 1, -5, INT64_MAX, INT32_MAX, -1, -7, {}, 4, 1}));
   EXPECT_EQ(h_.seen.events_of.back().size(), 1u);
   EXPECT_EQ(h_.DataOf("/a"), "data");
   ExpectLoads(h_.Snapshot(&store_));
-  EXPECT_EQ(h_.Unary(op).error, Error::kBadVersion);
+  EXPECT_EQ(as_super(op).error, Error::kBadVersion);
   op.if_mzxid = Zxid(0);
   op.keep_higher_sequence = true;
   for (const uint64_t next : {INT32_MAX, 3}) {
     op.next_sequence = next;
-    EXPECT_EQ(h_.Unary(op).result.stat.mzxid, set.zxid);
+    EXPECT_EQ(as_super(op).result.stat.mzxid, set.zxid);
     EXPECT_TRUE(h_.seen.events_of.back().empty());
   }
   EXPECT_EQ(h_.Unary(CreateOp{"/a/", "", CreateMode::kPersistentSequential}).result.path, "/a/2147483647");
   EXPECT_EQ(h_.Unary(SetStatOp{"/a/b"}).error, Error::kNoAuth);
   EXPECT_EQ(h_.Unary(SetStatOp{"/zookeeper/config"}).error, Error::kBadArguments);
 
-  EXPECT_EQ(h_.Unary(RaiseZxidOp{kMaxImportedZxid + 1}).error, Error::kBadArguments);
-  EXPECT_EQ(h_.Unary(RaiseZxidOp{kMaxImportedZxid}).zxid, kMaxImportedZxid + 1);
+  // What would hinder a restore needs the super user.
+  constexpr int32_t kMost = 2'000'000'000;
+  EXPECT_EQ(h_.Unary(SetStatOp{"/a", 0, 0, kMost, kMost, kMost}).error, Error::kOk);
+  EXPECT_EQ(h_.Unary(SetStatOp{"/a", 0, 0, kMost + 1, 0, 0}).error, Error::kNoAuth);
+  EXPECT_EQ(h_.Unary(SetStatOp{"/a", 0, 0, 0, kMost + 1, 0}).error, Error::kNoAuth);
+  EXPECT_EQ(h_.Unary(SetStatOp{"/a", 0, 0, 0, 0, kMost + 1}).error, Error::kNoAuth);
+  EXPECT_EQ(h_.Unary(RaiseZxidOp{kMaxImportedZxid}).error, Error::kNoAuth);
+
+  EXPECT_EQ(as_super(RaiseZxidOp{kMaxImportedZxid + 1}).error, Error::kBadArguments);
+  EXPECT_EQ(as_super(RaiseZxidOp{kMaxImportedZxid}).zxid, kMaxImportedZxid + 1);
   EXPECT_EQ(h_.Unary(RaiseZxidOp{kMaxImportedZxid}).zxid, kMaxImportedZxid + 2);
   EXPECT_GT(h_.NewSession().value(), kMaxImportedZxid.value());
 }
