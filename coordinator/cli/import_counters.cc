@@ -194,8 +194,10 @@ client::Error ImportCounters::PassZxid(int64_t source_zxid) {
   if (!zxid.ok() && !IsRefusal(zxid.error().code)) return zxid.error();
   jumped_to_ = zxid.ok() ? *zxid : INT64_MAX;
   if (zxid.ok()) return {};
-  warnings_.push_back(absl::StrCat("zxids did not jump above the source's ", source_zxid,
-                                   ", so fencing tokens may repeat: ", zxid.error().ToString()));
+  const bool denied = zxid.error().code == client::ErrorCode::kNoAuth;
+  warnings_.push_back(
+      absl::StrCat("zxids did not jump above the source's ", source_zxid, ", so fencing tokens may repeat: ",
+                   denied ? "a jump past the clock floor needs the super user" : zxid.error().ToString()));
   return {};
 }
 

@@ -36,13 +36,26 @@ void Pruner::Keep(const std::string& path, uint32_t next_sequence) {
 }
 
 bool Pruner::Visit(const std::string& path, const client::Stat& stat) {
-  if (path == spared_ || IsInSystemSubtree(chroot_, path) || stat.ephemeral_owner != 0) return false;
-  if (path != root_ && !source_.contains(path)) extra_.push_back({path, stat});
+  if (path == spared_ || IsInSystemSubtree(chroot_, path)) return false;
+  if (path == root_) return true;
+  if (stat.ephemeral_owner != 0) {
+    const std::string parent(ParentPath(path));
+    if (in_use_.empty() && parent != root_ && !source_.contains(parent)) in_use_ = path;
+    return false;
+  }
+  if (!source_.contains(path)) extra_.push_back({path, stat});
   return true;
 }
 
-int Pruner::RefuseUnusedSource() const {
-  if (source_used_ || extra_.empty()) return kExitOk;
+int Pruner::RefuseMistake() const {
+  if (extra_.empty() || (source_used_ && in_use_.empty())) return kExitOk;
+  // The client's other znodes, such as the topics of a broker, cannot be told from obsolete ones.
+  if (source_used_) {
+    return env_.Refuse(
+        absl::StrCat("--mirror deleted nothing, because a client of the target holds the ephemeral znode ", in_use_,
+                     ", whose parent the source does not have; mirror only the subtree that "
+                     "is moving, or stop that client if its data may be deleted"));
+  }
   return env_.Refuse(absl::StrCat("the source is empty and has never had a znode, so --mirror did not delete the ",
                                   Grouped(extra_.size()), " znodes below ", root_,
                                   "; check the source, or delete them yourself"));
@@ -94,7 +107,7 @@ int Pruner::Prune(client::BlockingClient& target) {
   });
   if (env_.interrupted()) return env_.Interrupted("nothing was deleted; run the same command again");
   if (!walked.ok() && walked.code != client::ErrorCode::kNoNode) return env_.Fail(walked, root_);
-  if (const int code = RefuseUnusedSource(); code != kExitOk) return code;
+  if (const int code = RefuseMistake(); code != kExitOk) return code;
   for (size_t end = extra_.size(); end > 0; end -= std::min(end, kPruneBatch)) {
     if (env_.interrupted()) return Abort(env_.Interrupted("run the same command again to delete the rest"));
     const client::Error error = DeleteRange(target, end - std::min(end, kPruneBatch), end);
@@ -117,7 +130,7 @@ int Pruner::Prune(ZooKeeperPeer& target) {
       }
     }
   }
-  if (const int code = RefuseUnusedSource(); code != kExitOk) return code;
+  if (const int code = RefuseMistake(); code != kExitOk) return code;
   for (size_t end = extra_.size(); end > 0; end -= std::min(end, kPruneBatch)) {
     if (env_.interrupted()) return Abort(env_.Interrupted("run the same command again to delete the rest"));
     std::vector<std::string> paths;

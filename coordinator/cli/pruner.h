@@ -66,7 +66,8 @@ class Pruner {
 
   // Judges a znode of the target; parents come first. Returns whether to visit its children.
   bool Visit(const std::string& path, const client::Stat& stat);
-  int RefuseUnusedSource() const;
+  // Refuses if the walk suggests a wrong source or a wrong target.
+  int RefuseMistake() const;
   // Deletes extra_[begin, end), last first.
   client::Error DeleteRange(client::BlockingClient& target, size_t begin, size_t end);
   // Tells what was deleted before a failure, and returns `code`.
@@ -78,6 +79,7 @@ class Pruner {
   std::string spared_;
   absl::flat_hash_set<std::string> source_;
   bool source_used_ = false;           // its root has had a child
+  std::string in_use_;                 // an ephemeral child of one of extra_
   std::vector<Extra> extra_;           // parents first
   std::vector<std::string> problems_;  // "PATH: why it stays"
 };

@@ -54,6 +54,13 @@ bool SameVersionsAndTimes(const client::Stat& a, const client::Stat& b) {
   return SameVersions(a, b) && a.ctime_ms == b.ctime_ms && a.mtime_ms == b.mtime_ms;
 }
 
+std::string WhyStatWasRefused(const client::Stat& stat, const client::Error& refusal) {
+  if (refusal.code != client::ErrorCode::kNoAuth) return refusal.ToString();
+  if (std::max<int64_t>({stat.version, stat.aversion, NextSequenceOf(stat)}) <= kImportedSequenceMax)
+    return "it needs ADMIN permission on the znode";
+  return absl::StrCat("a version or counter above ", Grouped(kImportedSequenceMax), " needs the super user");
+}
+
 // Many znodes with one problem, for one warning.
 struct ZnodeTally {
   uint64_t count = 0;
@@ -360,9 +367,7 @@ void ZooKeeperImporter::Compare(const PeerNode& from, const TargetNode& to, bool
   if (!takes_stat) {
     if (!SameVersions(from.stat, to.stat)) kept_versions_.Add(target);
   } else if (!refusal.ok() && refusal.code != client::ErrorCode::kBadVersion) {
-    const bool denied = refusal.code == client::ErrorCode::kNoAuth;
-    stat_refused_.Add(
-        absl::StrCat(target, ": ", denied ? "it needs ADMIN permission on the znode" : refusal.ToString()));
+    stat_refused_.Add(absl::StrCat(target, ": ", WhyStatWasRefused(from.stat, refusal)));
   } else {
     Differs(target, "its versions or times differ");
   }
@@ -442,6 +447,11 @@ int ZooKeeperImporter::Report() {
   int code = pruner_.has_value() ? pruner_->Verdict() : kExitOk;
   if (counters_.sequence_denied())
     code = env_.Refuse("a sequence counter is too low; use --auth with an identity that has ADMIN permission on it");
+  // Applications start on a mirror. Without --mirror these stay warnings, because earlier releases never kept them.
+  if (o_.mirror && (stat_refused_.count + kept_versions_.count > 0 || !counters_.warnings().empty()))
+    code = env_.Refuse(
+        "the mirror lacks versions, counters or the order of zxids, which applications such as Kafka depend on; "
+        "remove the cause of the warnings and run the command again");
   if (different_ == 0) return code;
   return env_.Refuse(
       "the trees differ; if ZooKeeper was modified during the copy, run the command again with --on-existing set");

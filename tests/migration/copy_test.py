@@ -11,6 +11,7 @@ from kazoo.security import make_acl
 from trees import assert_same, connected, fill, picture
 from zookeepers import (
     DEADLINE_SECONDS,
+    LATEST,
     SUPER,
     SUPER_SETTINGS,
     ZooKeeperEnsemble,
@@ -80,8 +81,8 @@ def versions_times_counters_and_quotas_are_kept(site):
 
         # Below a chroot of the target, whose quotas are outside it.
         new.create("/jail")
-        run("synod", "--servers", f"{site.connect_string()}/jail", "import", "--from-zookeeper", f"{zookeeper.connect_string()}/kinds/queue",
-            "--into", "/q")
+        run("synod", "--servers", f"{site.connect_string()}/jail", "import", "--into", "/q",
+            "--from-zookeeper", f"{zookeeper.connect_string()}/kinds/queue")
         equal(sorted(copied(new, "/jail/q").values()), sorted(copied(old, "/kinds/queue").values()))
         said(new.get("/zookeeper/quota/jail/q/zookeeper_limits")[0].decode(), "count=1000")
         said(copy(site, "/kinds", "--into", "/").stderr, "/kinds/zookeeper was not copied")
@@ -130,12 +131,12 @@ def keep_completes_an_interrupted_copy(site):
 
 
 def large_counters_and_zxids_go_on(site):
-    """ZooKeeper starts from files in epoch 1,000,000, far above the clock floor, with nearly the highest counters."""
+    """ZooKeeper 3.9 starts from files in epoch 1,000,000, far above the clock floor, with nearly the highest counters."""
     def text(value):
         return struct.pack(">i", len(value)) + value
 
     zxid, counter = 1_000_000 << 32, 2**31 - 2
-    with ZooKeeperEnsemble(os.path.join(site.path, "late"), ids=(1,), base_port=25100) as late:
+    with ZooKeeperEnsemble(os.path.join(site.path, "late"), LATEST, ids=(1,), base_port=25100) as late:
         nodes = [(b"", 1), (b"/q", counter), (b"/zookeeper", 0), (b"/zookeeper/quota", 0)]
         body = b"ZKSN" + struct.pack(">iqii", 2, -1, 0, 0)
         body += b"".join(text(path) + text(b"") + struct.pack(">qqqqqiiiqq", -1, 1, 1, 5, 6, 2**31 - 1, created, 7, 0, 1)
@@ -145,6 +146,13 @@ def large_counters_and_zxids_go_on(site):
             file.write(body + struct.pack(">q", zlib.adler32(body)) + text(b"/"))
         late.start()
         with both(site) as (_, new):
+            # Such numbers hinder a restore, so ADMIN, which everybody has here, is not enough.
+            done = site.synod("import", "--from-zookeeper", late.connect_string(), "--mirror", code=1)
+            said(done.stderr, "past the clock floor needs the super user", "above 2,000,000,000 needs the super user")
+            stat = new.exists("/q")
+            equal((stat.version, next_number(stat), stat.czxid < zxid), (0, 0, True))
+            new.delete("/q")
+
             copy(site, "", source=late.connect_string())
             stat = new.exists("/q")
             equal((stat.ctime, stat.mtime, stat.version, stat.aversion), (5, 6, 2**31 - 1, 7))
@@ -152,13 +160,17 @@ def large_counters_and_zxids_go_on(site):
             equal(new.create("/q/n", sequence=True), f"/q/n{counter}")
 
 
-def an_import_without_admin_warns(site):
+def without_admin_an_import_warns_and_a_mirror_fails(site):
     with both(site) as (old, new):
         old.create("/limited", acl=[make_acl("world", "anyone", read=True, write=True, create=True, delete=True)])
         old.delete(old.create("/limited/n", sequence=True))
         done = site.synod("import", "--from-zookeeper", zookeeper.connect_string() + "/limited")
         said(done.stderr, "1 znodes did not get ZooKeeper's versions and times", "ADMIN permission")
         equal(next_number(new.exists("/limited")), 1)
+        said(site.synod("import", "--mirror", "--from-zookeeper", zookeeper.connect_string() + "/limited", code=1).stderr, "lacks versions")
+        copy(site, "/limited", "--mirror", "--no-zxid-jump")
+        copy(site, "/limited", "--mirror")
+        assert_same(copied(old, "/limited"), copied(new, "/limited"))
 
 
 def an_import_warns_while_a_server_is_down(site):
@@ -171,6 +183,7 @@ def an_import_warns_while_a_server_is_down(site):
         done = copy(site, "/degraded")
         said(done.stdout + done.stderr, "all equal in data and ACL", "zxids did not jump", "state-machine version 5")
         equal(next_number(new.exists("/degraded")), 1)
+        said(copy(site, "/degraded", "--mirror", code=1).stderr, "lacks versions")
 
 
 def mirror_deletes_only_what_it_may(site):
@@ -192,11 +205,11 @@ def mirror_deletes_only_what_it_may(site):
         said(site.synod("import", "--mirror", "--from-zookeeper", zookeeper.connect_string() + "/m", code=1).stderr, "NoAuth")
         assert_same(before, picture(new, "/m"))
 
-        done = copy(site, "/m", "--mirror", code=1)
-        said(done.stdout, "Deleted /m/many\nDeleted /m/mark\nDeleted /m/turned\n303 znodes")
-        said(done.stderr, "/m/held: not deleted")
-        equal(sorted(picture(new, "/m")), ["/m", "/m/held", "/m/held/live", "/m/live", "/m/stays"])
+        said(copy(site, "/m", "--mirror", code=1).stderr, "deleted nothing", "/m/held/live")
+        equal(sorted(picture(new, "/m")), sorted(before), "a running application that the source does not know keeps its znodes")
         new.delete("/m/held/live")
+        said(copy(site, "/m", "--mirror").stdout, "Deleted /m/held\nDeleted /m/many\nDeleted /m/mark\nDeleted /m/turned\n304 znodes")
+        equal(sorted(picture(new, "/m")), ["/m", "/m/live", "/m/stays"])
         old.delete("/m/stays")
         copy(site, "/m", "--mirror")
         equal((new.get_children("/m"), sorted(new.get_children("/"))), (["live"], ["m", "m2", "zookeeper"]), "an emptied source")
@@ -217,6 +230,10 @@ def mirror_needs_a_whole_export_file(site):
         check(new.exists("/a/stale/below") and new.exists("/a/b"), "nothing was deleted")
         said(site.synod("import", "--mirror", "--from-line", len(lines), stdin=export).stdout, "Deleted /a/stale\n2 znodes")
         equal(sorted(picture(new, "/a")), ["/a", "/a/b"])
+        create_all(new, "/a/protected/child", "/a/open")
+        new.set_acls("/a/protected", [make_acl("world", "anyone", read=True)])
+        said(site.synod("import", "--mirror", stdin=export, code=1).stderr, "/a/protected/child: not deleted", "/a/protected: not deleted")
+        equal(sorted(new.get_children("/a")), ["b", "protected"])
         check(new.exists("/zookeeper/quota/a/zookeeper_limits"), "/zookeeper stays")
 
 
@@ -236,8 +253,10 @@ def the_export_mirrors_and_raises_counters(site):
         said(copy_back(site, "/back", "--mirror", "--strength", "local", code=2).stderr, "--strength local")
         old.create("/back2/child")
         said(copy_back(site, "/back2", "--mirror", code=1).stderr, "the source is empty")
-        done = copy_back(site, "/back", "--mirror", code=1)
-        said(done.stdout + done.stderr, "Deleted /back/gone\nDeleted /back/queue/n0000000003\n3 znodes", "/back/held: not deleted")
+        said(copy_back(site, "/back", "--mirror", code=1).stderr, "deleted nothing", "/back/held/live")
+        check(old.exists("/back/gone/below"), "nothing was deleted")
+        new.create("/back/held")
+        said(copy_back(site, "/back", "--mirror").stdout, "Deleted /back/gone\nDeleted /back/queue/n0000000003\n3 znodes")
         equal(sorted(picture(old, "/back")), ["/back", "/back/far", "/back/held", "/back/held/live", "/back/queue"])
         copy_back(site, "/", "--mirror", chroot="/jail")
         equal((sorted(old.get_children("/jail")), old.get_children("/back2")), (["back", "back2", "zookeeper"], ["child"]))
@@ -248,5 +267,5 @@ if __name__ == "__main__":
         zookeeper.start()
         sys.exit(main("copy", [
             versions_times_counters_and_quotas_are_kept, a_second_run_brings_the_copy_up_to_date, keep_completes_an_interrupted_copy,
-            large_counters_and_zxids_go_on, an_import_without_admin_warns, an_import_warns_while_a_server_is_down,
+            large_counters_and_zxids_go_on, without_admin_an_import_warns_and_a_mirror_fails, an_import_warns_while_a_server_is_down,
             mirror_deletes_only_what_it_may, mirror_needs_a_whole_export_file, the_export_mirrors_and_raises_counters]))
