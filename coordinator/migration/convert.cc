@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "coordinator/base/status_macros.h"
 #include "coordinator/statemachine/exact_import.h"
@@ -34,6 +35,24 @@ zkdata::Node NodeOfView(const tree::ZnodeView& view, std::shared_ptr<const acces
   node.aversion = fields.aversion;
   node.stored_cversion = static_cast<int32_t>(fields.children_created);
   return node;
+}
+
+// After a restore, every older znode shows a sequence counter above 0. ZooKeeper would conclude that a container has
+// had children, and delete it. The empty containers that really had some are those that Synod deletes in the end.
+void ResetUnusedContainers(const tree::DataTree& tree, zkdata::Image* image) {
+  std::set<std::string> used;
+  for (tree::IdleNode& node : tree.FindIdle(INT64_MAX, 0, SIZE_MAX)) used.insert(std::move(node.path));
+  const int64_t container = zkdata::StoredOwner({.kind = LifetimeKind::kContainer});
+  std::map<std::string, zkdata::Node> unused;
+  for (const auto& [path, node] : image->nodes()) {
+    if (node.stored_owner != container || used.contains(path)) continue;
+    const auto child = image->nodes().lower_bound(path + "/");
+    if (child == image->nodes().end() || !child->first.starts_with(path + "/")) unused.emplace(path, node);
+  }
+  for (auto& [path, node] : unused) {
+    node.stored_cversion = 0;
+    image->Put(path, std::move(node));
+  }
 }
 
 absl::Status PutImage(const zkdata::Image& image, statemachine::StateBuilder* builder) {
@@ -103,6 +122,7 @@ zkdata::Image ToImage(const statemachine::StateMachine& machine) {
     if (acl == nullptr) acl = image.Intern(machine.acls().Get(view.acl));
     image.Put(std::string(view.path), NodeOfView(view, acl));
   });
+  if (machine.settings().restore_zxid != 0) ResetUnusedContainers(machine.tree(), &image);
   return image;
 }
 

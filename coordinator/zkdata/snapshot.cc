@@ -174,7 +174,6 @@ absl::Status WriteSnapshot(const Image& image, const std::function<absl::Status(
     out.Clear();
     return status;
   };
-  const auto seal = [&] { out.Long(Adler32(out.bytes(), checksum)).Raw(kEndMark); };
 
   out.Raw(kSnapshotMagic).Long(-1).Int(static_cast<int32_t>(image.sessions().size()));
   for (const auto& [id, timeout_ms] : image.sessions()) out.Long(id).Int(timeout_ms);
@@ -191,11 +190,9 @@ absl::Status WriteSnapshot(const Image& image, const std::function<absl::Status(
     if (out.bytes().size() >= kPieceBytes) SYNOD_RETURN_IF_ERROR(flush());
   }
   out.Raw(kEndMark);
-  seal();
-  out.Long(image.zxid()).Int(2).Long(static_cast<int64_t>(image.digest()));
-  seal();
-  out.Long(image.zxid());
-  seal();
+  // Without the optional blocks. ZooKeeper expects those that its settings enable, and rejects the file if it finds
+  // another, but accepts the end of the file in place of each.
+  out.Long(Adler32(out.bytes(), checksum)).Raw(kEndMark);
   return flush();
 }
 

@@ -44,9 +44,15 @@ def an_ensemble_of_3_9_continues_synods_state(site):
         for name in os.listdir(directory + "/version-2"):
             equal(stat.S_IMODE(os.stat(f"{directory}/version-2/{name}").st_mode), 0o600, f"the mode of {name}")
         install(directory, zk)
+        # These settings decide which blocks ZooKeeper expects at the end of a snapshot.
+        zk.settings["digest.enabled"] = "false"
+        zk.servers[0].start()
+        zk.settings.update({"digest.enabled": "true", "serializeLastProcessedZxid.enabled": "false"})
+        zk.servers[1].start()
+        del zk.settings["serializeLastProcessedZxid.enabled"]
         zk.start()
         for server in zk.servers:
-            with connected(server.address) as back:
+            with connected(server.wait_ready().address) as back:
                 assert_same(before, picture(back))
         with connected(zk.connect_string()) as back:
             name, created = back.create("/kinds/queue/item-", sequence=True, include_data=True)
@@ -60,22 +66,28 @@ def an_ensemble_of_3_9_continues_synods_state(site):
 
 
 def a_standalone_3_8_starts_from_the_backup_of_a_restored_ensemble(site):
-    server, = site.start_ensemble(1, SETTINGS)
+    server, = site.start_ensemble(1, {**SETTINGS, "znode.container.checkIntervalMs": 600000})
     backup = os.path.join(site.path, "synod.backup")
     with connected(server.address) as client:
         fill(client)
+        create_container(client, "/emptied")
+        client.delete(client.create("/emptied/child"))
         client.create("/locked", b"", acl=[make_digest_acl("bob", "pass", all=True)])
     site.synod("backup", backup, admin=True)
     server.stop()
     run("synod-coordinator", "--restore", backup, "--fence-wait", "0s", server.config)
     server.start().wait_ready()
-    with connected(server.address, timeout=2) as client:
+    with connected(server.address, timeout=10) as client:
         client.create("/lock", ephemeral=True)
         create_ttl(client, "/brief", 5000)
         create_container(client, "/box")
         site.synod("backup", backup, admin=True)
     with connected(server.address) as client:
         before = picture(client, "/kinds")
+        check(client.exists("/emptied"), "Synod has deleted the emptied container too early for this test")
+    # The restore raised every cversion, but ZooKeeper keeps an empty container only with a cversion of 0.
+    data, acl, unused = before["/kinds/unused-container"]
+    before["/kinds/unused-container"] = (data, acl, unused._replace(cversion=0))
     server.stop()
     directory = os.path.join(site.path, "exported")
     report = json.loads(run("synod", "--json", "export", "/", "--zookeeper-snapshot", directory, "--from-backup", backup).stdout)
@@ -85,7 +97,8 @@ def a_standalone_3_8_starts_from_the_backup_of_a_restored_ensemble(site):
         with connected(zk.start().connect_string()) as back:
             assert_same(before, picture(back, "/kinds"))
             equal(back.get("/zookeeper/config")[0], b"", "Synod's server lines")
-            eventually(lambda: not back.exists("/lock") and not back.exists("/brief"), "the session and the TTL znode expire", 60)
+            eventually(lambda: not any(map(back.exists, ("/lock", "/brief", "/emptied"))), "session, TTL and emptied container end", 60)
+            check(back.exists("/kinds/unused-container") and back.exists("/box"), "an unused container was deleted")
         with connected(zk.connect_string(), auth_data=[]) as anonymous:
             check(isinstance(wait(anonymous.get_async("/locked")), NoAuthError), "the ACL does not protect the znode")
 

@@ -60,6 +60,7 @@ inline Image NewTree() {
   return image;
 }
 
+// As ZooKeeper 3.9 writes it, with the digest and the last zxid.
 inline std::string Snapshot(const Image& image) {
   std::string bytes;
   const absl::Status status = WriteSnapshot(image, [&bytes](std::string_view piece) {
@@ -67,7 +68,10 @@ inline std::string Snapshot(const Image& image) {
     return absl::OkStatus();
   });
   SYNOD_CHECK(status.ok()) << status.ToString();
-  return bytes;
+  JuteWriter out;
+  out.Raw(bytes).Long(image.zxid()).Int(2).Long(static_cast<int64_t>(image.digest()));
+  out.Long(Adler32(out.bytes())).Text("/").Long(image.zxid());
+  return out.Long(Adler32(out.bytes())).Text("/").bytes();
 }
 
 // Both store their input, below 64 KiB, as it is, so that the result does not depend on a library's version.
