@@ -1,5 +1,6 @@
 #include "coordinator/server/import_command.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 #include "coordinator/access/external_schemes.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/consensus/quorum.h"
 #include "coordinator/migration/convert.h"
 #include "coordinator/migration/findings.h"
 #include "coordinator/server/audit_log.h"
@@ -103,11 +105,7 @@ class ImportRun {
     PrintImportLine("  digest: ", loaded.digest_verified ? "equal to ZooKeeper's" : "not available for comparison");
     for (const std::string& note : loaded.notes) PrintImportLine("  note: ", note);
     if (!source.in_use.empty()) SYNOD_RETURN_IF_ERROR(RefuseRunning(source.in_use));
-    if (newest_ && image().zxid() == loaded.image.zxid() && image().digest() != loaded.image.digest()) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(newest_->data_dir, " and ", paths.data_dir, " have different znodes at the same zxid, so they ",
-                       "belong to different ensembles or have diverged; name only those that you trust"));
-    }
+    if (newest_) SYNOD_RETURN_IF_ERROR(CheckSameHistory(*newest_, source));
     if (!newest_ || source.NewerThan(*newest_)) newest_ = std::move(source);
     return absl::OkStatus();
   }
@@ -116,9 +114,25 @@ class ImportRun {
     PrintImportLine(dry_run_ ? "would import " : "importing ", newest_->data_dir,
                     sources_.size() > 1 ? ", the most recent" : "", "; zxids continue after 0x",
                     absl::Hex(newest_->zxid()));
-    if (sources_.size() > 1 || !newest_->loaded.current_epoch) return;
-    PrintImportLine("warning: only one server of an ensemble was read, and it may lack the last acknowledged writes. ",
-                    "Copy the directories of a majority of the voters here, and repeat ", kImportOption, " for each.");
+    if (!newest_->loaded.current_epoch) return;
+    const size_t voters = SourceVoters();
+    if (sources_.size() >= std::max<size_t>(consensus::Majority(voters), 2)) return;
+    PrintImportLine("warning: only ",
+                    sources_.size() == 1 ? "one server of an ensemble was"
+                                         : absl::StrCat(sources_.size(), " of ", voters, " voters were"),
+                    " read, so the last acknowledged writes may be missing. Copy the directories of a majority of the ",
+                    "voters here, and repeat ", kImportOption, " for each.");
+  }
+
+  // From /zookeeper/config. ZooKeeper 3.4 has none, and then the server lines of the file stand in.
+  size_t SourceVoters() const {
+    size_t voters = 0;
+    const auto config = image().nodes().find("/zookeeper/config");
+    const std::string lines = config == image().nodes().end() ? "" : config->second.data.value_or("");
+    for (size_t at = 0; (at = lines.find(":participant", at)) != std::string::npos; ++at) ++voters;
+    if (voters > 0) return voters;
+    const auto votes = [](const node::Seed& seed) { return seed.role == consensus::MemberRole::kVoter; };
+    return static_cast<size_t>(std::count_if(config_.seeds.begin(), config_.seeds.end(), votes));
   }
 
   absl::Status WriteImportedState(const storage::DirectoryLocks& locks) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/server/audit_log.h"
 
@@ -89,6 +90,21 @@ absl::Status CheckDirectoryApart(const char* key, const std::string& directory, 
                    "host, set ", key, " to a new directory, and copy the file myid into the new dataDir"));
 }
 
+// Empty if both can be of one ensemble. There a zxid names one transaction, and within an epoch one log continues the
+// other. The end of an earlier epoch's log can have been discarded, so it proves nothing.
+std::string FindContradiction(const zkdata::Image& older, const zkdata::Image& newer) {
+  if (older.zxid() == newer.zxid() && older.digest() != newer.digest()) return "different znodes at the same zxid";
+  const bool continues = older.zxid() >> 32 == newer.zxid() >> 32;
+  for (const auto& [path, node] : newer.nodes()) {
+    if (node.czxid == 0 || node.czxid > older.zxid()) continue;
+    const auto twin = older.nodes().find(path);
+    const bool has_twin = twin != older.nodes().end() && twin->second.czxid == node.czxid;
+    if (has_twin ? twin->second.ctime_ms != node.ctime_ms : continues && node.stored_owner == 0)
+      return absl::StrCat("different histories of ", Printable(path));
+  }
+  return "";
+}
+
 }  // namespace
 
 absl::Status CheckImportPaths(const std::vector<ZooKeeperPaths>& sources, const ServerConfig& config) {
@@ -115,6 +131,16 @@ bool ImportSource::NewerThan(const ImportSource& other) const {
     return std::pair(source.zxid() >> 32, source.loaded.image.zxid());
   };
   return vote(*this) > vote(other);
+}
+
+absl::Status CheckSameHistory(const ImportSource& a, const ImportSource& b) {
+  const zkdata::Image &first = a.loaded.image, &second = b.loaded.image;
+  const std::string contradiction =
+      first.zxid() < second.zxid() ? FindContradiction(first, second) : FindContradiction(second, first);
+  if (contradiction.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(a.data_dir, " and ", b.data_dir, " have ", contradiction,
+                   ", so they belong to different ensembles or have diverged; name only those that you trust"));
 }
 
 absl::StatusOr<ImportSource> ReadImportSource(const ZooKeeperPaths& paths) {

@@ -31,6 +31,9 @@ struct ImportSource {
   bool NewerThan(const ImportSource& other) const;
 };
 
+// FailedPrecondition: the two cannot be of one ensemble. Not every such pair is recognized.
+absl::Status CheckSameHistory(const ImportSource& a, const ImportSource& b);
+
 // Errors are those of zkdata::LoadDirectory.
 absl::StatusOr<ImportSource> ReadImportSource(const ZooKeeperPaths& paths);
 

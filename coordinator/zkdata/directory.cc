@@ -128,7 +128,7 @@ class DirectoryReader {
         start_ = file->zxid;
         return Replay(*std::move(snapshot), file->path, file->zxid, std::move(skipped));
       }
-      const absl::Status status = InFile(file->path, snapshot.status());
+      absl::Status status = InFile(file->path, snapshot.status());
       if (!absl::IsDataLoss(status)) return status;
       if (skipped.empty()) snapshot_damage_ = std::string(status.message());
       notes_.push_back(absl::StrCat("a damaged snapshot was skipped: ", status.message()));

@@ -108,7 +108,9 @@ absl::Status Replay::CheckReach() const {
 // other requests are in flight, and is right again afterwards. A tree that is wrong stays wrong, so the last one
 // counts.
 absl::Status Replay::CheckDigest() {
-  constexpr char kRemedy[] = " (if ZooKeeper's own digest is wrong, start ZooKeeper, make one write and stop it again)";
+  constexpr char kRemedy[] =
+      " (ZooKeeper sometimes logs a wrong digest: start it, make one write, stop it and try again; add "
+      "-Dfile.encoding=UTF-8 if paths are not ASCII)";
   if (wrong_since_) {
     return absl::DataLossError(
         absl::StrCat(wrong_since_->Text(), ": from here on the tree does not match ZooKeeper's digest", kRemedy));

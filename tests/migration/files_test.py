@@ -2,12 +2,14 @@
 """`synod-coordinator --import-zookeeper` on the files of real ZooKeeper servers that were killed under write load."""
 import re
 import shutil
+import struct
 import sys
 import time
+import zlib
 from pathlib import Path
 
 from importing import FUZZY, SETTINGS, Source, fingerprint, handshake, import_files, says
-from trees import connected
+from trees import connect, connected
 from zookeepers import DEBIAN, LATEST, ZooKeeperEnsemble, check, equal, eventually, main, run
 
 
@@ -21,9 +23,8 @@ def an_ensemble_of_3_8_moves_with_its_sessions(site):
         source = Source(zookeeper.start())
         check(source.session[0] < 0, "server 200 gives negative session ids")
         behind = next(server for server in zookeeper.followers() if server.id != 200)
-        behind.stop()
-        source.load.wait_for(100)
-        with handshake(zookeeper.leader().port, timeout_ms=4000) as short_session:
+        source.leave_behind(behind)
+        with handshake(zookeeper.leader().port, timeout_ms=8000) as short_session:
             source.kill()
         says(import_files(first, behind, options=["--dry-run"]), "only one server", "Nothing was changed")
         says(import_files(first, behind.data, code=1), "--zookeeper-log-dir")
@@ -37,7 +38,7 @@ def an_ensemble_of_3_8_moves_with_its_sessions(site):
         # No session may expire while the ensemble waits for its majority.
         first.start()
         eventually(lambda: "voters that it needs" in first.log(), "the first server waits for the others")
-        time.sleep(5)
+        time.sleep(9)
         check(not first.serves(), "one voter of three serves")
         says(import_files(servers[1], chosen, code=1), "already belongs to ensemble")
         servers[1].start()
@@ -117,5 +118,65 @@ def a_standalone_3_9_moves_and_mistakes_are_refused(site):
         check(client.exists("/kinds/unused-container") and client.exists("/kinds/ttl"), "an unused container and a TTL znode stay")
 
 
+def one_more_write_corrects_zookeepers_wrong_digest(site):
+    target = site.coordinator(1)
+    target.configure([], {**SETTINGS, "clientPort": target.port})
+    with ZooKeeperEnsemble(f"{site.path}/zookeeper", DEBIAN, (1,)) as zookeeper:
+        server = zookeeper.start().servers[0]
+        client = connect(server.address)
+        # ZooKeeper's leader keeps the pending changes of the root under two names, and so predicts a wrong digest.
+        multi = client.transaction()
+        multi.create("/child")
+        multi.set_data("/", b"root")
+        multi.commit()
+        zookeeper.stop()
+        client.stop()
+        says(import_files(target, server, code=1), "does not match ZooKeeper's digest", "make one write")
+        with connected(zookeeper.start().connect_string()) as client:
+            client.create("/one-more")
+    says(import_files(target, server), "equal to ZooKeeper's")
+    with connected(target.start().wait_ready().address) as client:
+        equal((client.get("/")[0], sorted(client.get_children("/"))), (b"root", ["child", "one-more", "zookeeper"]))
+
+
+def voter_directory(site, name, epoch, *creations):
+    """The files of a young 3.4 voter: a log that creates children of the root, each given as (zxid, path, time)."""
+    def text(value):
+        return struct.pack(">i", len(value)) + value
+    directory, log = Path(site.path, name), b"ZKLG" + struct.pack(">iq", 2, 0)
+    for count, (zxid, path, time_ms) in enumerate(creations, 1):
+        txn = struct.pack(">qiqqi", 1, 0, zxid, time_ms, 1) + text(path) + text(b"") + struct.pack(">i?i", -1, False, count)
+        log += struct.pack(">q", zlib.adler32(txn)) + text(txn) + b"B"
+    directory.mkdir()
+    (directory / "log.100000001").write_bytes(log)
+    (directory / "currentEpoch").write_text(str(epoch), encoding="utf-8")
+    return directory
+
+
+def the_directory_that_an_election_would_choose_is_imported(site):
+    servers = [site.coordinator(number) for number in range(1, 6)]
+    target = servers[0].configure(servers)
+    first, second, third = (0x100000001, b"/a", 10), (0x100000002, b"/b", 20), (0x100000003, b"/c", 30)
+    deposed = voter_directory(site, "deposed", 1, first, second, third)  # the old leader, alone with its last proposal
+    lagging = voter_directory(site, "lagging", 1, first)
+    elected = voter_directory(site, "elected", 2, first, second)
+    written = voter_directory(site, "written", 2, first, second, (0x200000001, b"/c", 40))
+    for sources, chosen, zxid in (((lagging, deposed), deposed, "0x100000003"), ((deposed, elected, lagging), elected, "0x200000000"),
+                                  ((elected, written, deposed), written, "0x200000001")):
+        for order in (sources, sources[::-1]):
+            report = import_files(target, *order, options=["--dry-run"])
+            says(report, f"would import {chosen}, the most recent; zxids continue after {zxid}")
+            equal("only 2 of 5 voters were read" in report, len(sources) == 2, "the warning about a minority")
+
+    for number, (epoch, creations, text) in enumerate(((1, [first, second, (0x100000003, b"/c", 31)], "different znodes at the same zxid"),
+                                                       (1, [first, (0x100000002, b"/other", 20)], "different histories of /b"),
+                                                       (2, [(0x100000001, b"/a", 11), (0x200000001, b"/d", 50)], "histories of /a"))):
+        stranger = voter_directory(site, f"stranger-{number}", epoch, *creations)
+        for order in ((deposed, stranger), (stranger, deposed)):
+            says(import_files(target, *order, code=1), text, "different ensembles")
+
+
 if __name__ == "__main__":
-    sys.exit(main("migration-files", [an_ensemble_of_3_8_moves_with_its_sessions, a_standalone_3_9_moves_and_mistakes_are_refused]))
+    sys.exit(main("migration-files", [an_ensemble_of_3_8_moves_with_its_sessions, a_standalone_3_9_moves_and_mistakes_are_refused,
+                                      one_more_write_corrects_zookeepers_wrong_digest,
+                                      the_directory_that_an_election_would_choose_is_imported]))

@@ -63,6 +63,16 @@ class Source:
         self.load = Load(zookeeper.connect_string())
         self.load.wait_for(writes)
 
+    def leave_behind(self, server):
+        """Kills a follower. One that the quorum does not need can apply a write before it logs it, so its log must catch up first."""
+        self.load.close()
+        self.owner.create("/last-of-the-follower")
+        logs = Path(server.log_data, "version-2")
+        eventually(lambda: any(b"/last-of-the-follower" in log.read_bytes() for log in logs.glob("log.*")), "the follower logs the write")
+        server.stop()
+        self.load = Load(self.zookeeper.connect_string(), seed=2)
+        self.load.wait_for(100)
+
     def kill(self):
         self.zookeeper.stop()
         for client in (self.owner, self.load.client):
@@ -71,18 +81,12 @@ class Source:
 
     def compare(self, server, coordinator):
         """Restarts ZooKeeper on its files, with `server` in its first quorum; the coordinator must show the same tree."""
-        others = [other for other in self.zookeeper.servers if other is not server]
-        for started in [member.start() for member in [server, *others[-1:]]]:
-            started.wait_ready()
-        with connected(server.address) as theirs, connected(coordinator.address) as ours:
-            expected, found = picture(theirs), picture(ours)
-            if theirs.exists("/zookeeper/config") is None:  # 3.4: Synod's is one more child
-                data, acl, stat = expected["/zookeeper"]
-                expected["/zookeeper"] = (data, acl, stat._replace(numChildren=stat.numChildren + 1, cversion=stat.cversion - 1))
-            assert_same(expected, found)
-            check(len(found) > 650, f"only {len(found)} znodes were compared")
+        # Each side is read right after its start, before the sessions of the load expire there.
+        with connected(coordinator.address) as ours:
+            found = picture(ours)
+            check(len(found) > 650, f"only {len(found)} znodes are compared")
             equal(ours.create("/kinds/queue/item-", sequence=True), "/kinds/queue/item-0000000007", "the next sequential name")
-            last = max(max(stat.mzxid, stat.pzxid) for _, _, stat in expected.values())
+            last = max(max(stat.mzxid, stat.pzxid) for _, _, stat in found.values())
             step = ours.exists("/kinds/queue").pzxid - last
             check(0 < step < 1000, f"the zxid continues from {last:x}, but moved by {step}")
         with handshake(coordinator.port, self.session, last) as resumed:
@@ -91,4 +95,13 @@ class Source:
             equal(client.exists("/kinds/ephemeral").ephemeralOwner, client.client_id[0], "the owner of the ephemeral znode")
         with connected(coordinator.address) as client:
             eventually(lambda: client.exists("/kinds/ephemeral") is None, "the ephemeral znode ends with its session")
+        others = [other for other in self.zookeeper.servers if other is not server]
+        for started in [member.start() for member in [server, *others[-1:]]]:
+            started.wait_ready()
+        with connected(server.address) as theirs:
+            expected = picture(theirs)
+            if theirs.exists("/zookeeper/config") is None:  # 3.4: Synod's is one more child
+                data, acl, stat = expected["/zookeeper"]
+                expected["/zookeeper"] = (data, acl, stat._replace(numChildren=stat.numChildren + 1, cversion=stat.cversion - 1))
+        assert_same(expected, found)
         self.zookeeper.stop()
