@@ -27,6 +27,8 @@ constexpr absl::Duration kSourceSettleLimit = absl::Seconds(3);
 constexpr absl::Duration kFollowerSilence = absl::Milliseconds(250);
 constexpr absl::Duration kOpenProposalLimit = absl::Seconds(1);
 constexpr absl::Duration kKeepAliveInterval = absl::Milliseconds(250);
+// Each check leaves up to two connections in a frozen server's listen queue. With 50, it would seem unreachable.
+constexpr int kMaxStepPrompts = 10;
 
 constexpr char kFromFilesAdvice[] = "`synod migrate --finish --from-files DIR...` with the servers' data directories";
 
@@ -94,13 +96,14 @@ class Cutover {
 
   // At a terminal, a step that turns out not to be done is asked for again.
   absl::Status Step(CutoverStep step, const mirror::SourceServers& servers, absl::Status (Cutover::*verify)()) {
-    while (true) {
+    for (int prompts = 1;; ++prompts) {
       SYNOD_RETURN_IF_ERROR(Check());
       begun_ = step;
       if (step == CutoverStep::kCutClients) KeepSessionsAlive();
       SYNOD_RETURN_IF_ERROR(steps_.Do(step, servers));
       absl::Status status = (this->*verify)();
       if (!absl::IsFailedPrecondition(status) || !mirror_status_.ok() || !steps_.by_hand()) return status;
+      if (prompts == kMaxStepPrompts) return status;
       say_(absl::StrCat("That is not done yet; ", status.message()));
     }
   }
@@ -127,7 +130,8 @@ class Cutover {
     return Flush();
   }
 
-  absl::StatusOr<mirror::SourceRoles> AskRoles() {
+  // Servers that need not answer are given `patience` to do so.
+  absl::StatusOr<mirror::SourceRoles> AskRoles(absl::Duration patience) {
     const absl::Duration start = Now();
     VotePoll poll(servers_, mirror_.observer().tls_context());
     while (!env_.interrupted()) {
@@ -138,7 +142,8 @@ class Cutover {
       const bool pending = std::any_of(votes.begin(), votes.end(), [](const zkobserver::Vote& vote) {
         return vote.state < zkobserver::Vote::State::kClosed;
       });
-      if (!absl::IsUnavailable(roles.status()) || !pending || waited > env_.settings.timeout) return roles;
+      const bool decided = roles.ok() ? waited >= patience : !absl::IsUnavailable(roles.status());
+      if (decided || !pending || waited > env_.settings.timeout) return roles;
       Pump(absl::ZeroDuration());
     }
     return absl::CancelledError("interrupted");
@@ -157,14 +162,14 @@ class Cutover {
         return absl::FailedPreconditionError(absl::StrCat("the id or election port of ", ServerName(server),
                                                           " is not known; give zoo.cfg as --from-zookeeper"));
       }
-      absl::StatusOr<mirror::SourceRoles> roles = AskRoles();
+      absl::StatusOr<mirror::SourceRoles> roles = AskRoles(kSourceSettleLimit);
       if (roles.ok()) roles_ = *roles;
       if (!absl::IsUnavailable(roles.status()) || Now() >= deadline) return roles.status();
     }
   }
 
   absl::Status CheckRolesAgain() {
-    SYNOD_ASSIGN_OR_RETURN(const mirror::SourceRoles roles, AskRoles());
+    SYNOD_ASSIGN_OR_RETURN(const mirror::SourceRoles roles, AskRoles(absl::ZeroDuration()));
     return roles == roles_ ? absl::OkStatus() : absl::AbortedError("ZooKeeper's leader has changed");
   }
 
@@ -204,7 +209,8 @@ class Cutover {
       KeepSessionsAlive();
       return absl::OkStatus();
     }
-    return absl::FailedPreconditionError("ZooKeeper goes on committing, so a client still writes");
+    return absl::FailedPreconditionError(
+        "ZooKeeper goes on committing: a client still writes, or many containers or TTL znodes are being deleted");
   }
 
   // The polls stay open until Synod opens, so a follower that is only slow, or is thawed, still gives itself away.
@@ -229,6 +235,7 @@ class Cutover {
       return absl::DataLossError("ZooKeeper's last digest is not the mirror's; write a znode and try again");
     SYNOD_RETURN_IF_ERROR(Flush());
     SYNOD_RETURN_IF_ERROR(CheckStillFinal());
+    SYNOD_RETURN_IF_ERROR(CheckNothingProposed());
     say_(absl::StrCat("Synod has ZooKeeper's last commit, zxid ", zkdata::ZxidText(*last_commit_)));
     return absl::OkStatus();
   }
@@ -236,7 +243,10 @@ class Cutover {
   absl::Status CheckStillFinal() {
     Pump(absl::ZeroDuration());
     SYNOD_RETURN_IF_ERROR(Check());
-    SYNOD_RETURN_IF_ERROR(CheckFollowers());
+    return CheckFollowers();
+  }
+
+  absl::Status CheckNothingProposed() {
     return mirror::CheckNothingOpen(mirror_.observer().leader_zxid(), *last_commit_, epoch_);
   }
 
@@ -244,20 +254,32 @@ class Cutover {
     return mirror::CheckStopped(servers_, VotePoll(servers_, &SourceServer::election_port).Await(silence_));
   }
 
-  // A killed process needs a moment to close its ports.
+  // A killed process needs a moment to close its ports. A running one also closes idle connections, so a port that
+  // has accepted one is tried again.
   absl::Status AwaitStop() {
-    for (const absl::Duration deadline = Now() + kSourceSettleLimit;;) {
-      absl::Status stopped = CheckStopped();
-      if (stopped.ok() || Now() >= deadline) return stopped;
-      SYNOD_RETURN_IF_ERROR(PumpFor(kCutoverSlice));
+    {
+      const absl::Duration deadline = Now() + kSourceSettleLimit;
+      VotePoll ports(servers_, &SourceServer::election_port);
+      ports.Await(silence_);
+      while (!mirror::CheckStopped(servers_, ports.Await(absl::ZeroDuration())).ok() && Now() < deadline)
+        SYNOD_RETURN_IF_ERROR(PumpFor(kCutoverSlice));
     }
+    return CheckStopped();
   }
 
   // Reads what the leader sent before it died. Its connection never closes if its host was switched off.
   absl::Status CheckAfterStop() {
     for (const absl::Duration end = Now() + silence_; mirror_.progress().attached && Now() < end;) Pump(kCutoverSlice);
     SYNOD_RETURN_IF_ERROR(CheckStillFinal());
-    return Flush();
+    // A refusal now means an outage, so what does not weaken the proof must not cause one.
+    if (!CheckNothingProposed().ok()) {
+      say_(absl::StrCat("The leader's proposals after zxid ", zkdata::ZxidText(*last_commit_),
+                        " are dropped; they came after the freeze, so none was committed"));
+    }
+    absl::Status status;
+    while (absl::IsUnavailable(status = Flush()) && mirror_status_.ok() && !env_.interrupted())
+      say_("Synod is unavailable; trying again");
+    return status;
   }
 
   int Abandon(const absl::Status& why) {

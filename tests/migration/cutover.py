@@ -13,6 +13,13 @@ exit "${{code:-1}}"
 """
 
 
+def freeze(servers):
+    """Returns once they have stopped: other threads run on until one of them has taken the signal."""
+    for server in servers:
+        server.freeze()
+        os.waitid(os.P_PID, server.process.pid, os.WSTOPPED | os.WNOWAIT)
+
+
 class Hook:
     """Use it in a `with`, and give `program` to --hook. It freezes, thaws and kills the servers of `zk` that the tool names.
 
@@ -25,7 +32,7 @@ class Hook:
         self.steps = {
             "prepare": lambda _: None,
             "cut-clients": lambda _: cut(),
-            "freeze-followers": lambda servers: [server.freeze() for server in servers],
+            "freeze-followers": freeze,
             "stop-servers": lambda servers: [server.stop() for server in servers],
             "admit-clients": lambda _: admit(),
             "thaw-followers": lambda servers: [server.thaw() for server in servers if server.running()],

@@ -1,15 +1,20 @@
 #!/usr/bin/env python3
-"""The observer and the cut-over against sources that CI has no time for: old releases, quorum TLS and SASL, a frozen leader.
+"""The observer and the cut-over against sources that CI has no time for: old releases, quorum TLS and SASL, reconfig, slow failures.
 
     tests/support/own_network.sh tests/migration/cutover_check.py [NAME]
 """
 import contextlib
 import os
+import signal
 import sys
+import threading
+import time
 
-from cutover_test import Move, Writer
+from cutover import freeze
+from cutover_test import UNDONE, Move, Terminal, Writer, then
+from kazoo.exceptions import ConnectionLoss
 from trees import connected
-from zookeepers import DEADLINE_SECONDS, DEBIAN, JAVA, LATEST, ROOT, check, equal, eventually, main
+from zookeepers import DEADLINE_SECONDS, DEBIAN, JAVA, LATEST, ROOT, SUPER, check, equal, eventually, four_letters, main
 
 sys.path.append(os.path.join(ROOT, "tests", "security"))
 
@@ -88,5 +93,81 @@ def leaves_a_frozen_leader(site):
         eventually(lambda: move.status()["zxid"] >= zxid, "the mirror follows the new leader", DEADLINE_SECONDS)
 
 
+def from_five_voters_and_an_observer_after_reconfig(site):
+    with contextlib.ExitStack() as stack:
+        move = Move(site, stack, LATEST, 3, {"reconfigEnabled": "true"}, ids=range(1, 7))
+        client = move.client()
+        client.create("/mine", ephemeral=True)
+        session, writer = client.client_id, Writer(client, "/writes")
+        mirror = move.mirror()
+
+        def reconfig(server, role):
+            with connected(move.zk.followers()[-1].address, auth_data=[("digest", SUPER)]) as admin:
+                admin.reconfig(f"{server.line()}:{role};{server.address}", None, None)
+
+        def mirrored():
+            writer.write()
+            zxid = client.exists(writer.acknowledged[-1][0]).czxid
+            eventually(lambda: move.status()["zxid"] >= zxid, "the mirror goes on", DEADLINE_SECONDS)
+
+        follower, observer = move.zk.followers()[0], move.zk.leader()
+        reconfig(follower, "observer")
+        mirrored()
+        equal(mirror.poll(), None, "the mirror's exit code")
+        move.finish(code=1, says="was reconfigured", prepare=lambda _: reconfig(follower, "participant"))
+        move.mirror()
+        with contextlib.suppress(ConnectionLoss):  # the leader changes
+            reconfig(observer, "observer")
+        eventually(lambda: observer.srvr().get("Mode") == "observer", "the leader has become an observer", DEADLINE_SECONDS)
+        mirrored()
+
+        def kill_synods_leader(_):
+            next(server for server in move.synod if "Mode: leader" in four_letters(server.port, "srvr")).stop(signal.SIGKILL)
+        move.finish(code=0, stop_servers=then(move.hook.steps["stop-servers"], kill_synods_leader))
+        frozen, stopped = move.hook.calls[2][1], move.hook.calls[3][1]
+        check(len(frozen) == 4 and observer.id not in frozen and len(stopped) == 6, f"frozen: {frozen}, stopped: {stopped}")
+        writer.write()
+        writer.check_nothing_lost()
+        equal((client.client_id, client.exists("/mine").ephemeralOwner), (session, session[0]))
+
+
+def undoes_after_ctrl_c_and_outwaits_synod_after_the_stop(site):
+    with contextlib.ExitStack() as stack:
+        move = Move(site, stack, DEBIAN, 1)
+        move.mirror()
+        steps, synod = dict(move.hook.steps), move.synod[0]
+
+        def interrupt(_):
+            move.tool.send_signal(signal.SIGINT)
+        equal(move.finish(code=130, prepare=interrupt), ["prepare"])
+        equal(move.finish(code=130, cut_clients=interrupt)[2:], ["restore-clients"])
+        equal(move.finish(code=130, stop_servers=interrupt)[4:], UNDONE)
+
+        # From before the mirror's next empty batch until after --timeout.
+        def suspend_synod(_):
+            synod.process.send_signal(signal.SIGSTOP)
+            time.sleep(3)
+            threading.Timer(6, synod.process.send_signal, [signal.SIGCONT]).start()
+        move.timeout = "3s"
+        move.finish(code=0, says="trying again", stop_servers=then(steps["stop-servers"], suspend_synod))
+
+
+def never_takes_a_frozen_server_for_stopped(site):
+    """Too many connections would fill its listen queue, and it would seem unreachable."""
+    with contextlib.ExitStack() as stack:
+        move = Move(site, stack, DEBIAN, 1)
+        leader, followers = move.zk.leader(), move.zk.followers()
+        terminal, everyone = Terminal(move), [leader, *followers]
+        terminal.asked("Have the commands", everyone)
+        terminal.asked("Step 1 of 3", everyone)
+        terminal.asked("Step 2 of 3", followers, freeze)
+        terminal.asked("Step 3 of 3", everyone, lambda _: leader.stop())
+        for _ in range(9):
+            terminal.asked("still running or only frozen", everyone)
+        check("To go back, thaw" in terminal.exits(1), "the steps are undone")
+
+
 if __name__ == "__main__":
-    sys.exit(main("cutover-check", [from_3_4, from_3_5, over_quorum_tls, refuses_quorum_sasl_and_client_ports, leaves_a_frozen_leader]))
+    sys.exit(main("cutover-check", [from_3_4, from_3_5, over_quorum_tls, refuses_quorum_sasl_and_client_ports, leaves_a_frozen_leader,
+                                    from_five_voters_and_an_observer_after_reconfig, undoes_after_ctrl_c_and_outwaits_synod_after_the_stop,
+                                    never_takes_a_frozen_server_for_stopped]))

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pty
+import re
 import shutil
 import signal
 import subprocess
@@ -12,7 +13,7 @@ import threading
 import time
 import uuid
 
-from cutover import Hook
+from cutover import Hook, freeze
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 from proxy import Proxy
@@ -57,14 +58,15 @@ class Move:
         self.hosts = ",".join(proxy.address for proxy in self.proxies)
         self.hook = stack.enter_context(Hook(site.path, self.zk, cut=lambda: self.route(self.synod),
                                              restore=lambda: self.route(self.zk.servers)))
-        self.tool = None
+        self.tool, self.timeout = None, "40s"
 
     def route(self, servers):
         for number, proxy in enumerate(self.proxies):
             proxy.redirect(servers[number % len(servers)].port)
 
     def start(self, *words, **streams):
-        command = [os.path.join(BIN, "synod"), "--servers", self.site.connect_string(), "--auth", f"digest:{TOKEN}", "--timeout", "40s"]
+        command = [os.path.join(BIN, "synod"), "--servers", self.site.connect_string(), "--auth", f"digest:{TOKEN}",
+                   "--timeout", self.timeout]
         streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, **streams}
         self.tool = subprocess.Popen([*command, "migrate", *map(str, words)], text=True, **streams)
         self.stack.callback(self.tool.kill)
@@ -156,6 +158,41 @@ def then(*actions):
     return lambda servers: [action(servers) for action in actions]
 
 
+def propose(leader, client):
+    """Returns once the leader has proposed a write of the client, which frozen followers leave open."""
+    def proposals():
+        return re.search(r"zk_proposal_count\s+(\d+)", four_letters(leader.port, "mntr"))[1]
+    before = proposals()
+    client.create_async("/open", sequence=True)
+    eventually(lambda: proposals() != before, "the leader proposes the write", DEADLINE_SECONDS)
+
+
+class Terminal:
+    """Runs the cut-over without a hook."""
+
+    def __init__(self, move):
+        self.move, (self.keyboard, terminal) = move, pty.openpty()
+        move.stack.callback(os.close, self.keyboard)
+        move.stack.callback(os.close, terminal)
+        self.tool = move.start("--finish", "--from-zookeeper", move.zk.servers[0].config, stdin=terminal)
+
+    def asked(self, text, servers, action=nothing):
+        lines = ""
+        while not lines.endswith("abandon the cut-over.\n"):
+            line = self.tool.stdout.readline()
+            check(line, f"the tool has ended:\n{lines}")
+            lines += line
+        named = [server for server in self.move.zk.servers if server.quorum_address in lines.splitlines()[-2]]
+        check(text in lines and set(named) == set(servers), f"expected {text!r}:\n{lines}")
+        action(servers)
+        os.write(self.keyboard, b"\n")
+
+    def exits(self, code):
+        output = self.tool.communicate(timeout=DEADLINE_SECONDS)[0]
+        equal(self.tool.returncode, code, output)
+        return output
+
+
 def clients_keep_their_sessions_and_every_acknowledged_write(site):
     with contextlib.ExitStack() as stack:
         move = Move(site, stack, LATEST, 3, ids=(1, 2, 200))
@@ -206,7 +243,7 @@ def refuses_without_a_proof_and_finishes_from_files(site):
     with contextlib.ExitStack() as stack:
         move = Move(site, stack, DEBIAN, 1, separate_log=True)
         zk, steps = move.zk, dict(move.hook.steps)
-        freeze, stop = steps["freeze-followers"], steps["stop-servers"]
+        stop = steps["stop-servers"]
         client = move.client()
         client.create("/mine", ephemeral=True)
         session, writer = client.client_id, Writer(client, "/writes")
@@ -222,9 +259,8 @@ def refuses_without_a_proof_and_finishes_from_files(site):
 
         equal(refused("exited with 1", prepare=fail), ["prepare"])
         equal(refused("is running, although", "--assume-stopped", zk.followers()[0].id), [])
-        equal(refused("a client still writes", cut_clients=nothing)[-1], "restore-clients")
         frozen, missed = zk.followers()
-        equal(refused(f"could still commit: server {missed.id} ", freeze_followers=lambda _: frozen.freeze())[3:], UNDONE)
+        equal(refused(f"could still commit: server {missed.id} ", freeze_followers=lambda _: freeze([frozen]))[3:], UNDONE)
         equal(refused("still running or only frozen", stop_servers=nothing)[4:], UNDONE)
         interrupt = then(freeze, lambda _: move.tool.send_signal(signal.SIGINT))
         equal(refused("interrupted", code=128 + signal.SIGINT, freeze_followers=interrupt)[3:], UNDONE)
@@ -232,15 +268,18 @@ def refuses_without_a_proof_and_finishes_from_files(site):
         equal(refused("--hook-timeout 2s", "--hook-timeout", "2s", cut_clients=lambda _: never.wait())[-1], "restore-clients")
 
         # A client that the cut has missed: its write stays a proposal, or is committed by followers that thaw too early.
-        with connected(zk.leader().address) as missed:
-            equal(refused("has proposed zxid", freeze_followers=then(freeze, lambda _: missed.create_async("/open")))[3:], UNDONE)
+        leader = zk.leader()
+        with connected(leader.address, timeout=40) as missed:
+            freeze_and_write = then(freeze, lambda _: propose(leader, missed))
+            # The writer is noticed before the freeze, unless the machine makes it pause.
+            equal(refused("a client still writes", cut_clients=nothing, freeze_followers=freeze_and_write)[-1], "restore-clients")
+            equal(refused("has proposed zxid", freeze_followers=freeze_and_write)[3:], UNDONE)
             late = then(steps["thaw-followers"], lambda _: missed.create("/late"))
             refused("after its followers seemed frozen", stop_servers=late)
 
         # A session of 4 s outlives a longer cut, and the leader is killed where the followers should be frozen.
         brief = connect(move.hosts, timeout=4)
         stack.callback(brief.stop)
-        leader = zk.leader()
 
         def outlast_the_session(_):
             for proxy in move.proxies:
@@ -290,31 +329,22 @@ def guides_an_operator_at_a_terminal(site):
         move = Move(site, stack, DEBIAN, 1)
         client = move.client()
         client.create("/mine", ephemeral=True)
-        keyboard, terminal = pty.openpty()
-        stack.callback(os.close, keyboard)
-        stack.callback(os.close, terminal)
         leader, followers = move.zk.leader(), move.zk.followers()
-        tool = move.start("--finish", "--from-zookeeper", move.zk.servers[0].config, stdin=terminal)
+        missed = connect(leader.address, timeout=40)
+        stack.callback(missed.stop)
+        terminal, steps, everyone = Terminal(move), move.hook.steps, [leader, *followers]
 
-        def asked(text, servers, action=nothing):
-            lines = ""
-            while not lines.endswith("abandon the cut-over.\n"):
-                line = tool.stdout.readline()
-                check(line, f"the tool has ended:\n{lines}")
-                lines += line
-            named = [server for server in move.zk.servers if server.quorum_address in lines.splitlines()[-2]]
-            check(text in lines and set(named) == set(servers), f"expected {text!r}:\n{lines}")
-            action(servers)
-            os.write(keyboard, b"\n")
+        # Like a container that the leader deletes at this moment. Its next PING tells the tool.
+        def propose_after_the_proof(_):
+            propose(leader, missed)
+            time.sleep(int(ZOOKEEPER_SETTINGS["tickTime"]) / 1000)
 
-        steps, everyone = move.hook.steps, [leader, *followers]
-        asked("Have the commands", everyone)
-        asked("Step 1 of 3", everyone, steps["cut-clients"])
-        asked("Step 2 of 3", followers)
-        asked("That is not done yet; not frozen", followers, steps["freeze-followers"])
-        asked("Step 3 of 3", everyone, steps["stop-servers"])
-        output = tool.communicate(timeout=DEADLINE_SECONDS)[0]
-        equal(tool.returncode, 0, output)
+        terminal.asked("Have the commands", everyone)
+        terminal.asked("Step 1 of 3", everyone, steps["cut-clients"])
+        terminal.asked("Step 2 of 3", followers)
+        terminal.asked("That is not done yet; not frozen", followers, freeze)
+        terminal.asked("Step 3 of 3", everyone, then(propose_after_the_proof, steps["stop-servers"]))
+        terminal.exits(0)
         eventually(lambda: client.connected, "the client has reconnected", DEADLINE_SECONDS)
         equal(client.exists("/mine").ephemeralOwner, client.client_id[0])
 
