@@ -129,7 +129,8 @@ void Source::OnCut(uint64_t id, const absl::Status& written, LogIndex index) {
   backup.reader = *std::move(reader);
   backup.header.meta = backup.reader->meta();
   backup.expires = deps_.clock->Monotonic() + backup.request.lease;
-  SLOG_INFO_LIMITED("sending a backup at index {}, zxid {}", index.value(), backup.header.zxid.value());
+  SLOG_INFO_LIMITED("sending {} at index {}, zxid {}", backup.request.uncounted ? "the state" : "a backup",
+                    index.value(), backup.header.zxid.value());
   std::exchange(backup.begun, nullptr)(Cut{id, backup.header});
 }
 
@@ -166,7 +167,7 @@ void Source::Unpin(Backup* backup) {
 absl::Status Source::Finish(uint64_t id, bool verified) {
   const auto it = backups_.find(id);
   if (it == backups_.end()) return UnknownBackupError();
-  if (!verified || !it->second.sent) {
+  if (!verified || !it->second.sent || it->second.request.uncounted) {
     Fail(id, absl::CancelledError("the client gave up"));
     return absl::OkStatus();
   }
@@ -180,8 +181,10 @@ absl::Status Source::Finish(uint64_t id, bool verified) {
 
 void Source::Fail(uint64_t id, const absl::Status& why) {
   auto failed = backups_.extract(id);
-  SLOG_WARN_LIMITED("a backup failed: {}", std::string(why.message()));
-  ++metrics_.failed;
+  if (!failed.mapped().request.uncounted) {
+    SLOG_WARN_LIMITED("a backup failed: {}", std::string(why.message()));
+    ++metrics_.failed;
+  }
   metrics_.running = Running();
   Unpin(&failed.mapped());
   if (failed.mapped().begun) failed.mapped().begun(why);

@@ -66,6 +66,7 @@ class Source {
     EnsembleId ensemble;
     uint64_t archiver = 0;
     LogIndex retain_from;
+    bool uncounted = false;
   };
   struct LogRequest {
     uint64_t archiver = 0;

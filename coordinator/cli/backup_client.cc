@@ -108,6 +108,7 @@ absl::StatusOr<TakenBackup> BackupClient::Take(const std::string& path, v1::Begi
 }
 
 absl::StatusOr<std::unique_ptr<statemachine::StateMachine>> BackupClient::Load(v1::BeginBackupRequest request) {
+  request.set_uncounted(true);
   std::unique_ptr<statemachine::StateMachine> machine;
   const auto receive = [&](const std::string& server, const v1::BeginBackupReply& begun) -> absl::Status {
     SYNOD_ASSIGN_OR_RETURN(const backup::Header header, backup::Header::Decode(begun.header()));

@@ -56,7 +56,8 @@ grpc::ServerUnaryReactor* BackupService::Begin(grpc::CallbackServerContext* cont
                                            .lease = absl::Milliseconds(request->lease_ms()),
                                            .ensemble = EnsembleId(request->ensemble_id()),
                                            .archiver = request->archiver_id(),
-                                           .retain_from = LogIndex(request->retain_from())};
+                                           .retain_from = LogIndex(request->retain_from()),
+                                           .uncounted = request->uncounted()};
   return Dispatch("Begin", request->credentials(), context, [this, begin, reply](const FinishAudited& finish) {
     source_->Begin(begin, [finish, reply](const absl::StatusOr<backup::Source::Cut>& cut) {
       if (cut.ok()) {
