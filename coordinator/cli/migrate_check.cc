@@ -36,16 +36,15 @@ absl::StatusOr<zkdata::Image> ReadSourceOnce(zkobserver::ObserverOptions options
                                              const Interrupts& interrupts) {
   zkobserver::Observer observer(std::move(options));
   const absl::Duration deadline = client::MonotonicNow() + timeout;
-  absl::Status failure;
   while (!interrupts.interrupted()) {
-    if (!failure.ok() && client::MonotonicNow() >= deadline) return mirror::CannotAttach(failure);
     std::optional<zkobserver::Event> event = observer.Next(absl::Milliseconds(100));
     if (!event) continue;
     if (auto* attached = std::get_if<zkobserver::Attached>(&*event); attached != nullptr && attached->image)
       return *std::move(attached->image);
     if (const auto* detached = std::get_if<zkobserver::Detached>(&*event)) {
       if (detached->fatal) return detached->why;
-      failure = detached->why;
+      // Only a failed attempt ends the wait: a snapshot may take longer than the timeout.
+      if (client::MonotonicNow() >= deadline) return mirror::CannotAttach(detached->why);
     }
   }
   return absl::CancelledError("interrupted");

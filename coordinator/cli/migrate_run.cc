@@ -26,6 +26,11 @@ std::string_view MirrorStateName(const mirror::MirrorProgress& progress) {
   return progress.stored_zxid ? "mirroring" : "copying";
 }
 
+// Why the mirror is stalled or not attached; empty otherwise. It can change while the state does not.
+std::string MirrorObstacle(const mirror::MirrorProgress& progress) {
+  return std::string((progress.attached ? progress.target_error : progress.source_error).message());
+}
+
 std::string MirrorProgressLine(const mirror::MirrorProgress& progress) {
   std::string line = absl::StrCat(Sv(MirrorStateName(progress)), ": ");
   if (progress.attachments == 0) return line + "waiting for the state of ZooKeeper's leader";
@@ -118,11 +123,14 @@ void MigrateRun::Show() {
   if (std::exchange(shown_state_, MirrorStateName(progress)) == MirrorStateName(progress) && now < next_show_) return;
   std::ostream* const terminal = env_.io.out_is_terminal ? env_.ProgressStream() : nullptr;
   next_show_ = now + (terminal != nullptr ? kMigrateStep : report_every_);
+  const std::string obstacle = MirrorObstacle(progress);
+  const std::string line =
+      MirrorProgressLine(progress) + (obstacle.empty() ? "" : "; last error: " + Printable(obstacle));
   if (terminal != nullptr) {
     // A line that wraps cannot be redrawn.
     winsize size = {};
     const size_t width = ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 ? size.ws_col : 80;
-    *terminal << "\r\033[K" << MirrorProgressLine(progress).substr(0, width - 1) << std::flush;
+    *terminal << "\r\033[K" << line.substr(0, width - 1) << std::flush;
     drawn_ = true;
   } else if (env_.settings.json) {
     const auto if_attached = [&](int64_t number) { return progress.attached ? JsonValue(number) : JsonValue(); };
@@ -132,10 +140,11 @@ void MigrateRun::Show() {
                              {"lag_transactions", if_attached(static_cast<int64_t>(progress.lag_transactions))},
                              {"lag_ms", if_attached(absl::ToInt64Milliseconds(progress.lag_time))},
                              {"unsent_znodes", progress.unsent_znodes},
-                             {"digest_verified", progress.digest_verified}})
+                             {"digest_verified", progress.digest_verified},
+                             {"last_error", obstacle.empty() ? JsonValue() : JsonValue(obstacle)}})
                 << std::endl;
   } else {
-    env_.io.out << MirrorProgressLine(progress) << std::endl;
+    env_.io.out << line << std::endl;
   }
 }
 

@@ -104,7 +104,15 @@ std::string SourceText(const std::vector<zkobserver::SourceServer>& servers) {
   });
 }
 
-absl::StatusOr<MigrateSource> SourceFromKeys(const SourceKeys& keys) {
+// A relative path is relative to ZooKeeper's working directory, and a copied zoo.cfg has the paths of another host.
+// ZooKeeper itself writes the file next to zoo.cfg.
+std::string DynamicFilePath(const std::filesystem::path& named, const std::filesystem::path& config) {
+  const std::filesystem::path beside = config.parent_path() / named.filename();
+  std::error_code error;
+  return !std::filesystem::exists(named, error) && std::filesystem::exists(beside, error) ? beside : named;
+}
+
+absl::StatusOr<MigrateSource> SourceFromKeys(const SourceKeys& keys, const std::string& path) {
   const tls::Lookup lookup = [&keys](const std::string& key) {
     const auto found = keys.find(key);
     return found == keys.end() ? std::nullopt : std::optional(found->second);
@@ -114,7 +122,7 @@ absl::StatusOr<MigrateSource> SourceFromKeys(const SourceKeys& keys) {
   source.local_sessions = enabled("localSessionsEnabled");
   SYNOD_RETURN_IF_ERROR(AddServerLines(keys, "localhost", &source));
   if (const std::optional<std::string> dynamic = lookup("dynamicConfigFile"); dynamic && source.servers.empty()) {
-    SYNOD_ASSIGN_OR_RETURN(const SourceKeys lines, ReadSourceKeys(*dynamic));
+    SYNOD_ASSIGN_OR_RETURN(const SourceKeys lines, ReadSourceKeys(DynamicFilePath(*dynamic, path)));
     SYNOD_RETURN_IF_ERROR(AddServerLines(lines, "localhost", &source));
   }
   if (source.servers.empty())
@@ -142,7 +150,7 @@ absl::StatusOr<MigrateSource> SourceFromKeys(const SourceKeys& keys) {
 
 absl::StatusOr<MigrateSource> SourceFromFile(const std::string& path) {
   SYNOD_ASSIGN_OR_RETURN(const SourceKeys keys, ReadSourceKeys(path));
-  absl::StatusOr<MigrateSource> source = SourceFromKeys(keys);
+  absl::StatusOr<MigrateSource> source = SourceFromKeys(keys, path);
   if (!source.ok()) return absl::Status(source.status().code(), absl::StrCat(path, ": ", source.status().message()));
   std::error_code error;
   source->text = std::filesystem::absolute(path, error).lexically_normal();

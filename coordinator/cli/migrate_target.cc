@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/migration/convert.h"
@@ -60,6 +61,8 @@ std::optional<absl::Status> MigrateTarget::Await(absl::Duration timeout, google:
   }
   if (absl::IsUnimplemented(status))
     return absl::UnimplementedError(server + " cannot mirror ZooKeeper; upgrade all servers of the ensemble");
+  // gRPC's own limit, unlike a lack of memory or disk space, does not pass.
+  if (absl::IsResourceExhausted(status) && absl::StrContains(status.message(), "larger than max")) return status;
   // Each server has its own administrator token, so a denial is final only once all have given one.
   const bool denied = absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status);
   const bool temporary = denied ? ++denials_ < addresses_.size()
@@ -72,18 +75,23 @@ std::optional<absl::Status> MigrateTarget::Await(absl::Duration timeout, google:
       absl::StrCat(server, ": ", absl::IsDeadlineExceeded(status) ? "no response in time" : status.message()));
 }
 
+absl::Status MigrateTarget::CallOnce(const std::string& method, const google::protobuf::MessageLite& request,
+                                     google::protobuf::MessageLite* reply) {
+  Send(method, request);
+  while (true) {
+    if (std::optional<absl::Status> status = Await(absl::Milliseconds(100), reply)) return *std::move(status);
+    if (interrupts_.interrupted()) return absl::CancelledError("interrupted");
+  }
+}
+
 absl::Status MigrateTarget::Call(const std::string& method, const google::protobuf::MessageLite& request,
                                  google::protobuf::MessageLite* reply) {
   const absl::Duration deadline = client::MonotonicNow() + timeout_;
   std::vector<std::string> errors;
   while (true) {
-    Send(method, request);
-    std::optional<absl::Status> status;
-    while (!(status = Await(absl::Milliseconds(100), reply))) {
-      if (interrupts_.interrupted()) return absl::CancelledError("interrupted");
-    }
-    if (!absl::IsUnavailable(*status)) return *status;
-    errors.emplace_back(status->message());
+    absl::Status status = CallOnce(method, request, reply);
+    if (!absl::IsUnavailable(status)) return status;
+    errors.emplace_back(status.message());
     if (errors.size() % addresses_.size() != 0) continue;
     if (client::MonotonicNow() >= deadline)
       return absl::UnavailableError("Synod is unavailable: " + JoinServerErrors(errors));
@@ -92,11 +100,28 @@ absl::Status MigrateTarget::Call(const std::string& method, const google::protob
   }
 }
 
+// Begin would be refused too, but only after ZooKeeper has sent a snapshot, and --check never calls it.
+absl::Status MigrateTarget::CheckReleases(const v1::DescribeMirrorRequest& request) {
+  const size_t answered = server_;
+  for (size_t other = 0; other < addresses_.size(); ++other) {
+    if (other == answered) continue;
+    server_ = other;
+    v1::DescribeMirrorReply reply;
+    absl::Status status = CallOnce("Describe", request, &reply);
+    if (absl::IsUnimplemented(status) || absl::IsCancelled(status)) return status;
+  }
+  server_ = answered;
+  denials_ = 0;
+  return absl::OkStatus();
+}
+
 absl::StatusOr<v1::DescribeMirrorReply> MigrateTarget::Describe() {
   v1::DescribeMirrorRequest request;
   AddCredentials(request.mutable_credentials());
   v1::DescribeMirrorReply reply;
   SYNOD_RETURN_IF_ERROR(Call("Describe", request, &reply));
+  if (reply.state().phase() == v1::MirrorState::PHASE_NONE && !std::exchange(releases_checked_, true))
+    SYNOD_RETURN_IF_ERROR(CheckReleases(request));
   return reply;
 }
 

@@ -36,6 +36,9 @@ class MigrateTarget final : public mirror::Target {
   void AddCredentials(google::protobuf::RepeatedPtrField<v1::OperatorCredential>* out) const;
   void Send(const std::string& method, const google::protobuf::MessageLite& request);
   std::optional<absl::Status> Await(absl::Duration timeout, google::protobuf::MessageLite* reply);
+  absl::Status CallOnce(const std::string& method, const google::protobuf::MessageLite& request,
+                        google::protobuf::MessageLite* reply);
+  absl::Status CheckReleases(const v1::DescribeMirrorRequest& request);
   absl::Status Call(const std::string& method, const google::protobuf::MessageLite& request,
                     google::protobuf::MessageLite* reply);
 
@@ -46,6 +49,7 @@ class MigrateTarget final : public mirror::Target {
   Interrupts& interrupts_;
   size_t server_ = 0;
   size_t denials_ = 0;  // since the last success
+  bool releases_checked_ = false;
   std::future<client::CallOutcome> call_;
   BackupClient backups_;
   client::StreamLoop loop_;

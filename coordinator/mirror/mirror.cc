@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/host_port.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/mirror/history.h"
 #include "coordinator/mirror/plan.h"
@@ -56,7 +57,8 @@ absl::Status Mirror::TakeOver(const std::string& source) {
   SYNOD_ASSIGN_OR_RETURN(image_, target_.ReadImage());
   if (!state.has_position() || options_.replace) return absl::OkStatus();
   if (image_.digest() != state.position().digest()) {
-    options_.notice("warning: Synod's znodes do not have the digest that was stored with them; they are copied again");
+    options_.notice(
+        "warning: Synod's znodes do not have ZooKeeper's last digest, so they are compared with a snapshot");
     return absl::OkStatus();
   }
   image_.set_zxid(state.position().zxid());
@@ -77,9 +79,6 @@ absl::Status Mirror::Step(absl::Duration wait) {
     SYNOD_RETURN_IF_ERROR(Handle(*std::move(event)));
     event = clock_.Monotonic() < until ? observer_->Next(absl::ZeroDuration()) : std::nullopt;
   }
-  if (progress_.attachments == 0 && !progress_.source_error.ok() &&
-      clock_.Monotonic() - started_ >= options_.attach_timeout)
-    return CannotAttach(progress_.source_error);
   if (held() && clock_.Monotonic() - mismatch_->received >= kUnprovenMismatchLimit) return MismatchError();
   if (!sending || received) return Send(absl::ZeroDuration());
   return Send(std::min(wait, kAnswerWait));
@@ -169,16 +168,19 @@ absl::Status Mirror::CheckDigest(int64_t zxid, int64_t time_ms, uint64_t digest)
     return absl::OkStatus();
   }
   if (!mismatch_) mismatch_ = Mismatch{.zxid = zxid, .source_time_ms = time_ms, .received = clock_.Monotonic()};
+  mismatch_->digest = digest;
   const bool persists = ++mismatch_->transactions >= kMismatchLimitTransactions &&
                         absl::Milliseconds(time_ms) - absl::Milliseconds(mismatch_->source_time_ms) >= kMismatchLimit;
   return persists ? MismatchError() : absl::OkStatus();
 }
 
 absl::Status Mirror::MismatchError() const {
-  return absl::DataLossError(absl::StrCat(
-      "ZooKeeper's digest has differed from the mirror's since zxid ", zkdata::ZxidText(mismatch_->zxid),
-      unproven_ ? ", so another ensemble may be at these addresses, and its commits were not sent to Synod; " : "; ",
-      kReplaceAdvice));
+  const std::string differs =
+      "ZooKeeper's digest has differed from the mirror's since zxid " + zkdata::ZxidText(mismatch_->zxid);
+  if (!unproven_) return absl::DataLossError(differs + "; copy again from a snapshot with `synod migrate --replace`");
+  return absl::DataLossError(
+      absl::StrCat(differs, ", so another ensemble may be at these addresses, and its commits were not sent to Synod; ",
+                   kReplaceAdvice));
 }
 
 absl::Status Mirror::OnDetached(const zkobserver::Detached& detached) {
@@ -186,6 +188,9 @@ absl::Status Mirror::OnDetached(const zkobserver::Detached& detached) {
     if (!complete_ || !absl::IsDataLoss(detached.why)) return detached.why;
     return absl::Status(detached.why.code(), absl::StrCat(detached.why.message(), "; ", kReplaceAdvice));
   }
+  // Only a failed attempt ends the wait: a snapshot may take longer than the timeout.
+  if (progress_.attachments == 0 && clock_.Monotonic() - started_ >= options_.attach_timeout)
+    return CannotAttach(detached.why);
   if (std::exchange(progress_.attached, false))
     options_.notice(absl::StrCat("Lost ZooKeeper's leader (", detached.why.message(), "); attaching again"));
   progress_.source_error = detached.why;
@@ -203,6 +208,7 @@ absl::Status Mirror::Send(absl::Duration wait) {
     if (!changed_ || held()) return absl::OkStatus();
     SYNOD_ASSIGN_OR_RETURN(batches_, PlanUpdate(image_, changes_));
     for (v1::MirrorBatch& batch : batches_) batch.set_finishing(finishing_);
+    batches_.back().mutable_position()->set_digest(PositionDigest());
     changes_ = {};
     changed_ = false;
     planned_ = std::exchange(unplanned_, {});
@@ -232,6 +238,13 @@ absl::Status Mirror::OnAnswer(const absl::StatusOr<v1::MirrorState>& answer) {
     return absl::OkStatus();
   }
   if (absl::IsAborted(answer.status())) return TakenOver();
+  // Too large for the server to read, and so to name. Such a znode travels alone.
+  if (absl::IsResourceExhausted(answer.status()) && batches_.front().znodes_size() == 1) {
+    const v1::MirroredZnode& znode = batches_.front().znodes(0);
+    return absl::FailedPreconditionError(
+        absl::StrCat("Synod refused an update: the znode ", Printable(znode.path()), " has ", znode.data().size(),
+                     " bytes of data; raise jute.maxbuffer on every Synod server and restart them"));
+  }
   if (!answer.ok())
     return absl::Status(answer.status().code(), absl::StrCat("Synod refused an update: ", answer.status().message()));
   if (!std::exchange(progress_.target_error, absl::OkStatus()).ok()) options_.notice("Synod is available again");
@@ -271,7 +284,7 @@ absl::Status Mirror::Finish(int64_t zxid) {
   v1::FinishMirrorRequest request;
   request.set_generation(generation_);
   request.mutable_position()->set_zxid(image_.zxid());
-  request.mutable_position()->set_digest(image_.digest());
+  request.mutable_position()->set_digest(PositionDigest());
   request.set_zxid(std::max(zxid, image_.zxid()));
   const absl::Status finished = target_.Finish(std::move(request)).status();
   return absl::IsAborted(finished) ? TakenOver() : finished;

@@ -94,6 +94,7 @@ class Mirror {
     int64_t source_time_ms = 0;
     absl::Duration received;
     uint64_t transactions = 0;
+    uint64_t digest = 0;  // the source's latest
   };
 
   absl::Status TakeOver(const std::string& source);
@@ -105,6 +106,8 @@ class Mirror {
   absl::Status MismatchError() const;
   // Nothing is sent of commits that may be another ensemble's.
   bool held() const { return unproven_ && mismatch_.has_value(); }
+  // The source's word, so that a process that takes over does not forget a mismatch.
+  uint64_t PositionDigest() const { return mismatch_ ? mismatch_->digest : image_.digest(); }
   absl::Status Send(absl::Duration wait);
   absl::Status OnAnswer(const absl::StatusOr<v1::MirrorState>& answer);
   void MarkChanged();

@@ -76,7 +76,9 @@ class Observer::Impl {
       const uint64_t attachments = attachments_;
       ending = TryAll();
       if (ending.fatal) break;
-      if (attachments != attachments_ || reported != ending.why.message()) Push(Detached{ending.why, false}, 0);
+      // Until the first attachment every round is reported, so that the caller can give up between two of them.
+      if (attachments_ == 0 || attachments != attachments_ || reported != ending.why.message())
+        Push(Detached{ending.why, false}, 0);
       reported = std::string(ending.why.message());
       waker_.Wait(-1, 0, backoff_.NextPause(clock_.Monotonic())).IgnoreError();
       // Attaching with a full buffer would only burden the leader.

@@ -1,12 +1,14 @@
 #!/usr/bin/python3
 """`synod migrate` between real ZooKeeper ensembles and real Synod servers, with failures on both sides."""
 import os
+import re
 import signal
 import sys
+from pathlib import Path
 
 import trees
 from mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, open_and_compare, says
-from zookeepers import DEBIAN, LATEST, ROOT, SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, eventually, main
+from zookeepers import DEADLINE_SECONDS, DEBIAN, LATEST, ROOT, SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, eventually, main
 
 sys.path.append(os.path.join(ROOT, "tests", "security"))
 
@@ -50,6 +52,8 @@ def mirror_through_failures(site, zookeeper, sources):
         for call in [call for _ in range(20) for call in (client.set_async("/", b"root"), client.create_async("/s-", sequence=True))]:
             call.get()
         mirror.wait_for(zookeeper)
+        client.create("/after-the-pipeline")
+        mirror.wait_for(zookeeper)
 
     load.client.create("/while-it-was-down")
     with Mirror(site, sources[1]) as mirror:
@@ -83,14 +87,38 @@ def mirrors_3_8_exactly(site):
         mirror_through_failures(site, zookeeper, [zookeeper.connect_string(), zookeeper.quorum_string(), lines])
 
 
+def copy_configuration(server, directory):
+    """As to another host, where the path of the dynamic configuration does not exist."""
+    def rewritten():
+        return re.search(r"^dynamicConfigFile=(.*)\n", Path(server.config).read_text(encoding="utf-8"), re.MULTILINE)
+    line = eventually(rewritten, "ZooKeeper has moved its server lines", DEADLINE_SECONDS)
+    dynamic, config = Path(line[1]), Path(directory, "zoo.cfg")
+    Path(directory, dynamic.name).write_bytes(dynamic.read_bytes())
+    config.write_text(line.string.replace(line[1], f"/no/such/directory/{dynamic.name}"), encoding="utf-8")
+    return str(config)
+
+
 def mirrors_3_9_exactly_over_quorum_tls(site):
+    site.start_ensemble(1, SYNOD)
     authority = pki.Authority(os.path.join(site.path, "pki"))
-    settings = {**NO_DIFF_FROM_LOGS, "sslQuorum": "true", "ssl.quorum.keyStore.location": authority.issue("quorum").pkcs12(),
+    settings = {"reconfigEnabled": "true", "sslQuorum": "true", "ssl.quorum.keyStore.location": authority.issue("quorum").pkcs12(),
                 "ssl.quorum.keyStore.password": pki.STORE_PASSWORD, "ssl.quorum.keyStore.type": "PKCS12",
                 "ssl.quorum.trustStore.location": authority.cert, "ssl.quorum.trustStore.type": "PEM"}
-    with ZooKeeperEnsemble(os.path.join(site.path, "zookeeper"), LATEST, settings=settings) as zookeeper:
-        zookeeper.start()
-        mirror_through_failures(site, zookeeper, [server.config for server in zookeeper.servers])
+    with ZooKeeperEnsemble(os.path.join(site.path, "zookeeper"), LATEST, ids=(1, 2), settings=settings) as zookeeper:
+        load = trees.Load(zookeeper.start().connect_string(), pause=0.02)
+        trees.fill(load.client)
+        copied = copy_configuration(zookeeper.servers[0], site.path)
+        with Mirror(site, zookeeper.servers[0].config) as mirror:
+            mirror.wait_for(zookeeper)
+            load.wait_for(100)
+            load.stop()
+            mirror.wait_for(zookeeper)
+        load.client.create("/while-it-was-down")
+        with Mirror(site, copied) as mirror:
+            check(mirror.wait_for(zookeeper)["digest_verified"], "the digest is verified")
+            equal(attachments(mirror), ["DIFF"], "after a short absence")
+        open_and_compare(site, zookeeper, load.client)
+        load.close()
 
 
 if __name__ == "__main__":

@@ -60,13 +60,14 @@ def open_and_compare(site, zookeeper, client):
 class Mirror:
     """Use it in a `with`, which kills the process."""
 
-    def __init__(self, site, source, *words):
+    def __init__(self, site, source, *words, timeout=30):
         descriptor, self._log = tempfile.mkstemp(prefix="mirror-", dir=site.path)
         servers = ",".join(server.address for server in site.coordinators.values())
-        command = [os.path.join(BIN, "synod"), "--servers", servers, "--auth", f"digest:{TOKEN}", "--timeout", "30", "--json",
+        command = [os.path.join(BIN, "synod"), "--servers", servers, "--auth", f"digest:{TOKEN}", "--timeout", str(timeout), "--json",
                    "migrate", "--from-zookeeper", source, "--report-every", "100ms", *words]
         self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=descriptor, stderr=descriptor)
         os.close(descriptor)
+        self._events, self._read = [], 0
 
     def __enter__(self):
         return self
@@ -76,8 +77,12 @@ class Mirror:
         self.process.wait()
 
     def events(self):
-        with open(self._log, encoding="utf-8") as file:
-            return [json.loads(line) for line in file if line.startswith("{") and line.endswith("\n")]
+        with open(self._log, "rb") as file:
+            file.seek(self._read)
+            lines = [line for line in file if line.endswith(b"\n")]
+        self._read += sum(map(len, lines))
+        self._events += [json.loads(line) for line in lines if line.startswith(b"{")]
+        return self._events
 
     def messages(self):
         """The notices, and the error that it ended with."""
@@ -97,6 +102,9 @@ class Mirror:
     def wait_for(self, ensemble):
         """Until Synod has all that ZooKeeper has committed by now."""
         zxid = int(eventually(lambda: ensemble.leader().srvr().get("Zxid"), "ZooKeeper's zxid", DEADLINE_SECONDS), 16)
+        return self.wait_for_zxid(zxid)
+
+    def wait_for_zxid(self, zxid):
         return self.wait_until(lambda report: report["state"] == "mirroring" and report["zxid"] >= zxid, f"the mirror has zxid {zxid:#x}")
 
     def exits(self, code, text, after=None):

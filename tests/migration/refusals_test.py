@@ -5,10 +5,12 @@ import os
 import re
 import shutil
 import sys
+import time
 
 import trees
 from kazoo.security import make_acl
 from mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, mirror_status, open_and_compare, says
+from scripted_leader import DIGEST, ScriptedLeader
 from zookeepers import SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, main
 
 
@@ -88,5 +90,49 @@ def refuses_what_it_cannot_mirror(site):
         open_and_compare(site, other, client)
 
 
+def waits_for_a_slow_snapshot_but_not_for_a_missing_leader(site):
+    site.start_ensemble(1)
+    timeout, missing = 8, "server.1=127.0.0.1:25110:25111"
+    with (ScriptedLeader(25100) as leader, Mirror(site, leader.source, timeout=timeout) as mirror,
+          Mirror(site, missing, timeout=timeout) as lost, Mirror(site, missing, "--check", timeout=timeout) as lost_check):
+        mirror.wait_until(lambda report: "found no leader" in (report["last_error"] or ""), "the first attempt has failed")
+        leader.listen()
+        has = leader.greet()
+        time.sleep(timeout + 0.5)  # the duration of the snapshot
+        for each in (lost, lost_check):
+            each.exits(3, "cannot attach to ZooKeeper's leader")
+        leader.synchronize(has)
+        mirror.wait_for_zxid(leader.zxid)
+
+
+def stops_at_wrong_digests_and_huge_znodes(site):
+    server, = site.start_ensemble(1)
+    with ScriptedLeader(25100) as leader:
+        leader.listen()
+        with Mirror(site, leader.source) as mirror:
+            leader.synchronize(leader.greet())
+            leader.open_session(0, DIGEST)
+            check(mirror.wait_for_zxid(leader.zxid)["digest_verified"], "the digest is verified")
+            leader.open_session(0, DIGEST + 1)
+            check(not mirror.wait_for_zxid(leader.zxid)["digest_verified"], "one wrong digest is only shown")
+        # An idle source sends no further digest, so continuing would let a cut-over accept the difference.
+        with Mirror(site, leader.source) as mirror:
+            equal(leader.greet(), -1, "the zxid to continue from after a wrong digest")
+            leader.synchronize(-1)
+            first = leader.zxid + 1
+            for number in range(10):
+                leader.open_session(number * 4000, DIGEST + 1)
+            mirror.exits(1, f"digest has differed from the mirror's since zxid {first:#x}")
+        with Mirror(site, leader.source, "--replace") as mirror:
+            leader.synchronize(leader.greet())
+            mirror.wait_for_zxid(leader.zxid)
+            leader.create(b"/huge", bytes(17 << 20))  # above gRPC's limit too
+            mirror.exits(1, f"/huge has {17 << 20} bytes")
+    counts = re.findall(r"^synod_backup(?:s_completed|s_failed|_last_success)\S* (\S+)$", server.page("/metrics"), re.MULTILINE)
+    equal(counts, ["0"] * 3, "the backup metrics after three reads of Synod's state")
+    check("a backup" not in server.log(), server.log())
+
+
 if __name__ == "__main__":
-    sys.exit(main("migration-refusals", [refuses_what_it_cannot_mirror]))
+    sys.exit(main("migration-refusals", [refuses_what_it_cannot_mirror, waits_for_a_slow_snapshot_but_not_for_a_missing_leader,
+                                         stops_at_wrong_digests_and_huge_znodes]))
