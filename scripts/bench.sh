@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Benchmarks a whole cluster on this machine and prints the results beside their targets. docs/benchmarks.md describes the method.
 #   scripts/bench.sh zookeeper [--quick] [--rows LIST] [--rounds N] [--znodes N] [--only zookeeper|synod] [--help]
-#       compares Synod with Debian's ZooKeeper, both through the ZooKeeper protocol
+#       compares Synod with ZooKeeper 3.9 and with the machine's floors, all through the ZooKeeper protocol
 #   scripts/bench.sh kafka [--quick] [--rows LIST] [--help]
 #       measures the brokers: throughput, latency, offset commits, idle cost and failover
 #   scripts/bench.sh backup [--znodes N] [--rounds N] [--seconds N] [--help]
@@ -15,7 +15,7 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 case "${1:-}" in
-  zookeeper) programs=(synod-coordinator zookeeper_load) ;;
+  zookeeper) programs=(synod-coordinator zookeeper_load bare_server) ;;
   kafka) programs=(synod-coordinator synod-broker kafka_load) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;

@@ -61,12 +61,16 @@ class Ensemble:
     def server_directory(self, i):
         return os.path.join(self.directory, f"server-{i + 1}")
 
+    def write_myid(self, i):
+        data = os.path.join(self.server_directory(i), "data")
+        os.makedirs(data)
+        with open(os.path.join(data, "myid"), "w") as f:
+            f.write(f"{i + 1}\n")
+
     def write_configs(self):
         for i in range(SERVERS):
             directory = self.server_directory(i)
-            os.makedirs(os.path.join(directory, "data"))
-            with open(os.path.join(directory, "data", "myid"), "w") as f:
-                f.write(f"{i + 1}\n")
+            self.write_myid(i)
             keys = ["tickTime=2000", "initLimit=10", "syncLimit=5", f"dataDir={directory}/data", f"{self.client_port_key}={self.ports[i]}",
                     "maxClientCnxns=0", "4lw.commands.whitelist=*"]
             keys += self.own_keys(i) + self.extra_keys
@@ -117,6 +121,16 @@ class Ensemble:
         with open(f"/proc/{self.processes[i].pid}/status") as f:
             return next(int(line.split()[1]) * 1024 for line in f if line.startswith("VmRSS"))
 
+    def written_bytes(self, i):
+        with open(f"/proc/{self.processes[i].pid}/io") as f:
+            return next(int(line.split()[1]) for line in f if line.startswith("write_bytes"))
+
+    def wipe(self, i):
+        """Empties the data directory of a stopped server, except for myid."""
+        data = os.path.join(self.server_directory(i), "data")
+        shutil.rmtree(data)
+        self.write_myid(i)
+
     def kill(self, i):
         self.processes[i].kill()
         self.processes[i].wait()
@@ -140,15 +154,17 @@ class Ensemble:
 
 
 class ZooKeeper(Ensemble):
-    """Debian's package, on a heap of 1 GB (the package's own default is 1,000 MB); forceSync and snapCount at their defaults; it logs
+    """Debian's package or `class_path`, on a heap of 1 GB (ZooKeeper's own default is 1,000 MB); forceSync and snapCount at their defaults; it logs
     nothing, which is in its favour."""
     name = "ZooKeeper"
     heap = "1g"
+    class_path = ""
 
     def command(self, config):
         # The manifest of Debian's jar lacks the parts of Netty that TLS needs.
         jars = ":".join(f"/usr/share/java/{name}.jar" for name in ("zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"))
-        return ["java", f"-Xmx{self.heap}", "-cp", jars, "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
+        return ["java", f"-Xmx{self.heap}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", self.class_path or jars,
+                "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
 
     def own_keys(self, i):
         return ["admin.enableServer=false"]

@@ -7,14 +7,19 @@ import subprocess
 import sys
 import time
 
+import floors
 import machine
 from ensembles import SERVERS, Synod, ZooKeeper, die_with_parent
 from machine import BenchError
 from table import render
 
-LOAD_ROWS = ["write", "read", "create", "ephemeral", "latency", "watch", "connect"]
-TREE_ROWS = ["memory", "restart", "kill_full"]  # on a tree of --znodes
-GAP_ROWS = ["kill", "pause"]                    # on an empty one
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+# The generator's mode, sessions, requests in flight in each, and bytes of a value.
+SHAPES = {"sessions": ("write", 200, 1, 100), "mixed": ("mixed", 200, 1, 100), "write": ("write", 12, 64, 100), "read": ("read", 12, 64, 100),
+          "large": ("write", 12, 16, 10_000), "create": ("create", 12, 64, 100), "ephemeral": ("ephemeral", 12, 64, 100)}
+LOAD_ROWS = ["latency", *SHAPES, "watch", "connect"]
+TREE_ROWS = ["memory", "restart", "wiped", "kill_full"]  # on a tree of --znodes
+GAP_ROWS = ["kill", "pause"]                             # on an empty one
 LATEST_ZNODE = "/fill/{parent:04d}/n-{znode:014d}"
 ZNODES_PER_PARENT = 1_000
 
@@ -28,7 +33,7 @@ class Bench:
         self.raw = open(os.path.join(options.data, "raw.jsonl"), "w")
 
     # ---- the generator ----
-    def load(self, ensemble, mode, *arguments, ports=None, quiet=False):
+    def load(self, ensemble, mode, *arguments, ports=None, quiet=False, row=None):
         """Runs one mode and returns its line. Anything that it does not like ends the whole run."""
         command = [self.generator, "--ports", ",".join(map(str, ports or ensemble.ports)), "--pids", ",".join(map(str, ensemble.pids)), mode,
                    *map(str, arguments)]
@@ -37,9 +42,9 @@ class Bench:
             raise BenchError(f"{ensemble.name}, {mode}: {done.stderr.strip() or done.returncode}\n  {' '.join(command)}")
         result = json.loads(done.stdout)
         if not quiet:
-            self.raw.write(json.dumps({"system": ensemble.name, **result}) + "\n")
+            self.raw.write(json.dumps({"system": ensemble.name, "row": row or mode, **result}) + "\n")
             self.raw.flush()
-            self.say(ensemble, mode, result)
+            self.say(ensemble, row or mode, result)
         return result
 
     def say(self, ensemble, mode, result):
@@ -59,12 +64,30 @@ class Bench:
         for mode in ("write", "read"):
             self.load(ensemble, mode, "--warm-up", 0, "--seconds", o.warm_up, quiet=True)
         watch = machine.Watch()
+        self.measure(ensemble, rows)
+        print(f"  steal {watch.percent('steal'):.1f} % of the machine", flush=True)
+        ensemble.stop()
+
+    def floor_phase(self, rows):
+        o = self.options
+        print("floors", flush=True)
+        for synced, bound in ((True, ["latency"]), (False, ["sessions", "mixed", "watch"])):
+            with floors.BareServers(os.path.join(o.bin, "bare_server"), o.data, o.base_port + 95, synced) as servers:
+                self.measure(servers, [row for row in rows if row in bound])
+        if "large" in rows:
+            _, sessions, in_flight, size = SHAPES["large"]
+            self.record("large", floors.BareServers, floors.synced_values_per_second(o.data, size, sessions * in_flight, o.seconds))
+
+    def measure(self, ensemble, rows):
+        o = self.options
         for row in rows:
-            if row in ("write", "read", "create", "ephemeral"):
-                result = self.load(ensemble, row, "--warm-up", min(2, o.seconds / 2), "--seconds", o.seconds)
+            if row in SHAPES:
+                mode, sessions, in_flight, size = SHAPES[row]
+                result = self.load(ensemble, mode, "--sessions", sessions, "--outstanding", in_flight, "--data", size,
+                                   "--warm-up", min(2, o.seconds / 2), "--seconds", o.seconds, row=row)
                 self.record(row, ensemble, result["per_second"])
                 self.record(row + "_cpu", ensemble, result["server_us_per_operation"])
-                if result["generator_cpu"] > 0.35 * os.cpu_count():
+                if result["generator_cpu"] > 0.35 * os.cpu_count() and ensemble.name != floors.NAME:
                     self.notes.append(f"{ensemble.name} {row}: the generator took {result['generator_cpu']:.2f} of {os.cpu_count()} cores")
             elif row == "latency":
                 self.record(row, ensemble, self.load(ensemble, row, "--seconds", o.seconds)["p50_us"] / 1000)
@@ -74,8 +97,6 @@ class Bench:
                 rounds = ["--rounds", 1 if o.quick else 3]
                 self.record(row, ensemble, self.load(ensemble, row, "--concurrent", 2000, *rounds)["per_second"])
                 self.record("connect_bounded", ensemble, self.load(ensemble, row, "--concurrent", 100, *rounds)["per_second"])
-        print(f"  steal {watch.percent('steal'):.1f} % of the machine", flush=True)
-        ensemble.stop()
 
     def gap(self, ensemble, row, pause):
         """One trial: the signal goes to the leader; afterwards the ensemble is whole again."""
@@ -94,7 +115,7 @@ class Bench:
     def gap_phase(self, ensemble, rows):
         ensemble.start_fresh()
         self.header(ensemble, "gaps, empty tree")
-        self.load(ensemble, "write", "--warm-up", 0, "--seconds", self.options.warm_up, quiet=True)
+        self.load(ensemble, "write", "--warm-up", 0, "--seconds", min(10, self.options.warm_up), quiet=True)
         for row in rows:
             for _ in range(self.options.trials if row == "kill" else max(1, self.options.trials // 2)):
                 self.gap(ensemble, row, row == "pause")
@@ -106,7 +127,8 @@ class Bench:
         self.header(ensemble, f"tree of {o.znodes:,} znodes")
         time.sleep(2)
         before = [ensemble.resident_bytes(i) for i in range(SERVERS)]
-        self.load(ensemble, "fill", "--znodes", o.znodes)
+        written = [ensemble.written_bytes(i) for i in range(SERVERS)]
+        fill = self.load(ensemble, "fill", "--znodes", o.znodes)
         time.sleep(3 if o.quick else 10)  # until what was only a buffer is given back
         after = [ensemble.resident_bytes(i) for i in range(SERVERS)]
         growth = max(b - a for a, b in zip(before, after)) / o.znodes
@@ -114,28 +136,32 @@ class Bench:
               f"{growth:,.0f} B per znode", flush=True)
         if "memory" in rows:
             self.record("memory", ensemble, growth)
-        if "restart" in rows:
-            for trial in range(o.trials):
-                self.restart(ensemble, trial)
+            self.record("fill_cpu", ensemble, fill["server_us_per_operation"])
+            self.record("fill_written", ensemble, max(ensemble.written_bytes(i) - written[i] for i in range(SERVERS)) / o.znodes)
+        for row in ("restart", "wiped"):
+            for trial in range(o.trials if row in rows else 0):
+                self.restart(ensemble, row, trial)
         if "kill_full" in rows:
             for _ in range(o.trials):
                 self.gap(ensemble, "kill_full", False)
         ensemble.stop()
 
-    def restart(self, ensemble, trial):
+    def restart(self, ensemble, row, trial):
         """kill -9 of a follower; from its start until it reads the newest znode to a new session."""
         followers = [i for i in range(SERVERS) if i != ensemble.leader()]
         follower = followers[trial % len(followers)]
         ensemble.kill(follower)
+        if row == "wiped":
+            ensemble.wipe(follower)
         znode = self.options.znodes - 1
         started = time.monotonic()
         ensemble.start(follower)
         result = self.load(ensemble, "serves", "--path", LATEST_ZNODE.format(parent=znode // ZNODES_PER_PARENT, znode=znode),
                            ports=[ensemble.ports[follower]], quiet=True)
         took = (result["monotonic_seconds"] - started) * 1000
-        print(f"  {ensemble.name:9} restart   {took:,.0f} ms", flush=True)
-        self.raw.write(json.dumps({"system": ensemble.name, "mode": "restart", "milliseconds": took}) + "\n")
-        self.record("restart", ensemble, took)
+        print(f"  {ensemble.name:9} {row:9} {took:,.0f} ms", flush=True)
+        self.raw.write(json.dumps({"system": ensemble.name, "mode": row, "milliseconds": took}) + "\n")
+        self.record(row, ensemble, took)
         ensemble.wait_serving()
         time.sleep(2)
 
@@ -152,6 +178,7 @@ class Bench:
                 # A B B A: what drifts with time drifts for both.
                 for ensemble in ensembles if turn % 2 == 0 else ensembles[::-1]:
                     self.load_phase(ensemble, load)
+                self.floor_phase(load)
         for ensemble in ensembles:
             if gaps:
                 self.gap_phase(ensemble, gaps)
@@ -166,14 +193,15 @@ def parse(arguments):
     parser.add_argument("--rounds", type=int, help="repetitions of the load benchmarks, in the order A B B A (2; --quick: 1)")
     parser.add_argument("--trials", type=int, help="repetitions of the restarts and kills (3; --quick: 1)")
     parser.add_argument("--seconds", type=float, help="duration of each throughput measurement (8; --quick: 2)")
-    parser.add_argument("--warm-up", type=float, help="seconds of writes, and then of reads, before measuring (10; --quick: 4)")
+    parser.add_argument("--warm-up", type=float, help="seconds of writes, and then of reads, before measuring (30; --quick: 4)")
+    parser.add_argument("--zookeeper", default="3.9.5", metavar="VERSION", help="a release from Maven Central, or 3.8 for Debian's (%(default)s)")
     parser.add_argument("--znodes", type=int, help="size of the large tree (1000000; --quick: 100000)")
     parser.add_argument("--only", choices=["zookeeper", "synod"], help="measure only this system")
     parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
     parser.add_argument("--base-port", type=int, default=25_100, help="first of the 100 ports to use (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     o = parser.parse_args(arguments)
-    usual, quick = {"rounds": 2, "trials": 3, "seconds": 8, "warm_up": 10, "znodes": 1_000_000}, \
+    usual, quick = {"rounds": 2, "trials": 3, "seconds": 8, "warm_up": 30, "znodes": 1_000_000}, \
                    {"rounds": 1, "trials": 1, "seconds": 2, "warm_up": 4, "znodes": 100_000}
     for key, value in (quick if o.quick else usual).items():
         if getattr(o, key) is None:
@@ -186,14 +214,28 @@ def parse(arguments):
     return o
 
 
+def zookeeper_class_path(version, binaries):
+    """Fetches that release into the build tree, as the migration tests do."""
+    sys.path.append(os.path.join(ROOT, "tests", "migration"))
+    import zookeepers
+    from ensemble import EnsembleError
+    from report import Unavailable
+    try:
+        return zookeepers.class_path(version, os.path.join(os.path.dirname(binaries), "tests", "interop"))
+    except (EnsembleError, Unavailable) as error:
+        raise BenchError(f"cannot fetch ZooKeeper {version}: {error}; use --zookeeper 3.8 for Debian's") from None
+
+
 def main():
     o = parse(sys.argv[1:])
     lock = machine.reserve(o.data)
     Synod.binaries = o.bin
     zookeeper, synod = ZooKeeper(o.data, o.base_port), Synod(o.data, o.base_port + 50)
+    if o.only != "synod":
+        zookeeper.class_path = zookeeper_class_path(o.zookeeper, o.bin)
     ensembles = {"zookeeper": [zookeeper], "synod": [synod], None: [zookeeper, synod]}[o.only]
     busy, watch, started = machine.idle_check(), machine.Watch(), time.monotonic()
-    print(f"{os.cpu_count()} cores, data on {machine.file_system(o.data)}, 3 servers each, 12 sessions x 64 outstanding, 100 B; {busy:.0f} % busy before we began",
+    print(f"{os.cpu_count()} cores, data on {machine.file_system(o.data)}, 3 servers each; {busy:.0f} % busy before we began",
           flush=True)
     bench = Bench(o)
     if busy > 10:

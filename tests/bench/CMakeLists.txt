@@ -12,6 +12,10 @@ endif()
 # Load by ZooKeeper's protocol, for Synod and the real one alike: scripts/bench.sh zookeeper.
 add_subdirectory(zookeeper)
 
+# The floors of that benchmark.
+add_executable(bare_server EXCLUDE_FROM_ALL floor/bare_server.cc measure.cc)
+target_link_libraries(bare_server PRIVATE synod_flags absl::strings absl::str_format)
+
 # Load by Kafka's protocol: scripts/bench.sh kafka.
 add_subdirectory(kafka)
 

@@ -33,7 +33,7 @@ int Main(int argc, char** argv) {
   app.fallthrough();
 
   ThroughputOptions throughput;
-  for (const char* operation : {"write", "read", "create", "ephemeral"}) {
+  for (const char* operation : {"write", "read", "mixed", "create", "ephemeral"}) {
     CLI::App* const mode = app.add_subcommand(operation, "Throughput of one kind of operation");
     mode->add_option("--sessions", throughput.sessions)->check(CLI::PositiveNumber)->capture_default_str();
     mode->add_option("--outstanding", throughput.outstanding, "Per session")->check(CLI::PositiveNumber);

@@ -10,7 +10,7 @@
 namespace synod::bench {
 
 struct ThroughputOptions {
-  std::string operation;  // write, read, create, ephemeral
+  std::string operation;  // write, read, mixed, create, ephemeral
   size_t sessions = 12;
   size_t outstanding = 64;
   double warm_up = 2;  // seconds

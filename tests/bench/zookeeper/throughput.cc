@@ -15,9 +15,10 @@ void Prepare(Pump& pump, std::vector<std::string> parents, std::vector<std::stri
   pump.Run(rest, 32, 0, Pump::kUntilDone);
 }
 
-std::vector<std::string> Leaves(size_t count) {
+// Each size has its own znodes, because reads check the size.
+std::vector<std::string> Leaves(size_t count, size_t data_bytes) {
   std::vector<std::string> paths;
-  for (size_t i = 0; i < count; ++i) paths.push_back(absl::StrFormat("/bench/node-%06d", i));
+  for (size_t i = 0; i < count; ++i) paths.push_back(absl::StrFormat("/bench/%d-%07d", data_bytes, i));
   return paths;
 }
 
@@ -48,7 +49,7 @@ void Print(Pump::Result& result, std::string_view mode) {
 void RunThroughput(const Target& target, const ThroughputOptions& options) {
   Loop loop;
   Payload payload(options.data_bytes);
-  const std::vector<std::string> leaves = Leaves(options.znodes);
+  const std::vector<std::string> leaves = Leaves(options.znodes, options.data_bytes);
   PrepareLeaves(loop, target, leaves, payload);
 
   Pump pump(loop, target, options.sessions);
@@ -70,6 +71,8 @@ void RunThroughput(const Target& target, const ThroughputOptions& options) {
     result = access(Access::Kind::kWrite);
   } else if (options.operation == "read") {
     result = access(Access::Kind::kRead);
+  } else if (options.operation == "mixed") {
+    result = access(Access::Kind::kMixed);
   } else if (options.operation == "create") {
     result = create("/bench/create", 0);
   } else {
@@ -83,7 +86,7 @@ void RunThroughput(const Target& target, const ThroughputOptions& options) {
 void RunLatency(const Target& target, double seconds, size_t data_bytes) {
   Loop loop;
   Payload payload(data_bytes);
-  const std::vector<std::string> leaves = Leaves(100);
+  const std::vector<std::string> leaves = Leaves(100, data_bytes);
   PrepareLeaves(loop, target, leaves, payload);
   const auto parts = static_cast<double>(target.ports.size());
   Latencies all;

@@ -6,6 +6,8 @@
 namespace synod::bench {
 namespace {
 
+constexpr size_t kPoolBytes = 8 << 20;
+
 const char* CheckCreated(const Reply& reply, std::string_view prefix) {
   if (reply.error != kOk) return "a create failed";
   FrameReader body(reply.body);
@@ -17,7 +19,6 @@ const char* CheckCreated(const Reply& reply, std::string_view prefix) {
 }  // namespace
 
 Payload::Payload(size_t bytes) : bytes_(bytes) {
-  constexpr size_t kPoolBytes = 1 << 16;
   uint64_t state = 0x9e3779b97f4a7c15;
   while (pool_.size() < kPoolBytes + bytes) {
     // xorshift64
@@ -28,8 +29,7 @@ Payload::Payload(size_t bytes) : bytes_(bytes) {
   }
 }
 std::string_view Payload::Next() {
-  constexpr size_t kStride = 61;  // no divisor of the pool: every place is used
-  at_ = (at_ + kStride) & 0xffff;
+  at_ = (at_ + bytes_) % kPoolBytes;
   return std::string_view(pool_).substr(at_, bytes_);
 }
 
@@ -58,7 +58,7 @@ bool Access::Next(Session& session) {
   size_t& next = next_[session.number()];
   const std::string& path = paths_[next];
   next = next + 1 == paths_.size() ? 0 : next + 1;
-  if (kind_ == Kind::kRead) {
+  if (kind_ == Kind::kRead || (kind_ == Kind::kMixed && ++requests_ % 10 != 0)) {
     session.GetData(path, false);
   } else {
     session.SetData(path, payload_.Next());
@@ -67,7 +67,7 @@ bool Access::Next(Session& session) {
 }
 const char* Access::Check(Session&, const Reply& reply) {
   if (reply.error != kOk) return "a read or write failed";
-  if (kind_ == Kind::kWrite) return reply.body.size() == kStatBytes ? nullptr : "no Stat of a write";
+  if (reply.op == OpCode::kSetData) return reply.body.size() == kStatBytes ? nullptr : "no Stat of a write";
   FrameReader body(reply.body);
   const std::string_view data = body.Bytes();
   return data.size() == data_bytes_ && body.rest().size() == kStatBytes ? nullptr : "not the znode's data and Stat";

@@ -11,7 +11,7 @@
 
 namespace synod::bench {
 
-// What data is made of: no two neighbours alike, so that nothing gains by compressing it.
+// Random values that repeat only after more bytes than a compressor looks back.
 class Payload {
  public:
   explicit Payload(size_t bytes);
@@ -50,7 +50,7 @@ class CatchUp final : public Work {
 // Writes or reads existing znodes in turn, every session from a place of its own.
 class Access final : public Work {
  public:
-  enum class Kind { kWrite, kRead };
+  enum class Kind { kWrite, kRead, kMixed };  // kMixed: every tenth request is a write
   Access(Kind kind, const std::vector<std::string>& paths, size_t sessions, size_t data_bytes, Payload& payload);
   bool Next(Session& session) override;
   const char* Check(Session& session, const Reply& reply) override;
@@ -61,6 +61,7 @@ class Access final : public Work {
   const size_t data_bytes_;
   Payload& payload_;
   std::vector<size_t> next_;  // per session
+  uint64_t requests_ = 0;
 };
 
 // Creates znodes below `parent`, and deletes them again (Undo).
