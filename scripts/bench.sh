@@ -3,7 +3,7 @@
 #   scripts/bench.sh zookeeper [--quick] [--rows LIST] [--rounds N] [--znodes N] [--only zookeeper|synod] [--help]
 #       compares Synod with ZooKeeper 3.9 and with the machine's floors, all through the ZooKeeper protocol
 #   scripts/bench.sh kafka [--quick] [--rows LIST] [--help]
-#       measures the brokers: throughput, latency, offset commits, idle cost and failover
+#       measures the brokers: throughput, latency, offset commits, idle cost and failover; and beside Apache Kafka 4
 #   scripts/bench.sh backup [--znodes N] [--rounds N] [--seconds N] [--help]
 #       measures backups under write load: duration, write latency and server memory
 #   scripts/bench.sh tls [--quick] [--rows LIST] [--rounds N] [--help]

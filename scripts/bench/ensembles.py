@@ -6,16 +6,28 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
 
 from machine import BenchError
 
 SERVERS = 3
+TESTS = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))), "tests")
 
 
 def die_with_parent():
     # A run that is killed leaves no servers behind.
     ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
+
+
+def maven_class_path(project, name, binaries, *properties):
+    """Fetches what a Maven project below tests/ needs into the build tree of `binaries`, as the tests do."""
+    sys.path.append(os.path.join(TESTS, "interop", "support"))
+    import registries
+    try:
+        return registries.java_class_path(os.path.join(TESTS, project), os.path.join(os.path.dirname(binaries), "tests", "interop", name), *properties)
+    except (registries.EnsembleError, registries.Unavailable) as error:
+        raise BenchError(f"cannot fetch {name}: {error}") from None
 
 
 def ask(port, word, timeout=1.0, tls=None):

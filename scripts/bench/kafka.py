@@ -9,11 +9,13 @@ import sys
 import time
 import urllib.request
 
+import kafka_comparison
 import machine
+from apache_kafka import ApacheKafka
+from ensembles import maven_class_path
 from machine import BenchError
 
-ROWS = ["produce", "latency", "commits", "idle", "failover", "controller"]
-FAILOVER_PARTITIONS = 1_000
+ROWS = ["produce", "latency", "commits", "idle", "failover", "controller", "compare"]
 
 
 class Cluster:
@@ -30,9 +32,12 @@ class Cluster:
             raise BenchError(f"{' '.join(command)}: {done.stderr.strip()}")
         return done.stdout
 
-    def start_fresh(self, *settings, secure=False):
+    def prepare(self):
         self.stop()
         shutil.rmtree(self.directory, ignore_errors=True)
+
+    def start_fresh(self, *settings, secure=False):
+        self.prepare()
         self.call("up", "--brokers", 3, *(["--secure"] if secure else []), *(word for setting in settings for word in ("--broker-set", setting)))
 
     def stop(self):
@@ -48,6 +53,11 @@ class Cluster:
 
     def pids(self, kinds=("server", "broker")):
         return [self.pid(f"{kind}-{i}") for kind in kinds for i in (1, 2, 3)]
+
+    def victim(self):
+        """The id and the process of a broker that is not the controller."""
+        broker = self.status(1)["controller"] % 3 + 1
+        return broker, self.pid(f"broker-{broker}")
 
     def status(self, broker):
         """What the broker says of itself and of the cluster."""
@@ -152,14 +162,14 @@ class Bench:
     def failover_phase(self, rows):
         """The victim leads every partition of the topic, and gets them back after each trial."""
         self.cluster.start_fresh("leader.imbalance.check.interval.seconds=1")
-        controller = self.cluster.status(1)["controller"]
-        victim = controller % 3 + 1
-        self.load("topic", "--partitions", FAILOVER_PARTITIONS, "--leader", victim, "--ids", "1,2,3", topic="failover")
+        victim, partitions = self.cluster.victim()[0], self.options.failover_partitions
+        self.load("topic", "--partitions", partitions, "--leader", victim, "--ids", "1,2,3", topic="failover")
+        goal = 1 if partitions <= 1000 else 2
         if "failover" in rows:
             took = sorted(self.fail_over(victim) for _ in range(self.options.trials))
-            self.row(f"kill -9 of the leader of {FAILOVER_PARTITIONS:,} partitions, until all are written to, median of {len(took)}",
+            self.row(f"kill -9 of the leader of {partitions:,} partitions, until all are written to, median of {len(took)}",
                      f"{machine.median(took):,.0f} ms")
-            self.row("  the longest", f"{took[-1]:,.0f} ms", "1 s", took[-1] <= 1000)
+            self.row("  the longest", f"{took[-1]:,.0f} ms", f"{goal} s", took[-1] <= goal * 1000)
         if "controller" in rows:
             while self.cluster.status(victim)["controller"] != victim:
                 other = self.cluster.status(victim)["controller"]
@@ -167,11 +177,24 @@ class Bench:
                 self.cluster.wait("another controller", lambda other=other: self.cluster.status(victim)["controller"] not in (-1, other))
                 self.restart(other, victim)
             took = self.fail_over(victim)
-            self.row("  the same broker as controller", f"{took:,.0f} ms", "1.5 s", took <= 1500)
+            self.row("  the same broker as controller", f"{took:,.0f} ms", f"{goal + 0.5} s", took <= goal * 1000 + 500)
         self.cluster.stop()
 
+    def comparison_phase(self):
+        """Returns the lines of a table. Only the JVM needs a long warm-up."""
+        o, synod, columns = self.options, self.cluster, {}
+        class_path = maven_class_path("bench/apache_kafka", f"kafka-server-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
+        for name, self.cluster, warm_up in ((f"Kafka {o.kafka}", ApacheKafka(o.data, class_path, False), o.warm_up),
+                                            ("Kafka, flushing", ApacheKafka(o.data, class_path, True), o.warm_up), ("Synod", synod, 4)):
+            machine.settle()
+            print(name, flush=True)
+            columns[name] = kafka_comparison.measure(self.cluster, self.load, o, warm_up)
+            self.cluster.stop()
+        synod.prepare()
+        return kafka_comparison.table(columns)
+
     def fail_over(self, victim):
-        result = self.load("failover", "--partitions", FAILOVER_PARTITIONS, "--victim", self.cluster.pid(f"broker-{victim}"), topic="failover")
+        result = self.load("failover", "--partitions", self.options.failover_partitions, "--victim", self.cluster.pid(f"broker-{victim}"), topic="failover")
         self.restart(victim, victim)
         return result["milliseconds"]
 
@@ -180,7 +203,7 @@ class Bench:
 
         def whole():
             try:
-                return self.cluster.status(leader)["partitions"]["led"] >= FAILOVER_PARTITIONS and all(
+                return self.cluster.status(leader)["partitions"]["led"] >= self.options.failover_partitions and all(
                     self.cluster.status(i)["partitions"]["under_replicated"] == 0 for i in (1, 2, 3))
             except OSError:  # not up yet
                 return False
@@ -202,8 +225,7 @@ def resident_megabytes(pid):
 
 
 def render(lines):
-    lines = [["what", "Synod", "goal", "met"], *lines]
-    widths = [max(len(line[i]) for line in lines) for i in range(4)]
+    widths = [max(len(line[i]) for line in lines) for i in range(len(lines[0]))]
     text = ["| " + " | ".join(field.ljust(width) for field, width in zip(line, widths)) + " |" for line in lines]
     text.insert(1, "| " + " | ".join("-" * width for width in widths) + " |")
     return "\n".join(text)
@@ -218,10 +240,13 @@ def parse(arguments):
     parser.add_argument("--trials", type=int, help="how often to kill the leader (10; --quick: 2)")
     parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")
     parser.add_argument("--partitions", type=int, default=6, help="partitions of the test topic (%(default)s)")
+    parser.add_argument("--failover-partitions", type=int, default=1000, help="partitions that the killed broker leads (%(default)s)")
+    parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka for the row compare (%(default)s)")
+    parser.add_argument("--warm-up", type=float, help="seconds of producing before Apache Kafka is measured (60; --quick: 10)")
     parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     o = parser.parse_args(arguments)
-    for key, usual, quick in (("rounds", 3, 1), ("trials", 10, 2), ("seconds", 10, 4)):
+    for key, usual, quick in (("rounds", 3, 1), ("trials", 10, 2), ("seconds", 10, 4), ("warm_up", 60, 10)):
         if getattr(o, key) is None:
             setattr(o, key, quick if o.quick else usual)
     o.rows = o.rows.split(",")
@@ -236,7 +261,7 @@ def main():
     lock = machine.reserve(o.data)
     busy, watch, started = machine.idle_check(), machine.Watch(), time.monotonic()
     print(f"{os.cpu_count()} cores, data on {machine.file_system(o.data)}, 3 coordinators and 3 brokers; {busy:.0f} % busy before we began", flush=True)
-    bench = Bench(o)
+    bench, compared = Bench(o), []
     try:
         if load := [row for row in ("produce", "latency", "commits") if row in o.rows]:
             bench.load_phase(load)
@@ -244,14 +269,18 @@ def main():
             bench.idle_phase()
         if kills := [row for row in ("failover", "controller") if row in o.rows]:
             bench.failover_phase(kills)
+        if "compare" in o.rows:
+            compared = bench.comparison_phase()
     finally:
         bench.cluster.stop()
-    print("\n" + render(bench.lines) + "\n")
+    for lines in ([["what", "Synod", "goal", "met"], *bench.lines], compared):
+        if len(lines) > 1:
+            print("\n" + render(lines) + "\n")
     if busy > 10:
         print(f"note: the machine was {busy:.0f} % busy with something else before the run: do not quote these figures")
     if watch.percent("steal") > 2:
         print(f"note: {watch.percent('steal'):.1f} % of the machine was stolen by its host: figures are rougher than usual")
-    missed = sum(line[3] == "NO" for line in bench.lines)
+    missed = sum(line[-1] == "NO" for line in bench.lines + compared)
     print(f"{missed} goals missed; {time.monotonic() - started:.0f} s; raw lines in {bench.raw.name}")
     lock.close()
 

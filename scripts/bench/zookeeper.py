@@ -9,11 +9,10 @@ import time
 
 import floors
 import machine
-from ensembles import SERVERS, Synod, ZooKeeper, die_with_parent
+from ensembles import SERVERS, Synod, ZooKeeper, die_with_parent, maven_class_path
 from machine import BenchError
 from table import render
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 # The generator's mode, sessions, requests in flight in each, and bytes of a value.
 SHAPES = {"sessions": ("write", 200, 1, 100), "mixed": ("mixed", 200, 1, 100), "write": ("write", 12, 64, 100), "read": ("read", 12, 64, 100),
           "large": ("write", 12, 16, 10_000), "create": ("create", 12, 64, 100), "ephemeral": ("ephemeral", 12, 64, 100)}
@@ -214,25 +213,13 @@ def parse(arguments):
     return o
 
 
-def zookeeper_class_path(version, binaries):
-    """Fetches that release into the build tree, as the migration tests do."""
-    sys.path.append(os.path.join(ROOT, "tests", "migration"))
-    import zookeepers
-    from ensemble import EnsembleError
-    from report import Unavailable
-    try:
-        return zookeepers.class_path(version, os.path.join(os.path.dirname(binaries), "tests", "interop"))
-    except (EnsembleError, Unavailable) as error:
-        raise BenchError(f"cannot fetch ZooKeeper {version}: {error}; use --zookeeper 3.8 for Debian's") from None
-
-
 def main():
     o = parse(sys.argv[1:])
     lock = machine.reserve(o.data)
     Synod.binaries = o.bin
     zookeeper, synod = ZooKeeper(o.data, o.base_port), Synod(o.data, o.base_port + 50)
-    if o.only != "synod":
-        zookeeper.class_path = zookeeper_class_path(o.zookeeper, o.bin)
+    if o.only != "synod" and o.zookeeper != "3.8":
+        zookeeper.class_path = maven_class_path("migration/zookeeper", f"zookeeper-{o.zookeeper}", o.bin, f"-Dzookeeper.version={o.zookeeper}")
     ensembles = {"zookeeper": [zookeeper], "synod": [synod], None: [zookeeper, synod]}[o.only]
     busy, watch, started = machine.idle_check(), machine.Watch(), time.monotonic()
     print(f"{os.cpu_count()} cores, data on {machine.file_system(o.data)}, 3 servers each; {busy:.0f} % busy before we began",

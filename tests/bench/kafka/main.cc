@@ -51,6 +51,10 @@ int Main(int argc, char** argv) {
     });
   }
 
+  app.add_subcommand("consume", "Throughput of a consumer of the whole topic")->callback([&] {
+    RunConsume(cluster, topic);
+  });
+
   CommitOptions committed;
   CLI::App* const commits = app.add_subcommand("commits", "Committed offsets per second");
   commits->add_option("--groups", committed.groups)->check(CLI::PositiveNumber)->capture_default_str();

@@ -43,6 +43,9 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options);
 // it.
 void RunLatency(const Cluster& cluster, const ProduceOptions& options);
 
+// Reads every message that the topic has, in order.
+void RunConsume(const Cluster& cluster, const std::string& name);
+
 struct CommitOptions {
   std::string topic;
   size_t groups = 16;       // each with a connection of its own

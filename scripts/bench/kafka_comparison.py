@@ -1,0 +1,99 @@
+"""Measures one Kafka-protocol cluster after another under the same load. docs/benchmarks.md describes the method."""
+import argparse
+import os
+import socket
+import struct
+import time
+from collections.abc import Callable
+from typing import Any, Protocol
+
+from machine import BenchError
+
+# Bytes of a record, and the codec.
+SHAPES = [(1024, "none"), (1024, "lz4"), (100, "none"), (100, "lz4")]
+WARM_UP_MEGABYTES_PER_SECOND = 40
+BROKERS = 3
+# At most this share of the processor time of Kafka without its flush.
+GOALS = {"produce": 1 / 6, "consume": 1 / 10}
+
+
+class Cluster(Protocol):
+    directory: str
+
+    def prepare(self) -> None: ...
+    def start_fresh(self) -> None: ...
+    def stop(self) -> None: ...
+    def brokers(self) -> str: ...
+    def pids(self) -> list[int]: ...
+    def victim(self) -> tuple[int, int]: ...
+
+
+def brokers_known_to(address: str) -> int:
+    """From a Metadata request (version 4) for no topics; 0 if there is no answer."""
+    host, port = address.split(":")
+    try:
+        with socket.create_connection((host, int(port)), 5) as connection, connection.makefile("rb") as answer:
+            connection.sendall(struct.pack(">ihhihi?", 15, 3, 4, 1, -1, 0, False))
+            return int(struct.unpack(">12xi", answer.read(16))[0])
+    except (OSError, struct.error):
+        return 0
+
+
+def resident_megabytes(pid: int) -> float:
+    with open(f"/proc/{pid}/statm", encoding="utf-8") as file:
+        return int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6
+
+
+def start(cluster: Cluster) -> float:
+    """Returns the seconds until every broker knows all three."""
+    cluster.prepare()
+    begun = time.monotonic()
+    cluster.start_fresh()
+    for address in cluster.brokers().split(","):
+        while brokers_known_to(address) < BROKERS:
+            if time.monotonic() > begun + 120:
+                raise BenchError(f"{address} does not know {BROKERS} brokers after 120 s; see the logs in {cluster.directory}")
+            time.sleep(0.02)
+    return time.monotonic() - begun
+
+
+def measure(cluster: Cluster, load: Callable[..., dict[str, Any]], options: argparse.Namespace, warm_up: float) -> dict[str, float]:
+    """Returns the results by the titles of their rows. `load` runs the generator against `cluster`."""
+    results = {"start of an empty cluster, s": start(cluster)}
+    load("topic", "--partitions", options.partitions, topic="warm")
+    for size, codec in SHAPES:
+        load("produce", "--bytes", size, "--codec", codec, "--rate", WARM_UP_MEGABYTES_PER_SECOND, "--warm-up", 0,
+             "--seconds", warm_up / len(SHAPES), topic="warm")
+    for _ in range(3):
+        load("consume", topic="warm")
+    for size, codec in SHAPES:
+        topic = f"load-{size}-{codec}"
+        load("topic", "--partitions", options.partitions, topic=topic)
+        for mode, arguments in (("produce", ["--bytes", size, "--codec", codec, "--seconds", options.seconds]), ("consume", [])):
+            os.sync()  # what Kafka has left in the page cache must not slow the next row
+            result = load(mode, *arguments, topic=topic)
+            results[f"{mode} {size} B, {codec}, MB/s"] = result["megabytes_per_second"]
+            results[f"{mode} {size} B, {codec}, server CPU ms/MB"] = result["server_ms_per_megabyte"]
+    half = results["produce 1024 B, none, MB/s"] / 2
+    result = load("latency", "--rate", half, "--linger", 1, "--seconds", options.seconds, topic="warm")
+    results["producer to consumer at half its own load, p50 ms"] = result["p50_ms"]
+    results["producer to consumer at half its own load, p99 ms"] = result["p99_ms"]
+    results["resident memory of all servers, MB"] = sum(map(resident_megabytes, cluster.pids()))
+    victim, pid = cluster.victim()
+    partitions = options.failover_partitions
+    load("topic", "--partitions", partitions, "--leader", victim, "--ids", "1,2,3", topic="failover")
+    result = load("failover", "--partitions", partitions, "--victim", pid, topic="failover")
+    results[f"kill -9 of the leader of {partitions:,} partitions, ms"] = result["milliseconds"]
+    return results
+
+
+def table(columns: dict[str, dict[str, float]]) -> list[list[str]]:
+    """The first column is the one to compare with, and the last is Synod's."""
+    results = list(columns.values())
+    lines = [["what", *columns, "ratio", "goal", "met"]]
+    for title, ours in results[-1].items():
+        ratio = ours / results[0][title]
+        goal = GOALS[title.split()[0]] if "server CPU" in title else None
+        cells = [f"{column[title]:,.0f}" if column[title] >= 100 else f"{column[title]:.3g}" for column in results]
+        lines.append([title, *cells, f"{ratio:.2f}", *([f"{goal:.2f}", "yes" if ratio <= goal else "NO"] if goal else ["-", "-"])])
+    return lines
