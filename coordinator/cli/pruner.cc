@@ -76,7 +76,7 @@ client::Error Pruner::DeleteRange(client::BlockingClient& target, size_t begin, 
     deletes.push_back(client::Operation::Delete(extra_[i].path));
   }
   const auto outcome = target.Txn(std::move(same), std::move(deletes));
-  const client::Error error = outcome.ok() ? outcome->error : outcome.error();
+  client::Error error = outcome.ok() ? outcome->error : outcome.error();
   if (error.ok() && outcome->succeeded) {
     for (size_t i = begin; i < end; ++i) extra_[i].deleted = true;
     return {};

@@ -127,7 +127,7 @@ std::optional<Lifetime> Image::LifetimeOf(const Node& node) const {
 void Image::Put(std::string path, Node node) {
   // With the hint, loading in order of paths needs no search.
   const size_t before = nodes_.size();
-  const auto at = nodes_.try_emplace(nodes_.end(), std::move(path));
+  const auto at = nodes_.emplace_hint(nodes_.end(), std::move(path), Node());
   if (nodes_.size() == before) Forget(at->first, at->second);
   at->second = std::move(node);
   Count(at->first, at->second, 1);

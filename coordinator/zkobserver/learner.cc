@@ -59,7 +59,7 @@ absl::Status Learner::Greet() {
     return absl::UnauthenticatedError(
         "it requires quorum TLS; give a zoo.cfg with sslQuorum and the ssl.quorum.* keys");
   }
-  const absl::Status foreign = absl::InvalidArgumentError("it does not speak ZooKeeper's quorum protocol");
+  absl::Status foreign = absl::InvalidArgumentError("it does not speak ZooKeeper's quorum protocol");
   if (IntAt(reply) != static_cast<int32_t>(PacketType::kLeaderInfo)) return foreign;
   SYNOD_RETURN_IF_ERROR(stream_.Read(reply + 4, sizeof reply - 4));
   epoch_ = EpochOf(LongAt(reply + 4));

@@ -120,7 +120,7 @@ absl::Status Socket::StartTls(const tls::Context* tls) {
   while (true) {
     std::string output;
     const absl::StatusOr<bool> done = tls_->Handshake(&received_, &output);
-    const absl::Status sent = Send(output);
+    absl::Status sent = Send(output);
     SYNOD_RETURN_IF_ERROR(done.status());
     if (*done || !sent.ok()) return sent;
     SYNOD_RETURN_IF_ERROR(Receive(false).status());

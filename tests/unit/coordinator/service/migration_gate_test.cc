@@ -18,7 +18,7 @@ class Mirrored : public ::testing::Test {
   absl::StatusCode Do(statemachine::Operation operation) {
     absl::StatusCode code = absl::StatusCode::kUnknown;
     w.service.Mirror(std::move(operation),
-                     [&](absl::StatusOr<MirrorDescription> done) { code = done.status().code(); });
+                     [&](const absl::StatusOr<MirrorDescription>& done) { code = done.status().code(); });
     w.loop.Run();
     w.ApplyAll();
     return code;

@@ -278,7 +278,8 @@ TEST_F(Mirror, TheBuilderMakesASnapshotThatContinuesTheSource) {  // Z3
   ASSERT_TRUE(builder.PutZnode("/ttl", std::nullopt, acl, ttl).ok());
   ASSERT_TRUE(builder.PutZnode("/e", "", acl, {.ephemeral_owner = kNegativeId}).ok());
   ASSERT_TRUE(builder.PutSession({kNegativeId, 4000, kPassword}).ok());
-  const auto meta = builder.Finish(kMirrored.zxid, [&](std::string key, std::string value) { store_[key] = value; });
+  const auto meta = builder.Finish(
+      kMirrored.zxid, [&](std::string key, std::string value) { store_[std::move(key)] = std::move(value); });
   ASSERT_TRUE(meta.ok());
   ASSERT_TRUE(Load(store_, *meta, &h_.machine).ok());
   EXPECT_TRUE(ExactTreeOf(h_.machine)["/ttl"] == std::tuple(NodeData(), acl, ttl));
