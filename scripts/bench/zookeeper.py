@@ -187,7 +187,7 @@ class Bench:
 
 def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh zookeeper", description=__doc__)
-    parser.add_argument("--quick", action="store_true", help="a run of about three minutes with less precise results")
+    parser.add_argument("--quick", action="store_true", help="a shorter run with less precise results")
     parser.add_argument("--rows", default=",".join(LOAD_ROWS + GAP_ROWS + TREE_ROWS), help="benchmarks to run, separated by commas (%(default)s)")
     parser.add_argument("--rounds", type=int, help="repetitions of the load benchmarks, in the order A B B A (2; --quick: 1)")
     parser.add_argument("--trials", type=int, help="repetitions of the restarts and kills (3; --quick: 1)")
