@@ -24,6 +24,7 @@ Liveness::Entry* Liveness::Attach(SessionId session, OwnerGeneration generation,
   entry->session = session;
   entry->generation = generation;
   entry->timeout = timeout;
+  next_scan_ = std::min(next_scan_, last_scan_ + timeout * 2 / 3);
   ForgetDisconnect(session);
   return entry;
 }
@@ -171,11 +172,16 @@ void Liveness::OnAck(const LivenessAck& ack, std::vector<Pong>* pongs) {
   in_flight_.erase(report);
 }
 
-std::vector<SessionId> Liveness::Overdue(absl::Duration now) const {
+std::vector<SessionId> Liveness::Overdue(absl::Duration now) {
   std::vector<SessionId> overdue;
+  if (now < next_scan_) return overdue;
+  last_scan_ = now;
+  next_scan_ = kNever;
   for (const auto& [session, entry] : entries_) {
-    absl::Duration since = std::min(entry->reported_since, entry->unreported_since);
-    if (since != kNever && now - since >= entry->timeout * 2 / 3) overdue.push_back(session);
+    // An acknowledgement only postpones this, and a session that waits for none begins to wait no earlier than now.
+    const absl::Duration due = std::min({entry->reported_since, entry->unreported_since, now}) + entry->timeout * 2 / 3;
+    if (now >= due) overdue.push_back(session);
+    next_scan_ = std::min(next_scan_, due);
   }
   return overdue;
 }

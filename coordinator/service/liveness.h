@@ -79,8 +79,8 @@ class Liveness {
   // The leader's answer to one. Appends the pings to answer now, by session.
   void OnAck(const LivenessAck& ack, std::vector<Pong>* pongs);
   // Sessions whose oldest sign of life has waited for an acknowledgement for two thirds of their timeout: their
-  // connections are to be closed (S6). Ascending.
-  std::vector<SessionId> Overdue(absl::Duration now) const;
+  // connections are to be closed (S6). Ascending. It scans the sessions only when one of them can be overdue.
+  std::vector<SessionId> Overdue(absl::Duration now);
 
   uint64_t reports_sent() const { return next_number_ - 1; }
   uint64_t reports_acknowledged() const { return acknowledged_; }
@@ -114,6 +114,8 @@ class Liveness {
   bool urgent_ = false;   // a ping or a disconnect waits
   bool hurried_ = false;  // requests wait behind a ping
   absl::Duration last_report_ = -absl::InfiniteDuration();
+  absl::Duration last_scan_ = -absl::InfiniteDuration();
+  absl::Duration next_scan_ = absl::InfiniteDuration();  // no session is overdue before it
 };
 
 }  // namespace synod::service

@@ -101,6 +101,21 @@ TEST(Liveness, OverdueAtTwoThirdsOfTheTimeout) {
   EXPECT_THAT(liveness.Overdue(At(2000)), IsEmpty());
 }
 
+// S6: skipping scans delays no session, whether it was idle at the last scan or was attached after it.
+TEST(Liveness, OverdueOnTimeAfterAScanThatFoundNothing) {
+  Liveness liveness({});
+  Liveness::Entry* x = liveness.Attach(kX, kG, absl::Seconds(30));
+  EXPECT_THAT(liveness.Overdue(At(0)), IsEmpty());
+  liveness.Heard(liveness.Attach(kY, kG, absl::Seconds(3)), At(10));
+  EXPECT_THAT(liveness.Overdue(At(2009)), IsEmpty());
+  EXPECT_THAT(liveness.Overdue(At(2010)), ElementsAre(kY));
+  liveness.Detach(kY);
+  EXPECT_THAT(liveness.Overdue(At(3000)), IsEmpty());
+  liveness.Heard(x, At(3000));
+  EXPECT_THAT(liveness.Overdue(At(22999)), IsEmpty());
+  EXPECT_THAT(liveness.Overdue(At(23000)), ElementsAre(kX));
+}
+
 // S6: a slow leader is not a lost one: its late answer counts for what the report said when it was sent.
 TEST(Liveness, LateAcknowledgementStillCounts) {
   Liveness liveness({});
