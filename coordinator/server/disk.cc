@@ -169,6 +169,9 @@ class Opener {
     options.directory = directory.log_directory();
     options.segment_bytes = config_.log_segment_bytes;
     options.retain_bytes = config_.log_retain_bytes;
+    options.close_segment = deps_.close_segment;
+    // Enough to reuse all segments of the longest snapshot interval: a sync into a new file also writes its metadata.
+    if (deps_.fs->FreeSpace(options.directory).value_or(0) / options.segment_bytes >= 64) options.spare_segments = 5;
     options.on_disk_full = [reserve = directory.reserve()] {
       bool released = reserve->Release();
       if (released)

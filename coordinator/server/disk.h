@@ -36,6 +36,8 @@ struct DiskDependencies {
   Random* random = nullptr;
   // Where a replaced state goes to be freed.
   std::function<void(statemachine::DiscardedState)> dispose;
+  // See LogOptions::close_segment.
+  std::function<void(std::shared_ptr<storage::File>)> close_segment;
 };
 
 // Data that was lost (hard state, log or snapshot missing, or of another storage) or a snapshot that is damaged, by its

@@ -181,6 +181,7 @@ absl::Status Server::Impl::Build() {
   deps.syncs = &syncs;
   deps.random = &random;
   deps.dispose = [this](statemachine::DiscardedState state) { worker.Post([old = std::move(state)] {}); };
+  deps.close_segment = [this](std::shared_ptr<storage::File> file) { worker.Post([old = std::move(file)] {}); };
   SYNOD_ASSIGN_OR_RETURN(disk, OpenDisk(config, deps));
   if (!disk.held_seeds.empty()) config.seeds = disk.held_seeds;
   if (disk.has_peers) config.standalone = false;

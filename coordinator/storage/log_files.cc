@@ -13,7 +13,8 @@ using consensus::Entry;
 using consensus::LogEnd;
 
 namespace {
-constexpr char kPadding[8] = {};
+constexpr uint64_t kPageBytes = 4096;
+constexpr char kPadding[kPageBytes] = {};
 constexpr uint64_t kMaxPayload = 1u << 30;
 }  // namespace
 
@@ -76,6 +77,10 @@ RecordHeader LogFiles::NewHeader(RecordKind kind, LogIndex commit) const {
 
 absl::Status LogFiles::WriteParts(uint64_t begin) {
   if (parts_.empty()) return absl::OkStatus();
+  // The kernel would first read a page of a reused file that is not cached, unless all of it is written.
+  const uint64_t end = active().end;
+  const uint64_t page_end = std::min((end + kPageBytes - 1) / kPageBytes * kPageBytes, active().size);
+  if (page_end > end && page_end - begin >= kPageBytes) parts_.emplace_back(kPadding, page_end - end);
   SYNOD_RETURN_IF_ERROR(Fail(active().file->Write(begin, parts_)));
   parts_.clear();
   return absl::OkStatus();

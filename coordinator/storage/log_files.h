@@ -37,6 +37,9 @@ struct LogOptions {
   // The disk is full, and a segment or a record that mends a damaged one finds no room: frees the reserve and returns
   // true if there was one, to be tried again (L11). May be null.
   std::function<bool()> on_disk_full;
+  // Closes the file of a segment that has left the log, on another thread: the last close of a deleted file waits while
+  // the file system frees and discards its blocks. May be null.
+  std::function<void(std::shared_ptr<File>)> close_segment;
 };
 
 // Loop thread only; the work handed to the SyncRunner runs on its thread and touches only what it was given. After an

@@ -94,7 +94,9 @@ absl::Status LogFiles::EraseBehind(LogIndex from) {
 
 absl::Status LogFiles::DropSegment(LogSegment segment) {
   directory_dirty_ = true;
-  return pool_.Release(segment);
+  SYNOD_RETURN_IF_ERROR(pool_.Release(segment));
+  if (options_.close_segment) options_.close_segment(std::move(segment.file));
+  return absl::OkStatus();
 }
 
 absl::Status LogFiles::RepairsDropped(const absl::StatusOr<bool>& file_deleted) {

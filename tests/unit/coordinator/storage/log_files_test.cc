@@ -228,6 +228,20 @@ TEST(LogFiles, TermRunsAndConfigurationsAreRecovered) {
   EXPECT_EQ(h.log->recovered().configurations[0].second, c);
 }
 
+TEST(LogFiles, CompactionLeavesTheLastCloseOfASegmentToAnotherThread) {
+  LogHarness h;
+  std::vector<std::shared_ptr<File>> closing;
+  h.options.close_segment = [&](std::shared_ptr<File> file) { closing.push_back(std::move(file)); };
+  h.Open();
+  h.AppendMany(200, 1, 400);
+  h.SyncAndMark();
+  const size_t segments = h.log->segment_count();
+  ASSERT_TRUE(h.log->CompactTo({Term(1), LogIndex(200)}, LogIndex(1000)).ok());
+  ASSERT_GT(closing.size(), h.options.spare_segments);
+  EXPECT_EQ(closing.size(), segments - h.log->segment_count());
+  for (const std::shared_ptr<File>& file : closing) EXPECT_EQ(file.use_count(), 1);
+}
+
 TEST(LogFiles, CompactionKeepsTheRetainedBytesAndKeepFromAndRecycles) {  // D7
   LogHarness h;
   h.Open();
