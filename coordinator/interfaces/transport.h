@@ -123,6 +123,8 @@ class Transport {
   // Queues for sending; all that one turn of the loop queued to a peer leaves in one write. Dropped if the peer is
   // down. Consensus messages, acknowledgements and votes never wait behind Forward or SnapshotData (L11).
   virtual void Send(ServerId to, PeerMessage message) = 0;
+  // Writes what is queued now, so that the peers can work on it while this server does. Calls no listener.
+  virtual void Flush() {}
   // What later handshakes say; open connections are closed and made anew if identity, ensemble or lineage changed.
   virtual void SetHello(const PeerHello& hello) = 0;
   // Whom to dial. The addresses of a server that is listed several times are tried in turn. Servers of the own

@@ -26,8 +26,10 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
               {deps_.transport, &peers_, &event_log_, deps_.save_founding, deps_.save_lineage}),
       writer_(deps_.log, deps_.clock, config.tick * config.core.election_ticks_min,
               [this](const absl::StatusOr<interfaces::SyncDone>& done) { OnSynced(done); }),
+      batch_delay_(deps_.loop, deps_.clock, [this] { ScheduleDrain(); }),
       proposer_({self(), config.seeds, config.entry_bytes_max, config.queue_bytes_max, config.forward_credit_bytes},
-                {deps_.clock, deps_.log, deps_.state_machine, deps_.transport, &peers_, deps_.make_raise_version}),
+                {deps_.clock, deps_.log, deps_.state_machine, deps_.transport, &peers_, deps_.make_raise_version,
+                 &batch_delay_}),
       scheduler_({config.snapshot_every_bytes, config.snapshot_every_records, config.snapshot_slice},
                  {deps_.loop, deps_.clock, deps_.state_machine, deps_.snapshots, deps_.release_reserve,
                   [this](const interfaces::SnapshotMeta& meta) {
@@ -214,11 +216,12 @@ void Node::CarryOut(consensus::Output output) {
   if (output.hard_state && !Durable(deps_.log->SaveHardState(*output.hard_state))) return;
   if (output.cut_from && !Durable(deps_.log->CutSuffix(*output.cut_from))) return;
   if (deps_.on_output) deps_.on_output(*core_, output);
-  // Queued now and flushed at the end of the turn, so an entry is on its way to the peers while it is synced here (L8).
   for (consensus::Message& message : output.messages) {
     ServerId to = message.to;
     deps_.transport->Send(to, std::move(message));
   }
+  // The peers write and apply while this server does (L8).
+  if (!output.append.empty() || !output.committed.empty()) deps_.transport->Flush();
   if (!output.append.empty() && !Durable(writer_.Append(output.append, core_->commit()))) return;
   for (const consensus::Event& event : output.events) event_log_.OnEvent(event, Now());
   if (output.configuration) {
@@ -269,6 +272,7 @@ void Node::Apply(const consensus::Entry& entry) {
   scheduler_.CountApplied(entry.payload->size());
   if (entry.type == consensus::EntryType::kCommands) {
     absl::StatusOr<interfaces::CommandBatch> batch = interfaces::DecodeBatch(*entry.payload);
+    if (batch.ok()) batch_delay_.OnEntryApplied(batch->commands.size());
     // L6: what cannot be read is never skipped.
     absl::Status status = batch.ok() ? deps_.state_machine->Apply(entry.index, entry.term, *batch) : batch.status();
     if (!status.ok()) return Fatal(std::move(status));

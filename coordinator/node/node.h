@@ -242,6 +242,7 @@ class Node final : public interfaces::TransportListener {
   EventLog event_log_;
   EnsembleMember member_;
   LogWriter writer_;
+  BatchDelay batch_delay_;
   Proposer proposer_;
   ReadBarriers barriers_;
   SnapshotScheduler scheduler_;

@@ -14,6 +14,9 @@
 namespace synod::node {
 namespace {
 
+// A batch of this size gains nothing from waiting.
+constexpr uint64_t kLargeBatchBytes = 16 << 10;
+
 void LogOlderRelease(ServerId server, uint32_t supported, uint32_t needed) {
   SLOG_WARN_LIMITED(
       "a request needs state-machine version {}, but server {} runs an older release that supports version {}; upgrade "
@@ -96,19 +99,30 @@ void Proposer::MaybePropose(consensus::Core& core) {
   if (proposals_.empty()) return;
   const bool disk_busy = deps_.log->SyncInFlight() || deps_.log->NeedsSync();
   if (disk_busy && proposals_.bytes() < options_.entry_bytes_max) return;
+  const bool uncommitted = core.commit() < deps_.log->last_index();
+  if (uncommitted && proposals_.bytes() < kLargeBatchBytes && deps_.delay->ShouldWait()) return;
+  deps_.delay->OnBatchSent();
   std::vector<std::string> commands = proposals_.Pop(options_.entry_bytes_max);
   SharedBytes payload = MakeSharedBytes(interfaces::EncodeBatch(Times(), commands));
   if (core.Propose(consensus::EntryType::kCommands, std::move(payload)) != consensus::ProposeResult::kAccepted) {
     proposals_.PutBack(std::move(commands));  // leadership is being transferred
   }
+  ReturnCredit(core.term());  // now, so that it shares a write with the entry
+}
+
+void Proposer::ReturnCredit(Term term) {
+  for (const auto& [peer, bytes] : proposals_.TakeFreed()) {
+    deps_.transport->Send(peer, interfaces::ForwardCredit{term, bytes});
+  }
 }
 
 void Proposer::Flush(const consensus::Core& core) {
   if (core.role() == consensus::Role::kLeader) {
-    for (const auto& [peer, bytes] : proposals_.TakeFreed()) {
-      deps_.transport->Send(peer, interfaces::ForwardCredit{core.term(), bytes});
-    }
-  } else if (core.leader() != ServerId(0)) {
+    ReturnCredit(core.term());
+  } else if (core.leader() != ServerId(0) && !proposals_.empty()) {
+    // The commands then share a write with the acknowledgement that follows the sync.
+    if (deps_.log->SyncInFlight() && proposals_.bytes() < kLargeBatchBytes && deps_.delay->ShouldWait()) return;
+    deps_.delay->OnBatchSent();
     Forward(core.leader(), core.term());
   }
 }

@@ -14,6 +14,7 @@
 #include "coordinator/interfaces/log_storage.h"
 #include "coordinator/interfaces/state_machine.h"
 #include "coordinator/interfaces/transport.h"
+#include "coordinator/node/batch_delay.h"
 #include "coordinator/node/formation.h"
 #include "coordinator/node/forwarding.h"
 #include "coordinator/node/peer_table.h"
@@ -40,6 +41,7 @@ class Proposer {
     const PeerTable* peers = nullptr;
     // Encodes the command that raises the state machine version.
     std::function<std::string(uint32_t version)> make_raise_version;
+    BatchDelay* delay = nullptr;
   };
 
   Proposer(Options options, Dependencies dependencies);
@@ -59,7 +61,7 @@ class Proposer {
   // Queues the command to be proposed, or the refusal that replaces it. `from` is the forwarding server, or 0.
   // REQUIRES own_term_applied().
   void Admit(const consensus::Core& core, ServerId from, std::string command, interfaces::Shortage shortage);
-  // Proposes one entry, unless it is better to wait for the disk. REQUIRES own_term_applied().
+  // Proposes one entry, unless it is better to wait for the previous one. REQUIRES own_term_applied().
   void MaybePropose(consensus::Core& core);
   // A leader returns the credit of the commands that it proposed. Any other server forwards what its credit allows.
   void Flush(const consensus::Core& core);
@@ -74,6 +76,7 @@ class Proposer {
   bool TakeResubmit(const consensus::Core& core);
 
  private:
+  void ReturnCredit(Term term);
   void Forward(ServerId leader, Term term);
   bool RaiseVersion(const consensus::Configuration& configuration, const std::string& command);
 

@@ -18,6 +18,13 @@ constexpr size_t kUrgentWriteBytes = 1 << 20;
 // What the lower lanes may put in front of the next urgent frame in one write.
 constexpr size_t kBulkWriteBytes = 256 << 10;
 
+// REQUIRES that `pieces` hold more than `bytes`.
+absl::Span<std::string_view> SkipBytes(absl::Span<std::string_view> pieces, size_t bytes) {
+  for (; bytes >= pieces.front().size(); pieces.remove_prefix(1)) bytes -= pieces.front().size();
+  pieces.front().remove_prefix(bytes);
+  return pieces;
+}
+
 }  // namespace
 
 PeerConnection::PeerConnection(asio::io_context* context, std::unique_ptr<net::ByteStream> stream,
@@ -119,24 +126,30 @@ size_t PeerConnection::queued_bytes() const {
 }
 
 void PeerConnection::Flush() {
-  if (!open_ || !writing_.empty()) return;
-  for (size_t i = 0; i < kLanes; ++i) {
-    size_t bound = i == 0 ? kUrgentWriteBytes : kBulkWriteBytes;
-    if (writing_bytes_ < bound) writing_bytes_ += lanes_[i].TakeInto(&writing_, bound - writing_bytes_);
-  }
-  if (writing_.empty()) {
-    if (draining_) {
+  while (open_ && writing_.empty()) {
+    for (size_t i = 0; i < kLanes; ++i) {
+      size_t bound = i == 0 ? kUrgentWriteBytes : kBulkWriteBytes;
+      if (writing_bytes_ < bound) writing_bytes_ += lanes_[i].TakeInto(&writing_, bound - writing_bytes_);
+    }
+    if (writing_.empty()) {
       // What the peer sent meanwhile is not read: a close with it unread would reset the connection and lose our last
       // words.
-      stream_->ShutdownWrite();
+      if (draining_) stream_->ShutdownWrite();
+      return;
     }
-    return;
+    sent_in_interval_ = true;
+    writing_views_.clear();
+    for (const FrameQueue::Piece& piece : writing_) writing_views_.push_back(piece.view());
+    // Most writes complete at once, and then need no further loop iteration.
+    const net::IoResult result = stream_->Write(writing_views_);
+    if (result.error) return FailLater(net::StreamErrorToStatus(result.error));
+    if (result.bytes < writing_bytes_) {
+      return stream_->AsyncWriteAll(SkipBytes(absl::MakeSpan(writing_views_), result.bytes),
+                                    [self = shared_from_this()](std::error_code error) { self->OnWritten(error); });
+    }
+    writing_.clear();
+    writing_bytes_ = 0;
   }
-  sent_in_interval_ = true;
-  writing_views_.clear();
-  for (const FrameQueue::Piece& piece : writing_) writing_views_.push_back(piece.view());
-  stream_->AsyncWriteAll(absl::MakeSpan(writing_views_),
-                         [self = shared_from_this()](std::error_code error) { self->OnWritten(error); });
 }
 
 void PeerConnection::OnWritten(std::error_code error) {

@@ -354,6 +354,10 @@ void PeerTransport::Send(ServerId to, PeerMessage message) {
   FlushLater(connection);
 }
 
+void PeerTransport::Flush() {
+  for (const ConnectionPtr& connection : flush_queue_.pending()) connection->Flush();
+}
+
 size_t PeerTransport::QueuedBytes(ServerId to) const {
   auto peer = peers_.find(to);
   return peer == peers_.end() || peer->second.live == nullptr ? 0 : peer->second.live->queued_bytes();

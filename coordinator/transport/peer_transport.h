@@ -55,6 +55,7 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
   uint16_t port() const;
 
   void Send(ServerId to, interfaces::PeerMessage message) override;
+  void Flush() override;
   void SetHello(const interfaces::PeerHello& hello) override;
   void SetPeers(const std::vector<std::pair<ServerId, std::string>>& addresses) override;
   size_t QueuedBytes(ServerId to) const override;

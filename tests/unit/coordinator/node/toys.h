@@ -125,6 +125,7 @@ class ToySnapshots final : public interfaces::SnapshotStore {
 class ToyTransport final : public interfaces::Transport {
  public:
   void Send(ServerId to, interfaces::PeerMessage message) override { sent.emplace_back(to, std::move(message)); }
+  void Flush() override { on_flush(); }
   void SetHello(const interfaces::PeerHello&) override {}
   void SetPeers(const std::vector<std::pair<ServerId, std::string>>&) override {}
   size_t QueuedBytes(ServerId) const override { return 0; }
@@ -144,6 +145,7 @@ class ToyTransport final : public interfaces::Transport {
     return out;
   }
   std::deque<std::pair<ServerId, interfaces::PeerMessage>> sent;
+  std::function<void()> on_flush = [] {};
 };
 
 class ToyLoader final : public interfaces::StateLoader {
