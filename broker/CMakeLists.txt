@@ -28,5 +28,6 @@ synod_library(node DEPS users handlers group controller replication log cluster 
 synod_library(server DEPS node frontdoor peers coordination protocol log cluster model coordinator/auth coordinator/tls coordinator/storage/files coordinator/http coordinator/runtime coordinator/process coordinator/base LIBS nlohmann_json::nlohmann_json re2)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/server/main.cc)
   synod_binary(synod-broker server)
+  target_link_libraries(synod-broker PRIVATE synod_allocator)
   target_link_libraries(synod-broker PRIVATE synod_build_version)
 endif()

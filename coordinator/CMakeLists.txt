@@ -47,6 +47,7 @@ synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
   DEPS mirror migration zkobserver zkdata auth tls client recipes roster backup process base LIBS PkgConfig::KERBEROS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
 synod_library(server DEPS migration zkdata auth frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage backup node statemachine runtime base)
 synod_binary(synod-coordinator server)
+target_link_libraries(synod-coordinator PRIVATE synod_allocator)
 synod_binary(synod cli)
 target_link_libraries(synod-coordinator PRIVATE synod_build_version)
 target_link_libraries(synod PRIVATE synod_build_version)

@@ -12,7 +12,7 @@ build=(
   # storage, network, command line, logs, metrics
   librocksdb-dev libasio-dev libcli11-dev libspdlog-dev libfmt-dev nlohmann-json3-dev prometheus-cpp-dev
   libsnappy-dev liblz4-dev libzstd-dev libsodium-dev librdkafka-dev libzookeeper-mt-dev
-  libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev libsystemd-dev
+  libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev libsystemd-dev libjemalloc-dev
   # SASL, Kerberos, tokens
   libgsasl-dev libkrb5-dev libre2-dev libcjose-dev libcurl4-openssl-dev
 )

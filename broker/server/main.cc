@@ -1,5 +1,4 @@
 // `synod-broker`: one broker of a cluster.
-#include <malloc.h>
 
 #include <cstdio>
 #include <memory>
@@ -97,10 +96,6 @@ std::vector<runtime::Mode> Modes() {
 }  // namespace synod::broker::server
 
 int main(int argc, char** argv) {
-  // Answers to Fetches are large and live for a moment: their memory is kept, as the pages of a new mapping cost more
-  // than what is copied into them.
-  mallopt(M_MMAP_THRESHOLD, 8 << 20);
-  mallopt(M_TRIM_THRESHOLD, 32 << 20);
   return synod::runtime::Main({.name = "synod-broker",
                                .version = synod::kBuildVersion,
                                .summary = "one broker of a Synod cluster, compatible with the Kafka protocol.",

@@ -46,7 +46,6 @@ using coordination::SessionState;
 
 constexpr absl::Duration kAskAgain = absl::Milliseconds(100);
 constexpr absl::Duration kStrangerWait = absl::Seconds(30);
-constexpr absl::Duration kMemoryInterval = absl::Seconds(5);
 // All three together stay below the 8 s after which process/signals.h ends a process that leaves.
 constexpr absl::Duration kHandOverWithin = absl::Seconds(4);
 constexpr absl::Duration kFarewellWithin = absl::Seconds(1);
@@ -114,7 +113,6 @@ struct Server::Impl {
   void OnRegistered(const Registration& registration);
   void CheckAdvertised();
   node::Figures Figures() const;
-  void ReturnMemory();
 
   // ---- leaving ----
   void Leave();
@@ -172,7 +170,6 @@ absl::Status Server::Impl::Start() {
   SYNOD_RETURN_IF_ERROR(FollowCluster());
   SYNOD_RETURN_IF_ERROR(Listen());
   SYNOD_RETURN_IF_ERROR(Register());
-  ReturnMemory();
   return absl::OkStatus();
 }
 
@@ -342,11 +339,6 @@ absl::Status Server::Impl::Register() {
 }
 
 // ---- running ----
-
-void Server::Impl::ReturnMemory() {
-  worker.Post([] { process::ReturnFreedMemory(); });
-  loop.PostAfter(kMemoryInterval, scope.Bind([this] { ReturnMemory(); }));
-}
 
 // B7. A session that was kept brings its registration back; another session is worth something once this broker is
 // registered by it.

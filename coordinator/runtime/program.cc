@@ -1,7 +1,5 @@
 #include "coordinator/runtime/program.h"
 
-#include <malloc.h>
-
 #include <algorithm>
 #include <cstdio>
 
@@ -87,8 +85,6 @@ absl::StatusOr<int> RunSelectedMode(const std::vector<Mode>& modes, const std::v
 int Main(Program program, int argc, char** argv) {
   SYNOD_CHECK(program.name != nullptr && !program.modes.empty());
   process::program_name = program.name;
-  // With one arena per thread, memory that gRPC, RocksDB and the loop have freed would be held in many heaps at once.
-  mallopt(M_ARENA_MAX, 2);
   AddStandardModes(&program);
   const absl::StatusOr<int> exit_code = RunSelectedMode(program.modes, {argv + 1, argv + argc});
   if (exit_code.ok()) return *exit_code;

@@ -1,5 +1,4 @@
 // `synod-coordinator`: one server of an ensemble.
-#include <malloc.h>
 
 #include <cstdio>
 #include <memory>
@@ -148,9 +147,6 @@ std::vector<runtime::Mode> Modes() {
 }  // namespace synod::server
 
 int main(int argc, char** argv) {
-  // Stated, so that it stays: otherwise every large buffer that is freed raises it, and the ones after that leave
-  // holes.
-  mallopt(M_MMAP_THRESHOLD, 256 << 10);
   return synod::runtime::Main(
       {.name = "synod-coordinator",
        .version = synod::kBuildVersion,

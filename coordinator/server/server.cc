@@ -47,7 +47,6 @@ namespace {
 constexpr absl::Duration kReadyInterval = absl::Milliseconds(100);
 constexpr absl::Duration kFirstReadyInterval = absl::Milliseconds(5);
 constexpr absl::Duration kDiskInterval = absl::Seconds(1);
-constexpr absl::Duration kMemoryInterval = absl::Seconds(5);
 constexpr absl::Duration kDiskUseInterval = absl::Seconds(5);
 constexpr absl::Duration kStreamsEndWithin = absl::Seconds(1);
 constexpr absl::Duration kStreamsInterval = absl::Milliseconds(5);
@@ -285,7 +284,6 @@ absl::Status Server::Impl::Listen() {
   SYNOD_ASSIGN_OR_RETURN(doors, Doors::Open(config, std::move(deps)));
   ShowReady();
   Every(kDiskInterval, [this] { CheckDisk(); });
-  Every(kMemoryInterval, [this] { worker.Post([] { process::ReturnFreedMemory(); }); });
   Every(kDiskUseInterval, [this] { RefreshDiskUse(); });
   return absl::OkStatus();
 }

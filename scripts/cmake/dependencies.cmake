@@ -25,6 +25,13 @@ pkg_check_modules(KERBEROS REQUIRED IMPORTED_TARGET mit-krb5-gssapi mit-krb5)
 pkg_check_modules(GSASL REQUIRED IMPORTED_TARGET libgsasl)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85)
 
+# The servers' allocator (coordinator/runtime/allocator.cc). A sanitizer brings its own.
+add_library(synod_allocator INTERFACE)
+if(NOT SYNOD_SANITIZER)
+  pkg_check_modules(JEMALLOC REQUIRED jemalloc)
+  target_link_libraries(synod_allocator INTERFACE ${JEMALLOC_LINK_LIBRARIES})
+endif()
+
 # Debian's library is built with OpenSSL, and its header must know: some classes have another size then.
 add_library(synod_httplib INTERFACE)
 target_compile_definitions(synod_httplib INTERFACE CPPHTTPLIB_OPENSSL_SUPPORT)

@@ -46,7 +46,7 @@ def lintian_finds_no_error(work):
 
 def dependencies_are_computed(work):
     depends = run("dpkg-deb", "--field", package(work, "synod"), "Depends")
-    for library in ("libc6", "librocksdb", "libgrpc", "libsystemd0", "librdkafka1"):
+    for library in ("libc6", "librocksdb", "libgrpc", "libsystemd0", "libjemalloc2", "librdkafka1"):
         contains(depends, library)
     depends = run("dpkg-deb", "--field", package(work, "libsynod-dev"), "Depends")
     for name in ("libgrpc++-dev", "libprotobuf-dev", "libabsl-dev", "libspdlog-dev", "libisal-dev", "libssl-dev"):
