@@ -142,6 +142,7 @@ void InternTable<Traits>::Release(Id id) {
 
 template <typename Traits>
 void InternTable<Traits>::Collect() {
+  if (unused_.empty()) return;
   for (uint32_t id : unused_) Drop(id);
   unused_.clear();
 }

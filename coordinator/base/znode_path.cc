@@ -42,6 +42,10 @@ std::string_view PathProblem(std::string_view path) {
   if (path.back() == '/') return "a path must not end with /";
   size_t start = 1;
   for (size_t i = 1; i < path.size();) {
+    if (path[i] > '/' && path[i] < 0x7f) {  // most characters
+      ++i;
+      continue;
+    }
     if (path[i] == '/') {
       if (const auto problem = ComponentProblem(path.substr(start, i - start)); !problem.empty()) return problem;
       start = ++i;
