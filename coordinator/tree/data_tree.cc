@@ -22,8 +22,13 @@ Error DataTree::Create(const ChangeContext& context, const CreateArgs& args, std
   Handle parent = impl_->table.Find(ParentPath(args.path));
   if (parent == kNoHandle) return Error::kNoNode;
   if (!impl_->table.Allows(context.caller, parent, access::kCreate)) return Error::kNoAuth;
-  std::string path(args.path);
-  if (args.sequential) absl::StrAppendFormat(&path, "%010d", impl_->table.store().NextSequence(parent));
+  std::string_view path = args.path;
+  std::string numbered;
+  if (args.sequential) {
+    numbered = path;
+    absl::StrAppendFormat(&numbered, "%010d", impl_->table.store().NextSequence(parent));
+    path = numbered;
+  }
   if (!IsValidPath(path)) return Error::kBadArguments;
   if (path == "/" || impl_->table.FindChild(parent, BaseName(path)) != kNoHandle) return Error::kNodeExists;
   if (impl_->table.store().at(parent).kind == NodeKind::kEphemeral) return Error::kNoChildrenForEphemerals;
@@ -36,7 +41,7 @@ Error DataTree::Create(const ChangeContext& context, const CreateArgs& args, std
   Handle handle = impl_->writer.CreateNode(context, parent, path, args);
   if (excess.has_value()) impl_->writer.AddQuotaExcess(*std::move(excess));
   if (stat != nullptr) *stat = impl_->quotas.ShownStat(handle);
-  if (final_path != nullptr) *final_path = std::move(path);
+  if (final_path != nullptr) final_path->assign(path);
   return Error::kOk;
 }
 
@@ -83,7 +88,17 @@ void DataTree::Begin() { impl_->writer.Begin(); }
 void DataTree::Commit() { impl_->writer.Commit(); }
 void DataTree::Rollback() { impl_->writer.Rollback(); }
 
-std::vector<Event> DataTree::TakeEvents() { return impl_->writer.TakeEvents(); }
+std::vector<Event> DataTree::TakeEvents() {
+  std::vector<Event> events;
+  TakeEvents(&events);
+  return events;
+}
+
+void DataTree::TakeEvents(std::vector<Event>* events) { impl_->writer.TakeEvents(events); }
+
+void DataTree::Prefetch(std::string_view path) const {
+  if (path.starts_with('/')) impl_->table.Prefetch(ZnodeTable::HashOf(path));
+}
 
 std::vector<QuotaExcess> DataTree::TakeQuotaExcesses() {
   std::vector<QuotaExcess> all = impl_->writer.TakeQuotaExcesses();

@@ -174,8 +174,13 @@ class DataTree {
 
   // Events of the running command; the caller takes them after it.
   std::vector<Event> TakeEvents();
+  // The same in exchange for the events of an earlier command, whose memory the next one uses.
+  void TakeEvents(std::vector<Event>* events);
   // Quotas that the running command left exceeded.
   std::vector<QuotaExcess> TakeQuotaExcesses();
+
+  // A hint that the path will be looked up or created soon. Any bytes will do.
+  void Prefetch(std::string_view path) const;
 
   // ---- reads. kBadArguments for a malformed path, kNoNode, kNoAuth (READ on the node). `stat` may be null. ----
   bool Has(std::string_view path) const;

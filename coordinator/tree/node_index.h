@@ -7,6 +7,7 @@
 // moves without touching a znode. 8 bytes at a load of 0.65 to 0.81.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -35,7 +36,10 @@ class NodeIndex {
   void Prefetch(uint64_t hash) const {
     uint32_t h = Fold(hash);
     const Segment& segment = *directory_[DirectorySlot(h)];
-    __builtin_prefetch(&segment.slots[Home(h, segment)], 1);
+    const uint32_t home = Home(h, segment);
+    __builtin_prefetch(&segment.slots[home], 1);
+    __builtin_prefetch(&segment.slots[std::min(home + kSlotsPerCacheLine, segment.capacity - 1)], 1);
+    asm volatile("");  // or GCC takes the function for one without effects, and drops the calls
   }
   // REQUIRES not there.
   void Insert(uint64_t hash, Handle handle);
@@ -52,6 +56,7 @@ class NodeIndex {
     uint32_t hash;
     Handle handle;  // kNoHandle: empty
   };
+  static constexpr uint32_t kSlotsPerCacheLine = 64 / sizeof(Slot);
   struct Segment {
     std::unique_ptr<Slot[]> slots;
     uint32_t capacity = 0;

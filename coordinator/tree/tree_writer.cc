@@ -136,10 +136,17 @@ void TreeWriter::AddEvent(EventType type, const ChangeContext& context, std::str
   quotas_.ForgetUsage();
   Event& event = events_.emplace_back();
   event.type = type;
+  event.path = std::exchange(spare_path_, {});
   event.path = path;
   event.zxid = context.zxid;
   event.acl = store_.acl(handle);
   event.parent_acl = node.parent == kNoHandle ? event.acl : store_.acl(node.parent);
+}
+
+void TreeWriter::TakeEvents(std::vector<Event>* events) {
+  if (!events->empty()) spare_path_ = std::move(events->front().path);
+  events->clear();
+  events->swap(events_);
 }
 
 Handle TreeWriter::CreateNode(const ChangeContext& context, Handle parent, std::string_view path,
@@ -224,8 +231,9 @@ void TreeWriter::SetNode(const ChangeContext& context, Handle handle, std::strin
   changes_.BeforeChange(handle);
   table_.LeaveIdle(handle);
   Znode& node = store_.at(handle);
-  digest_ -= Digest(handle);
+  const uint64_t path_hash = store_.PathHash(handle);
   BlobFields fields = NodeStore::Fields(node);
+  digest_ -= store_.Digest(handle, path_hash, fields);
   size_t growth = data.value_or(std::string_view()).size() - fields.data.size();  // wraps
   fields.data = data.value_or(std::string_view());
   fields.renewed_us = context.log_clock_us;
@@ -234,7 +242,7 @@ void TreeWriter::SetNode(const ChangeContext& context, Handle handle, std::strin
   if (handle != config_) node.version = NextVersion(node.version);  // the config node keeps -1 forever
   node.mzxid = context.zxid.value();
   node.mtime_ms = context.wall_ms;
-  digest_ += Digest(handle);
+  digest_ += store_.Digest(handle, path_hash, NodeStore::Fields(node));
   data_bytes_ += growth;
   if (growth != 0) store_.AddBelow(node.parent, 0, growth);
   table_.EnterIdle(handle);

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -54,7 +55,7 @@ class TreeWriter {
   void Commit();
   void Rollback();
 
-  std::vector<Event> TakeEvents() { return std::exchange(events_, {}); }
+  void TakeEvents(std::vector<Event>* events);
   std::vector<QuotaExcess> TakeQuotaExcesses() { return std::exchange(quota_excesses_, {}); }
 
   ChangeSet& changes_for_snapshot() {
@@ -63,7 +64,7 @@ class TreeWriter {
   }
   const ChangeSet& changes() const { return changes_; }
   uint64_t digest() const { return digest_; }
-  uint64_t Digest(Handle handle) const { return store_.FieldsDigest(handle) + store_.DataDigest(handle); }
+  uint64_t Digest(Handle handle) const { return store_.Digest(handle); }
   size_t data_bytes() const { return data_bytes_; }
 
  private:
@@ -109,6 +110,7 @@ class TreeWriter {
   uint64_t digest_ = 0;
   size_t data_bytes_ = 0;
   std::vector<Event> events_;
+  std::string spare_path_;  // memory for the path of the next event
   std::vector<QuotaExcess> quota_excesses_;
   std::optional<Transaction> transaction_;
 };

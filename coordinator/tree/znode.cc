@@ -6,24 +6,15 @@
 #include <functional>
 
 #include "coordinator/base/check.h"
+#include "coordinator/base/varint.h"
 
 namespace synod::tree {
 namespace {
 
-size_t VarintSize(uint64_t v) {
-  size_t n = 1;
-  for (; v >= 0x80; v >>= 7) ++n;
-  return n;
-}
-
-char* PutVarint(char* p, uint64_t v) {
-  for (; v >= 0x80; v >>= 7) *p++ = static_cast<char>(v | 0x80);
-  *p++ = static_cast<char>(v);
-  return p;
-}
-
 // The tree wrote what it reads here, so nothing is checked.
-const char* GetVarint(const char* p, uint64_t* v) {
+inline const char* GetVarint(const char* p, uint64_t* v) {
+  *v = static_cast<uint8_t>(*p);
+  if (*v < 0x80) return p + 1;
   uint64_t out = 0;
   for (int shift = 0;; shift += 7) {
     auto b = static_cast<uint8_t>(*p++);
@@ -34,9 +25,6 @@ const char* GetVarint(const char* p, uint64_t* v) {
   return p;
 }
 
-uint64_t ZigZag(int32_t v) {
-  return (static_cast<uint64_t>(static_cast<int64_t>(v)) << 1) ^ static_cast<uint64_t>(static_cast<int64_t>(v) >> 63);
-}
 int32_t UnZigZag(uint64_t v) {
   return static_cast<int32_t>(static_cast<int64_t>(v >> 1) ^ -static_cast<int64_t>(v & 1));
 }
@@ -52,16 +40,26 @@ char* PutBytes(char* p, std::string_view bytes) {
   return p + bytes.size();
 }
 
+// glibc copies more than 2 KB with `rep movsb`, which on AMD Zen 3 is 20 times slower if the destination is 1 to 31
+// bytes further into its page than the source. That is the usual case for a value that goes from the start of one
+// aligned allocation to its place behind a short name in another. It uses memmove because GCC would turn a memcpy of a
+// bounded length into that instruction too.
+void PutData(char* p, std::string_view data) {
+  constexpr size_t kPieceBytes = 2048;
+  for (size_t at = 0; at < data.size(); at += kPieceBytes)
+    std::memmove(p + at, data.data() + at, std::min(kPieceBytes, data.size() - at));
+}
+
 // Everything behind the name.
 void PutTail(char* p, const BlobFields& f, NodeKind kind) {
   p = PutVarint(p, f.data.size());
   p = PutVarint(p, ZigZag(f.aversion));
   p = PutVarint(p, f.acl.value());
   if (kind == NodeKind::kTtl) p = PutVarint(PutVarint(p, f.ttl_ms), f.renewed_us);
-  PutBytes(p, f.data);
+  PutData(p, f.data);
 }
 
-BlobFields ParseBlob(const char* p, NodeKind kind) {
+inline BlobFields ParseBlob(const char* p, NodeKind kind) {
   BlobFields f;
   uint64_t length, data_length, v;
   p = GetVarint(p, &length);
@@ -133,7 +131,8 @@ void NodeStore::FreeBlob(char* blob, NodeKind kind) {
 }
 
 bool NodeStore::ReplaceInPlace(Znode& node, const BlobFields& fields) {
-  size_t old_capacity = BlobPool::Capacity(BlobSize(ParseBlob(node.blob, node.kind), node.kind));
+  const std::string_view old_data = Fields(node).data;  // the last field
+  size_t old_capacity = BlobPool::Capacity(static_cast<size_t>(old_data.data() - node.blob) + old_data.size());
   if (BlobPool::Capacity(BlobSize(fields, node.kind)) != old_capacity) return false;
   std::less<const char*> before;
   const char* data = fields.data.data();
@@ -315,10 +314,9 @@ Stat NodeStore::StatOf(Handle handle) const {
   return stat;
 }
 
-uint64_t NodeStore::FieldsDigest(Handle handle) const {
+DigestFields NodeStore::DigestFieldsOf(Handle handle, const BlobFields& blob) const {
   const Znode& node = at(handle);
   const Directory* d = directory(handle);
-  BlobFields blob = Fields(node);
   DigestFields f;
   f.czxid = node.czxid;
   f.mzxid = node.mzxid;
@@ -332,10 +330,16 @@ uint64_t NodeStore::FieldsDigest(Handle handle) const {
   f.ttl_ms = blob.ttl_ms;
   f.renewed_us = blob.renewed_us;
   f.bits = blob.acl.value() | static_cast<uint64_t>(node.kind) << 32 | static_cast<uint64_t>(node.null_data()) << 40;
-  return FieldsTerm(PathHash(handle), f);
+  return f;
 }
 
-uint64_t NodeStore::DataDigest(Handle handle) const { return DataTerm(PathHash(handle), Fields(at(handle)).data); }
+uint64_t NodeStore::FieldsDigest(Handle handle) const {
+  return FieldsTerm(PathHash(handle), DigestFieldsOf(handle, Fields(at(handle))));
+}
+
+uint64_t NodeStore::Digest(Handle handle, uint64_t path_hash, const BlobFields& blob) const {
+  return FieldsTerm(path_hash, DigestFieldsOf(handle, blob)) + DataTerm(path_hash, blob.data);
+}
 
 size_t NodeStore::memory_bytes() const {
   constexpr size_t kMallocHeader = 8;

@@ -173,7 +173,10 @@ class NodeStore {
   uint64_t PathHash(Handle handle) const;
   Stat StatOf(Handle handle) const;
   uint64_t FieldsDigest(Handle handle) const;
-  uint64_t DataDigest(Handle handle) const;
+  // Both terms of the digest.
+  uint64_t Digest(Handle handle) const { return Digest(handle, PathHash(handle), Fields(at(handle))); }
+  // The same for a caller that has the node's PathHash and Fields.
+  uint64_t Digest(Handle handle, uint64_t path_hash, const BlobFields& blob) const;
 
   size_t memory_bytes() const;
 
@@ -181,6 +184,7 @@ class NodeStore {
   static constexpr size_t kChunkNodes = kRegionBytes / sizeof(Znode);
 
   size_t Depth(Handle handle) const;
+  DigestFields DigestFieldsOf(Handle handle, const BlobFields& blob) const;
 
   access::AclTable* acls_;
   std::vector<Znode*> chunks_;

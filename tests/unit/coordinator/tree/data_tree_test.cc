@@ -3,11 +3,13 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <xxhash.h>
 
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/tree/digest.h"
 #include "tests/unit/coordinator/tree/tree_dump.h"
 
 namespace synod::tree {
@@ -373,6 +375,26 @@ TEST_F(DataTreeTest, DigestDependsOnEveryNodeAndItsPlaceButNotOnTheOrder) {  // 
   two.SetData(At(1), "/a", "1", -1, nullptr);
   one.SetData(At(1), "/b", "1", -1, nullptr);
   EXPECT_NE(one.digest(), two.digest());
+}
+
+TEST(TreeDigest, DoesNotDependOnTheProcessorsInstructionSet) {  // D13
+  std::string data;
+  while (data.size() < 3000) {
+    data.push_back(static_cast<char>(data.size() * 131));
+    ASSERT_EQ(DataTerm(7, data), XXH3_64bits_withSeed(data.data(), data.size(), 7 + kDataSeed)) << data.size();
+  }
+}
+
+TEST_F(DataTreeTest, ReusedEventsHoldNothingOfEarlierCommands) {
+  std::vector<Event> events;
+  for (const char* path : {"/a-name-that-needs-the-heap", "/b", "/c", "/another-name-that-needs-the-heap"}) {
+    Create(path);
+    tree_.TakeEvents(&events);
+    ASSERT_EQ(events.size(), 1u);
+    EXPECT_EQ(events[0].path, path);
+  }
+  tree_.TakeEvents(&events);
+  EXPECT_TRUE(events.empty());
 }
 
 TEST_F(DataTreeTest, ManyChildrenComeAndGo) {
