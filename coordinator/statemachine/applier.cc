@@ -12,6 +12,9 @@
 namespace synod::statemachine {
 namespace {
 
+// The events of a larger command give their memory back.
+constexpr size_t kKeptEvents = 16;
+
 template <class... Ts>
 struct Overloaded : Ts... {
   using Ts::operator()...;
@@ -57,10 +60,11 @@ absl::Status Applier::Apply(const interfaces::BatchTimes& times, std::string_vie
   ++state_->counters.zxid;
   Clear(&outcome_);
   outcome_.zxid = state_->counters.zxid;
-  context_ = {.zxid = state_->counters.zxid,
-              .wall_ms = times.wall_ms,
-              .log_clock_us = state_->counters.log_clock_us,
-              .enforce_quota = state_->settings().enforce_quota};
+  context_.zxid = state_->counters.zxid;
+  context_.wall_ms = times.wall_ms;
+  context_.log_clock_us = state_->counters.log_clock_us;
+  context_.caller = access::Caller::Unrestricted();
+  context_.enforce_quota = state_->settings().enforce_quota;
   tree_deletes_left_ = kMaxTreeDelete;
   deleted_path_bytes_left_ = kMaxDeletedPathBytes;
   // The leader has logged the raise already. This makes sure that no log can leave a state that its version forbids.
@@ -79,14 +83,15 @@ absl::Status Applier::Apply(const interfaces::BatchTimes& times, std::string_vie
 }
 
 void Applier::Finish() {
-  std::vector<tree::Event> events = state_->tree->TakeEvents();
+  state_->tree->TakeEvents(&events_);
   // Before the observer is told, so that the window holds all that a watch stream may be told of.
-  if (!events.empty()) state_->window.Append(events, state_->acls);
+  if (!events_.empty()) state_->window.Append(events_, state_->acls);
   std::vector<tree::QuotaExcess> excesses = state_->tree->TakeQuotaExcesses();
   if (observer_ != nullptr) {
     for (const tree::QuotaExcess& excess : excesses) observer_->OnQuotaExceeded(excess);
-    observer_->OnCommand(command_, outcome_, events);
+    observer_->OnCommand(command_, outcome_, events_);
   }
+  if (events_.capacity() > kKeptEvents) events_ = std::vector<tree::Event>();
   identities_ = nullptr;
   state_->acls.Collect();
   state_->identities.Collect();

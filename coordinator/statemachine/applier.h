@@ -108,6 +108,7 @@ class Applier {
   ApplyObserver* observer_ = nullptr;
   // Scratch.
   ByteWriter reply_;
+  std::vector<tree::Event> events_;
 };
 
 }  // namespace synod::statemachine

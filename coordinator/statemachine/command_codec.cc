@@ -7,14 +7,14 @@
 namespace synod::statemachine {
 namespace {
 
-void WriteHeader(const Command& c, ByteWriter* out) {
+void WriteHeader(const Command& c, CommandWriter* out) {
   out->U8(static_cast<uint8_t>(c.version));
   out->U8(TraitsOf(c.operation).kind);
   WriteSession(c.session, out);
   out->Varint(c.generation.value());
   out->Varint(c.sequence.value());
   out->Varint(c.confirmed_below.value());
-  access::EncodeIdentities(c.identities, out);
+  WriteIdentities(c.identities, out);
   out->Varint(c.max_data_bytes);
   out->Varint(c.origin.server.value());
   out->U64(c.origin.incarnation);
@@ -48,7 +48,7 @@ absl::Status VersionUnknown(uint32_t needed, uint32_t known) {
 }
 
 std::string EncodeCommand(const Command& command) {
-  ByteWriter out;
+  CommandWriter out;
   WriteHeader(command, &out);
   EncodeOperation(command.operation, &out);
   return out.Take();
@@ -66,6 +66,16 @@ absl::StatusOr<Command> DecodeCommand(std::string_view bytes) {
   Command command;
   SYNOD_RETURN_IF_ERROR(DecodeCommandInto(bytes, &command));
   return command;
+}
+
+std::string_view PeekPath(std::string_view bytes) {
+  ByteReader in(bytes);
+  Command header;
+  uint8_t kind = 0;
+  if (!ReadHeader(&in, &header, &kind).ok()) return {};
+  const bool path_first =
+      kind == CreateOp::kTraits.kind || kind == DeleteOp::kTraits.kind || kind == SetDataOp::kTraits.kind;
+  return path_first ? in.Blob() : std::string_view();
 }
 
 CommandGrowth PeekGrowth(std::string_view bytes) {

@@ -72,6 +72,9 @@ inline uint32_t PeekVersion(std::string_view bytes) { return bytes.empty() ? 0 :
 // The error of a server that knows version `known` and meets a command of version `needed` (L6).
 absl::Status VersionUnknown(uint32_t needed, uint32_t known);
 
+// The path of a single create, delete or set data. Empty for any other command, or a malformed one.
+std::string_view PeekPath(std::string_view bytes);
+
 // What the leader needs to know of a command before logging it.
 enum class CommandGrowth : uint8_t { kNone, kGrows, kMalformed };
 // Whether it adds data to the tree: create, set data, set ACL with a list, a multi or (either branch of) a txn with one

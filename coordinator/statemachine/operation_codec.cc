@@ -32,14 +32,14 @@ constexpr tree::Error kAllErrors[] = {SYNOD_OPERATION_ERRORS(SYNOD_ROW)};
 // ---- writing ----
 
 // 0 is null, n + 1 is n bytes.
-void WriteData(const NodeData& data, ByteWriter* out) {
+void WriteData(const NodeData& data, CommandWriter* out) {
   if (!data) return out->Varint(0);
   out->Varint(data->size() + 1);
   out->Append(*data);
 }
 
 // 0 is absent, n + 1 is n entries.
-void WriteAcl(const WantedAcl& acl, ByteWriter* out) {
+void WriteAcl(const WantedAcl& acl, CommandWriter* out) {
   if (!acl) return out->Varint(0);
   out->Varint(acl->size() + 1);
   for (const access::AclEntry& entry : *acl) {
@@ -52,7 +52,7 @@ void WriteAcl(const WantedAcl& acl, ByteWriter* out) {
 // One overload per type of field. Each takes a pointer, so that a field of a new type is not converted silently.
 class FieldWriter {
  public:
-  explicit FieldWriter(ByteWriter* out) : out_(out) {}
+  explicit FieldWriter(CommandWriter* out) : out_(out) {}
 
   void WriteFields(const auto& op) {
     ForEachField(op, [this](const auto& field) { this->Write(&field); });
@@ -71,7 +71,7 @@ class FieldWriter {
   void Write(const std::string* field) { out_->Blob(*field); }
   void Write(const NodeData* field) { WriteData(*field, out_); }
   void Write(const WantedAcl* field) { WriteAcl(*field, out_); }
-  void Write(const access::IdentitySet* field) { access::EncodeIdentities(*field, out_); }
+  void Write(const access::IdentitySet* field) { WriteIdentities(*field, out_); }
   template <typename Enum>
   void Write(const Enum* field) {
     static_assert(std::is_enum_v<Enum>, "the log format has no encoding for a field of this type");
@@ -95,7 +95,7 @@ class FieldWriter {
   }
   void Write(const std::vector<TreeOp>* ops);
 
-  ByteWriter* const out_;
+  CommandWriter* const out_;
 };
 
 void FieldWriter::Write(const std::vector<TreeOp>* ops) {
@@ -259,7 +259,13 @@ SessionId ReadSession(ByteReader* in) { return SessionId(static_cast<int64_t>(in
 
 tree::Error ReadError(ByteReader* in) { return ReadEnum(in, *std::rbegin(kAllErrors)); }
 
-void EncodeOperation(const Operation& operation, ByteWriter* out) {
+void WriteIdentities(const access::IdentitySet& identities, CommandWriter* out) {
+  ByteWriter encoded;
+  access::EncodeIdentities(identities, &encoded);
+  out->Append(encoded.bytes());
+}
+
+void EncodeOperation(const Operation& operation, CommandWriter* out) {
   std::visit([out](const auto& op) { FieldWriter(out).WriteFields(op); }, operation);
 }
 

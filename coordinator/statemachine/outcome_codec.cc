@@ -1,6 +1,7 @@
 // Outcomes as bytes; declared in command_codec.h.
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/varint.h"
 #include "coordinator/statemachine/command_codec.h"
 #include "coordinator/statemachine/operation_codec.h"
 
@@ -13,20 +14,24 @@ constexpr uint8_t kHasPath = 1, kHasStat = 2, kHasError = 4, kCreated = 8, kHasC
 constexpr uint8_t kKnownFlags = kHasPath | kHasStat | kHasError | kCreated | kHasCounts;
 // Shapes of an outcome.
 constexpr uint8_t kPlain = 0, kSingle = 1, kList = 2, kSucceededList = 3;
+constexpr size_t kStatFields = 11;
 
 // Zxids as distances from the command's, mtime from ctime: a fresh node's stat takes some 15 bytes.
 void WriteStat(const tree::Stat& s, Zxid base, ByteWriter* out) {
-  out->SignedVarint(base - s.czxid);
-  out->SignedVarint(base - s.mzxid);
-  out->SignedVarint(base - s.pzxid);
-  out->SignedVarint(s.ctime_ms);
-  out->SignedVarint(static_cast<int64_t>(static_cast<uint64_t>(s.mtime_ms) - static_cast<uint64_t>(s.ctime_ms)));
-  out->SignedVarint(s.version);
-  out->SignedVarint(s.cversion);
-  out->SignedVarint(s.aversion);
-  WriteSession(s.ephemeral_owner, out);
-  out->SignedVarint(s.data_length);
-  out->SignedVarint(s.num_children);
+  char bytes[kStatFields * kVarintBytesMax];
+  char* to = PutVarint(bytes, ZigZag(base - s.czxid));
+  to = PutVarint(to, ZigZag(base - s.mzxid));
+  to = PutVarint(to, ZigZag(base - s.pzxid));
+  to = PutVarint(to, ZigZag(s.ctime_ms));
+  to = PutVarint(to,
+                 ZigZag(static_cast<int64_t>(static_cast<uint64_t>(s.mtime_ms) - static_cast<uint64_t>(s.ctime_ms))));
+  to = PutVarint(to, ZigZag(s.version));
+  to = PutVarint(to, ZigZag(s.cversion));
+  to = PutVarint(to, ZigZag(s.aversion));
+  to = PutVarint(to, static_cast<uint64_t>(s.ephemeral_owner.value()));
+  to = PutVarint(to, ZigZag(s.data_length));
+  to = PutVarint(to, ZigZag(s.num_children));
+  out->Append({bytes, static_cast<size_t>(to - bytes)});
 }
 
 int64_t Minus(int64_t a, int64_t b) {

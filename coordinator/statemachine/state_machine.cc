@@ -17,6 +17,10 @@ namespace {
 
 // Taken for one record of a cut, a cold read of it included; measured: 120 ns warm.
 constexpr int64_t kRecordCostNs = 1000;
+// The index of a tree of this size exceeds the processor's own cache. The misses of several commands then overlap if
+// their slots are requested together.
+constexpr size_t kPrefetchFromNodes = 50'000;
+constexpr size_t kPrefetchCommands = 16;
 
 class Loader final : public interfaces::StateLoader {
  public:
@@ -94,8 +98,15 @@ absl::Status StateMachine::Apply(LogIndex index, Term term, const interfaces::Co
   SYNOD_CHECK_EQ(index, applied_index_ + 1) << "entries are applied one by one";
   uint64_t& clock = state_->counters.log_clock_us;
   clock = std::max(clock, batch.times.log_clock_us);
-  for (std::string_view command : batch.commands)
-    SYNOD_RETURN_IF_ERROR(applier_->Apply(batch.times, command, observer_));
+  const std::vector<std::string_view>& commands = batch.commands;
+  const bool prefetch = commands.size() > 1 && state_->tree->node_count() >= kPrefetchFromNodes;
+  for (size_t i = 0; i < commands.size(); ++i) {
+    if (prefetch && i % kPrefetchCommands == 0) {
+      for (size_t k = i; k < std::min(i + kPrefetchCommands, commands.size()); ++k)
+        state_->tree->Prefetch(PeekPath(commands[k]));
+    }
+    SYNOD_RETURN_IF_ERROR(applier_->Apply(batch.times, commands[i], observer_));
+  }
   applied_index_ = index;
   applied_term_ = term;
   return absl::OkStatus();

@@ -156,13 +156,42 @@ TEST(CommandCodec, TheKindAndBodyOfEveryOperationAreStable) {
   };
   std::set<size_t> covered;
   for (const auto& [operation, hex] : samples) {
-    ByteWriter out;
+    CommandWriter out;
     out.U8(TraitsOf(operation).kind);
     EncodeOperation(operation, &out);
     EXPECT_EQ(absl::BytesToHexString(out.Take()), hex) << TraitsOf(operation).name;
     covered.insert(operation.index());
   }
   EXPECT_EQ(covered.size(), std::variant_size_v<Operation>);
+}
+
+TEST(CommandCodec, TheWriterAgreesWithByteWriterAroundTheEndOfItsBuffer) {
+  for (size_t size = 0; size < 2 * CommandWriter::kBufferBytes + 20; ++size) {
+    const auto write = [size](auto&& out) {
+      for (const char fill : {'a', 'b'}) {
+        out.Blob(std::string(size, fill));
+        out.SignedVarint(INT64_MIN);
+        out.U64(size);
+        out.Bool(true);
+      }
+      return out.Take();
+    };
+    ASSERT_EQ(write(CommandWriter()), write(ByteWriter())) << size;
+  }
+}
+
+TEST(CommandCodec, ALargeValueIsEncodedWithoutGrowingTheBuffer) {
+  const std::string bytes = EncodeCommand(WithHeader(SetDataOp{"/a", std::string(10'000, 'x'), -1}));
+  EXPECT_LT(bytes.capacity(), bytes.size() + 256);
+}
+
+TEST(CommandCodec, PeeksAtThePathOfSingleWritesOnly) {
+  const std::string set = EncodeCommand(WithHeader(SetDataOp{"/set", "x", -1}));
+  EXPECT_EQ(PeekPath(set), "/set");
+  EXPECT_EQ(PeekPath(EncodeCommand(WithHeader(CreateOp{.path = "/create"}))), "/create");
+  EXPECT_EQ(PeekPath(EncodeCommand(WithHeader(DeleteOp{.path = "/delete"}))), "/delete");
+  EXPECT_EQ(PeekPath(EncodeCommand(WithHeader(SyncOp{"/sync"}))), "");
+  for (size_t size = 0; size < set.find("/set") + 4; ++size) EXPECT_EQ(PeekPath(set.substr(0, size)), "") << size;
 }
 
 TEST(CommandCodec, AnEmptyAclIsNotAnAbsentOne) {
