@@ -42,6 +42,15 @@ bool ReadAcl(JuteReader* in, access::Acl* out) {
   return ids;
 }
 
+// Most creates ask for world:anyone with all permissions, which a command expresses by carrying no list.
+bool SkipOpenAcl(JuteReader* in) {
+  using std::string_view_literals::operator""sv;
+  constexpr std::string_view kOpen = "\0\0\0\1\0\0\0\37\0\0\0\5world\0\0\0\6anyone"sv;
+  if (!in->rest().starts_with(kOpen)) return false;
+  *in = JuteReader(in->rest().substr(kOpen.size()));
+  return true;
+}
+
 service::NodeData ReadData(JuteReader* in) {
   const std::optional<std::string_view> data = in->Buffer();
   return data ? service::NodeData(std::in_place, *data) : std::nullopt;
@@ -53,7 +62,7 @@ ErrorNumber ReadCreate(OpCode op, bool in_multi, JuteReader* in, service::Create
   bool null_path = false;
   out->path = in->String(&null_path);
   out->data = ReadData(in);
-  const bool ids = ReadAcl(in, &out->acl.emplace());
+  const bool ids = SkipOpenAcl(in) || ReadAcl(in, &out->acl.emplace());
   const int32_t flags = in->Int();
   const int64_t ttl = op == OpCode::kCreateTtl ? in->Long() : 0;
   if (!in->ok()) return ErrorNumber::kMarshallingError;

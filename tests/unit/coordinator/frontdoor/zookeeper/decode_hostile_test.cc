@@ -113,7 +113,7 @@ TEST(DecodeRequest, TheFrequentOnesAllocateOnlyWhatTheyKeep) {
       {{"getData", 4, Record().Text("/short").Bool(false).bytes()}, 0},
       {{"exists", 3, Record().Text("/short").Bool(true).bytes()}, 0},
       {{"setData", 5, Record().Text("/short").Text(data).Int(-1).bytes()}, 1},
-      {{"create", 1, CreateRecord("/short", data, 3).bytes()}, 2},  // data and the list
+      {{"create", 1, CreateRecord("/short", data, 3).bytes()}, 1},  // the open ACL needs no list
       {{"delete", 2, Record().Text("/short").Int(-1).bytes()}, 0},
       {{"ping", 11, ""}, 0},
   };

@@ -48,7 +48,7 @@ TEST(DecodeMulti, CheckAndCreate) {
   const auto& create = std::get<service::CreateOp>(ops[1]);
   EXPECT_EQ(create.path, "/b");
   EXPECT_EQ(create.data, "");
-  EXPECT_EQ(create.acl, (access::Acl{{31, "world", "anyone"}}));
+  EXPECT_EQ(create.acl, std::nullopt);
 }
 
 TEST(DecodeMulti, HoldsEveryOperationThatMayBeInOne) {

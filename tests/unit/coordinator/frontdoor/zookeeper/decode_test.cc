@@ -116,7 +116,7 @@ TEST(DecodeRequest, Create) {
   const auto create = Understood<service::CreateOp>(*request);
   EXPECT_EQ(create.path, "/a");
   EXPECT_EQ(create.data, "x");
-  EXPECT_EQ(create.acl, kOpen);
+  EXPECT_EQ(create.acl, std::nullopt) << "the open ACL takes no room in the log";
   EXPECT_EQ(create.mode, CreateMode::kPersistent);
   EXPECT_EQ(create.ttl_ms, 0u);
   EXPECT_EQ(create.on_existing, service::OnExisting::kFail);
