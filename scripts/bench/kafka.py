@@ -183,9 +183,12 @@ class Bench:
     def comparison_phase(self):
         """Returns the lines of a table. Only the JVM needs a long warm-up."""
         o, synod, columns = self.options, self.cluster, {}
-        class_path = maven_class_path("bench/apache_kafka", f"kafka-server-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
-        for name, self.cluster, warm_up in ((f"Kafka {o.kafka}", ApacheKafka(o.data, class_path, False), o.warm_up),
-                                            ("Kafka, flushing", ApacheKafka(o.data, class_path, True), o.warm_up), ("Synod", synod, 4)):
+        clusters = [("Synod", synod, min(o.warm_up, 4))]
+        if o.only is None:
+            class_path = maven_class_path("bench/apache_kafka", f"kafka-server-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
+            clusters[:0] = [(f"Kafka {o.kafka}", ApacheKafka(o.data, class_path, False), o.warm_up),
+                            ("Kafka, flushing", ApacheKafka(o.data, class_path, True), o.warm_up)]
+        for name, self.cluster, warm_up in clusters:
             machine.settle()
             print(name, flush=True)
             columns[name] = kafka_comparison.measure(self.cluster, self.load, o, warm_up)
@@ -242,6 +245,9 @@ def parse(arguments):
     parser.add_argument("--partitions", type=int, default=6, help="partitions of the test topic (%(default)s)")
     parser.add_argument("--failover-partitions", type=int, default=1000, help="partitions that the killed broker leads (%(default)s)")
     parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka for the row compare (%(default)s)")
+    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the row compare")
+    parser.add_argument("--shapes", type=lambda text: text.split(","), default=[], metavar="LIST",
+                        help=f"limit the row compare to producing and consuming these records ({','.join(kafka_comparison.SHAPE_NAMES)})")
     parser.add_argument("--warm-up", type=float, help="seconds of producing before Apache Kafka is measured (60; --quick: 10)")
     parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
@@ -252,6 +258,8 @@ def parse(arguments):
     o.rows = o.rows.split(",")
     if unknown := set(o.rows) - set(ROWS):
         parser.error(f"no such row: {', '.join(sorted(unknown))}")
+    if unknown := set(o.shapes) - set(kafka_comparison.SHAPE_NAMES):
+        parser.error(f"no such shape: {', '.join(sorted(unknown))}; choose from {', '.join(kafka_comparison.SHAPE_NAMES)}")
     o.data, o.bin = os.path.realpath(o.data), os.path.realpath(o.bin)
     return o
 

@@ -11,6 +11,7 @@ from machine import BenchError
 
 # Bytes of a record, and the codec.
 SHAPES = [(1024, "none"), (1024, "lz4"), (100, "none"), (100, "lz4")]
+SHAPE_NAMES = {f"{size}-{codec}": (size, codec) for size, codec in SHAPES}
 WARM_UP_MEGABYTES_PER_SECOND = 40
 BROKERS = 3
 # At most this share of the processor time of Kafka without its flush.
@@ -57,23 +58,40 @@ def start(cluster: Cluster) -> float:
     return time.monotonic() - begun
 
 
+def consume(load: Callable[..., dict[str, Any]], topic: str, seconds: float) -> dict[str, float]:
+    """Reads the whole topic again and again for `seconds`: one pass takes the servers only a few ticks of their CPU clock."""
+    megabytes = elapsed = server_ms = 0.0
+    while elapsed < seconds:
+        result = load("consume", topic=topic)
+        megabytes += result["megabytes"]
+        elapsed += result["megabytes"] / result["megabytes_per_second"]
+        server_ms += result["megabytes"] * result["server_ms_per_megabyte"]
+    return {"megabytes_per_second": megabytes / elapsed, "server_ms_per_megabyte": server_ms / megabytes}
+
+
 def measure(cluster: Cluster, load: Callable[..., dict[str, Any]], options: argparse.Namespace, warm_up: float) -> dict[str, float]:
     """Returns the results by the titles of their rows. `load` runs the generator against `cluster`."""
     results = {"start of an empty cluster, s": start(cluster)}
     load("topic", "--partitions", options.partitions, topic="warm")
-    for size, codec in SHAPES:
+    shapes = [SHAPE_NAMES[name] for name in options.shapes or SHAPE_NAMES]
+    for size, codec in shapes:
         load("produce", "--bytes", size, "--codec", codec, "--rate", WARM_UP_MEGABYTES_PER_SECOND, "--warm-up", 0,
-             "--seconds", warm_up / len(SHAPES), topic="warm")
+             "--seconds", warm_up / len(shapes), topic="warm")
     for _ in range(3):
         load("consume", topic="warm")
-    for size, codec in SHAPES:
+    for size, codec in shapes:
         topic = f"load-{size}-{codec}"
         load("topic", "--partitions", options.partitions, topic=topic)
-        for mode, arguments in (("produce", ["--bytes", size, "--codec", codec, "--seconds", options.seconds]), ("consume", [])):
+        for mode in ("produce", "consume"):
             os.sync()  # what Kafka has left in the page cache must not slow the next row
-            result = load(mode, *arguments, topic=topic)
+            if mode == "produce":
+                result = load(mode, "--bytes", size, "--codec", codec, "--seconds", options.seconds, topic=topic)
+            else:
+                result = consume(load, topic, options.seconds)
             results[f"{mode} {size} B, {codec}, MB/s"] = result["megabytes_per_second"]
             results[f"{mode} {size} B, {codec}, server CPU ms/MB"] = result["server_ms_per_megabyte"]
+    if options.shapes:
+        return results
     half = results["produce 1024 B, none, MB/s"] / 2
     result = load("latency", "--rate", half, "--linger", 1, "--seconds", options.seconds, topic="warm")
     results["producer to consumer at half its own load, p50 ms"] = result["p50_ms"]
@@ -87,13 +105,19 @@ def measure(cluster: Cluster, load: Callable[..., dict[str, Any]], options: argp
     return results
 
 
+def cell(value: float) -> str:
+    return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
+
+
 def table(columns: dict[str, dict[str, float]]) -> list[list[str]]:
     """The first column is the one to compare with, and the last is Synod's."""
     results = list(columns.values())
+    if len(results) == 1:
+        return [["what", *columns], *([title, cell(value)] for title, value in results[0].items())]
     lines = [["what", *columns, "ratio", "goal", "met"]]
     for title, ours in results[-1].items():
         ratio = ours / results[0][title]
         goal = GOALS[title.split()[0]] if "server CPU" in title else None
-        cells = [f"{column[title]:,.0f}" if column[title] >= 100 else f"{column[title]:.3g}" for column in results]
+        cells = [cell(column[title]) for column in results]
         lines.append([title, *cells, f"{ratio:.2f}", *([f"{goal:.2f}", "yes" if ratio <= goal else "NO"] if goal else ["-", "-"])])
     return lines
