@@ -140,7 +140,7 @@ void Connection::MoveAnswers() {
     unanswered_bytes_ -= pending_.front().bytes;
     pending_.pop_front();
     ++first_pending_;
-    if (outcome.kind == handlers::Outcome::Kind::kSend) Send(std::move(outcome.text));
+    if (outcome.kind == handlers::Outcome::Kind::kSend) Send(std::move(outcome.text), outcome.files);
     if (outcome.kind == handlers::Outcome::Kind::kClose) Finish(std::move(outcome.text));
     if (!close_after.empty()) Finish(std::move(close_after));
     if (outcome.mute > absl::ZeroDuration()) Throttle(outcome.mute);
@@ -155,22 +155,55 @@ void Connection::Throttle(absl::Duration time) {
   }));
 }
 
-void Connection::Send(std::string frame) {
-  unsent_bytes_ += frame.size();
-  dispatch_->CountUnsent(static_cast<ptrdiff_t>(frame.size()));
-  if (!output_.empty() && output_.back().size() + frame.size() <= kPieceBytes) {
-    output_.back().append(frame);
-  } else {
-    output_.push_back(std::move(frame));
+void Connection::Send(std::string text, const std::vector<handlers::FilePart>& files) {
+  size_t queued = 0;
+  for (const handlers::FilePart& part : files) {
+    Queue({text.substr(queued, part.at - queued)});
+    Queue({"", {part.records}});
+    queued = part.at;
   }
+  text.erase(0, queued);
+  Queue({std::move(text)});
+}
+
+void Connection::Queue(Output piece) {
+  const size_t bytes = piece.size();
+  if (bytes == 0) return;
+  unsent_bytes_ += bytes;
+  dispatch_->CountUnsent(static_cast<ptrdiff_t>(bytes));
+  if (piece.file.records != nullptr) {
+    ++unsent_files_;
+  } else if (!output_.empty() && output_.back().file.records == nullptr &&
+             output_.back().size() + bytes <= kPieceBytes) {
+    output_.back().text.append(piece.text);
+    return;
+  }
+  output_.push_back(std::move(piece));
 }
 
 std::vector<std::string_view> Connection::Unsent() const {
   std::vector<std::string_view> pieces;
   pieces.reserve(std::min(output_.size(), kPiecesMax));
-  for (size_t i = 0; i < std::min(output_.size(), kPiecesMax); ++i) pieces.emplace_back(output_[i]);
+  for (size_t i = 0; i < std::min(output_.size(), kPiecesMax); ++i) {
+    if (output_[i].file.records != nullptr) break;
+    pieces.emplace_back(output_[i].text);
+  }
   if (!pieces.empty()) pieces.front().remove_prefix(sent_of_first_);
   return pieces;
+}
+
+Connection::FileOutput Connection::UnsentFile() const {
+  if (output_.empty() || output_.front().file.records == nullptr) return {};
+  return {output_.front().file.records, output_.front().file.from + sent_of_first_};
+}
+
+void Connection::ReadFromFile(std::string bytes) {
+  output_.front().file.from += std::exchange(sent_of_first_, 0) + bytes.size();
+  if (output_.front().size() == 0) {
+    output_.erase(output_.begin());
+    --unsent_files_;
+  }
+  output_.insert(output_.begin(), Output{std::move(bytes)});
 }
 
 void Connection::Sent(size_t bytes) {
@@ -178,8 +211,10 @@ void Connection::Sent(size_t bytes) {
   dispatch_->CountUnsent(-static_cast<ptrdiff_t>(bytes));
   sent_of_first_ += bytes;
   size_t whole = 0;
-  for (; whole < output_.size() && sent_of_first_ >= output_[whole].size(); ++whole)
+  for (; whole < output_.size() && sent_of_first_ >= output_[whole].size(); ++whole) {
     sent_of_first_ -= output_[whole].size();
+    if (output_[whole].file.records != nullptr) --unsent_files_;
+  }
   output_.erase(output_.begin(), output_.begin() + static_cast<ptrdiff_t>(whole));
 }
 

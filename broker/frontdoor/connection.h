@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -79,8 +80,17 @@ class Connection {
   bool CanContinue();
 
   // ---- out ----
-  // What is to be sent next: pieces for one gathering write.
+  // What is to be sent next: pieces for one gathering write, up to the first records that are in a file.
   std::vector<std::string_view> Unsent() const;
+  // Or such records, from byte `from` on; null if they are not next.
+  struct FileOutput {
+    std::shared_ptr<const FileRecords> records;
+    size_t from = 0;
+  };
+  FileOutput UnsentFile() const;
+  // The first bytes of UnsentFile() were read, and are to be sent from memory.
+  void ReadFromFile(std::string bytes);
+  bool has_unsent_files() const { return unsent_files_ > 0; }
   void Sent(size_t bytes);
   size_t unsent_bytes() const { return unsent_bytes_; }
 
@@ -99,6 +109,13 @@ class Connection {
     std::string close_after = {};  // why the connection ends after the outcome; empty: it does not
   };
 
+  // Either of the two.
+  struct Output {
+    std::string text;
+    FileOutput file = {};
+    size_t size() const { return file.records == nullptr ? text.size() : file.records->bytes().size() - file.from; }
+  };
+
   void BeginRequests();
   void CheckSizeBeforeAuthentication();
   bool MayBegin(std::string_view frame) const;
@@ -107,7 +124,8 @@ class Connection {
   void Authenticate(uint64_t number, std::string_view frame);
   void MoveAnswers();
   void Throttle(absl::Duration time);
-  void Send(std::string frame);
+  void Send(std::string text, const std::vector<handlers::FilePart>& files);
+  void Queue(Output piece);
   void Finish(std::string why);
 
   const ConnectionLimits* const limits_;
@@ -126,7 +144,8 @@ class Connection {
   int16_t last_api_ = -1;        // of the one that began last; if several are pending, of all of them
   size_t unanswered_bytes_ = 0;
 
-  std::vector<std::string> output_;
+  std::vector<Output> output_;  // no piece is empty
+  size_t unsent_files_ = 0;
   size_t sent_of_first_ = 0;
   size_t unsent_bytes_ = 0;
 

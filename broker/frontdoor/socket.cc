@@ -8,18 +8,32 @@
 #include "coordinator/base/printable.h"
 
 namespace synod::broker::frontdoor {
+namespace {
+
+// Of a file, for one call: so much is checked to be in memory before each, and so much is read if it is not.
+constexpr size_t kFileBytesAtOnce = 1 << 20;
+
+handlers::Client TakingFiles(handlers::Client client, bool takes_files) {
+  client.takes_files = takes_files;
+  return client;
+}
+
+}  // namespace
 
 Socket::Socket(std::unique_ptr<net::ByteStream> stream, const Parts& parts, handlers::Client client,
                std::unique_ptr<SaslAuthenticator> sasl, absl::Duration login_deadline)
     : BufferedConnection(std::move(stream)),
       loop_(parts.loop),
+      disk_reads_(parts.dispatch->disk_reads()),
+      file_sender_(dynamic_cast<net::FileSender*>(&this->stream())),
       clock_(parts.clock),
       idle_max_(parts.idle_max),
       open_count_(parts.open_count),
       login_deadline_(login_deadline),
       active_at_(clock_->Monotonic()),
       sasl_(std::move(sasl)),
-      connection_(parts.limits, parts.dispatch, std::move(client), this, sasl_.get()) {
+      connection_(parts.limits, parts.dispatch, TakingFiles(std::move(client), file_sender_ != nullptr), this,
+                  sasl_.get()) {
   ++*open_count_;
 }
 
@@ -34,6 +48,15 @@ void Socket::OnInput(absl::Span<char> buffer, size_t bytes) {
   connection_.Received(buffer, bytes);
 }
 
+void Socket::BeforeWrite(absl::Duration) {
+  connection_.Continue();
+  if (!connection_.has_unsent_files()) return;
+  // Otherwise the few bytes around the records of each partition would be packets of their own.
+  corked_ = true;
+  file_sender_->SetCorked(true);
+  SendFiles();
+}
+
 size_t Socket::PendingOutput(absl::Span<std::string_view> pieces) {
   if (connection_.unsent_bytes() == 0) return 0;
   const std::vector<std::string_view> unsent = connection_.Unsent();
@@ -45,9 +68,58 @@ size_t Socket::PendingOutput(absl::Span<std::string_view> pieces) {
 void Socket::OnWritten(size_t bytes) {
   active_at_ = clock_->Monotonic();
   connection_.Sent(bytes);
+  SendFiles();
+}
+
+void Socket::SendFiles() {
+  while (open() && !file_waits_) {
+    Connection::FileOutput file = connection_.UnsentFile();
+    if (file.records == nullptr) return;
+    if (file.records->revoked()) return AbandonResponse("the log was truncated or closed");
+    const size_t size = std::min(file.records->bytes().size() - file.from, kFileBytesAtOnce);
+    if (!file.records->InMemory(file.from, size)) return ReadOnOtherThread(std::move(file), size);
+    const net::IoResult result =
+        file_sender_->SendFile(file.records->descriptor(), file.records->position() + file.from, size);
+    if (result.error) return Close();
+    if (result.bytes > 0) {
+      active_at_ = clock_->Monotonic();
+      connection_.Sent(result.bytes);
+    }
+    if (result.bytes == size) continue;
+    file_waits_ = true;
+    stream().WaitWritable([this, self = shared_from_this()] {
+      file_waits_ = false;
+      ScheduleFlush();
+    });
+  }
+}
+
+void Socket::ReadOnOtherThread(Connection::FileOutput file, size_t size) {
+  file_waits_ = true;
+  disk_reads_->Post([this, weak = weak_from_this(), loop = loop_, file = std::move(file), size] {
+    loop->Post([this, weak, records = file.records, bytes = file.records->Read(file.from, size)]() mutable {
+      if (const auto self = weak.lock()) OnRead(*records, std::move(bytes));
+    });
+  });
+}
+
+void Socket::OnRead(const FileRecords& records, std::optional<std::string> bytes) {
+  file_waits_ = false;
+  if (!open()) return;
+  if (records.revoked()) return AbandonResponse("the log was truncated or closed");
+  if (!bytes.has_value()) return AbandonResponse("the log cannot be read");
+  connection_.ReadFromFile(*std::move(bytes));
+  Wake();
+}
+
+// The size of the frame may have been sent already, so there is no other way to tell the client. It fetches again.
+void Socket::AbandonResponse(std::string_view why) {
+  SLOG_INFO_LIMITED("closed the connection from {} during a fetch response: {}", stream().PeerName(), why);
+  Close();
 }
 
 void Socket::AfterWrite() {
+  if (std::exchange(corked_, false)) file_sender_->SetCorked(false);
   if (connection_.unsent_bytes() > 0) return;
   if (connection_.finished()) return CloseGracefully();
   // A request may have waited for the client to read its answers.

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -12,11 +14,12 @@
 #include "broker/frontdoor/sasl_authenticator.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/net/buffered_connection.h"
+#include "coordinator/net/file_sender.h"
 
 namespace synod::broker::frontdoor {
 
 // Loop only. Closes itself once no byte has moved and no request was in progress for `idle_max`, or if the client has
-// not authenticated in time.
+// not authenticated in time. The base class writes what is in memory, and this one the records that are in files.
 class Socket final : public net::BufferedConnection, public ConnectionHost {
  public:
   struct Parts {
@@ -41,14 +44,24 @@ class Socket final : public net::BufferedConnection, public ConnectionHost {
   bool WantsInput() const override { return connection_.wants_input(); }
   absl::Span<char> InputBuffer(absl::Span<char> shared) override { return connection_.Room(shared); }
   void OnInput(absl::Span<char> buffer, size_t bytes) override;
-  void BeforeWrite(absl::Duration) override { connection_.Continue(); }
+  void BeforeWrite(absl::Duration) override;
   size_t PendingOutput(absl::Span<std::string_view> pieces) override;
   void OnWritten(size_t bytes) override;
   void AfterWrite() override;
   void OnDeadline(absl::Duration now) override;
   void OnClosed(std::error_code error) override;
 
+  // Sends until something else is next, or the socket or the disk must be waited for.
+  void SendFiles();
+  void ReadOnOtherThread(Connection::FileOutput file, size_t size);
+  void OnRead(const FileRecords& records, std::optional<std::string> bytes);
+  void AbandonResponse(std::string_view why);
+
   Executor* const loop_;
+  Executor* const disk_reads_;
+  net::FileSender* const file_sender_;  // null: the stream is none
+  bool file_waits_ = false;             // for the socket or the disk
+  bool corked_ = false;
   const Clock* const clock_;
   const absl::Duration idle_max_;
   size_t* const open_count_;

@@ -26,13 +26,21 @@ Exchange::~Exchange() {
   if (answer_ != nullptr) answer_({Outcome::Kind::kClose, "a request was abandoned without a response"});
 }
 
+void Exchange::Encode(const protocol::FetchResponse& response, std::string* frame) {
+  if (file_records_ == nullptr || file_records_->empty())
+    return protocol::AppendResponse(response, version_, correlation_id_, frame);
+  *frame = EncodeFetchFrame(response, version_, correlation_id_, *file_records_, &file_parts_);
+  file_records_->clear();
+}
+
 void Exchange::End(bool error, std::string frame, absl::Duration mute) {
   SYNOD_CHECK(answer_ != nullptr) << "a request was answered twice";
   figures_->errors += error ? 1 : 0;
   figures_->bytes_out += frame.size();
+  for (const FilePart& part : file_parts_) figures_->bytes_out += part.records->bytes().size();
   figures_->latency.Add(clock_->Monotonic() - begun_);
   Answer answer = std::exchange(answer_, nullptr);
-  if (!silent_) return answer({Outcome::Kind::kSend, std::move(frame), mute});
+  if (!silent_) return answer({Outcome::Kind::kSend, std::move(frame), mute, std::move(file_parts_)});
   if (!error) return answer({Outcome::Kind::kSilence, "", mute});
   answer({Outcome::Kind::kClose, "a Produce request with acks=0 failed"});
 }

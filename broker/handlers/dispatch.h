@@ -14,10 +14,12 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
 #include "broker/handlers/api_versions.h"
+#include "broker/handlers/fetch_frame.h"
 #include "broker/handlers/gate.h"
 #include "broker/handlers/handler.h"
 #include "broker/protocol/headers.h"
 #include "coordinator/base/clock.h"
+#include "coordinator/base/executor.h"
 #include "coordinator/base/latency_stats.h"
 
 namespace synod::audit {
@@ -37,6 +39,7 @@ struct Outcome {
   Kind kind = Kind::kClose;
   std::string text;
   absl::Duration mute = absl::ZeroDuration();  // the throttle time: no further request is read for this long
+  std::vector<FilePart> files = {};            // what `text` lacks of the frame
 };
 // Called once, on the loop, inside Dispatch::Handle or any time later.
 using Answer = absl::AnyInvocable<void(Outcome)>;
@@ -47,6 +50,7 @@ struct Client {
   std::string listener;       // the name of the listener
   std::string software = {};  // "name version" from its ApiVersions request; empty: it did not say
   std::string principal = access::kAnonymous;
+  bool takes_files = false;  // its connection can send Outcome::files
 };
 
 // What was asked of one API so far.
@@ -72,13 +76,20 @@ class Exchange {
   void Finish(const Response& response) {
     const bool error = response.HasError();
     std::string frame;
-    if (!silent_) protocol::AppendResponse(response, version_, correlation_id_, &frame);
+    if (!silent_) Encode(response, &frame);
     int32_t throttle_ms = 0;
     if constexpr (requires { response.throttle_time_ms; }) throttle_ms = response.throttle_time_ms;
     End(error, std::move(frame), absl::Milliseconds(throttle_ms));
   }
+  // See RequestInfo::file_records.
+  std::shared_ptr<FileRecordsList> AllowFileRecords() { return file_records_ = std::make_shared<FileRecordsList>(); }
 
  private:
+  template <typename Response>
+  void Encode(const Response& response, std::string* frame) {
+    protocol::AppendResponse(response, version_, correlation_id_, frame);
+  }
+  void Encode(const protocol::FetchResponse& response, std::string* frame);
   void End(bool error, std::string frame, absl::Duration mute);
 
   ApiFigures* const figures_;
@@ -88,6 +99,8 @@ class Exchange {
   const int32_t correlation_id_;
   const bool silent_;
   Answer answer_;
+  std::shared_ptr<FileRecordsList> file_records_;
+  std::vector<FilePart> file_parts_;
 };
 
 // Loop only.
@@ -126,6 +139,10 @@ class Dispatch {
   void SetProduceBacklog(absl::AnyInvocable<bool() const> backlogged) { produce_backlogged_ = std::move(backlogged); }
   bool produce_backlogged() const { return produce_backlogged_ != nullptr && produce_backlogged_(); }
 
+  // A thread that may wait for the disk. Without one no response is sent from files.
+  void SetDiskReads(Executor* thread) { disk_reads_ = thread; }
+  Executor* disk_reads() const { return disk_reads_; }
+
   // By the API's name.
   const std::map<std::string_view, ApiFigures>& figures() const { return figures_; }
 
@@ -145,6 +162,7 @@ class Dispatch {
   const Clock* const clock_;
   audit::Sink* const audit_;
   std::unique_ptr<Gate> gate_;
+  Executor* disk_reads_ = nullptr;
   size_t unsent_bytes_ = 0;
   absl::AnyInvocable<bool() const> produce_backlogged_;
   std::map<std::string_view, ApiFigures> figures_;
@@ -168,6 +186,8 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
         bool silent = false;
         if constexpr (std::is_same_v<Request, protocol::ProduceRequest>) silent = request->acks == 0;
         auto exchange = std::make_unique<Exchange>(figures, clock_, header, silent, std::move(answer));
+        const bool from_files =
+            std::is_same_v<Request, protocol::FetchRequest> && client.takes_files && disk_reads_ != nullptr;
         const RequestInfo info = {header.api_version,
                                   std::string(header.client_id),
                                   client.host,
@@ -175,7 +195,8 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
                                   unsent_bytes_ > kUnsentBytesMuch,
                                   client.software,
                                   client.principal,
-                                  header.body.size()};
+                                  header.body.size(),
+                                  from_files ? exchange->AllowFileRecords() : nullptr};
         Call<Request> call = {{Request::kKey, Request::kName, info},
                               *request,
                               [exchange = std::move(exchange)](const auto& response) { exchange->Finish(response); },

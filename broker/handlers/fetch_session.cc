@@ -314,8 +314,9 @@ void FetchSession::AnswerNow() {
   // Only now do the bytes stay where they are.
   for (size_t i = 0; i < pieces.size(); ++i) {
     const size_t end = i + 1 < pieces.size() ? pieces[i + 1].begin : records_->size();
-    response.responses[pieces[i].topic].partitions[pieces[i].partition].records =
-        std::string_view(*records_).substr(pieces[i].begin, end - pieces[i].begin);
+    auto& records = response.responses[pieces[i].topic].partitions[pieces[i].partition].records;
+    if (records.value_or("").empty())
+      records = std::string_view(*records_).substr(pieces[i].begin, end - pieces[i].begin);
   }
   std::exchange(respond_, nullptr)(response);
 }
@@ -328,8 +329,7 @@ bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found)
   const size_t allowance = throttled ? parts_.replicas->leader_throttle()->Allowance() : SIZE_MAX;
   if (readable > 0 && allowance > 0 && (*left > 0 || !*found)) {
     const size_t most = std::min({*left, allowance, static_cast<size_t>(std::max(entry->wish.partition_max_bytes, 0))});
-    absl::StatusOr<size_t> read =
-        entry->partition->log()->Read(entry->wish.fetch_offset, LimitOf(*entry), most, !*found, records_.get());
+    const absl::StatusOr<size_t> read = ReadRecords(*entry, most, !*found, answer);
     if (read.ok()) {
       bytes = *read;
     } else if (absl::IsUnavailable(read.status())) {
@@ -359,6 +359,19 @@ bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found)
     entry->told_start = answer->log_start_offset;
   }
   return entry->satisfied || news;
+}
+
+absl::StatusOr<size_t> FetchSession::ReadRecords(const Entry& entry, size_t max_bytes, bool at_least_one,
+                                                 Answer* answer) {
+  log::PartitionLog* const log = entry.partition->log();
+  const int64_t offset = entry.wish.fetch_offset;
+  if (info_.file_records != nullptr) {
+    if (auto in_place = log->ReadInPlace(offset, LimitOf(entry), max_bytes, at_least_one)) {
+      answer->records = info_.file_records->emplace_back(std::move(in_place))->bytes();
+      return answer->records->size();
+    }
+  }
+  return log->Read(offset, LimitOf(entry), max_bytes, at_least_one, records_.get());
 }
 
 void FetchSession::Describe(const Entry& entry, Answer* answer) const {

@@ -105,6 +105,8 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   void Load(log::PartitionLog* log);
   // Whether the entry belongs in the answer. `left`: bytes that there is room for; `found`: one partition had records.
   bool Fill(Entry* entry, Answer* answer, size_t* left, bool* found);
+  // Into records_, or, if they can stay in their file, into `answer`. As PartitionLog::Read.
+  absl::StatusOr<size_t> ReadRecords(const Entry& entry, size_t max_bytes, bool at_least_one, Answer* answer);
   void Describe(const Entry& entry, Answer* answer) const;
 
   const DataParts parts_;

@@ -4,10 +4,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "broker/access/principal.h"
+#include "broker/model/file_records.h"
 
 namespace synod::broker::handlers {
 
@@ -21,6 +23,9 @@ struct RequestInfo {
   std::string client_software = {};  // as Client::software
   std::string principal = access::kAnonymous;
   size_t request_bytes = 0;  // of the body
+  // For a Fetch on a connection that can send from files. Records of the response that are the bytes() of something in
+  // this list are not copied. The response empties it.
+  std::shared_ptr<FileRecordsList> file_records = nullptr;
 };
 
 // Answers a request. Called once, on the loop, inside the handler or any time later. The response is encoded before the

@@ -118,6 +118,7 @@ absl::Status DiskLog::CheckFollowerBatches(std::string_view batches) const {
 absl::Status DiskLog::AppendAsFollower(std::string_view batches, int64_t now_ms) {
   SYNOD_RETURN_IF_ERROR(CheckFollowerBatches(batches));
   SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
+  segments_.DropOldPages(syncer_.synced_offset());
   while (!batches.empty()) {
     // As many as the segment takes go in one write; a new segment begins with one.
     BatchHeader batch = BatchHeader::Decode(batches);

@@ -50,6 +50,10 @@ class DiskLog final : public PartitionLog {
                               std::string* out) override {
     return reader_.Read(offset, limit_offset, max_bytes, at_least_one, out);
   }
+  std::shared_ptr<const FileRecords> ReadInPlace(int64_t offset, int64_t limit_offset, size_t max_bytes,
+                                                 bool at_least_one) override {
+    return reader_.ReadInPlace(offset, limit_offset, max_bytes, at_least_one);
+  }
   size_t ReadableBytes(int64_t offset, int64_t limit_offset) const override {
     return reader_.ReadableBytes(offset, limit_offset);
   }

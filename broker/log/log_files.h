@@ -38,6 +38,11 @@ class LogFiles {
   DiskSpace* space() { return &space_; }
   const DiskSpace& space() const { return space_; }
   size_t max_open() const { return max_open_; }
+  Executor* worker() const { return worker_; }
+  // Records that wait to be sent from their file keep it open, so each holds one of these. Null: too many do.
+  std::shared_ptr<const void> TakeSendSlot() const {
+    return static_cast<size_t>(send_slots_.use_count()) <= max_open_ / 2 ? send_slots_ : nullptr;
+  }
   // How often descriptors ran out.
   uint64_t descriptor_shortages() const { return descriptor_shortages_; }
   // Measures the free space, and repeats removals that found no free descriptor. Call about once a second.
@@ -82,6 +87,7 @@ class LogFiles {
   DiskSpace space_;
   Executor* const worker_;
   const size_t max_open_;
+  const std::shared_ptr<const void> send_slots_ = std::make_shared<char>();
   uint64_t last_id_ = 0;
   uint64_t descriptor_shortages_ = 0;
   std::list<std::shared_ptr<Removal>> removals_;

@@ -1,25 +1,34 @@
 #include "broker/log/log_reader.h"
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
+#include "broker/log/segment_records.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/storage/files/posix_pages.h"
 
 namespace synod::broker::log {
+namespace {
 
-absl::StatusOr<uint64_t> LogReader::FindPosition(size_t i, int64_t offset) {
+// Batches that are smaller on average are copied: that is cheaper than a system call for each header.
+constexpr size_t kInPlaceBatchBytesMin = 4 << 10;
+
+}  // namespace
+
+absl::StatusOr<uint64_t> LogReader::FindPosition(size_t i, int64_t offset, MissingBytes* missing) {
   const Segment& segment = segments_[i];
   if (offset <= segment.base_offset) return uint64_t{0};
   const PositionCache::Place place = segments_.NearestPosition(i, offset);
   if (place.offset == offset) return place.position;
-  SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i, &missing_));
+  SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i, missing));
   const SegmentIndex::Entry entry = index.ForOffset(offset - segment.base_offset);
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
-  LoopRead reads(std::move(file), &missing_);
+  LoopRead reads(std::move(file), missing);
   BatchScanner scanner(&reads, std::max<uint64_t>(place.position, entry.position), segment.bytes,
                        BatchScanner::Depth::kHeaders);
   while (scanner.Next()) {
@@ -137,7 +146,7 @@ absl::Status LogReader::ReadSegments(int64_t offset, int64_t limit_offset, size_
   size_t got = 0;
   for (size_t i = segments_.Locate(offset); i < segments_.size(); ++i) {
     if (segments_[i].base_offset >= limit_offset || (got >= max_bytes && (got > 0 || !at_least_one))) break;
-    SYNOD_ASSIGN_OR_RETURN(const uint64_t position, FindPosition(i, offset));
+    SYNOD_ASSIGN_OR_RETURN(const uint64_t position, FindPosition(i, offset, &missing_));
     const Place place{i, position, offset};
     const size_t room = max_bytes - std::min(max_bytes, got);
     SYNOD_ASSIGN_OR_RETURN(const Run run, ReadSegment(place, limit_offset, room, at_least_one && got == 0, out));
@@ -151,6 +160,56 @@ absl::Status LogReader::ReadSegments(int64_t offset, int64_t limit_offset, size_
     if (!run.ends_segment) break;
   }
   return absl::OkStatus();
+}
+
+std::optional<LogReader::Run> LogReader::ValidateHeaders(const Place& place, storage::File* file, int64_t limit_offset,
+                                                         size_t max_bytes, bool at_least_one) const {
+  const uint64_t left = segments_[place.segment].bytes - place.position;
+  Run run;
+  run.next_offset = place.offset;
+  for (size_t batches = 0; run.next_offset < limit_offset && run.bytes < max_bytes; ++batches) {
+    if (batches * kInPlaceBatchBytesMin > run.bytes + kInPlaceBytesMin / 2) return std::nullopt;
+    std::array<char, kBatchHeaderBytes> header{};
+    const absl::StatusOr<size_t> got = file->ReadFromMemory(place.position + run.bytes, header.size(), header.data());
+    if (!got.ok() || *got != header.size()) return std::nullopt;
+    const BatchHeader batch = BatchHeader::Decode({header.data(), header.size()});
+    if (!segments_.IsPlausible(place.segment, batch) || !segments_.Follows(batch, run.next_offset, batches == 0) ||
+        batch.size_bytes() > left - run.bytes || !segments_.IsTrusted(place.segment, batch)) {
+      return std::nullopt;
+    }
+    const bool fits = run.bytes + batch.size_bytes() <= max_bytes || (at_least_one && batches == 0);
+    if (!fits || batch.last_offset() >= limit_offset) break;
+    run.bytes += batch.size_bytes();
+    run.next_offset = batch.next_offset();
+  }
+  return run;
+}
+
+std::shared_ptr<const FileRecords> LogReader::ReadInPlace(int64_t offset, int64_t limit_offset, size_t max_bytes,
+                                                          bool at_least_one) {
+  const LogState& state = segments_.state();
+  limit_offset = std::min(limit_offset, state.end_offset);
+  if (!can_send_pages_.value_or(true) || offset < state.start_offset || !state.damage.empty()) return nullptr;
+  if (std::min(max_bytes, ReadableBytes(offset, limit_offset)) < kInPlaceBytesMin) return nullptr;
+  const size_t i = segments_.Locate(offset);
+  std::shared_ptr<const void> slot = directory_.files()->TakeSendSlot();
+  if (i + 1 != segments_.size() || slot == nullptr) return nullptr;
+  absl::StatusOr<std::shared_ptr<storage::File>> file = segments_.Open(i);
+  if (!file.ok()) return nullptr;
+  if (!can_send_pages_.has_value()) can_send_pages_ = storage::CanSendPages(**file);
+  if (!*can_send_pages_) return nullptr;
+
+  MissingBytes not_loaded;  // Read will miss the same bytes
+  const absl::StatusOr<uint64_t> position = FindPosition(i, offset, &not_loaded);
+  if (!position.ok()) return nullptr;
+  const std::optional<Run> run =
+      ValidateHeaders({i, *position, offset}, file->get(), limit_offset, max_bytes, at_least_one);
+  if (!run.has_value() || run->bytes < kInPlaceBytesMin) return nullptr;
+  std::unique_ptr<storage::MappedBytes> mapped = storage::MappedBytes::Map(**file, *position, run->bytes);
+  if (mapped == nullptr || !mapped->InMemory(0, run->bytes)) return nullptr;
+  segments_.NoteReadPosition({segments_[i].base_offset, run->next_offset, *position + run->bytes});
+  return std::make_shared<SegmentRecords>(*std::move(file), *position, std::move(mapped), segments_.WatchContents(),
+                                          std::move(slot));
 }
 
 uint64_t LogReader::EstimatePosition(size_t i, int64_t offset) const {

@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +14,7 @@
 #include "broker/log/loop_reads.h"
 #include "broker/log/partition_directory.h"
 #include "broker/log/segment_list.h"
+#include "broker/model/file_records.h"
 
 namespace synod::broker::log {
 
@@ -25,6 +28,8 @@ class LogReader {
   // See PartitionLog.
   absl::StatusOr<size_t> Read(int64_t offset, int64_t limit_offset, size_t max_bytes, bool at_least_one,
                               std::string* out);
+  std::shared_ptr<const FileRecords> ReadInPlace(int64_t offset, int64_t limit_offset, size_t max_bytes,
+                                                 bool at_least_one);
   size_t ReadableBytes(int64_t offset, int64_t limit_offset) const;
 
  private:
@@ -43,10 +48,13 @@ class LogReader {
   };
 
   // The position of the batch that holds `offset`, or of the next one; the end of the segment if there is none.
-  absl::StatusOr<uint64_t> FindPosition(size_t i, int64_t offset);
+  absl::StatusOr<uint64_t> FindPosition(size_t i, int64_t offset, MissingBytes* missing);
   uint64_t EstimatePosition(size_t i, int64_t offset) const;
   // The valid batches at the start of `bytes`, which were read at `place`, that end before `limit_offset`.
   Run Validate(const Place& place, std::string_view bytes, int64_t limit_offset) const;
+  // The same for batches that need no checksum, of which it reads only the headers. nullopt: they are to be read whole.
+  std::optional<Run> ValidateHeaders(const Place& place, storage::File* file, int64_t limit_offset, size_t max_bytes,
+                                     bool at_least_one) const;
   // After an error `out` holds what was read before it.
   absl::Status ReadSegments(int64_t offset, int64_t limit_offset, size_t max_bytes, bool at_least_one,
                             std::string* out);
@@ -60,6 +68,7 @@ class LogReader {
   SegmentList& segments_;
   LogSyncer& syncer_;
   MissingBytes& missing_;
+  std::optional<bool> can_send_pages_;  // as its file system answered
 };
 
 }  // namespace synod::broker::log

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "broker/model/error_code.h"
+#include "broker/model/file_records.h"
 #include "broker/model/ids.h"
 #include "broker/model/topic_settings.h"
 #include "coordinator/storage/files/file.h"
@@ -122,6 +123,10 @@ class PartitionLog {
   // neither is fatal.
   virtual absl::StatusOr<size_t> Read(int64_t offset, int64_t limit_offset, size_t max_bytes, bool at_least_one,
                                       std::string* out) = 0;
+  // The batches that Read would give, left in their file. Null: use Read, because they are few or small, not in
+  // memory, need their checksums verified, or something is wrong with them.
+  virtual std::shared_ptr<const FileRecords> ReadInPlace(int64_t offset, int64_t limit_offset, size_t max_bytes,
+                                                         bool at_least_one) = 0;
   // How many bytes Read could give, without reading: exact to a batch or more (for min_bytes).
   virtual size_t ReadableBytes(int64_t offset, int64_t limit_offset) const = 0;
   // First record with a timestamp of at least `timestamp_ms` below `limit_offset`.

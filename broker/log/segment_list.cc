@@ -5,13 +5,18 @@
 #include <utility>
 
 #include "broker/log/recovery.h"
+#include "broker/log/segment_records.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/storage/files/posix_pages.h"
 
 namespace synod::broker::log {
 namespace {
+
+// A follower keeps at least this much of a partition in the page cache, and about twice as much at most.
+constexpr uint64_t kFollowerCachedBytes = 4 << 20;
 
 absl::StatusOr<std::string> ReadWholeFromMemory(const std::shared_ptr<storage::File>& file, MissingBytes* missing) {
   SYNOD_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
@@ -162,6 +167,7 @@ PositionCache::Place SegmentList::NearestPosition(size_t i, int64_t offset) cons
 void SegmentList::ClearPositions() {
   written_.Clear();
   read_.Clear();
+  drop_next_ = {};
 }
 
 // ---- checking batches that were read ----
@@ -177,17 +183,44 @@ bool SegmentList::Follows(const BatchHeader& batch, int64_t offset, bool first) 
   return first || batch.base_offset == offset;
 }
 
+// ---- the page cache ----
+
+void SegmentList::DropOldPages(int64_t synced_offset) {
+  LogFiles* const files = directory_->files();
+  if (empty() || files->worker() == nullptr) return;
+  const PositionCache::Place end{active().base_offset, state_.end_offset, active().bytes};
+  if (drop_next_.segment != end.segment) drop_next_ = end;
+  if (end.position - drop_next_.position < kFollowerCachedBytes || drop_next_.offset > synced_offset) return;
+  const PositionCache::Place until = std::exchange(drop_next_, end);
+  const std::shared_ptr<storage::File> file = files->Find(active().file_id);
+  if (file == nullptr || storage::DescriptorOf(*file) < 0) return;
+  trusted_from_ = std::max(trusted_from_, until.offset);
+  files->worker()->Post([weak = std::weak_ptr<storage::File>(file), position = until.position] {
+    if (const std::shared_ptr<storage::File> held = weak.lock()) storage::DropPages(*held, position);
+  });
+}
+
+std::weak_ptr<const void> SegmentList::WatchContents() {
+  if (contents_ == nullptr) contents_ = std::make_shared<char>();
+  return contents_;
+}
+
 // ---- removing data ----
 
 absl::Status SegmentList::Truncate(LogState next) {
   SYNOD_CHECK_LE(next.segments.size(), size());
+  contents_.reset();
   for (size_t i = size(); i > next.segments.size(); --i) directory_->DeleteSegment(state_.segments[i - 1]);
+  const bool may_be_in_sockets =
+      !next.segments.empty() && state_.segments[next.segments.size() - 1].bytes >= kInPlaceBytesMin;
   state_ = std::move(next);
   index_unloaded_ = active_sealed_ = false;
   trusted_from_ = std::min(trusted_from_, state_.end_offset);
   ClearPositions();
   if (empty()) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, directory_->Open(active()));
+  if (may_be_in_sockets)
+    SYNOD_RETURN_IF_ERROR(storage::DetachPage(file.get(), directory_->PathOf(active().LogName()), active().bytes));
   SYNOD_RETURN_IF_ERROR(file->Truncate(active().bytes));
   return file->Sync();
 }

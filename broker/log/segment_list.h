@@ -75,6 +75,13 @@ class SegmentList {
     return i + 1 == size() && batch.base_offset >= trusted_from_;
   }
 
+  // ---- the page cache ----
+  // For a follower, whose records nobody reads: frees the synced pages of the active segment but for the last few
+  // megabytes, which consumers ask for if it becomes the leader.
+  void DropOldPages(int64_t synced_offset);
+  // Expires before bytes that were written to a segment file can change.
+  std::weak_ptr<const void> WatchContents();
+
   // ---- removing data ----
   // Deletes the segments that `next` lacks, and truncates and syncs the last remaining one.
   absl::Status Truncate(LogState next);
@@ -113,6 +120,8 @@ class SegmentList {
   int64_t trusted_from_;
   PositionCache written_;
   PositionCache read_;
+  PositionCache::Place drop_next_;        // the pages before it are dropped next
+  std::shared_ptr<const void> contents_;  // null while nobody has watched
 };
 
 }  // namespace synod::broker::log

@@ -77,6 +77,13 @@ class FieldCursor {
 
  private:
   bool Unsigned(int max_bytes, uint64_t* value) {
+    // Nearly all take one or two bytes.
+    if (left() >= 2) {
+      const auto first = static_cast<uint8_t>(at_[0]);
+      const auto second = static_cast<uint8_t>(at_[1]);
+      if (first < 0x80) return *value = first, ++at_, true;
+      if (second < 0x80) return *value = (first & 0x7fu) | (uint64_t{second} << 7), at_ += 2, true;
+    }
     for (int i = 0; i < max_bytes && at_ != end_; ++i) {
       const auto byte = static_cast<uint8_t>(*at_++);
       *value |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
@@ -219,7 +226,7 @@ std::optional<std::vector<RecordHeader>> ReadRecordHeaders(std::string_view head
   return out;
 }
 
-bool RecordReader::Next(Record* record) {
+[[gnu::flatten]] bool RecordReader::Next(Record* record) {
   if (rest_.empty() || !ok()) return false;
   fault_ = TakeRecord(&rest_, record);
   return ok();

@@ -42,6 +42,7 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
         produce_.Handle(info, request, std::move(respond));
       });
   dispatch->SetProduceBacklog([this] { return produce_.backlogged(); });
+  dispatch->SetDiskReads(data_.disk_reads);
   dispatch->Serve<FetchRequest>(
       {4, 16}, {4, 12},
       [this, throttler](const RequestInfo& info, FetchRequest& request, Respond<FetchResponse> respond) {

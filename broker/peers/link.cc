@@ -1,6 +1,7 @@
 #include "broker/peers/link.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <utility>
 
@@ -13,6 +14,7 @@ namespace {
 
 constexpr size_t kFirstBufferBytes = 64 << 10;
 constexpr size_t kKeptBufferBytes = 2 << 20;  // one that grew beyond is given back when answers are small again
+constexpr int kSmallAnswersInARow = 16;       // a busy follower gets some between the large ones
 constexpr size_t kMaxAnswerBytes = 256 << 20;
 constexpr double kRenewAt = 0.8;  // of the lifetime of a SASL session
 
@@ -123,10 +125,10 @@ void Link::OnRead(net::IoResult result) {
   }
   if (in_used_ == whole) return OnAnswer(whole);
   if (whole > in_size_) {
-    std::unique_ptr<char[]> larger(new char[whole]);
+    in_size_ = std::bit_ceil(whole);  // pages that are never used cost nothing
+    std::unique_ptr<char[]> larger(new char[in_size_]);
     std::memcpy(larger.get(), in_.get(), in_used_);
     in_ = std::move(larger);
-    in_size_ = whole;
   }
   Read(whole);
 }
@@ -145,7 +147,8 @@ void Link::OnAnswer(size_t bytes) {
     return Fail(absl::DataLossError("the response cannot be decoded"));
   }
   if (!closed_ && !std::exchange(answered_, true)) observer_(absl::OkStatus());
-  if (in_size_ > kKeptBufferBytes && bytes <= kFirstBufferBytes) {
+  small_answers_ = bytes <= kFirstBufferBytes ? std::min(small_answers_ + 1, kSmallAnswersInARow) : 0;
+  if (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow) {
     in_.reset(new char[kFirstBufferBytes]);
     in_size_ = kFirstBufferBytes;
   }

@@ -95,7 +95,8 @@ class Link : public std::enable_shared_from_this<Link> {
   std::string_view unsent_;     // of `out_` or `login_frame_`, for the stream
   std::unique_ptr<char[]> in_;  // as large as the largest answer so far
   size_t in_size_ = 0;
-  size_t in_used_ = 0;  // by the current answer
+  size_t in_used_ = 0;     // by the current answer
+  int small_answers_ = 0;  // in a row
 };
 
 }  // namespace synod::broker::peers

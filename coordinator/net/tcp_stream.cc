@@ -1,15 +1,20 @@
 #include "coordinator/net/tcp_stream.h"
 
+#include <netinet/tcp.h>
+#include <sys/sendfile.h>
+
 #include <algorithm>
 #include <array>
 #include <asio/connect.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/write.hpp>
+#include <cerrno>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/net/file_sender.h"
 
 namespace synod::net {
 namespace {
@@ -23,7 +28,7 @@ IoResult ToIoResult(size_t bytes, const asio::error_code& error) {
 // Asio's default completion condition splits a write into system calls of 64 KiB.
 size_t UnlimitedWriteSize(const asio::error_code& error, size_t) { return error ? 0 : SIZE_MAX / 2; }
 
-class TcpStream final : public ByteStream {
+class TcpStream final : public ByteStream, public FileSender {
  public:
   TcpStream(tcp::socket socket, tcp::endpoint peer) : socket_(std::move(socket)), peer_(std::move(peer)) {}
 
@@ -69,6 +74,20 @@ class TcpStream final : public ByteStream {
       std::transform(pieces.begin(), pieces.end(), buffers.begin(), ToBuffer);
       asio::async_write(socket_, buffers, UnlimitedWriteSize, std::move(handler));
     }
+  }
+
+  IoResult SendFile(int descriptor, uint64_t position, size_t size) override {
+    auto offset = static_cast<off_t>(position);
+    const ssize_t sent = sendfile(socket_.native_handle(), descriptor, &offset, size);
+    if (sent > 0) return {static_cast<size_t>(sent), {}};
+    if (sent == 0) return {0, std::make_error_code(std::errc::io_error)};  // the file is too short
+    if (errno == EAGAIN || errno == EINTR) return {};
+    return {0, std::error_code(errno, std::system_category())};
+  }
+
+  void SetCorked(bool corked) override {
+    const int value = corked ? 1 : 0;
+    (void)setsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_CORK, &value, sizeof value);
   }
 
   void ShutdownWrite() override {

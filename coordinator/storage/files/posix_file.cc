@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/storage/files/posix_pages.h"
 
 namespace synod::storage {
 namespace {
@@ -154,6 +155,8 @@ class PosixFile : public File {
 
   void DropCache() override { (void)posix_fadvise(fd_, 0, 0, POSIX_FADV_DONTNEED); }
 
+  int descriptor() const { return fd_; }
+
  private:
   const int fd_;
   const std::string path_;
@@ -169,6 +172,11 @@ class PosixLock : public FileLock {
 };
 
 }  // namespace
+
+int DescriptorOf(const File& file) {
+  const auto* const posix = dynamic_cast<const PosixFile*>(&file);
+  return posix == nullptr ? -1 : posix->descriptor();
+}
 
 absl::StatusOr<std::unique_ptr<File>> PosixFileSystem::Open(const std::string& path, OpenMode mode) {
   int flags = O_CLOEXEC;

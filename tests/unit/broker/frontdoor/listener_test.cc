@@ -3,11 +3,15 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include <asio/buffer.hpp>
 #include <asio/ip/tcp.hpp>
+#include <csignal>
 
 #include "broker/protocol/headers.h"
+#include "tests/support/test_executor.h"
 
 namespace synod::broker::frontdoor {
 namespace {
@@ -152,6 +156,122 @@ TEST_F(ListenerTest, LargeRequestsAndAnswersArriveWhole) {
   const absl::StatusOr<FetchResponse> response = protocol::DecodeResponse<FetchResponse>(frame, 12);
   ASSERT_TRUE(response.ok()) << response.status();
   EXPECT_TRUE(*response->responses[0].partitions[0].records == sent);
+}
+
+// In a file in memory, of which the test says what is on the disk.
+struct TestFileRecords final : FileRecords {
+  static constexpr size_t kPosition = 77;
+  explicit TestFileRecords(size_t size) : contents(size, '\0'), stand_in(size, '?') {
+    for (size_t i = 0; i < size; ++i) contents[i] = static_cast<char>(i % 251);
+    EXPECT_EQ(pwrite(fd, contents.data(), size, kPosition), static_cast<ssize_t>(size));
+  }
+  ~TestFileRecords() override { close(fd); }
+  std::string_view bytes() const override { return stand_in; }
+  int descriptor() const override { return fd; }
+  uint64_t position() const override { return kPosition; }
+  bool revoked() const override { return truncated; }
+  bool InMemory(size_t from, size_t size) const override { return evicted < from || evicted >= from + size; }
+  std::optional<std::string> Read(size_t from, size_t size) const override {
+    ++reads;
+    return unreadable ? std::nullopt : std::optional(contents.substr(from, size));
+  }
+
+  const int fd = memfd_create("records", 0);
+  std::string contents;
+  const std::string stand_in;
+  size_t evicted = SIZE_MAX;  // a byte that is not in memory
+  bool truncated = false;
+  bool unreadable = false;
+  mutable int reads = 0;
+};
+
+class FileResponseTest : public ListenerTest {
+ protected:
+  FileResponseTest() {
+    (void)std::signal(SIGPIPE, SIG_IGN);
+    dispatch_.SetDiskReads(&disk_);
+    dispatch_.Serve<FetchRequest>({4, 16},
+                                  [this](const RequestInfo& info, const FetchRequest&, Respond<FetchResponse> respond) {
+                                    *info.file_records = {small_, large_};
+                                    respond(Response(large_->bytes(), small_->bytes()));
+                                  });
+    ServeHeartbeats();
+    Start();
+  }
+  static FetchResponse Response(std::string_view large, std::string_view small) {
+    FetchResponse response;
+    response.responses.resize(2);
+    response.responses[0].partitions.resize(3);
+    response.responses[0].partitions[0].records = large;
+    response.responses[0].partitions[2].records = "from memory";
+    response.responses[1].partitions.resize(1);
+    response.responses[1].partitions[0].records = small;
+    return response;
+  }
+  std::string Expected(int16_t version) const {
+    std::string frame;
+    protocol::AppendResponse(Response(large_->contents, small_->contents), version, 1, &frame);
+    return frame.substr(protocol::kFrameSizeBytes);
+  }
+  // Leaves the response waiting for the disk.
+  void FetchEvicted(Client* client) {
+    small_->evicted = 0;
+    large_->evicted = 0;
+    client->Ask(FetchRequest{}, 12);
+    for (int turns = 0; disk_.Idle() && turns < kTurnsMax; ++turns) loop_.RunOneTurn(absl::Milliseconds(1));
+    ASSERT_FALSE(disk_.Idle());
+  }
+  void RunDisk() {
+    disk_.RunUntil([this] { return disk_.Idle(); });
+  }
+
+  sim::TestExecutor disk_;
+  const std::shared_ptr<TestFileRecords> large_ = std::make_shared<TestFileRecords>(12 << 20);  // fills the socket
+  const std::shared_ptr<TestFileRecords> small_ = std::make_shared<TestFileRecords>(100);
+};
+
+TEST_F(FileResponseTest, RecordsInFilesArriveInTheirPlace) {
+  Client client(&loop_, listeners_->port("PLAINTEXT"));
+  for (const int16_t version : std::vector<int16_t>{4, 15}) {
+    client.Ask(FetchRequest{}, version);
+    client.Ask(HeartbeatRequest{}, 4);
+    EXPECT_TRUE(client.Receive() == Expected(version));
+    EXPECT_FALSE(client.Closed());
+  }
+  EXPECT_EQ(large_.use_count(), 1);
+  EXPECT_GT(dispatch_.figures().at("Fetch").bytes_out, 2 * large_->contents.size());
+}
+
+TEST_F(FileResponseTest, EvictedRecordsAreReadOnTheOtherThread) {
+  dispatch_.SetDiskReads(&loop_);
+  large_->evicted = 5'000'000;
+  small_->evicted = 0;
+  Client client(&loop_, listeners_->port("PLAINTEXT"));
+  client.Ask(FetchRequest{}, 12);
+  EXPECT_TRUE(client.Receive() == Expected(12));
+  EXPECT_EQ(large_->reads, 1);
+  EXPECT_EQ(small_->reads, 1);
+}
+
+TEST_F(FileResponseTest, AHangingReadDelaysNobodyElseAndAFailedOneEndsTheConnection) {
+  Client client(&loop_, listeners_->port("PLAINTEXT")), other(&loop_, listeners_->port("PLAINTEXT"));
+  FetchEvicted(&client);
+  other.Ask(HeartbeatRequest{}, 4);
+  EXPECT_FALSE(other.Closed());
+  large_->unreadable = true;
+  RunDisk();
+  EXPECT_TRUE(client.Closed());
+}
+
+TEST_F(FileResponseTest, TruncationEndsTheConnection) {
+  Client reading(&loop_, listeners_->port("PLAINTEXT")), sending(&loop_, listeners_->port("PLAINTEXT"));
+  FetchEvicted(&reading);
+  large_->evicted = SIZE_MAX;
+  sending.Ask(FetchRequest{}, 12);
+  large_->truncated = true;
+  RunDisk();
+  EXPECT_TRUE(reading.Closed());
+  EXPECT_TRUE(sending.Closed());
 }
 
 TEST_F(ListenerTest, WhatIsNoRequestClosesTheConnection) {
