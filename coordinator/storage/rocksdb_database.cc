@@ -2,9 +2,12 @@
 
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/metadata.h>
+#include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 
 #include <cerrno>
+#include <limits>
 #include <mutex>
 #include <system_error>
 
@@ -13,12 +16,20 @@
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/storage/compaction_policy.h"
 #include "coordinator/storage/key_format.h"
 
 namespace synod::storage {
 namespace {
 
 constexpr uint64_t kFileBytes = 64 << 20;
+
+// A sync of the log waits for whatever is queued on the same disk, and a leader whose sync takes an election timeout
+// hands over (L8). So table files are written back, and deleted, in small steps. Where the file system discards freed
+// blocks at once, a deletion occupies the disk as a write does.
+constexpr uint64_t kWritebackStepBytes = 1 << 20;
+constexpr uint64_t kDeleteStepBytes = 4 << 20;
+constexpr int64_t kDeleteBytesPerSecond = 256 << 20;
 
 // RocksDB keeps errno only as text, and wraps some I/O errors in a Corruption.
 bool Mentions(const rocksdb::Status& status, absl::string_view text) {
@@ -70,6 +81,22 @@ class BackgroundErrors final : public rocksdb::EventListener {
   Error first_;
 };
 
+// The size of the current table files, as of the last ingest or compaction. Any thread.
+class TableBytes final : public rocksdb::EventListener {
+ public:
+  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override { Update(db); }
+  void Update(rocksdb::DB* db) {
+    const std::lock_guard lock(update_mutex_);
+    uint64_t bytes = 0;
+    if (db->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &bytes)) bytes_ = bytes;
+  }
+  uint64_t get() const { return bytes_; }
+
+ private:
+  std::mutex update_mutex_;
+  std::atomic<uint64_t> bytes_ = 0;
+};
+
 absl::Status FromRocks(const rocksdb::Status& status, std::string_view what) {
   if (status.ok()) return absl::OkStatus();
   std::string message = absl::StrCat(Sv(what), ": ", status.ToString());
@@ -89,7 +116,8 @@ DatabaseOptions::DatabaseOptions(rocksdb::Env* env, const DatabaseBudget& budget
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(budget.block_cache_bytes);
   table.block_size = 16 << 10;
-  table.checksum = rocksdb::kCRC32c;
+  // Distributions build RocksDB without the CRC instruction, and its table-driven CRC-32C was a third of a scan.
+  table.checksum = rocksdb::kXXH3;
   table.format_version = 5;
   // Index blocks live within the cache's budget too; there are no filters, because nothing but the meta is looked up by
   // key.
@@ -109,6 +137,9 @@ DatabaseOptions::DatabaseOptions(rocksdb::Env* env, const DatabaseBudget& budget
   o.max_subcompactions = 1;
   o.rate_limiter.reset(rocksdb::NewGenericRateLimiter(budget.compaction_bytes_per_second));
   o.level_compaction_dynamic_level_bytes = true;
+  o.disable_auto_compactions = true;  // until AdjustCompaction
+  o.bytes_per_sync = kWritebackStepBytes;
+  o.strict_bytes_per_sync = true;
   o.max_open_files = 256;
   o.skip_stats_update_on_db_open = true;
   o.stats_dump_period_sec = 0;
@@ -136,6 +167,11 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const DatabaseOptions& 
   std::shared_ptr<Database> database(new Database(options.env(), path));
   database->errors_ = std::make_shared<BackgroundErrors>();
   o.listeners.push_back(database->errors_);
+  database->table_bytes_ = std::make_shared<TableBytes>();
+  o.listeners.push_back(database->table_bytes_);
+  o.sst_file_manager.reset(rocksdb::NewSstFileManager(
+      o.env, /*info_log=*/nullptr, /*trash_dir=*/"", kDeleteBytesPerSecond, /*delete_existing_trash=*/false,
+      /*status=*/nullptr, /*max_trash_db_ratio=*/std::numeric_limits<float>::max(), kDeleteStepBytes));
   rocksdb::DB* db = nullptr;
   rocksdb::Status status = rocksdb::DB::Open(o, path, &db);
   if (!status.ok()) {
@@ -143,6 +179,7 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const DatabaseOptions& 
     return create ? FromRocks(status, what) : FromRocksRead(status, what);
   }
   database->db_.reset(db);
+  database->table_bytes_->Update(db);
   return database;
 }
 
@@ -165,12 +202,28 @@ absl::Status Database::Ingest(const std::vector<std::string>& files) {
     options.move_files = false;
     status = db_->IngestExternalFile(files, options);
   }
+  table_bytes_->Update(db_.get());
   absl::Status error = FromRocks(status, "snapshot ingest");
   const BackgroundErrors::Error background = errors_->first();
   if (error.ok() || absl::IsAborted(error) || background.status.ok()) return error;
   // A database that a compaction has stopped refuses the files. Any other background error is a failed manifest write.
   if (background.in_compaction) return absl::AbortedError(error.message());
   return absl::UnavailableError(error.message());
+}
+
+absl::Status Database::AdjustCompaction(uint64_t live_bytes) {
+  rocksdb::ColumnFamilyMetaData tables;
+  db_->GetColumnFamilyMetaData(&tables);
+  DatabaseUsage usage{.table_bytes = tables.size,
+                      .level0_files = tables.levels.front().files.size(),
+                      .level0_bytes = tables.levels.front().size,
+                      .live_bytes = live_bytes};
+  if (!env_->GetFreeSpace(path_, &usage.free_bytes).ok()) usage.free_bytes = 0;
+  if (ShouldCompact(usage, compacting_) == compacting_) return absl::OkStatus();
+  // The option takes effect even if the call fails, which it does when it cannot append to the manifest.
+  compacting_ = !compacting_;
+  return FromRocks(db_->SetOptions({{"disable_auto_compactions", compacting_ ? "false" : "true"}}),
+                   "snapshot compaction");
 }
 
 absl::Status Database::background_error() const { return errors_->first().status; }
@@ -185,11 +238,7 @@ absl::StatusOr<std::string> Database::Get(std::string_view key) {
   return value;
 }
 
-uint64_t Database::bytes_on_disk() {
-  uint64_t bytes = 0;
-  db_->GetIntProperty(rocksdb::DB::Properties::kTotalSstFilesSize, &bytes);
-  return bytes;
-}
+uint64_t Database::bytes_on_disk() const { return table_bytes_->get(); }
 
 SortedFiles::SortedFiles(const DatabaseOptions& options, std::string directory, uint64_t batch)
     : options_(options), directory_(std::move(directory)), batch_(batch) {}
@@ -202,7 +251,10 @@ SortedFiles::~SortedFiles() {
 absl::Status SortedFiles::Prepare() {
   if (writer_ != nullptr && writer_->FileSize() < kFileBytes) return absl::OkStatus();
   if (writer_ != nullptr) SYNOD_RETURN_IF_ERROR(Finish());
-  writer_ = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions(), options_.options());
+  rocksdb::EnvOptions file_options;
+  file_options.bytes_per_sync = kWritebackStepBytes;
+  file_options.strict_bytes_per_sync = true;
+  writer_ = std::make_unique<rocksdb::SstFileWriter>(file_options, options_.options());
   std::string path = directory_ + "/" + IngestName(batch_, files_.size());
   files_.push_back(path);
   return FromRocks(writer_->Open(path), "snapshot file");

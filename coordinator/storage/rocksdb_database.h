@@ -48,6 +48,7 @@ class DatabaseOptions {
 void RemoveDatabase(rocksdb::Env* env, const std::string& path);
 
 class BackgroundErrors;
+class TableBytes;
 
 // Thread-safe once open. Shared by the store and by readers that pin it; the last owner closes it, and removes its
 // folder if it is obsolete by then.
@@ -62,6 +63,9 @@ class Database {
   // Takes in files built by SortedFiles, all or nothing, durably. Without hard links they are copied.
   // After Aborted or ResourceExhausted the database is unchanged; after any other error its content is unknown.
   absl::Status Ingest(const std::vector<std::string>& files);
+  // Switches compaction on or off as ShouldCompact says; it is off after Open. Errors as for Ingest. One call at a
+  // time.
+  absl::Status AdjustCompaction(uint64_t live_bytes);
   // NotFound if there is no such key; DataLoss if it can't be read.
   absl::StatusOr<std::string> Get(std::string_view key);
   // OK, or the error after which RocksDB refuses writes until the database is opened again. DataLoss: it found damage.
@@ -69,7 +73,8 @@ class Database {
   // Another database has taken this one's place: its folder goes when the last owner does.
   void MarkObsolete() { obsolete_ = true; }
   rocksdb::DB* db() { return db_.get(); }
-  uint64_t bytes_on_disk();
+  // Takes no lock: RocksDB holds its mutex over disk reads during an ingest, and the loop calls this.
+  uint64_t bytes_on_disk() const;
 
  private:
   Database(rocksdb::Env* env, std::string path) : env_(env), path_(std::move(path)) {}
@@ -77,7 +82,9 @@ class Database {
   rocksdb::Env* const env_;
   const std::string path_;
   std::shared_ptr<BackgroundErrors> errors_;
+  std::shared_ptr<TableBytes> table_bytes_;
   std::unique_ptr<rocksdb::DB> db_;
+  bool compacting_ = false;
   std::atomic<bool> obsolete_ = false;
 };
 

@@ -21,6 +21,32 @@ namespace {
 // The errors after which the caller of a write may try again.
 bool MayPass(const absl::Status& status) { return absl::IsResourceExhausted(status) || absl::IsAborted(status); }
 
+// Adds the changes in key order. A record changed twice in one cut keeps its last change.
+absl::Status AddSorted(const std::vector<SnapshotRecord>& changes, SortedFiles* files) {
+  struct Change {
+    std::string_view key;
+    const std::optional<std::string>* value;
+  };
+  // The keys are copied into one buffer, because sorting them where they are misses the cache at most comparisons.
+  size_t key_bytes = 0;
+  for (const SnapshotRecord& record : changes) key_bytes += 1 + record.key.size();
+  std::string keys(key_bytes, kRecordPrefix);
+  std::vector<Change> sorted;
+  sorted.reserve(changes.size());
+  char* next = keys.data();
+  for (const SnapshotRecord& record : changes) {
+    sorted.push_back({{next, 1 + record.key.size()}, &record.value});
+    next = std::copy(record.key.begin(), record.key.end(), next + 1);
+  }
+  std::stable_sort(sorted.begin(), sorted.end(), [](const Change& a, const Change& b) { return a.key < b.key; });
+  for (size_t i = 0; i < sorted.size(); ++i) {
+    const auto& [key, value] = sorted[i];
+    if (i + 1 < sorted.size() && sorted[i + 1].key == key) continue;
+    SYNOD_RETURN_IF_ERROR(value->has_value() ? files->Put(key, **value) : files->Delete(key));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 RocksDbSnapshotStore::RocksDbSnapshotStore(SnapshotStoreOptions options, Executor* loop)
@@ -224,10 +250,11 @@ absl::Status RocksDbSnapshotStore::Load(interfaces::RecordSink* sink) {
 
 void RocksDbSnapshotStore::Write(std::vector<SnapshotRecord> changes, SnapshotMeta meta,
                                  absl::AnyInvocable<void(absl::Status)> done) {
+  const uint64_t live_bytes = live_bytes_estimate_ ? live_bytes_estimate_() : 0;
   {
     std::lock_guard lock(mutex_);
     SYNOD_CHECK(!job_) << "one write at a time";
-    job_ = Job{std::move(changes), std::move(meta), current_.database, std::move(done)};
+    job_ = Job{std::move(changes), std::move(meta), current_.database, live_bytes, std::move(done)};
   }
   wake_.notify_all();
 }
@@ -241,6 +268,7 @@ void RocksDbSnapshotStore::RunWrites() {
     job_.reset();
     lock.unlock();
     absl::Status status = WriteOne(&job);
+    job.changes = std::vector<SnapshotRecord>();  // not while mutex_ is held: the loop would wait for it
     // Nothing of the store: by the time this runs it may be gone.
     loop_->Post([done = std::move(job.done), status = std::move(status)]() mutable { done(std::move(status)); });
     lock.lock();
@@ -290,19 +318,13 @@ absl::Status RocksDbSnapshotStore::WriteOne(Job* job) {
     current = current_;
     batch = next_batch_++;
   }
-  // A record changed twice in one cut keeps its last change.
-  std::stable_sort(job->changes.begin(), job->changes.end(),
-                   [](const SnapshotRecord& a, const SnapshotRecord& b) { return a.key < b.key; });
   bool ingested = false;
   auto write = [&]() -> absl::Status {
+    // First, because on a full disk only a compaction may make room for this write.
+    SYNOD_RETURN_IF_ERROR(database->AdjustCompaction(job->live_bytes));
     SortedFiles files(*database_options_, options_.directory, batch);
     SYNOD_RETURN_IF_ERROR(files.Put(kMetaKey, EncodeMetaRecord(current.identity.storage, job->meta)));
-    for (size_t i = 0; i < job->changes.size(); ++i) {
-      const SnapshotRecord& record = job->changes[i];
-      if (i + 1 < job->changes.size() && job->changes[i + 1].key == record.key) continue;
-      std::string key = RecordKey(record.key);
-      SYNOD_RETURN_IF_ERROR(record.value ? files.Put(key, *record.value) : files.Delete(key));
-    }
+    SYNOD_RETURN_IF_ERROR(AddSorted(job->changes, &files));
     SYNOD_RETURN_IF_ERROR(files.Finish());
     SYNOD_RETURN_IF_ERROR(database->Ingest(files.files()));
     ingested = true;

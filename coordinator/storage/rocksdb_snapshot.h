@@ -8,11 +8,13 @@
 #pragma once
 
 #include <condition_variable>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -65,6 +67,9 @@ class RocksDbSnapshotStore : public interfaces::SnapshotStore {
       const interfaces::SnapshotMeta& meta) override;
   uint64_t bytes_on_disk() const override;
 
+  // `estimate` returns about how many bytes the records of the current state take; Write calls it. Without one, all
+  // that is stored counts as obsolete, and the database is compacted early.
+  void SetLiveBytesEstimate(std::function<uint64_t()> estimate) { live_bytes_estimate_ = std::move(estimate); }
   // OK, or what makes the store unusable until a snapshot is installed.
   absl::Status damage() const;
   // The server has joined an ensemble. Durable on return; an error is fatal (D12).
@@ -76,6 +81,7 @@ class RocksDbSnapshotStore : public interfaces::SnapshotStore {
     std::vector<interfaces::SnapshotRecord> changes;
     interfaces::SnapshotMeta meta;
     uint64_t database = 0;  // the live one when Write was called
+    uint64_t live_bytes = 0;
     absl::AnyInvocable<void(absl::Status)> done;
   };
 
@@ -108,6 +114,7 @@ class RocksDbSnapshotStore : public interfaces::SnapshotStore {
   const SnapshotStoreOptions options_;
   const std::unique_ptr<DatabaseOptions> database_options_;
   Executor* const loop_;
+  std::function<uint64_t()> live_bytes_estimate_;
 
   // Held over a whole durable step: at most one write, switch or replacement of CURRENT at a time.
   std::mutex step_mutex_;

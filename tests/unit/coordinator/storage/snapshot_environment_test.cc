@@ -1,6 +1,7 @@
 // D14 for the snapshot store: errors of the environment are not damage, and those that pass are not fatal.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cerrno>
 #include <functional>
@@ -184,6 +185,37 @@ TEST(SnapshotEnvironment, ADatabaseThatAFailedCompactionStoppedIsReopened) {  //
   }));
   ASSERT_EQ(status, absl::OkStatus());
   EXPECT_EQ(s.AfterRestart(), (RecordMap{{"a", std::to_string(index)}}));
+}
+
+class LargeDisk final : public FaultFileSystem {
+ public:
+  rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, uint64_t* bytes,
+                                 rocksdb::IODebugContext*) override {
+    *bytes = uint64_t{1} << 40;
+    return rocksdb::IOStatus::OK();
+  }
+};
+
+TEST(SnapshotEnvironment, OnALargeDiskFilesAreMergedOnlyWhenThereAreTooMany) {
+  const auto disk = std::make_shared<LargeDisk>();
+  ASSERT_TRUE(disk->CreateDir("/data", rocksdb::IOOptions(), nullptr).ok());
+  RocksDbSnapshotHarness h(disk);
+  ASSERT_TRUE(h.Open().ok());
+  const auto tables = [&] {
+    return std::ranges::count_if(disk->Files(), [](const std::string& file) { return file.find(".sst") != file.npos; });
+  };
+  RecordMap expected;
+  for (uint64_t index = 1; index <= 66; ++index) {
+    ASSERT_EQ(static_cast<uint64_t>(tables()), index - 1);
+    const std::string key = std::to_string(index % 7);
+    expected[key] = std::to_string(index);
+    ASSERT_TRUE(h.Write({{key, expected[key]}}, index).ok());
+  }
+  EXPECT_TRUE(synod::testing::Eventually([&] { return tables() <= 2; }));
+  EXPECT_LT(h.store().bytes_on_disk(), 10'000u);
+  h.Close();
+  ASSERT_TRUE(h.Open().ok());
+  EXPECT_EQ(*h.Load(), expected);
 }
 
 }  // namespace
