@@ -30,7 +30,9 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
       proposer_({self(), config.seeds, config.entry_bytes_max, config.queue_bytes_max, config.forward_credit_bytes},
                 {deps_.clock, deps_.log, deps_.state_machine, deps_.transport, &peers_, deps_.make_raise_version,
                  &batch_delay_}),
-      scheduler_({config.snapshot_every_bytes, config.snapshot_every_records, config.snapshot_slice},
+      scheduler_({{config.snapshot_every_bytes, config.snapshot_every_records, config.snapshot_bytes_may_grow,
+                   config.snapshot_records_may_grow},
+                  config.snapshot_slice},
                  {deps_.loop, deps_.clock, deps_.state_machine, deps_.snapshots, deps_.release_reserve,
                   [this](const interfaces::SnapshotMeta& meta) {
                     OnSnapshotDurable();
@@ -276,6 +278,7 @@ void Node::Apply(const consensus::Entry& entry) {
     // L6: what cannot be read is never skipped.
     absl::Status status = batch.ok() ? deps_.state_machine->Apply(entry.index, entry.term, *batch) : batch.status();
     if (!status.ok()) return Fatal(std::move(status));
+    scheduler_.CountCommands(batch->commands.size());
   } else {
     deps_.state_machine->Skip(entry.index, entry.term);
   }

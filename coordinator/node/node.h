@@ -49,6 +49,8 @@ struct NodeConfig {
   uint64_t forward_credit_bytes = 4 << 20;  // forwarded and not yet logged, per follower (L11)
   uint64_t snapshot_every_bytes = 32 << 20;  // of log since the last snapshot
   uint64_t snapshot_every_records = 100000;  // changed records since the last snapshot
+  bool snapshot_bytes_may_grow = false;      // see SnapshotInterval
+  bool snapshot_records_may_grow = false;
   // Of the loop's time: keeps a turn of it well under 5 ms (D7).
   absl::Duration snapshot_slice = absl::Milliseconds(1);
   uint64_t digest_every = 4096;     // entries between compared digests (D13)
@@ -163,6 +165,8 @@ class Node final : public interfaces::TransportListener {
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done);
   // The disk reserve is reached, or free again (L11). Writes that grow are refused while a majority lacks room.
   void SetDiskLow(bool low);
+  // Snapshot intervals grow only while there is plenty of free space.
+  void SetDiskFree(uint64_t bytes) { scheduler_.SetDiskFree(bytes); }
   // A snapshot waits for room on the disk: whoever takes it now, for a reserve too, delays it.
   bool SnapshotLacksRoom() const { return scheduler_.lacks_room(); }
 

@@ -33,12 +33,21 @@ std::set<ServerId> SnapshotScheduler::TakeWaitingPeers() { return std::exchange(
 bool SnapshotScheduler::IsDue() const {
   if (running() || deps_.state_machine->applied_index() <= durable_index_) return false;
   if (deps_.clock->Monotonic() < not_before_) return false;
-  return durable_index_ < required_index_ || bytes_since_snapshot_ >= options_.every_bytes ||
-         deps_.state_machine->changed_records() >= options_.every_records;
+  if (retry_ || durable_index_ < required_index_) return true;
+  return options_.interval.IsOver({.log_bytes = bytes_since_snapshot_,
+                                   .commands = commands_since_snapshot_,
+                                   .changed_records = deps_.state_machine->changed_records(),
+                                   .state_bytes = deps_.state_machine->memory_bytes(),
+                                   .disk_free_bytes = disk_free_bytes_});
+}
+
+void SnapshotScheduler::RestartInterval() {
+  bytes_since_snapshot_ = commands_since_snapshot_ = 0;
+  retry_ = false;
 }
 
 void SnapshotScheduler::Start(const consensus::Configuration& configuration, Callback done) {
-  bytes_since_snapshot_ = 0;
+  RestartInterval();
   snapshotter_.Start(configuration,
                      [this, done = std::move(done)](const absl::StatusOr<Snapshotter::Done>& result) mutable {
                        done(Finish(result));
@@ -58,7 +67,7 @@ absl::StatusOr<uint64_t> SnapshotScheduler::Finish(const absl::StatusOr<Snapshot
     return status;
   }
   // The store is unchanged and the log still has every entry, so the snapshot stays due.
-  bytes_since_snapshot_ = options_.every_bytes;
+  retry_ = true;
   if (absl::IsResourceExhausted(status)) {
     OnDiskFull();
     return status;
@@ -81,7 +90,7 @@ void SnapshotScheduler::OnDiskFull() {
 }
 
 void SnapshotScheduler::OnInstalled(LogIndex index) {
-  bytes_since_snapshot_ = 0;
+  RestartInterval();
   SetDurable(index);
 }
 

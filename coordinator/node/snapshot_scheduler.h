@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/base/clock.h"
+#include "coordinator/node/snapshot_interval.h"
 #include "coordinator/node/snapshotter.h"
 
 namespace synod::node {
@@ -18,9 +19,8 @@ namespace synod::node {
 class SnapshotScheduler {
  public:
   struct Options {
-    uint64_t every_bytes = 0;    // of applied entries
-    uint64_t every_records = 0;  // changed in the state machine
-    absl::Duration slice;        // see Snapshotter
+    SnapshotInterval interval;
+    absl::Duration slice;  // see Snapshotter
   };
   struct Dependencies {
     Executor* loop = nullptr;
@@ -49,6 +49,8 @@ class SnapshotScheduler {
   bool lacks_room() const { return lacks_room_; }
 
   void CountApplied(uint64_t bytes) { bytes_since_snapshot_ += bytes; }
+  void CountCommands(uint64_t commands) { commands_since_snapshot_ += commands; }
+  void SetDiskFree(uint64_t bytes) { disk_free_bytes_ = bytes; }
   // Makes snapshots due until one covers `index`.
   void Require(LogIndex index);
   // The same, on behalf of a peer that is to be sent that snapshot.
@@ -67,6 +69,7 @@ class SnapshotScheduler {
 
  private:
   absl::StatusOr<uint64_t> Finish(const absl::StatusOr<Snapshotter::Done>& result);
+  void RestartInterval();
   void SetDurable(LogIndex index);
   void OnDiskFull();
 
@@ -77,6 +80,9 @@ class SnapshotScheduler {
   LogIndex required_index_;
   std::set<ServerId> waiting_peers_;
   uint64_t bytes_since_snapshot_ = 0;
+  uint64_t commands_since_snapshot_ = 0;
+  uint64_t disk_free_bytes_ = 0;
+  bool retry_ = false;  // the last snapshot failed
   absl::Duration not_before_ = -absl::InfiniteDuration();
   bool lacks_room_ = false;
 };

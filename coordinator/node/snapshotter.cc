@@ -12,6 +12,8 @@ void Snapshotter::Start(const consensus::Configuration& configuration,
   running_ = true;
   done_ = std::move(done);
   records_.clear();
+  // Growing would move all records within one turn of the loop. The count leaves out replies and the event window.
+  records_.reserve(state_machine_->changed_records() / 4 * 5);
   meta_ = state_machine_->CloseSnapshot();
   meta_.configuration = configuration;
   Step();

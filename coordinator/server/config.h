@@ -111,6 +111,8 @@ struct ServerConfig {
   uint64_t log_retain_bytes = 64 << 20;                               // logRetainMb
   uint64_t snapshot_every_records = 100000;                           // snapCount
   uint64_t snapshot_every_bytes = 32 << 20;                           // snapSizeLimitInKb
+  bool snapshot_records_set = false;                                  // snapCount is in the file
+  bool snapshot_bytes_set = false;                                    // snapSizeLimitInKb is
   absl::Duration slow_operation = absl::Milliseconds(500);            // slowOperationMs
   bool form_without_peers = false;                                    // formWithoutPeers (D10)
   bool await_migration = false;                                       // awaitMigration (Z4)

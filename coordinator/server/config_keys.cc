@@ -54,6 +54,14 @@ Setter Limit(T* out, T none, int64_t high, int64_t unit = 1) {
                               [=](int64_t value) { *out = value <= 0 ? none : static_cast<T>(value * unit); });
 }
 
+// Also records that the file sets the key.
+Setter Recorded(bool* is_set, Setter setter) {
+  return [is_set, setter = std::move(setter)](const Property& property, Dialect dialect) {
+    *is_set = true;
+    return setter(property, dialect);
+  };
+}
+
 // -1 keeps the default.
 Setter SessionTimeout(absl::Duration* out) {
   return runtime::IntegerWith(-1, kInt32Max, [=](int64_t value) {
@@ -237,9 +245,10 @@ void AddData(RawConfig* raw, Setters* setters) {
       {"dataLogDir", Text(&c.data_log_dir)},
       {"datadir.autocreate", Boolean(&c.make_directories)},
       {"jute.maxbuffer", Clamped(raw, &c.max_data_bytes, 1024, kMaxDataBytes)},
-      {"snapCount", Clamped(raw, &c.snapshot_every_records, 2, int64_t{1} << 40)},
+      {"snapCount", Recorded(&c.snapshot_records_set, Clamped(raw, &c.snapshot_every_records, 2, int64_t{1} << 40))},
       {"snapSizeLimitInKb",
-       Limit<uint64_t>(&c.snapshot_every_bytes, std::numeric_limits<uint64_t>::max(), int64_t{1} << 32, 1024)},
+       Recorded(&c.snapshot_bytes_set, Limit<uint64_t>(&c.snapshot_every_bytes, std::numeric_limits<uint64_t>::max(),
+                                                       int64_t{1} << 32, 1024))},
       {"preAllocSize", Clamped(raw, &c.log_segment_bytes, 1024, int64_t{1} << 21, 1024)},
       {"memoryLimitMb", Integer(&c.memory_limit_bytes, 0, int64_t{1} << 30, kMb)},
       {"diskReserveMb", Integer(&c.disk_reserve_bytes, 0, int64_t{1} << 30, kMb)},

@@ -214,4 +214,11 @@ absl::StatusOr<Disk> OpenDisk(const ServerConfig& config, const DiskDependencies
   return Opener(config, dependencies).Open();
 }
 
+uint64_t EstimateSnapshotBytes(const statemachine::StateMachine& machine) {
+  constexpr uint64_t kBytesPerZnode = 24;  // besides its path and data
+  const tree::DataTree& znodes = machine.tree();
+  // The tree's memory says little, because it does not shrink when znodes are deleted.
+  return machine.memory_bytes() - znodes.memory_bytes() + znodes.data_bytes() + kBytesPerZnode * znodes.node_count();
+}
+
 }  // namespace synod::server

@@ -1,6 +1,7 @@
 // What a server has on disk, opened and checked in the order in which each part needs the one before (D8).
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -52,5 +53,8 @@ struct DiskDependencies {
 // damaged, and there is no other voter to get it from; or the server lines name others than the ensemble does (D11);
 // Unimplemented: written by a newer version.
 absl::StatusOr<Disk> OpenDisk(const ServerConfig& config, const DiskDependencies& dependencies);
+
+// About how many bytes the records of this state take in the snapshot database.
+uint64_t EstimateSnapshotBytes(const statemachine::StateMachine& machine);
 
 }  // namespace synod::server

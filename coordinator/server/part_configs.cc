@@ -46,6 +46,8 @@ node::NodeConfig NodeConfigOf(const ServerConfig& config, const consensus::Ident
                           .listen_first = config.reconfig_enabled && ListensForPeers(config)};
   out.snapshot_every_bytes = config.snapshot_every_bytes;
   out.snapshot_every_records = config.snapshot_every_records;
+  out.snapshot_bytes_may_grow = !config.snapshot_bytes_set;
+  out.snapshot_records_may_grow = !config.snapshot_records_set;
   out.memory_limit_bytes = config.memory_limit_bytes;
   return out;
 }

@@ -237,6 +237,7 @@ void Server::Impl::BuildNode() {
   deps.random = random.Fork();
   deps.log = disk.log.get();
   deps.snapshots = disk.snapshots.get();
+  disk.snapshots->SetLiveBytesEstimate([this] { return EstimateSnapshotBytes(*disk.state_machine); });
   deps.transport = alone() ? static_cast<interfaces::Transport*>(no_peers.get()) : transport.get();
   deps.state_machine = disk.state_machine.get();
   deps.observer = service.get();
@@ -376,6 +377,7 @@ void Server::Impl::CheckDisk() {
     }
   }
   node->SetDiskLow(low);
+  node->SetDiskFree(FreeDiskBytes(config));
 }
 
 void Server::Impl::Leave() {

@@ -86,7 +86,7 @@ void ChangeSet::Close() {
   closed_ = std::move(open_);
   open_ = {};
   closed_written_ = 0;
-  closed_tombstones_ = std::move(tombstones_);
+  expired_tombstones_ = std::exchange(closed_tombstones_, std::move(tombstones_));
   tombstones_ = {};
   next_tombstone_ = closed_tombstones_.begin();
   closed_tombstone_bytes_ = std::exchange(tombstone_bytes_, 0);
@@ -101,6 +101,10 @@ bool ChangeSet::Write(const std::function<void(std::string key, std::optional<st
                       const std::function<bool()>& keep_going) {
   size_t emitted = 0;
   auto tired = [&] { return ++emitted % kRecordsPerAsk == 0 && !keep_going(); };
+  while (!expired_tombstones_.empty()) {
+    auto last = expired_tombstones_.extract(std::prev(expired_tombstones_.end()));
+    if (tired()) return false;
+  }
   while (saved_written_ < saved_.size()) {
     Saved& saved = saved_[saved_written_++];
     saved_bytes_ -= saved.key.size() + saved.value.size();

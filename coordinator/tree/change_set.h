@@ -92,6 +92,7 @@ class ChangeSet {
   Tombstones closed_tombstones_;
   Tombstones::const_iterator next_tombstone_ = closed_tombstones_.end();
   size_t closed_tombstone_bytes_ = 0;
+  Tombstones expired_tombstones_;  // of the cut before; Write frees them in slices
   std::vector<Saved> saved_;
   size_t saved_written_ = 0;
   size_t saved_bytes_ = 0;

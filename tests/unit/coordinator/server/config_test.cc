@@ -109,6 +109,7 @@ TEST(ServerConfigTest, EveryKeyIsTaken) {
   EXPECT_EQ(c.max_data_bytes, 2048u);
   EXPECT_EQ(c.snapshot_every_records, 1000u);
   EXPECT_EQ(c.snapshot_every_bytes, 2048u);
+  EXPECT_TRUE(c.snapshot_records_set && c.snapshot_bytes_set);
   EXPECT_EQ(c.log_segment_bytes, 2048u * 1024);
   EXPECT_FALSE(c.admin_enabled);
   EXPECT_EQ(c.admin_address, "10.0.0.1");
