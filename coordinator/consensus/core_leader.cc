@@ -149,7 +149,9 @@ void Core::OwnDiskStalled() {
     return;
   }
   if (const Identity* target = BestTransferTarget()) {
-    StartTransfer(*target, true);
+    // Servers that share storage stall together, and an election would only lengthen the pause.
+    const LogIndex match = leader->peers.at(*target).match;
+    if (match > log_.AcknowledgeLimit() || match == log_.last()) StartTransfer(*target, true);
   } else if (membership_.current().VoterCount() > 1) {
     StepDown(SteppedDown::Reason::kDiskStalled);
   }

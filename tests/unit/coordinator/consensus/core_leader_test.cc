@@ -153,6 +153,25 @@ TEST(CoreLeader, AStalledDiskHandsOverOrLeadsNoMore) {
   EXPECT_EQ(alone.core().role(), Role::kFollower) << "nobody was heard that could take over";
 }
 
+// L8
+TEST(CoreLeader, KeepsLeadingWhileTheOtherDisksAreStalledToo) {
+  LoneCore lone;
+  lone.Start();
+  lone.LeadEstablished();
+  ASSERT_EQ(lone.core().Propose(EntryType::kCommands, Payload("a")), ProposeResult::kAccepted);
+  lone.Run();
+  for (int i = 0; i < 40; ++i) {
+    lone.Acknowledge(k2, 1);
+    lone.core().OwnDiskStalled();
+    lone.Tick();
+  }
+  ASSERT_EQ(lone.core().role(), Role::kLeader);
+  lone.Acknowledge(k2, 2);
+  lone.core().OwnDiskStalled();
+  lone.Run();
+  EXPECT_NE(lone.Said(MessageType::kTimeoutNow, 2), nullptr);
+}
+
 // L9
 TEST(CoreReads, ASingleVoterAnswersAtOnceButNotBeforeAnOwnEntryIsCommitted) {
   LoneCore lone(1, MakeConfiguration({1}));
