@@ -10,6 +10,8 @@
 #       compares writes and producing without and with TLS, and sends 2,000 handshakes at once
 #   scripts/bench.sh import [--znodes N] [--rounds N] [--help]
 #       compares the import of ZooKeeper's files with the time that ZooKeeper takes to start from them
+#   scripts/bench.sh sizing [--quick] [--rows LIST] [--help]
+#       measures the cost of a znode, request, watch, session and observer, and ensembles across simulated regions
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -19,6 +21,7 @@ case "${1:-}" in
   kafka) programs=(synod-coordinator synod-broker kafka_load) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
+  sizing) programs=(synod-coordinator zookeeper_load) ;;
   import) programs=(synod-coordinator) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; [[ ${1:-} == -h || ${1:-} == --help ]] && exit 0; exit 2 ;;
 esac

@@ -83,6 +83,11 @@ int Main(int argc, char** argv) {
   serves->add_option("--patience", patience, "Seconds")->capture_default_str();
   serves->callback([&] { RunServes(target, path, patience); });
 
+  CLI::App* const steady = app.add_subcommand("steady", "Keeps sessions open; takes commands from standard input");
+  steady->add_option("--sessions", connections)->check(CLI::PositiveNumber)->capture_default_str();
+  steady->add_option("--data", throughput.data_bytes, "Bytes")->capture_default_str();
+  steady->callback([&] { RunSteady(target, connections, throughput.data_bytes); });
+
   GapOptions gap;
   CLI::App* const gaps = app.add_subcommand("gap", "Longest time without an acknowledged write around a signal");
   gaps->add_option("--victim", gap.victim, "Which of the servers, from 0")->required();

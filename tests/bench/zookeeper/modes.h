@@ -31,6 +31,14 @@ void RunConnect(const Target& target, size_t sessions, size_t concurrent, size_t
 // could.
 void RunServes(const Target& target, const std::string& path, double patience);
 
+// Opens sessions that ping, and that reconnect to another server within a second of losing theirs. Prints a line when
+// all are open, and one after each command on standard input; at its end the sessions are abandoned. The commands use
+// the first ZNODES znodes of a fill:
+//   report                    only the line
+//   write|read RATE ZNODES    from now on, RATE requests per second, whether or not they are answered
+//   watch COUNT ZNODES        each session sets COUNT data watches, on the znodes in turn
+void RunSteady(const Target& target, size_t sessions, size_t data_bytes);
+
 struct GapOptions {
   size_t victim = 0;   // which of the servers the signal goes to: target.processes names them
   bool pause = false;  // SIGSTOP instead of SIGKILL

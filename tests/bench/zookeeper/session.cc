@@ -20,6 +20,9 @@ void SessionOwner::OnEvent(Session& session, int64_t) {
 void SessionOwner::OnLost(Session& session, const std::string& why) {
   Fail(absl::StrCat("session ", session.number(), ": ", why));
 }
+void SessionOwner::OnExpired(Session& session) {
+  Fail(absl::StrCat("session ", session.number(), ": the server says that it has expired"));
+}
 
 Session::~Session() { Close(); }
 
@@ -207,7 +210,11 @@ bool Session::OnConnectResponse(std::string_view frame) {
   if (!reader.ok() || password.size() != kPasswordBytes) {
     Fail(absl::StrCat("session ", number_, ": a connect response of ", frame.size(), " bytes"));
   }
-  if (timeout <= 0) Fail(absl::StrCat("session ", number_, ": the server says that it has expired"));
+  if (timeout <= 0) {
+    Close();
+    owner_->OnExpired(*this);
+    return false;
+  }
   if (id_ != 0 && id != id_) Fail(absl::StrCat("session ", number_, ": the server replaced it silently"));
   id_ = id;
   password_ = std::string(password);

@@ -43,6 +43,8 @@ class SessionOwner {
   // The connection is gone: refused, closed, or broken; never by Close(). Requests without a reply are forgotten. By
   // default the run fails.
   virtual void OnLost(Session& session, const std::string& why);
+  // The server says that the session has expired; the connection is closed. By default the run fails.
+  virtual void OnExpired(Session& session);
 };
 
 class Session {
