@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/container/btree_map.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/acl_image.h"
@@ -48,7 +48,7 @@ bool ImageDelta::empty() const {
 // comes later in a batch, or could not be read) wait in `homeless`.
 struct ClusterImage::Parts {
   int64_t zxid = 0;
-  absl::btree_map<std::string, int64_t> mzxids;  // of every znode that is there, by path
+  absl::flat_hash_map<std::string, int64_t> mzxids;  // of every znode that is there, by path
   std::string cluster_id;
   std::string expected_cluster_id;
   std::map<BrokerId, BrokerInfo> brokers;
@@ -380,10 +380,11 @@ ImageDelta ClusterImage::Replace(const std::vector<ZnodeChange>& nodes, int64_t 
   std::set<std::string_view> there;
   for (const ZnodeChange& node : nodes) there.insert(node.path);
   std::vector<ZnodeChange> gone;
-  for (auto& [path, mzxid] : parts_->mzxids) {
-    mzxid = 0;  // what is in `nodes` counts, whatever was known
+  for (auto& [path, mzxid] : parts_->mzxids) {  // order-free: sorted below
+    mzxid = 0;                                  // what is in `nodes` counts, whatever was known
     if (there.count(path) == 0) gone.push_back({path, std::nullopt});
   }
+  std::sort(gone.begin(), gone.end(), [](const ZnodeChange& a, const ZnodeChange& b) { return a.path < b.path; });
   parts_->zxid = 0;
   ImageDelta delta;
   for (const ZnodeChange& change : gone) parts_->Take(change, &delta);

@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/compact_state.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::cluster {
@@ -158,10 +159,6 @@ absl::Status ReadPartitionList(const Parsed& object, const char* name, std::set<
   return absl::OkStatus();
 }
 
-Json RegistrationJson(const Registration& registration) {
-  return {{"czxid", registration.czxid}, {"log_dir_id", registration.log_dir_id}};
-}
-
 absl::Status ReadRegistration(const Parsed& object, Registration* out) {
   if (!object.is_object()) return Wrong("a registration is not an object");
   SYNOD_RETURN_IF_ERROR(ReadNumber(object, "czxid", &out->czxid));
@@ -276,27 +273,33 @@ absl::StatusOr<TopicInfo> DecodeTopic(std::string_view data) {
   return topic;
 }
 
+// Written without a JSON tree, as ParseCompactState reads it: a controller encodes thousands at once.
 std::string EncodePartitionState(const PartitionState& state) {
-  Json registrations = Json::object();
+  std::string text = absl::StrCat(R"({"version":1,"leader":)", state.leader.value(), R"(,"leader_epoch":)",
+                                  state.leader_epoch.value(), R"(,"controller_epoch":)", state.controller_epoch,
+                                  R"(,"isr":)", ToString(state.isr), R"(,"registrations":{)");
+  const char* separator = "";
   for (const auto& [broker, registration] : state.registrations) {
-    registrations[absl::StrCat(broker.value())] = RegistrationJson(registration);
+    const std::string& id = registration.log_dir_id;
+    absl::StrAppend(&text, std::exchange(separator, ","), "\"", broker.value(), R"(":{"czxid":)", registration.czxid,
+                    R"(,"log_dir_id":)", NeedsNoEscapes(id) ? absl::StrCat("\"", id, "\"") : Text(id), "}");
   }
-  Json json = {{"version", 1},
-               {"leader", state.leader.value()},
-               {"leader_epoch", state.leader_epoch.value()},
-               {"controller_epoch", state.controller_epoch},
-               {"isr", IdList(state.isr)},
-               {"registrations", std::move(registrations)}};
-  if (state.unused) json["unused"] = true;
-  if (state.history != 0) json["history"] = state.history;
+  text += '}';
+  if (state.unused) text += R"(,"unused":true)";
+  if (state.history != 0) absl::StrAppend(&text, R"(,"history":)", state.history);
   if (state.recovered.epoch != kNoEpoch) {
-    json["recovery_epoch"] = state.recovered.epoch.value();
-    json["recovered"] = IdList(state.recovered.brokers);
+    absl::StrAppend(&text, R"(,"recovery_epoch":)", state.recovered.epoch.value(), R"(,"recovered":)",
+                    ToString(state.recovered.brokers));
   }
-  return Text(json);
+  text += '}';
+  return text;
 }
 
 absl::StatusOr<PartitionState> DecodePartitionState(std::string_view data, int32_t version) {
+  if (std::optional<PartitionState> compact = ParseCompactState(data)) {
+    compact->version = version;
+    return *std::move(compact);
+  }
   SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
   PartitionState state;
   state.version = version;

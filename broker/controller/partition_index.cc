@@ -14,8 +14,12 @@ PartitionIndex::PartitionIndex(const cluster::ClusterImage* image) : image_(imag
 
 void PartitionIndex::OnImage(const cluster::ImageDelta& delta) {
   for (const TopicPartition& name : delta.partitions) {
-    for (auto& [broker, partitions] : partitions_) partitions.erase(name);
-    if (const cluster::PartitionInfo* partition = image_->partition(name)) Add(name, *partition);
+    const cluster::PartitionInfo* partition = image_->partition(name);
+    // Most changes are of the leader or the in-sync set, and leave the replicas listed as they are.
+    for (auto& [broker, partitions] : partitions_) {
+      if (partition == nullptr || !Contains(partition->replicas, broker)) partitions.erase(name);
+    }
+    if (partition != nullptr) Add(name, *partition);
   }
 }
 
@@ -28,7 +32,9 @@ const PartitionIndex::Partitions& PartitionIndex::Of(BrokerId broker) const {
 void PartitionIndex::Add(const TopicPartition& name, const cluster::PartitionInfo& partition) {
   for (const BrokerId broker : partition.replicas) partitions_[broker].insert(name);
   if (!partition.state.has_value()) return;
-  for (const BrokerId broker : partition.state->isr) partitions_[broker].insert(name);
+  for (const BrokerId broker : partition.state->isr) {
+    if (!Contains(partition.replicas, broker)) partitions_[broker].insert(name);
+  }
 }
 
 }  // namespace synod::broker::controller

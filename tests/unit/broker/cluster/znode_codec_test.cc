@@ -1,5 +1,6 @@
 #include "broker/cluster/znode_codec.h"
 
+#include "broker/cluster/compact_state.h"
 #include "gtest/gtest.h"
 
 namespace synod::broker::cluster {
@@ -55,6 +56,33 @@ TEST(ZnodeCodec, StateIsKafkasWithRegistrations) {
   state.registrations.clear();
   EXPECT_EQ(*DecodePartitionState(R"({"version":1,"leader":1,"leader_epoch":7,"controller_epoch":3,"isr":[1,2]})", 9),
             state);
+}
+
+TEST(ZnodeCodec, CompactStatesAreReadAsTheJsonParserReadsThem) {
+  PartitionState state;
+  state.leader = BrokerId(10);
+  state.controller_epoch = INT32_MAX;
+  state.isr = {BrokerId(2), BrokerId(1)};
+  state.registrations = {{BrokerId(1), {INT64_MAX, "a-_"}}, {BrokerId(2), {0, ""}}};
+  state.history = 12;
+  const std::string text = EncodePartitionState(state);
+  EXPECT_EQ(ParseCompactState(text), state);
+  for (size_t at = 0; at <= text.size(); ++at) {
+    for (const char* other : {"", "0", "1", "2", "9", "-", ".", ",", "\"", "\\", "}", "\n", "\xff"}) {
+      for (const size_t replaced : {size_t{0}, size_t{1}, text.size()}) {
+        const std::string changed = std::string(text).replace(at, replaced, other);
+        const std::optional<PartitionState> compact = ParseCompactState(changed);
+        if (!compact.has_value()) continue;
+        const auto parsed = DecodePartitionState(" " + changed, 0);  // only the JSON parser skips spaces
+        EXPECT_TRUE(parsed.ok() && *parsed == *compact) << changed;
+      }
+    }
+  }
+  state.leader = kNoBroker;
+  state.registrations[BrokerId(2)].log_dir_id = "\"\\\n";
+  state.recovered.epoch = LeaderEpoch(4);
+  state.recovered.brokers = {BrokerId(2)};
+  EXPECT_EQ(*DecodePartitionState(EncodePartitionState(state), 0), state);
 }
 
 TEST(ZnodeCodec, TheOthersReadBackWhatTheyWrote) {
