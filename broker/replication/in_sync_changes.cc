@@ -52,7 +52,8 @@ void InSyncChanges::Begin() {
         cluster::Write::Set(cluster::PartitionStatePath(name), cluster::EncodePartitionState(*state), state->version);
     changes.push_back({std::move(name), partition->topic_id(), partition->epoch(), state->version, std::move(write)});
   }
-  urgent_ = urgent_ && !wanted_.empty();
+  // What did not fit has waited for the interval already.
+  urgent_ = !wanted_.empty();
   if (!changes.empty()) Send(std::move(changes));
 }
 

@@ -56,7 +56,7 @@ class InSyncChanges {
   absl::btree_set<TopicPartition> wanted_;
   bool scheduled_ = false;
   uint64_t schedules_ = 0;
-  bool urgent_ = false;   // a producer waits for one of wanted_
+  bool urgent_ = false;   // a producer waits for one of wanted_, or they did not fit into the last write
   bool failing_ = false;  // the last write was not done
   bool writing_ = false;
   TaskScope scope_;

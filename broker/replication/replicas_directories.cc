@@ -123,7 +123,8 @@ void Replicas::Drop(const TopicPartition& name) {
   absl::Status status = EraseOrQuarantine(name, partition->topic_id(), Quarantine::Summarize(*partition->log()));
   if (!status.ok()) OnNotRemoved(std::move(status));
   const auto& rest = topic->second.partitions;
-  if (std::all_of(rest.begin(), rest.end(), [](const auto& other) { return other == nullptr; })) topics_.erase(topic);
+  // From the end, because the partitions of a deleted topic are dropped in ascending order.
+  if (std::all_of(rest.rbegin(), rest.rend(), [](const auto& other) { return other == nullptr; })) topics_.erase(topic);
 }
 
 absl::Status Replicas::EraseOrQuarantine(const TopicPartition& name, const TopicId& topic_id,
