@@ -32,7 +32,10 @@ class Admin {
   void Serve(Dispatch* dispatch);
   // After every change of the image, once the parts that serve the data know of it: then answers go out that waited for
   // it.
-  void OnImage(const cluster::ImageDelta& delta) { waits_.OnImage(delta); }
+  void OnImage(const cluster::ImageDelta& delta) {
+    metadata.OnImage();
+    waits_.OnImage(delta);
+  }
 
  private:
   cluster::TopicConfig config_;

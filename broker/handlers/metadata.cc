@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -36,7 +37,22 @@ struct Metadata::Question {
   std::vector<std::string> names;             // each once, in the order asked for
   std::map<std::string, ErrorCode> refusals;  // topics that could not be created
   std::optional<PartitionBudget> budget;      // of all that are created
-  size_t open = 0;                            // topics that are waited for
+  size_t open = 0;                            // waits that have not ended
+};
+
+struct Metadata::Answered {
+  // All that a response about existing topics, asked for by name, depends on besides the image.
+  using Key = std::tuple<int16_t, std::string, bool, std::vector<std::string>, bool, bool>;
+  static Key KeyOf(const Question& question) {
+    return {question.info.version,
+            std::string(question.info.listener),
+            question.all,
+            question.names,
+            question.request.include_topic_authorized_operations,
+            question.request.include_cluster_authorized_operations};
+  }
+  Key key;
+  protocol::MetadataResponse response;
 };
 
 void Metadata::Handle(const RequestInfo& info, const protocol::MetadataRequest& request,
@@ -61,18 +77,42 @@ void Metadata::Handle(const RequestInfo& info, const protocol::MetadataRequest& 
     CreateIfMissing(name, question.get());
     if (IsComing(name)) coming.push_back(name);
   }
-  if (coming.empty()) return respond(Answer(*question));
+  const bool failover = AwaitsFailover(*question);
   question->respond = std::move(respond);
-  question->open = coming.size();
+  if (coming.empty() && !failover) return Reply(question.get());
+  question->open = coming.size() + (failover ? 1 : 0);
+  const auto waited = [this, question](bool) {
+    if (--question->open == 0) Reply(question.get());
+  };
+  if (failover)
+    parts_.waits->Until(
+        "", kPatience, [this, question] { return !AwaitsFailover(*question); }, waited);
   for (const std::string& name : coming) {
     const auto is_there = [this, name] {
       const cluster::TopicInfo* const topic = parts_.image->topic(name);
       return topic != nullptr && !topic->deleting && IsLed(*parts_.image, *topic);
     };
-    parts_.waits->Until(name, kPatience, is_there, [this, question](bool) {
-      if (--question->open == 0) question->respond(Answer(*question));
-    });
+    parts_.waits->Until(name, kPatience, is_there, waited);
   }
+}
+
+bool Metadata::AwaitsFailover(const Question& question) const {
+  if (lost_leaders_ == nullptr || lost_leaders_->empty()) return false;
+  const auto affected = [this](const cluster::TopicInfo* topic) {
+    // From the end, which the controller reaches last.
+    return topic != nullptr && !topic->deleting &&
+           std::any_of(topic->partitions.rbegin(), topic->partitions.rend(), [this](const auto& partition) {
+             return partition.state.has_value() && lost_leaders_->contains(partition.state->leader);
+           });
+  };
+  const cluster::ClusterImage& image = *parts_.image;
+  if (question.all) {
+    return std::any_of(image.topics().rbegin(), image.topics().rend(),
+                       [&](const auto& topic) { return affected(&topic.second); });
+  }
+  return std::any_of(question.request.topics->begin(), question.request.topics->end(), [&](const auto& wanted) {
+    return affected(question.by_id ? image.topic(wanted.topic_id, nullptr) : image.topic(wanted.name.value_or("")));
+  });
 }
 
 bool Metadata::IsComing(const std::string& name) const {
@@ -111,6 +151,19 @@ void Metadata::CreateIfMissing(const std::string& name, Question* question) {
     if (outcome.result == cluster::WriteResult::kDone)
       SLOG_INFO("created topic {} automatically (auto.create.topics.enable)", name);
   });
+}
+
+void Metadata::Reply(Question* question) {
+  if (question->by_id || question->invalid) return question->respond(Answer(*question));
+  Answered::Key key = Answered::KeyOf(*question);
+  std::shared_ptr<const Answered> answered = last_;
+  if (answered == nullptr || answered->key != key) {
+    answered = std::make_shared<Answered>(Answered{std::move(key), Answer(*question)});
+    const auto& topics = answered->response.topics;
+    if (std::all_of(topics.begin(), topics.end(), [](const auto& topic) { return topic.error_code == 0; }))
+      last_ = answered;
+  }
+  question->respond(answered->response);
 }
 
 protocol::MetadataResponse Metadata::Answer(const Question& question) const {

@@ -13,15 +13,18 @@ Node::Node(Parts parts)
       dispatch_(parts_.clock, parts_.audit),
       users_({parts_.image, parts_.store, parts_.loop, parts_.clock, parts_.scram_users, parts_.quota_window},
              &dispatch_),
+      lost_leaders_(parts_.fetches, parts_.loop, [this] { admin_.OnImage({}); }),
       replicas_({parts_.options, parts_.clock, parts_.loop, parts_.worker, parts_.files, parts_.sync_runner,
-                 parts_.store, parts_.image, parts_.fetches, parts_.on_fatal}),
+                 parts_.store, parts_.image, &lost_leaders_, parts_.on_fatal}),
       controller_({parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop, random_.Fork()}),
       groups_(parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop, random_.Fork()),
       admin_(parts_.options, parts_.image, parts_.store, parts_.loop, random_.Fork()),
       apis_({parts_.options, parts_.image, &config_, parts_.store, &replicas_, parts_.files, parts_.loop,
              parts_.disk_reads, &random_, parts_.clock, parts_.validation},
             &admin_, &groups_, users_.throttler(), &dispatch_),
-      waits_(parts_.loop) {}
+      waits_(parts_.loop) {
+  admin_.metadata.SetLostLeaders(&lost_leaders_.brokers());
+}
 
 void Node::OnRegistered(const Registration& registration) {
   registration_ = registration;

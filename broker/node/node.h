@@ -24,6 +24,7 @@
 #include "broker/node/apis.h"
 #include "broker/node/figures.h"
 #include "broker/replication/fetch_source.h"
+#include "broker/replication/lost_leaders.h"
 #include "broker/replication/replicas.h"
 #include "broker/users/users.h"
 #include "coordinator/base/clock.h"
@@ -93,6 +94,7 @@ class Node {
   Random random_;
   handlers::Dispatch dispatch_;  // counts the last answers, which the replicas give when they end
   users::Users users_;           // meters those answers
+  replication::LostLeaders lost_leaders_;
   replication::Replicas replicas_;
   controller::Controller controller_;
   group::GroupCoordinator groups_;

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/handlers/metadata_view.h"
+#include "broker/replication/lost_leaders.h"
 #include "tests/unit/broker/handlers/admin_fixture.h"
 
 namespace synod::broker::handlers {
@@ -229,6 +230,92 @@ TEST_F(MetadataTest, EverybodyMayDoAllIfAsked) {
   request.include_cluster_authorized_operations = true;
   EXPECT_EQ(AskMetadata(request, 8).topics[0].topic_authorized_operations, kTopicOperations);
   EXPECT_EQ(AskMetadata(request, 8).cluster_authorized_operations, kClusterOperations);
+}
+
+TEST_F(MetadataTest, ReusesAResponseOnlyForTheSameRequestAndImage) {
+  MustCreate("t");
+  const auto host = [this](const char* listener) {
+    std::string found;
+    broker().admin.metadata.Handle({.version = 12, .listener = listener}, Named({"t"}),
+                                   [&](const auto& response) { found = response.brokers.back().host; });
+    return found;
+  };
+  EXPECT_EQ(host("PLAINTEXT"), "host3");
+  EXPECT_EQ(host("OUTSIDE"), "public3");
+  EXPECT_EQ(host("OUTSIDE"), "public3");
+  Unregister(3);
+  Settle();
+  EXPECT_EQ(host("OUTSIDE"), "public2");
+}
+
+// Broker 1 follows broker 2, which leads the topic "lost"; broker 3 leads "fine".
+class MetadataFailoverTest : public MetadataTest, public replication::FetchSource {
+ protected:
+  MetadataFailoverTest() {
+    for (const auto& [name, leader] : {std::pair("lost", 2), std::pair("fine", 3)}) {
+      CreateTopicsRequest request = Creation(name, -1, -1);
+      request.topics[0].assignments.emplace_back().broker_ids = {leader, 1};
+      EXPECT_EQ(Create(request).error_code, 0);
+    }
+    Settle();
+    broker().admin.metadata.SetLostLeaders(&lost_.brokers());
+  }
+  void Fetch(BrokerId, const protocol::FetchRequest&, absl::Duration, absl::AnyInvocable<void(Answer)> done) override {
+    fetched_ = std::move(done);
+  }
+  void ListOffsets(BrokerId, const protocol::ListOffsetsRequest&, absl::Duration,
+                   absl::AnyInvocable<void(Offsets)>) override {}
+  void EndFetch(bool ok) {
+    const protocol::FetchResponse response;
+    lost_.Fetch(BrokerId(2), {}, absl::Seconds(1), [](const Answer&) {});
+    fetched_(ok ? Answer(&response) : Answer(absl::UnavailableError("closed")));
+  }
+  // The leader in the last topic of the response; 0 until that is sent.
+  std::shared_ptr<int32_t> AskLeader(const MetadataRequest& request) {
+    auto leader = std::make_shared<int32_t>(0);
+    broker().admin.metadata.Handle({.version = 12, .listener = "PLAINTEXT"}, request, [leader](const auto& response) {
+      *leader = response.topics.back().partitions.at(0).leader_id;
+    });
+    return leader;
+  }
+
+  absl::AnyInvocable<void(Answer)> fetched_;
+  replication::LostLeaders lost_{this, &loop_, [this] { broker().admin.OnImage({}); }};
+};
+
+TEST_F(MetadataFailoverTest, B17WaitsForTheSuccessorOfALostLeader) {
+  EndFetch(false);
+  MetadataRequest by_id = Named({""});
+  by_id.topics->front().topic_id = broker().image.topic("lost")->id;
+  const std::vector<std::shared_ptr<int32_t>> waiting = {AskLeader(Named({"lost"})), AskLeader(All()),
+                                                         AskLeader(by_id)};
+  EXPECT_EQ(*AskLeader(Named({"fine"})), 3);
+  Unregister(2);
+  Settle();
+  for (const auto& leader : waiting) EXPECT_EQ(*leader, 0) << "there is no successor yet";
+  cluster::PartitionState state = *broker().image.partition({"lost", 0})->state;
+  state.leader = BrokerId(1);
+  Put(cluster::PartitionStatePath({"lost", 0}), cluster::EncodePartitionState(state));
+  Settle();
+  for (const auto& leader : waiting) EXPECT_EQ(*leader, 1);
+}
+
+TEST_F(MetadataFailoverTest, B17WaitsOnlyUntilTheLeaderAnswersAndOncePerOutage) {
+  EndFetch(false);
+  const auto recovered = AskLeader(All());
+  EXPECT_EQ(*recovered, 0);
+  EndFetch(true);
+  EXPECT_EQ(*recovered, 2);
+
+  Settle(absl::Seconds(2));
+  EndFetch(false);
+  Settle(absl::Milliseconds(900));
+  const auto late = AskLeader(All());
+  EXPECT_EQ(*late, 0);
+  Settle(absl::Milliseconds(101));
+  EXPECT_EQ(*late, 2);
+  EndFetch(false);
+  EXPECT_EQ(*AskLeader(All()), 2) << "only this broker may be cut off from it";
 }
 
 // Producers choose a partition by the number of all: a part of them would send keys astray.
