@@ -10,12 +10,13 @@ import time
 import urllib.request
 
 import kafka_comparison
+import kafka_partitions
 import machine
 from apache_kafka import ApacheKafka
 from ensembles import maven_class_path
 from machine import BenchError
 
-ROWS = ["produce", "latency", "commits", "idle", "failover", "controller", "compare"]
+ROWS = ["produce", "latency", "commits", "idle", "partitions", "failover", "controller", "compare"]
 
 
 class Cluster:
@@ -159,6 +160,19 @@ class Bench:
         self.row("  resident memory of each", ", ".join(f"{resident_megabytes(pid):.0f} MB" for pid in pids))
         self.cluster.stop()
 
+    def partitions_phase(self):
+        """What a partition costs: a cluster with one message in each of many partitions, less the empty cluster."""
+        partitions, seconds = self.options.sized_partitions, 5 if self.options.quick else 15
+        self.cluster.start_fresh()
+        empty = kafka_partitions.measure(self.cluster.directory, self.cluster.pids(["broker"]), self.cluster.pids(["server"]), seconds / 3)
+        self.load("topic", "--partitions", partitions, topic="many")
+        self.load("fill", "--partitions", partitions, topic="many")
+        time.sleep(6)  # brokers return freed memory every 5 s
+        full = kafka_partitions.measure(self.cluster.directory, self.cluster.pids(["broker"]), self.cluster.pids(["server"]), seconds)
+        for what, figure in kafka_partitions.rows(empty, full, partitions):
+            self.row(what, figure)
+        self.cluster.stop()
+
     def failover_phase(self, rows):
         """The victim leads every partition of the topic, and gets them back after each trial."""
         self.cluster.start_fresh("leader.imbalance.check.interval.seconds=1")
@@ -177,7 +191,7 @@ class Bench:
                 self.cluster.wait("another controller", lambda other=other: self.cluster.status(victim)["controller"] not in (-1, other))
                 self.restart(other, victim)
             took = self.fail_over(victim)
-            self.row("  the same broker as controller", f"{took:,.0f} ms", f"{goal + 0.5} s", took <= goal * 1000 + 500)
+            self.row("  the same broker as controller", f"{took:,.0f} ms", f"{max(goal, 1.5)} s", took <= max(goal, 1.5) * 1000)
         self.cluster.stop()
 
     def comparison_phase(self):
@@ -244,6 +258,7 @@ def parse(arguments):
     parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")
     parser.add_argument("--partitions", type=int, default=6, help="partitions of the test topic (%(default)s)")
     parser.add_argument("--failover-partitions", type=int, default=1000, help="partitions that the killed broker leads (%(default)s)")
+    parser.add_argument("--sized-partitions", type=int, default=10_000, help="partitions in the row partitions (%(default)s)")
     parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka for the row compare (%(default)s)")
     parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the row compare")
     parser.add_argument("--shapes", type=lambda text: text.split(","), default=[], metavar="LIST",
@@ -275,6 +290,8 @@ def main():
             bench.load_phase(load)
         if "idle" in o.rows:
             bench.idle_phase()
+        if "partitions" in o.rows:
+            bench.partitions_phase()
         if kills := [row for row in ("failover", "controller") if row in o.rows]:
             bench.failover_phase(kills)
         if "compare" in o.rows:

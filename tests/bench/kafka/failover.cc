@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <ctime>
 
 #include "absl/strings/str_cat.h"
 #include "tests/bench/kafka/client.h"
@@ -43,26 +44,41 @@ void WriteAll(rd_kafka_t* producer, rd_kafka_topic_t* topic, Round* round) {
   }
 }
 
+KafkaPtr<rd_kafka_t> MakeImpatientProducer(const Cluster& cluster, Round* round) {
+  // The waits of the client are made short: what is measured is the cluster.
+  const auto settings = SettingsFor(cluster, {{"acks", "all"},
+                                              {"linger.ms", "0"},
+                                              {"retry.backoff.ms", "20"},
+                                              {"topic.metadata.refresh.fast.interval.ms", "20"},
+                                              {"reconnect.backoff.ms", "20"},
+                                              {"reconnect.backoff.max.ms", "50"},
+                                              {"log_level", "2"}});
+  return MakeClient(RD_KAFKA_PRODUCER, settings, OnFailoverDelivered, round);
+}
+
+double OwnProcessorMilliseconds() { return 1000.0 * static_cast<double>(std::clock()) / CLOCKS_PER_SEC; }
+
 }  // namespace
+
+void FillPartitions(const Cluster& cluster, const FailoverOptions& options) {
+  Round round;
+  round.acknowledged.resize(static_cast<size_t>(options.partitions));
+  const auto producer = MakeImpatientProducer(cluster, &round);
+  const KafkaPtr<rd_kafka_topic_t> topic(rd_kafka_topic_new(producer.get(), options.topic.c_str(), nullptr));
+  const int64_t begun = NowNanoseconds();
+  WriteAll(producer.get(), topic.get(), &round);
+  JsonLine().Add("mode", "fill").Add("milliseconds", Milliseconds(NowNanoseconds() - begun)).Print();
+}
 
 void RunFailover(const Cluster& cluster, const FailoverOptions& options) {
   Round round;
   round.acknowledged.resize(static_cast<size_t>(options.partitions));
-  // The waits of the client are made short: what is measured is the cluster.
-  const auto producer = MakeClient(RD_KAFKA_PRODUCER,
-                                   {{"bootstrap.servers", cluster.brokers},
-                                    {"acks", "all"},
-                                    {"linger.ms", "0"},
-                                    {"retry.backoff.ms", "20"},
-                                    {"topic.metadata.refresh.fast.interval.ms", "20"},
-                                    {"reconnect.backoff.ms", "20"},
-                                    {"reconnect.backoff.max.ms", "50"},
-                                    {"log_level", "2"}},
-                                   OnFailoverDelivered, &round);
+  const auto producer = MakeImpatientProducer(cluster, &round);
   const KafkaPtr<rd_kafka_topic_t> topic(rd_kafka_topic_new(producer.get(), options.topic.c_str(), nullptr));
   WriteAll(producer.get(), topic.get(), &round);
   if (::kill(options.victim, SIGKILL) != 0) Fail(absl::StrCat("kill: ", std::strerror(errno)));
   const int64_t killed = NowNanoseconds();
+  const double processor_before = OwnProcessorMilliseconds();
   WriteAll(producer.get(), topic.get(), &round);
   std::vector<int64_t> took = round.acknowledged;
   std::sort(took.begin(), took.end());
@@ -71,6 +87,7 @@ void RunFailover(const Cluster& cluster, const FailoverOptions& options) {
       .Add("first_ms", Milliseconds(took.front() - killed))
       .Add("median_ms", Milliseconds(took[took.size() / 2] - killed))
       .Add("milliseconds", Milliseconds(took.back() - killed))
+      .Add("client_cpu_ms", OwnProcessorMilliseconds() - processor_before)
       .Print();
 }
 

@@ -16,7 +16,8 @@ int Main(int argc, char** argv) {
   Cluster cluster;
   app.add_option("--brokers", cluster.brokers, "host:port,host:port")->required();
   app.add_option("--pids", cluster.processes, "Processes whose processor time is measured")->delimiter(',');
-  app.add_option("--property", cluster.properties, "KEY VALUE for librdkafka, in the modes topic and produce");
+  app.add_option("--property", cluster.properties,
+                 "KEY VALUE for librdkafka, in the modes topic, produce, failover and fill");
   std::string topic;
   app.add_option("--topic", topic)->required();
 
@@ -76,6 +77,12 @@ int Main(int argc, char** argv) {
   failover->callback([&] {
     failed.topic = topic;
     RunFailover(cluster, failed);
+  });
+  CLI::App* const fill = app.add_subcommand("fill", "Writes one message to every partition");
+  fill->add_option("--partitions", failed.partitions)->check(CLI::PositiveNumber)->capture_default_str();
+  fill->callback([&] {
+    failed.topic = topic;
+    FillPartitions(cluster, failed);
   });
 
   CLI11_PARSE(app, argc, argv);

@@ -63,5 +63,7 @@ struct FailoverOptions {
 };
 // From the signal until a message that was produced behind it is acknowledged in every partition.
 void RunFailover(const Cluster& cluster, const FailoverOptions& options);
+// Writes one message to every partition, and kills nobody.
+void FillPartitions(const Cluster& cluster, const FailoverOptions& options);
 
 }  // namespace synod::bench
