@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 
 #include "coordinator/base/check.h"
 
@@ -34,6 +35,12 @@ std::string_view ComponentProblem(std::string_view name) {
   return {};
 }
 
+// As rfind, which looks at one byte at a time.
+size_t LastSlash(std::string_view path) {
+  const void* slash = path.empty() ? nullptr : memrchr(path.data(), '/', path.size());
+  return slash == nullptr ? std::string_view::npos : static_cast<size_t>(static_cast<const char*>(slash) - path.data());
+}
+
 }  // namespace
 
 std::string_view PathProblem(std::string_view path) {
@@ -60,13 +67,13 @@ std::string_view PathProblem(std::string_view path) {
 }
 
 std::string_view ParentPath(std::string_view path) {
-  size_t slash = path.rfind('/');
+  size_t slash = LastSlash(path);
   SYNOD_CHECK(slash != std::string_view::npos) << "a path without a slash";
   return slash == 0 ? path.substr(0, 1) : path.substr(0, slash);
 }
 
 std::string_view BaseName(std::string_view path) {
-  size_t slash = path.rfind('/');
+  size_t slash = LastSlash(path);
   return slash == std::string_view::npos ? path : path.substr(slash + 1);
 }
 

@@ -1,10 +1,11 @@
 // The parts of a DataTree. Private to tree.
 #pragma once
 
-#include <string>
+#include <optional>
 
 #include "coordinator/tree/data_tree.h"
 #include "coordinator/tree/quota_tracker.h"
+#include "coordinator/tree/tree_loader.h"
 #include "coordinator/tree/tree_writer.h"
 #include "coordinator/tree/znode_table.h"
 
@@ -17,9 +18,7 @@ struct DataTree::Impl {
   ZnodeTable table;
   QuotaTracker quotas{table};
   TreeWriter writer{table, quotas};
-  bool loading = false;
-  Handle last_parent = kNoHandle;  // while loading: of last_parent_path
-  std::string last_parent_path;
+  std::optional<TreeLoader> loader;  // from ForLoading until FinishLoading
 };
 
 }  // namespace synod::tree

@@ -48,6 +48,27 @@ void NodeIndex::Insert(uint64_t hash, Handle handle) {
   ++size_;
 }
 
+void NodeIndex::InsertAll(const std::vector<uint32_t>& folded) {
+  SYNOD_CHECK_EQ(size_, size_t{0});
+  depth_ = 0;
+  while (depth_ < kMaxDepth && folded.size() >> depth_ > kSplitCapacity * 3 / 4) ++depth_;
+  segments_.clear();
+  directory_.clear();
+  slots_ = 0;
+  for (size_t i = 0; i < size_t{1} << depth_; ++i) {
+    directory_.push_back(segments_.emplace_back(std::make_unique<Segment>()).get());
+    directory_.back()->depth = depth_;
+  }
+  for (uint32_t h : folded) ++directory_[DirectorySlot(h)]->used;
+  for (Segment* segment : directory_) Resize(*segment, CapacityFor(segment->used));
+  constexpr size_t kPrefetchAhead = 16;
+  for (size_t i = 0; i < folded.size(); ++i) {
+    if (i + kPrefetchAhead < folded.size()) Prefetch(uint64_t{folded[i + kPrefetchAhead]} << 32);
+    Place(*directory_[DirectorySlot(folded[i])], Slot{folded[i], static_cast<Handle>(i + 1)});
+  }
+  size_ = folded.size();
+}
+
 void NodeIndex::Erase(uint64_t hash, Handle handle) {
   uint32_t h = Fold(hash);
   Segment& s = *directory_[DirectorySlot(h)];

@@ -43,6 +43,10 @@ class NodeIndex {
   }
   // REQUIRES not there.
   void Insert(uint64_t hash, Handle handle);
+  // Inserts the handles 1, 2, ... under the hashes of which `folded` has the Fold. Each segment is allocated once, at
+  // its final size. REQUIRES an empty index.
+  void InsertAll(const std::vector<uint32_t>& folded);
+  static uint32_t Fold(uint64_t hash) { return static_cast<uint32_t>(hash >> 32); }
   // REQUIRES there.
   void Erase(uint64_t hash, Handle handle);
 
@@ -64,7 +68,6 @@ class NodeIndex {
     uint32_t depth = 0;  // how many top bits of the hash all of its nodes share
   };
 
-  static uint32_t Fold(uint64_t hash) { return static_cast<uint32_t>(hash >> 32); }
   size_t DirectorySlot(uint32_t h) const { return depth_ == 0 ? 0 : h >> (32 - depth_); }
   // The bits behind those that chose the segment, scaled to its capacity.
   static uint32_t Home(uint32_t h, const Segment& s) {

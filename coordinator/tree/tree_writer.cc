@@ -83,15 +83,20 @@ void TreeWriter::SetFields(Handle handle, const ZnodeRecord& record) {
 Handle TreeWriter::LoadNode(Handle parent, std::string_view path, const ZnodeRecord& record) {
   Handle handle = AddNode(parent, path, BlobFieldsOf(path, record), record.kind, !record.data.has_value());
   SetFields(handle, record);
-  table_.Attach(handle);
-  quotas_.OnCreated(handle, path);
-  digest_ += Digest(handle);
+  const uint64_t path_hash = store_.PathHash(handle);
+  table_.AttachLoaded(handle, path_hash);
+  digest_ += store_.Digest(handle, path_hash, NodeStore::Fields(store_.at(handle)));
   return handle;
 }
 
 void TreeWriter::InsertNode(Handle parent, std::string_view path, const ZnodeRecord& record) {
   SYNOD_CHECK(!transaction_.has_value());
-  (void)changes_.Created(LoadNode(parent, path, record), path);
+  Handle handle = AddNode(parent, path, BlobFieldsOf(path, record), record.kind, !record.data.has_value());
+  SetFields(handle, record);
+  table_.Attach(handle);
+  quotas_.OnCreated(handle, path);
+  digest_ += Digest(handle);
+  (void)changes_.Created(handle, path);
   quotas_.ForgetUsage();
 }
 

@@ -31,7 +31,8 @@ class TreeWriter {
   TreeWriter(const TreeWriter&) = delete;
   TreeWriter& operator=(const TreeWriter&) = delete;
 
-  // Fill an empty tree: as a new one, or znode by znode from a snapshot, parents first.
+  // Fill an empty tree: as a new one, or znode by znode from a snapshot, parents first. LoadNode leaves the path
+  // index (ZnodeTable::IndexLoaded) and the quotas to the caller.
   void AddSystemNodes();
   Handle LoadNode(Handle parent, std::string_view path, const ZnodeRecord& record);
 

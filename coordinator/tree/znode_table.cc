@@ -1,6 +1,7 @@
 #include "coordinator/tree/znode_table.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "coordinator/base/check.h"
 #include "coordinator/tree/path.h"
@@ -71,6 +72,19 @@ Handle ZnodeTable::ResumeAfter(const access::Caller& caller, Handle top, std::st
 }
 
 void ZnodeTable::Attach(Handle handle) {
+  Link(handle);
+  index_.Insert(store_.PathHash(handle), handle);
+}
+
+void ZnodeTable::AttachLoaded(Handle handle, uint64_t path_hash) {
+  Link(handle);
+  loaded_hashes_.push_back(NodeIndex::Fold(path_hash));
+  SYNOD_CHECK(handle == loaded_hashes_.size());
+}
+
+void ZnodeTable::IndexLoaded() { index_.InsertAll(std::exchange(loaded_hashes_, {})); }
+
+void ZnodeTable::Link(Handle handle) {
   Znode& node = store_.at(handle);
   if (node.parent == kNoHandle) {
     SYNOD_CHECK(root_ == kNoHandle) << "a second root";
@@ -80,7 +94,6 @@ void ZnodeTable::Attach(Handle handle) {
     store_.AddChild(node.parent, handle);
     store_.AddBelow(node.parent, 1, NodeStore::Fields(node).data.size());
   }
-  index_.Insert(store_.PathHash(handle), handle);
   EnterKindIndex(handle);
 }
 

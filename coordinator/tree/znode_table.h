@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "coordinator/access/caller.h"
 #include "coordinator/tree/ephemeral_index.h"
@@ -49,6 +50,10 @@ class ZnodeTable {
   // Add a complete znode to all indexes, or remove a childless one from them. Neither changes a Stat field.
   void Attach(Handle handle);
   void Detach(Handle handle);
+  // Attach for filling an empty table, in the order of allocation. No znode can be found by its path until IndexLoaded
+  // has built the path index in one step.
+  void AttachLoaded(Handle handle, uint64_t path_hash);
+  void IndexLoaded();
 
   // By the log clock: when a childless TTL znode expires, or since when a used container has been empty.
   std::optional<uint64_t> IdleSince(Handle handle) const;
@@ -69,11 +74,15 @@ class ZnodeTable {
   }
 
  private:
+  // Attach, except for the path index.
+  void Link(Handle handle);
+
   mutable NodeStore store_;
   NodeIndex index_;
   EphemeralIndex ephemerals_;
   IdleIndex idle_;
   Handle root_ = kNoHandle;
+  std::vector<uint32_t> loaded_hashes_;  // for NodeIndex::InsertAll
 };
 
 }  // namespace synod::tree

@@ -46,6 +46,25 @@ TEST(NodeIndex, ManyEqualHashesStayCorrect) {
   EXPECT_EQ(index.size(), 0u);
 }
 
+TEST(NodeIndex, AnIndexFilledAtOnceFindsGrowsAndShrinksLikeAnyOther) {
+  for (const Handle count : {0, 5, 1537, 20000}) {
+    std::mt19937_64 random(count);
+    std::vector<uint64_t> hashes(2 * count + 100);
+    std::vector<uint32_t> folded;
+    for (size_t i = 0; i < hashes.size(); ++i) hashes[i] = i % 8 == 0 ? 0x123456789abcdef0 : random();
+    for (Handle h = 1; h <= count; ++h) folded.push_back(NodeIndex::Fold(hashes[h - 1]));
+    NodeIndex index;
+    index.InsertAll(folded);
+    EXPECT_EQ(index.size(), count);
+    for (Handle h = count + 1; h <= hashes.size(); ++h) index.Insert(hashes[h - 1], h);
+    for (Handle h = 1; h <= hashes.size(); ++h) {
+      ASSERT_EQ(Find(index, hashes[h - 1], h), h);
+      index.Erase(hashes[h - 1], h);
+    }
+    EXPECT_EQ(index.size(), 0u);
+  }
+}
+
 TEST(NodeIndex, LoadStaysAboveAHalf) {
   std::mt19937_64 random(2);
   NodeIndex index;

@@ -199,6 +199,22 @@ TEST_F(SnapshotTest, LoadingRefusesDamage) {
   EXPECT_TRUE(refuses(too_many));
 }
 
+TEST_F(SnapshotTest, LoadingFindsParentsBehindSiblingsThatSortBeforeTheirChildren) {
+  const Keys paths = {"/a", "/a-", "/a-/x", "/a.b", "/a/b", "/a/b!", "/a/b!/c", "/a/b/c", "/a0", "/ab", "/ab/c"};
+  for (const std::string& path : paths) Create(path);
+  Records records = AllRecords(tree_);
+  const std::unique_ptr<DataTree> loaded = Load(records);
+  EXPECT_EQ(loaded->digest(), tree_.digest());
+  for (const std::string& path : paths) EXPECT_TRUE(loaded->Has(path)) << path;
+
+  // A repeated record, an earlier one, and orphans whose parents' paths are as long as loaded ones.
+  for (const char* key : {"n/a/b", "n/a-", "n/b/c", "n/a/c/d"}) {
+    const std::unique_ptr<DataTree> tree = DataTree::ForLoading();
+    for (const char* good : {"n/", "n/a", "n/a/b"}) ASSERT_TRUE(tree->LoadRecord(good, records[good]).ok());
+    EXPECT_TRUE(absl::IsDataLoss(tree->LoadRecord(key, records["n/a0"]))) << key;
+  }
+}
+
 TEST_F(SnapshotTest, KindAndTtlSurvive) {
   ByteWriter out;
   out.U8(2);
