@@ -29,6 +29,15 @@ absl::Status AddRecords(const std::string& records, interfaces::SnapshotInstalle
   return absl::OkStatus();
 }
 
+// Deleting the files and freeing the state of a large snapshot takes too long for the loop.
+template <typename Build>
+void DiscardOnWorker(Executor* worker, std::shared_ptr<Build> build) {
+  worker->Post([build = std::move(build)] {
+    build->installer.reset();
+    build->loader.reset();
+  });
+}
+
 }  // namespace
 
 void SnapshotReceiver::Report(const consensus::Identity& to, uint64_t id, uint64_t next, State state) {
@@ -53,7 +62,7 @@ void SnapshotReceiver::OnOffer(const consensus::Identity& from, const interfaces
     }
     bool newer_leader = offer.term > build_->offer.term;
     if (build_->finishing || (!newer_leader && now - build_->heard < kStale)) return;  // the other sender asks again
-    build_.reset();
+    DiscardOnWorker(deps_.worker, std::exchange(build_, nullptr));
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotInstaller>> installer = deps_.store->BeginInstall(offer.meta);
   if (MayPass(installer.status())) {
@@ -119,7 +128,7 @@ void SnapshotReceiver::GoLive(std::shared_ptr<Build> build) {
   switch (deps_.may_go_live(build->offer.meta.index)) {
     case Dependencies::Go::kNever:
       Report(build->from, build->offer.id, build->next, State::kInstalled);
-      build_.reset();
+      DiscardOnWorker(deps_.worker, std::exchange(build_, nullptr));
       return;
     case Dependencies::Go::kNotNow:
       deps_.loop->PostAfter(kAskAgain, scope_.Bind([this, build] {
@@ -145,7 +154,7 @@ void SnapshotReceiver::Drop(const std::shared_ptr<Build>& build, const absl::Sta
   SLOG_WARN_LIMITED("discarded the snapshot from server {}: {}", ServerNumber(build->from.server), why.ToString());
   // Without room for it silence is the better answer: the sender offers it again after a while.
   if (!MayPass(why)) Report(build->from, build->offer.id, 0, State::kRefused);
-  build_.reset();
+  DiscardOnWorker(deps_.worker, std::exchange(build_, nullptr));
 }
 
 }  // namespace synod::node

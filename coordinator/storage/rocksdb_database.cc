@@ -116,7 +116,7 @@ DatabaseOptions::DatabaseOptions(rocksdb::Env* env, const DatabaseBudget& budget
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(budget.block_cache_bytes);
   table.block_size = 16 << 10;
-  // Distributions build RocksDB without the CRC instruction, and its table-driven CRC-32C was a third of a scan.
+  // Distributions build RocksDB without the CRC instruction, and its table-driven CRC-32C was a fifth of a scan.
   table.checksum = rocksdb::kXXH3;
   table.format_version = 5;
   // Index blocks live within the cache's budget too; there are no filters, because nothing but the meta is looked up by

@@ -1,71 +1,32 @@
 #include "coordinator/storage/rocksdb_records.h"
 
-#include <condition_variable>
-#include <deque>
-#include <mutex>
+#include <rocksdb/perf_level.h>
+
 #include <optional>
-#include <string>
 #include <thread>
 #include <utility>
 
 #include "coordinator/base/bytes.h"
 #include "coordinator/storage/key_format.h"
 #include "coordinator/storage/rocksdb_database.h"
+#include "coordinator/storage/rocksdb_feed.h"
 
 namespace synod::storage {
 namespace {
+
+constexpr size_t kLoadAheadBytes = 2 << 20;
 
 const rocksdb::Slice& UpperBound() {
   static const rocksdb::Slice bound(kRecordsEnd.data(), kRecordsEnd.size());
   return bound;
 }
 
-// Records on their way from the thread that reads them to the one that takes them: reading and checking blocks costs
-// about half of what taking them does.
-class RecordFeed {
- public:
-  static constexpr size_t kBatchBytes = 32 << 10;
-
-  // False: no more are wanted. Waits for room.
-  bool Put(std::string batch) {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return stopped_ || batches_.size() < kBatchesMax; });
-    if (!stopped_) batches_.push_back(std::move(batch));
-    changed_.notify_all();
-    return !stopped_;
-  }
-  void End(absl::Status status) {
-    std::lock_guard lock(mutex_);
-    ended_ = true;
-    status_ = std::move(status);
-    changed_.notify_all();
-  }
-  // Nullopt: that was all. Waits for one.
-  std::optional<std::string> Take() {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return stopped_ || ended_ || !batches_.empty(); });
-    if (stopped_ || batches_.empty()) return std::nullopt;
-    std::string batch = std::move(batches_.front());
-    batches_.pop_front();
-    changed_.notify_all();
-    return batch;
-  }
-  void Stop() {
-    std::lock_guard lock(mutex_);
-    stopped_ = true;
-    changed_.notify_all();
-  }
-  const absl::Status& status() const { return status_; }  // once the reader has ended
-
- private:
-  static constexpr size_t kBatchesMax = 32;
-
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::deque<std::string> batches_;
-  bool ended_ = false, stopped_ = false;
-  absl::Status status_;
-};
+void AppendBlob(std::string_view bytes, std::string* out) {
+  size_t length = bytes.size();
+  for (; length >= 0x80; length >>= 7) out->push_back(static_cast<char>(length | 0x80));
+  out->push_back(static_cast<char>(length));
+  out->append(bytes);
+}
 
 }  // namespace
 
@@ -78,23 +39,43 @@ rocksdb::ReadOptions ScanOptions() {
   return options;
 }
 
-absl::Status ScanEnd(const rocksdb::Iterator& it) { return FromRocksRead(it.status(), "snapshot read"); }
+void AppendRecord(std::string_view key, std::string_view value, std::string* out) {
+  AppendBlob(key, out);
+  AppendBlob(value, out);
+}
+
+RecordScanner::RecordScanner(rocksdb::DB* db, const rocksdb::Snapshot* snapshot, std::string_view from) {
+  rocksdb::ReadOptions options = ScanOptions();
+  options.snapshot = snapshot;
+  options.readahead_size = 512 << 10;                   // for each of the overlapping files
+  options.background_purge_on_iterator_cleanup = true;  // a reader may be dropped on the loop
+  it_.reset(db->NewIterator(options));
+  it_->Seek(ToSlice(from));
+}
+
+absl::Status RecordScanner::Read(size_t bytes, std::string_view end, std::string* out) {
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);  // of this thread: nobody reads these counters
+  for (; out->size() < bytes && it_->Valid(); it_->Next()) {
+    const std::string_view key = ToView(it_->key());
+    if (!end.empty() && key >= end) break;
+    AppendRecord(UserKey(key), ToView(it_->value()), out);
+  }
+  return FromRocksRead(it_->status(), "snapshot read");
+}
+
+std::string_view RecordScanner::next_key() const { return it_->Valid() ? ToView(it_->key()) : std::string_view(); }
 
 absl::Status DeliverRecords(rocksdb::DB* db, interfaces::RecordSink* sink) {
-  RecordFeed feed;
-  std::thread reader([db, &feed] {
-    rocksdb::ReadOptions options = ScanOptions();
-    options.readahead_size = 2 << 20;
-    std::unique_ptr<rocksdb::Iterator> it(db->NewIterator(options));
-    ByteWriter records;
-    bool wanted = true;
-    for (it->Seek(ToSlice(kRecordsBegin)); wanted && it->Valid(); it->Next()) {
-      records.Blob(UserKey(ToView(it->key())));
-      records.Blob(ToView(it->value()));
-      if (records.size() >= RecordFeed::kBatchBytes) wanted = feed.Put(std::exchange(records, {}).Take());
+  RecordFeed feed(kLoadAheadBytes);
+  absl::Status read;
+  std::thread reader([db, &feed, &read] {
+    RecordScanner scanner(db, nullptr, kRecordsBegin);
+    for (bool more = true; more;) {
+      std::string batch = RecordFeed::NewBatch();
+      read = scanner.Read(RecordFeed::kBatchBytes, {}, &batch);
+      more = feed.Put(std::move(batch)) && read.ok() && !scanner.next_key().empty();
     }
-    if (wanted && records.size() > 0) feed.Put(records.Take());
-    feed.End(ScanEnd(*it));
+    feed.End();
   });
   absl::Status status = absl::OkStatus();
   while (std::optional<std::string> batch = feed.Take()) {
@@ -105,7 +86,7 @@ absl::Status DeliverRecords(rocksdb::DB* db, interfaces::RecordSink* sink) {
     if (!status.ok()) feed.Stop();
   }
   reader.join();
-  return status.ok() ? feed.status() : status;
+  return status.ok() ? read : status;
 }
 
 }  // namespace synod::storage

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
 #include "coordinator/interfaces/snapshot_store.h"
 #include "coordinator/storage/rocksdb_database.h"
+#include "coordinator/storage/rocksdb_record_writer.h"
 #include "coordinator/storage/rocksdb_snapshot.h"
 
 namespace synod::storage {
@@ -29,7 +31,6 @@ class RocksDbSnapshotInstaller : public interfaces::SnapshotInstaller {
 
  private:
   absl::Status Build();
-  absl::Status Verify();
 
   RocksDbSnapshotStore* const store_;
   const DatabaseOptions& options_;
@@ -37,10 +38,9 @@ class RocksDbSnapshotInstaller : public interfaces::SnapshotInstaller {
   const uint64_t number_;
   const interfaces::SnapshotMeta meta_;
   SortedFiles files_;
+  RecordWriter writer_{&files_};
   std::shared_ptr<Database> database_;
-  std::string last_key_;
-  uint64_t count_ = 0;
-  uint32_t checksum_ = 0;     // running, over keys and values with their lengths
+  std::optional<std::string> last_key_;
   bool finished_ = false;     // Finish was called
   bool broken_ = false;       // an Add failed in the file system
   bool keep_folder_ = false;  // CURRENT names it, or may do so

@@ -1,6 +1,9 @@
 #include "coordinator/storage/snapshot_reader.h"
 
-#include "coordinator/base/bytes.h"
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
 #include "coordinator/base/check.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
@@ -26,12 +29,12 @@ absl::StatusOr<std::unique_ptr<RocksDbSnapshotReader>> RocksDbSnapshotReader::Op
   return reader;
 }
 
-RocksDbSnapshotReader::~RocksDbSnapshotReader() { database_->db()->ReleaseSnapshot(snapshot_); }
+RocksDbSnapshotReader::RocksDbSnapshotReader(std::shared_ptr<Database> database, const rocksdb::Snapshot* snapshot)
+    : database_(std::move(database)), snapshot_(snapshot) {}
 
-std::unique_ptr<rocksdb::Iterator> RocksDbSnapshotReader::NewIterator() const {
-  rocksdb::ReadOptions options = ScanOptions();
-  options.snapshot = snapshot_;
-  return std::unique_ptr<rocksdb::Iterator>(database_->db()->NewIterator(options));
+RocksDbSnapshotReader::~RocksDbSnapshotReader() {
+  scanner_.reset();
+  database_->db()->ReleaseSnapshot(snapshot_);
 }
 
 absl::StatusOr<interfaces::SnapshotChunk> RocksDbSnapshotReader::ReadChunk(uint64_t number, size_t bytes) {
@@ -45,28 +48,25 @@ absl::StatusOr<interfaces::SnapshotChunk> RocksDbSnapshotReader::ReadChunk(uint6
 absl::StatusOr<interfaces::SnapshotChunk> RocksDbSnapshotReader::ReadKnown(uint64_t number, size_t bytes) {
   SYNOD_CHECK_LT(number, starts_.size());
   const bool end_known = number + 1 < starts_.size();
-  const bool is_last = complete_ && !end_known;
-  ByteWriter records;  // at least one record, so that a walk with `bytes` 0 ends too
-  std::unique_ptr<rocksdb::Iterator> it = NewIterator();
-  for (it->Seek(ToSlice(starts_[number])); it->Valid(); it->Next()) {
-    if (end_known ? ToView(it->key()) >= starts_[number + 1]
-                  : !is_last && records.size() > 0 && records.size() >= bytes)
-      break;
-    records.Blob(UserKey(ToView(it->key())));
-    records.Blob(ToView(it->value()));
-  }
-  SYNOD_RETURN_IF_ERROR(ScanEnd(*it));
-  if (!end_known && !is_last) {
-    if (it->Valid()) {
-      starts_.push_back(it->key().ToString());
-    } else {
-      complete_ = true;
-    }
+  const bool is_new = !end_known && !complete_;
+  std::unique_ptr<RecordScanner> scanner = std::move(scanner_);
+  if (scanner == nullptr || scanner->next_key() != starts_[number]) {
+    scanner = std::make_unique<RecordScanner>(database_->db(), snapshot_, starts_[number]);
   }
   interfaces::SnapshotChunk chunk;
+  constexpr size_t kReserveMax = 4 << 20, kLastRecordBytes = 8 << 10;
+  chunk.records.reserve(std::min(bytes, kReserveMax) + kLastRecordBytes);
+  // At least one record, so that a walk with `bytes` 0 ends too.
+  SYNOD_RETURN_IF_ERROR(scanner->Read(is_new ? std::max<size_t>(bytes, 1) : SIZE_MAX,
+                                      end_known ? starts_[number + 1] : std::string_view(), &chunk.records));
+  const std::string_view next = scanner->next_key();
+  if (is_new) {
+    complete_ = next.empty();
+    if (!complete_) starts_.emplace_back(next);
+  }
+  if (!next.empty()) scanner_ = std::move(scanner);
   chunk.number = number;
   chunk.last = complete_ && number + 1 == starts_.size();
-  chunk.records = records.Take();
   chunk.checksum = Crc32c(chunk.records);
   return chunk;
 }

@@ -10,13 +10,13 @@
 #include "coordinator/interfaces/snapshot_store.h"
 
 namespace rocksdb {
-class Iterator;
 class Snapshot;
 }  // namespace rocksdb
 
 namespace synod::storage {
 
 class Database;
+class RecordScanner;
 
 // Pinned by a RocksDB snapshot, and keeps its database open even when an install has taken its place. Any thread, one
 // at a time.
@@ -32,11 +32,9 @@ class RocksDbSnapshotReader : public interfaces::SnapshotReader {
   absl::StatusOr<interfaces::SnapshotChunk> ReadChunk(uint64_t number, size_t bytes) override;
 
  private:
-  RocksDbSnapshotReader(std::shared_ptr<Database> database, const rocksdb::Snapshot* snapshot)
-      : database_(std::move(database)), snapshot_(snapshot) {}
+  RocksDbSnapshotReader(std::shared_ptr<Database> database, const rocksdb::Snapshot* snapshot);
   // The chunk that starts at starts_[number]; records where the next one starts the first time.
   absl::StatusOr<interfaces::SnapshotChunk> ReadKnown(uint64_t number, size_t bytes);
-  std::unique_ptr<rocksdb::Iterator> NewIterator() const;
 
   const std::shared_ptr<Database> database_;
   const rocksdb::Snapshot* const snapshot_;
@@ -45,6 +43,8 @@ class RocksDbSnapshotReader : public interfaces::SnapshotReader {
   // time.
   std::vector<std::string> starts_;
   bool complete_ = false;  // the last of starts_ starts the last chunk
+  // Stays where the last chunk ended, with what it has read ahead. Null after the last chunk or an error.
+  std::unique_ptr<RecordScanner> scanner_;
 };
 
 }  // namespace synod::storage

@@ -2,6 +2,7 @@
 // it is.
 #include <gtest/gtest.h>
 
+#include "coordinator/storage/rocksdb_record_writer.h"
 #include "tests/support/rocksdb_snapshot_harness.h"
 
 namespace synod::sim {
@@ -220,6 +221,44 @@ TEST(RocksDbSnapshot, AnInstallOfWhichACallFailsIsDoneOrMayBeDoneAgainOrIsTheLas
     }
     EXPECT_GE(again, 3);
     EXPECT_GE(last, 1);
+  }
+}
+
+// Enough for the writer's thread, and for two ranges to verify.
+RecordMap LargeRecords() {
+  RecordMap records;
+  for (int i = 100; i < 200; ++i) records["key" + std::to_string(i)] = std::string(90000, static_cast<char>(i));
+  return records;
+}
+
+TEST(RocksDbSnapshot, ALargeInstallReportsTheErrorOfItsWriterThreadAndCanBeRepeated) {  // D9, L11
+  Base base = MakeBase();
+  RocksDbSnapshotHarness h(base.disk->Clone());
+  ASSERT_TRUE(h.Open().ok());
+  const RecordMap next = LargeRecords();
+  h.fs->Arm(FaultFileSystem::Fault::kSpaceOnce, 3);
+  EXPECT_TRUE(absl::IsResourceExhausted(Install(&h, next, 30)));
+  EXPECT_EQ(*h.Load(), base.records);
+  ASSERT_EQ(Install(&h, next, 30), absl::OkStatus());
+  h.Crash(nullptr);
+  ASSERT_TRUE(h.Open().ok());
+  EXPECT_TRUE(*h.Load() == next);
+}
+
+TEST(RocksDbSnapshot, VerifyingAnInstallFindsAnExtraOrChangedRecordInAnyRange) {  // R20
+  const RecordMap records = LargeRecords();
+  for (const char* key : {"a", "key150", "key199", "z"}) {
+    const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(RocksDbSnapshotHarness::NewDisk());
+    const storage::DatabaseOptions options(env.get(), {});
+    const std::shared_ptr<storage::Database> database = storage::Database::Open(options, "/data/db", true).value();
+    storage::SortedFiles files(options, "/data", 1), change(options, "/data", 2);
+    storage::RecordWriter writer(&files);
+    for (const auto& record : records) ASSERT_TRUE(writer.Add(record.first, record.second).ok());
+    ASSERT_TRUE(writer.Finish().ok() && database->Ingest(files.files()).ok());
+    EXPECT_EQ(writer.Verify(database->db()), absl::OkStatus());
+    ASSERT_TRUE(change.Put(storage::RecordKey(key), std::string(90000, 'x')).ok() && change.Finish().ok());
+    ASSERT_TRUE(database->Ingest(change.files()).ok());
+    EXPECT_TRUE(absl::IsDataLoss(writer.Verify(database->db()))) << key;
   }
 }
 
