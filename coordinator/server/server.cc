@@ -20,6 +20,7 @@
 #include "coordinator/process/loop.h"
 #include "coordinator/process/process_info.h"
 #include "coordinator/process/stall_detector.h"
+#include "coordinator/process/teardown.h"
 #include "coordinator/process/worker_thread.h"
 #include "coordinator/server/admin_token.h"
 #include "coordinator/server/audit_log.h"
@@ -48,6 +49,7 @@ constexpr absl::Duration kReadyInterval = absl::Milliseconds(100);
 constexpr absl::Duration kFirstReadyInterval = absl::Milliseconds(5);
 constexpr absl::Duration kDiskInterval = absl::Seconds(1);
 constexpr absl::Duration kDiskUseInterval = absl::Seconds(5);
+constexpr absl::Duration kTeardownInterval = absl::Seconds(2);
 constexpr absl::Duration kStreamsEndWithin = absl::Seconds(1);
 constexpr absl::Duration kStreamsInterval = absl::Milliseconds(5);
 constexpr absl::Duration kLeftovers = absl::Milliseconds(20);  // longer than any timer that holds a part of a snapshot
@@ -286,6 +288,7 @@ absl::Status Server::Impl::Listen() {
   ShowReady();
   Every(kDiskInterval, [this] { CheckDisk(); });
   Every(kDiskUseInterval, [this] { RefreshDiskUse(); });
+  Every(kTeardownInterval, [this] { worker.Post(process::StartTeardownProcessIfLarge); });
   return absl::OkStatus();
 }
 
