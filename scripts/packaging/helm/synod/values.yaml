@@ -35,7 +35,8 @@ coordinator:
   replicas: 3
   # Set it after the first start. Pods then never form a new, empty ensemble, even if every volume is lost.
   ensembleId: ""
-  # Keys of zoo.cfg. Keep memoryLimitMb at about half of the container's memory limit.
+  # Keys of zoo.cfg. Keep memoryLimitMb at a third of the container's memory limit or less: a server that receives
+  # a snapshot holds two trees.
   config:
     memoryLimitMb: 1024
   # Secrets with files that these keys name, such as a JAAS file or a keytab. Each is mounted at /run/synod-secrets/NAME.
@@ -45,7 +46,7 @@ coordinator:
     className: ""
   resources:
     requests: {cpu: 500m, memory: 2Gi}
-    limits: {memory: 2Gi}
+    limits: {memory: 3Gi}
   # required: at most one pod per topologyKey. preferred: pods may share one.
   antiAffinity: required
   topologyKey: kubernetes.io/hostname
