@@ -248,7 +248,7 @@ TEST_F(MetadataTest, ReusesAResponseOnlyForTheSameRequestAndImage) {
   EXPECT_EQ(host("OUTSIDE"), "public2");
 }
 
-// Broker 1 follows broker 2, which leads the topic "lost"; broker 3 leads "fine".
+// B17. Broker 1 follows broker 2, which leads the topic "lost"; broker 3 leads "fine".
 class MetadataFailoverTest : public MetadataTest, public replication::FetchSource {
  protected:
   MetadataFailoverTest() {
