@@ -57,13 +57,15 @@ absl::Status DetachPage(File* file, const std::string& path, uint64_t size) {
   alignas(kDirectBlockBytes) std::array<char, kDirectBlockBytes> block{};
   SYNOD_ASSIGN_OR_RETURN(const size_t got, file->Read(position, block.size(), block.data()));
   if (position + got <= size) return absl::OkStatus();  // nothing is removed
+  errno = ENOSPC;                                       // a short write sets none
   const int fd = open(path.c_str(), O_WRONLY | O_DIRECT | O_CLOEXEC);
   const bool written = fd >= 0 && pwrite(fd, block.data(), block.size(), static_cast<off_t>(position)) ==
                                       static_cast<ssize_t>(block.size());
   const int error = errno;
   if (fd >= 0) close(fd);
   if (written) return absl::OkStatus();
-  return absl::InternalError(absl::StrCat("direct write before truncating ", path, ": ", std::strerror(error)));
+  const std::string text = absl::StrCat("direct write before truncating ", path, ": ", std::strerror(error));
+  return fd >= 0 && error == EIO ? absl::DataLossError(text) : absl::UnavailableError(text);
 }
 
 std::unique_ptr<MappedBytes> MappedBytes::Map(const File& file, uint64_t position, size_t size) {

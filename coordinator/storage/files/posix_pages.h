@@ -25,6 +25,7 @@ bool CanSendPages(const File& file);
 // A socket refers to the pages that it was given until the peer has them. Truncation zeroes the rest of the last page
 // in place, and appends overwrite it. So this must precede a truncation to `size`: it takes that page out of the cache,
 // and the sockets keep the old bytes. `path` is the file's. Waits for the disk.
+// Unavailable: the write was refused, for example for lack of space, and the file is intact.
 absl::Status DetachPage(File* file, const std::string& path, uint64_t size);
 
 // Bytes of a file, mapped but not loaded. Any thread.

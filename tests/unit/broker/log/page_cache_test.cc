@@ -120,6 +120,14 @@ TEST_F(PageCacheTest, TruncationRevokesRecordsAndLeavesSentPagesUnchanged) {
   EXPECT_TRUE(kept->revoked());
 }
 
+TEST_F(PageCacheTest, TruncationSucceedsIfTheDirectWriteIsRefused) {  // B12
+  Append(3, 100'000);
+  // The log has the file open, but the direct write must open it again.
+  std::filesystem::rename(directory_ + "/t-0/00000000000000000000.log", directory_ + "/moved");
+  ASSERT_TRUE(log_->TruncateTo(1).ok());
+  EXPECT_EQ(std::filesystem::file_size(directory_ + "/moved"), Copy(0, 1, 1 << 20).size());
+}
+
 TEST_F(PageCacheTest, AFollowerFreesOldPagesAndVerifiesThemWhenTheyAreRead) {
   for (int i = 0; i < 14; ++i) {
     Append(1, 1'000'000);
