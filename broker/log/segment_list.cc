@@ -211,15 +211,15 @@ absl::Status SegmentList::Truncate(LogState next) {
   SYNOD_CHECK_LE(next.segments.size(), size());
   contents_.reset();
   for (size_t i = size(); i > next.segments.size(); --i) directory_->DeleteSegment(state_.segments[i - 1]);
-  const bool may_be_in_sockets =
-      !next.segments.empty() && state_.segments[next.segments.size() - 1].bytes >= kInPlaceBytesMin;
+  if (!next.segments.empty() && state_.segments[next.segments.size() - 1].bytes >= kInPlaceBytesMin)
+    may_be_in_sockets_ = true;
   state_ = std::move(next);
   index_unloaded_ = active_sealed_ = false;
   trusted_from_ = std::min(trusted_from_, state_.end_offset);
   ClearPositions();
   if (empty()) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, directory_->Open(active()));
-  if (may_be_in_sockets) {
+  if (may_be_in_sockets_) {
     const absl::Status detached =
         storage::DetachPage(file.get(), directory_->PathOf(active().LogName()), active().bytes);
     if (absl::IsUnavailable(detached)) {

@@ -117,6 +117,7 @@ class SegmentList {
   LogState state_;
   bool index_unloaded_ = false;  // state_.index is empty, and the checkpoint has it
   bool active_sealed_ = false;
+  bool may_be_in_sockets_ = false;  // a segment was large enough for ReadInPlace before a truncation
   int64_t trusted_from_;
   PositionCache written_;
   PositionCache read_;

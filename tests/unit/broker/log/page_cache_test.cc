@@ -128,6 +128,22 @@ TEST_F(PageCacheTest, TruncationSucceedsIfTheDirectWriteIsRefused) {  // B12
   EXPECT_EQ(std::filesystem::file_size(directory_ + "/moved"), Copy(0, 1, 1 << 20).size());
 }
 
+TEST_F(PageCacheTest, ASecondTruncationLeavesSentPagesUnchangedToo) {
+  Append(10, 10'000);
+  if (!Supported()) return;
+  const std::string before = Copy(0, 10, 1 << 20);
+  std::array<int, 2> ends{};
+  ASSERT_EQ(pipe(ends.data()), 0);
+  std::string sent(16384, '\0');
+  loff_t position = 0;
+  ASSERT_EQ(splice(storage::DescriptorOf(*Segment0()), &position, ends[1], nullptr, sent.size(), 0), 16384);
+  ASSERT_TRUE(log_->TruncateTo(5).ok());  // too little remains to be sent from the file
+  ASSERT_TRUE(log_->TruncateTo(1).ok());
+  EXPECT_EQ(read(ends[0], sent.data(), sent.size()), 16384);
+  EXPECT_TRUE(sent == before.substr(0, sent.size()));
+  for (const int end : ends) close(end);
+}
+
 TEST_F(PageCacheTest, AFollowerFreesOldPagesAndVerifiesThemWhenTheyAreRead) {
   for (int i = 0; i < 14; ++i) {
     Append(1, 1'000'000);
