@@ -14,8 +14,19 @@ namespace synod::broker::log {
 namespace {
 
 // How much of the end of the log is scanned for producers. A producer without a batch there is treated as new. Reading
-// the headers takes about 10 ms.
+// the headers takes about 10 ms if they are in memory.
 constexpr uint64_t kProducersWithin = 64 << 20;
+// A follower has only the last few megabytes in memory, so the scan begins with this much and widens as needed.
+constexpr uint64_t kProducersFirstWithin = 1 << 20;
+
+// Whether a scan of more of the log would restore the lost producers of `table` just as `found` does.
+bool HasAllBatchesOfLost(const ProducerTable& found, const ProducerTable& table) {
+  return std::all_of(table.producers().begin(), table.producers().end(), [&](const auto& entry) {
+    if (!entry.second.lost()) return true;
+    const auto known = found.producers().find(entry.first);
+    return known != found.producers().end() && known->second.count == static_cast<int8_t>(ProducerTable::kBatches);
+  });
+}
 
 std::vector<Damage> DamageBefore(std::vector<Damage> damage, int64_t offset) {
   while (!damage.empty() && damage.back().from >= offset) damage.pop_back();
@@ -107,16 +118,26 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
 
 absl::Status LogTruncator::RestoreProducers() {
   if (!segments_.state().producers.AnyLost()) return absl::OkStatus();
+  const uint64_t most = std::min(kProducersWithin, static_cast<uint64_t>(segments_.size_bytes()));
+  for (uint64_t within = kProducersFirstWithin;; within *= 4) {
+    SYNOD_ASSIGN_OR_RETURN(const ProducerTable found, ScanProducers(std::min(within, kProducersWithin)));
+    if (within < most && !HasAllBatchesOfLost(found, segments_.state().producers)) continue;
+    segments_.RestoreProducers(found);
+    return absl::OkStatus();
+  }
+}
+
+absl::StatusOr<ProducerTable> LogTruncator::ScanProducers(uint64_t within) {
   size_t i = segments_.size();
   uint64_t bytes = 0;  // from the start of segments[i] on
-  while (i > 0 && bytes < kProducersWithin) bytes += segments_[--i].bytes;
+  while (i > 0 && bytes < within) bytes += segments_[--i].bytes;
   ProducerTable found;
   for (bool first = true; i < segments_.size(); ++i, first = false) {
     uint64_t position = 0;
-    if (first && bytes > kProducersWithin) {
+    if (first && bytes > within) {
       SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i));
       for (const SegmentIndex::Entry& entry : index.entries()) {
-        if (entry.position <= bytes - kProducersWithin) position = entry.position;
+        if (entry.position <= bytes - within) position = entry.position;
       }
     }
     SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
@@ -124,8 +145,7 @@ absl::Status LogTruncator::RestoreProducers() {
     while (scanner.Next()) found.Append(scanner.header(), 0);
     if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
   }
-  segments_.RestoreProducers(found);
-  return absl::OkStatus();
+  return found;
 }
 
 absl::Status LogTruncator::Apply(LogState next) {

@@ -10,6 +10,7 @@
 #include "broker/log/log_state.h"
 #include "broker/log/log_syncer.h"
 #include "broker/log/partition_directory.h"
+#include "broker/log/producer_table.h"
 #include "broker/log/segment_list.h"
 
 namespace synod::broker::log {
@@ -36,6 +37,8 @@ class LogTruncator {
   absl::StatusOr<std::optional<LogState>> Prepare(int64_t offset, bool repairs_damage);
   absl::Status Apply(LogState next);
   absl::StatusOr<LogState> StateTruncatedTo(int64_t offset);
+  // The producers of about the last `within` bytes of the log.
+  absl::StatusOr<ProducerTable> ScanProducers(uint64_t within);
   absl::Status DeleteFirst(size_t count);
   absl::Status CheckpointWithoutFirst(size_t count);
 

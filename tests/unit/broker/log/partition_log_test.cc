@@ -162,6 +162,17 @@ TEST(PartitionLog, TruncationBehindAllThatIsRememberedOfAProducerFindsWhatItSent
   EXPECT_EQ(h.Append(MakeBatch(1, "v", kNow, From(7, 0, 9))).base_offset, 9);
 }
 
+TEST(PartitionLog, TruncationSearchesFurtherBackUntilItHasAProducersLastFiveBatches) {
+  LogHarness h;
+  h.Open();
+  for (int32_t i = 0; i < 5; ++i) h.Append(MakeBatch(1, "v", kNow, From(7, 0, i)));
+  for (int i = 0; i < 3; ++i) h.Append(MakeBatch(1, std::string(600'000, 'v')));
+  for (int32_t i = 5; i < 11; ++i) h.Append(MakeBatch(1, "v", kNow, From(7, 0, i)));
+  ASSERT_TRUE(h.log->TruncateTo(9).ok());
+  EXPECT_EQ(h.Append(MakeBatch(1, "v", kNow, From(7, 0, 1))).base_offset, 1);
+  EXPECT_EQ(h.Append(MakeBatch(1, "v", kNow, From(7, 0, 6))).base_offset, 9);
+}
+
 TEST(PartitionLog, TruncationToTheStartLeavesAnEmptyLog) {
   LogHarness h;
   h.Open();
