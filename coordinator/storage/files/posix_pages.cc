@@ -37,6 +37,9 @@ bool CanSendPages(const File& file) {
   struct statfs system {};
   if (fd < 0 || fstatfs(fd, &system) != 0) return false;
   if (system.f_type != EXT4_SUPER_MAGIC && system.f_type != XFS_SUPER_MAGIC) return false;
+  // A system call filter may refuse mincore; systemd's @system-service does.
+  unsigned char unused = 0;
+  if (mincore(nullptr, 0, &unused) != 0 && (errno == EPERM || errno == ENOSYS)) return false;
 #ifdef STATX_DIOALIGN
   // Some mount options rule out direct writes. Linux says so from 6.1 on.
   struct statx status {};
