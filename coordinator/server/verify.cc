@@ -54,7 +54,7 @@ class Copy {
       if (error) break;
       if (it->is_directory(error)) {
         files::create_directory(target, error);
-      } else {
+      } else if (it->path().extension() != ".trash") {  // a table that was being deleted
         const bool table = it->path().extension() == ".sst";
         if (table) files::create_hard_link(it->path(), target, error);
         if (!table || error) files::copy_file(it->path(), target, error);

@@ -56,6 +56,16 @@ bool IsDamage(const rocksdb::Status& status) {
   return HasErrno(status, ENOENT) || (reading && HasErrno(status, EIO));
 }
 
+// Completes the paced deletions of a database that is not open. RocksDB abandons them when it closes, and resumes them
+// only in the background of an open that may itself need their space.
+void RemoveTrash(rocksdb::Env* env, const std::string& path) {
+  std::vector<std::string> children;
+  if (!env->GetChildren(path, &children).ok()) return;
+  for (const std::string& child : children) {
+    if (child.ends_with(".trash")) env->DeleteFile(absl::StrCat(path, "/", child)).PermitUncheckedError();
+  }
+}
+
 }  // namespace
 
 // Remembers the first error that RocksDB reports outside the return value of a call. Any thread.
@@ -161,6 +171,7 @@ void RemoveDatabase(rocksdb::Env* env, const std::string& path) {
 
 absl::StatusOr<std::shared_ptr<Database>> Database::Open(const DatabaseOptions& options, const std::string& path,
                                                          bool create) {
+  if (!create) RemoveTrash(options.env(), path);
   rocksdb::Options o = options.options();
   o.create_if_missing = create;
   o.error_if_exists = create;
@@ -186,7 +197,11 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const DatabaseOptions& 
 Database::~Database() {
   if (db_ != nullptr) db_->Close().PermitUncheckedError();
   db_.reset();
-  if (obsolete_) RemoveDatabase(env_, path_);
+  if (obsolete_) {
+    RemoveDatabase(env_, path_);
+  } else {
+    RemoveTrash(env_, path_);
+  }
 }
 
 absl::Status Database::Ingest(const std::vector<std::string>& files) {

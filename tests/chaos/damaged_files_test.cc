@@ -44,6 +44,7 @@ std::map<std::string, files::path> FilesIn(const files::path& data) {
   for (const auto& entry : files::recursive_directory_iterator(data)) {
     const std::string name = files::relative(entry.path(), data).string();
     if (!entry.is_regular_file() || name == "myid" || name.find(".wiped-") != std::string::npos) continue;
+    if (name.ends_with(".trash")) continue;  // only there while it is being deleted
     files::path& last = found[std::regex_replace(name, numbers, "N")];
     last = std::max(last, entry.path());
   }

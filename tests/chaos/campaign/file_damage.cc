@@ -67,8 +67,8 @@ std::vector<fs::path> FilesBelow(const std::string& directory, const std::functi
 DamagedFile DamageServer(const std::string& data_directory, Random& random) {
   const std::vector<fs::path> files = FilesBelow(data_directory + "/synod", [](const fs::path& path) {
     const std::string name = path.filename().string();
-    // Preallocated for later: nobody reads what is in them.
-    return !name.starts_with("spare-") && name != "reserve";
+    // Preallocated for later, or being deleted: nobody reads what is in them.
+    return !name.starts_with("spare-") && name != "reserve" && !name.ends_with(".trash");
   });
   const auto last_segment = std::find_if(files.rbegin(), files.rend(), IsServerSegment);
   std::vector<Target> targets;

@@ -187,6 +187,29 @@ TEST(SnapshotEnvironment, ADatabaseThatAFailedCompactionStoppedIsReopened) {  //
   EXPECT_EQ(s.AfterRestart(), (RecordMap{{"a", std::to_string(index)}}));
 }
 
+TEST(SnapshotEnvironment, UnfinishedDeletionsAreCompletedAtACloseAndBeforeAnOpenNeedsSpace) {
+  const std::string trash = "/data/snapshot/db-1/000099.sst.trash";
+  bool created_beside_trash = false;
+  RefusedStore s;
+  const auto make_trash = [&] {
+    std::unique_ptr<rocksdb::FSWritableFile> file;
+    return s.fs->NewWritableFile(trash, {}, &file, nullptr).ok();
+  };
+  const auto has_trash = [&] { return s.fs->FileExists(trash, {}, nullptr).ok(); };
+  ASSERT_TRUE(make_trash());
+  s.h.Close();
+  EXPECT_FALSE(has_trash());
+
+  ASSERT_TRUE(make_trash());
+  s.fs->SetRule([&](RefusedStore::Call call, const std::string&) {
+    if (call == RefusedStore::Call::kCreate && has_trash()) created_beside_trash = true;
+    return 0;
+  });
+  EXPECT_EQ(s.h.Open(), absl::OkStatus());
+  s.fs->SetRule(nullptr);
+  EXPECT_FALSE(created_beside_trash);
+}
+
 class LargeDisk final : public FaultFileSystem {
  public:
   rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, uint64_t* bytes,
