@@ -1,6 +1,7 @@
 #include "coordinator/node/node.h"
 
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -278,7 +279,7 @@ void Node::Apply(const consensus::Entry& entry) {
     // L6: what cannot be read is never skipped.
     absl::Status status = batch.ok() ? deps_.state_machine->Apply(entry.index, entry.term, *batch) : batch.status();
     if (!status.ok()) return Fatal(std::move(status));
-    scheduler_.CountCommands(batch->commands.size());
+    for (const std::string_view command : batch->commands) scheduler_.CountCommand(command.size());
   } else {
     deps_.state_machine->Skip(entry.index, entry.term);
   }

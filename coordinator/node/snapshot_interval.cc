@@ -27,8 +27,11 @@ bool SnapshotInterval::IsOver(const Progress& progress) const {
   if (progress.log_bytes < bytes) return false;
   if (!bytes_may_grow || !has_space) return true;
   if (progress.log_bytes >= kLogGrowthMax * bytes || progress.commands >= kReplayedCommandsMax) return true;
-  // An estimate: a changed record is as large as the average command.
-  const uint64_t cut_bytes = progress.log_bytes / std::max<uint64_t>(progress.commands, 1) * progress.changed_records;
+  // An estimate: a changed record is as large as the average command. The average weighted by size counts too, or many
+  // small commands would hide the large values among them.
+  const uint64_t record_bytes = std::max(progress.log_bytes / std::max<uint64_t>(progress.commands, 1),
+                                         progress.squared_bytes / std::max<uint64_t>(progress.log_bytes, 1));
+  const uint64_t cut_bytes = record_bytes * progress.changed_records;
   return cut_bytes >= CutLimit(bytes, progress.state_bytes) || cut_bytes * kCheapSnapshotRatio <= progress.log_bytes;
 }
 

@@ -16,6 +16,8 @@ struct SnapshotInterval {
     // Now.
     uint64_t state_bytes = 0;
     uint64_t disk_free_bytes = 0;
+    // The sum of the squared sizes of `commands`.
+    uint64_t squared_bytes = 0;
   };
 
   bool IsOver(const Progress& progress) const;

@@ -38,11 +38,12 @@ bool SnapshotScheduler::IsDue() const {
                                    .commands = commands_since_snapshot_,
                                    .changed_records = deps_.state_machine->changed_records(),
                                    .state_bytes = deps_.state_machine->memory_bytes(),
-                                   .disk_free_bytes = disk_free_bytes_});
+                                   .disk_free_bytes = disk_free_bytes_,
+                                   .squared_bytes = squared_bytes_since_snapshot_});
 }
 
 void SnapshotScheduler::RestartInterval() {
-  bytes_since_snapshot_ = commands_since_snapshot_ = 0;
+  bytes_since_snapshot_ = commands_since_snapshot_ = squared_bytes_since_snapshot_ = 0;
   retry_ = false;
 }
 

@@ -49,7 +49,10 @@ class SnapshotScheduler {
   bool lacks_room() const { return lacks_room_; }
 
   void CountApplied(uint64_t bytes) { bytes_since_snapshot_ += bytes; }
-  void CountCommands(uint64_t commands) { commands_since_snapshot_ += commands; }
+  void CountCommand(uint64_t bytes) {
+    ++commands_since_snapshot_;
+    squared_bytes_since_snapshot_ += bytes * bytes;
+  }
   void SetDiskFree(uint64_t bytes) { disk_free_bytes_ = bytes; }
   // Makes snapshots due until one covers `index`.
   void Require(LogIndex index);
@@ -81,6 +84,7 @@ class SnapshotScheduler {
   std::set<ServerId> waiting_peers_;
   uint64_t bytes_since_snapshot_ = 0;
   uint64_t commands_since_snapshot_ = 0;
+  uint64_t squared_bytes_since_snapshot_ = 0;
   uint64_t disk_free_bytes_ = 0;
   bool retry_ = false;  // the last snapshot failed
   absl::Duration not_before_ = -absl::InfiniteDuration();

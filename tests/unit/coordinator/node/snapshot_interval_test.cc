@@ -33,6 +33,16 @@ TEST(SnapshotInterval, RewritingTheSameRecordsDelaysASnapshotWithinTheBoundsOnRe
   EXPECT_EQ(CommandsUntilDue(kDefaultInterval, 200, 50'000), 300'000u);
 }
 
+TEST(SnapshotInterval, SmallCommandsDoNotHideLargeValuesFromTheLimitOnTheCut) {  // D7
+  // 40 distinct values of 1 MB, each followed by seven tiny writes to one other record.
+  EXPECT_TRUE(kDefaultInterval.IsOver({.log_bytes = 40 * kMiB,
+                                       .commands = 320,
+                                       .changed_records = 41,
+                                       .state_bytes = 40 * kMiB,
+                                       .disk_free_bytes = 10'000 * kMiB,
+                                       .squared_bytes = 40 * kMiB * kMiB}));
+}
+
 TEST(SnapshotInterval, ALimitStaysFixedIfItIsSetOrTheDiskIsSmall) {
   EXPECT_EQ(CommandsUntilDue({32 * kMiB, 100'000, true, false}, 200, UINT64_MAX, 50'000), 100'000u);
   EXPECT_EQ(CommandsUntilDue({32 * kMiB, 100'000, false, true}, kMiB, 20), 32u);
