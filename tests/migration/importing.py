@@ -96,6 +96,8 @@ class Source:
         with connected(coordinator.address) as client:
             eventually(lambda: client.exists("/kinds/ephemeral") is None, "the ephemeral znode ends with its session")
         others = [other for other in self.zookeeper.servers if other is not server]
+        # After a DIFF, a 3.8.0 follower can acknowledge a transaction before NEWLEADER, and the quorum then fails to form again and again.
+        self.zookeeper.settings["forceSnapshotSync"] = "true"
         for started in [member.start() for member in [server, *others[-1:]]]:
             started.wait_ready()
         with connected(server.address) as theirs:
