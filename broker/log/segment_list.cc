@@ -220,8 +220,7 @@ absl::Status SegmentList::Truncate(LogState next) {
   if (empty()) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, directory_->Open(active()));
   if (may_be_in_sockets_) {
-    const absl::Status detached =
-        storage::DetachPage(file.get(), directory_->PathOf(active().LogName()), active().bytes);
+    absl::Status detached = storage::DetachPage(file.get(), directory_->PathOf(active().LogName()), active().bytes);
     if (absl::IsUnavailable(detached)) {
       // Exiting would not help: the next start would fail at the same truncation (B12).
       SLOG_WARN_LIMITED("{}; removed records that a client has yet to receive may arrive with a wrong checksum",
