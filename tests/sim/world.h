@@ -81,7 +81,9 @@ class SimExecutor final : public Executor {
   explicit SimExecutor(World* world, const Pace* pace = nullptr) : world_(world), pace_(pace) {}
   void Post(Task task) override { Schedule(absl::ZeroDuration(), std::move(task)); }
   void PostAfter(absl::Duration delay, Task task) override {
-    Schedule(pace_ == nullptr ? delay : delay * 1000 / pace_->clock_per_mille, std::move(task));
+    const absl::Duration scaled = pace_ == nullptr ? delay : delay * 1000 / pace_->clock_per_mille;
+    // A real timer never fires before the clock has advanced, so a delay must not be rounded to nothing.
+    Schedule(delay > absl::ZeroDuration() ? std::max(scaled, absl::Nanoseconds(1)) : scaled, std::move(task));
   }
 
  private:
