@@ -39,13 +39,22 @@ synod_library(migration DEPS zkdata statemachine tree sessions interfaces access
 synod_library(mirror PROFILE light DEPS zkobserver zkdata migration base LIBS synod_proto)
 synod_library(transport DEPS net process interfaces consensus base)
 synod_library(service DEPS audit roster node statemachine watches sessions tree access base)
-synod_library(frontdoor/grpc DEPS audit tls backup roster service tree access base LIBS synod_proto gRPC::grpc++ gRPC::grpc++_reflection)
+synod_library(inspect PROFILE light DEPS roster service tree access base LIBS synod_proto)
+synod_library(frontdoor/grpc DEPS inspect audit tls backup roster service tree access base LIBS synod_proto gRPC::grpc++ gRPC::grpc++_reflection)
 synod_library(frontdoor/commands PROFILE light DEPS roster service tree access base LIBS nlohmann_json::nlohmann_json)
 synod_library(frontdoor/zookeeper DEPS audit auth tls roster frontdoor/commands service statemachine watches tree access net process base)
-synod_library(frontdoor/admin PROFILE light DEPS frontdoor/commands service tree access http base LIBS nlohmann_json::nlohmann_json)
+synod_library(console PROFILE light DEPS frontdoor/commands service access http base LIBS nlohmann_json::nlohmann_json)
+
+synod_library(console/znodes PROFILE light DEPS console service tree access http base)
+
+synod_library(console/ensemble PROFILE light DEPS console inspect service access http base)
+
+synod_library(console/topics PROFILE light DEPS console service access http base)
+
+synod_library(frontdoor/admin PROFILE light DEPS console frontdoor/commands service tree access http base LIBS nlohmann_json::nlohmann_json)
 synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
   DEPS mirror migration zkobserver zkdata auth tls client recipes roster backup process base LIBS PkgConfig::KERBEROS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
-synod_library(server DEPS migration zkdata auth frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage backup node statemachine runtime base)
+synod_library(server DEPS console/znodes console/ensemble console/topics inspect migration zkdata auth frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage backup node statemachine runtime base)
 synod_binary(synod-coordinator server)
 target_link_libraries(synod-coordinator PRIVATE synod_allocator)
 synod_binary(synod cli)

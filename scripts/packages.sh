@@ -30,6 +30,8 @@ tests=(
   libsasl2-modules libsasl2-modules-gssapi-mit
   # the alert rules, the dashboard, the Helm chart and the runbooks
   prometheus python3-yaml jq
+  # the console
+  chromium chromium-driver python3-selenium python3-jsonschema fonts-dejavu-core fonts-liberation
 )
 # Debian's npm has hundreds of dependencies, and conflicts with other builds of Node.js. Any npm will do.
 command -v npm >/dev/null || tests+=(nodejs npm)

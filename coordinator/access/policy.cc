@@ -45,6 +45,20 @@ constexpr OperationGroup kOperationTable[] = {
     {Channel::kHttpRoute, Requirement::kNone, "/live /ready /metrics /status"},
     {Channel::kHttpRoute, Requirement::kOperator, "/log/level /slow"},
 
+    // The console. admin.console.access and znode ACLs apply as well.
+    {Channel::kHttpRoute, Requirement::kNone,
+     "/ui GET:/api/v1/openapi.yaml GET:/api/v1/console GET:/api/v1/overview GET:/api/v1/history"},
+    {Channel::kHttpRoute, Requirement::kIdentity,
+     "GET:/api/v1/znode POST:/api/v1/znode PUT:/api/v1/znode DELETE:/api/v1/znode GET:/api/v1/znode/data "
+     "GET:/api/v1/znode/children GET:/api/v1/znode/count GET:/api/v1/znode/search GET:/api/v1/znode/changes "
+     "GET:/api/v1/znode/watch GET:/api/v1/znode/lock"},
+    {Channel::kHttpRoute, Requirement::kOperator,
+     "GET:/api/v1/load GET:/api/v1/subtrees GET:/api/v1/slow GET:/api/v1/sessions GET:/api/v1/session "
+     "GET:/api/v1/znode/watchers GET:/api/v1/brokers GET:/api/v1/topics GET:/api/v1/topic GET:/api/v1/topic/records "
+     "GET:/api/v1/topic/tail GET:/api/v1/groups GET:/api/v1/group"},
+    // Expiry deletes ephemeral znodes whatever their ACLs say.
+    {Channel::kHttpRoute, Requirement::kAdministrator, "DELETE:/api/v1/session"},
+
     // What is open shows no znode path, session or client address, and changes nothing.
     {Channel::kAdminCommand, Requirement::kNone,
      "configuration dirs environment is_read_only last_snapshot leader monitor observers ruok server_stats stats "

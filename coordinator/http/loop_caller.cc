@@ -1,15 +1,9 @@
 #include "coordinator/http/loop_caller.h"
 
-#include <chrono>
 #include <condition_variable>
 #include <mutex>
 
 namespace synod::http {
-namespace {
-
-constexpr std::chrono::seconds kLoopTimeout{2};
-
-}  // namespace
 
 struct LoopCaller::State {
   // The mutex guards `closed` and the `finished` flag of every call.
@@ -32,13 +26,19 @@ LoopCaller::LoopCaller(Executor* loop) : loop_(loop), state_(std::make_shared<St
 
 void LoopCaller::Close() { state_->Set(&state_->closed); }
 
-bool LoopCaller::PostAndWait(std::function<void(const std::function<void()>&)> start) const {
+void LoopCaller::Post(std::function<void()> function) const {
+  loop_->Post([state = state_, function = std::move(function)] {
+    if (!state->IsClosed()) function();
+  });
+}
+
+bool LoopCaller::PostAndWait(absl::Duration timeout, std::function<void(const std::function<void()>&)> start) const {
   const auto finished = std::make_shared<bool>(false);
   loop_->Post([state = state_, finished, start = std::move(start)] {
     if (!state->IsClosed()) start([state, finished] { state->Set(finished.get()); });
   });
   std::unique_lock lock(state_->mutex);
-  state_->changed.wait_for(lock, kLoopTimeout, [&] { return *finished || state_->closed; });
+  state_->changed.wait_for(lock, absl::ToChronoNanoseconds(timeout), [&] { return *finished || state_->closed; });
   return *finished;
 }
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/time/time.h"
 #include "coordinator/base/executor.h"
 
 namespace synod::http {
@@ -27,9 +28,9 @@ class LoopCaller {
 
   // Like Call, but `start(done)` may call `done(result)` later, at most once.
   template <typename Result, typename Function>
-  std::optional<Result> CallAsync(Function start) const {
+  std::optional<Result> CallAsync(Function start, absl::Duration timeout = absl::Seconds(2)) const {
     const auto slot = std::make_shared<std::optional<Result>>();
-    const bool finished = PostAndWait([slot, start = std::move(start)](const std::function<void()>& finish) {
+    const bool finished = PostAndWait(timeout, [slot, start = std::move(start)](const std::function<void()>& finish) {
       start([slot, finish](Result result) {
         slot->emplace(std::move(result));
         finish();
@@ -39,12 +40,15 @@ class LoopCaller {
     return std::move(*slot);
   }
 
+  // Runs `function` on the loop without waiting for it, unless Close is called first.
+  void Post(std::function<void()> function) const;
+
   // Wakes the waiting callers. No function starts afterwards, even if it is already queued on the loop. Idempotent.
   void Close();
 
  private:
   struct State;
-  bool PostAndWait(std::function<void(const std::function<void()>& finish)> start) const;
+  bool PostAndWait(absl::Duration timeout, std::function<void(const std::function<void()>& finish)> start) const;
 
   Executor* const loop_;
   const std::shared_ptr<State> state_;  // shared with queued tasks, which may outlive this object

@@ -32,6 +32,8 @@
 
 namespace synod::service {
 
+class Inspection;
+
 struct ServiceConfig {
   absl::Duration session_timeout_min = absl::Milliseconds(4000);
   absl::Duration session_timeout_max = absl::Milliseconds(40000);
@@ -75,6 +77,7 @@ struct ServiceConfig {
   // What this server's configuration says of the ensemble's settings (statemachine/settings.h): the leader writes into
   // the log what differs.
   std::vector<std::pair<std::string, std::string>> settings;
+  bool load_accounting = true;  // count the busiest paths and clients
 };
 
 struct SlowOperation {
@@ -108,6 +111,7 @@ struct ConnectionOptions {
   bool pings_in_order = false;
   // Reads and watches treat paths as ZooKeeper does: a malformed one names no node, and the empty one reads the root.
   bool lenient_paths = false;
+  uint16_t port = 0;  // of the client, for operators; 0: unknown
 };
 
 // Loop thread only, all of it.
@@ -187,6 +191,9 @@ class Service final : public node::NodeObserver, public statemachine::ApplyObser
     absl::Duration elapsed;
   };
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<SnapshotDone>)> done);
+
+  // Load, sessions, watchers and subtrees, for the console and `synod top` (inspection.h).
+  Inspection& inspection();
 
   // Recomputes the indexes and totals and aborts on a mismatch. Visits every connection, so it is meant for tests and
   // the simulator. Must not be called from a callback of the service.

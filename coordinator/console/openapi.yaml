@@ -1,0 +1,746 @@
+openapi: 3.1.0
+info:
+  title: Synod console API
+  version: "1"
+  description: |
+    Served on the admin port of every coordinator. `x-access` is the least value of `admin.console.access` that enables an operation.
+    Session ids and zxids are hexadecimal strings, because they exceed JavaScript's integers. Times are milliseconds since 1970.
+    An unknown or repeated parameter is an error. Later releases may add fields.
+servers: [{url: /api/v1}]
+security: [{}, {digest: []}]
+paths:
+  /openapi.yaml:
+    get:
+      summary: This file
+      x-access: status
+      responses:
+        "200": {description: OK, content: {application/yaml: {schema: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /console:
+    get:
+      summary: What this server's console allows, and who the caller is
+      x-access: status
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Console"}}}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /overview:
+    get:
+      summary: The health of the ensemble and its servers. It answers without a quorum
+      x-access: status
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Overview"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /history:
+    get:
+      summary: Throughput and latency of the ensemble for each of the last 900 seconds, and its elections
+      x-access: status
+      parameters:
+        - {name: since_ms, in: query, description: Only later samples, schema: {type: integer}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/History"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /load:
+    get:
+      summary: The busiest paths and clients of the ensemble
+      x-access: read
+      parameters:
+        - {name: by, in: query, schema: {type: string, enum: [operations, reads, writes, bytes, watches], default: operations}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 20}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Load"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /subtrees:
+    get:
+      summary: The largest subtrees directly below a znode
+      x-access: read
+      parameters:
+        - {name: path, in: query, schema: {type: string, default: /}}
+        - {name: by, in: query, schema: {type: string, enum: [znodes, bytes], default: znodes}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 20}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Subtrees"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /slow:
+    get:
+      summary: The latest slow operations of all servers, newest first
+      x-access: read
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/SlowOperations"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /sessions:
+    get:
+      summary: A page of the ensemble's sessions, by id
+      x-access: read
+      parameters:
+        - {$ref: "#/components/parameters/after"}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Sessions"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /session:
+    get:
+      summary: One session, with a page of its ephemeral znodes
+      x-access: read
+      parameters: [{$ref: "#/components/parameters/session"}, {$ref: "#/components/parameters/after"}]
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/SessionDetail"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Expire a session. It needs an administrator
+      x-access: write
+      parameters: [{$ref: "#/components/parameters/session"}]
+      responses:
+        "204": {description: The session has expired}
+        default: {$ref: "#/components/responses/Error"}
+  /znode/watchers:
+    get:
+      summary: The sessions that watch a znode, on all servers
+      x-access: read
+      parameters: [{$ref: "#/components/parameters/path"}]
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Watchers"}}}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /znode:
+    get:
+      summary: A znode's data, Stat and ACL
+      x-access: read
+      parameters: [{$ref: "#/components/parameters/path"}, {$ref: "#/components/parameters/consistency"}]
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Znode"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      summary: Create a znode
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/path"}
+        - {name: mode, in: query, schema: {type: string, enum: [persistent, sequential, container], default: persistent}}
+        - {name: acl, in: query, description: "`parent` copies the parent's ACL", schema: {type: string, enum: [parent, open, creator], default: parent}}
+      requestBody: {$ref: "#/components/requestBodies/Data"}
+      responses:
+        "201": {description: Created, content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      summary: Set a znode's data. Status 409 (BadVersion) if it has changed
+      x-access: write
+      parameters: [{$ref: "#/components/parameters/path"}, {$ref: "#/components/parameters/version"}, {$ref: "#/components/parameters/czxid"}]
+      requestBody: {$ref: "#/components/requestBodies/Data"}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Delete a znode, or a subtree
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/path"}
+        - {$ref: "#/components/parameters/version"}
+        - {$ref: "#/components/parameters/czxid"}
+        - {name: descendants, in: query, description: "Delete the subtree too, unless it has more descendants than this", schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /znode/data:
+    get:
+      summary: A znode's data, unchanged
+      x-access: read
+      parameters: [{$ref: "#/components/parameters/path"}, {$ref: "#/components/parameters/consistency"}]
+      responses:
+        "200": {description: OK, content: {application/octet-stream: {schema: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /znode/children:
+    get:
+      summary: A page of children, in byte order
+      x-access: read
+      parameters:
+        - {$ref: "#/components/parameters/path"}
+        - {$ref: "#/components/parameters/after"}
+        - {$ref: "#/components/parameters/consistency"}
+        - {name: prefix, in: query, schema: {type: string}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Children"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /znode/count:
+    get:
+      summary: The number of a znode's descendants
+      x-access: read
+      parameters: [{$ref: "#/components/parameters/path"}]
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Count"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /znode/search:
+    get:
+      summary: Descendants whose name contains a text, ignoring ASCII case. One call scans a bounded part of the subtree
+      x-access: read
+      parameters:
+        - {$ref: "#/components/parameters/path"}
+        - {$ref: "#/components/parameters/after"}
+        - {name: name, in: query, required: true, schema: {type: string, minLength: 1}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Search"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /znode/changes:
+    get:
+      summary: The latest changes of a subtree that are still in the event window, newest first
+      x-access: read
+      parameters:
+        - {$ref: "#/components/parameters/path"}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Changes"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /znode/watch:
+    get:
+      summary: Every change from now or from a cursor, as one JSON object per line. The first line is a progress mark
+      x-access: read
+      parameters:
+        - {$ref: "#/components/parameters/path"}
+        - {name: recursive, in: query, schema: {type: boolean, default: false}}
+        - {name: after, in: query, description: The cursor of the last line received, schema: {type: string}}
+      responses:
+        "200": {description: OK, content: {application/x-ndjson: {schema: {$ref: "#/components/schemas/WatchLine"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /znode/lock:
+    get:
+      summary: Who holds the lock or leads the election at a znode, and who waits. Empty if its children are no contenders
+      x-access: read
+      parameters: [{$ref: "#/components/parameters/path"}]
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Lock"}}}}
+        default: {$ref: "#/components/responses/Error"}
+
+  /brokers:
+    get:
+      summary: The brokers and their health. Empty if none has ever registered
+      x-access: read
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Brokers"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topics:
+    get:
+      summary: All topics, by name
+      x-access: read
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Topics"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic:
+    get:
+      summary: A topic's partitions and settings
+      x-access: read
+      parameters: [{$ref: "#/components/parameters/name"}]
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Topic"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic/records:
+    get:
+      summary: Records from an offset or a time; with neither, the latest. In order of offset, and across partitions of time
+      x-access: read
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+        - {$ref: "#/components/parameters/partition"}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0}}
+        - {name: time_ms, in: query, schema: {type: integer, minimum: 0}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Records"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic/tail:
+    get:
+      summary: New records as they arrive, as one JSON object per line. The first line is a progress mark
+      x-access: read
+      parameters: [{$ref: "#/components/parameters/name"}, {$ref: "#/components/parameters/partition"}]
+      responses:
+        "200": {description: OK, content: {application/x-ndjson: {schema: {$ref: "#/components/schemas/TailLine"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /groups:
+    get:
+      summary: All consumer groups, by name
+      x-access: read
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /group:
+    get:
+      summary: A group's members, offsets and lag over time
+      x-access: read
+      parameters: [{$ref: "#/components/parameters/name"}]
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}}
+        default: {$ref: "#/components/responses/Error"}
+
+components:
+  securitySchemes:
+    digest: {type: http, scheme: basic, description: A user and password of the digest scheme}
+  parameters:
+    path: {name: path, in: query, required: true, schema: {type: string}}
+    name: {name: name, in: query, required: true, schema: {type: string}}
+    session: {name: id, in: query, required: true, schema: {$ref: "#/components/schemas/Hex"}}
+    after: {name: after, in: query, description: The previous page's `next`, schema: {type: string}}
+    version: {name: version, in: query, description: Fail unless the znode has this version, schema: {type: integer}}
+    czxid: {name: czxid, in: query, description: Fail if the znode was deleted and created again, schema: {$ref: "#/components/schemas/Hex"}}
+    partition: {name: partition, in: query, description: By default all, schema: {type: integer, minimum: 0}}
+    consistency: {name: consistency, in: query, description: "`local` answers without a quorum, and may be stale",
+                  schema: {type: string, enum: [linearizable, local], default: linearizable}}
+  requestBodies:
+    Data: {description: "The data, unchanged, whatever the Content-Type", content: {application/octet-stream: {schema: {type: string}}}}
+  responses:
+    Error: {description: An error, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
+  schemas:
+    Hex: {type: string, pattern: "^0x[0-9a-f]+$"}
+    Error:
+      type: object
+      required: [error, code]
+      properties:
+        error: {type: string, description: "What failed, and what to do"}
+        code: {type: string, description: "Such as NoNode, BadVersion, NoAuth, NoQuorum, Unauthenticated, Disabled or Overloaded"}
+        may_have_been_done: {type: boolean}
+    Bytes:
+      type: object
+      required: [size, truncated]
+      properties:
+        size: {type: integer}
+        text: {type: string, description: "If it is valid UTF-8"}
+        base64: {type: string, description: Otherwise}
+        truncated: {type: boolean}
+    Health:
+      type: object
+      required: [level, summary, advice]
+      properties:
+        level: {type: string, enum: [ok, warning, critical]}
+        summary: {type: string, description: One sentence}
+        advice: {type: string, description: "What to do; empty if nothing"}
+    Console:
+      type: object
+      required: [access, version, server_id, identities, administrator, accepted]
+      properties:
+        access: {type: string, enum: [status, read, write]}
+        version: {type: string}
+        server_id: {type: integer}
+        identities: {type: array, items: {type: string}}
+        administrator: {type: boolean}
+        accepted: {type: boolean, description: Whether the access policy accepts the caller}
+
+    Overview:
+      type: object
+      required: [health, quorum, leader_id, term, failures_tolerated, servers, znodes, sessions, watches, connections]
+      properties:
+        health: {$ref: "#/components/schemas/Health"}
+        quorum: {type: boolean}
+        leader_id: {type: [integer, "null"]}
+        term: {type: integer}
+        failures_tolerated: {type: integer, description: How many more voters may fail}
+        servers: {type: array, items: {$ref: "#/components/schemas/Server"}}
+        znodes: {type: integer}
+        sessions: {type: integer}
+        watches: {type: integer}
+        connections: {type: integer}
+    Server:
+      type: object
+      required: [id, address, voter, role, self, report]
+      properties:
+        id: {type: integer}
+        address: {type: string}
+        voter: {type: boolean}
+        role: {type: string, description: "leader, follower, candidate, observer and so on; or unreachable"}
+        self: {type: boolean}
+        report: {oneOf: [{$ref: "#/components/schemas/ServerReport"}, {type: "null"}], description: Null if it did not answer}
+    ServerReport:
+      type: object
+      required: [ready, problem, lag_entries, disk_used_bytes, disk_free_bytes, resident_bytes, connections, version, uptime_ms, console_url]
+      properties:
+        ready: {type: boolean}
+        problem: {type: string, description: Empty if there is none}
+        lag_entries: {type: [integer, "null"], description: Behind the leader}
+        disk_used_bytes: {type: integer}
+        disk_free_bytes: {type: integer}
+        resident_bytes: {type: integer}
+        connections: {type: integer}
+        version: {type: string}
+        uptime_ms: {type: integer}
+        console_url: {type: [string, "null"]}
+    History:
+      type: object
+      required: [samples, elections, missing_servers]
+      properties:
+        samples: {type: array, items: {$ref: "#/components/schemas/Sample"}}
+        elections: {type: array, items: {$ref: "#/components/schemas/Election"}}
+        missing_servers: {type: array, items: {type: integer}}
+    Sample:
+      type: object
+      required: [time_ms, reads, writes, read_p50_ms, read_p99_ms, write_p50_ms, write_p99_ms]
+      properties:
+        time_ms: {type: integer}
+        reads: {type: number, description: Per second}
+        writes: {type: number, description: Per second}
+        read_p50_ms: {type: [number, "null"]}
+        read_p99_ms: {type: [number, "null"]}
+        write_p50_ms: {type: [number, "null"]}
+        write_p99_ms: {type: [number, "null"]}
+    Election:
+      type: object
+      required: [time_ms, term, leader_id]
+      properties:
+        time_ms: {type: integer}
+        term: {type: integer}
+        leader_id: {type: integer}
+    Rates:
+      type: object
+      required: [reads, writes, bytes, watches]
+      properties:
+        reads: {type: number, description: Per second}
+        writes: {type: number, description: Per second}
+        bytes: {type: number, description: Per second}
+        watches: {type: number, description: Watches set and fired per second}
+    Load:
+      type: object
+      required: [enabled, window_seconds, total, paths, clients, missing_servers]
+      properties:
+        enabled: {type: boolean}
+        window_seconds: {type: number}
+        total: {$ref: "#/components/schemas/Rates"}
+        paths: {type: array, items: {$ref: "#/components/schemas/PathLoad"}}
+        clients: {type: array, items: {$ref: "#/components/schemas/ClientLoad"}}
+        missing_servers: {type: array, items: {type: integer}}
+    PathLoad:
+      type: object
+      required: [path, rates]
+      properties:
+        path: {type: [string, "null"], description: Null if an ACL hides it from the caller}
+        rates: {$ref: "#/components/schemas/Rates"}
+    ClientLoad:
+      type: object
+      required: [session, address, identities, server_id, rates]
+      properties:
+        session: {oneOf: [{$ref: "#/components/schemas/Hex"}, {type: "null"}], description: Null for calls without a session}
+        address: {type: string}
+        identities: {type: array, items: {type: string}}
+        server_id: {type: integer}
+        rates: {$ref: "#/components/schemas/Rates"}
+    Subtrees:
+      type: object
+      required: [subtrees, complete]
+      properties:
+        subtrees: {type: array, items: {$ref: "#/components/schemas/Subtree"}}
+        complete: {type: boolean, description: False if the scan reached its limit}
+    Subtree:
+      type: object
+      required: [path, znodes, bytes]
+      properties:
+        path: {type: string}
+        znodes: {type: integer}
+        bytes: {type: integer}
+    SlowOperations:
+      type: object
+      required: [operations, missing_servers]
+      properties:
+        operations: {type: array, items: {$ref: "#/components/schemas/SlowOperation"}}
+        missing_servers: {type: array, items: {type: integer}}
+    SlowOperation:
+      type: object
+      required: [time_ms, server_id, operation, path, duration_ms, session]
+      properties:
+        time_ms: {type: integer}
+        server_id: {type: integer}
+        operation: {type: string}
+        path: {type: [string, "null"]}
+        duration_ms: {type: number}
+        session: {oneOf: [{$ref: "#/components/schemas/Hex"}, {type: "null"}]}
+    Sessions:
+      type: object
+      required: [sessions, total, next, missing_servers]
+      properties:
+        sessions: {type: array, items: {$ref: "#/components/schemas/Session"}}
+        total: {type: integer}
+        next: {type: [string, "null"]}
+        missing_servers: {type: array, items: {type: integer}}
+    Session:
+      type: object
+      required: [id, timeout_ms, identities, ephemerals, server_id, address, protocol, watches]
+      properties:
+        id: {$ref: "#/components/schemas/Hex"}
+        timeout_ms: {type: integer}
+        identities: {type: array, items: {type: string}}
+        ephemerals: {type: integer}
+        server_id: {type: [integer, "null"], description: Null while it is not connected}
+        address: {type: [string, "null"]}
+        protocol: {type: [string, "null"]}
+        watches: {type: [integer, "null"]}
+    SessionDetail:
+      type: object
+      required: [session, ephemeral_paths, next]
+      properties:
+        session: {$ref: "#/components/schemas/Session"}
+        ephemeral_paths: {type: array, items: {type: string}}
+        next: {type: [string, "null"]}
+    Watchers:
+      type: object
+      required: [watchers, total, missing_servers]
+      properties:
+        watchers: {type: array, items: {$ref: "#/components/schemas/Watcher"}}
+        total: {type: integer}
+        missing_servers: {type: array, items: {type: integer}}
+    Watcher:
+      type: object
+      required: [session, address, server_id, kind, path]
+      properties:
+        session: {oneOf: [{$ref: "#/components/schemas/Hex"}, {type: "null"}], description: Null for a Watch stream}
+        address: {type: string}
+        server_id: {type: integer}
+        kind: {type: string, enum: [data, children, persistent, recursive, stream]}
+        path: {type: string, description: The znode or an ancestor}
+
+    Stat:
+      type: object
+      required: [czxid, mzxid, pzxid, ctime_ms, mtime_ms, version, cversion, aversion, ephemeral_owner, data_length, num_children]
+      properties:
+        czxid: {$ref: "#/components/schemas/Hex"}
+        mzxid: {$ref: "#/components/schemas/Hex"}
+        pzxid: {$ref: "#/components/schemas/Hex"}
+        ctime_ms: {type: integer}
+        mtime_ms: {type: integer}
+        version: {type: integer}
+        cversion: {type: integer}
+        aversion: {type: integer}
+        ephemeral_owner: {oneOf: [{$ref: "#/components/schemas/Hex"}, {type: "null"}]}
+        data_length: {type: integer}
+        num_children: {type: integer}
+    AclEntry:
+      type: object
+      required: [scheme, id, permissions]
+      properties:
+        scheme: {type: string}
+        id: {type: string}
+        permissions: {type: string, description: Letters of cdrwa}
+    Znode:
+      type: object
+      required: [path, stat, data, acl, mode, age_ms]
+      properties:
+        path: {type: string}
+        stat: {$ref: "#/components/schemas/Stat"}
+        data: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}], description: Null if the znode has null data}
+        acl: {type: array, items: {$ref: "#/components/schemas/AclEntry"}}
+        mode: {type: string, enum: [persistent, ephemeral, container, ttl]}
+        ttl_ms: {type: integer}
+        age_ms: {type: integer, description: How stale a local read may be}
+    Written:
+      type: object
+      required: [path, stat]
+      properties:
+        path: {type: string}
+        stat: {$ref: "#/components/schemas/Stat"}
+    Deleted:
+      type: object
+      required: [deleted]
+      properties:
+        deleted: {type: integer}
+    Count:
+      type: object
+      required: [descendants]
+      properties:
+        descendants: {type: integer}
+    Children:
+      type: object
+      required: [children, total, next, age_ms]
+      properties:
+        children: {type: array, items: {$ref: "#/components/schemas/Child"}}
+        total: {type: integer, description: All children of the znode}
+        next: {type: [string, "null"]}
+        age_ms: {type: integer}
+    Child:
+      type: object
+      required: [name, stat]
+      properties:
+        name: {type: string}
+        stat: {oneOf: [{$ref: "#/components/schemas/Stat"}, {type: "null"}], description: Null without READ permission}
+    Search:
+      type: object
+      required: [paths, scanned, next]
+      properties:
+        paths: {type: array, items: {type: string}}
+        scanned: {type: integer}
+        next: {type: [string, "null"], description: Null when the whole subtree has been scanned}
+    Change:
+      type: object
+      required: [type, path, zxid]
+      properties:
+        type: {type: string, enum: [created, deleted, changed, children]}
+        path: {type: string}
+        zxid: {$ref: "#/components/schemas/Hex"}
+        time_ms: {type: integer}
+    Changes:
+      type: object
+      required: [changes]
+      properties:
+        changes: {type: array, items: {$ref: "#/components/schemas/Change"}}
+    WatchLine:
+      type: object
+      required: [changes, cursor]
+      properties:
+        changes: {type: array, items: {$ref: "#/components/schemas/Change"}, description: Empty in a progress mark}
+        cursor: {type: string}
+        end: {$ref: "#/components/schemas/Error", description: In the last line}
+    Lock:
+      type: object
+      required: [contenders, total]
+      properties:
+        contenders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: In queue order}
+        total: {type: integer}
+    Contender:
+      type: object
+      required: [name, session, holds, kind, since_ms, data]
+      properties:
+        name: {type: string}
+        session: {$ref: "#/components/schemas/Hex"}
+        holds: {type: boolean}
+        kind: {type: string, enum: [exclusive, read, write]}
+        since_ms: {type: integer}
+        data: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
+
+    Brokers:
+      type: object
+      required: [health, brokers, controller_id, partitions, under_replicated, offline]
+      properties:
+        health: {$ref: "#/components/schemas/Health"}
+        brokers: {type: array, items: {$ref: "#/components/schemas/Broker"}}
+        controller_id: {type: [integer, "null"]}
+        partitions: {type: integer}
+        under_replicated: {type: integer}
+        offline: {type: integer}
+    Broker:
+      type: object
+      required: [id, online, address, rack, leads, replicas, size_bytes]
+      properties:
+        id: {type: integer}
+        online: {type: boolean}
+        address: {type: [string, "null"]}
+        rack: {type: [string, "null"]}
+        leads: {type: integer}
+        replicas: {type: integer}
+        size_bytes: {type: [integer, "null"]}
+    Topics:
+      type: object
+      required: [topics]
+      properties:
+        topics: {type: array, items: {$ref: "#/components/schemas/TopicSummary"}}
+    TopicSummary:
+      type: object
+      required: [name, partitions, replication_factor, under_replicated, offline, size_bytes]
+      properties:
+        name: {type: string}
+        partitions: {type: integer}
+        replication_factor: {type: integer}
+        under_replicated: {type: integer}
+        offline: {type: integer}
+        size_bytes: {type: [integer, "null"], description: Of one replica of each partition}
+    Topic:
+      type: object
+      required: [name, partitions, settings]
+      properties:
+        name: {type: string}
+        partitions: {type: array, items: {$ref: "#/components/schemas/Partition"}}
+        settings: {type: array, items: {$ref: "#/components/schemas/Setting"}}
+    Partition:
+      type: object
+      required: [id, leader, replicas, in_sync, start_offset, end_offset, size_bytes]
+      properties:
+        id: {type: integer}
+        leader: {type: [integer, "null"]}
+        replicas: {type: array, items: {type: integer}}
+        in_sync: {type: array, items: {type: integer}}
+        start_offset: {type: [integer, "null"]}
+        end_offset: {type: [integer, "null"]}
+        size_bytes: {type: [integer, "null"]}
+    Setting:
+      type: object
+      required: [name, value, is_default]
+      properties:
+        name: {type: string}
+        value: {type: [string, "null"]}
+        is_default: {type: boolean}
+    Records:
+      type: object
+      required: [records, complete]
+      properties:
+        records: {type: array, items: {$ref: "#/components/schemas/Record"}}
+        complete: {type: boolean, description: False if a limit on time or bytes ended the read}
+    Record:
+      type: object
+      required: [partition, offset, time_ms, key, value, headers]
+      properties:
+        partition: {type: integer}
+        offset: {type: integer}
+        time_ms: {type: [integer, "null"]}
+        key: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
+        value: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
+        headers: {type: array, items: {$ref: "#/components/schemas/RecordHeader"}}
+    RecordHeader:
+      type: object
+      required: [name, value]
+      properties:
+        name: {type: string}
+        value: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
+    TailLine:
+      type: object
+      required: [records, skipped]
+      properties:
+        records: {type: array, items: {$ref: "#/components/schemas/Record"}, description: Empty in a progress mark}
+        skipped: {type: integer, description: Records left out to keep up}
+        end: {$ref: "#/components/schemas/Error", description: In the last line}
+    Groups:
+      type: object
+      required: [groups]
+      properties:
+        groups: {type: array, items: {$ref: "#/components/schemas/GroupSummary"}}
+    GroupSummary:
+      type: object
+      required: [name, state, members, topics, lag]
+      properties:
+        name: {type: string}
+        state: {type: string}
+        members: {type: integer}
+        topics: {type: array, items: {type: string}}
+        lag: {type: [integer, "null"]}
+    Group:
+      type: object
+      required: [name, state, assignor, coordinator_id, lag, members, offsets, history]
+      properties:
+        name: {type: string}
+        state: {type: string}
+        assignor: {type: string}
+        coordinator_id: {type: [integer, "null"]}
+        lag: {type: [integer, "null"]}
+        members: {type: array, items: {$ref: "#/components/schemas/Member"}}
+        offsets: {type: array, items: {$ref: "#/components/schemas/GroupOffset"}}
+        history: {type: array, items: {$ref: "#/components/schemas/LagSample"}}
+    Member:
+      type: object
+      required: [id, client_id, host, partitions]
+      properties:
+        id: {type: string}
+        client_id: {type: string}
+        host: {type: string}
+        partitions: {type: array, items: {$ref: "#/components/schemas/TopicPartition"}}
+    TopicPartition:
+      type: object
+      required: [topic, partition]
+      properties:
+        topic: {type: string}
+        partition: {type: integer}
+    GroupOffset:
+      type: object
+      required: [topic, partition, committed, end_offset, lag, member_id]
+      properties:
+        topic: {type: string}
+        partition: {type: integer}
+        committed: {type: [integer, "null"]}
+        end_offset: {type: [integer, "null"]}
+        lag: {type: [integer, "null"]}
+        member_id: {type: [string, "null"]}
+    LagSample:
+      type: object
+      required: [time_ms, lag]
+      properties:
+        time_ms: {type: integer}
+        lag: {type: integer}
