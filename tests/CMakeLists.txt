@@ -115,6 +115,6 @@ target_compile_options(header_check PRIVATE -O0 -g0)
 target_link_libraries(header_check PRIVATE coordinator_server coordinator_client coordinator_cli broker_server synod_flags)
 add_dependencies(release_tests header_check installable)
 
-foreach(area lint sim exhaustive integration chaos overload bench interop operations security migration fuzz compatibility packaging scripts)
+foreach(area lint sim exhaustive integration chaos overload bench interop operations security migration console fuzz compatibility packaging scripts)
   add_subdirectory(${area})
 endforeach()
