@@ -147,14 +147,20 @@ TEST_F(PeerTransportTest, ConsensusOvertakesForwardsAndForwardsOvertakeSnapshots
     EXPECT_TRUE(std::holds_alternative<interfaces::Forward>(recorder(2).messages[i])) << i;
   // And while the snapshot is on its way, the next urgent message passes what still waits.
   recorder(2).messages.clear();
-  for (uint64_t i = 0; i < 40; ++i)
-    transport(1).Send(ServerId(2), interfaces::SnapshotData{1, {i, std::string(1 << 20, 's'), 0, false}});
-  ASSERT_TRUE(RunUntil([&] { return !recorder(2).messages.empty(); }));
+  // The loop stands still meanwhile, so it does not matter how much the kernel's buffers take.
+  constexpr size_t kWaiting = 8;
+  size_t chunks = 0;
+  while (transport(1).QueuedBytes(ServerId(2)) < (kWaiting + 2) << 20) {
+    ASSERT_LT(chunks, 100u);
+    transport(1).Send(ServerId(2), interfaces::SnapshotData{1, {chunks++, std::string(1 << 20, 's'), 0, false}});
+    transport(1).Flush();
+  }
   transport(1).Send(ServerId(2), Vote(2));
-  ASSERT_TRUE(RunUntil([&] { return recorder(2).messages.size() == 41; }));
+  ASSERT_TRUE(RunUntil([&] { return recorder(2).messages.size() == chunks + 1; }));
   size_t place = 0;
   while (!std::holds_alternative<Message>(recorder(2).messages[place])) ++place;
-  EXPECT_LT(place, 35u);
+  EXPECT_GT(place, 0u);
+  EXPECT_LE(place, chunks - kWaiting);
 }
 
 TEST_F(PeerTransportTest, LargeEntriesArriveWhole) {  // L2
