@@ -55,7 +55,8 @@ TEST_F(Chaos, ServerWithADamagedFileStopsAndNamesItOrEndsAsTheOthersAre) {  // D
   ASSERT_NO_FATAL_FAILURE(StartCluster(3, {"snapCount=20", "preAllocSize=1024", "diskReserveMb=1"}));
   client::ClientOptions options;
   options.servers = cluster_->grpc_address(1) + "," + cluster_->grpc_address(2);
-  options.session = false;
+  // With a session each write is applied exactly once, also when the leader changes or is the server that is killed.
+  options.session_timeout = kPatience;
   auto client = client::BlockingClient::Create(std::move(options));
   ASSERT_TRUE(client.ok()) << client.status();
   int written = 0;
