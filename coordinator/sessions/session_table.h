@@ -110,6 +110,12 @@ class SessionTable {
   void ForEach(F&& visit) const {
     for (const auto& [id, session] : sessions_) visit(static_cast<const Session&>(*session));
   }
+  // The same for ids above `after` (nullopt: all), until `visit` returns false.
+  template <typename F>
+  void ForEachAfter(std::optional<SessionId> after, F&& visit) const {
+    auto it = after ? sessions_.upper_bound(*after) : sessions_.begin();
+    while (it != sessions_.end() && visit(static_cast<const Session&>(*it->second))) ++it;
+  }
 
   // ---- changes (the state machine's) ----
   // REQUIRES an id that is not 0 and not in the table. An imported id can be negative, or have been here before.

@@ -217,6 +217,20 @@ class DataTree {
   // parent).
   Error EphemeralsBelow(const access::Caller& caller, std::string_view path, std::string_view after, size_t limit,
                         size_t visit_max, std::vector<std::string>* paths, std::string* next) const;
+  // The same walk, for the descendants of `path` whose name `matches`.
+  Error FindBelow(const access::Caller& caller, std::string_view path, std::string_view after, size_t limit,
+                  size_t visit_max, const std::function<bool(std::string_view name)>& matches,
+                  std::vector<std::string>* paths, std::string* next) const;
+  size_t EphemeralCount(SessionId owner) const;
+  struct ChildSize {
+    std::string_view name;
+    bool readable = false;
+    uint64_t znodes = 0;  // of its subtree, itself included
+    uint64_t bytes = 0;   // of their data
+  };
+  // Visits the children after the name `after`, in byte order, until `visit` returns false. O(1) for each.
+  Error VisitChildSizes(const access::Caller& caller, std::string_view path, std::string_view after,
+                        const std::function<bool(const ChildSize&)>& visit) const;
 
   // ---- snapshot (D7). Keys begin with 'n'; a parent's key sorts before its children's. ----
   // Closes the set of changed nodes. Until WriteClosed has written one, its first change saves its old version.

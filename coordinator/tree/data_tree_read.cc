@@ -7,6 +7,44 @@
 #include "coordinator/tree/path.h"
 
 namespace synod::tree {
+namespace {
+
+// The walk of EphemeralsBelow and FindBelow. It enters only the directories that the caller may list.
+Error CollectBelow(const ZnodeTable& table, const access::Caller& caller, std::string_view path, std::string_view after,
+                   size_t limit, size_t visit_max, absl::FunctionRef<bool(Handle, bool top)> wanted,
+                   std::vector<std::string>* paths, std::string* next) {
+  paths->clear();
+  next->clear();
+  Handle top;
+  if (Error error = table.LookupAllowed(caller, path, access::kRead, &top); error != Error::kOk) return error;
+  NodeStore& store = table.store();
+  Handle node = top;
+  if (!after.empty()) {
+    std::string_view above = path == "/" ? std::string_view() : path;
+    if (!IsValidPath(after) || !after.starts_with(above)) return Error::kBadArguments;
+    std::string_view rest = after == "/" ? std::string_view() : after.substr(above.size());
+    if (!rest.empty() && rest[0] != '/') return Error::kBadArguments;
+    node = table.ResumeAfter(caller, top, rest);
+  }
+  Handle last = kNoHandle;
+  size_t bytes = 0;
+  for (size_t visited = 0; node != kNoHandle; ++visited) {
+    // One step at least, so that who goes on comes to an end.
+    if (last != kNoHandle && (visited >= visit_max || paths->size() >= limit || bytes >= kEphemeralPageBytes)) {
+      *next = store.Path(last);
+      return Error::kOk;
+    }
+    if (wanted(node, node == top)) {
+      paths->push_back(store.Path(node));
+      bytes += paths->back().size();
+    }
+    last = node;
+    node = store.NextInOrder(node, top, !table.Allows(caller, node, access::kRead));
+  }
+  return Error::kOk;
+}
+
+}  // namespace
 
 bool DataTree::Has(std::string_view path) const { return impl_->table.Find(path) != kNoHandle; }
 
@@ -126,37 +164,36 @@ std::vector<std::string> DataTree::EphemeralsPage(const access::Caller& caller, 
 Error DataTree::EphemeralsBelow(const access::Caller& caller, std::string_view path, std::string_view after,
                                 size_t limit, size_t visit_max, std::vector<std::string>* paths,
                                 std::string* next) const {
-  paths->clear();
-  next->clear();
-  Handle top;
-  if (Error error = impl_->table.LookupAllowed(caller, path, access::kRead, &top); error != Error::kOk) return error;
+  const ZnodeTable& table = impl_->table;
+  const auto wanted = [&](Handle node, bool top) {
+    const Znode& znode = table.store().at(node);
+    return znode.kind == NodeKind::kEphemeral && (!top || table.Allows(caller, znode.parent, access::kRead));
+  };
+  return CollectBelow(table, caller, path, after, limit, visit_max, wanted, paths, next);
+}
+
+Error DataTree::FindBelow(const access::Caller& caller, std::string_view path, std::string_view after, size_t limit,
+                          size_t visit_max, const std::function<bool(std::string_view)>& matches,
+                          std::vector<std::string>* paths, std::string* next) const {
+  const auto wanted = [&](Handle node, bool top) { return !top && matches(impl_->table.store().name(node)); };
+  return CollectBelow(impl_->table, caller, path, after, limit, visit_max, wanted, paths, next);
+}
+
+size_t DataTree::EphemeralCount(SessionId owner) const { return impl_->table.ephemerals().CountOf(owner); }
+
+Error DataTree::VisitChildSizes(const access::Caller& caller, std::string_view path, std::string_view after,
+                                const std::function<bool(const ChildSize&)>& visit) const {
+  Handle handle;
+  if (Error error = impl_->table.LookupAllowed(caller, path, access::kRead, &handle); error != Error::kOk) return error;
   NodeStore& store = impl_->table.store();
-  Handle node = top;
-  if (!after.empty()) {
-    std::string_view above = path == "/" ? std::string_view() : path;
-    if (!IsValidPath(after) || !after.starts_with(above)) return Error::kBadArguments;
-    std::string_view rest = after == "/" ? std::string_view() : after.substr(above.size());
-    if (!rest.empty() && rest[0] != '/') return Error::kBadArguments;
-    node = impl_->table.ResumeAfter(caller, top, rest);
-  }
-  Handle last = kNoHandle;
-  size_t bytes = 0;
-  for (size_t visited = 0; node != kNoHandle; ++visited) {
-    // One step at least, so that who goes on comes to an end.
-    if (last != kNoHandle && (visited >= visit_max || paths->size() >= limit || bytes >= kEphemeralPageBytes)) {
-      *next = store.Path(last);
-      return Error::kOk;
-    }
-    const Znode& znode = store.at(node);
-    bool ephemeral = znode.kind == NodeKind::kEphemeral;
-    // What is below `top` is only come to through directories that the caller may list.
-    if (ephemeral && (node != top || impl_->table.Allows(caller, znode.parent, access::kRead))) {
-      paths->push_back(store.Path(node));
-      bytes += paths->back().size();
-    }
-    last = node;
-    node = store.NextInOrder(node, top, !impl_->table.Allows(caller, node, access::kRead));
-  }
+  Handle first = store.FirstChildNotBefore(handle, after);
+  if (first != kNoHandle && store.name(first) == after) first = store.NextSibling(first);
+  store.VisitSiblings(first, [&](Handle child) {
+    const BlobFields fields = NodeStore::Fields(store.at(child));
+    const Directory* below = store.directory(child);
+    return visit({fields.name, caller.Allows(fields.acl, access::kRead), 1 + store.descendants(child),
+                  fields.data.size() + (below == nullptr ? 0 : below->descendant_bytes)});
+  });
   return Error::kOk;
 }
 

@@ -36,6 +36,11 @@ Handle EphemeralIndex::Oldest(SessionId owner) const {
   return session == sessions_.end() ? kNoHandle : *session->second.by_age.begin();
 }
 
+size_t EphemeralIndex::CountOf(SessionId owner) const {
+  auto session = sessions_.find(owner);
+  return session == sessions_.end() ? 0 : session->second.by_age.size();
+}
+
 std::vector<SessionId> EphemeralIndex::Owners() const {
   std::vector<SessionId> owners;
   owners.reserve(sessions_.size());

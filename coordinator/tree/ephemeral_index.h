@@ -29,6 +29,7 @@ class EphemeralIndex {
   void VisitByPath(SessionId owner, std::string_view from, absl::FunctionRef<bool(Handle)> visit) const;
   // In ascending order.
   std::vector<SessionId> Owners() const;
+  size_t CountOf(SessionId owner) const;
   size_t size() const { return size_; }
   // About: 6 bytes a node and order, and a map slot with two tree heads per session.
   size_t memory_bytes() const { return size_ * 12 + sessions_.capacity() * (sizeof(Session) + 9); }

@@ -256,6 +256,32 @@ std::vector<std::string> WatchTable::PathsOf(WatcherId watcher) const {
   return out;
 }
 
+size_t WatchTable::PathCountOf(WatcherId watcher) const {
+  auto found = impl_->watchers.find(watcher);
+  return found == impl_->watchers.end() ? 0 : found->second.size();
+}
+
+void WatchTable::VisitWatches(std::string_view path,
+                              const std::function<void(WatcherId, WatchKind, std::string_view)>& visit) const {
+  absl::flat_hash_set<WatcherId> excepted;
+  for (uint64_t wanted = kWatchMask;; wanted = kRecursiveBit) {
+    if (const int64_t id = impl_->Find(path); id >= 0) {
+      for (uint64_t entry : impl_->paths[static_cast<size_t>(id)].watches) {
+        const WatcherId watcher(entry >> kKindBits);
+        const bool silent = wanted == kRecursiveBit && excepted.contains(watcher);
+        for (WatchKind kind :
+             {WatchKind::kData, WatchKind::kChildren, WatchKind::kPersistent, WatchKind::kPersistentRecursive}) {
+          if (!silent && (entry & wanted & BitOf(kind)) != 0) visit(watcher, kind, path);
+        }
+        if ((entry & kExceptBit) != 0) excepted.insert(watcher);
+      }
+    }
+    const size_t slash = path.rfind('/');
+    if (path.size() <= 1 || slash == std::string_view::npos) return;
+    path = path.substr(0, std::max<size_t>(slash, 1));
+  }
+}
+
 void WatchTable::RemoveWatcher(WatcherId watcher) {
   auto w = impl_->watchers.find(watcher);
   if (w == impl_->watchers.end()) return;

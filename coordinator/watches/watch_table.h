@@ -67,6 +67,10 @@ class WatchTable {
 
   // What it watches, each path once, in byte order.
   std::vector<std::string> PathsOf(WatcherId watcher) const;
+  size_t PathCountOf(WatcherId watcher) const;
+  // Visits the watches on `path`, then the recursive ones on its ancestors that reach it. kData stands for kExists too.
+  void VisitWatches(std::string_view path,
+                    const std::function<void(WatcherId, WatchKind, std::string_view watched)>& visit) const;
 
   size_t watch_count() const;  // (watcher, path, kind), with kData and kExists one kind
   size_t path_count() const;
