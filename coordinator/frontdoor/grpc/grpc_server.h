@@ -18,6 +18,9 @@
 namespace synod::backup {
 class Source;
 }  // namespace synod::backup
+namespace synod::inspect {
+class Inspector;
+}  // namespace synod::inspect
 
 namespace synod::frontdoor {
 
@@ -43,6 +46,7 @@ struct GrpcServerConfig {
   backup::Source* backups = nullptr;  // outlives Stop; null: no Backup service
   // Those that clients of this server can authenticate with, for Migration.Describe.
   std::vector<std::string> acl_schemes;
+  inspect::Inspector* inspector = nullptr;  // outlives Stop; null: no Inspection service
 };
 
 // What the process knows of itself, for the Ensemble service.
