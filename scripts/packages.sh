@@ -15,6 +15,8 @@ build=(
   libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev libsystemd-dev libjemalloc-dev
   # SASL, Kerberos, tokens
   libgsasl-dev libkrb5-dev libre2-dev libcjose-dev libcurl4-openssl-dev
+  # the console's pages
+  esbuild
 )
 packaging=(debhelper dpkg-dev)
 tests=(
@@ -34,7 +36,7 @@ tests=(
   chromium chromium-driver python3-selenium python3-jsonschema fonts-dejavu-core fonts-liberation
 )
 # Debian's npm has hundreds of dependencies, and conflicts with other builds of Node.js. Any npm will do.
-command -v npm >/dev/null || tests+=(nodejs npm)
+command -v npm >/dev/null || build+=(nodejs npm)
 checks=(clang-format-14 clang-tidy-16 shellcheck mypy python3-venv git)
 
 list=false
