@@ -33,7 +33,7 @@ constexpr char kFooter[] =
     "  3       no server, no quorum or no response; nothing was changed\n"
     "  4       the outcome of a write is unknown; it may have been applied\n"
     "  75, 76  lock and elect: lost, or not acquired in time; otherwise they exit with the code of their command\n"
-    "  128+N   interrupted by signal N; watch and consume exit with 0 after Ctrl-C\n\n"
+    "  128+N   interrupted by signal N; watch, consume and top exit with 0 after Ctrl-C\n\n"
     "Environment:\n"
     "  SYNOD_SERVERS   default for --servers\n"
     "  SYNOD_BROKERS   default for --brokers\n"
@@ -159,6 +159,8 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
         &AddTopic,  &AddGroup,      &AddBroker, &AddUser,   &AddProduce, &AddConsume, &AddBackup,   &AddMigrate}) {
     add(app, env, run);
   }
+  AddTop(app, env, run);
+  AddSession(app, env, run);
   AddCerts(app, env, run);
   AddCluster(app, env, run);
   AddZkCliVerbs(app, env, run);
@@ -167,7 +169,8 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
 std::vector<std::string> VerbNames() {
   return {"create", "get", "set", "delete", "rm", "ls", "tree", "stat", "exists", "count", "watch", "multi", "txn",
           "acl", "auth", "whoami", "quota", "ephemerals", "export", "import", "lock", "elect", "ensemble", "bench",
-          "topic", "group", "broker", "user", "produce", "consume", "backup", "migrate", "help", "quit",
+          "topic", "group", "broker", "user", "produce", "consume", "backup", "migrate", "top", "session", "help",
+          "quit",
           // Of security.
           "certs", "cluster",
           // Of zkCli.sh.
@@ -179,6 +182,7 @@ std::vector<std::string> SubVerbNames(const std::string& verb) {
   if (verb == "ensemble")
     return {"status",  "members",     "add",      "remove",   "promote", "demote",
             "replace", "set-address", "transfer", "snapshot", "digest"};
+  if (verb == "session") return {"list", "show", "expire"};
   if (verb == "cluster") return {"secure", "unsecure"};
   if (verb == "acl") return {"get", "set"};
   if (verb == "quota") return {"get", "set", "rm"};

@@ -60,6 +60,8 @@ void AddEnsemble(CLI::App& app, Environment& env, Run& run);    // ensemble_comm
 void AddBench(CLI::App& app, Environment& env, Run& run);       // bench_command.cc
 void AddZkCliVerbs(CLI::App& app, Environment& env, Run& run);  // zkcli_commands.cc
 void AddCerts(CLI::App& app, Environment& env, Run& run);       // certs_command.cc
+void AddTop(CLI::App& app, Environment& env, Run& run);         // top_command.cc
+void AddSession(CLI::App& app, Environment& env, Run& run);     // session_commands.cc
 // Of the brokers.
 void AddCluster(CLI::App& app, Environment& env, Run& run);  // cluster_commands.cc
 void AddTopic(CLI::App& app, Environment& env, Run& run);    // topic_commands.cc

@@ -2,10 +2,9 @@
 #include <memory>
 #include <ostream>
 
-#include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
@@ -50,12 +49,8 @@ int Ephemerals(Environment& env, const EphemeralOptions& o) {
   options.prefix = o.prefix;
   if (!o.session.empty()) {
     if (o.all) return env.UsageError("--session and --all cannot be combined");
-    uint64_t id = 0;
-    bool read =
-        absl::StartsWith(o.session, "0x") ? absl::SimpleHexAtoi(o.session, &id) : absl::SimpleAtoi(o.session, &id);
-    options.session_id = static_cast<int64_t>(id);
-    if (!read) read = absl::SimpleAtoi(o.session, &options.session_id);  // an id from ZooKeeper can be negative
-    if (!read || options.session_id == 0)
+    options.session_id = ParseSessionId(o.session).value_or(0);
+    if (options.session_id == 0)
       return env.UsageError("--session must be a session ID in decimal or 0x hexadecimal, got " + o.session);
   } else if (o.all || !env.shell) {
     // A single command's own session has none.

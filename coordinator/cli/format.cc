@@ -13,14 +13,10 @@
 #include "coordinator/base/utf8.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/cli/text_width.h"
 
 namespace synod::cli {
 namespace {
-
-size_t DisplayWidth(std::string_view text) {
-  return static_cast<size_t>(
-      std::count_if(text.begin(), text.end(), [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }));
-}
 
 bool IsNumber(const std::string& cell) {
   double number = 0;
@@ -60,6 +56,14 @@ std::optional<int64_t> ParseByteRate(const std::string& text) {
     if ((unit == prefix || unit == prefix + "IB") && number <= INT64_MAX >> shift) return number << shift;
   }
   return std::nullopt;
+}
+
+std::optional<int64_t> ParseSessionId(const std::string& text) {
+  uint64_t bits = 0;
+  const bool read = text.starts_with("0x") ? absl::SimpleHexAtoi(text, &bits) : absl::SimpleAtoi(text, &bits);
+  auto id = static_cast<int64_t>(bits);
+  if (!read && !absl::SimpleAtoi(text, &id)) return std::nullopt;  // an id from ZooKeeper can be negative
+  return id == 0 ? std::nullopt : std::optional(id);
 }
 
 std::string WallTime(int64_t ms) {

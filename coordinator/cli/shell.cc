@@ -31,6 +31,7 @@ constexpr char kHelp[] =
     "export PATH                         import FILE [--into PATH] [--on-existing fail|keep|set]\n"
     "lock PATH -- COMMAND                elect PATH -- COMMAND   ensemble status|members|transfer|snapshot|digest\n"
     "backup FILE                         ensemble add|remove|promote|demote|replace|set-address\n"
+    "top [--by ORDER] [--once]           session list            session show|expire ID\n"
     "migrate --from-zookeeper SOURCE [--check]   migrate --status\n"
     "topic create|list|describe|delete|alter|quarantine|adopt|purge|rebalance|recover\n"
     "group list|describe|reset-offsets|delete   broker list|drain\n"

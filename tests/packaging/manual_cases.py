@@ -39,12 +39,14 @@ def bash_completes_commands_and_options(prefix):
         return set(run("bash", "-c", script, "bash", prefix / "share/bash-completion/completions" / words[0], *words).split())
 
     for line, expected in {
-        "synod to": {"topic"},
+        "synod to": {"top", "topic"},
+        "synod top --on": {"--once"},
+        "synod session ": {"list", "show", "expire"},
         "synod --v": {"--version"},
         "synod migrate --ch": {"--check"},
         "synod topic ": {"create", "list", "describe", "delete", "alter", "quarantine", "adopt", "purge", "rebalance", "recover", "acl"},
         "synod --servers get --json topic cr": {"create"},
-        "synod --servers = get to": {"topic"},
+        "synod --servers = get to": {"top", "topic"},
         "synod topic create orders --rep": {"--replication-factor"},
         "synod topic create --ser": {"--servers"},
         "synod create --v": set(),

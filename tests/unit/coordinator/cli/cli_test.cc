@@ -96,6 +96,13 @@ TEST_F(CliTest, HelpNamesExitCodesAndEveryVerbHasExamples) {
   }
 }
 
+TEST_F(CliTest, TopAndSessionNeedAServerThatReportsThem) {
+  EXPECT_EQ(Synod({"top"}), 1);
+  EXPECT_THAT(err_, HasSubstr("does not report load and sessions; upgrade"));
+  EXPECT_EQ(Synod({"session", "expire", "0x1"}), 1);
+  EXPECT_THAT(err_, HasSubstr("upgrade"));
+}
+
 TEST_F(CliTest, MigrateNeedsOneModeAndAServerThatCanMirror) {
   EXPECT_EQ(Synod({"migrate", "--check"}), 2);
   EXPECT_EQ(Synod({"migrate", "--status", "--replace"}), 2);
@@ -296,6 +303,7 @@ TEST_F(CliTest, CompletionKnowsVerbsAndPaths) {
   settings.servers = List();
   Environment env(settings, {in, out, err});
   EXPECT_THAT(Completions(env, "", "cr"), ElementsAre("create"));
+  EXPECT_THAT(Completions(env, "session ", ""), ElementsAre("list", "show", "expire"));
   EXPECT_THAT(Completions(env, "ensemble ", "s"), ElementsAre("status", "set-address", "snapshot"));
   EXPECT_THAT(Completions(env, "get ", "/app/on"), ElementsAre("/app/one", "/app/only"));
   EXPECT_THAT(Completions(env, "get ", "/app/one"), ElementsAre("/app/one/"));
