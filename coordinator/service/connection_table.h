@@ -15,6 +15,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/service/active_session.h"
 #include "coordinator/service/connection.h"
+#include "coordinator/service/load_meter.h"
 #include "coordinator/service/service.h"
 
 namespace synod::service {
@@ -77,6 +78,7 @@ class ClientConnection {
     SYNOD_CHECK(if_session() != nullptr);
     return *if_session();
   }
+  LoadSource load_source() { return {session().id, options_.address}; }
 
   void BeginHandshake(PendingSession pending) {
     SYNOD_CHECK(!closed_ && if_awaiting_connect() != nullptr);

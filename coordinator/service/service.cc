@@ -10,6 +10,7 @@
 #include "coordinator/service/admin_operations.h"
 #include "coordinator/service/apply_dispatcher.h"
 #include "coordinator/service/auditor.h"
+#include "coordinator/service/inspector.h"
 #include "coordinator/service/liveness_exchange.h"
 #include "coordinator/service/mirror_calls.h"
 #include "coordinator/service/random_number.h"
@@ -65,6 +66,7 @@ struct Service::Impl {
   TaskScope scope;  // of the timers and read barriers of all parts; cancelled by Stop
 
   ServiceMetrics metrics{config.slow_operation, host.on_slow_operation};
+  LoadMeter load{config.load_accounting, clock.Monotonic()};
   MigrationGate migration{{config, state}};
   MigrationPhase migration_phase = MigrationPhase::kNone;  // as FollowMigration last saw it
   ConnectionTable connections;
@@ -73,20 +75,20 @@ struct Service::Impl {
   LeaderChannel leader{{incarnation, scope, metrics, liveness, flow}};
   Auditor auditor{{host, state, leader}};
   QuorumMonitor quorum{{config, state, leader}};
-  WatchStreams streams{StreamOptions(config), host.loop, &clock, &state, &metrics.counters()};
-  SessionWatches watches{{config, state, metrics, connections, streams}};
+  WatchStreams streams{StreamOptions(config), host.loop, &clock, &state, &metrics.counters(), &load};
+  SessionWatches watches{{config, state, metrics, load, connections, streams}};
   ConnectionLifecycle lifecycle{
       {config, host, metrics, connections, liveness, flow, leader, watches, auditor, migration}};
   WriteEncoder encoder{{config, state, metrics}};
   ReadTurns turns{{config, host, scope}, [this](const ReadScheduler::Reader& reader) { OnReadTurn(reader); }};
-  SessionResponder responder{{state, metrics, quorum, watches, lifecycle, turns, auditor}};
-  SessionWriter writer{{config, clock, state, metrics, flow, leader, lifecycle, encoder}};
+  SessionResponder responder{{state, metrics, load, quorum, watches, lifecycle, turns, auditor}};
+  SessionWriter writer{{config, clock, state, metrics, load, flow, leader, lifecycle, encoder}};
   SessionPipeline pipeline{
       {config, clock, state, metrics, connections, liveness, flow, leader, lifecycle, turns, responder, writer}};
   WatchRestorer restorer{{*host.loop, state, scope, metrics, connections, watches, lifecycle, turns, pipeline}};
   Handshake handshake{{config, host, state, metrics, connections, liveness, flow, leader, quorum, lifecycle, restorer,
                        auditor, migration}};
-  UnaryCalls calls{{config, clock, state, metrics, flow, leader, quorum, encoder, turns, auditor, migration}};
+  UnaryCalls calls{{config, clock, state, metrics, load, flow, leader, quorum, encoder, turns, auditor, migration}};
   LeaderTasks leader_tasks{{config, clock, state, metrics, leader, migration}};
   LivenessExchange exchange{{clock, connections, liveness, leader, lifecycle, pipeline, leader_tasks}};
   ConnectionDispatcher all_connections{{connections, leader, pipeline, handshake}};
@@ -96,6 +98,10 @@ struct Service::Impl {
   AdminOperations admin{{clock, scope, leader}};
   RosterChanges roster_changes{{config, clock, state, connections, leader, host, scope}};
   MirrorCalls mirror_calls{{config, clock, state, leader, migration}};
+  ForcedExpiries expiries{{config, clock, state, leader, migration}};
+  TreeScans scans{{*host.loop, state, scope}};
+  InspectionLink link{leader};
+  Inspector inspector{{clock, state, load, connections, streams, watches, expiries, scans, link}};
   Zxid roster_announced;  // its revision
   std::optional<absl::Duration> removal_grace_end;
   StatusReporter reporter{{clock, state, metrics, connections, liveness, flow, leader, quorum, streams, watches,
@@ -134,6 +140,8 @@ void Service::Impl::Sweep(absl::Duration now) {
   admin.CheckTimeouts(now);
   roster_changes.Sweep(now);
   mirror_calls.Sweep(now);
+  expiries.Advance();
+  load.Advance(now);
   if (!leader.node().LeadingAndCaughtUp()) return;
   if (std::optional<std::string> command = founding.TakeCommand(now)) leader.Submit(*std::move(command));
 }
@@ -232,6 +240,8 @@ void Service::Stop() {
   impl_->admin.FailAllForShutdown();
   impl_->roster_changes.FailAllForShutdown();
   impl_->mirror_calls.FailAllForShutdown();
+  impl_->expiries.FailAllForShutdown();
+  impl_->scans.Stop();
   impl_->scope.Cancel();
 }
 
@@ -293,12 +303,14 @@ void Service::TransferLeadership(ServerId target, absl::AnyInvocable<void(absl::
 void Service::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<SnapshotDone>)> done) {
   impl_->admin.TakeSnapshot(std::move(done));
 }
+Inspection& Service::inspection() { return impl_->inspector; }
 
 // ---- node::NodeObserver ----
 
 void Service::OnRoleChange(const consensus::RoleChange& change) {
   const absl::Duration now = impl_->clock.Monotonic();
   const bool leader_changed = impl_->leader.OnRoleChange(change, now);
+  impl_->inspector.OnRoleChange(change);
   if (!impl_->leader.running()) return;
   impl_->leader_tasks.Update(now);
   if (leader_changed) {
@@ -326,14 +338,18 @@ void Service::OnResubmit() {
   impl_->roster_changes.OnLeaderAvailable();
   impl_->mirror_calls.FailSubmitted("the connection to the leader changed");
   impl_->mirror_calls.Sweep(now);
+  impl_->expiries.OnLeaderAvailable();
   impl_->calls.CheckTimeouts(now);  // retries the failed read barriers
   impl_->leader.ReportLiveness(now);
   impl_->quorum.Probe(now);
 }
 
-void Service::OnServiceMessage(ServerId from, const std::string& bytes) { impl_->exchange.OnMessage(from, bytes); }
-void Service::OnPeerUp(ServerId) {}  // OnResubmit comes when it matters
+void Service::OnServiceMessage(ServerId from, const std::string& bytes) {
+  if (!impl_->link.OnMessage(from, bytes)) impl_->exchange.OnMessage(from, bytes);
+}
+void Service::OnPeerUp(ServerId peer) { impl_->link.OnPeerUp(peer); }  // OnResubmit follows if it is the leader
 void Service::OnPeerDown(ServerId peer) {
+  impl_->link.OnPeerDown(peer);
   if (impl_->leader.running() && impl_->leader.OnPeerDown(peer)) impl_->OnLeaderLost(impl_->clock.Monotonic());
 }
 
@@ -353,6 +369,7 @@ void Service::OnCommand(const statemachine::Command& command, const statemachine
   impl_->applied.OnCommand(command, outcome, events);
   impl_->roster_changes.OnCommand(command, outcome);
   impl_->mirror_calls.OnCommand(command, outcome);
+  impl_->expiries.Advance();
 }
 void Service::OnSessionGranted(const statemachine::SessionGrant& grant, uint64_t connection) {
   impl_->applied.OnSessionGranted(grant, ConnectionId(connection));
@@ -369,6 +386,7 @@ void Service::OnInstalled() {
   impl_->applied.OnInstalled();
   impl_->roster_changes.OnSnapshotInstalled();
   impl_->mirror_calls.FailSubmitted("this server caught up from a snapshot");
+  impl_->expiries.Advance();
 }
 
 }  // namespace synod::service

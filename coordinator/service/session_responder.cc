@@ -55,6 +55,7 @@ void SessionResponder::AnswerRead(ClientConnection& connection, const Item& item
     deps_.watches.ReadAndWatch(connection, operation, &reply);
     deps_.auditor.OnRead(operation, reply, connection.session());
   }
+  deps_.load.OnRead(connection.load_source(), operation, reply);
   if (item.strength == ReadStrength::kLocal) reply.age = deps_.quorum.StateAge(now);
   Send(connection, item, std::move(reply), PathOf(operation), now);
 }

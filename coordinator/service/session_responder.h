@@ -20,6 +20,7 @@ class SessionResponder {
   struct Dependencies {
     const statemachine::StateMachine& state;
     ServiceMetrics& metrics;
+    LoadMeter& load;
     const QuorumMonitor& quorum;
     SessionWatches& watches;
     ConnectionLifecycle& lifecycle;

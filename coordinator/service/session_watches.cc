@@ -6,6 +6,7 @@
 
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
+#include "coordinator/service/writes.h"
 
 namespace synod::service {
 
@@ -29,6 +30,7 @@ void SessionWatches::ReadAndWatch(ClientConnection& connection, const Operation&
     reply->message = "this server has too many watches; read without a watch or connect to another server";
   } else if (ExecuteRead(operation, ContextOf(connection), reply)) {
     connection.session().has_watches = true;
+    deps_.load.OnWatch(connection.load_source(), PathOf(operation));
   }
 }
 
@@ -39,6 +41,7 @@ bool SessionWatches::Restore(ClientConnection& connection, absl::Span<const Watc
   const uint64_t room = limit - std::min<uint64_t>(limit, deps_.streams.memory_bytes());
   std::vector<Notification> due;
   if (!RearmWatches(sets, ContextOf(connection), room, &due)) return false;
+  for (const WatchSet& set : sets) deps_.load.OnWatch(connection.load_source(), set.path);
   for (const Notification& notification : due) Notify(connection, notification);
   return true;
 }
@@ -69,6 +72,7 @@ void SessionWatches::Fire(const std::vector<tree::Event>& events) {
 
 void SessionWatches::Notify(ClientConnection& connection, const Notification& notification) {
   deps_.metrics.RecordNotification(notification.type);
+  deps_.load.OnWatch(connection.load_source(), notification.path);
   connection.client().OnNotification(notification);
 }
 

@@ -24,6 +24,7 @@ class SessionWatches {
     const ServiceConfig& config;
     const statemachine::StateMachine& state;
     ServiceMetrics& metrics;
+    LoadMeter& load;
     ConnectionTable& connections;
     const WatchStreams& streams;
   };
@@ -39,6 +40,7 @@ class SessionWatches {
   void Fire(const std::vector<tree::Event>& events);
   void Notify(ClientConnection& connection, const Notification& notification);
 
+  const watches::WatchTable& table() const { return table_; }
   size_t watch_count() const { return table_.watch_count(); }
   size_t path_count() const { return table_.path_count(); }
   // Ordered by session.

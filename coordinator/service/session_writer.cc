@@ -31,6 +31,7 @@ void SessionWriter::Enqueue(ClientConnection& connection, Request& request, absl
   } else {
     replicated.last_sequence = sequence;
     item.kind = SessionQueue::Kind::kWrite;
+    deps_.load.OnWrite(connection.load_source(), request.operation);
     item.command = deps_.encoder.EncodeForSession(session, sequence, std::move(request.operation), &item.limit);
   }
   item.bytes = static_cast<uint32_t>(sizeof(SessionQueue::Item) + item.command.size());

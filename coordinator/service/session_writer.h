@@ -19,6 +19,7 @@ class SessionWriter {
     const Clock& clock;
     const statemachine::StateMachine& state;
     ServiceMetrics& metrics;
+    LoadMeter& load;
     FlowControl& flow;
     LeaderChannel& leader;
     ConnectionLifecycle& lifecycle;

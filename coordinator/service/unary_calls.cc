@@ -50,6 +50,7 @@ void UnaryCalls::Start(CallRequest&& request, CallDone done) {
   }
   call.identities = *std::move(identities);
   if (IsWrite(call.input.request.operation)) {
+    deps_.load.OnWrite({SessionId(0), call.input.address}, call.input.request.operation);
     StartWrite(call);
   } else if (call.input.last_zxid > deps_.state.last_zxid() && call.input.request.strength == ReadStrength::kSession) {
     call.waits_for = WaitsFor::kCatchUp;
@@ -134,6 +135,7 @@ void UnaryCalls::AnswerRead(Call& call) {
   Reply reply;
   ExecuteRead(request.operation, context, &reply);
   deps_.auditor.OnRead(request.operation, reply, call.identities, SessionId(0));
+  deps_.load.OnRead({SessionId(0), call.input.address}, request.operation, reply);
   if (request.strength == ReadStrength::kLocal) reply.age = deps_.quorum.StateAge(deps_.clock.Monotonic());
   deps_.turns.Charge(CostOf(reply));
   Finish(call, std::move(reply), PathOf(request.operation));

@@ -28,6 +28,7 @@ class UnaryCalls {
     const Clock& clock;
     const statemachine::StateMachine& state;
     ServiceMetrics& metrics;
+    LoadMeter& load;
     FlowControl& flow;
     LeaderChannel& leader;
     const QuorumMonitor& quorum;

@@ -9,6 +9,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/service/credentials.h"
+#include "coordinator/service/past_events.h"
 #include "coordinator/tree/path.h"
 
 namespace synod::service {
@@ -22,24 +23,6 @@ constexpr size_t kSliceDataBytesMax = 1 << 20;  // of data that goes with the ev
 
 watches::WatcherId WatcherOf(WatchStreamId id) { return watches::WatcherId(id.value()); }
 
-NotificationType TypeOf(tree::EventType type) {
-  switch (type) {
-    case tree::EventType::kCreated:
-      return NotificationType::kCreated;
-    case tree::EventType::kDeleted:
-      return NotificationType::kDeleted;
-    case tree::EventType::kDataChanged:
-      return NotificationType::kDataChanged;
-  }
-  SYNOD_CHECK(false) << "no such event type";
-  return NotificationType::kCreated;
-}
-
-bool IsAtOrBelow(std::string_view path, std::string_view root) {
-  if (root == "/" || path == root) return true;
-  return path.size() > root.size() && path.substr(0, root.size()) == root && path[root.size()] == '/';
-}
-
 bool AreGoodExceptions(const WatchStreamRequest& request) {
   if (request.except.empty()) return true;
   if (!request.recursive || request.except.size() > kWatchExceptMax) return false;
@@ -48,15 +31,11 @@ bool AreGoodExceptions(const WatchStreamRequest& request) {
   });
 }
 
-bool MayRead(const std::optional<access::Acl>& acl, const access::Caller& caller) {
-  return !acl || caller.AllowsList(*acl, access::kRead);
-}
-
 }  // namespace
 
 WatchStreams::WatchStreams(const Options& options, Executor* loop, const Clock* clock,
-                           const statemachine::StateMachine* state_machine, ServiceStats* stats)
-    : options_(options), loop_(loop), clock_(clock), state_machine_(state_machine), stats_(stats) {}
+                           const statemachine::StateMachine* state_machine, ServiceStats* stats, LoadMeter* load)
+    : options_(options), loop_(loop), clock_(clock), state_machine_(state_machine), stats_(stats), load_(load) {}
 
 WatchStreamId WatchStreams::Open(WatchStream* door, WatchStreamRequest request) {
   auto refuse = [door](WatchEnd reason, Cursor oldest = {}) {
@@ -86,6 +65,7 @@ WatchStreamId WatchStreams::Open(WatchStream* door, WatchStreamRequest request) 
   raw->id = id;
   raw->door = door;
   raw->path = std::move(request.path);
+  raw->address = std::move(request.address);
   raw->recursive = request.recursive;
   raw->except = std::move(request.except);
   raw->with_data = request.with_data;
@@ -96,6 +76,7 @@ WatchStreamId WatchStreams::Open(WatchStream* door, WatchStreamRequest request) 
   raw->last_told = clock_->Monotonic();
   streams_.emplace_hint(streams_.end(), id, std::move(stream));
   ++stats_->watch_streams_opened;
+  load_->OnWatch({SessionId(0), raw->address}, raw->path);
   ReadSlice(raw);
   return id;
 }
@@ -121,6 +102,19 @@ void WatchStreams::Close(WatchStreamId id) {
 
 void WatchStreams::EndAll(WatchEnd reason) {
   while (!streams_.empty()) End(streams_.begin()->second.get(), reason);
+}
+
+// Streams that are catching up count too, so this does not use the table of live watches.
+void WatchStreams::ListWatchers(std::string_view path, size_t limit, WatcherList* list) const {
+  const auto covers = [&](const std::string& root) { return IsAtOrBelow(path, root); };
+  for (const auto& [id, stream] : streams_) {
+    if (stream->recursive ? !covers(stream->path) : stream->path != path) continue;
+    if (std::any_of(stream->except.begin(), stream->except.end(), covers)) continue;
+    ++list->total;
+    if (list->watchers.size() < limit) {
+      list->watchers.push_back({SessionId(0), stream->address, WatcherKind::kStream, stream->path});
+    }
+  }
 }
 
 void WatchStreams::Leave(Stream* stream) {
@@ -251,6 +245,9 @@ bool WatchStreams::Give(Stream* stream, std::vector<WatchStreamEvent> events) {
   stream->last_told = clock_->Monotonic();
   stats_->watch_stream_events += events.size();
   ++stats_->packets_sent;
+  for (const WatchStreamEvent& event : events) {
+    load_->OnWatch({SessionId(0), stream->address}, event.path, event.data ? event.data->size() : 0);
+  }
   if (stream->door->OnEvents(std::move(events), stream->cursor)) return true;
   ++stats_->watch_stream_pauses;
   Leave(stream);

@@ -13,6 +13,7 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
+#include "coordinator/service/load_meter.h"
 #include "coordinator/service/status.h"
 #include "coordinator/service/watch_stream.h"
 #include "coordinator/statemachine/state_machine.h"
@@ -32,9 +33,9 @@ class WatchStreams {
     uint64_t table_bytes_max = 0;
     size_t slice_bytes = 256 << 10;  // of the window, per turn
   };
-  // All must outlive it; `stats` counts what it gives.
+  // All must outlive it; `stats` and `load` count what it gives.
   WatchStreams(const Options& options, Executor* loop, const Clock* clock,
-               const statemachine::StateMachine* state_machine, ServiceStats* stats);
+               const statemachine::StateMachine* state_machine, ServiceStats* stats, LoadMeter* load);
 
   // As Service's OpenWatch, ResumeWatch and CloseWatch.
   WatchStreamId Open(WatchStream* door, WatchStreamRequest request);
@@ -54,6 +55,8 @@ class WatchStreams {
   // ms or more often.
   void Sweep(absl::Duration now, absl::Duration leader_age);
 
+  // Adds the streams that watch `path` to the total, and to the list until it has `limit` entries.
+  void ListWatchers(std::string_view path, size_t limit, WatcherList* list) const;
   size_t count() const { return streams_.size(); }
   size_t memory_bytes() const { return table_.memory_bytes(); }
 
@@ -68,6 +71,7 @@ class WatchStreams {
     WatchStreamId id;
     WatchStream* door = nullptr;
     std::string path;
+    std::string address;
     bool recursive = false;
     std::vector<std::string> except;  // subtrees that are not told of
     bool with_data = false;
@@ -102,6 +106,7 @@ class WatchStreams {
   const Clock* const clock_;
   const statemachine::StateMachine* const state_machine_;
   ServiceStats* const stats_;
+  LoadMeter* const load_;
   TaskScope scope_;
 
   absl::btree_map<WatchStreamId, std::unique_ptr<Stream>> streams_;
