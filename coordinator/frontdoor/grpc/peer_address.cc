@@ -1,5 +1,6 @@
 #include "coordinator/frontdoor/grpc/peer_address.h"
 
+#include <charconv>
 #include <optional>
 
 namespace synod::frontdoor {
@@ -45,6 +46,12 @@ std::string AddressOfPeer(std::string_view peer) {
   text = text.substr(0, text.find('%'));
   if (text.starts_with(kMapped) && text.find('.') != std::string::npos) return text.substr(kMapped.size());
   return text;
+}
+
+uint16_t PortOfPeer(std::string_view peer) {
+  uint16_t port = 0;
+  if (peer.starts_with("ipv")) std::from_chars(peer.data() + (peer.rfind(':') + 1), peer.data() + peer.size(), port);
+  return port;
 }
 
 }  // namespace synod::frontdoor

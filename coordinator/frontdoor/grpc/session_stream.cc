@@ -107,6 +107,7 @@ void SessionStream::Open() {
   }
   service::ConnectionOptions options;
   options.address = address_;
+  options.port = PortOfPeer(peer_);
   id_ = env_->service->Open(this, options);
   if (id_.value() == 0) {
     End(ToStatus(service::CloseReason::kOverloaded,

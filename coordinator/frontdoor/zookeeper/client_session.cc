@@ -184,6 +184,7 @@ void ClientSession::TakeConnect(std::string_view payload) {
   service::ConnectionOptions options;
   options.numbers_own_writes = false;
   options.address = address_;
+  options.port = port_;
   options.pings_in_order = true;
   options.lenient_paths = true;
   id_ = service_->Open(this, options);
