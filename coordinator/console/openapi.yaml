@@ -104,7 +104,7 @@ paths:
 
   /znode:
     get:
-      summary: A znode's data, Stat and ACL
+      summary: A znode's data, Stat and ACL. It needs READ permission; without ADMIN, digests are masked as `user:x`
       x-access: read
       parameters: [{$ref: "#/components/parameters/path"}, {$ref: "#/components/parameters/consistency"}]
       responses:
@@ -116,7 +116,8 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/path"}
         - {name: mode, in: query, schema: {type: string, enum: [persistent, sequential, container], default: persistent}}
-        - {name: acl, in: query, description: "`parent` copies the parent's ACL", schema: {type: string, enum: [parent, open, creator], default: parent}}
+        - {name: acl, in: query, description: "`parent` copies the parent's ACL, which needs READ on it, and ADMIN if it has digests",
+           schema: {type: string, enum: [parent, open, creator], default: parent}}
       requestBody: {$ref: "#/components/requestBodies/Data"}
       responses:
         "201": {description: Created, content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}}
@@ -131,6 +132,9 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     delete:
       summary: Delete a znode, or a subtree
+      description: |
+        Up to 5,000 znodes are counted and deleted atomically. A larger subtree, of at most 1,000,000 descendants, is counted first and
+        then deleted in batches, deepest znodes first; that stops with status 409 if it grows beyond `descendants` meanwhile.
       x-access: write
       parameters:
         - {$ref: "#/components/parameters/path"}
@@ -194,6 +198,9 @@ paths:
   /znode/watch:
     get:
       summary: Every change from now or from a cursor, as one JSON object per line. The first line is a progress mark
+      description: |
+        A cursor is valid on every server. If the changes after it are no longer known, the error is EventsLost (status 409).
+        Changes of znodes that the caller may not read are left out. Only a watch that is not recursive reports `children`.
       x-access: read
       parameters:
         - {$ref: "#/components/parameters/path"}
@@ -279,7 +286,7 @@ components:
     session: {name: id, in: query, required: true, schema: {$ref: "#/components/schemas/Hex"}}
     after: {name: after, in: query, description: The previous page's `next`, schema: {type: string}}
     version: {name: version, in: query, description: Fail unless the znode has this version, schema: {type: integer}}
-    czxid: {name: czxid, in: query, description: Fail if the znode was deleted and created again, schema: {$ref: "#/components/schemas/Hex"}}
+    czxid: {name: czxid, in: query, description: Fail if the znode was deleted and created again. Needs READ, schema: {$ref: "#/components/schemas/Hex"}}
     partition: {name: partition, in: query, description: By default all, schema: {type: integer, minimum: 0}}
     consistency: {name: consistency, in: query, description: "`local` answers without a quorum, and may be stale",
                   schema: {type: string, enum: [linearizable, local], default: linearizable}}
@@ -295,7 +302,8 @@ components:
       properties:
         error: {type: string, description: "What failed, and what to do"}
         code: {type: string, description: "Such as NoNode, BadVersion, NoAuth, NoQuorum, Unauthenticated, Disabled or Overloaded"}
-        may_have_been_done: {type: boolean}
+        may_have_been_done: {type: boolean, description: The outcome of the write is unknown}
+        deleted: {type: integer, description: Znodes that a delete of a large subtree had deleted before it failed}
     Bytes:
       type: object
       required: [size, truncated]
@@ -583,20 +591,21 @@ components:
         end: {$ref: "#/components/schemas/Error", description: In the last line}
     Lock:
       type: object
-      required: [contenders, total]
+      required: [contenders, total, complete]
       properties:
-        contenders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: In queue order}
+        contenders: {type: array, items: {$ref: "#/components/schemas/Contender"}, description: The first 100 in queue order}
         total: {type: integer}
+        complete: {type: boolean, description: "False, and no contenders, if the znode has more than 10,000 children or 1 MiB of their names"}
     Contender:
       type: object
       required: [name, session, holds, kind, since_ms, data]
       properties:
         name: {type: string}
-        session: {$ref: "#/components/schemas/Hex"}
+        session: {oneOf: [{$ref: "#/components/schemas/Hex"}, {type: "null"}], description: Null if it is persistent or may not be read}
         holds: {type: boolean}
         kind: {type: string, enum: [exclusive, read, write]}
-        since_ms: {type: integer}
-        data: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
+        since_ms: {type: [integer, "null"], description: When it joined the queue. Null if it may not be read}
+        data: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}], description: Only its size if that exceeds 4096}
 
     Brokers:
       type: object
