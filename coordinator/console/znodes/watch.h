@@ -1,0 +1,11 @@
+// GET /znode/watch: a Watch stream as JSON lines.
+#pragma once
+
+#include "coordinator/console/znodes/tree_client.h"
+#include "coordinator/http/message.h"
+
+namespace synod::console::znodes {
+
+http::Response WatchZnode(const TreeClient& client);
+
+}  // namespace synod::console::znodes
