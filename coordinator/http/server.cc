@@ -6,76 +6,53 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
+#include <nlohmann/json.hpp>
 #include <thread>
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
-#include "coordinator/http/tls_connection.h"
+#include "coordinator/http/connection.h"
+#include "coordinator/http/connection_pool.h"
+#include "coordinator/http/exchange.h"
+#include "coordinator/http/query.h"
 #include "coordinator/tls/context.h"
 
 namespace synod::http {
 namespace {
 
-constexpr size_t kThreads = 8;
-constexpr size_t kMaxConnections = 32;  // further ones wait in the kernel's backlog, where they cost no descriptor
 constexpr size_t kMaxBodyBytes = 64 << 10;
 constexpr absl::Duration kMaxIdle = absl::Seconds(1);
-constexpr std::chrono::seconds kWriteTimeout{5};
+constexpr std::chrono::milliseconds kLinger{100};
+constexpr std::chrono::milliseconds kLingerAfterBody{5000};  // the client may still be sending a refused body
 constexpr std::chrono::milliseconds kAcceptRetryDelay{100};
 
-// Blocks the accepting thread while kMaxConnections connections are open.
-class BoundedPool final : public httplib::TaskQueue {
+// Leaves the threads to ConnectionPool.
+class InlineQueue final : public httplib::TaskQueue {
  public:
-  explicit BoundedPool(std::function<void()> before_shutdown) : before_shutdown_(std::move(before_shutdown)) {}
-
-  void enqueue(std::function<void()> serve) override {
-    {
-      std::unique_lock lock(mutex_);
-      room_.wait(lock, [this] { return open_ < kMaxConnections; });
-      ++open_;
-    }
-    pool_.enqueue([this, serve = std::move(serve)] {
-      serve();
-      const std::lock_guard lock(mutex_);
-      --open_;
-      room_.notify_one();
-    });
-  }
-
-  void shutdown() override {
-    before_shutdown_();
-    pool_.shutdown();
-  }
-
- private:
-  const std::function<void()> before_shutdown_;
-  std::mutex mutex_;
-  std::condition_variable room_;
-  size_t open_ = 0;  // guarded by mutex_
-  httplib::ThreadPool pool_{kThreads};
+  void enqueue(std::function<void()> task) override { task(); }
+  void shutdown() override {}
 };
 
+// httplib passes its handlers nothing that leads to the connection.
+thread_local ConnectionExchange* current_exchange = nullptr;
+
 // httplib alone has a backlog of 5, accepts any number of connections that its threads have no time for, and closes
-// its port for good on most errors of accept. This class corrects all three.
-class Listener : public httplib::Server {
+// its port for good on most errors of accept. Its SSLServer can neither reload its certificates nor serve plaintext on
+// the same port. This class corrects all of that.
+class Listener final : public httplib::Server {
  public:
-  Listener() {
-    new_task_queue = [this] {
-      // httplib has closed its socket when it shuts the pool down. Marking it invalid makes the threads skip the
-      // connections that are still waiting.
-      return new BoundedPool([this] {
-        if (stopping_) svr_sock_ = INVALID_SOCKET;
-      });
-    };
+  explicit Listener(ServerOptions options)
+      : options_(std::move(options)),
+        pool_(options_.max_connections, std::clamp(options_.idle_timeout, absl::Milliseconds(1), kMaxIdle),
+              [this](Connection* connection) { connection->Finish(Serve(connection)); }) {
+    new_task_queue = [] { return new InlineQueue; };
     // The default includes SO_REUSEPORT, with which a second server would silently share the port.
     set_socket_options([](socket_t socket) {
       const int yes = 1;
@@ -104,6 +81,7 @@ class Listener : public httplib::Server {
       ::shutdown(socket_, SHUT_RDWR);  // makes accept fail
     }
     wake_.notify_all();
+    pool_.Close();
     thread_.join();
     close(socket_);
   }
@@ -119,53 +97,46 @@ class Listener : public httplib::Server {
         listen_after_bind();  // closes the duplicate
         lock.lock();
       }
-      if (wake_.wait_for(lock, kAcceptRetryDelay, [this] { return stopping_.load(); })) return;
+      if (wake_.wait_for(lock, kAcceptRetryDelay, [this] { return stopping_; })) return;
       SLOG_WARN_LIMITED("cannot accept an HTTP connection on port {}, retrying; check the limit on open files", port);
     }
   }
 
-  int socket_ = -1;  // httplib gets duplicates, so that it cannot close the port
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::atomic<bool> stopping_ = false;  // written under mutex_
-  std::thread thread_;
-};
-
-// httplib's own SSLServer can neither reload its certificates nor serve plaintext on the same port. It must be closed
-// before it is destroyed.
-class TlsListener final : public Listener {
- public:
-  explicit TlsListener(ServerOptions options) : options_(std::move(options)) {}
-
- private:
   bool process_and_close_socket(socket_t socket) override {
-    TlsConnection connection(socket, std::clamp(options_.idle_timeout, absl::Milliseconds(1), kMaxIdle));
-    if (svr_sock_ == INVALID_SOCKET) return false;  // the server is stopping
+    pool_.Add(socket);
+    return true;
+  }
+
+  bool AcceptTls(Connection* connection) const {
     std::string address;
     int port = 0;
-    connection.get_remote_ip_and_port(address, port);
-    const absl::Status accepted = connection.Accept(options_.tls.get(), options_.plaintext_allowed);
-    if (absl::IsCancelled(accepted)) return false;
-    if (!accepted.ok()) {
+    connection->get_remote_ip_and_port(address, port);
+    const absl::Status accepted = connection->AcceptTls(options_.tls.get(), options_.plaintext_allowed);
+    if (!accepted.ok() && !absl::IsCancelled(accepted))
       SLOG_WARN_LIMITED("refused an HTTPS connection from {}: {}", address, std::string(accepted.message()));
-      return false;
-    }
+    return accepted.ok();
+  }
+
+  // Serves one request. Returns how long to wait for the client to close.
+  std::chrono::milliseconds Serve(Connection* connection) {
+    if (options_.tls != nullptr && !AcceptTls(connection)) return kLinger;
+    ConnectionExchange exchange(connection);
+    current_exchange = &exchange;
     bool closed = false;
-    return process_request(connection, /*close_connection=*/true, closed,
-                           [&](httplib::Request& request) { request.ssl = connection.ssl(); });
+    process_request(*connection, /*close_connection=*/true, closed,
+                    [&exchange](httplib::Request& request) { exchange.Begin(&request); });
+    current_exchange = nullptr;
+    return exchange.announces_body() ? kLingerAfterBody : kLinger;
   }
 
   const ServerOptions options_;
+  int socket_ = -1;  // httplib gets duplicates, so that it cannot close the port
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  bool stopping_ = false;  // guarded by mutex_
+  ConnectionPool pool_;
+  std::thread thread_;
 };
-
-// httplib compresses with Brotli at its slowest level for any client that accepts it, and has no option for this. It
-// chooses the encoding by the request's header after the handler has run; the request itself is not a const object.
-void OfferGzipOnly(const httplib::Request& request) {
-  const bool gzip = absl::StrContains(request.get_header_value("Accept-Encoding"), "gzip");
-  auto& headers = const_cast<httplib::Headers&>(request.headers);
-  headers.erase("Accept-Encoding");
-  if (gzip) headers.emplace("Accept-Encoding", "gzip");
-}
 
 // httplib applies its size limit only to Content-Length: not to chunks, decompressed data or a body without a length.
 bool HasUnboundedBody(const httplib::Request& request) {
@@ -178,17 +149,23 @@ bool HasUnboundedBody(const httplib::Request& request) {
 Request FromLibrary(const httplib::Request& in) {
   Request request{in.method, in.path, in.remote_addr, {}, in.body};
   for (const auto& [name, value] : in.headers) request.headers.emplace(absl::AsciiStrToLower(name), value);
+  request.query = QueryOf(in.target);
   if (in.ssl != nullptr) {
     if (auto peer = tls::PeerCertificateOf(const_cast<SSL*>(in.ssl))) request.certificate_subject = peer->subject;
   }
   return request;
 }
 
-void ToLibrary(Response response, httplib::Response& out) {
-  out.status = response.status;
-  out.body = std::move(response.body);
-  out.set_header("Content-Type", response.content_type);
-  for (const auto& [name, value] : response.headers) out.set_header(name, value);
+// For the requests that httplib refuses by itself, without a word.
+httplib::Server::HandlerResponse ExplainRefusal(const httplib::Request& /*request*/, httplib::Response& out) {
+  if (!out.body.empty() || (out.status != 400 && out.status != 414)) return httplib::Server::HandlerResponse::Unhandled;
+  const char* const message = out.status == 414
+                                  ? "the URL is longer than 8 KiB"
+                                  : "the request is malformed or incomplete; in a parameter, write a space as %20 and "
+                                    "a question mark as %3F";
+  const Response response = JsonResponse(out.status, {{"error", message}, {"code", "BadArguments"}});
+  out.set_content(response.body, response.content_type);
+  return httplib::Server::HandlerResponse::Handled;
 }
 
 Response GetOrPutOnly(const Request& /*request*/, const LoopCaller& /*loop*/) {
@@ -200,15 +177,8 @@ Response GetOrPutOnly(const Request& /*request*/, const LoopCaller& /*loop*/) {
 class HttplibServer final : public Server {
  public:
   HttplibServer(const ServerOptions& options, Executor* loop, Routes routes)
-      : loop_(loop),
-        routes_(std::move(routes)),
-        listener_(options.tls == nullptr ? std::make_unique<Listener>() : std::make_unique<TlsListener>(options)) {
-    // A connection holds a thread until it has sent its request, so silent ones are closed soon and none is kept alive.
-    listener_->set_read_timeout(
-        absl::ToChronoMicroseconds(std::clamp(options.idle_timeout, absl::Milliseconds(1), kMaxIdle)));
-    listener_->set_keep_alive_timeout(absl::ToInt64Seconds(kMaxIdle));  // until the first byte
-    listener_->set_keep_alive_max_count(1);
-    listener_->set_write_timeout(kWriteTimeout);
+      : loop_(loop), routes_(std::move(routes)), listener_(std::make_unique<Listener>(options)) {
+    listener_->set_error_handler(httplib::Server::HandlerWithResponse(ExplainRefusal));
     listener_->set_payload_max_length(kMaxBodyBytes);
     listener_->set_default_headers({{"X-Content-Type-Options", "nosniff"}});
     listener_->set_pre_routing_handler(
@@ -234,19 +204,22 @@ class HttplibServer final : public Server {
  private:
   httplib::Server::Handler Adapt(Handler handler) {
     return [this, handler = std::move(handler)](const httplib::Request& request, httplib::Response& out) {
-      ToLibrary(handler(FromLibrary(request), loop_), out);
+      current_exchange->Respond(handler(FromLibrary(request), loop_), &out);
     };
   }
 
   httplib::Server::HandlerResponse BeforeRouting(const httplib::Request& request, httplib::Response& out) {
-    OfferGzipOnly(request);
     std::optional<Response> response;
     if (routes_.dynamic) response = routes_.dynamic(FromLibrary(request), loop_);
+    if (!response && routes_.gateway) response = routes_.gateway(FromLibrary(request), loop_, *current_exchange);
     if (!response && HasUnboundedBody(request)) {
       response = ErrorResponse(411, "the request must have a Content-Length, and its body must not be compressed");
     }
-    if (!response) return httplib::Server::HandlerResponse::Unhandled;
-    ToLibrary(*std::move(response), out);
+    if (!response) {
+      current_exchange->AskForBody();
+      return httplib::Server::HandlerResponse::Unhandled;
+    }
+    current_exchange->Respond(*std::move(response), &out);
     return httplib::Server::HandlerResponse::Handled;
   }
 

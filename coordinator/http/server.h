@@ -29,11 +29,24 @@ struct Route {
   Handler put = nullptr;  // optional
 };
 
+// The connection of a request whose body has not been read yet.
+class Exchange {
+ public:
+  virtual ~Exchange() = default;
+  // The body, unchanged whatever its Content-Type; empty if there is none. At most once. OutOfRange: it is larger than
+  // `max_bytes`. Unimplemented: it is chunked or compressed. InvalidArgument: it is malformed or incomplete.
+  virtual absl::StatusOr<std::string> ReadBody(size_t max_bytes) = 0;
+  // Keeps `resource` until the response has been sent.
+  virtual void Hold(std::shared_ptr<void> resource) = 0;
+};
+
 struct Routes {
   std::vector<Route> fixed;
   // Optional; for paths that depend on the configuration. It sees every request first, without the body, and returns
   // nullopt to pass it on.
   std::function<std::optional<Response>(const Request&, const LoopCaller&)> dynamic = nullptr;
+  // Optional; like `dynamic` and after it, for handlers that decide by the headers whether to read the body.
+  std::function<std::optional<Response>(Request, const LoopCaller&, Exchange&)> gateway = nullptr;
 };
 
 struct ServerOptions {
@@ -43,6 +56,9 @@ struct ServerOptions {
   absl::Duration idle_timeout = absl::Seconds(1);
   std::shared_ptr<tls::Context> tls = nullptr;  // null: plain HTTP
   bool plaintext_allowed = false;               // with `tls`: the port serves plain HTTP too
+  // Each has a thread. At the limit, a new connection replaces the one whose client has kept the server waiting
+  // longest.
+  size_t max_connections = 32;
 };
 
 // Serves one request per connection, on threads of its own. The listening port stays open from Start until Stop.
@@ -54,8 +70,8 @@ class Server {
   virtual ~Server() = default;
 
   virtual uint16_t port() const = 0;
-  // Returns when no handler is running. Nothing that a handler has posted starts on the loop afterwards. Idempotent;
-  // must not be called on the loop while it runs.
+  // Ends all streams, and returns when no handler is running. Nothing that a handler has posted starts on the loop
+  // afterwards. Idempotent; must not be called on the loop while it runs.
   virtual void Stop() = 0;
 };
 
