@@ -6,15 +6,13 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
-#include "coordinator/base/absl_view.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
+#include "coordinator/console/credentials.h"
+#include "coordinator/console/gateway.h"
 #include "coordinator/frontdoor/admin/metrics.h"
 #include "coordinator/frontdoor/admin/recent_latency.h"
 #include "coordinator/frontdoor/commands/authorize.h"
@@ -29,24 +27,12 @@ namespace synod::frontdoor {
 namespace {
 
 using Json = nlohmann::ordered_json;
+using console::AskForCredentials;
 using http::JsonResponse;
 
-// The socket's address, the client certificate, and "Authorization: Basic BASE64" or, as ZooKeeper has it,
-// "Authorization: digest user:password".
 access::IdentitySet HttpCaller(const access::Policy& policy, const http::Request& request) {
-  const absl::string_view header = Sv(request.Header("authorization"));
-  const std::pair<std::string, std::string> parts = absl::StrSplit(header, absl::MaxSplits(' ', 1));
-  std::string secret;
-  if (absl::EqualsIgnoreCase(parts.first, "digest")) secret = parts.second;
-  if (absl::EqualsIgnoreCase(parts.first, "Basic") && !absl::Base64Unescape(parts.second, &secret)) secret.clear();
-  std::vector<service::Credential> credentials = service::CertificateCredentials(policy, request.certificate_subject);
-  if (!secret.empty()) credentials.push_back({"digest", std::move(secret)});
-  return service::IdentitiesOf(credentials, request.peer_address).value_or(access::IdentitySet());
-}
-
-http::Response AskForCredentials(http::Response response) {
-  response.headers["WWW-Authenticate"] = "Basic realm=\"Synod\"";
-  return response;
+  return service::IdentitiesOf(console::CredentialsOf(policy, request), request.peer_address)
+      .value_or(access::IdentitySet());
 }
 
 // Puts `handler` behind the policy's rule for `path`. The policy is constant, so any thread may read it.
@@ -270,8 +256,12 @@ absl::StatusOr<std::unique_ptr<http::Server>> StartAdminServer(const AdminConfig
     route.get = Guarded(context, route.path, std::move(route.get));
     if (route.put) route.put = Guarded(context, route.path, std::move(route.put));
   }
-  return http::Server::Start({config.address, config.port, config.idle_timeout, config.tls, config.plaintext_allowed},
-                             loop, std::move(routes));
+  http::ServerOptions options{config.address, config.port, config.idle_timeout, config.tls, config.plaintext_allowed};
+  if (config.console != nullptr && !config.metrics_only) {
+    routes.gateway = std::bind_front(&console::Gateway::Serve, config.console);
+    options.max_connections = config.console->max_connections();
+  }
+  return http::Server::Start(options, loop, std::move(routes));
 }
 
 }  // namespace synod::frontdoor

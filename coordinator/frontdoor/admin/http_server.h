@@ -7,6 +7,7 @@
 //   /slow     the latest slow operations, JSON, newest first
 //   /log/level  the log level; PUT changes it
 //   /commands and /commands/NAME  ZooKeeper's AdminServer commands, JSON (docs/operations.md)
+//   /ui and /api/v1  the console (console/gateway.h)
 //
 // The access policy of the context's facts applies. A caller is known by its address, its certificate and its
 // Authorization header.
@@ -27,6 +28,10 @@
 #include "coordinator/http/server.h"
 #include "coordinator/http/tls_metrics.h"
 
+namespace synod::console {
+class Gateway;
+}  // namespace synod::console
+
 namespace synod::frontdoor {
 
 struct AdminConfig {
@@ -40,6 +45,7 @@ struct AdminConfig {
   bool metrics_only = false;
   std::shared_ptr<tls::Context> tls = nullptr;  // as in http::ServerOptions
   bool plaintext_allowed = false;
+  console::Gateway* console = nullptr;  // optional; it outlives the server
 };
 
 // The paths that are served besides the commands.
