@@ -39,7 +39,7 @@ synod_library(migration DEPS zkdata statemachine tree sessions interfaces access
 synod_library(mirror PROFILE light DEPS zkobserver zkdata migration base LIBS synod_proto)
 synod_library(transport DEPS net process interfaces consensus base)
 synod_library(service DEPS audit roster node statemachine watches sessions tree access base)
-synod_library(inspect PROFILE light DEPS roster service tree access base LIBS synod_proto)
+synod_library(inspect PROFILE light DEPS audit roster service tree access base LIBS synod_proto)
 synod_library(frontdoor/grpc DEPS inspect audit tls backup roster service tree access base LIBS synod_proto gRPC::grpc++ gRPC::grpc++_reflection)
 synod_library(frontdoor/commands PROFILE light DEPS roster service tree access base LIBS nlohmann_json::nlohmann_json)
 synod_library(frontdoor/zookeeper DEPS audit auth tls roster frontdoor/commands service statemachine watches tree access net process base)

@@ -67,6 +67,7 @@ using Done = absl::AnyInvocable<void(absl::StatusOr<Reply>)>;
 //   PermissionDenied   by a znode's ACL
 //   ResourceExhausted  too many calls are waiting
 //   Unavailable        the server is stopping; or, of ExpireSession, no quorum, and nothing was done
+//   FailedPrecondition of ExpireSession: the ensemble is mirroring, or the audit log cannot be written
 //   DeadlineExceeded   of ExpireSession: the outcome is unknown
 class Inspector {
  public:
@@ -75,7 +76,7 @@ class Inspector {
   Inspector(const Inspector&) = delete;
   Inspector& operator=(const Inspector&) = delete;
 
-  // Completes the calls that wait for peers, and refuses new ones. Call it just before Service::Stop.
+  // Fails the calls that wait for peers, and refuses new ones. Call it just before Service::Stop.
   void Stop();
 
   void Overview(Done<v1::OverviewReply> done);
