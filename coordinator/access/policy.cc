@@ -35,6 +35,11 @@ constexpr OperationGroup kOperationTable[] = {
      "synod.v1.Backup.Begin synod.v1.Backup.ReadChunk synod.v1.Backup.Finish synod.v1.Backup.ReadLog"},
     {Channel::kGrpcMethod, Requirement::kAdministrator,
      "synod.v1.Migration.Begin synod.v1.Migration.Apply synod.v1.Migration.Finish synod.v1.Migration.Describe"},
+    {Channel::kGrpcMethod, Requirement::kIdentity, "synod.v1.Inspection.Overview"},
+    {Channel::kGrpcMethod, Requirement::kOperator,
+     "synod.v1.Inspection.Load synod.v1.Inspection.Subtrees synod.v1.Inspection.Slow synod.v1.Inspection.ListSessions "
+     "synod.v1.Inspection.GetSession"},
+    {Channel::kGrpcMethod, Requirement::kAdministrator, "synod.v1.Inspection.ExpireSession"},
 
     {Channel::kGrpcRequest, Requirement::kNone, "authenticate close_session"},
     {Channel::kGrpcRequest, Requirement::kIdentity,

@@ -73,6 +73,13 @@ RPCS = {
     "Migration.Apply": (ADMIN, {}, "INVALID_ARGUMENT"),
     "Migration.Finish": (ADMIN, {}, "INVALID_ARGUMENT"),
     "Migration.Describe": (ADMIN, {}, "OK"),
+    "Inspection.Overview": (USER, {}, "OK"),
+    "Inspection.Load": (ADMIN, {}, "OK"),
+    "Inspection.Subtrees": (ADMIN, {}, "OK"),
+    "Inspection.Slow": (ADMIN, {}, "OK"),
+    "Inspection.ListSessions": (ADMIN, {}, "OK"),
+    "Inspection.GetSession": (ADMIN, {}, "NOT_FOUND"),
+    "Inspection.ExpireSession": (ADMIN, {}, "NOT_FOUND"),
 }
 
 WRITES = "create delete set_data check multi set_acl delete_tree txn raise_sequence jump_zxid set_stat raise_zxid"

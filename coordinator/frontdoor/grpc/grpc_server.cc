@@ -15,6 +15,7 @@
 #include "coordinator/frontdoor/grpc/backup_service.h"
 #include "coordinator/frontdoor/grpc/coordination_service.h"
 #include "coordinator/frontdoor/grpc/ensemble_service.h"
+#include "coordinator/frontdoor/grpc/inspection_service.h"
 #include "coordinator/frontdoor/grpc/migration_service.h"
 #include "coordinator/service/credentials.h"
 
@@ -52,6 +53,7 @@ class GrpcServerImpl final : public GrpcServer {
         backup_(loop, config.backups, &authorizer_),
         coordination_(&environment_),
         ensemble_(loop, service, std::move(process), config.address, &authorizer_),
+        inspection_(loop, config.inspector, &authorizer_),
         migration_(loop, service, &authorizer_, config.acl_schemes) {}
 
   absl::Status Bind(const GrpcServerConfig& config) {
@@ -78,6 +80,7 @@ class GrpcServerImpl final : public GrpcServer {
     builder.RegisterService(&ensemble_);
     builder.RegisterService(&migration_);
     if (config.backups != nullptr) builder.RegisterService(&backup_);
+    if (config.inspector != nullptr) builder.RegisterService(&inspection_);
     server_ = builder.BuildAndStart();
     if (server_ == nullptr || (config.listen && port_ == 0))
       return absl::UnavailableError(
@@ -136,6 +139,7 @@ class GrpcServerImpl final : public GrpcServer {
   BackupService backup_;
   CoordinationService coordination_;
   EnsembleService ensemble_;
+  InspectionService inspection_;
   MigrationService migration_;
   int port_ = 0;
   bool stopped_ = false;
