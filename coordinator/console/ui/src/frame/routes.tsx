@@ -1,0 +1,21 @@
+import type { FunctionComponent } from "preact";
+
+import { LoadPage } from "../load/LoadPage";
+import { SessionPage, SessionsPage } from "../load/SessionPages";
+import { OverviewPage } from "../overview/OverviewPage";
+
+export interface Page {
+  /** After /ui/ */
+  name: string;
+  /** Its entry in the navigation, which links to the first page that has it. */
+  section: string;
+  view: FunctionComponent;
+}
+
+export const PAGES: Page[] = [
+  { name: "", section: "Overview", view: OverviewPage },
+
+  { name: "load", section: "Load", view: LoadPage },
+  { name: "sessions", section: "Sessions", view: SessionsPage },
+  { name: "session", section: "Sessions", view: SessionPage },
+];

@@ -1,0 +1,84 @@
+// The list of sessions, and one session.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+
+import { Dialog } from "../components/Dialog";
+import { Card, Fields, PageHeader, Pager } from "../components/Layout";
+import { Loaded, MissingServers } from "../components/Loaded";
+import { Table, type Column } from "../components/Table";
+import { PathLink, SessionLink, Text } from "../components/Text";
+import { send, type Schemas } from "../lib/api";
+import { useCluster } from "../lib/cluster";
+import * as format from "../lib/format";
+import { usePoll } from "../lib/poll";
+import { href, navigate, useRoute } from "../lib/router";
+
+type Session = Schemas["Session"];
+
+const COLUMNS: Column<Session>[] = [
+  { title: "Session", cell: ({ id }) => <SessionLink id={id} /> },
+  { title: "Address", cell: ({ address }) => (address === null ? <span class="muted">not connected</span> : <span class="mono"><Text value={address} /></span>) },
+  { title: "Identities", optional: true, cell: ({ identities }) => <Text value={identities.join(", ") || "–"} /> },
+  { title: "Protocol", optional: true, cell: ({ protocol }) => protocol ?? "–" },
+  { title: "Server", numeric: true, optional: true, cell: ({ server_id }) => server_id ?? "–" },
+  { title: "Timeout", numeric: true, optional: true, cell: ({ timeout_ms }) => format.duration(timeout_ms) },
+  { title: "Watches", numeric: true, optional: true, cell: ({ watches }) => format.count(watches) },
+  { title: "Ephemerals", numeric: true, cell: ({ ephemerals }) => format.count(ephemerals) },
+];
+
+export function SessionsPage(): JSX.Element {
+  const sessions = usePoll("/sessions", { after: useRoute().query.after }, 3000);
+  return (
+    <>
+      <PageHeader title="Sessions" />
+      <Loaded of={sessions}>
+        {(data) => (
+          <Card title={format.plural(data.total, "session")} actions={<MissingServers ids={data.missing_servers} />}>
+            <Table label="Sessions" columns={COLUMNS} rows={data.sessions} rowKey={({ id }) => id} empty="No client has a session." />
+            <Pager next={data.next} />
+          </Card>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+export function SessionPage(): JSX.Element {
+  const { id = "", after } = useRoute().query;
+  const { canWrite } = useCluster();
+  const detail = usePoll("/session", { id, after }, 3000);
+  // The session as it was when the dialog opened, so that signing in from the dialog does not close it.
+  const [expiring, setExpiring] = useState<Session>();
+  const expire = async (session: Session): Promise<void> => {
+    await send("delete", "/session", { id: session.id });
+    navigate(href("sessions"));
+  };
+  return (
+    <>
+      <PageHeader title={`Session ${id}`} heading={<>Session <span class="mono"><Text value={id} /></span></>}>
+        {canWrite && detail.data && <button type="button" onClick={() => { setExpiring(detail.data?.session); }}>Expire…</button>}
+      </PageHeader>
+      <Loaded of={detail}>
+        {({ session, ephemeral_paths, next }) => (
+          <div class="columns">
+            <Card title="Client"><Fields items={COLUMNS.slice(1).map(({ title, cell }) => [title, cell(session)])} /></Card>
+            <Card title="Ephemeral znodes">
+              <Table label="Ephemeral znodes" rows={ephemeral_paths} rowKey={(path) => path}
+                columns={[{ title: "Path", cell: (path: string) => <PathLink path={path} /> }]}
+                empty={session.ephemerals === 0 ? "This session has none." : "ACLs hide them from you."} />
+              <Pager next={next} />
+            </Card>
+          </div>
+        )}
+      </Loaded>
+      {expiring && (
+        <Dialog danger title="Expire this session?" action="Expire session" onSubmit={() => expire(expiring)} onClose={() => { setExpiring(undefined); }}>
+          <p>
+            This ends session <span class="mono">{expiring.id}</span> and deletes {format.plural(expiring.ephemerals, "ephemeral znode")}.
+            Its locks pass to other clients at once, possibly before its own client notices.
+          </p>
+        </Dialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,109 @@
+// The health of the cluster, its servers and its brokers.
+import type { JSX } from "preact";
+
+import { Badge, Card, PageHeader, Stats } from "../components/Layout";
+import { Loaded } from "../components/Loaded";
+import { Table, type Column } from "../components/Table";
+import { Text } from "../components/Text";
+import type { Schemas } from "../lib/api";
+import { useCluster } from "../lib/cluster";
+import * as format from "../lib/format";
+import { usePoll } from "../lib/poll";
+import { HistoryCharts } from "./HistoryCharts";
+
+const LEVELS = ["ok", "warning", "critical"];
+
+const SERVER_COLUMNS: Column<Schemas["Server"]>[] = [
+  { title: "Server", cell: ({ id, self }) => <span class="nowrap">{id} {self && <span class="muted optional">(this one)</span>}</span> },
+  {
+    title: "Role",
+    cell: ({ role, report }) => (
+      <>
+        <Badge tone={role === "unreachable" ? "critical" : report?.ready === false ? "warning" : role === "leader" ? "accent" : "neutral"}>{role}</Badge>
+        {report?.problem && <span class="muted"> <Text value={report.problem} /></span>}
+      </>
+    ),
+  },
+  { title: "Address", optional: true, cell: ({ address }) => <span class="mono"><Text value={address} /></span> },
+  { title: "Lag (entries)", numeric: true, cell: ({ report }) => format.count(report?.lag_entries) },
+  { title: "Disk used", numeric: true, optional: true, cell: ({ report }) => format.bytes(report?.disk_used_bytes) },
+  { title: "Disk free", numeric: true, cell: ({ report }) => format.bytes(report?.disk_free_bytes) },
+  { title: "Memory", numeric: true, optional: true, cell: ({ report }) => format.bytes(report?.resident_bytes) },
+  { title: "Connections", numeric: true, optional: true, cell: ({ report }) => format.count(report?.connections) },
+  { title: "Uptime", numeric: true, optional: true, cell: ({ report }) => format.duration(report?.uptime_ms) },
+  { title: "Version", numeric: true, optional: true, cell: ({ report }) => <Text value={report?.version ?? "–"} /> },
+];
+
+function BrokerTable({ brokers, controller_id }: Schemas["Brokers"]): JSX.Element {
+  const columns: Column<Schemas["Broker"]>[] = [
+    { title: "Broker", cell: ({ id }) => id },
+    {
+      title: "State",
+      cell: ({ id, online }) => (
+        !online ? <Badge tone="critical">offline</Badge> : id === controller_id ? <Badge tone="accent">controller</Badge> : <Badge>online</Badge>
+      ),
+    },
+    { title: "Address", optional: true, cell: ({ address }) => <span class="mono"><Text value={address ?? "–"} /></span> },
+    { title: "Rack", optional: true, cell: ({ rack }) => <Text value={rack ?? "–"} /> },
+    { title: "Leads", numeric: true, cell: ({ leads }) => format.count(leads) },
+    { title: "Replicas", numeric: true, optional: true, cell: ({ replicas }) => format.count(replicas) },
+    { title: "Size", numeric: true, cell: ({ size_bytes }) => format.bytes(size_bytes) },
+  ];
+  return <Table label="Brokers" columns={columns} rows={brokers} rowKey={({ id }) => id} empty="No broker has registered." />;
+}
+
+function Health({ level, summary, advice }: Schemas["Health"]): JSX.Element {
+  return (
+    <section class={`health ${level}`} aria-label="Health">
+      <p class="summary" aria-live="polite"><Text value={summary} /></p>
+      {advice && <p><Text value={advice} /></p>}
+    </section>
+  );
+}
+
+export function OverviewPage(): JSX.Element {
+  const { overview, caller } = useCluster();
+  const brokers = usePoll("/brokers", caller === undefined ? null : {}, caller?.access === "status" ? 0 : 3000);
+  const brokerHealth = brokers.error ? undefined : brokers.data?.health;
+  const worst = (ensemble: Schemas["Health"]): Schemas["Health"] => (
+    brokerHealth && LEVELS.indexOf(brokerHealth.level) > LEVELS.indexOf(ensemble.level) ? brokerHealth : ensemble
+  );
+  const partitions = brokers.data?.partitions ? brokers.data : undefined;
+  return (
+    <>
+      <PageHeader title="Overview" />
+      <Loaded of={overview}>
+        {(data) => (
+          <>
+            {!overview.error && <Health {...worst(data.health)} />}
+            <Stats items={[
+              ["More servers may fail", data.quorum ? data.failures_tolerated : "no quorum"],
+              ["Leader", data.leader_id === null ? "none" : `server ${String(data.leader_id)}`],
+              ["Znodes", format.count(data.znodes)],
+              ["Sessions", format.count(data.sessions)],
+              ["Watches", format.count(data.watches)],
+              ["Connections", format.count(data.connections)],
+            ]} />
+          </>
+        )}
+      </Loaded>
+      <HistoryCharts />
+      <Card title="Servers">
+        <Loaded of={overview}>
+          {({ servers }) => <Table label="Servers" columns={SERVER_COLUMNS} rows={servers} rowKey={({ id }) => id} empty="No server is listed." />}
+        </Loaded>
+      </Card>
+      <Card
+        title="Brokers"
+        actions={partitions && (
+          <span class="muted">
+            {format.plural(partitions.partitions, "partition")}, {format.count(partitions.under_replicated)} under-replicated,{" "}
+            {format.count(partitions.offline)} offline
+          </span>
+        )}
+      >
+        <Loaded of={brokers}>{(data) => <BrokerTable {...data} />}</Loaded>
+      </Card>
+    </>
+  );
+}
