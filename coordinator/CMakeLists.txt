@@ -49,11 +49,12 @@ synod_library(console/znodes PROFILE light DEPS console service tree access http
 
 synod_library(console/ensemble PROFILE light DEPS console inspect service access http base)
 
-synod_library(console/topics PROFILE light DEPS console service access http base)
+synod_library(kafka PROFILE light DEPS auth tls client process base LIBS nlohmann_json::nlohmann_json)
+synod_library(console/topics PROFILE light DEPS kafka console service access http base LIBS snappy lz4 zstd z)
 
 synod_library(frontdoor/admin PROFILE light DEPS console frontdoor/commands service tree access http base LIBS nlohmann_json::nlohmann_json)
 synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
-  DEPS mirror migration zkobserver zkdata auth tls client recipes roster backup process base LIBS PkgConfig::KERBEROS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
+  DEPS kafka mirror migration zkobserver zkdata auth tls client recipes roster backup process base LIBS PkgConfig::KERBEROS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
 synod_library(server DEPS console/znodes console/ensemble console/topics inspect migration zkdata auth frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage backup node statemachine runtime base)
 synod_binary(synod-coordinator server)
 target_link_libraries(synod-coordinator PRIVATE synod_allocator)

@@ -1,11 +1,8 @@
 #include "coordinator/cli/broker_access.h"
 
-#include <algorithm>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/cli/kafka_security.h"
@@ -13,35 +10,7 @@
 namespace synod::cli {
 namespace {
 
-using Json = nlohmann::json;
-
 constexpr char kRegistrations[] = "/brokers/ids";
-
-struct RegisteredListener {
-  std::string name;
-  std::string protocol;
-  std::string address;
-};
-
-std::vector<RegisteredListener> ListenersOf(const std::string& registration) {
-  std::vector<RegisteredListener> listeners;
-  const Json json = Json::parse(registration, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) return listeners;
-  const auto endpoints = json.find("endpoints");
-  const auto protocols = json.find("listener_security_protocol_map");
-  if (endpoints == json.end() || !endpoints->is_array()) return listeners;
-  for (const Json& endpoint : *endpoints) {
-    if (!endpoint.is_string()) continue;
-    const std::string text = endpoint.get<std::string>();
-    const size_t end = text.find("://");
-    if (end == std::string::npos) continue;
-    const std::string name = text.substr(0, end);
-    const bool mapped = protocols != json.end() && protocols->is_object() && protocols->contains(name);
-    const Json protocol = mapped ? (*protocols)[name] : Json(name);
-    if (protocol.is_string()) listeners.push_back({name, protocol.get<std::string>(), text.substr(end + 3)});
-  }
-  return listeners;
-}
 
 // Adds all the brokers' listeners to *offered, for messages.
 client::Result<std::vector<std::string>> AddressesIn(client::BlockingClient& client, client::ReadStrength strength,
@@ -55,7 +24,7 @@ client::Result<std::vector<std::string>> AddressesIn(client::BlockingClient& cli
     if (!registration.ok()) continue;  // it went meanwhile
     const std::string json = registration->data.value_or("");
     if (auto address = ClientAddress(json, choice)) addresses.push_back(*std::move(address));
-    for (const RegisteredListener& listener : ListenersOf(json))
+    for (const kafka::RegisteredListener& listener : kafka::ListenersOf(json))
       offered->insert(absl::StrCat(listener.name, " (", listener.protocol, ")"));
   }
   return addresses;
@@ -94,18 +63,6 @@ std::string Registered(Environment& env, const ListenerChoice& choice, int* code
 }
 
 }  // namespace
-
-std::optional<std::string> ClientAddress(const std::string& registration, const ListenerChoice& choice) {
-  std::vector<RegisteredListener> listeners = ListenersOf(registration);
-  if (choice.protocol != "PLAINTEXT" && !listeners.empty())
-    std::rotate(listeners.begin(), listeners.begin() + 1, listeners.end());
-  for (const RegisteredListener& listener : listeners) {
-    if (listener.protocol == choice.protocol &&
-        (choice.name.empty() || absl::EqualsIgnoreCase(listener.name, choice.name)))
-      return listener.address;
-  }
-  return std::nullopt;
-}
 
 std::shared_ptr<const KafkaSecurity> BrokerSecurity(Environment& env, int* code) {
   auto security = ReadKafkaSecurity(env.settings.command_config);

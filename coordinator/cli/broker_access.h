@@ -2,22 +2,16 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "coordinator/cli/environment.h"
 #include "coordinator/cli/kafka_client.h"
+#include "coordinator/kafka/registration.h"
 
 namespace synod::cli {
 
-struct ListenerChoice {
-  std::string protocol = "PLAINTEXT";
-  std::string name = {};  // empty: any with the protocol
-};
-
-// host:port of the chosen listener, from the JSON that a broker registers itself with. nullopt: it has none. A secured
-// listener for clients is preferred to the one for the other brokers, which is the first.
-std::optional<std::string> ClientAddress(const std::string& registration, const ListenerChoice& choice = {});
+using kafka::ClientAddress;
+using kafka::ListenerChoice;
 
 // Reads --command-config. Null after a message, with the exit code in *code.
 std::shared_ptr<const KafkaSecurity> BrokerSecurity(Environment& env, int* code);

@@ -9,9 +9,9 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/cli/kafka_connection.h"
 #include "coordinator/cli/kafka_security.h"
 #include "coordinator/client/stream_loop.h"
+#include "coordinator/kafka/connection.h"
 
 namespace synod::cli {
 namespace {
@@ -165,7 +165,7 @@ absl::Status KafkaClient::AwaitSecureConnection() {
   if (refused_login_) return absl::UnauthenticatedError(refusal_);
   // librdkafka does not say what is wrong with a certificate.
   for (const std::string& address : addresses) {
-    const std::string problem = KafkaConnection::TlsProblem(address, options_.security->tls);
+    const std::string problem = kafka::KafkaConnection::TlsProblem(address, options_.security->tls);
     if (!problem.empty()) return absl::UnavailableError(absl::StrCat("cannot connect to ", address, ": ", problem));
   }
   return absl::UnavailableError(refusal_);

@@ -17,6 +17,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/cli/log_position.h"
+#include "coordinator/kafka/security.h"
+#include "coordinator/kafka/topic_partition.h"
 
 namespace synod::cli {
 
@@ -34,11 +36,7 @@ using KafkaEvent = Owned<rd_kafka_event_t, rd_kafka_event_destroy>;
 using KafkaMessage = Owned<rd_kafka_message_t, rd_kafka_message_destroy>;
 using PartitionList = Owned<rd_kafka_topic_partition_list_t, rd_kafka_topic_partition_list_destroy>;
 
-struct TopicPartition {
-  std::string topic;
-  int32_t partition = 0;
-  friend auto operator<=>(const TopicPartition&, const TopicPartition&) = default;
-};
+using kafka::TopicPartition;
 std::string ToString(const TopicPartition& partition);  // orders/2
 using Offsets = std::map<TopicPartition, int64_t>;
 
@@ -69,7 +67,7 @@ absl::Status KafkaStatus(rd_kafka_resp_err_t error, std::string_view what);
 
 PartitionList ToList(const Offsets& offsets);
 
-struct KafkaSecurity;
+using kafka::KafkaSecurity;
 
 struct KafkaOptions {
   std::string brokers;  // host:port,host:port; one that answers is enough

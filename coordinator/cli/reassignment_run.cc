@@ -59,7 +59,7 @@ absl::Status ReassignmentRun::Observe() {
   usage_.clear();
   if (options_.cancel || (waiting_.empty() && running_.empty())) return absl::OkStatus();
   for (const auto& [id, address] : layout_.addresses)
-    usage_.emplace(id, DescribeLogDirs(address, *options_.security, options_.broker_timeout));
+    usage_.emplace(id, kafka::DescribeLogDirs(address, *options_.security, options_.broker_timeout));
   MeasureMoves();
   return absl::OkStatus();
 }

@@ -13,9 +13,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "coordinator/cli/kafka_log_dirs.h"
 #include "coordinator/cli/reassignment_store.h"
 #include "coordinator/cli/replica_plan.h"
+#include "coordinator/kafka/log_dirs.h"
 
 namespace synod::cli {
 
@@ -91,7 +91,7 @@ class ReassignmentRun {
 
   ClusterLayout layout_;
   Leaderships states_;
-  std::map<int32_t, absl::StatusOr<LogDirUsage>> usage_;
+  std::map<int32_t, absl::StatusOr<kafka::LogDirUsage>> usage_;
 
   // What the plan assumes, including the moves started since.
   Assignment planned_for_;

@@ -6,14 +6,14 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/cli/client_properties.h"
+#include "coordinator/kafka/client_properties.h"
 
 namespace synod::cli {
 namespace {
 
 // Kafka's tools and ZooKeeper's spell the same settings differently.
 absl::StatusOr<std::optional<tls::Settings>> ReadClientConfig(const std::string& path, bool enabled) {
-  SYNOD_ASSIGN_OR_RETURN(const ClientProperties file, ClientProperties::Read(path));
+  SYNOD_ASSIGN_OR_RETURN(const auto file, kafka::ClientProperties::Read(path));
   const bool kafka = file.HasKeyWithPrefix("zookeeper.ssl.client.enable") ||
                      file.HasKeyWithPrefix("zookeeper.ssl.keystore.") ||
                      file.HasKeyWithPrefix("zookeeper.ssl.truststore.");

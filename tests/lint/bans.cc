@@ -32,6 +32,8 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/frontdoor/",
     "coordinator/client/",
     "coordinator/recipes/",
+    "coordinator/kafka/",
+    "coordinator/console/topics/",
     "coordinator/cli/",
     "coordinator/server/",
     "coordinator/runtime/",

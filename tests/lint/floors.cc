@@ -59,7 +59,9 @@ const Plan& FloorPlan() {
        {"coordinator/console", "coordinator/inspect", "coordinator/service", "coordinator/access", "coordinator/http",
         "proto"}},
       {"coordinator/console/topics",
-       {"coordinator/console", "coordinator/service", "coordinator/access", "coordinator/http"}},
+       {"coordinator/kafka", "coordinator/client", "coordinator/console", "coordinator/service", "coordinator/tree",
+        "coordinator/access", "coordinator/http"}},
+      {"coordinator/kafka", {"coordinator/auth", "coordinator/tls", "coordinator/client", "coordinator/process"}},
       {"coordinator/frontdoor/grpc",
        {"coordinator/inspect", "coordinator/audit", "coordinator/tls", "coordinator/backup", "coordinator/roster",
         "coordinator/service", "coordinator/tree", "coordinator/access", "proto"}},
@@ -85,7 +87,8 @@ const Plan& FloorPlan() {
       {"coordinator/cli",
        {"coordinator/tls", "coordinator/auth", "coordinator/roster", "coordinator/client", "coordinator/recipes",
         "coordinator/backup", "coordinator/process", "coordinator/storage/files", "coordinator/statemachine",
-        "coordinator/zkdata", "coordinator/zkobserver", "coordinator/migration", "coordinator/mirror", "proto"}},
+        "coordinator/zkdata", "coordinator/zkobserver", "coordinator/migration", "coordinator/mirror",
+        "coordinator/kafka", "proto"}},
 
       {"broker/model", {}},
       {"broker/access", {"broker/model"}},
@@ -131,6 +134,7 @@ const std::vector<HeaderLimit>& HeaderLimits() {
       {"coordinator/interfaces",
        "coordinator/consensus",
        {"coordinator/consensus/types.h", "coordinator/consensus/message.h", "coordinator/consensus/core.h"}},
+      {"coordinator/kafka", "coordinator/process", {"coordinator/process/properties.h"}},
       {"coordinator/cli", "coordinator/process", {"coordinator/process/properties.h"}},
       {"coordinator/storage", "coordinator/consensus", {"coordinator/consensus/types.h"}},
       {"coordinator/transport",
@@ -179,7 +183,7 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"sys/socket.h", "netinet/", "arpa/inet.h", "netdb.h", "sys/epoll.h"},
        {"coordinator/transport", "coordinator/frontdoor/grpc", "coordinator/http", "coordinator/frontdoor/zookeeper",
         "coordinator/server", "coordinator/client", "coordinator/cli", "broker/peers", "broker/frontdoor",
-        "broker/server", "coordinator/net", "coordinator/zkobserver"}},
+        "broker/server", "coordinator/net", "coordinator/zkobserver", "coordinator/kafka"}},
   };
   return *kGroups;
 }

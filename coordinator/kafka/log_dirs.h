@@ -7,18 +7,22 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "coordinator/cli/kafka_client.h"
+#include "coordinator/kafka/connection.h"
+#include "coordinator/kafka/topic_partition.h"
 
-namespace synod::cli {
+namespace synod::kafka {
 
 struct LogDirUsage {
   std::map<TopicPartition, int64_t> sizes;  // of each replica, in bytes
   int64_t free_bytes = -1;                  // -1: unknown
 };
 
+// FailedPrecondition: the broker refused.
+absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection);
+
 // Asks the broker at host:port. `timeout` limits each step: connecting, sending and every read. Unavailable on any
 // failure.
 absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, const KafkaSecurity& security,
                                             absl::Duration timeout);
 
-}  // namespace synod::cli
+}  // namespace synod::kafka

@@ -1,4 +1,4 @@
-#include "coordinator/cli/kafka_connection.h"
+#include "coordinator/kafka/connection.h"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -9,13 +9,12 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/client/stream_loop.h"
 
-namespace synod::cli {
+namespace synod::kafka {
 namespace {
 
 constexpr uint16_t kSaslHandshakeKey = 17;
 constexpr uint16_t kApiVersionsKey = 18;
 constexpr uint16_t kSaslAuthenticateKey = 36;
-constexpr size_t kMaxKafkaResponse = 64 << 20;
 
 std::string BigEndian(size_t value, size_t width) {
   std::string bytes(width, '\0');
@@ -35,15 +34,15 @@ std::string WithLength(std::string_view bytes, size_t width) { return BigEndian(
 
 absl::StatusOr<std::unique_ptr<KafkaConnection>> KafkaConnection::Open(const std::string& address,
                                                                        const KafkaSecurity& security,
-                                                                       absl::Duration timeout) {
-  std::unique_ptr<KafkaConnection> connection(new KafkaConnection(timeout));
+                                                                       absl::Duration timeout, int cancel) {
+  std::unique_ptr<KafkaConnection> connection(new KafkaConnection(timeout, cancel));
   SYNOD_RETURN_IF_ERROR(connection->Connect(address, security.tls));
   if (security.mechanism != nullptr) SYNOD_RETURN_IF_ERROR(connection->Authenticate(client::HostOf(address), security));
   return connection;
 }
 
 std::string KafkaConnection::TlsProblem(const std::string& address, const client::TlsContext& tls) {
-  KafkaConnection connection(absl::Seconds(3));
+  KafkaConnection connection(absl::Seconds(3), -1);
   if (!connection.Connect(address, tls).ok()) return "";
   const std::string problem(connection.Call(kApiVersionsKey, 0, "").status().message());
   return problem.starts_with(client::kTlsMismatch) ? problem : "";
@@ -56,7 +55,7 @@ absl::Status KafkaConnection::Connect(const std::string& address, const client::
     return absl::OkStatus();
   }
   SYNOD_ASSIGN_OR_RETURN(client::Descriptor socket,
-                         client::ConnectSocket(address, {client::MonotonicNow() + timeout_}));
+                         client::ConnectSocket(address, {client::MonotonicNow() + timeout_, cancel_}));
   socket_.emplace(std::move(socket));
   return absl::OkStatus();
 }
@@ -85,20 +84,24 @@ absl::Status KafkaConnection::Authenticate(const std::string& host, const KafkaS
   }
 }
 
-absl::StatusOr<std::string> KafkaConnection::Call(uint16_t api_key, uint16_t version, std::string_view body) {
+absl::StatusOr<std::string> KafkaConnection::Call(uint16_t api_key, uint16_t version, std::string_view body,
+                                                  size_t max_bytes) {
   std::string request = BigEndian(api_key, 2) + BigEndian(version, 2) + BigEndian(1, 4) + WithLength("synod", 2);
   request.append(body);
   std::string response;
   if (Send(WithLength(request, 4)) && Receive(4, &response)) {
     const size_t size = FromBigEndian(response);
-    if (size >= 4 && size <= kMaxKafkaResponse && Receive(size, &response)) return response.substr(4);
+    if (size > max_bytes)
+      return absl::ResourceExhaustedError(
+          absl::StrCat("the response has ", size, " bytes, and the limit is ", max_bytes));
+    if (size >= 4 && Receive(4, &response) && Receive(size - 4, &response)) return response;
   }
   const std::string failure = relay_ == nullptr ? "" : relay_->failure();
   return absl::UnavailableError(failure.empty() ? "no valid response" : failure);
 }
 
 bool KafkaConnection::Await(short events) const {
-  return client::AwaitSocket(socket_->get(), events, {client::MonotonicNow() + timeout_});
+  return client::AwaitSocket(socket_->get(), events, {client::MonotonicNow() + timeout_, cancel_});
 }
 
 bool KafkaConnection::Send(std::string_view bytes) {
@@ -121,4 +124,4 @@ bool KafkaConnection::Receive(size_t size, std::string* bytes) {
   return true;
 }
 
-}  // namespace synod::cli
+}  // namespace synod::kafka

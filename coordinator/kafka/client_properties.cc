@@ -1,20 +1,26 @@
-#include "coordinator/cli/client_properties.h"
+#include "coordinator/kafka/client_properties.h"
 
+#include <array>
 #include <cerrno>
 #include <fstream>
+#include <system_error>
 #include <utility>
 #include <vector>
 
 #include "coordinator/base/status_macros.h"
-#include "coordinator/cli/input.h"
 #include "coordinator/process/properties.h"
 
-namespace synod::cli {
+namespace synod::kafka {
 
 absl::StatusOr<ClientProperties> ClientProperties::Read(const std::string& path) {
   std::ifstream in(path, std::ios::binary);
   if (!in.is_open()) return absl::ErrnoToStatus(errno, "cannot open the file");
-  SYNOD_ASSIGN_OR_RETURN(const std::string text, ReadToEnd(in));
+  std::string text;
+  for (std::array<char, 4096> buffer{}; in.good();) {
+    in.read(buffer.data(), buffer.size());
+    text.append(buffer.data(), static_cast<size_t>(in.gcount()));
+  }
+  if (in.bad()) return absl::DataLossError("cannot be read: " + std::generic_category().message(errno));
   SYNOD_ASSIGN_OR_RETURN(std::vector<process::Property> lines, process::ParseProperties(text));
   ClientProperties properties;
   for (process::Property& line : lines) properties.values_[line.key] = std::move(line.value);
@@ -35,4 +41,4 @@ tls::Lookup ClientProperties::lookup() const {
   return [this](const std::string& key) { return Find(key); };
 }
 
-}  // namespace synod::cli
+}  // namespace synod::kafka

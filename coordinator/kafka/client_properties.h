@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "coordinator/tls/settings.h"
 
-namespace synod::cli {
+namespace synod::kafka {
 
 class ClientProperties {
  public:
@@ -25,4 +25,4 @@ class ClientProperties {
   std::map<std::string, std::string> values_;
 };
 
-}  // namespace synod::cli
+}  // namespace synod::kafka
