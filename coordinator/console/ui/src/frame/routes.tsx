@@ -1,5 +1,7 @@
 import type { FunctionComponent } from "preact";
 
+import { GroupPage, GroupsPage } from "../kafka/GroupPages";
+import { TopicPage, TopicsPage } from "../kafka/TopicPages";
 import { LoadPage } from "../load/LoadPage";
 import { SessionPage, SessionsPage } from "../load/SessionPages";
 import { OverviewPage } from "../overview/OverviewPage";
@@ -18,4 +20,8 @@ export const PAGES: Page[] = [
   { name: "load", section: "Load", view: LoadPage },
   { name: "sessions", section: "Sessions", view: SessionsPage },
   { name: "session", section: "Sessions", view: SessionPage },
+  { name: "topics", section: "Topics", view: TopicsPage },
+  { name: "topic", section: "Topics", view: TopicPage },
+  { name: "groups", section: "Groups", view: GroupsPage },
+  { name: "group", section: "Groups", view: GroupPage },
 ];

@@ -1,0 +1,112 @@
+// The list of consumer groups, and one group.
+import { Fragment, type JSX } from "preact";
+
+import { Chart } from "../components/Chart";
+import { Badge, Card, PageHeader, Stats } from "../components/Layout";
+import { Loaded } from "../components/Loaded";
+import type { Column } from "../components/Table";
+import { Text } from "../components/Text";
+import type { Schemas } from "../lib/api";
+import * as format from "../lib/format";
+import { usePoll } from "../lib/poll";
+import { href, useRoute } from "../lib/router";
+import { GroupLink, TopicLink } from "./links";
+import { PagedTable, useNameFilter } from "./PagedTable";
+
+const LISTED_TOPICS = 5;
+
+function State({ state }: { state: string }): JSX.Element {
+  return <Badge tone={state === "Stable" ? "ok" : state.includes("Rebalance") ? "warning" : "neutral"}><Text value={state} /></Badge>;
+}
+
+function TopicList({ topics }: { topics: string[] }): JSX.Element {
+  return (
+    <>
+      {topics.slice(0, LISTED_TOPICS).map((name, index) => <Fragment key={name}>{index > 0 && ", "}<TopicLink name={name} /></Fragment>)}
+      {topics.length > LISTED_TOPICS && ` and ${format.count(topics.length - LISTED_TOPICS)} more`}
+    </>
+  );
+}
+
+const GROUP_COLUMNS: Column<Schemas["GroupSummary"]>[] = [
+  { title: "Group", cell: ({ name }) => <GroupLink name={name} /> },
+  { title: "State", cell: ({ state }) => <span class="nowrap"><State state={state} /></span> },
+  { title: "Topics", optional: true, cell: ({ topics }) => <TopicList topics={topics} /> },
+  { title: "Members", numeric: true, optional: true, cell: ({ members }) => format.count(members) },
+  { title: "Lag", numeric: true, cell: ({ lag }) => format.count(lag) },
+];
+
+export function GroupsPage(): JSX.Element {
+  const polled = usePoll("/groups", {}, 3000);
+  const [filter, matches] = useNameFilter();
+  return (
+    <>
+      <PageHeader title="Consumer groups" />
+      <Loaded of={polled}>
+        {({ groups }) => (
+          <Card title={format.plural(groups.length, "group")} actions={filter}>
+            <PagedTable label="Groups" columns={GROUP_COLUMNS} rows={groups.filter(matches)} rowKey={({ name }) => name}
+              empty={groups.length > 0 ? "No group matches the filter." : "No consumer has joined a group or committed an offset."} />
+          </Card>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+const MEMBER_COLUMNS: Column<Schemas["Member"]>[] = [
+  { title: "Member", optional: true, cell: ({ id }) => <span class="mono"><Text value={id} /></span> },
+  { title: "Client", cell: ({ client_id }) => <Text value={client_id} /> },
+  { title: "Host", cell: ({ host }) => <span class="mono"><Text value={host} /></span> },
+  { title: "Partitions", numeric: true, cell: ({ partitions }) => format.count(partitions.length) },
+];
+
+const OFFSET_COLUMNS: Column<Schemas["GroupOffset"]>[] = [
+  { title: "Topic", cell: ({ topic }) => <TopicLink name={topic} /> },
+  { title: "Partition", numeric: true, cell: ({ partition }) => partition },
+  { title: "Member", optional: true, cell: ({ member_id }) => <span class="mono muted"><Text value={member_id ?? "–"} /></span> },
+  {
+    title: "Committed",
+    numeric: true,
+    cell: ({ topic, partition, committed }) => (
+      committed === null ? "–" : <a href={href("topic", { name: topic, tab: "records", partition, offset: committed })}>{format.count(committed)}</a>
+    ),
+  },
+  { title: "End offset", numeric: true, optional: true, cell: ({ end_offset }) => format.count(end_offset) },
+  { title: "Lag", numeric: true, cell: ({ lag }) => format.count(lag) },
+];
+
+export function GroupPage(): JSX.Element {
+  const { name = "" } = useRoute().query;
+  const polled = usePoll("/group", { name }, 2000);
+  return (
+    <>
+      <PageHeader title={`Group ${name}`} heading={<><a href={href("groups")}>Groups</a> / <Text value={name} /></>}>
+        {polled.data && <State state={polled.data.state} />}
+      </PageHeader>
+      <Loaded of={polled}>
+        {({ lag, members, assignor, coordinator_id, history, offsets }) => (
+          <>
+            <Stats items={[
+              ["Lag in records", format.count(lag)],
+              ["Members", format.count(members.length)],
+              ["Assignor", <Text key="assignor" value={assignor || "–"} />],
+              ["Group coordinator", coordinator_id === null ? "–" : `broker ${String(coordinator_id)}`],
+            ]} />
+            <Card title="Lag over time" actions={<span class="muted">Sampled while the console is in use</span>}>
+              <Chart label="Lag over time" timesMs={history.map(({ time_ms }) => time_ms)} formatValue={format.compact}
+                series={[{ label: "Lag", color: 1, values: history.map((sample) => sample.lag) }]} />
+            </Card>
+            <Card title="Offsets">
+              <PagedTable label="Offsets" columns={OFFSET_COLUMNS} rows={offsets} rowKey={({ topic, partition }) => [topic, partition].join()}
+                empty="The group has committed no offsets." />
+            </Card>
+            <Card title="Members">
+              <PagedTable parameter="members" label="Members" columns={MEMBER_COLUMNS} rows={members} rowKey={({ id }) => id} empty="No consumer is connected." />
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,139 @@
+"""The pages of topics and groups in Chromium, against real brokers and clients."""
+import sys
+import types
+
+from api import WRITE, check, equal, main
+from browser import NARROW, WIDE, Browser, checked
+from kafka import KafkaConsumer, KafkaProducer, TopicPartition
+from kafka.structs import OffsetAndMetadata
+
+HTML = "<img src=x onerror=alert(1)>"
+GROUP = f"{HTML}/a&b=c"
+FIRST_TIME_MS = 4_000_000_000_000
+
+
+def setup(site):
+    (server,) = site.start_ensemble(1, WRITE)
+    return types.SimpleNamespace(site=site, server=server, browser=site.cleanup.enter_context(Browser()))
+
+
+def column(browser, table, index):
+    return [row[index] for row in browser.rows(table)]
+
+
+def see_column(browser, table, index, want):
+    browser.wait(lambda: column(browser, table, index) == want, f"{want} in the table {table}")
+
+
+def produce(state, values, partition=0, first_time_ms=None, **fields):
+    for number, value in enumerate(values):
+        time_ms = first_time_ms and first_time_ms + 1000 * number
+        state.producer.send("orders", value.encode(), partition=partition, timestamp_ms=time_ms, **fields).get(60)
+
+
+@checked
+def an_ensemble_without_brokers_has_empty_lists(state):
+    state.browser.open(state.server, "/ui/topics")
+    state.browser.see("There are no topics")
+    state.browser.click("link", "Groups")
+    state.browser.see("No consumer has joined a group")
+
+
+@checked
+def a_topic_shows_its_partitions_and_settings(state):
+    browser = state.browser
+    state.brokers = state.site.start_brokers([1, 2])
+    state.bootstrap = ",".join(broker.address for broker in state.brokers)
+    for topic in ("orders", "other"):
+        state.site.synod("--brokers", state.bootstrap, "topic", "create", topic, "--partitions", 2, "--replication-factor", 2,
+                         "--config", "retention.ms=123456789")
+    state.producer = KafkaProducer(bootstrap_servers=state.bootstrap, acks="all", retries=10)
+    state.site.cleanup.callback(state.producer.close, 1)
+    produce(state, [f"order {number}" for number in range(60)], first_time_ms=FIRST_TIME_MS)
+
+    browser.click("link", "Topics")
+    see_column(browser, "Topics", 0, ["orders", "other"])
+    browser.fill("Filter by name", "ORD")
+    see_column(browser, "Topics", 0, ["orders"])
+    browser.click("link", "orders")
+    see_column(browser, "Partitions", 5, ["60", "0"])
+    equal([sorted(cell.split(", ")) for cell in column(browser, "Partitions", 3)], [["1", "2"]] * 2, "in-sync replicas")
+    browser.click("link", "Settings")
+    browser.wait(lambda: ["retention.ms", "123456789", "topic"] in browser.rows("Settings"), "the topic's own setting")
+
+
+@checked
+def records_are_read_from_the_end_an_offset_or_a_time(state):
+    browser = state.browser
+    browser.open(state.server, "/ui/topic", name="orders", tab="records")
+    see_column(browser, "Records", 4, [f"order {number}" for number in range(59, 9, -1)])
+    browser.fill("Partition", "0")
+    browser.choose("Start", "From an offset")
+    browser.fill("Offset", "7")
+    browser.click("button", "Show")
+    see_column(browser, "Records", 1, [str(offset) for offset in range(7, 57)])
+    browser.click("link", "Next page")
+    browser.reload()
+    see_column(browser, "Records", 1, ["57", "58", "59"])
+    browser.open(state.server, "/ui/topic", name="orders", tab="records", time=FIRST_TIME_MS + 58_000)
+    see_column(browser, "Records", 4, ["order 58", "order 59"])
+    browser.click("button", "Show")
+    equal(browser.location()[1]["time"], str(FIRST_TIME_MS + 58_000), "the time after a pass through the form")
+
+
+@checked
+def new_records_appear_live_and_stay_text(state):
+    browser = state.browser
+    browser.choose("Start", "Live")
+    browser.click("button", "Show")
+    browser.see("Live", within=("region", "New records"))
+    produce(state, [HTML], partition=1, key=b"\xff\x00", headers=[(HTML, b"traced")])
+    see_column(browser, "Records", 4, [HTML])
+    equal(column(browser, "Records", 3), ["2 B of binary data"])
+    browser.click("button", HTML)
+    browser.see(f"{HTML}: traced")
+    equal(browser.script("return document.querySelectorAll('main img').length"), 0, "elements made from a record")
+
+
+@checked
+def lag_rises_and_falls(state):
+    browser, partition = state.browser, TopicPartition("orders", 0)
+    consumer = KafkaConsumer("orders", bootstrap_servers=state.bootstrap, group_id=GROUP, client_id=HTML, enable_auto_commit=False)
+    state.site.cleanup.callback(consumer.close, False)
+    browser.wait(lambda: (consumer.poll(100), consumer.assignment())[1], "the consumer to join")
+    consumer.commit({partition: OffsetAndMetadata(60, ""), TopicPartition("orders", 1): OffsetAndMetadata(1, "")})
+
+    browser.click("link", "Groups")
+    browser.click("link", GROUP)
+    equal(browser.location(), ("/ui/group", {"name": GROUP}))
+    see_column(browser, "Members", 1, [HTML])
+    see_column(browser, "Offsets", 5, ["0", "0"])
+    produce(state, ["late"] * 25)
+    see_column(browser, "Offsets", 5, ["25", "0"])
+    browser.see("Lag 25", within=("group", "Lag over time"))
+    consumer.commit({partition: OffsetAndMetadata(85, "")})
+    see_column(browser, "Offsets", 5, ["0", "0"])
+    browser.see("Lag 0", within=("group", "Lag over time"))
+    equal(browser.script("return document.querySelectorAll('main img').length"), 0, "elements made from a name")
+    browser.resize(NARROW)
+    browser.wait(lambda: not browser.overflows(), "the page to fit a narrow screen")
+    browser.resize(WIDE)
+
+
+@checked
+def a_killed_broker_shows_in_the_topic_and_the_overview(state):
+    browser = state.browser
+    browser.open(state.server, "/ui/topic", name="orders")
+    browser.find("table", "Partitions")
+    state.brokers[1].stop()
+    see_column(browser, "Partitions", 3, ["1 not 2"] * 2)
+    browser.click("link", "Overview")
+    see_column(browser, "Brokers", 1, ["controller", "offline"])
+    check("broker" in browser.texts("region", "Health")[0].lower(), "the health sentence is about the broker")
+
+
+if __name__ == "__main__":
+    sys.exit(main("console-browser-topics", setup, [
+        an_ensemble_without_brokers_has_empty_lists, a_topic_shows_its_partitions_and_settings,
+        records_are_read_from_the_end_an_offset_or_a_time, new_records_appear_live_and_stay_text, lag_rises_and_falls,
+        a_killed_broker_shows_in_the_topic_and_the_overview]))
