@@ -54,6 +54,15 @@ struct SaslConfig {
   auth::ZooKeeperLogin mechanism;  // set by LoadConfig; without a server, SASL is off
 };
 
+// admin.console.*
+struct ConsoleConfig {
+  std::string access = "status";
+  std::vector<std::string> allowed_hosts;
+  std::string url;  // without a path
+
+  bool shows_data() const { return access == "read" || access == "write"; }
+};
+
 struct ServerConfig {
   ServerId id;
   std::string data_dir;
@@ -133,6 +142,8 @@ struct ServerConfig {
   std::string log_file;                // logFile; default standard error
   bool audit_enabled = false;          // audit.enable
   std::string audit_file;              // audit.file; empty: in dataDir
+  bool load_accounting = true;         // loadAccounting
+  ConsoleConfig console;
   ListenerSecurity listener_security;
   PeerTlsConfig peer_tls;
   // Keys and values of the files as they are in force, by line; secrets are left out. For operators' commands.

@@ -13,6 +13,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/server/config_access.h"
+#include "coordinator/server/config_console.h"
 #include "coordinator/server/config_listeners.h"
 #include "coordinator/server/config_peer_tls.h"
 
@@ -36,6 +37,7 @@ class Completion {
     CompleteMetrics();
     CompleteGrpcPort();
     SYNOD_RETURN_IF_ERROR(CompleteListenerSecurity(&raw_));
+    WarnOfConsole(&c_);
     CompleteWords();
     return CheckPorts();
   }

@@ -14,6 +14,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/frontdoor/commands/words.h"
 #include "coordinator/server/config_authentication.h"
+#include "coordinator/server/config_console.h"
 #include "coordinator/server/config_listeners.h"
 #include "coordinator/server/ineffective_keys.h"
 
@@ -256,6 +257,7 @@ void AddData(RawConfig* raw, Setters* setters) {
       {"logCacheMb", Integer(&c.log_cache_bytes, 1, int64_t{1} << 20, kMb)},
       {"watchWindowMb", Integer(&c.watch_window_bytes, 1, int64_t{1} << 20, kMb)},
       {"slowOperationMs", Millis(&c.slow_operation, 0, kDay)},
+      {"loadAccounting", Boolean(&c.load_accounting)},
       {"logLevel", runtime::LogLevelName(&c.log_level)},
       {"logFormat", runtime::LogFormatName(&c.log_format)},
       {"logFile", Text(&c.log_file)},
@@ -289,6 +291,7 @@ runtime::KeyTable MakeKeyTable(RawConfig* raw) {
   Setters setters;
   AddDoors(raw, &setters);
   AddListenerSecurityKeys(raw, &setters);
+  AddConsoleKeys(raw, &setters);
   AddEnsemble(raw, &setters);
   AddData(raw, &setters);
   AddAuthenticationKeys(raw, &setters);

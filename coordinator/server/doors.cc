@@ -73,6 +73,7 @@ Doors::~Doors() {
   secure_metrics_.reset();
   metrics_.reset();
   admin_.reset();
+  console_.reset();
   grpc_listener_.reset();
   grpc_relays_.reset();
   grpc_.reset();
@@ -96,7 +97,11 @@ void Doors::OpenHttp(const ServerConfig& config) {
   admin.idle_timeout = config.admin_idle_timeout;
   admin.tls = deps_.tls.admin;
   admin.plaintext_allowed = security.admin_plaintext_allowed;
-  if (config.admin_enabled) admin_ = OpenAdmin(admin);
+  if (config.admin_enabled) {
+    console_ = std::make_unique<Console>(config, &context_, deps_.inspector, descriptors_max_);
+    admin.console = console_->gateway();
+    admin_ = OpenAdmin(admin);
+  }
   admin.address = config.metrics_address;
   admin.port = config.metrics_port;
   admin.metrics_only = true;
@@ -132,6 +137,7 @@ absl::Status Doors::OpenGrpc(const ServerConfig& config) {
   door.address = HostPort(config.client_address, grpc_port());
   door.listen = false;
   door.backups = deps_.backups;
+  door.inspector = deps_.inspector;
   door.acl_schemes = {"world", "ip", "digest"};
   if (deps_.tls.client != nullptr) door.acl_schemes.emplace_back("x509");
   if (config.sasl.mechanism.server != nullptr) door.acl_schemes.emplace_back("sasl");

@@ -17,6 +17,7 @@
 #include "coordinator/frontdoor/zookeeper/door.h"
 #include "coordinator/process/loop.h"
 #include "coordinator/server/config.h"
+#include "coordinator/server/console.h"
 #include "coordinator/server/grpc_connections.h"
 #include "coordinator/server/grpc_listener.h"
 #include "coordinator/server/grpc_relays.h"
@@ -29,6 +30,7 @@ namespace synod::server {
 struct DoorsDependencies {
   process::Loop* loop = nullptr;
   service::Service* service = nullptr;
+  inspect::Inspector* inspector = nullptr;
   backup::Source* backups = nullptr;
   const Clock* clock = nullptr;
   const frontdoor::SlowLog* slow = nullptr;
@@ -84,6 +86,7 @@ class Doors {
   std::unique_ptr<GrpcListener> grpc_listener_;
   std::unique_ptr<GrpcRelays> grpc_relays_;
   std::unique_ptr<frontdoor::zookeeper::Door> zookeeper_;
+  std::unique_ptr<Console> console_;  // null without the admin server
   std::unique_ptr<http::Server> admin_;
   std::unique_ptr<http::Server> metrics_;
   std::unique_ptr<http::Server> secure_metrics_;

@@ -115,9 +115,10 @@ std::vector<runtime::Mode> Modes() {
   constexpr auto kValue = runtime::Option::Kind::kValue;
   return {
       {"FILE", "Run with the configuration in FILE (zoo.cfg). The server ID is read from dataDir/myid.", {}, ServeFile},
-      {"--standalone --data DIR [--client-port P] [--grpc-port P] [--admin-port P]",
+      {"--standalone --data DIR [--client-port P] [--grpc-port P] [--admin-port P] [--console-access LEVEL]",
        "Run a single server on loopback without a configuration file, for development and application tests.\n"
-       "DIR is created if it does not exist. Port 0 selects any free port.",
+       "DIR is created if it does not exist. Port 0 selects any free port.\n"
+       "LEVEL is what the console at /ui on the admin port allows: off, status (the default), read or write.",
        StandaloneOptions(), ServeStandalone},
       {"--bootstrap FILE",
        "Create a new ensemble in an empty data directory, and exit. Run it on one host only, then start all\n"

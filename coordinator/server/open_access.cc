@@ -9,6 +9,7 @@
 #include "coordinator/frontdoor/commands/words.h"
 #include "coordinator/runtime/access_report.h"
 #include "coordinator/server/audit_log.h"
+#include "coordinator/server/config_console.h"
 
 namespace synod::server {
 namespace {
@@ -165,6 +166,21 @@ class OpenAccess {
     report_.Fact("may read probes, metrics and status", everyone);
     report_.Fact("may read the configuration file and reset statistics", accepted);
     report_.Fact("may list sessions and watches", policy_.admin_users.empty() ? accepted : "administrators");
+    Console(accepted);
+  }
+
+  void Console(const std::string& accepted) {
+    const ConsoleConfig& console = config_.console;
+    report_.Fact("console", absl::StrCat("admin.console.access=", console.access,
+                                         console.access == "status" ? " (no paths, data, sessions or records)" : ""));
+    if (!console.shows_data()) return;
+    report_.Fact(console.access == "write" ? "may read and write znodes in the console, as their ACLs allow"
+                                           : "may read znodes in the console, as their ACLs allow",
+                 accepted);
+    report_.Fact("may see load, sessions, topics and records in the console",
+                 policy_.admin_users.empty() ? accepted : "administrators");
+    if (IsConsoleOpenToNetwork(config_))
+      report_.Next("set enforce.auth.enabled and enforce.auth.identities, or admin.console.access=status");
   }
 
   void MetricsPorts() {

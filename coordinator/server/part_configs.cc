@@ -62,6 +62,7 @@ service::ServiceConfig ServiceConfigOf(const ServerConfig& config) {
   out.external_acls = config.external_acls;
   out.read_only_mode = config.read_only_mode;
   out.slow_operation = config.slow_operation;
+  out.load_accounting = config.load_accounting;
   out.container_idle = config.container_idle;
   out.removals_per_minute = config.removals_per_minute;
   out.settings = SettingsOf(config);

@@ -16,6 +16,7 @@
 #include "coordinator/base/system_random.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/frontdoor/admin/slow_log.h"
+#include "coordinator/inspect/inspector.h"
 #include "coordinator/node/node.h"
 #include "coordinator/process/loop.h"
 #include "coordinator/process/process_info.h"
@@ -25,6 +26,7 @@
 #include "coordinator/server/admin_token.h"
 #include "coordinator/server/audit_log.h"
 #include "coordinator/server/backup_source.h"
+#include "coordinator/server/console.h"
 #include "coordinator/server/disk.h"
 #include "coordinator/server/doors.h"
 #include "coordinator/server/own_name.h"
@@ -98,6 +100,7 @@ struct Server::Impl {
     scope.Cancel();
     if (leaving.joinable()) leaving.join();
     doors.reset();
+    inspector.reset();
     if (audit != nullptr) audit->Close();
     backups.reset();
     node.reset();
@@ -118,6 +121,7 @@ struct Server::Impl {
   absl::Status Build();
   void BuildService();
   void BuildNode();
+  void BuildInspector();
   absl::Status Listen();
   frontdoor::ProcessInfo Process() const;
   frontdoor::AdminProcess AdminProcess() const;
@@ -154,6 +158,7 @@ struct Server::Impl {
   std::unique_ptr<NoPeers> no_peers;
   std::unique_ptr<node::Node> node;
   std::unique_ptr<service::NodeAdapter> adapter;
+  std::unique_ptr<inspect::Inspector> inspector;
   std::unique_ptr<BackupSource> backups;
   DiskUse disk_use;  // of some seconds ago
   tls::Reloader tls_reloader;
@@ -164,6 +169,7 @@ struct Server::Impl {
   bool stopping = false;
   std::optional<bool> ready_shown;
   bool disk_low = false;
+  uint64_t disk_free_bytes = 0;
   bool reserve_failed = false;
 };
 
@@ -195,6 +201,7 @@ absl::Status Server::Impl::Build() {
   adapter = std::make_unique<service::NodeAdapter>(node.get());
   service->Start(adapter.get());
   CheckDisk();
+  BuildInspector();
   // Before the node starts, which may form an ensemble: a port that is taken leaves none behind. Nothing that comes in
   // is looked at until the loop runs.
   SYNOD_RETURN_IF_ERROR(Listen());
@@ -267,6 +274,27 @@ void Server::Impl::BuildNode() {
   node = std::make_unique<node::Node>(NodeConfigOf(config, hello.identity), std::move(deps), std::move(start));
 }
 
+void Server::Impl::BuildInspector() {
+  inspect::InspectorDependencies deps;
+  deps.loop = &loop;
+  deps.clock = &clock;
+  deps.service = service.get();
+  deps.version = process::kVersion;
+  deps.console_url = ConsoleUrlOf(config);
+  deps.process = [this] {
+    return inspect::ProcessFacts{UptimeMs(), process::ReadProcessTimes().resident_bytes,
+                                 disk_use.data_dir_bytes + disk_use.data_log_dir_bytes, disk_free_bytes, disk_low};
+  };
+  deps.slow = [this] {
+    std::vector<inspect::SlowOperation> operations;
+    for (frontdoor::SlowLog::Line& line : slow.Lines())
+      operations.push_back(
+          {line.wall_ms, std::move(line.operation), std::move(line.path), line.duration, line.session});
+    return operations;
+  };
+  inspector = std::make_unique<inspect::Inspector>(std::move(deps));
+}
+
 absl::Status Server::Impl::Listen() {
   if (transport != nullptr) {
     absl::Status status = transport->Start(node.get());
@@ -275,6 +303,7 @@ absl::Status Server::Impl::Listen() {
   backups = std::make_unique<BackupSource>(config, &loop, &clock, node.get(), &disk, [this] { return disk_low; });
   DoorsDependencies deps;
   deps.backups = backups->get();
+  deps.inspector = inspector.get();
   deps.loop = &loop;
   deps.service = service.get();
   deps.clock = &clock;
@@ -380,7 +409,8 @@ void Server::Impl::CheckDisk() {
     }
   }
   node->SetDiskLow(low);
-  node->SetDiskFree(FreeDiskBytes(config));
+  disk_free_bytes = FreeDiskBytes(config);
+  node->SetDiskFree(disk_free_bytes);
 }
 
 void Server::Impl::Leave() {
@@ -391,6 +421,7 @@ void Server::Impl::Leave() {
 }
 
 void Server::Impl::LeaveDoors() {
+  inspector->Stop();
   service->Stop();
   backups->get()->Stop();
   doors->CloseClients();

@@ -1,5 +1,6 @@
 #include "coordinator/server/standalone.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -7,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/server/config_console.h"
 
 namespace synod::server {
 namespace {
@@ -28,11 +30,8 @@ absl::Status ReadPortOption(const runtime::Arguments& arguments, const std::stri
 
 std::vector<runtime::Option> StandaloneOptions() {
   constexpr auto kValue = runtime::Option::Kind::kValue;
-  return {{"--standalone"},
-          {"--data", kValue},
-          {"--client-port", kValue},
-          {"--grpc-port", kValue},
-          {"--admin-port", kValue}};
+  return {{"--standalone"},        {"--data", kValue},       {"--client-port", kValue},
+          {"--grpc-port", kValue}, {"--admin-port", kValue}, {"--console-access", kValue}};
 }
 
 absl::StatusOr<ServerConfig> StandaloneConfig(const runtime::Arguments& arguments) {
@@ -51,6 +50,14 @@ absl::StatusOr<ServerConfig> StandaloneConfig(const runtime::Arguments& argument
   if (config.grpc_port == 0) config.client_port = 0;
   SYNOD_RETURN_IF_ERROR(ReadPortOption(arguments, "--client-port", &config.client_port));
   SYNOD_RETURN_IF_ERROR(ReadPortOption(arguments, "--admin-port", &config.admin_port));
+  if (arguments.Has("--console-access")) {
+    config.console.access = arguments.Value("--console-access");
+    const std::vector<std::string> levels = ConsoleAccessLevels();
+    if (std::find(levels.begin(), levels.end(), config.console.access) == levels.end()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("--console-access must be off, status, read or write, got \"", config.console.access, "\""));
+    }
+  }
   if (!config.grpc_port_named && (config.grpc_port == config.client_port || config.grpc_port == config.admin_port)) {
     config.grpc_listener = false;
     config.grpc_port = 0;

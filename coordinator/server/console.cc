@@ -1,0 +1,76 @@
+#include "coordinator/server/console.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "coordinator/base/host_port.h"
+#include "coordinator/base/server_number.h"
+#include "coordinator/console/ensemble/endpoints.h"
+#include "coordinator/console/gateway.h"
+#include "coordinator/console/znodes/endpoints.h"
+#include "coordinator/process/process_info.h"
+#include "coordinator/runtime/access_report.h"
+
+namespace synod::server {
+namespace {
+
+// They come out of the descriptors that the server keeps for itself, so a low limit on open files allows fewer.
+constexpr size_t kMinAdminConnections = 32, kMaxAdminConnections = 96;
+
+// Of this server's server.N line; empty without one.
+std::string OwnHostOf(const ServerConfig& config) {
+  const auto own = config.servers.find(ServerNumber(config.id));
+  return own == config.servers.end() ? "" : own->second.host;
+}
+
+std::vector<std::string> ConsoleHostNames(const ServerConfig& config) {
+  std::array<char, 256> machine{};
+  gethostname(machine.data(), machine.size() - 1);
+  std::vector<std::string> names = config.console.allowed_hosts;
+  names.insert(names.end(), {machine.data(), OwnHostOf(config), config.admin_address, config.client_address});
+  std::erase(names, "");
+  return names;
+}
+
+}  // namespace
+
+std::string ConsoleUrlOf(const ServerConfig& config) {
+  if (!config.admin_enabled || config.console.access == "off") return "";
+  if (!config.console.url.empty()) return config.console.url;
+  const std::string own_host = OwnHostOf(config);
+  const bool on_all_addresses = config.admin_address == "0.0.0.0" || config.admin_address == "::";
+  const std::string& host = on_all_addresses ? own_host : config.admin_address;
+  // A loopback address would lead to the wrong machine, unless the whole ensemble is on one.
+  if (host.empty() || config.admin_port == 0 ||
+      (runtime::IsLoopback(host) && !own_host.empty() && !runtime::IsLoopback(own_host))) {
+    return "";
+  }
+  return (config.listener_security.admin ? "https://" : "http://") + HostPort(host, config.admin_port);
+}
+
+Console::Console(const ServerConfig& config, const frontdoor::commands::CommandContext* context,
+                 inspect::Inspector* inspector, size_t descriptors) {
+  std::vector<console::Endpoint> endpoints;
+  const auto add = [&endpoints](const std::vector<console::Endpoint>& more) {
+    endpoints.insert(endpoints.end(), more.begin(), more.end());
+  };
+  add(console::ZnodeEndpoints(context->service));
+  add(console::EnsembleEndpoints(inspector));
+  console::GatewayOptions options{
+      .access = console::AccessNamed(config.console.access),
+      .host_names = ConsoleHostNames(config),
+      .url = config.console.url,
+      .version = process::kVersion,
+      .max_data_bytes = config.max_data_bytes,
+      .max_connections = std::clamp(descriptors / 8, kMinAdminConnections, kMaxAdminConnections)};
+  gateway_ = std::make_unique<console::Gateway>(std::move(options), context, std::span<const console::Asset>(),
+                                                std::move(endpoints));
+}
+
+Console::~Console() = default;
+
+}  // namespace synod::server
