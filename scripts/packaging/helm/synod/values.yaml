@@ -39,6 +39,8 @@ coordinator:
   # a snapshot holds two trees.
   config:
     memoryLimitMb: 1024
+    # The console shows no paths or data by default. Enforce authentication before you change that.
+    # admin.console.access: read
   # Secrets with files that these keys name, such as a JAAS file or a keytab. Each is mounted at /run/synod-secrets/NAME.
   secrets: []
   storage:
