@@ -57,6 +57,8 @@ synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
   DEPS kafka mirror migration zkobserver zkdata auth tls client recipes roster backup process base LIBS PkgConfig::KERBEROS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
 synod_library(server DEPS console/znodes console/ensemble console/topics inspect migration zkdata auth frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage backup node statemachine runtime base)
 synod_binary(synod-coordinator server)
+include(${PROJECT_SOURCE_DIR}/scripts/cmake/console.cmake)
+target_link_libraries(coordinator_server PRIVATE synod_console_assets)
 target_link_libraries(synod-coordinator PRIVATE synod_allocator)
 synod_binary(synod cli)
 target_link_libraries(synod-coordinator PRIVATE synod_build_version)

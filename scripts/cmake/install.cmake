@@ -64,7 +64,7 @@ configure_file(scripts/cluster.sh ${generated}/synod-cluster COPYONLY)
 install(TARGETS synod-coordinator synod-broker synod RUNTIME COMPONENT programs)
 install(PROGRAMS ${generated}/synod-cluster TYPE BIN COMPONENT programs)
 install(CODE "synod_install_services()" COMPONENT programs)
-install(DIRECTORY docs/ TYPE DOC COMPONENT programs FILES_MATCHING PATTERN "*.md")
+install(DIRECTORY docs/ TYPE DOC COMPONENT programs FILES_MATCHING PATTERN "*.md" PATTERN "*.png")
 install(DIRECTORY ${templates}/helm ${templates}/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/synod COMPONENT programs)
 
 set(commands synod synod-coordinator synod-broker synod-cluster)
