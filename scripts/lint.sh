@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The static checks, as scripts/test.sh runs them: clang-format on all C++; clang-tidy, ruff, shellcheck and mypy on the files that
-# scripts/lint/exempt.txt does not list. The last line is `N passed, N failed`.
+# scripts/lint/exempt.txt does not list; tsc and eslint on the console's pages. The last line is `N passed, N failed`.
 #   scripts/lint.sh [CHECK...]    install what is missing and run these checks (default: all)
 #   scripts/lint.sh --install     only install
 set -euo pipefail
@@ -14,6 +14,16 @@ tools=build/tools ruff=0.17.8
 if [[ $("$tools/bin/ruff" --version 2>/dev/null) != "ruff $ruff" ]]; then
   /usr/bin/python3 -m venv "$tools"
   "$tools/bin/pip" install --quiet --disable-pip-version-check "ruff==$ruff"
+fi
+# The copy of the lock file says what is installed, so it is made last.
+ui=coordinator/console/ui
+if ! cmp -s "$ui/package-lock.json" "$tools/console/installed.json"; then
+  command -v npm >/dev/null || scripts/packages.sh build
+  mkdir -p "$tools/console"
+  rm -f "$tools/console/installed.json"
+  cp "$ui/package.json" "$ui/package-lock.json" "$tools/console/"
+  (cd "$tools/console" && npm ci --ignore-scripts --prefer-offline --no-audit --no-fund --no-update-notifier --loglevel=error >&2)
+  cp "$ui/package-lock.json" "$tools/console/installed.json"
 fi
 [[ ${1:-} != --install ]] || exit 0
 

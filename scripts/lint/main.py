@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+import pages
 import sources
 from tidy import Tidy
 
@@ -47,6 +48,8 @@ def checks(root: Path, build: Path) -> dict[str, tuple[Check, list[str]]]:
         "ruff": (tool(root, PROJECT / "build/tools/bin/ruff", "check", "--no-cache", f"--config={HERE / 'ruff.toml'}"), found.python),
         "mypy": (by_program(mypy), [path for path in found.python if not path.startswith("tests/")]),
         "shellcheck": (tool(root, "shellcheck"), found.shell),
+        "tsc": (lambda paths: pages.check(root, paths, "tsc", "--pretty", "false"), found.typescript),
+        "eslint": (lambda paths: pages.check(root, paths, "eslint", "--max-warnings=0", "src"), found.typescript),
     }
 
 

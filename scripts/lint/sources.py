@@ -15,6 +15,7 @@ class Sources:
     cpp: list[str]
     python: list[str]
     shell: list[str]
+    typescript: list[str]
 
 
 def find(root: Path) -> Sources:
@@ -31,6 +32,7 @@ def find(root: Path) -> Sources:
         cpp=[path for path in new if path.endswith((".cc", ".h"))],
         python=[path for path in new if path.endswith(".py") or _is_run_by(root / path, rb"python3?")],
         shell=[path for path in new if path.endswith(".sh") or _is_run_by(root / path, rb"(ba|da)?sh")],
+        typescript=[path for path in paths if path.endswith((".ts", ".tsx"))],
     )
 
 

@@ -13,10 +13,12 @@ from report import Report, check, equal  # noqa: E402
 IMPLICIT = "struct Box {\n  Box(int size);\n};\n"
 UNTYPED = "def double(number):\n    return 2 * number\n"
 UNQUOTED = "#!/bin/sh\nrm $1\n"
+PAGE = "coordinator/console/ui/src/page.tsx"
+OVERVIEW = 'import type { components } from "./schema";\n\ndeclare const overview: components["schemas"]["Overview"];\n'
 CLEAN = {"broker/new/box.h": "#pragma once\n\nstruct Box {\n  explicit Box(int size);\n};\n",
          "broker/new/box.cc": '#include "broker/new/box.h"\n',
          "scripts/new.py": "def double(number: int) -> int:\n    return 2 * number\n", "scripts/new.sh": '#!/bin/sh\nrm "$1"\n',
-         "tests/new_test.py": UNTYPED}
+         "tests/new_test.py": UNTYPED, PAGE: OVERVIEW + "export const page = <p>{overview.leader_id}</p>;\n"}
 # name: (files, the one check that must fail, what it must say)
 FAULTS = {
     "unformatted new file": ({"broker/new/a.cc": "int  a;\n"}, "clang-format", "broker/new/a.cc"),
@@ -30,6 +32,8 @@ FAULTS = {
     "wrong type": ({"scripts/packaging/a.py": 'SIZE: int = "large"\n'}, "mypy", "assignment"),
     "unquoted variable": ({"scripts/a.sh": UNQUOTED}, "shellcheck", "SC2086"),
     "shell script without a suffix": ({"scripts/packaging/postinst": UNQUOTED}, "shellcheck", "SC2086"),
+    "null that the API may send": ({PAGE: OVERVIEW + "export const leader: number = overview.leader_id;\n"}, "tsc", f"{PAGE}(4,"),
+    "text used as HTML": ({PAGE: "document.body.innerHTML = location.hash;\n"}, "eslint", "no-restricted-syntax"),
 }
 
 
