@@ -67,8 +67,7 @@ Console::Console(const ServerConfig& config, const frontdoor::commands::CommandC
       .version = process::kVersion,
       .max_data_bytes = config.max_data_bytes,
       .max_connections = std::clamp(descriptors / 8, kMinAdminConnections, kMaxAdminConnections)};
-  gateway_ = std::make_unique<console::Gateway>(std::move(options), context, std::span<const console::Asset>(),
-                                                std::move(endpoints));
+  gateway_ = std::make_unique<console::Gateway>(std::move(options), context, console::Assets(), std::move(endpoints));
 }
 
 Console::~Console() = default;
