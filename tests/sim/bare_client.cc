@@ -132,7 +132,8 @@ void BareClient::SessionLost() {
   // Whoever was told that its session lives can count on it for the timeout; unless it closes connections, and asked
   // for less after that.
   const absl::Duration sure = options_.timeout * options_.timeout_per_mille / 1000;
-  if (session_.value() != 0 && options_.grace == absl::ZeroDuration() && world_->now() < alive_at_ + sure) {
+  if (session_.value() != 0 && options_.grace == absl::ZeroDuration() && world_->now() < alive_at_ + sure &&
+      !truth_->ForcedToExpire(session_)) {
     Violated(absl::StrCat("its session expired ", absl::FormatDuration(world_->now() - alive_at_),
                           " after a sign of life that was answered, and its timeout is ",
                           absl::FormatDuration(options_.timeout), " (S5, S6)"));

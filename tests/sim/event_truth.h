@@ -48,7 +48,11 @@ class EventTruth {
     if (!expired_.insert(session).second) return;
     for (const Expired& on_expired : on_expired_) on_expired(session);
   }
-  // Is called when the first one does.
+  // S11: an operator's expiry may end a session at any time, unless it was answered with "nothing was done".
+  void BeginForcedExpiry(SessionId session) { forced_.insert(session); }
+  void WithdrawForcedExpiry(SessionId session) { forced_.erase(forced_.find(session)); }
+  bool ForcedToExpire(SessionId session) const { return forced_.contains(session); }
+  // Is called when the first server expires a session.
   using Expired = std::function<void(SessionId session)>;
   void OnExpired(Expired expired) { on_expired_.push_back(std::move(expired)); }
 
@@ -78,6 +82,7 @@ class EventTruth {
   std::map<Cursor, TrueEvent> events_;  // by the ordinal of the node's own notification
   First on_first_;
   std::set<SessionId> expired_;
+  std::multiset<SessionId> forced_;
   std::vector<Expired> on_expired_;
   std::optional<std::string> violation_;
 };

@@ -43,6 +43,7 @@ void EnsembleFaults::DrawKinds() {
       {&F::JumpClock, 1},        {&F::SpoilAll, disks},
       {&F::SpoilRunning, disks}, {&F::ReturnLate, 1},
       {&F::FailRead, 2},         {&F::RaceSnapshot, 2},
+      {&F::ExpireSession, 2},
   };
   for (const Kind& kind : all) {
     if (dice_.OneIn(4)) continue;
@@ -242,6 +243,19 @@ void EnsembleFaults::ReturnLate() {
     });
     world_->At(away + absl::Milliseconds(200), [&server] { server->SetWell(); });
   }
+}
+
+// The server that is asked may not know the session yet.
+void EnsembleFaults::ExpireSession() {
+  SimServer& source = Any();
+  SimServer& asked = Any();
+  if (!source.up() || !asked.up() || asked.paused()) return;
+  std::vector<SessionId> ids;
+  source.state_machine()->sessions().ForEach([&](const sessions::Session& session) { ids.push_back(session.id()); });
+  if (ids.empty()) return;
+  const SessionId session = ids[dice_.Below(ids.size())];
+  say_(absl::StrCat("ask server ", asked.id().value(), " to expire session ", session.value()));
+  asked.ExpireSession(session);
 }
 
 void EnsembleFaults::ResetClient() {

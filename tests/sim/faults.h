@@ -64,6 +64,7 @@ class EnsembleFaults {
   void ReturnLate();
   void ResetClient();
   void LoseClients();
+  void ExpireSession();
   // ---- the network ----
   void Partition();
   void CutOff(ServerId server);

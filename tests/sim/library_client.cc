@@ -105,6 +105,7 @@ LibraryClient::LibraryClient(World* world, EventTruth* truth, int id, const Clie
       clock_(world, absl::Seconds(100 * (id + 1)), &pace_),
       around_{world, &loop_, &clock_, servers, std::move(reach)} {
   truth->OnExpired([this](SessionId session) {
+    if (truth_->ForcedToExpire(session)) return;
     // If it is stopped it does no harm, but must know when it goes on and has heard what happened.
     loop_.Post([this, session, time = clock_.Monotonic()] {
       if (session_->Holds(session, time))

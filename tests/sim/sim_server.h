@@ -90,6 +90,8 @@ class SimServer {
   // Every task takes `task_cost`, every sync `syncs` times as long.
   void SetSlow(absl::Duration task_cost, uint32_t syncs);
   void SetWell() { SetSlow(options_.task_cost, 1); }
+  // As an operator would (S11), and checks the answer. REQUIRES up, and a session that some server has applied.
+  void ExpireSession(SessionId session);
   void JumpWallClock(int64_t ms);
   // Whether nothing more fits on its disks. A process that dies of it finds room when it starts again.
   void SetDiskFull(bool full);

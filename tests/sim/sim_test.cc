@@ -95,6 +95,7 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "readers paused",
                                  "sessions closed in steps",
                                  "sessions expired",
+                                 "sessions expired by an operator",
                                  "sessions in doubt",
                                  "not done",
                                  "may have been done",
