@@ -12,6 +12,8 @@
 #       compares the import of ZooKeeper's files with the time that ZooKeeper takes to start from them
 #   scripts/bench.sh sizing [--quick] [--rows LIST] [--help]
 #       measures the cost of a znode, request, watch, session and observer, and ensembles across simulated regions
+#   scripts/bench.sh accounting [--rounds N] [--seconds N] [--help]
+#       compares the servers' processor time per operation with loadAccounting on and off
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -21,7 +23,7 @@ case "${1:-}" in
   kafka) programs=(synod-coordinator synod-broker kafka_load) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
-  sizing) programs=(synod-coordinator zookeeper_load) ;;
+  sizing | accounting) programs=(synod-coordinator zookeeper_load) ;;
   import) programs=(synod-coordinator) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; [[ ${1:-} == -h || ${1:-} == --help ]] && exit 0; exit 2 ;;
 esac

@@ -6,6 +6,7 @@
 #include <deque>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -33,7 +34,10 @@ class LoadMeter {
   LoadMeter& operator=(const LoadMeter&) = delete;
 
   void OnRead(const LoadSource& source, const Operation& operation, const Reply& reply) {
-    if (enabled_) CountRead(source, operation, reply);
+    if (!enabled_) return;
+    const auto* get = std::get_if<GetData>(&operation);  // so cheap that a call would be measurable
+    if (get == nullptr) return CountRead(source, operation, reply);
+    CountOperation(kReads, source, get->path, reply.data ? reply.data->size() : 0);
   }
   void OnWrite(const LoadSource& source, const Operation& operation) {
     if (enabled_) CountWrite(source, operation);
@@ -68,15 +72,16 @@ class LoadMeter {
 
   void CountRead(const LoadSource& source, const Operation& operation, const Reply& reply);
   void CountWrite(const LoadSource& source, const Operation& operation);
-  void CountOperation(Measure measure, const LoadSource& source, std::string_view path, size_t data_bytes) {
+  [[gnu::always_inline]] void CountOperation(Measure measure, const LoadSource& source, std::string_view path,
+                                             size_t data_bytes) {
     Count(measure, 1, source, path);
     Count(kBytes, path.size() + data_bytes, source, path);
   }
-  void Count(Measure measure, uint64_t amount, const LoadSource& source, std::string_view path) {
+  [[gnu::always_inline]] void Count(Measure measure, uint64_t amount, const LoadSource& source, std::string_view path) {
     if (const uint64_t weight = current_->samplers[measure].Offer(amount, random_))
       Record(measure, weight, source, path);
   }
-  void Record(Measure measure, uint64_t weight, const LoadSource& source, std::string_view path);
+  [[gnu::noinline]] void Record(Measure measure, uint64_t weight, const LoadSource& source, std::string_view path);
   // One sketch over all periods and measures, in no particular order.
   std::vector<Row> Merge(size_t sketch, double seconds) const;
   std::vector<PathLoad> BusiestPaths(LoadOrder order, size_t limit, double seconds) const;

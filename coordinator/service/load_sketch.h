@@ -30,8 +30,8 @@ class LoadSampler {
   uint64_t sampled() const { return sampled_; }
 
  private:
-  uint64_t Draw(Random& random);
-  uint64_t Take(uint64_t weight);
+  [[gnu::noinline]] uint64_t Draw(Random& random);
+  [[gnu::noinline]] uint64_t Take(uint64_t weight);
 
   uint64_t total_ = 0;
   uint64_t stride_ = 1;
