@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "coordinator/access/acl.h"
 #include "coordinator/base/ids.h"
-#include "coordinator/consensus/output.h"
+#include "coordinator/node/node.h"
 #include "coordinator/tree/error.h"
 #include "coordinator/watches/watch_table.h"
 

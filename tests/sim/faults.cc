@@ -250,6 +250,9 @@ void EnsembleFaults::ExpireSession() {
   SimServer& source = Any();
   SimServer& asked = Any();
   if (!source.up() || !asked.up() || asked.paused()) return;
+  // Mirrored sessions must survive the migration, so their expiry is asked for only where it has to be refused.
+  const bool mirrored = source.state_machine()->settings().mirror.generation != 0;
+  if (mirrored && !asked.state_machine()->settings().mirror.active()) return;
   std::vector<SessionId> ids;
   source.state_machine()->sessions().ForEach([&](const sessions::Session& session) { ids.push_back(session.id()); });
   if (ids.empty()) return;
