@@ -5,6 +5,7 @@ import { TopicPage, TopicsPage } from "../kafka/TopicPages";
 import { LoadPage } from "../load/LoadPage";
 import { SessionPage, SessionsPage } from "../load/SessionPages";
 import { OverviewPage } from "../overview/OverviewPage";
+import { TreePage } from "../tree/TreePage";
 
 export interface Page {
   /** After /ui/ */
@@ -16,7 +17,7 @@ export interface Page {
 
 export const PAGES: Page[] = [
   { name: "", section: "Overview", view: OverviewPage },
-
+  { name: "tree", section: "Tree", view: TreePage },
   { name: "load", section: "Load", view: LoadPage },
   { name: "sessions", section: "Sessions", view: SessionsPage },
   { name: "session", section: "Sessions", view: SessionPage },

@@ -1,0 +1,67 @@
+// What happens at a znode: the changes of its subtree, and who watches it.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+
+import { Badge, Card } from "../components/Layout";
+import { Loaded, MissingServers } from "../components/Loaded";
+import { Table, type Column } from "../components/Table";
+import { PathLink, SessionLink, Text } from "../components/Text";
+import type { Schemas } from "../lib/api";
+import * as format from "../lib/format";
+import { usePoll, type Polled } from "../lib/poll";
+
+// Polling costs the same however busy the subtree is; a recursive watch would send the browser every write.
+const CHANGES_POLL_MS = 1000;
+const WATCHERS_POLL_MS = 3000;
+
+const TONES = { created: "ok", deleted: "critical", changed: "accent", children: "neutral" } as const;
+const CHANGE_COLUMNS: Column<Schemas["Change"]>[] = [
+  { title: "Time", cell: ({ time_ms: time }) => <span class="nowrap" title={format.dateTime(time)}>{format.time(time)}</span> },
+  { title: "Change", cell: ({ type }) => <Badge tone={TONES[type]}>{type}</Badge> },
+  { title: "Path", cell: ({ path }) => <PathLink path={path} /> },
+  { title: "zxid", optional: true, numeric: true, cell: ({ zxid }) => <code class="muted">{zxid}</code> },
+];
+const WATCHER_COLUMNS: Column<Schemas["Watcher"]>[] = [
+  { title: "Session", cell: ({ session }) => <SessionLink id={session} /> },
+  { title: "Client", cell: ({ address }) => <Text value={address} /> },
+  { title: "Kind", cell: ({ kind }) => kind },
+  { title: "Set on", optional: true, cell: ({ path }) => <PathLink path={path} /> },
+  { title: "Server", optional: true, numeric: true, cell: (row) => row.server_id },
+];
+
+export function ChangesCard({ path }: { path: string }): JSX.Element {
+  const [paused, setPaused] = useState<Polled<Schemas["Changes"]>>();
+  const polled = usePoll("/znode/changes", { path }, paused ? 0 : CHANGES_POLL_MS);
+  const actions = (
+    <>
+      <span class="muted">{paused ? "Paused" : "The latest 100 in this subtree"}</span>
+      <button type="button" onClick={() => { setPaused(paused ? undefined : polled); }}>{paused ? "Resume" : "Pause"}</button>
+    </>
+  );
+  return (
+    <Card title="Recent changes" actions={actions}>
+      <Loaded of={paused ?? polled}>
+        {({ changes }) => (
+          <Table label="Recent changes" columns={CHANGE_COLUMNS} rows={changes} rowKey={(_, index) => index} empty="This server remembers no change in this subtree." />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+export function WatchersCard({ path }: { path: string }): JSX.Element {
+  const polled = usePoll("/znode/watchers", { path }, WATCHERS_POLL_MS);
+  return (
+    <Card title="Watchers" actions={<span class="muted">An open console page counts as a stream</span>}>
+      <Loaded of={polled}>
+        {({ watchers, total, missing_servers: missing }) => (
+          <>
+            <MissingServers ids={missing} />
+            <Table label="Watchers" columns={WATCHER_COLUMNS} rows={watchers} rowKey={(_, index) => index} empty="Nobody watches this znode." />
+            {total > watchers.length && <p class="muted padded">The first {format.count(watchers.length)} of {format.count(total)}.</p>}
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
