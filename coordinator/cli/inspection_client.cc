@@ -62,20 +62,34 @@ InspectionClient::InspectionClient(const Environment& env, std::vector<std::stri
       timeout_(env.settings.timeout),
       attempt_timeout_(std::max(timeout_ / 3, std::min(timeout_, kInspectionAttemptTimeout))),
       interrupts_(*interrupts),
-      loop_([] { return absl::InfiniteDuration(); }, env.tls()) {}
+      tls_(env.tls()) {}
+
+std::shared_ptr<client::StreamLoop> InspectionClient::ConnectionTo(const std::string& server) {
+  const std::lock_guard lock(mutex_);
+  std::shared_ptr<client::StreamLoop>& loop = connections_[server];
+  if (loop == nullptr) loop = std::make_shared<client::StreamLoop>([] { return absl::InfiniteDuration(); }, tls_);
+  return loop;
+}
 
 client::CallOutcome InspectionClient::Send(const std::string& server, const std::string& method,
                                            const std::string& request, absl::Duration timeout) {
   auto promise = std::make_shared<std::promise<client::CallOutcome>>();
   std::future<client::CallOutcome> future = promise->get_future();
-  loop_.Post([this, server, method, request, timeout, promise] {
-    loop_.Call(server, "/synod.v1.Inspection/" + method, request, attempt_timeout_, timeout,
+  const std::shared_ptr<client::StreamLoop> connection = ConnectionTo(server);
+  const absl::Duration connect_timeout = std::min(timeout_, kInspectionAttemptTimeout);
+  connection->Post([loop = connection.get(), connect_timeout, server, method, request, timeout, promise] {
+    loop->Call(server, "/synod.v1.Inspection/" + method, request, connect_timeout, timeout,
                [promise](client::CallOutcome outcome) { promise->set_value(std::move(outcome)); });
   });
   while (future.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
     if (cancelled()) return {absl::CancelledError("interrupted"), /*sent=*/true, "", ""};
   }
-  return future.get();
+  client::CallOutcome outcome = future.get();
+  if (IsUnanswered(outcome)) {
+    const std::lock_guard lock(mutex_);
+    if (connections_[server] == connection) connections_.erase(server);
+  }
+  return outcome;
 }
 
 template <typename Reply, typename Request>

@@ -3,7 +3,9 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -44,6 +46,7 @@ class InspectionClient {
   template <typename Reply, typename Request>
   absl::StatusOr<Reply> Call(const std::string& method, Request request, absl::Duration timeout,
                              bool* uncertain = nullptr);
+  std::shared_ptr<client::StreamLoop> ConnectionTo(const std::string& server);
   client::CallOutcome Send(const std::string& server, const std::string& method, const std::string& request,
                            absl::Duration timeout);
   // Pauses before another round of the servers. False if none should follow.
@@ -56,7 +59,10 @@ class InspectionClient {
   const Interrupts& interrupts_;
   std::atomic<bool> cancelled_ = false;
   std::atomic<size_t> preferred_ = 0;
-  client::StreamLoop loop_;
+  const client::TlsContext tls_;
+  std::mutex mutex_;  // guards connections_
+  // By address. One that failed is dropped: gRPC would let every later call on it wait for the connect timeout.
+  std::map<std::string, std::shared_ptr<client::StreamLoop>> connections_;
 };
 
 // "0x1f", as ZooKeeper's tools print it.

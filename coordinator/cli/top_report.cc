@@ -18,6 +18,10 @@ std::string TopRate(double rate) {
   return rate > 0 && rate < 9.95 ? absl::StrFormat("%.1f", rate) : Grouped(WholeRate(rate));
 }
 
+std::string TopCount(uint64_t count, const char* noun, const char* plural = "s") {
+  return absl::StrCat(Grouped(count), " ", noun, count == 1 ? "" : plural);
+}
+
 std::string TopClock(int64_t ms) { return absl::FormatTime("%H:%M:%S", absl::FromUnixMillis(ms), absl::UTCTimeZone()); }
 
 std::string TopUptime(uint64_t ms) {
@@ -170,9 +174,10 @@ Dashboard TopDashboard(const TopReport& report) {
   const Tone bad = health.level() == "warning" ? Tone::kWarning : Tone::kCritical;
   dashboard.sentences.push_back({health.summary(), health.level() == "ok" ? Tone::kGood : bad});
   if (!health.advice().empty()) dashboard.sentences.push_back({health.advice()});
-  dashboard.sentences.push_back({absl::StrCat(
-      TopClock(report.time_ms), " UTC: ", Grouped(overview.znodes()), " znodes, ", Grouped(overview.sessions()),
-      " sessions, ", Grouped(overview.connections()), " connections, ", Grouped(overview.watches()), " watches")});
+  dashboard.sentences.push_back(
+      {absl::StrCat(TopClock(report.time_ms), " UTC: ", TopCount(overview.znodes(), "znode"), ", ",
+                    TopCount(overview.sessions(), "session"), ", ", TopCount(overview.connections(), "connection"),
+                    ", ", TopCount(overview.watches(), "watch", "es"))});
   dashboard.tables.push_back(TopServers(overview));
   AddTopLoad(report, &dashboard);
   dashboard.tables.push_back(TopSubtrees(report));

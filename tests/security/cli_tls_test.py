@@ -33,6 +33,7 @@ def every_kind_of_command_works_over_tls(site):
     synod("create", "/large", "-", stdin=data)
     equal(synod("get", "--raw", "/large"), data, "data of many TLS records")
     check("3 of 3 servers ready" in synod("ensemble", "status"), "status")
+    check("leader" in synod("top") and "EPHEMERALS" in synod("session", "list"), "top and sessions")
     for verb in ("members", "transfer", "snapshot", "digest"):
         synod("ensemble", verb)
     synod("ensemble", "demote", "3")
