@@ -12,6 +12,7 @@ const TITLES: Partial<Record<string, string>> = {
   Disabled: "Turned off on this server",
   Unauthenticated: "Sign-in required",
   NoAuth: "Permission denied",
+  NoSession: "No such session",
   NoQuorum: "No quorum",
   Unreachable: "No connection",
   Overloaded: "The server is busy",

@@ -16,7 +16,7 @@ export function Banner(): JSX.Element | null {
     if (!self && report?.console_url && /^https?:\/\//.test(report.console_url)) consoles.current.set(id, report.console_url);
   }
 
-  if (overview.error) {
+  if (overview.error?.temporary) {
     return (
       <Notice tone="critical">
         <strong>This server does not answer</strong>

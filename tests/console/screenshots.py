@@ -1,0 +1,130 @@
+#!/usr/bin/python3
+"""Takes screenshots of the console's pages on an empty, a busy and a failing cluster: light and dark, wide and narrow. It is not a test.
+
+    tests/support/own_network.sh tests/console/screenshots.py DIRECTORY [PAGE...]
+
+docs/images/console.png is election-overview-light-wide.png.
+"""
+import argparse
+import contextlib
+import json
+import logging
+import math
+import tempfile
+import threading
+import time
+from pathlib import Path
+
+from api import WRITE, Site
+from browser import NARROW, WIDE, Browser
+from kafka import KafkaConsumer, KafkaProducer, TopicPartition
+from kafka.structs import OffsetAndMetadata
+from kazoo.client import KazooClient
+from kazoo.exceptions import KazooException
+
+CONFIG = "/config/checkout"
+PAGES = {
+    "overview": ("/ui/", {}), "tree": ("/ui/tree", {"path": CONFIG}), "load": ("/ui/load", {}), "sessions": ("/ui/sessions", {}),
+    "session": ("/ui/session", {"id": "0x1"}), "topics": ("/ui/topics", {}), "topic": ("/ui/topic", {"name": "orders"}),
+    "groups": ("/ui/groups", {}), "group": ("/ui/group", {"name": "billing"}),
+}
+SECONDS_OF_HISTORY = 30
+
+
+def shoot(browser, directory, name):
+    browser.see_no("Loading…")
+    for width, size in (("narrow", NARROW), ("wide", WIDE)):
+        browser.resize(size)
+        browser.resize((size[0], max(size[1], browser.script("return document.documentElement.scrollHeight"))))
+        for scheme in ("dark", "light"):
+            browser.color_scheme(scheme)
+            browser.screenshot(directory / f"{name}-{scheme}-{width}.png")
+
+
+def start_services(site, cleanup):
+    """Clients that register, read their configuration and write checkpoints at rates that rise and fall. Returns a session id."""
+    stopped = threading.Event()
+
+    def work(client, name, weight):
+        while not stopped.wait(0.05):
+            count = round(weight * (3 + math.sin(time.monotonic() / 5 + weight)))
+            with contextlib.suppress(KazooException):
+                replies = [client.get_async(CONFIG) for _ in range(count)]
+                replies += [client.set_async(f"/checkpoints/{name}", b"0" * 200) for _ in range(count // 3)]
+                for reply in replies:
+                    reply.get()
+
+    for weight, name in enumerate(("mailer", "search", "billing", "checkout"), 1):
+        client = KazooClient(site.connect_string(), timeout=10, auth_data=[("digest", f"{name}:secret")])
+        client.start(60)
+        cleanup.callback(client.stop)
+        client.ensure_path(CONFIG)
+        client.set(CONFIG, json.dumps({"currency": "EUR", "retries": 3, "providers": ["card", "invoice"]}).encode())
+        client.ensure_path(f"/checkpoints/{name}")
+        for number in range(weight):
+            client.create(f"/services/{name}/instance-{number}", b"10.0.0.1:8000", ephemeral=True, makepath=True)
+        client.get_children(f"/services/{name}", watch=lambda _: None)
+        threading.Thread(target=work, args=(client, name, weight), daemon=True).start()
+    cleanup.callback(stopped.set)
+    return hex(client.client_id[0])
+
+
+def start_topics(site):
+    bootstrap = site.start_brokers([1, 2, 3], {"num.partitions": 6, "default.replication.factor": 3})[0].address
+    with contextlib.closing(KafkaProducer(bootstrap_servers=bootstrap, acks="all", retries=10)) as producer:
+        for topic, count in (("orders", 3000), ("payments", 800)):
+            for number in range(count):
+                producer.send(topic, key=f"customer-{number % 97}".encode(), value=json.dumps({"id": number, "cents": 7 * number}).encode())
+    with contextlib.closing(KafkaConsumer(bootstrap_servers=bootstrap, group_id="billing", enable_auto_commit=False)) as consumer:
+        consumer.commit({TopicPartition("orders", number): OffsetAndMetadata(50 * number, "") for number in range(6)})
+
+
+def tour(site, cleanup, directory, pages):
+    servers = site.start_ensemble(3, {**WRITE, "slowOperationMs": 50})
+    browser = cleanup.enter_context(Browser())
+
+    def shoot_pages(state, server):
+        for name, (path, query) in pages.items():
+            browser.open(server, path, **query)
+            shoot(browser, directory, f"{state}-{name}")
+
+    shoot_pages("empty", servers[0])
+    PAGES["session"][1]["id"] = start_services(site, cleanup)
+    start_topics(site)
+    time.sleep(SECONDS_OF_HISTORY)
+    shoot_pages("busy", servers[0])
+
+    leader = next(server for server in servers if server.status()["role"] == "leader")
+    first, second = (server for server in servers if server is not leader)
+    leader.stop()
+    browser.open(first)
+    browser.see("is down or unreachable")
+    time.sleep(SECONDS_OF_HISTORY / 2)
+    shoot(browser, directory, "election-overview")
+
+    second.stop()
+    browser.see("No quorum")
+    shoot_pages("no-quorum", first)
+    browser.open(first)
+    browser.see("No quorum")
+    first.stop()
+    browser.see("This server does not answer")
+    shoot(browser, directory, "unreachable-overview")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("directory", type=Path)
+    parser.add_argument("pages", nargs="*", metavar="PAGE", help=f"any of {', '.join(PAGES)} (default: all)")
+    arguments = parser.parse_args()
+    if unknown := set(arguments.pages) - set(PAGES):
+        parser.error(f"there is no page {min(unknown)!r}; choose from {', '.join(PAGES)}")
+    logging.getLogger("kazoo").setLevel(logging.CRITICAL)
+    with tempfile.TemporaryDirectory(prefix="synod-screenshots-") as scratch, contextlib.ExitStack() as cleanup:
+        site = Site(f"{scratch}/site")
+        cleanup.callback(lambda: [host.stop() for host in site.hosts()])
+        tour(site, cleanup, arguments.directory, {name: PAGES[name] for name in arguments.pages or PAGES})
+
+
+if __name__ == "__main__":
+    main()
