@@ -673,7 +673,7 @@ components:
       required: [records, complete]
       properties:
         records: {type: array, items: {$ref: "#/components/schemas/Record"}}
-        complete: {type: boolean, description: False if a limit on time or bytes ended the read}
+        complete: {type: boolean, description: "False if a limit on time or bytes ended the read, or a partition could not be read"}
     Record:
       type: object
       required: [partition, offset, time_ms, key, value, headers]
@@ -699,9 +699,10 @@ components:
         end: {$ref: "#/components/schemas/Error", description: In the last line}
     Groups:
       type: object
-      required: [groups]
+      required: [groups, complete]
       properties:
         groups: {type: array, items: {$ref: "#/components/schemas/GroupSummary"}}
+        complete: {type: boolean, description: "False if a broker did not answer, so that groups or their members may be missing"}
     GroupSummary:
       type: object
       required: [name, state, members, topics, lag]

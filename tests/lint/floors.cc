@@ -183,7 +183,8 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"sys/socket.h", "netinet/", "arpa/inet.h", "netdb.h", "sys/epoll.h"},
        {"coordinator/transport", "coordinator/frontdoor/grpc", "coordinator/http", "coordinator/frontdoor/zookeeper",
         "coordinator/server", "coordinator/client", "coordinator/cli", "broker/peers", "broker/frontdoor",
-        "broker/server", "coordinator/net", "coordinator/zkobserver", "coordinator/kafka"}},
+        "broker/server", "coordinator/net", "coordinator/zkobserver", "coordinator/kafka",
+        "coordinator/console/topics"}},
   };
   return *kGroups;
 }

@@ -1,0 +1,50 @@
+// Reads Kafka's record batches, and keeps only the beginning of each key and value.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+
+namespace synod::console::topics {
+
+struct Excerpt {
+  std::string bytes;
+  int64_t size = 0;  // of the whole
+};
+struct RecordHeader {
+  std::string name;
+  std::optional<Excerpt> value;
+};
+struct Record {
+  int32_t partition = 0;
+  int64_t offset = 0;
+  int64_t time_ms = -1;  // negative: none
+  std::optional<Excerpt> key, value;
+  std::vector<RecordHeader> headers;
+
+  // Roughly what it takes in memory.
+  size_t Bytes() const;
+};
+
+class RecordBatch {
+ public:
+  // Removes the first batch from `bytes`. Nullopt if that is not a whole batch.
+  static std::optional<RecordBatch> Take(std::string_view* bytes);
+
+  int64_t end_offset() const { return end_offset_; }
+  // Calls `visit` for the records from offset `from` on, until it returns false. DataLoss: the batch cannot be decoded.
+  absl::Status Read(int64_t from, const std::function<bool(Record)>& visit) const;
+
+ private:
+  int64_t base_offset_ = 0, end_offset_ = 0, base_time_ = 0, max_time_ = 0;
+  int32_t count_ = 0;
+  int16_t attributes_ = 0;
+  std::string_view records_;
+};
+
+}  // namespace synod::console::topics
