@@ -59,6 +59,8 @@ struct ConsoleConfig {
   std::string access = "status";
   std::vector<std::string> allowed_hosts;
   std::string url;  // without a path
+  std::string kafka_config;
+  std::string kafka_chroot;
 
   bool shows_data() const { return access == "read" || access == "write"; }
 };

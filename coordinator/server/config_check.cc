@@ -6,6 +6,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/server/config.h"
+#include "coordinator/server/console.h"
 #include "coordinator/server/open_access.h"
 #include "coordinator/server/peer_tls.h"
 
@@ -38,6 +39,7 @@ absl::Status CheckStores(const ServerConfig& config, ConfigReport* report) {
   SYNOD_ASSIGN_OR_RETURN(const transport::PeerTlsOptions peers, LoadPeerTls(config, nullptr));
   if (const std::string warning = OwnCertificateWarning(config, peers); !warning.empty())
     AddReportLine("warning", warning, report);
+  SYNOD_RETURN_IF_ERROR(CheckConsoleFiles(config));
   tls::Reloader reloader;
   SYNOD_ASSIGN_OR_RETURN(const ListenerContexts contexts, LoadListenerContexts(config, &reloader));
   if (report->accepted) report->text += DescribeOpenAccess(config, contexts, peers.context.get());

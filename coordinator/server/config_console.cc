@@ -58,6 +58,8 @@ void AddConsoleKeys(RawConfig* raw, runtime::Setters* setters) {
       {"admin.console.access", runtime::OneOf(&console.access, ConsoleAccessLevels())},
       {"admin.console.allowedHosts", HostNames(&console.allowed_hosts)},
       {"admin.console.url", ConsoleOrigin(&console.url)},
+      {"admin.console.kafkaConfig", runtime::Text(&console.kafka_config)},
+      {"admin.console.kafkaChroot", runtime::Text(&console.kafka_chroot)},
   });
 }
 

@@ -11,6 +11,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/console/ensemble/endpoints.h"
 #include "coordinator/console/gateway.h"
+#include "coordinator/console/topics/kafka_api.h"
 #include "coordinator/console/znodes/endpoints.h"
 #include "coordinator/process/process_info.h"
 #include "coordinator/runtime/access_report.h"
@@ -20,6 +21,10 @@ namespace {
 
 // They come out of the descriptors that the server keeps for itself, so a low limit on open files allows fewer.
 constexpr size_t kMinAdminConnections = 32, kMaxAdminConnections = 96;
+
+console::KafkaApiOptions KafkaOptionsOf(const ServerConfig& config) {
+  return {config.console.kafka_config, config.console.kafka_chroot};
+}
 
 // Of this server's server.N line; empty without one.
 std::string OwnHostOf(const ServerConfig& config) {
@@ -37,6 +42,10 @@ std::vector<std::string> ConsoleHostNames(const ServerConfig& config) {
 }
 
 }  // namespace
+
+absl::Status CheckConsoleFiles(const ServerConfig& config) {
+  return console::CheckKafkaApiOptions(KafkaOptionsOf(config));
+}
 
 std::string ConsoleUrlOf(const ServerConfig& config) {
   if (!config.admin_enabled || config.console.access == "off") return "";
@@ -60,6 +69,8 @@ Console::Console(const ServerConfig& config, const frontdoor::commands::CommandC
   };
   add(console::ZnodeEndpoints(context->service));
   add(console::EnsembleEndpoints(inspector));
+  kafka_ = std::make_unique<console::KafkaApi>(context->service, KafkaOptionsOf(config));
+  add(kafka_->Endpoints());
   console::GatewayOptions options{
       .access = console::AccessNamed(config.console.access),
       .host_names = ConsoleHostNames(config),
@@ -71,5 +82,7 @@ Console::Console(const ServerConfig& config, const frontdoor::commands::CommandC
 }
 
 Console::~Console() = default;
+
+void Console::Stop() { kafka_->Stop(); }
 
 }  // namespace synod::server

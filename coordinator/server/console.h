@@ -5,11 +5,13 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "coordinator/frontdoor/commands/facts.h"
 #include "coordinator/server/config.h"
 
 namespace synod::console {
 class Gateway;
+class KafkaApi;
 }  // namespace synod::console
 
 namespace synod::inspect {
@@ -17,6 +19,9 @@ class Inspector;
 }  // namespace synod::inspect
 
 namespace synod::server {
+
+// Reads admin.console.kafkaConfig.
+absl::Status CheckConsoleFiles(const ServerConfig& config);
 
 // Where a browser finds this server's console, without "/ui". Empty if there is none, or if that is not known.
 std::string ConsoleUrlOf(const ServerConfig& config);
@@ -30,8 +35,11 @@ class Console {
   ~Console();
 
   console::Gateway* gateway() { return gateway_.get(); }
+  // Ends the requests that wait for brokers. Any thread; before the admin server is stopped.
+  void Stop();
 
  private:
+  std::unique_ptr<console::KafkaApi> kafka_;
   std::unique_ptr<console::Gateway> gateway_;
 };
 

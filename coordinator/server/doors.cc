@@ -70,6 +70,7 @@ Doors::Doors(DoorsDependencies dependencies)
 
 // The admin doors' threads ask the loop by way of the context.
 Doors::~Doors() {
+  if (console_ != nullptr) console_->Stop();
   secure_metrics_.reset();
   metrics_.reset();
   admin_.reset();
@@ -234,6 +235,7 @@ void Doors::CloseClients() {
 
 void Doors::Leave() {
   grpc_->Stop();
+  if (console_ != nullptr) console_->Stop();
   if (admin_ != nullptr) admin_->Stop();
   if (metrics_ != nullptr) metrics_->Stop();
   if (secure_metrics_ != nullptr) secure_metrics_->Stop();

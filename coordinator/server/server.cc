@@ -175,6 +175,7 @@ struct Server::Impl {
 
 absl::Status Server::Impl::Build() {
   SYNOD_RETURN_IF_ERROR(CheckDirectories(config));
+  SYNOD_RETURN_IF_ERROR(CheckConsoleFiles(config));
   AwaitOwnName(config);
   DisableReconfigWithoutPeerPort(&config);
   SYNOD_ASSIGN_OR_RETURN(peer_tls, LoadPeerTls(config, &tls_reloader));

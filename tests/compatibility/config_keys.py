@@ -39,6 +39,7 @@ def coordinator(log, *arguments):
 def _coordinator_warnings(directory, lines):
     (directory / "myid").write_text("1\n")
     (directory / "dynamic").write_text("server.1=127.0.0.1:12702:12703\n")
+    (directory / "client.properties").write_text("bootstrap.servers=127.0.0.1:12706\n")
     (directory / "jaas").write_text('Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_super="a"; };\n')
     (directory / "file").write_text("\n".join([*lines, f"{CONTROL}=1"]))
     log = directory / "messages"

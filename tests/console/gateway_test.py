@@ -14,8 +14,7 @@ sys.path.append(os.path.join(ROOT, "tests", "security"))
 from pki import Authority  # noqa: E402
 
 LEVELS = ["off", "status", "read", "write"]
-NOT_SERVED = {"/openapi.yaml", "/brokers", "/topics", "/topic", "/topic/records", "/topic/tail", "/groups", "/group"}
-OPERATIONS = [(method, path, operation["x-access"]) for method, path, operation in operations() if path not in NOT_SERVED]
+OPERATIONS = [(method, path, operation["x-access"]) for method, path, operation in operations()]
 WATCH = "GET /api/v1/znode/watch?path=/ HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 
@@ -49,7 +48,7 @@ def each_level_enables_exactly_its_operations(site):
             else:
                 api.fails(400, "BadArguments", method, path, misspelled=1)
         equal(raw(server, "GET /")[0], 404 if level == "off" else 302, "/")
-    for path in (*NOT_SERVED, "/nosuch", "/znode/"):
+    for path in ("/nosuch", "/znode/"):
         equal(raw(server, f"GET /api/v1{path}")[0], 404, path)
     listed = {(method, path) for method, path, _ in OPERATIONS}
     for path in {path for _, path in listed}:

@@ -19,7 +19,8 @@ HTML_GROUP = "<img src=x onerror=alert(1)>/a/../b?c=d&é"
 
 
 def setup(site):
-    (server,) = site.start_ensemble(1, {**READ, "admin.console.kafkaChroot": "/kafka", "standaloneEnabled": None})
+    (server,) = site.start_ensemble(1, {**READ, "admin.console.kafkaChroot": "/kafka", "standaloneEnabled": None,
+                                        "maxSessionTimeout": 120_000})
     return types.SimpleNamespace(site=site, server=server, api=Api(server), brokers=[])
 
 
@@ -102,7 +103,7 @@ def test_an_ensemble_without_brokers(state):
 
 def test_brokers_are_found_under_the_chroot(state):
     settings = {"zookeeper.connect": f"{state.server.address}/kafka", "broker.rack": "north", "log.retention.check.interval.ms": 200,
-                "zookeeper.session.timeout.ms": 10000}
+                "zookeeper.session.timeout.ms": 120_000}  # a frozen broker stays registered
     state.brokers = state.site.start_brokers((1, 2), settings)
     create(state, "orders", 2, 2, "retention.ms=-1")
     body = until(state, "/brokers", lambda body: body["health"]["level"] == "ok" and body["partitions"] == 2)
