@@ -193,6 +193,16 @@ secure_server_settings() {
     X509AuthenticationProvider.superUser=CN=admin audit.enable=true
 }
 
+# The console reads from the brokers as the administrator. A server that is running does so after its next start.
+write_console_client() {
+  local member file=$data/console-kafka.properties
+  install -m 600 "$data/tls/users/admin/kafka-client.properties" "$file"
+  echo "bootstrap.servers=$(addresses "$brokers" broker_port)" >>"$file"
+  for member in $(all_servers); do
+    grep -q '^admin\.console\.kafkaConfig' "$(config_of "$member")" || echo "admin.console.kafkaConfig=$file" >>"$(config_of "$member")"
+  done
+}
+
 secure_broker_settings() {
   echo "listeners=SSL://127.0.0.1:$(broker_port "$1"),SASL_SSL://127.0.0.1:$(broker_scram_port "$1")"
   stores ssl.keystore ssl.truststore hosts/localhost
@@ -346,7 +356,19 @@ print_table() {
   echo "ZooKeeper's clients: $(addresses "$servers" client_port)"
   if [[ -n $leads ]]; then echo "server $leads leads"; else echo "no server leads"; fi
   ((brokers == 0)) || print_brokers
+  print_console
   ! $secure || print_client_settings
+}
+
+# Each server has a token of its own.
+print_console() {
+  local config
+  config=$(config_of server-1)
+  printf '\nWeb console: %s/ui\n' "$(ready_url server-1)"
+  printf '  To sign in as the administrator, use the user:password in %s\n' "$(dir_of server-1)/data/synod-admin.token"
+  ! $secure || printf '  The browser must trust %s\n' "$data/tls/ca.pem"
+  grep -q '^admin\.console\.access' "$config" ||
+    printf '  It shows no data until you add admin.console.access=write to %s and restart the server\n' "$config"
 }
 
 print_brokers() {
@@ -399,6 +421,7 @@ case "$command" in
     fi
     for ((id = have_brokers + 1; id <= brokers; id++)); do write_broker_config "$id"; done
     if ((brokers > 0)); then echo "$servers $base $brokers"; else echo "$servers $base"; fi >"$data/cluster"
+    if $secure && ((brokers > 0)); then write_console_client; fi
     for member in $(all_servers); do start_member "$member"; done
     # shellcheck disable=SC2046
     wait_until_ready $(all_servers)

@@ -49,5 +49,6 @@ Try next:
   scripts/cluster.sh start broker-1
   scripts/run.sh stop
 ZooKeeper clients connect to $zookeeper, Kafka clients to $brokers.
+$(scripts/cluster.sh status --data "$data" | grep '^Web console: ')
 docs/tutorial.md continues from here.
 TEXT

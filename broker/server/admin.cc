@@ -54,10 +54,15 @@ http::Routes AdminRoutes(FiguresSource figures, const std::optional<std::vector<
     return http::Response{200, MetricsText(f, process::ReadProcessUse()) + AuditMetrics(audit) + tls_metrics,
                           http::kPrometheusContentType};
   };
+  const auto console = [](const http::Request&, const http::LoopCaller&) {
+    return http::Response{200, "This is a broker. The console is at /ui on the admin port of every coordinator.\n",
+                          "text/plain"};
+  };
   http::Routes routes;
   routes.fixed = {{"/live", PageOf(now, live)},
                   {"/ready", PageOf(now, ReadyPage)},
                   {"/status", PageOf(now, status)},
+                  {"/ui", console},
                   {"/metrics", PageOf(std::move(figures.complete), metrics)},
                   administrators ? RestrictedLogLevelRoute(*administrators, figures.audit)
                                  : http::LogLevelRoute(nullptr, {figures.audit})};

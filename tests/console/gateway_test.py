@@ -2,12 +2,13 @@
 """The checks in front of /api/v1, the handling of HTTP itself, and clients that are slow."""
 import contextlib
 import os
+import re
 import signal
 import socket
 import sys
 import time
 
-from api import ROOT, TOKEN, WRITE, Api, check, equal, eventually, main, operations, run
+from api import ROOT, SPEC_FILE, TOKEN, WRITE, Api, check, equal, eventually, main, operations, run
 
 sys.path.append(os.path.join(ROOT, "tests", "security"))
 
@@ -100,6 +101,21 @@ def other_sites_are_refused(site):
     equal(raw(server, "GET /ready", "Host: other.example")[0], 200, "a probe under any name")
 
 
+def pages_are_served_and_cached(site):
+    server = restart(site, {})
+    link = ("Sec-Fetch-Site: cross-site", "Sec-Fetch-Mode: navigate")
+    status, page = raw(server, "GET /ui/any/view", *link, "Sec-Fetch-Dest: document")
+    check(status == 200 and "script-src 'self'" in page, page)
+    equal(raw(server, "GET /ui", *link, "Sec-Fetch-Dest: iframe")[0], 403, "a frame on another site")
+    script = re.search(r'src="(/ui/assets/[^"]+)"', page)[1]
+    etag = re.search(r"ETag: (\S+)", raw(server, f"HEAD {script}")[1])[1]
+    equal([raw(server, f"GET {script}", f"If-None-Match: {tag}")[0] for tag in (etag, '"old"')], [304, 200], script)
+    equal(raw(server, f"GET {script}", *link, "Sec-Fetch-Dest: document")[0], 403, "a link to an asset")
+    equal(raw(server, "GET /ui/assets/nosuch.js")[0], 404, "an unknown asset")
+    with open(SPEC_FILE, "rb") as file:
+        check(Api(server).get("/openapi.yaml") == file.read(), "the served description differs from the file")
+
+
 def the_policy_applies_and_is_audited(site):
     log = os.path.join(site.path, "audit.log")
     server = restart(site, {**WRITE, "enforce.auth.enabled": "true", "enforce.auth.schemes": "digest", "adminUsers": "ip:192.0.2.1",
@@ -169,5 +185,5 @@ def the_configuration_is_checked(site):
 if __name__ == "__main__":
     sys.exit(main("console_gateway", lambda site: site, [
         each_level_enables_exactly_its_operations, bodies_and_queries_arrive_unchanged, other_sites_are_refused,
-        the_policy_applies_and_is_audited, streams_work_over_https, slow_clients_hold_up_neither_probes_nor_shutdown,
-        the_configuration_is_checked]))
+        pages_are_served_and_cached, the_policy_applies_and_is_audited, streams_work_over_https,
+        slow_clients_hold_up_neither_probes_nor_shutdown, the_configuration_is_checked]))

@@ -16,6 +16,7 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/audit/log",
     "coordinator/auth/",
     "coordinator/backup/private_file.",
+    "coordinator/console/authorizer.",
     "coordinator/console/znodes/watch_buffer.",
     "coordinator/http/",
     "coordinator/process/",

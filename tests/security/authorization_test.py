@@ -106,7 +106,7 @@ COMMANDS = rows(
 WORDS = rows(
     {NOBODY: "conf dirs envi isro mntr ruok srvr stat wchs", USER: "crst srst", ADMIN: "cons dump wchc wchp", UNSUPPORTED: "gtmk stmk hash"}
 )
-BROKER_ROUTES = rows({NOBODY: "/live /ready /metrics /status /log/level"})
+BROKER_ROUTES = rows({NOBODY: "/live /ready /metrics /status /log/level /ui"})
 
 
 def source(path, pattern):
