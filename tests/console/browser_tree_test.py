@@ -3,6 +3,7 @@ import concurrent.futures
 import os
 import sys
 import types
+import urllib.parse
 
 from api import WRITE, Api, check, equal, eventually, main
 from browser import NARROW, WIDE, Browser, Keys, checked
@@ -42,7 +43,12 @@ def setup(site):
 
 
 def show(state, path, **query):
-    state.browser.open(state.server, "/ui/tree", path=path, **query)
+    """Within the loaded console if there is one, because loading it again is the main cost of a test."""
+    if state.browser.driver.current_url.startswith(f"http://127.0.0.1:{state.server.admin_port}/"):
+        state.browser.script("history.pushState(null, '', arguments[0]); dispatchEvent(new PopStateEvent('popstate'))",
+                             "/ui/tree?" + urllib.parse.urlencode({"path": path, **query}))
+    else:
+        state.browser.open(state.server, "/ui/tree", path=path, **query)
     return state.browser
 
 
@@ -108,9 +114,14 @@ def children_are_paged_and_filtered(state):
 
 
 @checked
-def a_search_continues(state):
+def a_search_stops_and_continues(state):
     browser = show(state, "/app", tab="search")
+    browser.driver.execute_cdp_cmd("Fetch.enable", {"patterns": [{"urlPattern": "*/znode/search*"}]})  # holds these requests
     browser.fill("Part of a name", "JOB-", Keys.ENTER)
+    browser.click("button", "Stop")
+    browser.see("0 found in 0 znodes. There may be more")
+    browser.driver.execute_cdp_cmd("Fetch.disable", {})
+    browser.click("button", "Continue")
     for found in (100, 200):
         browser.see(f"{found} found")
         browser.click("button", "Continue")
@@ -213,7 +224,7 @@ def null_empty_and_large_data(state):
     browser.see("No data (null)")
     state.zk.set("/sizes", b"")
     browser.see("Empty (0 bytes)")
-    large = b"[" + b"1," * 500_000 + b"2]"
+    large = b"[" + b"1,\n" * 340_000 + b"2]"
     state.zk.set("/sizes", large)
     browser.see("Only the beginning is shown")
     browser.click("button", "Download")
@@ -221,6 +232,13 @@ def null_empty_and_large_data(state):
     eventually(lambda: os.path.exists(file) and os.path.getsize(file) == len(large), "the download", 60)
     with open(file, "rb") as downloaded:
         check(downloaded.read() == large, "the download differs from the data")
+    with open(file, "wb") as changed:
+        changed.write(large.replace(b"2]", b"3]"))
+    browser.click("button", "Edit")
+    browser.see("too large to edit here")
+    browser.script("return document.querySelector('input[type=file]')").send_keys(file)
+    save(browser)
+    check(stored(state, "/sizes") == large.replace(b"2]", b"3]"), "the data differs from the file")
 
 
 @checked
@@ -333,6 +351,8 @@ def the_page_stays_truthful_while_servers_fail(state):
     zk.create("/live", b"one")
     browser = show(state, "/live")
     browser.see("Live", UPDATES)
+    # Without the page's slow poll, only the watch can bring new data.
+    browser.script("const later = setTimeout; window.setTimeout = (run, ms) => (ms === 10000 ? 0 : later(run, ms))")
     zk.set("/live", b"two")
     zk.create("/live/child")
     browser.see("two", DATA)
@@ -368,7 +388,7 @@ def the_page_stays_truthful_while_servers_fail(state):
 
 if __name__ == "__main__":
     sys.exit(main("console-browser-tree", setup, [
-        browsing_has_a_url_for_every_view, children_are_paged_and_filtered, a_search_continues,
+        browsing_has_a_url_for_every_view, children_are_paged_and_filtered, a_search_stops_and_continues,
         a_znode_is_created_edited_and_deleted_by_keyboard, a_conflicting_edit_keeps_the_draft, an_edit_changes_only_the_edited_bytes,
         null_empty_and_large_data, a_delete_removes_no_more_than_was_confirmed, a_lock_shows_its_holder_and_queue,
         markup_stays_text_and_fits_a_phone, a_protected_znode_needs_signing_in, a_read_only_console_has_no_write_controls,

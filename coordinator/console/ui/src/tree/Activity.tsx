@@ -14,9 +14,15 @@ import { usePoll, type Polled } from "../lib/poll";
 const CHANGES_POLL_MS = 1000;
 const WATCHERS_POLL_MS = 3000;
 
+function ChangeTime({ time }: { time?: number }): JSX.Element {
+  if (time === undefined) return <span class="muted">unknown</span>;
+  const today = new Date(time).toDateString() === new Date().toDateString();
+  return <span class="nowrap">{today ? format.time(time) : format.dateTime(time)}</span>;
+}
+
 const TONES = { created: "ok", deleted: "critical", changed: "accent", children: "neutral" } as const;
 const CHANGE_COLUMNS: Column<Schemas["Change"]>[] = [
-  { title: "Time", cell: ({ time_ms: time }) => <span class="nowrap" title={format.dateTime(time)}>{format.time(time)}</span> },
+  { title: "Time", cell: ({ time_ms: time }) => <ChangeTime time={time} /> },
   { title: "Change", cell: ({ type }) => <Badge tone={TONES[type]}>{type}</Badge> },
   { title: "Path", cell: ({ path }) => <PathLink path={path} /> },
   { title: "zxid", optional: true, numeric: true, cell: ({ zxid }) => <code class="muted">{zxid}</code> },

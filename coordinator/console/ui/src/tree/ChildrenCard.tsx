@@ -50,7 +50,7 @@ export function ChildrenCard({ path, page, actions }: { path: string; page: Live
             type="search" aria-label="Filter by prefix" placeholder="Filter by prefix" spellcheck={false} autocapitalize="off" value={prefix}
             onInput={(event) => { navigate(route.with({ prefix: event.currentTarget.value || null, after: null }), true); }}
           />
-          {total !== undefined && <span class="muted nowrap">{shown !== total && `${format.count(shown)} of `}{format.count(total)}</span>}
+          {total !== undefined && <span class="muted nowrap">{format.count(shown)} of {format.count(total)}</span>}
         </div>
         <Loaded of={page}>
           {({ children, next }) => (

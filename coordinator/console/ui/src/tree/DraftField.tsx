@@ -31,7 +31,7 @@ export function DraftField({ draft, data, rows, onChange }: Props): JSX.Element 
     if (data === null || to === draft.format) return;
     const converted = to === "text" ? textDraft(data) : hexDraft(data);
     if (converted) change(converted);
-    else setProblem(to === "text" ? "Binary data and mixed line endings cannot be edited as text." : "At most 64 KiB can be edited as hex.");
+    else setProblem(to === "text" ? "Binary data, mixed line endings and more than 10,000 lines cannot be edited as text." : "At most 64 KiB can be edited as hex.");
   };
   const load = async (input: HTMLInputElement): Promise<void> => {
     const file = input.files?.[0];
@@ -57,7 +57,7 @@ export function DraftField({ draft, data, rows, onChange }: Props): JSX.Element 
         <button type="button" class="quiet" onClick={() => picker.current?.click()}>Load a file</button>
         <input ref={picker} type="file" hidden onChange={(event) => void load(event.currentTarget)} />
       </div>
-      {draft.format === "file" ? <p class="empty">This data is too large to edit as hex. Load a file to replace it.</p> : (
+      {draft.format === "file" ? <p class="empty">This data is too large to edit here. Load a file to replace it.</p> : (
         <textarea
           class="draft" aria-label="Data" aria-invalid={data === null} rows={rows} spellcheck={false} autocapitalize="off" value={draft.text}
           onInput={(event) => { change({ ...draft, text: event.currentTarget.value }); }}

@@ -12,6 +12,7 @@ export function Breadcrumbs({ path }: { path: string }): JSX.Element {
   return (
     <span class="breadcrumbs" role="navigation" aria-label="Path">
       <a class="root" href={treeHref("/")} aria-label="Root">/</a>
+      {names.length === 0 && <span class="separator">(root)</span>}
       {names.map((name, index) => (
         <Fragment key={index}>
           {index > 0 && <span class="separator">/</span>}

@@ -74,6 +74,9 @@ function ZnodeView({ path }: { path: string }): JSX.Element {
   const createButton = canWrite && znode && znode.mode !== "ephemeral" && (
     <button type="button" disabled={stale} onClick={() => { setCreating({ parent: path, initialName: "" }); }}>Create child</button>
   );
+  const deleteButton = canWrite && znode && !isSystemPath(path) && (
+    <button type="button" disabled={stale} onClick={() => { setDeleting(znode); }}>Delete</button>
+  );
   const onCreated = (created: string): void => {
     setCreating(undefined);
     if (created === path) live.refresh();
@@ -88,7 +91,6 @@ function ZnodeView({ path }: { path: string }): JSX.Element {
       <PageHeader title={path} heading={<Breadcrumbs path={path} />}>
         <output aria-label="Updates"><Badge tone={tone}>{status}</Badge></output>
         <GoToPath />
-        {canWrite && znode && !isSystemPath(path) && <button type="button" disabled={stale} onClick={() => { setDeleting(znode); }}>Delete</button>}
       </PageHeader>
       <StaleNotice live={live} />
       {missing && <MissingNotice path={path} wasShown={wasShown.current} onCreate={canWrite ? createItself : undefined} />}
@@ -96,7 +98,7 @@ function ZnodeView({ path }: { path: string }): JSX.Element {
       <div class={failure ? undefined : "tree-panes"}>
         {!failure && <ChildrenCard path={path} page={live.children} actions={createButton} />}
         <div class="tree-details">
-          {!failure && <Tabs label="Views" parameter="tab" choices={TABS} />}
+          {!failure && <div class="tree-tabs"><Tabs label="Views" parameter="tab" choices={TABS} />{deleteButton}</div>}
           {tab === "znode" && <LockCard path={path} lock={live.lock} />}
           {(failure ? edit : tab === "znode") && <DataCard path={path} live={live} edit={edit} />}
           {tab === "znode" && znode && <StatCards znode={znode} />}

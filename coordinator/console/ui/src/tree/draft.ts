@@ -4,8 +4,9 @@ import { fromHex, fromText, isReadable, toHex, toText, type Data } from "../lib/
 import { authorization } from "../lib/credentials";
 import { Store } from "../lib/store";
 
-/** More makes a textarea too slow. */
+// More makes a textarea too slow.
 const HEX_BYTES_MAX = 65_536;
+const TEXT_LINES_MAX = 10_000;
 
 /** A textarea turns every CR LF and CR into LF, and hides a byte-order mark, so these two are kept beside the text. */
 export type Draft =
@@ -20,10 +21,10 @@ export function hexDraft(data: Data): Draft | null {
   return data.length > HEX_BYTES_MAX ? null : { format: "hex", text: toHex(data) };
 }
 
-/** Null if a textarea cannot hold the data exactly. */
+/** Null if a textarea cannot hold the data exactly, or it has too many lines. */
 export function textDraft(data: Data): Draft | null {
   const whole = toText(data);
-  if (!isReadable(whole)) return null;
+  if (!isReadable(whole) || whole.split("\n").length > TEXT_LINES_MAX) return null;
   const crlf = whole.includes("\r");
   if (crlf && /[\r\n]/.test(whole.replaceAll("\r\n", ""))) return null;
   const bom = whole.startsWith("\ufeff");
