@@ -155,6 +155,10 @@ std::optional<http::Response> Gateway::Admit(const Endpoint& endpoint, http::Exc
 
 std::optional<http::Response> Gateway::ReadBody(http::Request* request, http::Exchange* exchange) const {
   const bool takes_body = request->method == "PUT" || request->method == "POST";
+  // `curl -X PUT URL` would erase the data.
+  if (request->method == "PUT" && request->Header("content-length").empty())
+    return Failure(411, "BadArguments",
+                   "PUT needs a body with a Content-Length; to write empty data, send the length 0");
   absl::StatusOr<std::string> body = exchange->ReadBody(takes_body ? options_.max_data_bytes + kBodyMarginBytes : 0);
   if (body.ok()) {
     request->body = *std::move(body);

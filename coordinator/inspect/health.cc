@@ -170,9 +170,15 @@ Finding CheckMembershipChange(const EnsembleView& view) {
 bool IsLagging(const ServerView& server) { return server.lag.value_or(0) >= kLaggingEntries; }
 
 Finding CheckFollowers(const EnsembleView& view) {
-  if (const Ids ids = ServersWhere(view, [](const ServerView& s) { return !s.up; }); !ids.empty()) {
+  if (const Ids ids = ServersWhere(view, [](const ServerView& s) { return !s.up && s.state == nullptr; });
+      !ids.empty()) {
     return HealthOf("warning", absl::StrCat(Subject(ids), " down or unreachable, but the quorum is not affected."),
                     absl::StrCat("Start ", Named(ids), ", or check the network and the peer ports.", kSeeDown));
+  }
+  if (const Ids ids = ServersWhere(view, [](const ServerView& s) { return !s.up; }); !ids.empty()) {
+    return HealthOf(
+        "warning", absl::StrCat(Subject(ids), " running but not following the leader; the quorum is not affected."),
+        absl::StrCat("If this lasts, read the log of ", Named(ids), ", and check the peer ports.", kSeeDown));
   }
   if (const Ids ids = ServersWhere(view, [](const ServerView& s) { return !s.reachable; }); !ids.empty()) {
     return HealthOf("warning", absl::StrCat(Subject(ids), " up, but unreachable from this server."),

@@ -355,8 +355,7 @@ void Inspector::GetSession(Caller caller, const v1::GetSessionRequest& request, 
 
 void Inspector::Watchers(Caller caller, const std::string& path, Done<v1::WatchersReply> done) {
   if (const absl::Status status = CheckPath(path); !status.ok()) return done(status);
-  // To see a child takes READ on the znode itself and on its ancestors.
-  if (!impl_->inspection.MaySee(AclIdentities(std::move(caller)), ChildPath(path, "*"))) return done(ReadDenied(path));
+  if (!impl_->inspection.MayRead(AclIdentities(std::move(caller)), path)) return done(ReadDenied(path));
   v1::PeerQuery query;
   query.set_watchers(path);
   impl_->Gather(query, std::move(done), &MergeWatchers);
@@ -368,6 +367,7 @@ void Inspector::ExpireSession(Caller caller, SessionId session, Done<v1::ExpireS
   record.resource = SessionName(session);
   auto finish = [sink, record, done = std::move(done)](const absl::Status& status) mutable {
     record.result = status.ok() ? audit::Result::kSuccess : audit::Result::kFailure;
+    if (absl::IsDeadlineExceeded(status)) record.result = audit::Result::kInvoked;  // the outcome is unknown
     record.detail = std::string(status.message());
     if (sink != nullptr) sink->Write(record);
     if (!status.ok()) return done(status);

@@ -181,8 +181,11 @@ class Inspection {
   // Works on any server (S11). The caller must be an administrator.
   virtual void Expire(SessionId session, absl::AnyInvocable<void(ExpireResult)> done) = 0;
 
-  // Whether the path may be shown: the caller has READ on each of its ancestors that exists. Any bytes are accepted.
+  // Whether the path may be shown: each of its ancestors exists, and the caller has READ on it. A deleted ancestor may
+  // have been private. Any bytes are accepted.
   virtual bool MaySee(const access::IdentitySet& who, std::string_view path) const = 0;
+  // Whether the caller has READ on the znode, or it does not exist.
+  virtual bool MayRead(const access::IdentitySet& who, std::string_view path) const = 0;
   // The scans below run in slices, one per turn of the loop. They return false, and never call `done`, if too many
   // scans are running or the service has stopped. Service::Stop ends a scan with what it has found.
   [[nodiscard]] virtual bool LargestSubtrees(access::IdentitySet who, std::string path, SubtreeOrder order,

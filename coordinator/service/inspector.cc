@@ -107,9 +107,13 @@ bool Inspector::MaySee(const access::IdentitySet& who, std::string_view path) co
   if (caller.bypass() || path == "/") return true;
   for (size_t slash = 0; slash != std::string_view::npos; slash = path.find('/', slash + 1)) {
     const tree::Error error = deps_.state.tree().Exists(caller, slash == 0 ? "/" : path.substr(0, slash), nullptr);
-    if (error != tree::Error::kOk) return error != tree::Error::kNoAuth;
+    if (error != tree::Error::kOk) return false;
   }
   return true;
+}
+
+bool Inspector::MayRead(const access::IdentitySet& who, std::string_view path) const {
+  return deps_.state.tree().Exists(deps_.state.CallerOf(who), path, nullptr) != tree::Error::kNoAuth;
 }
 
 }  // namespace synod::service

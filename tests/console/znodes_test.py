@@ -324,6 +324,7 @@ def curl_gets_sets_lists_and_watches(s):
         seen = changes(lines, 1)[0]
         watch.terminate()
     equal(seen, [("changed", "/curl")], "watch")
+    equal(curl("--no-fail", "-o", "/dev/null", "-w", "%{http_code}", "-X", "PUT", f"{url}?path=/curl"), b"411", "a PUT without a body")
     equal(curl(f"{url}/data?path=/curl"), b"a=1&path=/other+%20", "get")
     equal([child["name"] for child in json.loads(curl(f"{url}/children?path=/&prefix=cur"))["children"]], ["curl"], "list")
 

@@ -1,9 +1,11 @@
 #include "coordinator/frontdoor/grpc/inspection_service.h"
 
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "coordinator/frontdoor/grpc/inspection_access.h"
 #include "coordinator/frontdoor/grpc/status_map.h"
 
 namespace synod::frontdoor {
@@ -21,6 +23,13 @@ grpc::ServerUnaryReactor* InspectionService::Serve(const char* method, grpc::Cal
                                                        client.address, &caller.identities);
   if (!status.ok()) {
     reactor->Finish(status);
+    return reactor;
+  }
+  if (!std::is_same_v<Request, v1::OverviewRequest> &&
+      !MayListClients(authorizer_->policy(), caller.identities, client.address)) {
+    reactor->Finish({grpc::StatusCode::PERMISSION_DENIED,
+                     "from another machine, load and sessions need an administrator or an identity in "
+                     "enforce.auth.identities; use --auth-file with the server's token"});
     return reactor;
   }
   caller.administrator = authorizer_->policy().IsAdministrator(caller.identities);

@@ -173,9 +173,12 @@ TEST_F(Inspected, ScansSpanSlicesAndApplyAcls) {
   EXPECT_THAT(Changes(ann, "/t/secret", 9), ElementsAre("created /t/secret/Needle t", "created /t/secret t"));
   EXPECT_THAT(Changes({}, "/t/secret", 9), IsEmpty());
 
-  EXPECT_TRUE(inspection.MaySee({}, "/t/secret") && inspection.MaySee({}, "/no/such") && inspection.MaySee({}, ""));
+  EXPECT_TRUE(inspection.MaySee({}, "/t/secret") && inspection.MaySee({}, "/none") && inspection.MaySee({}, ""));
   EXPECT_FALSE(inspection.MaySee({}, "/t/secret/no/such"));
-  EXPECT_TRUE(inspection.MaySee(ann, "/t/secret/no/such"));
+  EXPECT_FALSE(inspection.MaySee({}, "/deleted/name"));
+  EXPECT_TRUE(inspection.MaySee(ann, "/t/secret/none"));
+  EXPECT_TRUE(inspection.MayRead(ann, "/t/secret") && inspection.MayRead({}, "/no/such"));
+  EXPECT_FALSE(inspection.MayRead({}, "/t/secret"));
 }
 
 TEST_F(Inspected, SendsOnlyToPeersThatAnnouncedAReceiver) {
