@@ -25,6 +25,11 @@ def see_column(browser, table, index, want):
     browser.wait(lambda: column(browser, table, index) == want, f"{want} in the table {table}")
 
 
+def see_charted_lag(browser, lag):
+    """The chart's legend ends with its latest value."""
+    browser.wait(lambda: "".join(browser.texts("group", "Lag over time")).replace(" ", "").endswith(f"Lag{lag}"), f"a charted lag of {lag}")
+
+
 def produce(state, values, partition=0, first_time_ms=None, **fields):
     for number, value in enumerate(values):
         time_ms = first_time_ms and first_time_ms + 1000 * number
@@ -110,10 +115,10 @@ def lag_rises_and_falls(state):
     see_column(browser, "Offsets", 5, ["0", "0"])
     produce(state, ["late"] * 25)
     see_column(browser, "Offsets", 5, ["25", "0"])
-    browser.see("Lag 25", within=("group", "Lag over time"))
+    see_charted_lag(browser, 25)
     consumer.commit({partition: OffsetAndMetadata(85, "")})
     see_column(browser, "Offsets", 5, ["0", "0"])
-    browser.see("Lag 0", within=("group", "Lag over time"))
+    see_charted_lag(browser, 0)
     equal(browser.script("return document.querySelectorAll('main img').length"), 0, "elements made from a name")
     browser.resize(NARROW)
     browser.wait(lambda: not browser.overflows(), "the page to fit a narrow screen")

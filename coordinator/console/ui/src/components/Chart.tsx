@@ -56,6 +56,10 @@ function drawMarks(plot: uPlot, marks: Props["marks"], color: string): void {
   ctx.restore();
 }
 
+function isolatedIndexes(values: ArrayLike<number | null | undefined>): number[] {
+  return Array.from(values).flatMap((value, index) => (value != null && values[index - 1] == null && values[index + 1] == null ? [index] : []));
+}
+
 function dataOf({ timesMs, series }: Props): uPlot.AlignedData {
   return [timesMs.map((ms) => ms / 1000), ...series.map(({ values }) => values)];
 }
@@ -85,7 +89,8 @@ function optionsOf(container: HTMLElement, props: () => Props): uPlot.Options {
         stroke: color(`series-${String(line.color)}`),
         width: line.dashed ? 1 : 1.75,
         dash: line.dashed ? [4, 3] : undefined,
-        points: { show: false },
+        // A value between two gaps has no line.
+        points: { show: false, size: 4, filter: (plot, series) => isolatedIndexes(plot.data[series] ?? []) },
         value: (plot, _, series, index) => props().formatValue(shown(plot, series, index)),
       })),
     ],

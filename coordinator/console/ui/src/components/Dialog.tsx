@@ -41,13 +41,13 @@ export function Dialog({ title, action, danger, disabled, wide, onSubmit, onClos
     setBusy(false);
   };
   return (
-    <dialog ref={element} class={wide ? "wide" : undefined} aria-label={title} onCancel={onClose}>
+    <dialog ref={element} class={wide ? "wide" : undefined} aria-label={title} onCancel={(event) => { if (busy && event.cancelable) event.preventDefault(); else onClose(); }}>
       <form onSubmit={(event) => void submit(event)}>
         <h2>{title}</h2>
         {children}
         {error && <ErrorNotice error={error} />}
         <div class="toolbar end">
-          <button type="button" onClick={onClose}>Cancel</button>
+          <button type="button" disabled={busy} onClick={onClose}>Cancel</button>
           <button type="submit" class={danger ? "danger" : "primary"} disabled={disabled} aria-busy={busy}>{action}</button>
         </div>
       </form>

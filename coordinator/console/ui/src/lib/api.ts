@@ -14,6 +14,7 @@ export type QueryOf<P extends keyof paths, M extends Method = "get"> =
 export type Path = keyof paths;
 
 const READ_TIMEOUT_MS = 10_000;
+const WRITE_TIMEOUT_MS = 60_000;
 
 export class ApiError extends Error {
   /** `code` is the server's, or "Unreachable". */
@@ -59,7 +60,7 @@ export async function get<P extends Path>(path: P, query: QueryOf<P>, signal?: A
 /** A write. Rejects with an ApiError, whose mayHaveBeenDone says whether the outcome is unknown. */
 export async function send<P extends Path, M extends Method>(method: M, path: P, query: QueryOf<P, M>, body?: BodyInit): Promise<Result<P, M>> {
   try {
-    const response = await open(method, path, query as object, { body });
+    const response = await open(method, path, query as object, { body, signal: AbortSignal.timeout(WRITE_TIMEOUT_MS) });
     return (response.status === 204 ? undefined : await response.json()) as Result<P, M>;
   } catch (error) {
     throw toApiError(error, true);
