@@ -22,8 +22,9 @@ std::vector<RegisteredListener> ListenersOf(const std::string& registration) {
     if (end == std::string::npos) continue;
     const std::string name = text.substr(0, end);
     const bool mapped = protocols != json.end() && protocols->is_object() && protocols->contains(name);
-    const Json protocol = mapped ? (*protocols)[name] : Json(name);
-    if (protocol.is_string()) listeners.push_back({name, protocol.get<std::string>(), text.substr(end + 3)});
+    // Only a string is copied: copying a deeply nested value would overflow the stack.
+    if (mapped && !protocols->at(name).is_string()) continue;
+    listeners.push_back({name, mapped ? protocols->at(name).get<std::string>() : name, text.substr(end + 3)});
   }
   return listeners;
 }

@@ -3,6 +3,7 @@
 import base64
 import concurrent.futures
 import contextlib
+import json
 import os
 import signal
 import subprocess
@@ -12,6 +13,7 @@ import types
 
 import kafka
 from api import TOKEN, Api, Site, check, equal, eventually, main, run
+from kazoo.client import KazooClient
 
 READ = {"admin.console.access": "read"}
 SECONDS = 60
@@ -99,6 +101,18 @@ def test_an_ensemble_without_brokers(state):
     for path in ("/topic", "/topic/records", "/topic/tail", "/group"):
         state.api.fails(404, "NotFound", "GET", path, name="orders")
         state.api.fails(400, "BadArguments", "GET", path)
+
+
+def test_malformed_broker_znodes_are_refused(state):
+    zk = KazooClient(state.server.address)
+    zk.start(SECONDS)
+    nested = b"[" * 400_000 + b"]" * 400_000
+    zk.create("/kafka/brokers/ids/9", b'{"endpoints":["A://x"],"listener_security_protocol_map":{"A":%s}}' % nested, makepath=True)
+    zk.create("/kafka/brokers/topics/t", json.dumps({"partitions": {"0": list(range(2000))}}).encode(), makepath=True)
+    eventually(lambda: "1000 brokers" in state.api.request("GET", "/brokers").body.get("error", ""), "a refusal", SECONDS)
+    zk.delete("/kafka", recursive=True)
+    zk.stop()
+    until(state, "/brokers", lambda reply: reply["brokers"] == [])
 
 
 def test_brokers_are_found_under_the_chroot(state):

@@ -1,6 +1,7 @@
 #include "coordinator/console/topics/registry.h"
 
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -16,6 +17,8 @@ namespace {
 // Any client may be able to write these znodes, so what is read from them is limited.
 constexpr size_t kMaxRegistryBytes = 16 << 20;
 constexpr size_t kMaxBootstrapAddresses = 16;
+constexpr size_t kMaxRegisteredPartitions = 200'000;
+constexpr size_t kMaxRegisteredBrokers = 1000;
 
 absl::Status NeedsKafkaConfig(const std::string& why) {
   return absl::FailedPreconditionError(
@@ -27,7 +30,7 @@ absl::Status NeedsKafkaConfig(const std::string& why) {
 Topic ParseAssignment(const std::string& text) {
   Topic topic;
   const auto json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object() || !json.contains("partitions")) return topic;
+  if (!json.is_object() || !json.contains("partitions") || !json["partitions"].is_object()) return topic;
   for (const auto& entry : json["partitions"].items()) {
     int32_t id = 0;
     if (!absl::SimpleAtoi(entry.key(), &id)) continue;
@@ -86,9 +89,23 @@ absl::StatusOr<std::vector<std::string>> Registry::PlaintextAddresses() const {
 
 absl::StatusOr<Metadata> Registry::Assignments() const {
   Metadata metadata;
-  const absl::Status status = ForEachChild("/brokers/topics", [&metadata](const service::ListEntry& entry) {
-    metadata.topics[entry.name] = ParseAssignment(entry.data.value_or(""));
+  size_t partitions = 0;
+  std::set<int32_t> brokers;
+  const auto too_large = [&] {
+    return partitions > kMaxRegisteredPartitions || brokers.size() > kMaxRegisteredBrokers;
+  };
+  const absl::Status status = ForEachChild("/brokers/topics", [&](const service::ListEntry& entry) {
+    if (too_large()) return;
+    const Topic& topic = metadata.topics[entry.name] = ParseAssignment(entry.data.value_or(""));
+    partitions += topic.partitions.size();
+    for (const auto& [id, partition] : topic.partitions)
+      brokers.insert(partition.replicas.begin(), partition.replicas.end());
   });
+  if (too_large()) {
+    return absl::UnavailableError(absl::StrCat("the znodes in ", chroot_, "/brokers/topics name more than ",
+                                               kMaxRegisteredPartitions, " partitions or ", kMaxRegisteredBrokers,
+                                               " brokers; start a broker, or check who wrote them"));
+  }
   if (absl::IsFailedPrecondition(status)) return Metadata();
   if (!status.ok() && !absl::IsNotFound(status)) return status;
   return metadata;

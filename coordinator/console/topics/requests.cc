@@ -55,16 +55,17 @@ std::vector<int32_t> ReadIds(FieldReader& in) {
   return ids;
 }
 
-// The consumer protocol's assignment, which has the old encoding. Clients write it, so it may be anything.
-std::vector<TopicPartition> ReadAssignment(std::string_view bytes) {
-  constexpr size_t kMaxTopicName = 249, kMaxAssigned = 100'000;
+// The consumer protocol's assignment, which has the old encoding. Clients write it, so it may be anything. One with
+// more than `limit` partitions counts as empty.
+std::vector<TopicPartition> ReadAssignment(std::string_view bytes, size_t limit) {
+  constexpr size_t kMaxTopicName = 249;
   std::vector<TopicPartition> partitions;
   FieldReader in(bytes);
   in.Int16();  // version
   for (int32_t topics = in.Int32(); in.ok() && topics > 0; --topics) {
     const std::string topic(in.Bytes(in.Integer(2)));
     for (int32_t left = in.Int32(); in.ok() && left > 0; --left) {
-      if (topic.size() > kMaxTopicName || partitions.size() == kMaxAssigned) return {};
+      if (topic.size() > kMaxTopicName || partitions.size() == limit) return {};
       partitions.push_back({topic, in.Int32()});
     }
   }
@@ -198,6 +199,7 @@ absl::Status DescribeGroups(KafkaConnection& connection, std::span<const std::st
   for (const std::string& group : groups) out.String(group);
   out.Integer(0, 1);  // no authorized operations
   return Exchange(connection, kDescribeGroupsApi, out, [&](FieldReader& in) {
+    size_t assignable = 100'000;  // partitions, of all members together
     in.ForEach([&] {
       const int16_t error = in.Int16();
       const std::string name(in.String());
@@ -214,7 +216,8 @@ absl::Status DescribeGroups(KafkaConnection& connection, std::span<const std::st
         if (member.host.starts_with('/')) member.host.erase(0, 1);
         in.String();  // subscription
         const std::string_view assignment = in.String();
-        if (consumers) member.partitions = ReadAssignment(assignment);
+        if (consumers) member.partitions = ReadAssignment(assignment, assignable);
+        assignable -= member.partitions.size();
       });
       in.Int32();  // authorized operations
       if (in.ok() && error == 0) visit(name, std::move(group));
