@@ -73,6 +73,7 @@ function optionsOf(container: HTMLElement, props: () => Props): uPlot.Options {
     width: container.clientWidth,
     height: HEIGHT,
     padding: [18, 24, 0, 0],
+    legend: { markers: { dash: (_, series) => (props().series[series - 1]?.dashed ? "dotted" : "solid") } },
     cursor: { y: false, drag: { x: false, y: false } },
     scales: {
       x: { range: (_, min, max) => [Math.min(min, max - MIN_SECONDS), max] },

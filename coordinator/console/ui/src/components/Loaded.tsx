@@ -2,6 +2,7 @@
 import type { ComponentChildren, JSX } from "preact";
 
 import type { ApiError } from "../lib/api";
+import { useCluster } from "../lib/cluster";
 import { signInOpen } from "../lib/credentials";
 import * as format from "../lib/format";
 import type { Polled } from "../lib/poll";
@@ -15,6 +16,8 @@ const TITLES: Partial<Record<string, string>> = {
   NoSession: "No such session",
   NoQuorum: "No quorum",
   Unreachable: "No connection",
+  NotFound: "Not found",
+  BadArguments: "Invalid request",
   Overloaded: "The server is busy",
 };
 
@@ -32,10 +35,12 @@ export function ErrorNotice({ error }: { error: ApiError }): JSX.Element {
 
 /** Shows `children(data)`. Data that could not be refreshed is dimmed and dated. */
 export function Loaded<T>({ of, children }: { of: Polled<T>; children: (data: T) => ComponentChildren }): JSX.Element {
+  // The banner says once, for the whole page, that the server does not answer.
+  const inBanner = useCluster().overview.error?.code === "Unreachable" && of.error?.code === "Unreachable";
   if (of.data === undefined) return of.error ? <ErrorNotice error={of.error} /> : <Empty>Loading…</Empty>;
   return (
     <>
-      {of.error && <p class="stale-note">Not updated since {format.time(of.time)}. <Text value={of.error.message} /></p>}
+      {of.error && !inBanner && <p class="stale-note">Not updated since {format.time(of.time)}. <Text value={of.error.message} /></p>}
       <div class={of.error ? "loaded stale" : "loaded"}>{children(of.data)}</div>
     </>
   );

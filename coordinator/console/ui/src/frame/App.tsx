@@ -55,7 +55,7 @@ export function App(): JSX.Element {
             ))}
           </nav>
           <div class="toolbar">
-            {caller && <span class="muted optional" title={`Synod ${caller.version}`}>Server {caller.server_id}</span>}
+            {caller && <span class="muted" title={`Synod ${caller.version}`}>Server {caller.server_id}</span>}
             {caller && caller.access !== "write" && <Badge>{caller.access === "read" ? "Read-only" : "Status only"}</Badge>}
             <Account />
             <button type="button" class="quiet" aria-label={dark ? "Use the light theme" : "Use the dark theme"} onClick={toggleTheme}>◐</button>

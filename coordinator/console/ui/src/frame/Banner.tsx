@@ -21,8 +21,8 @@ export function Banner(): JSX.Element | null {
       <Notice tone="critical">
         <strong>This server does not answer</strong>
         <span>
-          {overview.time !== undefined && `The last answer came at ${format.time(overview.time)}. `}
-          The other servers may be working. This page keeps trying.
+          {overview.time !== undefined && `This page shows the state at ${format.time(overview.time)}. `}
+          The other servers may be working. The connection is retried automatically.
         </span>
         <span class="toolbar">
           {[...consoles.current].map(([id, url]) => (

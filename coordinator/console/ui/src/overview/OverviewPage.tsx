@@ -24,7 +24,7 @@ const SERVER_COLUMNS: Column<Schemas["Server"]>[] = [
       </>
     ),
   },
-  { title: "Address", optional: true, cell: ({ address }) => <span class="mono"><Text value={address} /></span> },
+  { title: "Peer address", optional: true, cell: ({ address }) => <span class="mono"><Text value={address} /></span> },
   { title: "Lag (entries)", numeric: true, cell: ({ report }) => format.count(report?.lag_entries) },
   { title: "Disk used", numeric: true, optional: true, cell: ({ report }) => format.bytes(report?.disk_used_bytes) },
   { title: "Disk free", numeric: true, cell: ({ report }) => format.bytes(report?.disk_free_bytes) },
@@ -77,7 +77,7 @@ export function OverviewPage(): JSX.Element {
           <>
             {!overview.error && <Health {...worst(data.health)} />}
             <Stats items={[
-              ["More servers may fail", data.quorum ? data.failures_tolerated : "no quorum"],
+              ["Failures tolerated", data.quorum ? data.failures_tolerated : "no quorum"],
               ["Leader", data.leader_id === null ? "none" : `server ${String(data.leader_id)}`],
               ["Znodes", format.count(data.znodes)],
               ["Sessions", format.count(data.sessions)],
