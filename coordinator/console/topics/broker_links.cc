@@ -39,7 +39,7 @@ class BrokerLinks::Link {
   Time Enqueue(Job job) {
     const std::lock_guard lock(mutex_);
     used_ = Now();
-    const bool silent = timed_out_ || (running_ && used_ - started_ >= kBrokerWait);
+    const bool silent = used_ < silent_until_ || (running_ && used_ - started_ >= kBrokerWait);
     const Time deadline = job.deadline = used_ + (silent ? kSilentBrokerWait : kBrokerWait);
     while (!jobs_.empty() && jobs_.front().deadline < used_) FailFirst(absl::UnavailableError("no response in time"));
     if (jobs_.size() < kMaxQueuedJobs) {
@@ -87,7 +87,8 @@ class BrokerLinks::Link {
       if (!status.ok()) SLOG_DEBUG("console: broker {}: {}", Printable(address_), Printable(status.ToString()));
       lock.lock();
       running_ = false;
-      timed_out_ = absl::IsUnavailable(status) && Now() - start >= kBrokerWait;
+      const bool timed_out = absl::IsUnavailable(status) && Now() - start >= kBrokerWait;
+      silent_until_ = timed_out ? Now() + kBrokerWait : Time::min();
       job.finish(status);
     }
   }
@@ -112,8 +113,8 @@ class BrokerLinks::Link {
   std::deque<Job> jobs_;
   Time used_ = Now();
   Time started_;  // of the latest job
+  Time silent_until_ = Time::min();
   bool running_ = false;
-  bool timed_out_ = false;  // the latest job did
   bool stopped_ = false;
   std::thread thread_;
 };
