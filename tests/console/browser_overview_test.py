@@ -196,6 +196,8 @@ def every_page_says_that_there_is_no_quorum(s):
     s.browser.click("link", "Load", ("navigation", "Sections"))
     s.browser.find("link", "See what to do")
     s.browser.see("Incomplete: no answer from servers 2, 3.")
+    s.browser.click("link", "Sessions", ("navigation", "Sections"))
+    s.browser.see("unknown", ("table", "Sessions"))
     s.leader_and_followers()
     s.browser.see_no("See what to do")
 

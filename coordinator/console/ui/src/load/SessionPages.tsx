@@ -15,9 +15,15 @@ import { href, navigate, useRoute } from "../lib/router";
 
 type Session = Schemas["Session"];
 
-const COLUMNS: Column<Session>[] = [
+// A session without an address may be connected to a server that did not answer.
+const columnsFor = (missingServers: number[]): Column<Session>[] => [
   { title: "Session", cell: ({ id }) => <SessionLink id={id} /> },
-  { title: "Address", cell: ({ address }) => (address === null ? <span class="muted">not connected</span> : <span class="mono"><Text value={address} /></span>) },
+  {
+    title: "Address",
+    cell: ({ address }) => (
+      address === null ? <span class="muted">{missingServers.length > 0 ? "unknown" : "not connected"}</span> : <span class="mono"><Text value={address} /></span>
+    ),
+  },
   { title: "Identities", optional: true, cell: ({ identities }) => <Text value={identities.join(", ") || "–"} /> },
   { title: "Protocol", optional: true, cell: ({ protocol }) => protocol ?? "–" },
   { title: "Server", numeric: true, optional: true, cell: ({ server_id }) => server_id ?? "–" },
@@ -34,7 +40,7 @@ export function SessionsPage(): JSX.Element {
       <Loaded of={sessions}>
         {(data) => (
           <Card title={format.plural(data.total, "session")} actions={<MissingServers ids={data.missing_servers} />}>
-            <Table label="Sessions" columns={COLUMNS} rows={data.sessions} rowKey={({ id }) => id} empty="No client has a session." />
+            <Table label="Sessions" columns={columnsFor(data.missing_servers)} rows={data.sessions} rowKey={({ id }) => id} empty="No client has a session." />
             <Pager next={data.next} />
           </Card>
         )}
@@ -45,7 +51,8 @@ export function SessionsPage(): JSX.Element {
 
 export function SessionPage(): JSX.Element {
   const { id = "", after } = useRoute().query;
-  const { canWrite } = useCluster();
+  const { canWrite, overview } = useCluster();
+  const silent = overview.data?.servers.filter(({ report }) => report === null).map((server) => server.id) ?? [];
   const detail = usePoll("/session", { id, after }, 3000);
   // The session as it was when the dialog opened, so that signing in from the dialog does not close it.
   const [expiring, setExpiring] = useState<Session>();
@@ -61,7 +68,9 @@ export function SessionPage(): JSX.Element {
       <Loaded of={detail}>
         {({ session, ephemeral_paths, next }) => (
           <div class="columns">
-            <Card title="Client"><Fields items={COLUMNS.slice(1).map(({ title, cell }) => [title, cell(session)])} /></Card>
+            <Card title="Client" actions={<MissingServers ids={silent} />}>
+              <Fields items={columnsFor(silent).slice(1).map(({ title, cell }) => [title, cell(session)])} />
+            </Card>
             <Card title="Ephemeral znodes">
               <Table label="Ephemeral znodes" rows={ephemeral_paths} rowKey={(path) => path}
                 columns={[{ title: "Path", cell: (path: string) => <PathLink path={path} /> }]}
