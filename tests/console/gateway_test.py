@@ -54,7 +54,7 @@ def each_level_enables_exactly_its_operations(site):
     listed = {(method, path) for method, path, _ in OPERATIONS}
     for path in {path for _, path in listed}:
         for method in ("GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"):
-            status, _ = raw(server, f"{method} /api/v1{path}?misspelled", f"Authorization: digest {TOKEN}")
+            status, _ = raw(server, f"{method} /api/v1{path}?misspelled", f"Authorization: digest {TOKEN}", "Content-Length: 0")
             equal(status, 400 if (method, path) in listed else 405, f"{method} {path}")
 
 
