@@ -109,7 +109,7 @@ def test_malformed_broker_znodes_are_refused(state):
     nested = b"[" * 400_000 + b"]" * 400_000
     zk.create("/kafka/brokers/ids/9", b'{"endpoints":["A://x"],"listener_security_protocol_map":{"A":%s}}' % nested, makepath=True)
     zk.create("/kafka/brokers/topics/t", json.dumps({"partitions": {"0": list(range(2000))}}).encode(), makepath=True)
-    eventually(lambda: "1000 brokers" in state.api.request("GET", "/brokers").body.get("error", ""), "a refusal", SECONDS)
+    eventually(lambda: "1000 brokers" in state.api.request("GET", "/topics").body.get("error", ""), "a refusal", SECONDS)
     zk.delete("/kafka", recursive=True)
     zk.stop()
     until(state, "/brokers", lambda reply: reply["brokers"] == [])
@@ -302,7 +302,8 @@ def test_a_frozen_broker_gives_partial_answers(state):
 
 
 def test_lag_is_sampled_while_nobody_looks(state):
-    times = [sample["time_ms"] for sample in state.api.get("/group", name=HTML_GROUP)["history"]]
+    # The list of groups from while a broker was frozen is cached for a moment.
+    times = [sample["time_ms"] for sample in until(state, "/group", lambda body: body["history"], name=HTML_GROUP)["history"]]
     check(sum(moment > state.unwatched_since_ms for moment in times) >= 2, f"{times} after {state.unwatched_since_ms}")
 
 
