@@ -363,7 +363,8 @@ void Inspector::Watchers(Caller caller, const std::string& path, Done<v1::Watche
 
 void Inspector::ExpireSession(Caller caller, SessionId session, Done<v1::ExpireSessionReply> done) {
   audit::Sink* const sink = impl_->deps.service->audit();
-  audit::Record record = service::AuditRecord("expireSession", audit::Result::kInvoked, caller.identities);
+  const access::IdentitySet identities = std::move(caller.identities);
+  audit::Record record = service::AuditRecord("expireSession", audit::Result::kInvoked, identities);
   record.resource = SessionName(session);
   auto finish = [sink, record, done = std::move(done)](const absl::Status& status) mutable {
     record.result = status.ok() ? audit::Result::kSuccess : audit::Result::kFailure;
