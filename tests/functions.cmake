@@ -45,7 +45,8 @@ endfunction()
 #                full: `--quick` excludes it.
 #   SERVERS      it starts servers and mostly waits for them. It gets a network namespace, and runs beside other suites.
 #   SERIAL       it needs the whole machine.
-#   TIMEOUT      seconds after which it counts as hung. Default 600, or 900 with a sanitizer.
+#   TIMEOUT      seconds after which it counts as hung. Default 600, or 900 with a sanitizer. A suite that only computes gets 1,200
+#                more, because it gets little processor time while the suites with servers run.
 #   COST         roughly its seconds, if they are 20 or more. The longest suites start first.
 #   ENVIRONMENT  NAME=VALUE...
 #   SHARE        NAME=VALUE... that shorten a search for CI. `scripts/test.sh --long` does not set them.
@@ -56,6 +57,9 @@ function(synod_register_test name)
     if(SYNOD_SANITIZER)
       set(ARG_TIMEOUT 900)
     endif()
+  endif()
+  if(NOT ARG_SERVERS AND NOT ARG_SERIAL)
+    math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} + 1200")
   endif()
   if(NOT ARG_COST)
     set(ARG_COST 0)
