@@ -43,10 +43,11 @@ export function GroupsPage(): JSX.Element {
     <>
       <PageHeader title="Consumer groups" />
       <Loaded of={polled}>
-        {({ groups }) => (
+        {({ groups, complete }) => (
           <Card title={format.plural(groups.length, "group")} actions={filter}>
+            {!complete && <p class="stale-note">Incomplete: not all brokers have listed their groups.</p>}
             <PagedTable label="Groups" columns={GROUP_COLUMNS} rows={groups.filter(matches)} rowKey={({ name }) => name}
-              empty={groups.length > 0 ? "No group matches the filter." : "No consumer has joined a group or committed an offset."} />
+              empty={groups.length > 0 || !complete ? "No matching group is known." : "No consumer has joined a group or committed an offset."} />
           </Card>
         )}
       </Loaded>
