@@ -255,7 +255,8 @@ def test_lag_rises_and_falls(state):
         summary = {"name": HTML_GROUP, "state": "Stable", "members": 1, "topics": ["orders"], "lag": 0}
         until(state, "/groups", lambda body: body == {"groups": [summary], "complete": True})
     history = until(state, "/group", lambda body: body["history"][-1]["lag"] == 0, name=HTML_GROUP)["history"]
-    equal(list(dict.fromkeys(sample["lag"] for sample in history)), [10, 40, 0])
+    # A sample may also fall between two of kcat's batches.
+    equal([lag for lag in dict.fromkeys(sample["lag"] for sample in history) if not 10 < lag < 40], [10, 40, 0])
     state.api.fails(404, "NotFound", "GET", "/group", name=HTML_GROUP + "\0")
     state.unwatched_since_ms = time.time() * 1000
 
@@ -313,11 +314,12 @@ def test_a_killed_broker(state):
     with state.api.stream("/topic/tail", name="orders", partition=moving) as lines:
         next(lines)
         state.brokers[1].stop()
-        body = until(state, "/brokers", lambda body: body["under_replicated"] == 2 and not body["brokers"][1]["online"])
+        body = until(state, "/brokers", lambda body: body["under_replicated"] == 2 and body["offline"] and not body["brokers"][1]["online"])
         kcat(state, "orders", ["new leader"], "-p", str(moving))
         equal(read_tail(lines, 1), (["new leader"], 0))
     check(body["offline"] > 0 and body["health"]["level"] == "critical" and "Start broker 2" in body["health"]["advice"], body)
-    lost = next(p for p in state.api.get("/topic", name="skewed")["partitions"] if p["leader"] is None)
+    skewed = until(state, "/topic", lambda body: any(p["leader"] is None for p in body["partitions"]), name="skewed")
+    lost = next(p for p in skewed["partitions"] if p["leader"] is None)
     equal((lost["replicas"], lost["end_offset"], lost["size_bytes"]), ([2], None, None))
     state.api.fails(503, "Unavailable", "GET", "/topic/records", name="skewed", partition=lost["id"])
 
@@ -326,8 +328,8 @@ def test_all_brokers_down(state):
     state.brokers[0].stop()
     body = until(state, "/brokers", lambda body: body["health"]["summary"] == "No broker is online.")
     equal(([(b["id"], b["online"]) for b in body["brokers"]], body["offline"]), ([(1, False), (2, False)], body["partitions"]))
-    equal([p["leader"] for p in state.api.get("/topic", name="orders")["partitions"]], [None, None])
-    state.api.fails(503, "Unavailable", "GET", "/groups")
+    until(state, "/topic", lambda body: [p["leader"] for p in body["partitions"]] == [None, None], name="orders")
+    eventually(lambda: state.api.request("GET", "/groups").status == 503, "the cached list of groups has expired", SECONDS)
 
 
 def test_a_secured_cluster(state):
