@@ -5,6 +5,8 @@
 #include <memory>
 #include <utility>
 
+#include "coordinator/base/check.h"
+
 namespace synod::process {
 
 // No concurrency hint, though one thread runs it: with a hint of 1 asio keeps what a handler posts in a queue of the
@@ -35,13 +37,24 @@ void Loop::EndTurn() {
   for (Task& function : now) function();
 }
 
+void Loop::BetweenTurns(Task function) {
+  SYNOD_CHECK(between_turns_ == nullptr);
+  between_turns_ = std::move(function);
+}
+
+void Loop::RunTurn() {
+  // Something registered between turns must not wait for the next event.
+  const bool pending = !at_end_.empty() || between_turns_ != nullptr;
+  size_t ran = pending ? context_.poll_one() : context_.run_one();
+  for (size_t i = ran; ran > 0 && i < kTurnHandlers && context_.poll_one() > 0; ++i) {
+  }
+  if (!context_.stopped()) EndTurn();
+}
+
 void Loop::Run() {
   while (!context_.stopped()) {
-    // Something registered between turns must not wait for the next event.
-    size_t ran = at_end_.empty() ? context_.run_one() : context_.poll_one();
-    for (size_t i = ran; ran > 0 && i < kTurnHandlers && context_.poll_one() > 0; ++i) {
-    }
-    if (!context_.stopped()) EndTurn();
+    RunTurn();
+    if (between_turns_ != nullptr && !context_.stopped()) std::exchange(between_turns_, nullptr)();
   }
 }
 

@@ -31,6 +31,12 @@ class Loop : public Executor {
   // What it posts runs in the next turn; what it registers here as well. On the loop, or before Run.
   void AtEndOfTurn(Task function);
 
+  // Run calls `function` once after the present turn, with no handler of the loop on the stack. One at a time; on the
+  // loop. For StandbyThread, as is RunTurn.
+  void BetweenTurns(Task function);
+  // Waits for something to do, and runs one turn.
+  void RunTurn();
+
   // Runs turns on the calling thread, which becomes the loop thread, until Stop.
   void Run();
   // Runs one turn, waiting for something to do at most `wait`. Returns whether anything ran. For tests.
@@ -46,6 +52,7 @@ class Loop : public Executor {
   asio::io_context context_;
   asio::executor_work_guard<asio::io_context::executor_type> work_;
   std::vector<Task> at_end_;
+  Task between_turns_;
 };
 
 }  // namespace synod::process

@@ -29,6 +29,7 @@
 #include "coordinator/server/console.h"
 #include "coordinator/server/disk.h"
 #include "coordinator/server/doors.h"
+#include "coordinator/server/log_syncs.h"
 #include "coordinator/server/own_name.h"
 #include "coordinator/server/part_configs.h"
 #include "coordinator/server/peer_tls.h"
@@ -40,7 +41,6 @@
 #include "coordinator/service/service.h"
 #include "coordinator/statemachine/command_codec.h"
 #include "coordinator/statemachine/settings.h"
-#include "coordinator/storage/files/sync_thread.h"
 #include "coordinator/tls/reloader.h"
 #include "coordinator/transport/peer_transport.h"
 
@@ -147,7 +147,7 @@ struct Server::Impl {
   process::Loop loop;
   LatencyStats sync_times;
   StallTracker sync_stalls = process::NewSyncTracker(&clock);
-  storage::SyncThread syncs{&loop, [this](absl::Duration took) { sync_times.Add(took); }, &sync_stalls};
+  LogSyncs syncs{&loop, &clock, [this](absl::Duration took) { sync_times.Add(took); }, &sync_stalls};
   process::WorkerThread worker;
   RosterFollower roster_follower{&config, &worker};
   Disk disk;

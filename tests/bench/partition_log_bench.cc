@@ -3,7 +3,7 @@
 //   partition_log_bench DIRECTORY [BATCH_BYTES]
 //
 // Every partition always has one batch that waits for its sync, as followers and producers with acks=all make it. "in
-// turn" syncs the files one behind the other, as SyncThread does; "at once" uses SyncPool, as the broker does.
+// turn" syncs the files one behind the other; "at once" uses SyncPool, as the broker does.
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>

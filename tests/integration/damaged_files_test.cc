@@ -28,7 +28,7 @@
 #include "coordinator/server/disk.h"
 #include "coordinator/statemachine/command_codec.h"
 #include "coordinator/storage/files/posix_file.h"
-#include "coordinator/storage/files/sync_thread.h"
+#include "coordinator/storage/files/sync_pool.h"
 #include "tests/support/test_executor.h"
 
 namespace synod::server {
@@ -147,7 +147,7 @@ struct Opened {
   storage::PosixFileSystem fs;
   sim::TestExecutor loop;
   Random random;
-  storage::SyncThread syncs{&loop};
+  storage::SyncPool syncs{&loop};
   Disk disk;
   absl::Status status;
 };

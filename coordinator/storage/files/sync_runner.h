@@ -1,4 +1,4 @@
-// Where the log's syncs run: on a thread of their own in a server (SyncThread), after a delay in the simulator.
+// Where the log's syncs run: away from the loop in a server, after a delay in the simulator.
 #pragma once
 
 #include <utility>

@@ -7,7 +7,7 @@
 
 #include "coordinator/storage/data_directory.h"
 #include "coordinator/storage/files/posix_file.h"
-#include "coordinator/storage/files/sync_thread.h"
+#include "coordinator/storage/files/sync_pool.h"
 #include "coordinator/storage/log_files.h"
 #include "tests/support/test_executor.h"
 #include "tests/unit/coordinator/storage/log_harness.h"
@@ -86,7 +86,7 @@ TEST_F(PosixTest, LogSyncsOnItsThreadAndComesBack) {
   std::vector<absl::Duration> times;
   {
     auto directory = *DataDirectory::Open(&fs, options, &random);
-    SyncThread thread(&loop, [&times](absl::Duration took) { times.push_back(took); });
+    SyncPool thread(&loop, [&times](absl::Duration took) { times.push_back(took); });
     auto log = *LogFiles::Open(&fs, {.directory = directory->log_directory(), .segment_bytes = 65536},
                                directory->hard_state(), &thread, {});
     for (uint64_t i = 1; i <= 300; ++i) {
