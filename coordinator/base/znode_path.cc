@@ -29,6 +29,15 @@ size_t AllowedCharacter(std::string_view s, size_t i) {
   return c >= 0xfff0 ? 0 : 3;
 }
 
+// Whether the eight bytes at `at` are printable ASCII without a slash.
+bool IsPlainWord(const char* at) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  uint64_t word = 0;
+  std::memcpy(&word, at, sizeof word);
+  // A byte's top bit is set if it is below a space, above a tilde, or a slash. Only such a byte carries into the next.
+  return (((word - kOnes * ' ') | (word + kOnes) | word | ((word ^ (kOnes * '/')) - kOnes)) & (kOnes << 7)) == 0;
+}
+
 std::string_view ComponentProblem(std::string_view name) {
   if (name.empty()) return "a path must not contain //";
   if (name == "." || name == "..") return "a path must not have . or .. as a component";
@@ -49,6 +58,10 @@ std::string_view PathProblem(std::string_view path) {
   if (path.back() == '/') return "a path must not end with /";
   size_t start = 1;
   for (size_t i = 1; i < path.size();) {
+    if (path.size() - i >= sizeof(uint64_t) && IsPlainWord(path.data() + i)) {
+      i += sizeof(uint64_t);
+      continue;
+    }
     if (path[i] > '/' && path[i] < 0x7f) {  // most characters
       ++i;
       continue;

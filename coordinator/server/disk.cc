@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_regions.h"
 #include "coordinator/server/startup_members.h"
 #include "coordinator/storage/checked_read.h"
 
@@ -17,6 +18,8 @@ namespace synod::server {
 namespace {
 
 using interfaces::SnapshotMeta;
+
+constexpr uint64_t kPrefaultFromBytes = 64 << 20;  // of the snapshot; a smaller one needs few regions
 
 class LoaderSink final : public interfaces::RecordSink {
  public:
@@ -102,6 +105,8 @@ class Opener {
     if (!meta) return absl::OkStatus();
     std::unique_ptr<interfaces::StateLoader> loader = disk_.state_machine->NewLoader();
     LoaderSink sink(loader.get());
+    std::optional<RegionPrefaulter> prefaulter;
+    if (disk_.snapshots->bytes_on_disk() >= kPrefaultFromBytes) prefaulter.emplace();
     SYNOD_RETURN_IF_ERROR(disk_.snapshots->Load(&sink));
     SYNOD_RETURN_IF_ERROR(loader->Finish(*meta));
     disk_.state_machine->Install(std::move(loader), *meta);

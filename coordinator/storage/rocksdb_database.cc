@@ -150,6 +150,7 @@ DatabaseOptions::DatabaseOptions(rocksdb::Env* env, const DatabaseBudget& budget
   o.disable_auto_compactions = true;  // until AdjustCompaction
   o.bytes_per_sync = kWritebackStepBytes;
   o.strict_bytes_per_sync = true;
+  o.advise_random_on_open = false;  // every read is part of a scan, which the kernel should read ahead of
   o.max_open_files = 256;
   o.skip_stats_update_on_db_open = true;
   o.stats_dump_period_sec = 0;
@@ -204,13 +205,13 @@ Database::~Database() {
   }
 }
 
-absl::Status Database::Ingest(const std::vector<std::string>& files) {
+absl::Status Database::Ingest(const std::vector<std::string>& files, ReadBack read_back) {
   rocksdb::IngestExternalFileOptions options;
   options.move_files = true;
   options.failed_move_fall_back_to_copy = false;
-  options.write_global_seqno = false;             // a synced file is never written again
-  options.verify_checksums_before_ingest = true;  // what we hand over was read back once
-  options.snapshot_consistency = true;            // pinned readers do not see it
+  options.write_global_seqno = false;  // a synced file is never written again
+  options.verify_checksums_before_ingest = read_back == ReadBack::kFirst;
+  options.snapshot_consistency = true;  // pinned readers do not see it
   rocksdb::Status status = db_->IngestExternalFile(files, options);
   // RocksDB's own fallback misses EPERM, which is what link(2) returns on most file systems without hard links.
   if (status.IsNotSupported() || Mentions(status, "while link file")) {

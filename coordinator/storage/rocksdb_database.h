@@ -60,9 +60,11 @@ class Database {
   ~Database();
   Database(const Database&) = delete;
 
+  // Every file is read back once before it counts as a snapshot.
+  enum class ReadBack : uint8_t { kFirst, kLeftToCaller };
   // Takes in files built by SortedFiles, all or nothing, durably. Without hard links they are copied.
   // After Aborted or ResourceExhausted the database is unchanged; after any other error its content is unknown.
-  absl::Status Ingest(const std::vector<std::string>& files);
+  absl::Status Ingest(const std::vector<std::string>& files, ReadBack read_back = ReadBack::kFirst);
   // Switches compaction on or off as ShouldCompact says; it is off after Open. Errors as for Ingest. One call at a
   // time.
   absl::Status AdjustCompaction(uint64_t live_bytes);

@@ -14,7 +14,7 @@
 namespace synod::storage {
 namespace {
 
-constexpr size_t kLoadAheadBytes = 2 << 20;
+constexpr size_t kLoadAheadBytes = 8 << 20;
 
 const rocksdb::Slice& UpperBound() {
   static const rocksdb::Slice bound(kRecordsEnd.data(), kRecordsEnd.size());

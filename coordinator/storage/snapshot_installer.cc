@@ -52,7 +52,7 @@ absl::Status RocksDbSnapshotInstaller::Finish() {
 absl::Status RocksDbSnapshotInstaller::Build() {
   SYNOD_RETURN_IF_ERROR(writer_.Finish());
   SYNOD_ASSIGN_OR_RETURN(database_, Database::Open(options_, path_, /*create=*/true));
-  return database_->Ingest(files_.files());
+  return database_->Ingest(files_.files(), Database::ReadBack::kLeftToCaller);
 }
 
 }  // namespace synod::storage

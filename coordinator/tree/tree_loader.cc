@@ -15,6 +15,14 @@ absl::Status Damaged(std::string_view path, absl::string_view what) {
   return absl::DataLossError(absl::StrCat("znode ", Sv(path), ": ", what));
 }
 
+// Most records follow a sibling, and then only "/name" is new. `valid` is a valid path, or empty.
+std::string_view UncheckedPart(std::string_view path, std::string_view valid) {
+  const size_t name_bytes = BaseName(path).size();
+  const std::string_view directory = path.substr(0, path.size() - name_bytes);
+  if (name_bytes == 0 || directory.empty() || !valid.starts_with(directory)) return path;
+  return path.substr(directory.size() - 1);
+}
+
 }  // namespace
 
 Handle TreeLoader::FindPrefix(size_t length) const {
@@ -24,7 +32,7 @@ Handle TreeLoader::FindPrefix(size_t length) const {
 }
 
 absl::Status TreeLoader::Add(std::string_view path, std::string_view value) {
-  if (!IsValidPath(path)) return Damaged(path, "malformed path");
+  if (!IsValidPath(UncheckedPart(path, last_path_))) return Damaged(path, "malformed path");
   if (path <= last_path_) return Damaged(path, path == last_path_ ? "duplicate record" : "record out of order");
   ZnodeRecord record;
   if (absl::Status status = DecodeZnode(value, &record); !status.ok()) return Damaged(path, status.message());

@@ -17,6 +17,19 @@ TEST(Path, OrdinaryPathsAreValid) {
   EXPECT_TRUE(IsValidPath("/\xef\xbf\xaf"));  // U+FFEF
 }
 
+// Long names are checked eight bytes at a time.
+TEST(Path, EveryByteIsJudgedAlikeAtEveryPosition) {
+  for (size_t position = 2; position < 24; ++position) {
+    for (int byte = 0; byte < 256; ++byte) {
+      std::string path = "/" + std::string(24, 'n');
+      path[position] = static_cast<char>(byte);
+      ASSERT_EQ(IsValidPath(path), byte >= ' ' && byte <= '~') << byte << " at " << position;
+    }
+    for (const char* bad : {"//", "/./", "/../"})
+      EXPECT_FALSE(IsValidPath("/" + std::string(position, 'n') + bad + std::string(9, 'n'))) << bad << position;
+  }
+}
+
 TEST(Path, AProblemNamesTheRuleThatIsBroken) {
   EXPECT_EQ(PathProblem("/a/b.c"), "");
   EXPECT_EQ(PathProblem("a"), "a path must start with /");

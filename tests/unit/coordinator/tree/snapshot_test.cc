@@ -169,6 +169,12 @@ TEST_F(SnapshotTest, LoadingRefusesDamage) {
     return absl::IsDataLoss(tree->FinishLoading());
   };
   EXPECT_FALSE(refuses(records));
+  for (const char* key : {"n/a/", "n/a/.", "n/a/..", "n/a//c", "n/a/c/", "n/a/c\n", "n/a/c\xff", "n//", "n//a", "nz"}) {
+    Records malformed = records;
+    malformed[key] = records["n/a/b"];
+    malformed.erase("n/a/b");
+    EXPECT_TRUE(refuses(malformed)) << key;
+  }
   for (const auto& [key, value] : records) {
     Records missing = records;
     missing.erase(key);
