@@ -10,6 +10,7 @@ import time
 import urllib.request
 
 import kafka_comparison
+import kafka_floors
 import kafka_partitions
 import machine
 from apache_kafka import ApacheKafka
@@ -174,25 +175,28 @@ class Bench:
         self.cluster.stop()
 
     def failover_phase(self, rows):
-        """The victim leads every partition of the topic, and gets them back after each trial."""
-        self.cluster.start_fresh("leader.imbalance.check.interval.seconds=1")
-        victim, partitions = self.cluster.victim()[0], self.options.failover_partitions
-        self.load("topic", "--partitions", partitions, "--leader", victim, "--ids", "1,2,3", topic="failover")
+        partitions = self.options.failover_partitions
         goal = 1 if partitions <= 1000 else 2
         if "failover" in rows:
-            took = sorted(self.fail_over(victim) for _ in range(self.options.trials))
+            victim, took = self.start_with_one_leader(controller=False), []
+            for _ in range(self.options.trials):
+                took.append(self.fail_over(victim, "--batched"))
+                self.restart(victim)
             self.row(f"kill -9 of the leader of {partitions:,} partitions, until all are written to, median of {len(took)}",
                      f"{machine.median(took):,.0f} ms")
-            self.row("  the longest", f"{took[-1]:,.0f} ms", f"{goal} s", took[-1] <= goal * 1000)
+            self.row("  the longest", f"{max(took):,.0f} ms", f"{goal} s", max(took) <= goal * 1000)
+            self.row("  once with librdkafka, which sends a request for each partition", f"{self.fail_over(victim):,.0f} ms")
         if "controller" in rows:
-            while self.cluster.status(victim)["controller"] != victim:
-                other = self.cluster.status(victim)["controller"]
-                self.cluster.call("kill", f"broker-{other}")
-                self.cluster.wait("another controller", lambda other=other: self.cluster.status(victim)["controller"] not in (-1, other))
-                self.restart(other, victim)
-            took = self.fail_over(victim)
+            took = self.fail_over(self.start_with_one_leader(controller=True), "--batched")
             self.row("  the same broker as controller", f"{took:,.0f} ms", f"{max(goal, 1.5)} s", took <= max(goal, 1.5) * 1000)
         self.cluster.stop()
+
+    def start_with_one_leader(self, controller):
+        """Returns the broker that leads every partition of the topic, and gets them back after a restart."""
+        self.cluster.start_fresh("leader.imbalance.check.interval.seconds=1")
+        leader = self.cluster.status(1)["controller"] if controller else self.cluster.victim()[0]
+        self.load("topic", "--partitions", self.options.failover_partitions, "--leader", leader, "--ids", "1,2,3", topic="failover")
+        return leader
 
     def comparison_phase(self):
         """Returns the lines of a table. Only the JVM needs a long warm-up."""
@@ -208,23 +212,24 @@ class Bench:
             columns[name] = kafka_comparison.measure(self.cluster, self.load, o, warm_up)
             self.cluster.stop()
         synod.prepare()
-        return kafka_comparison.table(columns)
+        machine.settle()
+        floors = [kafka_floors.measure(o.data) for _ in range(3)]
+        return kafka_comparison.table(columns, {mode: machine.median([floor[mode] for floor in floors]) for mode in floors[0]})
 
-    def fail_over(self, victim):
-        result = self.load("failover", "--partitions", self.options.failover_partitions, "--victim", self.cluster.pid(f"broker-{victim}"), topic="failover")
-        self.restart(victim, victim)
-        return result["milliseconds"]
+    def fail_over(self, victim, *arguments):
+        return self.load("failover", "--partitions", self.options.failover_partitions, "--victim", self.cluster.pid(f"broker-{victim}"), *arguments,
+                         topic="failover")["milliseconds"]
 
-    def restart(self, broker, leader):
+    def restart(self, broker):
         self.cluster.call("start", f"broker-{broker}")
 
         def whole():
             try:
-                return self.cluster.status(leader)["partitions"]["led"] >= self.options.failover_partitions and all(
+                return self.cluster.status(broker)["partitions"]["led"] >= self.options.failover_partitions and all(
                     self.cluster.status(i)["partitions"]["under_replicated"] == 0 for i in (1, 2, 3))
             except OSError:  # not up yet
                 return False
-        self.cluster.wait(f"broker {leader} leads again, all in sync", whole)
+        self.cluster.wait(f"broker {broker} leads again, all in sync", whole)
 
 
 def cpu_seconds(pids):

@@ -109,15 +109,18 @@ def cell(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
 
-def table(columns: dict[str, dict[str, float]]) -> list[list[str]]:
-    """The first column is the one to compare with, and the last is Synod's."""
+def table(columns: dict[str, dict[str, float]], floors: dict[str, float]) -> list[list[str]]:
+    """The first column is the one to compare with, and the last is Synod's. `floors` are by mode, for uncompressed records."""
     results = list(columns.values())
+
+    def floor(title: str) -> str:
+        return cell(floors[title.split()[0]]) if "none, server CPU" in title else "-"
     if len(results) == 1:
-        return [["what", *columns], *([title, cell(value)] for title, value in results[0].items())]
-    lines = [["what", *columns, "ratio", "goal", "met"]]
+        return [["what", *columns, "floor"], *([title, cell(value), floor(title)] for title, value in results[0].items())]
+    lines = [["what", *columns, "floor", "ratio", "goal", "met"]]
     for title, ours in results[-1].items():
         ratio = ours / results[0][title]
         goal = GOALS[title.split()[0]] if "server CPU" in title else None
         cells = [cell(column[title]) for column in results]
-        lines.append([title, *cells, f"{ratio:.2f}", *([f"{goal:.2f}", "yes" if ratio <= goal else "NO"] if goal else ["-", "-"])])
+        lines.append([title, *cells, floor(title), f"{ratio:.2f}", *([f"{goal:.2f}", "yes" if ratio <= goal else "NO"] if goal else ["-", "-"])])
     return lines

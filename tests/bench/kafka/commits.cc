@@ -5,9 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "tests/bench/kafka/modes.h"
 #include "tests/bench/kafka/wire.h"
 #include "tests/bench/measure.h"
@@ -17,18 +15,9 @@ namespace {
 
 constexpr int16_t kOffsetCommit = 8, kOffsetFetch = 9, kFindCoordinator = 10;
 
-std::pair<std::string, int> HostAndPort(std::string_view address) {
-  const std::vector<std::string> parts = absl::StrSplit(std::string(address), ':');
-  int port = 0;
-  if (parts.size() != 2 || !absl::SimpleAtoi(parts[1], &port))
-    Fail(absl::StrCat("not host:port: ", std::string(address)));
-  return {parts[0], port};
-}
-
 // Asks the first broker who coordinates the group; asks again while nobody does.
 std::pair<std::string, int> Coordinator(const Cluster& cluster, const std::string& group) {
-  const std::vector<std::string> brokers = absl::StrSplit(cluster.brokers, ',');
-  const auto [host, port] = HostAndPort(brokers.front());
+  const auto [host, port] = FirstBroker(cluster.brokers);
   Connection connection(host, port);
   for (int attempt = 0; attempt < 100; ++attempt) {
     connection.Send(RequestBuilder(kFindCoordinator, 0, 0).String(group).Frame());

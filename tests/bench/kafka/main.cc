@@ -74,9 +74,11 @@ int Main(int argc, char** argv) {
       app.add_subcommand("failover", "From the kill of a broker until every partition can be written");
   failover->add_option("--partitions", failed.partitions)->check(CLI::PositiveNumber)->capture_default_str();
   failover->add_option("--victim", failed.victim, "Its process")->required();
+  bool batched = false;
+  failover->add_flag("--batched", batched, "One request for each broker instead of librdkafka");
   failover->callback([&] {
     failed.topic = topic;
-    RunFailover(cluster, failed);
+    batched ? RunBatchedFailover(cluster, failed) : RunFailover(cluster, failed);
   });
   CLI::App* const fill = app.add_subcommand("fill", "Writes one message to every partition");
   fill->add_option("--partitions", failed.partitions)->check(CLI::PositiveNumber)->capture_default_str();

@@ -63,6 +63,8 @@ struct FailoverOptions {
 };
 // From the signal until a message that was produced behind it is acknowledged in every partition.
 void RunFailover(const Cluster& cluster, const FailoverOptions& options);
+// The same with one Produce request for each broker.
+void RunBatchedFailover(const Cluster& cluster, const FailoverOptions& options);
 // Writes one message to every partition, and kills nobody.
 void FillPartitions(const Cluster& cluster, const FailoverOptions& options);
 

@@ -9,31 +9,40 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "tests/bench/measure.h"
 
 namespace synod::bench {
 
-RequestBuilder::RequestBuilder(int16_t api_key, int16_t version, int32_t correlation_id) {
-  Int16(api_key).Int16(version).Int32(correlation_id).String("kafka_load");
-}
-
-RequestBuilder& RequestBuilder::Big(uint64_t value, int bytes) {
+FieldWriter& FieldWriter::Big(uint64_t value, int bytes) {
   for (int i = bytes - 1; i >= 0; --i) body_.push_back(static_cast<char>(value >> (8 * i)));
   return *this;
 }
 
-RequestBuilder& RequestBuilder::String(std::string_view text) {
-  Int16(static_cast<int16_t>(text.size()));
-  body_.append(text);
+FieldWriter& FieldWriter::Raw(std::string_view bytes) {
+  body_.append(bytes);
   return *this;
 }
 
-std::string RequestBuilder::Frame() const {
-  const uint32_t length = htonl(static_cast<uint32_t>(body_.size()));
-  std::string frame(reinterpret_cast<const char*>(&length), sizeof length);
-  return frame + body_;
+FieldWriter RequestBuilder(int16_t api_key, int16_t version, int32_t correlation_id) {
+  return FieldWriter().Int16(api_key).Int16(version).Int32(correlation_id).String("kafka_load");
+}
+
+std::pair<std::string, int> FirstBroker(const std::string& brokers) {
+  const std::string address = brokers.substr(0, brokers.find(','));
+  const std::vector<std::string> parts = absl::StrSplit(address, ':');
+  int port = 0;
+  if (parts.size() != 2 || !absl::SimpleAtoi(parts[1], &port)) Fail(absl::StrCat("not host:port: ", address));
+  return {parts[0], port};
+}
+
+void ReplyReader::Skip(size_t bytes) {
+  if (rest_.size() < bytes) Fail("a reply is too short");
+  rest_.remove_prefix(bytes);
 }
 
 uint64_t ReplyReader::Big(size_t bytes) {
@@ -73,6 +82,11 @@ void Connection::Send(std::string_view frames) {
     if (sent <= 0) Fail(absl::StrCat("send: ", std::strerror(errno)));
     frames.remove_prefix(static_cast<size_t>(sent));
   }
+}
+
+void Connection::WaitUntilClosed() const {
+  char byte = 0;
+  if (::recv(fd_, &byte, 1, 0) > 0) Fail("the broker sent bytes that nobody asked for");
 }
 
 std::string_view Connection::Receive(bool wait) {

@@ -1,27 +1,36 @@
-// As much of Kafka's protocol as the commits mode needs, written apart from the broker's codec: requests of old
+// As much of Kafka's protocol as the raw modes need, written apart from the broker's codec: requests of old
 // versions without tagged fields, on a blocking socket.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace synod::bench {
 
-class RequestBuilder {
+class FieldWriter {
  public:
-  RequestBuilder(int16_t api_key, int16_t version, int32_t correlation_id);
-  RequestBuilder& Int16(int16_t value) { return Big(static_cast<uint64_t>(value), 2); }
-  RequestBuilder& Int32(int32_t value) { return Big(static_cast<uint64_t>(value), 4); }
-  RequestBuilder& Int64(int64_t value) { return Big(static_cast<uint64_t>(value), 8); }
-  RequestBuilder& String(std::string_view text);
+  FieldWriter& Int16(int16_t value) { return Big(static_cast<uint64_t>(value), 2); }
+  FieldWriter& Int32(int32_t value) { return Big(static_cast<uint64_t>(value), 4); }
+  FieldWriter& Int64(int64_t value) { return Big(static_cast<uint64_t>(value), 8); }
+  FieldWriter& String(std::string_view text) { return Int16(static_cast<int16_t>(text.size())).Raw(text); }
+  FieldWriter& Bytes(std::string_view bytes) { return Int32(static_cast<int32_t>(bytes.size())).Raw(bytes); }
+  FieldWriter& Raw(std::string_view bytes);
+  const std::string& bytes() const { return body_; }
   // With its length in front.
-  std::string Frame() const;
+  std::string Frame() const { return FieldWriter().Bytes(body_).bytes(); }
 
  private:
-  RequestBuilder& Big(uint64_t value, int bytes);
+  FieldWriter& Big(uint64_t value, int bytes);
   std::string body_;
 };
+
+// Has written the request header.
+FieldWriter RequestBuilder(int16_t api_key, int16_t version, int32_t correlation_id);
+
+// Of "host:port,host:port".
+std::pair<std::string, int> FirstBroker(const std::string& brokers);
 
 // Fails where the bytes end too early.
 class ReplyReader {
@@ -31,6 +40,7 @@ class ReplyReader {
   int32_t Int32() { return static_cast<int32_t>(Big(4)); }
   int64_t Int64() { return static_cast<int64_t>(Big(8)); }
   std::string_view String();  // a null one is empty
+  void Skip(size_t bytes);
 
  private:
   uint64_t Big(size_t bytes);
@@ -47,6 +57,7 @@ class Connection {
   void Send(std::string_view frames);
   // The next whole reply without its length; blocks if `wait`. Empty: there is none yet. Valid until the next call.
   std::string_view Receive(bool wait);
+  void WaitUntilClosed() const;
   int fd() const { return fd_; }
 
  private:
