@@ -60,6 +60,8 @@ synod_binary(synod-coordinator server)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/console.cmake)
 target_link_libraries(coordinator_server PRIVATE synod_console_assets)
 target_link_libraries(synod-coordinator PRIVATE synod_allocator)
+synod_link_time_optimization(synod-coordinator coordinator_frontdoor_zookeeper coordinator_service coordinator_statemachine coordinator_tree
+  coordinator_sessions coordinator_watches coordinator_node coordinator_interfaces coordinator_consensus)
 synod_binary(synod cli)
 target_link_libraries(synod-coordinator PRIVATE synod_build_version)
 target_link_libraries(synod PRIVATE synod_build_version)

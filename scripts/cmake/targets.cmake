@@ -71,6 +71,19 @@ function(synod_library folder)
   endif()
 endfunction()
 
+# synod_link_time_optimization(PROGRAM LIBRARY...): these libraries are optimized together when the program is linked. Their objects also hold
+# ordinary code, which the tests link.
+option(SYNOD_LTO "Link-time optimization of the coordinator's request path (g++, release only)" ON)
+function(synod_link_time_optimization program)
+  if(NOT SYNOD_LTO OR SYNOD_SANITIZER OR NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    return()
+  endif()
+  foreach(library ${ARGN})
+    target_compile_options(${library} PRIVATE -O3 -flto -ffat-lto-objects --param=inline-unit-growth=150)
+    target_link_options(${library} INTERFACE $<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,${program}>,-flto=auto,-fno-lto>)
+  endforeach()
+endfunction()
+
 # synod_binary(TARGET FOLDER): the program whose main.cc stands in the folder.
 function(synod_binary target folder)
   get_filename_component(part ${CMAKE_CURRENT_SOURCE_DIR} NAME)
