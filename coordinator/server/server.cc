@@ -434,7 +434,11 @@ void Server::Impl::LeaveDoors() {
 
 // A stream deletes itself on the loop after gRPC is done with it.
 void Server::Impl::EndLoop(absl::Duration deadline) {
-  if (doors->open_streams() == 0 || clock.Monotonic() >= deadline) return loop.Stop();
+  if (doors->open_streams() == 0 || clock.Monotonic() >= deadline) {
+    // Not after Run, which does not return while its thread is in a sync that hangs.
+    if (audit != nullptr) audit->Write({.operation = "serverStop"});
+    return loop.Stop();
+  }
   loop.PostAfter(kStreamsInterval, [this, deadline] { EndLoop(deadline); });
 }
 
@@ -454,7 +458,6 @@ void Server::Run() {
   const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
   if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStart"});
   impl_->loop.Run();
-  if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStop"});
 }
 
 void Server::Stop() {

@@ -20,8 +20,8 @@ struct ServerHooks {
   std::function<void()> ready;
 };
 
-// One loop (the thread that calls Run), and beside it the log's sync thread, the snapshot store's, a worker, gRPC's and
-// the admin doors'.
+// One loop (the thread that calls Run, or its standby), and beside it the log's sync thread, the snapshot store's, a
+// worker, gRPC's and the admin doors'.
 class Server {
  public:
   // Opens the data, listens - peers, clients, admin -, and only then forms or finds the ensemble, once Run runs. A

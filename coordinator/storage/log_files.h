@@ -42,7 +42,7 @@ struct LogOptions {
   std::function<void(std::shared_ptr<File>)> close_segment;
 };
 
-// Loop thread only; the work handed to the SyncRunner runs on its thread and touches only what it was given. After an
+// Loop thread only; the work handed to the SyncRunner runs beside it and touches only what it was given. After an
 // error of a write or sync every later call returns that error (D12).
 class LogFiles : public interfaces::LogStorage {
  public:

@@ -1,4 +1,4 @@
-// Where the log's syncs run: away from the loop in a server, after a delay in the simulator.
+// Where the log's syncs run: beside the loop in a server, after a delay in the simulator.
 #pragma once
 
 #include <utility>
@@ -12,7 +12,7 @@ namespace synod::storage {
 class SyncRunner {
  public:
   virtual ~SyncRunner() = default;
-  // Runs `work` elsewhere, later, and then `done` with its result on the loop, never inside this call. Both may be
+  // Runs `work` outside the loop, and then `done` with its result on the loop, never inside this call. Both may be
   // dropped without running when the server ends.
   virtual void Run(absl::AnyInvocable<absl::Status()> work, absl::AnyInvocable<void(absl::Status)> done) = 0;
   // Runs all of `works`, and then `done` with the first error. A runner that has several threads lets them overlap: one
