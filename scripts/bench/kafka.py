@@ -188,7 +188,7 @@ class Bench:
             self.row("  once with librdkafka, which sends a request for each partition", f"{self.fail_over(victim):,.0f} ms")
         if "controller" in rows:
             took = self.fail_over(self.start_with_one_leader(controller=True), "--batched")
-            self.row("  the same broker as controller", f"{took:,.0f} ms", f"{max(goal, 1.5)} s", took <= max(goal, 1.5) * 1000)
+            self.row(f"kill -9 of the controller, which leads {partitions:,} partitions", f"{took:,.0f} ms", f"{max(goal, 1.5)} s", took <= max(goal, 1.5) * 1000)
         self.cluster.stop()
 
     def start_with_one_leader(self, controller):
@@ -196,11 +196,14 @@ class Bench:
         self.cluster.start_fresh("leader.imbalance.check.interval.seconds=1")
         leader = self.cluster.status(1)["controller"] if controller else self.cluster.victim()[0]
         self.load("topic", "--partitions", self.options.failover_partitions, "--leader", leader, "--ids", "1,2,3", topic="failover")
+        if (self.cluster.status(1)["controller"] == leader) != controller:
+            raise BenchError(f"the controller changed while the topic was created; see {self.cluster.directory}/broker-*/log")
         return leader
 
     def comparison_phase(self):
         """Returns the lines of a table. Only the JVM needs a long warm-up."""
         o, synod, columns = self.options, self.cluster, {}
+        floors = [kafka_floors.measure(o.data) for _ in range(3)]
         clusters = [("Synod", synod, min(o.warm_up, 4))]
         if o.only is None:
             class_path = maven_class_path("bench/apache_kafka", f"kafka-server-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
@@ -212,8 +215,6 @@ class Bench:
             columns[name] = kafka_comparison.measure(self.cluster, self.load, o, warm_up)
             self.cluster.stop()
         synod.prepare()
-        machine.settle()
-        floors = [kafka_floors.measure(o.data) for _ in range(3)]
         return kafka_comparison.table(columns, {mode: machine.median([floor[mode] for floor in floors]) for mode in floors[0]})
 
     def fail_over(self, victim, *arguments):

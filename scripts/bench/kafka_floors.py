@@ -7,6 +7,8 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+from machine import BenchError
+
 BATCH_BYTES = 1_000_000
 BATCHES = 500
 
@@ -66,8 +68,11 @@ def measure(directory: str) -> dict[str, float]:
                     threads.submit(milliseconds_per_megabyte, lambda: replicate(first, files[1], []), first),
                     threads.submit(milliseconds_per_megabyte, lambda: replicate(second, files[2], []), second)]
         batch = bytearray(os.urandom(BATCH_BYTES))
-        for _ in range(BATCHES):
-            producer.sendall(batch)
+        with contextlib.suppress(ConnectionError):  # a replica has failed, and its result says why
+            for _ in range(BATCHES):
+                producer.sendall(batch)
+        if errors := [str(error) for replica in replicas if (error := replica.exception())]:
+            raise BenchError(f"cannot write three copies in {directory}: {'; '.join(errors)}")
         produce = sum(replica.result() for replica in replicas)
         server = threads.submit(milliseconds_per_megabyte, lambda: serve(served, files[0]), served)
         for _ in range(BATCHES):

@@ -72,6 +72,8 @@ Connection::Connection(const std::string& host, int port) : fd_(::socket(AF_INET
   }
   const int on = 1;
   ::setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  const timeval timeout{.tv_sec = 90, .tv_usec = 0};
+  ::setsockopt(fd_, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
 }
 
 Connection::~Connection() { ::close(fd_); }
@@ -86,7 +88,8 @@ void Connection::Send(std::string_view frames) {
 
 void Connection::WaitUntilClosed() const {
   char byte = 0;
-  if (::recv(fd_, &byte, 1, 0) > 0) Fail("the broker sent bytes that nobody asked for");
+  const ssize_t got = ::recv(fd_, &byte, 1, 0);
+  if (got > 0 || (got < 0 && errno == EAGAIN)) Fail("the broker's connection is still open; was it the one killed?");
 }
 
 std::string_view Connection::Receive(bool wait) {
@@ -105,7 +108,7 @@ std::string_view Connection::Receive(bool wait) {
     read_ = 0;
     std::array<char, 65536> buffer;
     const ssize_t got = ::recv(fd_, buffer.data(), buffer.size(), wait ? 0 : MSG_DONTWAIT);
-    if (got < 0 && errno == EAGAIN) return {};
+    if (got < 0 && errno == EAGAIN && !wait) return {};
     if (got <= 0) Fail(got == 0 ? "the broker closed the connection" : absl::StrCat("recv: ", std::strerror(errno)));
     in_.append(buffer.data(), static_cast<size_t>(got));
   }
