@@ -22,7 +22,7 @@ class SteppedSyncClock final : public Clock {
   std::atomic<int64_t> microseconds = 0;
 };
 
-class LogSyncsTest : public testing::Test {
+class LogSyncsTest : public ::testing::Test {
  protected:
   // Runs one sync after `before`, and returns whether the loop's thread ran it.
   bool SyncsOnLoopThread(const std::function<absl::Status()>& work, const std::function<void()>& before) {
