@@ -122,5 +122,6 @@ def table(columns: dict[str, dict[str, float]], floors: dict[str, float]) -> lis
         ratio = ours / results[0][title]
         goal = GOALS[title.split()[0]] if "server CPU" in title else None
         cells = [cell(column[title]) for column in results]
-        lines.append([title, *cells, floor(title), f"{ratio:.2f}", *([f"{goal:.2f}", "yes" if ratio <= goal else "NO"] if goal else ["-", "-"])])
+        verdict = [f"{goal:.2f}", "yes" if ratio <= goal else "NO"] if goal else ["-", "-"]
+        lines.append([title, *cells, floor(title), f"{ratio:.2f}", *verdict])
     return lines

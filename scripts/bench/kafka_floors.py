@@ -77,4 +77,5 @@ def measure(directory: str) -> dict[str, float]:
         server = threads.submit(milliseconds_per_megabyte, lambda: serve(served, files[0]), served)
         for _ in range(BATCHES):
             receive(consumer, batch)
-        return {"produce": produce, "consume": server.result()}
+        consume = server.result()
+    return {"produce": produce, "consume": consume}
