@@ -94,7 +94,12 @@ class BackgroundErrors final : public rocksdb::EventListener {
 // The size of the current table files, as of the last ingest or compaction. Any thread.
 class TableBytes final : public rocksdb::EventListener {
  public:
-  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override { Update(db); }
+  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override {
+    compacted_ = true;
+    Update(db);
+  }
+  // Whether a compaction has completed since the last call.
+  bool TakeCompacted() { return compacted_.exchange(false); }
   void Update(rocksdb::DB* db) {
     const std::lock_guard lock(update_mutex_);
     uint64_t bytes = 0;
@@ -105,6 +110,7 @@ class TableBytes final : public rocksdb::EventListener {
  private:
   std::mutex update_mutex_;
   std::atomic<uint64_t> bytes_ = 0;
+  std::atomic<bool> compacted_ = false;
 };
 
 absl::Status FromRocks(const rocksdb::Status& status, std::string_view what) {
@@ -219,6 +225,10 @@ absl::Status Database::Ingest(const std::vector<std::string>& files, ReadBack re
     status = db_->IngestExternalFile(files, options);
   }
   table_bytes_->Update(db_.get());
+  // An ingest pins the inputs of a compaction that ends meanwhile, and RocksDB would keep them until the next one,
+  // which may be far off. Enabling deletions makes it look for obsolete files.
+  if (status.ok() && table_bytes_->TakeCompacted() && db_->DisableFileDeletions().ok())
+    db_->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
   absl::Status error = FromRocks(status, "snapshot ingest");
   const BackgroundErrors::Error background = errors_->first();
   if (error.ok() || absl::IsAborted(error) || background.status.ok()) return error;
