@@ -258,12 +258,24 @@ def test_lag_rises_and_falls(state):
     # A sample may also fall between two of kcat's batches.
     equal([lag for lag in dict.fromkeys(sample["lag"] for sample in history) if not 10 < lag < 40], [10, 40, 0])
     state.api.fails(404, "NotFound", "GET", "/group", name=HTML_GROUP + "\0")
-    state.unwatched_since_ms = time.time() * 1000
+
+
+def test_lag_is_sampled_while_nobody_looks(state):
+    # A request takes a sample itself, so the test cannot poll. It stays away, and for longer if the server is starved.
+    for seconds in (3, 10, SECONDS):
+        left_ms = time.time() * 1000
+        time.sleep(seconds)
+        returned_ms = int(time.time() * 1000)
+        history = until(state, "/group", lambda body: True, name=HTML_GROUP)["history"]
+        if any(left_ms < sample["time_ms"] < returned_ms for sample in history):
+            return
+    raise AssertionError(f"no sample between {left_ms} and {returned_ms}: {history}")
 
 
 def test_many_partitions(state):
     create(state, "wide", 600)
-    produce(state, "wide", [{"value": b"%d" % n, "partition": n, "timestamp_ms": int(state.unwatched_since_ms) + n} for n in range(600)])
+    now_ms = int(time.time() * 1000)
+    produce(state, "wide", [{"value": b"%d" % n, "partition": n, "timestamp_ms": now_ms + n} for n in range(600)])
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         equal(list(pool.map(lambda _: values(state, "wide"), range(4))), [numbers(550, 600)] * 4)
     synod(state, "topic", "delete", "wide")
@@ -300,12 +312,6 @@ def test_a_frozen_broker_gives_partial_answers(state):
     finally:
         frozen.send_signal(signal.SIGCONT)
     until(state, "/brokers", lambda body: body["health"]["level"] == "ok")
-
-
-def test_lag_is_sampled_while_nobody_looks(state):
-    # The list of groups from while a broker was frozen is cached for a moment.
-    times = [sample["time_ms"] for sample in until(state, "/group", lambda body: body["history"], name=HTML_GROUP)["history"]]
-    check(sum(moment > state.unwatched_since_ms for moment in times) >= 2, f"{times} after {state.unwatched_since_ms}")
 
 
 def test_a_killed_broker(state):
