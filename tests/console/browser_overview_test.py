@@ -11,6 +11,8 @@ from kazoo.client import KazooClient, KazooState
 SECONDS = 60
 HEALTH = ("region", "Health")
 HEALTHY = "All 3 servers are healthy; the ensemble tolerates 1 failure."
+# The banner. A card that has not loaded yet reports its own failed request, which can be up to one poll earlier.
+NO_ANSWER = "The other servers may be working."
 HOT = "/<img src=x onerror=alert(1)>" + "long" * 30
 
 
@@ -179,7 +181,7 @@ def a_killed_leader_leaves_links_to_the_other_servers(s):
     s.browser.open(followers[0])  # tells the browser's check that this origin is ours
     s.open_overview(leader)
     leader.stop()
-    s.browser.see("This server does not answer", ("alert", None))
+    s.browser.see(NO_ANSWER, ("alert", None))
     check(HEALTHY not in s.browser.text(), "the page still says that all is well")
     equal(s.browser.texts("link", "Open on server"), [f"Open on server {server.id}" for server in followers])
     s.browser.click("link", f"Open on server {followers[0].id}")
@@ -207,7 +209,7 @@ def the_page_notices_a_server_that_hangs_and_its_return(s):
     s.open_overview(server)
     server.process.send_signal(signal.SIGSTOP)
     try:
-        s.browser.see("This server does not answer", ("alert", None))
+        s.browser.see(NO_ANSWER, ("alert", None))
     finally:
         server.process.send_signal(signal.SIGCONT)
     s.browser.see(HEALTHY, HEALTH)
