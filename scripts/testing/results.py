@@ -5,6 +5,7 @@ import re
 from pathlib import Path
 
 TAIL = 8000  # characters of output that are shown with a failure
+GIST_LINES, GIST_WIDTH = 9, 300
 
 
 @dataclasses.dataclass
@@ -23,6 +24,15 @@ class Tally:
 
     def __str__(self) -> str:
         return f"{self.passed} passed, {len(self.failed)} failed, {len(self.skipped)} skipped"
+
+
+def gist(explanation: str) -> list[str]:
+    """The lines of a failure that the summary repeats, for logs of which only the end is kept."""
+    # A script prints `FAIL NAME` and an indented traceback. The error follows the last frame, whose lines are indented further.
+    lines = []
+    for test, details in re.findall(r"^(FAIL .*)\n((?: {4}.*\n)*)", explanation, re.M):
+        lines += [test, *re.split(r"(?m)^ {6}File .*\n(?: {8}.*\n)*", details)[-1].splitlines()[:2]]
+    return [line[:GIST_WIDTH] for line in (lines or explanation.splitlines()[:3])[:GIST_LINES]]
 
 
 def count_script(suite: str, output: str, problem: str) -> Tally:

@@ -11,7 +11,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
 from testing import execution
-from testing.results import Tally
+from testing.results import Tally, gist
 from testing.suites import Lane, Suite, discover
 
 BUILD_TIMEOUT = 3 * 3600
@@ -113,8 +113,11 @@ class Schedule:
         print(f"{'':7} {(time.monotonic() - self._started) / 60:7.1f}  all of these")
         for name, reason in self._total.skipped:
             print(f"skipped: {name}: {reason}")
-        for name in dict(self._total.failed):
-            print(f"failed: {name}")
+        first_explanations: dict[str, str] = {}
+        for name, explanation in self._total.failed:
+            first_explanations.setdefault(name, explanation)
+        for name, explanation in first_explanations.items():
+            print("\n  ".join([f"failed: {name}", *gist(explanation)]))
         print(self._total, flush=True)
 
 

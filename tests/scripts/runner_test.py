@@ -52,6 +52,15 @@ def is_counted(tree, script, want, words):
     check(words in output, f"{words!r} is not in:\n{output}")
 
 
+def summary_says_why_a_test_failed(tree):
+    (tree / "suite.py").write_text(f"import sys\nsys.path.insert(0, {sys.path[0]!r})\nfrom report import Report, equal\nreport = Report()\n"
+                                   "report.run('first', equal, 1, 2)\nreport.run('second', equal, 3, 4)\nsys.exit(report.end())\n")
+    register(tree, shlex.join([sys.executable, "-B", "suite.py"]))
+    summary = re.sub(r" \(\d+\.\d s\)", "", run(tree)[1].partition("all of these\n")[2])
+    equal([line.strip() for line in summary.splitlines()[1:-1]],
+          ["FAIL first", "AssertionError: got 1, want 2", "FAIL second", "AssertionError: got 3, want 4"])
+
+
 def share_is_lifted_in_a_long_run(tree):
     register(tree, 'echo "$SEEDS passed, 0 failed"', "LABELS script ENVIRONMENT SEEDS=9 ENVIRONMENT_MODIFICATION SEEDS=set:2")
     equal(run(tree)[0], "2 passed, 0 failed, 0 skipped")
@@ -115,7 +124,7 @@ def main():
     tests = [(name, is_counted, *case) for name, case in COUNTS.items()]
     tests += [(test.__name__, test) for test in (share_is_lifted_in_a_long_run, missing_registry_is_a_skip, forbidden_mount_is_a_skip,
                                                  finished_suite_leaves_nothing, suite_that_hangs_leaves_nothing,
-                                                 test_killed_by_hand_leaves_no_server)]
+                                                 summary_says_why_a_test_failed, test_killed_by_hand_leaves_no_server)]
     tests += [(f"runner killed by {number.name}", killed_runner_leaves_nothing, number) for number in (signal.SIGKILL, signal.SIGINT)]
     report = Report()
     for name, test, *arguments in tests:
