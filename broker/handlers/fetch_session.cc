@@ -161,6 +161,7 @@ ErrorCode FetchSession::Locate(Entry* entry) {
 
 void FetchSession::Accept(Entry* entry) {
   entry->diverging = {};
+  entry->doubtful = false;
   entry->error = Locate(entry);
   if (id_ != 0 && (entry->error == ErrorCode::kUnknownLeaderEpoch || entry->error == ErrorCode::kFencedLeaderEpoch)) {
     // One of the two brokers has not heard of the present leader epoch yet. When it has, this is looked at again or
@@ -174,9 +175,10 @@ void FetchSession::Accept(Entry* entry) {
   const log::PartitionLog& log = *entry->partition->log();
   const int64_t offset = entry->wish.fetch_offset;
   const bool beyond = entry->diverging.end_offset >= 0 || offset > log.end_offset();
-  if (beyond && reader_.kind == Reader::Kind::kConsumer && !parts_.replicas->session_held()) {
+  if (beyond && reader_.kind == Reader::Kind::kConsumer && !LeadsForCertain(*entry->partition)) {
     // Another may lead by now, and have what this consumer read there. Told that it is lost, many begin all over again.
     entry->diverging = {};
+    entry->doubtful = true;
     entry->error = ErrorCode::kNotLeaderOrFollower;
     return;
   }
@@ -186,6 +188,29 @@ void FetchSession::Accept(Entry* entry) {
   } else if (reader_.kind == Reader::Kind::kFollower) {
     entry->partition->OnFollowerFetched(reader_.broker, reader_.czxid, offset, entry->wish.log_start_offset);
   }
+}
+
+bool FetchSession::LeadsForCertain(const replication::Partition& partition) const {
+  if (!led_.has_value()) return false;
+  const auto epoch = led_->find(partition.name());
+  return epoch != led_->end() && epoch->second == partition.epoch();
+}
+
+bool FetchSession::AwaitsLeaderCheck() {
+  if (checking_leaders_ || led_.has_value() || !parts_.replicas->session_held()) return checking_leaders_;
+  std::vector<TopicPartition> partitions;
+  for (const Entry* entry : order_) {
+    if (entry->doubtful) partitions.push_back(entry->partition->name());
+  }
+  if (partitions.empty()) return false;
+  checking_leaders_ = true;
+  CheckLeaders(parts_, std::move(partitions), [self = shared_from_this()](const LedEpochs& led) {
+    self->checking_leaders_ = false;
+    self->led_ = led;
+    for (Entry* entry : self->order_) entry->accepted = entry->accepted && !entry->doubtful;
+    self->AnswerNow();
+  });
+  return true;
 }
 
 // Whether the reader's log is the beginning of ours (specification, section 15.1).
@@ -276,6 +301,10 @@ void FetchSession::AnswerNow() {
   const auto self = shared_from_this();
   parts_.replicas->deadlines()->Cancel(deadline_);
   AcceptAll();  // a partition may have gone in this turn of the loop
+  if (AwaitsLeaderCheck()) {
+    for (Entry* entry : order_) Watch(entry);
+    return;
+  }
   protocol::FetchResponse response;
   response.session_id = id_;
   records_->clear();

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -15,6 +16,7 @@
 
 #include "broker/handlers/data_parts.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/leader_check.h"
 #include "broker/protocol/messages.h"
 
 namespace synod::broker::handlers {
@@ -69,6 +71,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
         false;  // where it goes on was found good, and a follower's offset was noted; or an error says why not
     bool satisfied = false;  // it has an answer, and has not said where it goes on
     bool dirty = false;      // in dirty_
+    bool doubtful = false;   // a consumer is beyond our log, but another broker may lead by now
     ErrorCode error = ErrorCode::kNone;
     log::EpochEnd diverging;  // end_offset -1: its log agrees with ours
     int64_t told_high_watermark = -1;
@@ -100,8 +103,11 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   bool IsReady();
   void LookSoon();
 
-  // Unless the disk must be waited for: then soon.
+  // Unless the disk or the ensemble must be waited for: then soon.
   void AnswerNow();
+  // Asks the ensemble about the doubtful entries, once for each request. True until it has answered.
+  bool AwaitsLeaderCheck();
+  bool LeadsForCertain(const replication::Partition& partition) const;
   void Load(log::PartitionLog* log);
   // Whether the entry belongs in the answer. `left`: bytes that there is room for; `found`: one partition had records.
   bool Fill(Entry* entry, Answer* answer, size_t* left, bool* found);
@@ -129,6 +135,8 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   bool waits_for_throttle_ = false;
   bool loading_ = false;    // something that was not in memory
   int loading_rounds_ = 0;  // for the request that waits
+  bool checking_leaders_ = false;
+  std::optional<LedEpochs> led_;  // the result of that check
 };
 
 }  // namespace synod::broker::handlers

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/model/record_batch.h"
 #include "tests/unit/broker/handlers/replica_cluster.h"
 
@@ -58,6 +60,22 @@ class FetchTest : public ::testing::Test {
     EXPECT_TRUE(asked_.back()->answered);
     return asked_.back()->all();
   }
+  // Answered after the broker has asked the ensemble who leads.
+  std::vector<Partition> AskBeyondTheLog(const protocol::FetchRequest& request, int16_t version = 11) {
+    asked_.push_back(Begin(request, version));
+    EXPECT_TRUE(cluster_.RunUntil([&] { return asked_.back()->answered; }, absl::Seconds(2)));
+    return asked_.back()->all();
+  }
+  // Makes broker 2 the leader of t-0, and keeps that from broker 1.
+  void ReplaceLeaderUnseen() {
+    cluster_.SetControllerAway(true);
+    cluster_.at(1).store->HoldImage(true);
+    cluster::PartitionState state = *cluster_.State();
+    state.leader = BrokerId(2);
+    state.leader_epoch = state.leader_epoch + 1;
+    cluster_.ensemble.Commit(
+        {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+  }
   static ErrorCode Error(const Partition& partition) { return static_cast<ErrorCode>(partition.error_code); }
   static size_t Batches(const Partition& partition) {
     size_t count = 0;
@@ -94,7 +112,7 @@ TEST_F(FetchTest, ConsumerSeesOnlyWhatIsBelowTheHighWatermark) {
   request.topics[0].partitions[0].fetch_offset = 1;
   EXPECT_EQ(Error(Ask(request)[0]), ErrorCode::kNone) << "between the high watermark and the end there is nothing yet";
   request.topics[0].partitions[0].fetch_offset = 2;
-  EXPECT_EQ(Error(Ask(request)[0]), ErrorCode::kOffsetOutOfRange);
+  EXPECT_EQ(Error(AskBeyondTheLog(request)[0]), ErrorCode::kOffsetOutOfRange);
 }
 
 TEST_F(FetchTest, LeaderWhoseSessionIsLostDoesNotSendAConsumerBackToTheBeginning) {
@@ -104,7 +122,45 @@ TEST_F(FetchTest, LeaderWhoseSessionIsLostDoesNotSendAConsumerBackToTheBeginning
   EXPECT_EQ(Error(Ask(Request({2}))[0]), ErrorCode::kNotLeaderOrFollower)
       << "another may lead by now, and have offset 1";
   cluster_.at(1).replicas->SetSessionHeld(true);
-  EXPECT_EQ(Error(Ask(Request({2}))[0]), ErrorCode::kOffsetOutOfRange);
+  EXPECT_EQ(Error(AskBeyondTheLog(Request({2}))[0]), ErrorCode::kOffsetOutOfRange);
+}
+
+TEST_F(FetchTest, B18ReplacedLeaderDoesNotCallAnOffsetOutOfRange) {
+  Produce("a");
+  ReplaceLeaderUnseen();
+  const std::vector<Partition> answers = AskBeyondTheLog(Request({2, 2}));
+  EXPECT_EQ(Error(answers.at(0)), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(Error(answers.at(1)), ErrorCode::kOffsetOutOfRange) << "it still leads the other partition";
+}
+
+TEST_F(FetchTest, B18ReplacedLeaderDoesNotReportDivergence) {
+  Produce("a");
+  protocol::FetchRequest request = Request({2});
+  request.topics[0].partitions[0].last_fetched_epoch = 0;
+  EXPECT_TRUE(AskBeyondTheLog(request, 12).at(0).diverging_epoch.has_value());
+  ReplaceLeaderUnseen();
+  const Partition answer = AskBeyondTheLog(request, 12).at(0);
+  EXPECT_EQ(Error(answer), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_FALSE(answer.diverging_epoch.has_value());
+}
+
+TEST_F(FetchTest, B18SilentEnsembleDelaysOnlyFetchesBeyondTheLog) {
+  Produce("a");
+  cluster_.at(1).store->Cut();
+  EXPECT_EQ(Batches(Ask(Request({0})).at(0)), 1u);
+  const std::vector<Partition> answers = AskBeyondTheLog(Request({0, 2}));
+  EXPECT_EQ(Batches(answers.at(0)), 1u);
+  EXPECT_EQ(Error(answers.at(1)), ErrorCode::kNotLeaderOrFollower);
+}
+
+TEST_F(FetchTest, B18TopicIsDeletedWhileTheEnsembleIsAsked) {
+  const auto result = Begin(Request({2}));
+  cluster_.DeleteTopic("t");
+  cluster_.Run(absl::Seconds(2));
+  ASSERT_TRUE(result->answered);
+  const ErrorCode error = Error(result->all().at(0));
+  EXPECT_TRUE(error == ErrorCode::kUnknownTopicOrPartition || error == ErrorCode::kNotLeaderOrFollower)
+      << ErrorCodeName(error);
 }
 
 TEST_F(FetchTest, WaitsUntilThereAreRecords) {
