@@ -74,8 +74,10 @@ Quarantine::Log Quarantine::ReadSummary(const TopicPartition& name, const TopicI
   // Opening a directory that does not name its topic would start it anew.
   const absl::StatusOr<TopicId> found = ReadReplicaTopicId(files_, path);
   absl::Status status = found.status();
-  if (found.ok() && *found != id)
-    status = absl::DataLossError("its topic id differs from that of its quarantine directory");
+  if (found.ok() && *found != id) {
+    status = absl::DataLossError(found->empty() ? "its files name no topic"
+                                                : "its topic id differs from that of its quarantine directory");
+  }
   if (status.ok()) {
     TopicSettings settings;
     settings.compact = true;  // the real settings are unknown, and with these a gap between segments cuts nothing
@@ -92,11 +94,28 @@ Quarantine::Log Quarantine::ReadSummary(const TopicPartition& name, const TopicI
   return {};
 }
 
+void Quarantine::LoadReplica(const TopicPartition& name, const TopicId& id) {
+  const std::string path = absl::StrCat(FolderOf(id), "/", name.ToString());
+  // A power cut before a replica's first sync leaves a directory that names no topic. Reported as unreadable, it would
+  // stop the partition's recovery (K12).
+  const absl::StatusOr<TopicId> found = ReadReplicaTopicId(files_, path);
+  if (found.ok() && found->empty()) {
+    const absl::StatusOr<bool> has_records = HoldsRecords(files_, path);
+    if (log::IsShortage(has_records.status())) unread_.emplace(id, name);
+    if (has_records.ok() && !*has_records) {
+      contents_.erase({id, name});
+      log::RemoveTree(files_, path).IgnoreError();          // the next start tries again
+      files_->RemoveDirectory(FolderOf(id)).IgnoreError();  // it stays while it holds anything
+      return;
+    }
+  }
+  contents_[{id, name}] = ReadSummary(name, id);
+}
+
 void Quarantine::RetryUnread() {
   for (const Contents::key_type& key : std::exchange(unread_, {})) {
-    const auto entry = contents_.find(key);
-    if (entry == contents_.end()) continue;
-    entry->second = ReadSummary(key.second, key.first);
+    if (!contents_.contains(key)) continue;
+    LoadReplica(key.second, key.first);
     report_due_ = true;
   }
 }
@@ -113,7 +132,7 @@ absl::Status Quarantine::Load() {
     SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> entries, files_->List(FolderOf(id)));
     for (const std::string& entry : entries) {
       const std::optional<TopicPartition> name = ParseReplicaName(entry);
-      if (name.has_value()) contents_[{id, *name}] = ReadSummary(*name, id);
+      if (name.has_value()) LoadReplica(*name, id);
     }
   }
   if (!contents_.empty()) SLOG_WARN("{} replicas are in {}: see `synod topic quarantine`", contents_.size(), root);

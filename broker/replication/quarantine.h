@@ -67,6 +67,8 @@ class Quarantine {
  private:
   std::string FolderOf(const TopicId& id) const;
   Log ReadSummary(const TopicPartition& name, const TopicId& id);
+  // Reads a replica's entry of contents_ from its directory.
+  void LoadReplica(const TopicPartition& name, const TopicId& id);
   TopicId MakeUpId(const std::string& topic) const;
   cluster::QuarantineReports WantedReports() const;
   void WriteReports();

@@ -124,6 +124,36 @@ TEST_F(ReplicaLifetimeTest, B9TopicWithoutTombstoneIsQuarantinedReportedAndRetur
   for (const int32_t id : {1, 2, 3}) EXPECT_FALSE(InQuarantine(id) || Reported(id)) << id;
 }
 
+TEST_F(ReplicaLifetimeTest, B9EmptyReplicaThatWasQuarantinedBeforeItsFirstSyncIsForgotten) {
+  MakeEmptyTopic();
+  RemoveZnodes();
+  ASSERT_TRUE(Reported(1));
+  Stop(1);
+  const std::string folder = "/data/quarantine/" + id_.ToString();
+  // What a power cut can leave of it.
+  Remove(1, folder + "/t-0");
+  ASSERT_TRUE(cluster_.disk(1).CreateDirectories(folder + "/t-0").ok());
+  ASSERT_TRUE(log::WriteFile(&cluster_.disk(1), folder + "/t-0/partition.metadata", "").ok());
+  cluster_.Start(1);
+  Settle();
+  EXPECT_TRUE(cluster_.at(1).replicas->quarantined().empty());
+  EXPECT_FALSE(Reported(1));
+  EXPECT_FALSE(cluster_.disk(1).IsDirectory(folder));
+}
+
+TEST_F(ReplicaLifetimeTest, B9QuarantinedRecordsThatNameNoTopicAreKeptAndReportedAsUnreadable) {
+  MakeTopic();
+  RemoveZnodes();
+  Stop(1);
+  for (const std::string& file : cluster_.disk(1).Files("/data/quarantine/")) {
+    if (!file.ends_with(".log")) Remove(1, file);
+  }
+  cluster_.Start(1);
+  Settle();
+  EXPECT_TRUE(InQuarantine(1));
+  EXPECT_EQ(cluster_.at(1).replicas->quarantined().at({id_, {"t", 0}}).end_offset, -1);
+}
+
 TEST_F(ReplicaLifetimeTest, B9LaterTombstoneErasesFromQuarantine) {
   MakeTopic();
   RemoveZnodes();
