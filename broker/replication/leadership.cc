@@ -255,6 +255,8 @@ Leadership::Removal Leadership::ExplainRemoval(BrokerId id, int64_t leader_end, 
   if (follower.synced_offset < 0) return {"is lagging", "; it has not fetched in this leader epoch"};
   const std::string offsets = absl::StrCat("; it is at offset ", follower.synced_offset, " of ", leader_end);
   if (follower.synced_offset < high_watermark_) return {"lost acknowledged records", offsets};
+  if (follower.caught_up_at == -absl::InfiniteDuration())
+    return {"is lagging", offsets + " and has not reached the end of the log in this leader epoch"};
   return {"is lagging",
           absl::StrCat(offsets, " and last caught up ", absl::ToInt64Milliseconds(now - follower.caught_up_at),
                        " ms ago (replica.lag.time.max.ms is ", absl::ToInt64Milliseconds(lag_time_max_), ")")};

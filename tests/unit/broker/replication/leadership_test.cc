@@ -54,6 +54,17 @@ TEST_F(LeadershipTest, B6HighWatermarkWaitsForTheSyncedEndOfEveryMember) {
   EXPECT_EQ(leadership.high_watermark(), 105);
 }
 
+TEST_F(LeadershipTest, RemovalOfAFollowerThatNeverReachedTheEndNamesNoTime) {
+  Leadership leadership = Lead({kLeader, kN});
+  Fetch(&leadership, kN, 100, 110);
+  Fetch(&leadership, kK, 100, 110);
+  ASSERT_EQ(Isr(leadership.BeginChange(110, At(1))), (Ids{kLeader, kN, kK}));
+  leadership.OnChangeDone(7, 8);
+  ASSERT_EQ(Isr(leadership.BeginChange(110, At(2))), (Ids{kLeader, kN}));
+  EXPECT_EQ(leadership.RemovalOf(kK).detail,
+            "; it is at offset 100 of 110 and has not reached the end of the log in this leader epoch");
+}
+
 TEST_F(LeadershipTest, B3FirstRecordOfAPartitionBegunAloneWaitsUntilTheStateSaysSo) {
   assignment_.min_insync_replicas = 1;
   Leadership leadership = Lead({kLeader}, 0, 0);
