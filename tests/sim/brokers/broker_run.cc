@@ -197,8 +197,17 @@ class Cluster {
     counts_["fetches denied"] += tenant_->denied();
   }
 
+  // The two cases in which a recovery needs the operator although no disk was lost (docs/broker_recovery.md).
+  void HelpRecoveries() {
+    // The topic was deleted after the backup, and only some of its replicas were erased.
+    restores_->GiveUpOnLostLogs("gone", [](int32_t) { return true; });
+    // The last leader's log is empty, and another replica has records that were never committed.
+    for (const char* const topic : {"alpha", "beta"})
+      restores_->GiveUpOnLostLogs(topic, [&](int32_t index) { return truth_.acknowledged_end({topic, index}) == 0; });
+  }
+
   std::string WhyNotQuiet() {
-    if (restores_ != nullptr) restores_->GiveUpOnLostLogs("gone");
+    if (restores_ != nullptr) HelpRecoveries();
     const bool passing = below_->Get("/brokers/topics/gone").has_value();
     for (const auto& producer : producers_) {
       if (!passing && producer->topic_may_go()) producer->GiveUp();

@@ -1,5 +1,6 @@
 #include "tests/sim/brokers/restores.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/cluster/recovery_codec.h"
@@ -35,13 +36,14 @@ void Restores::Restore() {
   ensemble_->Restore(std::move(tree));
 }
 
-void Restores::GiveUpOnLostLogs(const std::string& topic) {
+void Restores::GiveUpOnLostLogs(const std::string& topic, const std::function<bool(int32_t)>& expected) {
   const std::string path = broker::cluster::RecoveryStatusPath(topic);
   const auto node = ensemble_->Get(path);
   if (!node.has_value()) return;
   broker::cluster::RecoveryStatus status = *broker::cluster::DecodeRecoveryStatus(node->data);
   for (const auto& [cause, partitions] : status.waiting) {
     if (cause.second.find("lost") == std::string::npos || Contains(status.without, cause.first)) continue;
+    if (!std::all_of(partitions.begin(), partitions.end(), expected)) continue;
     ++(*counts_)["recoveries without a broker"];
     status.without.push_back(cause.first);
     ensemble_->Commit({broker::cluster::Write::Put(path, broker::cluster::EncodeRecoveryStatus(status))});

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "tests/sim/brokers/cluster_judge.h"
@@ -18,9 +19,9 @@ class Restores {
   void BackUp();
   // The last backup, each time as if a day had passed.
   void Restore();
-  // As `synod topic recover --without` for every running broker that the topic waits for. A topic that was deleted
-  // after the backup needs it if only some of its replicas were erased.
-  void GiveUpOnLostLogs(const std::string& topic);
+  // As `synod topic recover --without` for every broker whose log the topic's recovery takes for lost, provided that
+  // `expected` is true of all the partitions that wait for it.
+  void GiveUpOnLostLogs(const std::string& topic, const std::function<bool(int32_t)>& expected);
 
  private:
   MemoryEnsemble* const ensemble_;
