@@ -5,7 +5,7 @@ namespace synod::broker::handlers {
 bool ProducerStarts::Admit(const replication::Partition& partition, const BatchHeader& batch) {
   if (batch.producer_id < 0) return true;
   const Key key{partition.topic_id(), partition.name().partition, batch.producer_id};
-  const bool certain = batch.base_sequence == 0 || partition.log()->end_offset() > 0;
+  const bool certain = batch.base_sequence == 0 || partition.log()->KnowsProducer(batch.producer_id);
   const auto found = starts_.find(key);
   if (found != starts_.end() && found->second.leader_epoch == partition.epoch() &&
       found->second.producer_epoch == batch.producer_epoch) {

@@ -1,9 +1,10 @@
-// Decides at which sequence an idempotent producer may begin in a partition that has never held a record (B16).
+// Decides at which sequence an idempotent producer may begin in a partition that does not know it (B16).
 //
 // A first batch with a sequence above 0 has two explanations. An earlier batch of a pipelining producer failed and will
-// be sent again: accepting this one would lose it (KAFKA-15591). Or the topic was deleted and created again under the
-// producer: refusing it for good would be fatal to librdkafka. Producers retry from their oldest unacknowledged batch,
-// so the batch is refused once with a retriable error, and accepted if it returns and no lower sequence came first.
+// be sent again: accepting this one would lose it (KAFKA-15591). Or the producer has expired, or the topic was deleted
+// and created again under it: refusing it for good would be fatal to librdkafka. Producers retry from their oldest
+// unacknowledged batch, so the batch is refused once with a retriable error, and accepted if it returns and no lower
+// sequence came first.
 #pragma once
 
 #include <cstddef>

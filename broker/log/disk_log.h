@@ -31,6 +31,7 @@ class DiskLog final : public PartitionLog {
   absl::Status RestoreProducers() { return truncator_.RestoreProducers(); }
 
   absl::StatusOr<Appended> AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) override;
+  bool KnowsProducer(int64_t producer_id) const override { return state().producers.producers().contains(producer_id); }
   absl::Status AppendAsFollower(std::string_view batches, int64_t now_ms) override;
   absl::Status TruncateTo(int64_t offset) override { return truncator_.TruncateTo(offset); }
   absl::Status StartAnewAt(int64_t offset) override { return truncator_.ResetTo(offset); }

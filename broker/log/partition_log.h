@@ -72,6 +72,8 @@ class PartitionLog {
   // One batch that has passed BatchValidator, at the end, stamped with offset and `epoch`. Checks its size, its header
   // and the producer's sequence, not its records; a refusal changes nothing.
   virtual absl::StatusOr<Appended> AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) = 0;
+  // Whether AppendAsLeader checks this producer's sequence: it has written here, and has not expired.
+  virtual bool KnowsProducer(int64_t producer_id) const = 0;
   // Whole batches as another replica's log has them, the first at end_offset(). All are checked (sizes, CRC, offsets in
   // order) before any is written. InvalidArgument: bad bytes, nothing was written; not fatal: fetch again.
   // After a shortage some of the first batches may have been appended.

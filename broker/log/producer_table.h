@@ -41,7 +41,7 @@ class ProducerTable {
   };
 
   // Whether a client's batch may be appended. An unknown producer may begin at any sequence: its state may have
-  // expired, or the topic was created again (handlers/produce_start.h guards an empty partition).
+  // expired, or the topic was created again (handlers/produce_start.h guards its first batch).
   Verdict Check(const BatchHeader& batch) const;
   // `batch` has its offsets and is in the log now.
   void Append(const BatchHeader& batch, int64_t now_ms);

@@ -154,6 +154,25 @@ TEST_F(ProduceTest, B16LaterBatchIsNeverTakenForTheFirst) {
   for (int32_t sequence = 0; sequence < 3; ++sequence) EXPECT_EQ(Ask(Batch(Sequence(sequence))).base_offset, sequence);
 }
 
+TEST_F(ProduceTest, B16LaterBatchIsNotTakenForTheFirstBehindTheRecordsOfOthers) {
+  EXPECT_EQ(Ask(Batch()).base_offset, 0);
+  EXPECT_EQ(Error(Ask(Batch(Sequence(1)))), ErrorCode::kNotEnoughReplicas);
+  EXPECT_EQ(Ask(Batch(Sequence(0))).base_offset, 1);
+  EXPECT_EQ(Ask(Batch(Sequence(1))).base_offset, 2);
+}
+
+TEST_F(ProduceTest, B16ExpiredProducerContinuesAfterOneRetry) {
+  EXPECT_EQ(Ask(Batch(Sequence(0))).base_offset, 0);
+  TopicSettings settings = cluster_.Replica(1)->log()->settings();
+  settings.producer_id_expiration_ms = 1000;
+  cluster_.Replica(1)->log()->SetSettings(settings);
+  cluster_.Run(absl::Seconds(2));
+  cluster_.Replica(1)->Retain();
+  EXPECT_EQ(Error(Ask(Batch(Sequence(1)))), ErrorCode::kNotEnoughReplicas);
+  EXPECT_EQ(Ask(Batch(Sequence(1))).base_offset, 1);
+  EXPECT_EQ(Ask(Batch(Sequence(2))).base_offset, 2);
+}
+
 TEST_F(ProduceTest, B16ProducerContinuesInATopicThatWasCreatedAgain) {
   EXPECT_EQ(Ask(Batch(Sequence(0), 5)).base_offset, 0);
   Recreate(1);
