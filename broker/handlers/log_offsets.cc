@@ -1,12 +1,15 @@
 #include "broker/handlers/log_offsets.h"
 
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/handlers/entry_result.h"
 #include "broker/handlers/gathering.h"
+#include "broker/handlers/leader_check.h"
 #include "broker/handlers/leaders.h"
 #include "broker/handlers/load_missing.h"
 #include "coordinator/base/log.h"
@@ -109,6 +112,12 @@ std::optional<ErrorCode> LogOffsets::AnswerByTime(const Question& question, cons
 void LogOffsets::FindEpochEnds(const RequestInfo&, const protocol::OffsetForLeaderEpochRequest& request,
                                Respond<protocol::OffsetForLeaderEpochResponse> respond) {
   protocol::OffsetForLeaderEpochResponse response;
+  // Entries that name a later epoch than this leader's, which they are told is undefined unless it was replaced (B18).
+  struct Doubt {
+    LeaderEpoch own_epoch = kNoEpoch;
+    std::vector<std::pair<size_t, size_t>> entries;
+  };
+  std::map<TopicPartition, Doubt> doubts;
   for (const auto& topic : request.topics) {
     auto& out = response.topics.emplace_back();
     out.topic = topic.topic;
@@ -121,9 +130,26 @@ void LogOffsets::FindEpochEnds(const RequestInfo&, const protocol::OffsetForLead
       const log::EpochEnd end = led.partition->log()->EndOfEpoch(LeaderEpoch(asked.leader_epoch));
       found.leader_epoch = end.epoch.value();
       found.end_offset = end.end_offset;
+      if (asked.leader_epoch <= led.partition->epoch().value()) continue;
+      Doubt& doubt = doubts[led.partition->name()];
+      doubt.own_epoch = led.partition->epoch();
+      doubt.entries.emplace_back(response.topics.size() - 1, out.partitions.size() - 1);
     }
   }
-  respond(response);
+  if (doubts.empty()) return respond(response);
+  std::vector<TopicPartition> partitions;
+  partitions.reserve(doubts.size());
+  for (const auto& [name, doubt] : doubts) partitions.push_back(name);
+  auto finish = [response = std::move(response), doubts = std::move(doubts),
+                 respond = std::move(respond)](const LedEpochs& led) mutable {
+    for (const auto& [name, doubt] : doubts) {
+      if (const auto epoch = led.find(name); epoch != led.end() && epoch->second == doubt.own_epoch) continue;
+      for (const auto& [t, p] : doubt.entries)
+        response.topics[t].partitions[p].error_code = static_cast<int16_t>(ErrorCode::kNotLeaderOrFollower);
+    }
+    respond(response);
+  };
+  CheckLeaders(parts_, std::move(partitions), std::move(finish));
 }
 
 void LogOffsets::DeleteRecords(const RequestInfo&, const protocol::DeleteRecordsRequest& request,

@@ -119,9 +119,28 @@ TEST_F(LogOffsetsTest, EndsOfEpochsAreThoseOfTheTable) {
   request.topics[0].partitions.emplace_back().leader_epoch = first + 100;
   protocol::OffsetForLeaderEpochResponse answer;
   cluster_.at(1).offsets->FindEpochEnds({.version = 4}, request, [&](const auto& response) { answer = response; });
+  ASSERT_TRUE(cluster_.RunUntil([&] { return !answer.topics.empty(); }));
+  EXPECT_EQ(answer.topics.at(0).partitions.at(1).error_code, 0);
   EXPECT_EQ(answer.topics.at(0).partitions.at(0).end_offset, 3);
   EXPECT_EQ(answer.topics.at(0).partitions.at(0).leader_epoch, first);
   EXPECT_EQ(answer.topics.at(0).partitions.at(1).end_offset, -1);
+}
+
+TEST_F(LogOffsetsTest, B18ReplacedLeaderDoesNotCallALaterEpochUndefined) {
+  cluster_.SetControllerAway(true);
+  cluster_.at(1).store->HoldImage(true);
+  cluster::PartitionState state = *cluster_.State();
+  state.leader = BrokerId(2);
+  state.leader_epoch = state.leader_epoch + 1;
+  cluster_.ensemble.Commit(
+      {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+  protocol::OffsetForLeaderEpochRequest request;
+  request.topics.emplace_back().topic = "t";
+  request.topics[0].partitions.emplace_back().leader_epoch = state.leader_epoch.value();
+  protocol::OffsetForLeaderEpochResponse answer;
+  cluster_.at(1).offsets->FindEpochEnds({.version = 4}, request, [&](const auto& response) { answer = response; });
+  ASSERT_TRUE(cluster_.RunUntil([&] { return !answer.topics.empty(); }));
+  EXPECT_EQ(answer.topics[0].partitions.at(0).error_code, static_cast<int16_t>(ErrorCode::kNotLeaderOrFollower));
 }
 
 TEST_F(LogOffsetsTest, WhatIsNotInMemoryIsLoadedBeforeTheAnswer) {
