@@ -128,7 +128,8 @@ void FetchSession::LookSoon() {
     self->looking_soon_ = false;
     if (!self->respond_) return;
     self->AcceptAll();
-    if (self->IsReady()) self->AnswerNow();
+    if (self->IsReady()) return self->AnswerNow();
+    for (Entry* entry : self->order_) self->Watch(entry);  // a partition may have been replaced by another of its name
   });
 }
 

@@ -163,6 +163,24 @@ TEST_F(FetchTest, B18TopicIsDeletedWhileTheEnsembleIsAsked) {
       << ErrorCodeName(error);
 }
 
+TEST_F(FetchTest, WaitingConsumerFollowsATopicThatIsCreatedAgain) {
+  protocol::FetchRequest request = Request({0});
+  request.max_wait_ms = 10'000;
+  const auto result = Begin(request);
+  cluster_.at(1).store->HoldImage(true);
+  cluster_.DeleteTopic("t");
+  cluster_.Run(absl::Milliseconds(50));
+  cluster_.CreateTopic("t", {1});
+  cluster_.Run(absl::Milliseconds(50));
+  cluster_.at(1).store->HoldImage(false);
+  cluster_.Run(absl::Milliseconds(50));
+  ASSERT_FALSE(result->answered) << "the image must show both changes at once";
+  cluster_.DeleteTopic("t");
+  cluster_.Run(absl::Milliseconds(50));
+  ASSERT_TRUE(result->answered);
+  EXPECT_EQ(Error(result->all().at(0)), ErrorCode::kUnknownTopicOrPartition);
+}
+
 TEST_F(FetchTest, WaitsUntilThereAreRecords) {
   protocol::FetchRequest request = Request({0, 0});
   request.max_wait_ms = 500;
