@@ -29,10 +29,10 @@ class Tally:
 def gist(explanation: str) -> list[str]:
     """The lines of a failure that the summary repeats, for logs of which only the end is kept."""
     # A script prints `FAIL NAME` and an indented traceback. The error follows the last frame, whose lines are indented further.
-    lines = []
+    lines = re.findall(r"\A(?:its last line|all its tests passed,|the process) .*", explanation)
     for test, details in re.findall(r"^(FAIL .*)\n((?: {4}.*\n)*)", explanation, re.M):
         lines += [test, *re.split(r"(?m)^ {6}File .*\n(?: {8}.*\n)*", details)[-1].splitlines()[:2]]
-    return [line[:GIST_WIDTH] for line in (lines or explanation.splitlines()[:3])[:GIST_LINES]]
+    return [line[:GIST_WIDTH] for line in (lines or explanation.splitlines())[:GIST_LINES]]
 
 
 def count_script(suite: str, output: str, problem: str) -> Tally:
