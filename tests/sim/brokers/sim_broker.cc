@@ -132,6 +132,7 @@ void SimBroker::Build() {
 // It answers clients and registers once it knows the cluster.
 void SimBroker::OnImage(const ImageDelta& delta) {
   const bool first = process_->registrar == nullptr;
+  RememberQuarantined();  // a log that returns is opened again, and counts as synced only up to its checkpoint
   process_->node->OnImage(delta);
   if (first) return Register();
   process_->registrar->OnImage(process_->image);
@@ -234,10 +235,14 @@ void SimBroker::RememberHeld() {
   process_->node->replicas()->ForEach([&](Partition* partition) {
     held[{partition->topic_id(), partition->name().partition}] = HeldBy(*partition);
   });
-  for (const auto& [key, log] : process_->node->replicas()->quarantined()) {
-    if (log.end_offset >= 0) held[{key.first, key.second.partition}] = log.end_offset;
-  }
   held_ = std::move(held);
+  RememberQuarantined();
+}
+
+void SimBroker::RememberQuarantined() {
+  for (const auto& [key, log] : process_->node->replicas()->quarantined()) {
+    if (log.end_offset >= 0) held_[{key.first, key.second.partition}] = log.end_offset;
+  }
 }
 
 // A broker that started again does not know what its last life had synced, and says so only once it has synced anew.

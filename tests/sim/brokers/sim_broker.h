@@ -111,6 +111,7 @@ class SimBroker {
   void SessionHolds();
   void Accept(const std::shared_ptr<Wire>& wire);
   void Fail(const absl::Status& why);
+  void RememberQuarantined();
   int64_t HeldBy(const broker::replication::Partition& partition) const;
 
   World* const world_;
