@@ -125,6 +125,7 @@ TEST_F(FetchTest, LeaderWhoseSessionIsLostDoesNotSendAConsumerBackToTheBeginning
   EXPECT_EQ(Error(AskBeyondTheLog(Request({2}))[0]), ErrorCode::kOffsetOutOfRange);
 }
 
+// B18: the consumer may have its offset from the new leader.
 TEST_F(FetchTest, B18ReplacedLeaderDoesNotCallAnOffsetOutOfRange) {
   Produce("a");
   ReplaceLeaderUnseen();
