@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/cluster/znode_codec.h"
-#include "broker/cluster/znode_layout.h"
 #include "broker/model/record_batch.h"
 #include "tests/unit/broker/handlers/replica_cluster.h"
 
@@ -66,16 +64,6 @@ class FetchTest : public ::testing::Test {
     EXPECT_TRUE(cluster_.RunUntil([&] { return asked_.back()->answered; }, absl::Seconds(2)));
     return asked_.back()->all();
   }
-  // Makes broker 2 the leader of t-0, and keeps that from broker 1.
-  void ReplaceLeaderUnseen() {
-    cluster_.SetControllerAway(true);
-    cluster_.at(1).store->HoldImage(true);
-    cluster::PartitionState state = *cluster_.State();
-    state.leader = BrokerId(2);
-    state.leader_epoch = state.leader_epoch + 1;
-    cluster_.ensemble.Commit(
-        {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
-  }
   static ErrorCode Error(const Partition& partition) { return static_cast<ErrorCode>(partition.error_code); }
   static size_t Batches(const Partition& partition) {
     size_t count = 0;
@@ -128,7 +116,7 @@ TEST_F(FetchTest, LeaderWhoseSessionIsLostDoesNotSendAConsumerBackToTheBeginning
 // B18: the consumer may have its offset from the new leader.
 TEST_F(FetchTest, B18ReplacedLeaderDoesNotCallAnOffsetOutOfRange) {
   Produce("a");
-  ReplaceLeaderUnseen();
+  cluster_.ReplaceLeaderUnseen(2);
   const std::vector<Partition> answers = AskBeyondTheLog(Request({2, 2}));
   EXPECT_EQ(Error(answers.at(0)), ErrorCode::kNotLeaderOrFollower);
   EXPECT_EQ(Error(answers.at(1)), ErrorCode::kOffsetOutOfRange) << "it still leads the other partition";
@@ -139,7 +127,7 @@ TEST_F(FetchTest, B18ReplacedLeaderDoesNotReportDivergence) {
   protocol::FetchRequest request = Request({2});
   request.topics[0].partitions[0].last_fetched_epoch = 0;
   EXPECT_TRUE(AskBeyondTheLog(request, 12).at(0).diverging_epoch.has_value());
-  ReplaceLeaderUnseen();
+  cluster_.ReplaceLeaderUnseen(2);
   const Partition answer = AskBeyondTheLog(request, 12).at(0);
   EXPECT_EQ(Error(answer), ErrorCode::kNotLeaderOrFollower);
   EXPECT_FALSE(answer.diverging_epoch.has_value());

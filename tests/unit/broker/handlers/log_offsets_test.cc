@@ -127,16 +127,10 @@ TEST_F(LogOffsetsTest, EndsOfEpochsAreThoseOfTheTable) {
 }
 
 TEST_F(LogOffsetsTest, B18ReplacedLeaderDoesNotCallALaterEpochUndefined) {
-  cluster_.SetControllerAway(true);
-  cluster_.at(1).store->HoldImage(true);
-  cluster::PartitionState state = *cluster_.State();
-  state.leader = BrokerId(2);
-  state.leader_epoch = state.leader_epoch + 1;
-  cluster_.ensemble.Commit(
-      {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+  cluster_.ReplaceLeaderUnseen(2);
   protocol::OffsetForLeaderEpochRequest request;
   request.topics.emplace_back().topic = "t";
-  request.topics[0].partitions.emplace_back().leader_epoch = state.leader_epoch.value();
+  request.topics[0].partitions.emplace_back().leader_epoch = cluster_.State()->leader_epoch.value();
   protocol::OffsetForLeaderEpochResponse answer;
   cluster_.at(1).offsets->FindEpochEnds({.version = 4}, request, [&](const auto& response) { answer = response; });
   ASSERT_TRUE(cluster_.RunUntil([&] { return !answer.topics.empty(); }));

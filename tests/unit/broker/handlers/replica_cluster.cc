@@ -153,6 +153,15 @@ void ReplicaCluster::Crash(int32_t number, sim::CrashKind kind) {
 
 // ---- the controller, by the rules of the brief ----
 
+void ReplicaCluster::ReplaceLeaderUnseen(int32_t successor) {
+  SetControllerAway(true);
+  cluster::PartitionState state = *State();
+  at(state.leader.value()).store->HoldImage(true);
+  state.leader = BrokerId(successor);
+  state.leader_epoch = state.leader_epoch + 1;
+  ensemble.Commit({cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+}
+
 void ReplicaCluster::SetControllerAway(bool away) {
   controller_away_ = away;
   Control();

@@ -115,6 +115,8 @@ class ReplicaCluster {
   std::optional<cluster::PartitionState> State(const std::string& topic = "t", int32_t partition = 0) const;
   // While the controller is away nobody is elected, and nobody is taken out.
   void SetControllerAway(bool away);
+  // Makes `successor` the leader of t-0 in the ensemble, while the former leader's image stays as it is.
+  void ReplaceLeaderUnseen(int32_t successor);
   // States after the first are those of controller/election.h.
   void UseRealElections(bool unclean = false);
 
