@@ -1,7 +1,6 @@
-# One static library per folder (synod_library in the top CMakeLists.txt). DEPS is the floor plan (docs/architecture.md), which tests/lint checks
-# against the #include lines. Only `coordination` and `server` know that there is a coordinator; the others use its `base`, `process` (the loop)
-# and `storage/files`, which are nobody's in particular.
-synod_library(model DEPS coordinator/base)
+# The broker's libraries, from the bottom up: the second half of the dependency table in coordinator/CMakeLists.txt. Only `coordination`
+# and `server` know that there is an ensemble; the others use only the coordinator's runtime libraries.
+synod_library(model model)
 
 # The codec of Kafka's messages is made from the table messages.txt.
 set(messages ${CMAKE_CURRENT_BINARY_DIR}/protocol/messages)
@@ -9,25 +8,27 @@ add_custom_command(
   OUTPUT ${messages}.h ${messages}.cc
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/protocol/generate.py ${CMAKE_CURRENT_SOURCE_DIR}/protocol/messages.txt ${CMAKE_CURRENT_BINARY_DIR}/protocol
   DEPENDS protocol/generate.py protocol/messages.txt)
-synod_library(protocol DEPS model coordinator/base)
+synod_library(protocol protocol DEPS model)
 target_sources(broker_protocol PRIVATE ${messages}.cc ${messages}.h)
 target_include_directories(broker_protocol SYSTEM PUBLIC ${PROJECT_BINARY_DIR})
 
-synod_library(log DEPS model coordinator/storage/files coordinator/base LIBS snappy lz4 zstd z sodium)
-synod_library(access DEPS model coordinator/base)
-synod_library(cluster DEPS access model coordinator/base LIBS nlohmann_json::nlohmann_json)
-synod_library(replication DEPS protocol log cluster model coordinator/storage/files coordinator/base)
-synod_library(group DEPS cluster model coordinator/base)
-synod_library(controller DEPS cluster model coordinator/base)
-synod_library(coordination DEPS cluster model coordinator/client coordinator/base)
-synod_library(peers DEPS protocol replication model coordinator/auth coordinator/tls coordinator/net coordinator/process coordinator/base)
-synod_library(handlers DEPS protocol group controller replication log cluster access model coordinator/audit coordinator/storage/files coordinator/base)
-synod_library(users DEPS handlers protocol cluster access model coordinator/auth coordinator/base)
-synod_library(frontdoor DEPS handlers protocol access model coordinator/audit coordinator/tls coordinator/auth coordinator/net coordinator/process coordinator/base)
-synod_library(node DEPS users handlers group controller replication log cluster model coordinator/storage/files coordinator/base)
-synod_library(server DEPS node frontdoor peers coordination protocol log cluster model coordinator/auth coordinator/tls coordinator/storage/files coordinator/http coordinator/runtime coordinator/process coordinator/base LIBS nlohmann_json::nlohmann_json re2)
-if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/server/main.cc)
-  synod_binary(synod-broker server)
-  target_link_libraries(synod-broker PRIVATE synod_allocator)
-  target_link_libraries(synod-broker PRIVATE synod_build_version)
-endif()
+synod_library(log log DEPS model coordinator_storage_files LIBS snappy lz4 zstd z sodium)
+synod_library(access access DEPS model)
+synod_library(cluster cluster DEPS access model LIBS nlohmann_json::nlohmann_json)
+synod_library(replication replication DEPS protocol log cluster model coordinator_storage_files)
+synod_library(group group DEPS cluster model)
+synod_library(controller controller DEPS cluster model)
+synod_library(coordination coordination DEPS cluster model coordinator_client)
+synod_library(peers peers DEPS protocol replication model coordinator_auth coordinator_tls coordinator_net coordinator_process)
+synod_library(handlers handlers DEPS protocol group controller replication log cluster access model coordinator_audit coordinator_storage_files)
+synod_library(users users DEPS handlers protocol cluster access model coordinator_auth)
+synod_library(frontdoor frontdoor
+  DEPS handlers protocol access model coordinator_audit coordinator_tls coordinator_auth coordinator_net coordinator_process)
+synod_library(node node DEPS users handlers group controller replication log cluster access model coordinator_audit coordinator_storage_files)
+synod_library(server server
+  DEPS node frontdoor users handlers peers coordination controller group replication cluster access log protocol model coordinator_client
+       coordinator_runtime coordinator_http coordinator_audit coordinator_auth coordinator_net coordinator_storage_files coordinator_process
+       coordinator_tls
+  LIBS nlohmann_json::nlohmann_json re2)
+synod_binary(synod-broker server)
+target_link_libraries(synod-broker PRIVATE synod_allocator)

@@ -1,67 +1,82 @@
-# One static library per folder (synod_library in the top CMakeLists.txt). DEPS is the floor plan (docs/architecture.md): a folder may
-# include only what stands on its line, and `base`. tests/lint reads the same table from the #include lines and fails on a breach.
-synod_library(base PROFILE client LIBS ${ABSL} spdlog::spdlog PkgConfig::ISAL Threads::Threads)
-synod_library(access PROFILE client DEPS base LIBS OpenSSL::Crypto)
-synod_library(tls PROFILE client DEPS base LIBS OpenSSL::SSL)
-synod_library(client PROFILE client DEPS tls access base LIBS synod_proto gRPC::grpc++)
-synod_library(recipes PROFILE client DEPS client base)
+# The coordinator's libraries, from the bottom up. This file and broker/CMakeLists.txt are the dependency table: a library's files may
+# include `base` and the libraries in its DEPS, and tests/lint checks every #include against these lines. scripts/cmake/targets.cmake
+# describes the arguments.
+
+# ---- the client library and what it needs; these headers are installed ----
+synod_library(base base PROFILE client LIBS ${ABSL} spdlog::spdlog PkgConfig::ISAL Threads::Threads)
+synod_library(access access PROFILE client LIBS OpenSSL::Crypto)
+synod_library(tls tls PROFILE client LIBS OpenSSL::SSL)
+synod_library(client client PROFILE client DEPS tls access proto LIBS gRPC::grpc++)
+synod_library(recipes recipes PROFILE client DEPS client)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/client.cmake)
 if(NOT SYNOD_BUILD_PROGRAMS)
   return()
 endif()
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/version.cmake)
 
+# ---- runtime: what both servers are built on ----
+synod_library(process process LIBS PkgConfig::SYSTEMD)
+target_sources(coordinator_process PRIVATE ${SYNOD_VERSION_SOURCE})
 # Asio without Boost; it reports errors by code, never by exception, where we call it. aligned_alloc is
 # stated because asio's own guess depends on which headers a file includes before it: two answers in one program free wrongly.
-synod_library(process DEPS base LIBS PkgConfig::SYSTEMD)
-target_sources(coordinator_process PRIVATE ${SYNOD_VERSION_SOURCE})
 target_compile_definitions(coordinator_process PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_HAS_STD_ALIGNED_ALLOC=1)
-synod_library(runtime PROFILE light DEPS process base)
-synod_library(net DEPS tls process base)
-synod_library(auth PROFILE light DEPS base
+synod_library(storage_files storage/files)
+synod_library(net net DEPS tls process)
+synod_library(auth auth PROFILE light DEPS tls process
   LIBS PkgConfig::KERBEROS PkgConfig::GSASL re2 OpenSSL::Crypto cjose PkgConfig::CURL nlohmann_json::nlohmann_json)
-synod_library(audit PROFILE light DEPS base)
-synod_library(http PROFILE light DEPS audit tls base LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
-synod_library(consensus DEPS base)
-synod_library(roster PROFILE light DEPS base)
-synod_library(tree DEPS access base LIBS xxhash)
-synod_library(sessions DEPS base)
-synod_library(watches DEPS tree base)
-synod_library(interfaces DEPS consensus base)
-synod_library(statemachine DEPS roster access tree sessions interfaces base)
-synod_library(node DEPS roster consensus interfaces base)
-synod_library(storage/files DEPS base)
-synod_library(storage DEPS storage/files interfaces consensus base LIBS RocksDB::rocksdb-shared)
-synod_library(backup DEPS statemachine storage/files interfaces consensus base LIBS OpenSSL::Crypto)
-synod_library(zkdata DEPS storage/files access base LIBS snappy z)
-synod_library(zkobserver PROFILE light DEPS zkdata roster tls base)
-synod_library(migration DEPS zkdata statemachine tree sessions interfaces access base)
-synod_library(mirror PROFILE light DEPS zkobserver zkdata migration base LIBS synod_proto)
-synod_library(transport DEPS net process interfaces consensus base)
-synod_library(service DEPS audit roster node statemachine watches sessions tree access base)
-synod_library(inspect PROFILE light DEPS audit roster service tree access base LIBS synod_proto)
-synod_library(frontdoor/grpc DEPS inspect audit tls backup roster service tree access base LIBS synod_proto gRPC::grpc++ gRPC::grpc++_reflection)
-synod_library(frontdoor/commands PROFILE light DEPS roster service tree access base LIBS nlohmann_json::nlohmann_json)
-synod_library(frontdoor/zookeeper DEPS audit auth tls roster frontdoor/commands service statemachine watches tree access net process base)
-synod_library(console PROFILE light DEPS frontdoor/commands service access http base LIBS nlohmann_json::nlohmann_json)
+synod_library(audit audit PROFILE light)
+synod_library(http http PROFILE light DEPS audit tls LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
+synod_library(runtime runtime PROFILE light DEPS process)
 
-synod_library(console/znodes PROFILE light DEPS console service tree access http base)
+# ---- raft: the replicated log ----
+synod_library(consensus consensus)
+synod_library(roster roster PROFILE light)
+synod_library(interfaces interfaces DEPS consensus)
+synod_library(node node DEPS roster consensus interfaces)
+synod_library(storage storage DEPS storage_files interfaces consensus LIBS RocksDB::rocksdb-shared)
+synod_library(transport transport DEPS tls net process interfaces consensus)
 
-synod_library(console/ensemble PROFILE light DEPS console inspect service access http base)
+# ---- state: what the log is applied to ----
+synod_library(tree tree DEPS access LIBS xxhash)
+synod_library(sessions sessions)
+synod_library(watches watches DEPS tree)
+synod_library(statemachine statemachine DEPS roster access tree sessions interfaces)
 
-synod_library(kafka PROFILE light DEPS auth tls client process base LIBS nlohmann_json::nlohmann_json)
-synod_library(console/topics PROFILE light DEPS kafka console service access http base LIBS snappy lz4 zstd z)
+# ---- migration: ZooKeeper's files and peer protocol ----
+synod_library(zkdata zkdata DEPS storage_files access LIBS snappy z)
+synod_library(zkobserver zkobserver PROFILE light DEPS zkdata roster tls)
+synod_library(migration migration DEPS zkdata statemachine tree sessions interfaces access)
+synod_library(mirror mirror PROFILE light DEPS zkobserver zkdata migration access proto)
 
-synod_library(frontdoor/admin PROFILE light DEPS console frontdoor/commands service tree access http base LIBS nlohmann_json::nlohmann_json)
-synod_library(cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
-  DEPS kafka mirror migration zkobserver zkdata auth tls client recipes roster backup process base LIBS PkgConfig::KERBEROS synod_proto gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
-synod_library(server DEPS console/znodes console/ensemble console/topics inspect migration zkdata auth frontdoor/grpc frontdoor/zookeeper frontdoor/commands frontdoor/admin service transport storage backup node statemachine runtime base)
-synod_binary(synod-coordinator server)
+# ---- server: sessions, listeners and synod-coordinator ----
+synod_library(backup backup DEPS statemachine storage_files interfaces consensus LIBS OpenSSL::Crypto)
+synod_library(service service DEPS audit roster node statemachine watches sessions tree access)
+synod_library(inspect inspect PROFILE light DEPS audit roster service tree access proto)
+synod_library(frontdoor_grpc frontdoor/grpc DEPS inspect audit tls backup roster service tree access proto
+  LIBS gRPC::grpc++ gRPC::grpc++_reflection)
+synod_library(frontdoor_commands frontdoor/commands PROFILE light DEPS audit roster service tree access LIBS nlohmann_json::nlohmann_json)
+synod_library(frontdoor_zookeeper frontdoor/zookeeper
+  DEPS audit auth tls roster frontdoor_commands service statemachine watches tree access net process)
+synod_library(console console PROFILE light DEPS audit frontdoor_commands service access http LIBS nlohmann_json::nlohmann_json)
+synod_library(console_znodes console/znodes PROFILE light DEPS console service tree access http)
+synod_library(console_ensemble console/ensemble PROFILE light DEPS console inspect service access http proto)
+synod_library(kafka kafka PROFILE light DEPS auth tls client process LIBS nlohmann_json::nlohmann_json)
+synod_library(console_topics console/topics PROFILE light DEPS kafka client console service tree access http LIBS snappy lz4 zstd z)
+synod_library(frontdoor_admin frontdoor/admin PROFILE light DEPS console audit tls frontdoor_commands service tree access http
+  LIBS nlohmann_json::nlohmann_json)
+synod_library(server server
+  DEPS console_topics console console_znodes console_ensemble frontdoor_grpc frontdoor_zookeeper frontdoor_commands frontdoor_admin inspect service backup
+       migration zkdata statemachine tree sessions transport storage node interfaces roster consensus
+       runtime http audit auth net storage_files process tls access proto)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/console.cmake)
 target_link_libraries(coordinator_server PRIVATE synod_console_assets)
+synod_binary(synod-coordinator server)
 target_link_libraries(synod-coordinator PRIVATE synod_allocator)
 synod_link_time_optimization(synod-coordinator coordinator_frontdoor_zookeeper coordinator_service coordinator_statemachine coordinator_tree
   coordinator_sessions coordinator_watches coordinator_node coordinator_interfaces coordinator_consensus)
+
+# ---- cli: synod ----
+synod_library(cli cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
+  DEPS kafka mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls proto
+  LIBS gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
 synod_binary(synod cli)
-target_link_libraries(synod-coordinator PRIVATE synod_build_version)
-target_link_libraries(synod PRIVATE synod_build_version)

@@ -19,14 +19,11 @@ synod_test_library(broker_test_support SOURCES support/memory_ensemble.cc suppor
 
 # CI runs the tests of every folder with the address sanitizer, where searches get a tenth of their seeds. These run in more trees:
 # with threads of their own, or called from several
-set(tsan_folders coordinator/base coordinator/process coordinator/storage coordinator/transport coordinator/frontdoor/grpc
-  coordinator/frontdoor/admin coordinator/http coordinator/client coordinator/recipes coordinator/server broker/coordination broker/server)
+set(tsan_libraries base process storage transport frontdoor_grpc frontdoor_admin http client recipes server broker_coordination broker_server)
 # with searches that CI runs in full, or with limits on memory that a sanitizer would distort
-set(release_folders coordinator/consensus coordinator/tree coordinator/storage coordinator/frontdoor/zookeeper broker/log broker/controller
-  broker/group)
+set(release_libraries consensus tree storage frontdoor_zookeeper broker_log broker_controller broker_group)
 # with tests that take more than 20 s
-set(slow_folders coordinator/consensus coordinator/tree coordinator/statemachine coordinator/storage coordinator/service coordinator/server
-  coordinator/cli broker/log broker/handlers)
+set(slow_libraries consensus tree statemachine storage service server cli broker_log broker_handlers)
 
 # Slow tests that CI does not repeat under a sanitizer (`--long` does). Those of the first list run in release, and the address sanitizer
 # still sees the first of the histories. Those of the second run in release or with the address sanitizer, and are slow for their size,
@@ -38,21 +35,24 @@ set(not_repeated_thread "LogCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.AP
   "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*")
 list(JOIN not_repeated_${SYNOD_SANITIZER} ":" not_repeated)
 
-# The binary of a folder is FOLDER_test, with broker_ before it for the broker's.
+# The binary of a library is NAME_test, with broker_ before it for the broker's.
 file(GLOB_RECURSE folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/coordinator/*.cc unit/broker/*.cc)
 list(TRANSFORM folders REPLACE "/[^/]*$" "")
 list(REMOVE_DUPLICATES folders)
 foreach(folder ${folders})
   file(GLOB sources ${CMAKE_CURRENT_SOURCE_DIR}/unit/${folder}/*.cc)
-  string(REPLACE "/" "_" library ${folder})
+  get_property(library GLOBAL PROPERTY SYNOD_LIBRARY_OF_${folder})
+  if(NOT library)
+    message(FATAL_ERROR "tests/unit/${folder} does not mirror the folder of a library; move its tests to one that does")
+  endif()
   string(REGEX REPLACE "^coordinator_" "" name ${library})
   set(options DEPS ${library} LABELS asan)
   foreach(kind tsan release)
-    if(folder IN_LIST ${kind}_folders)
+    if(name IN_LIST ${kind}_libraries)
       list(APPEND options LABELS ${kind})
     endif()
   endforeach()
-  if(folder IN_LIST slow_folders)
+  if(name IN_LIST slow_libraries)
     list(APPEND options COST 30)
   endif()
   if(folder MATCHES "^broker/")

@@ -1,125 +1,14 @@
-// The floor plan as a table, and what an #include says against it.
+// The dependency table of the CMakeLists.txt files, and what an #include says against it.
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <regex>
 
+#include "absl/strings/str_split.h"
 #include "tests/lint/lint.h"
 
 namespace synod::lint {
 namespace {
-
-// Everything in the same part of the source.
-constexpr std::string_view kAll = "*";
-
-using Plan = std::map<std::string, std::vector<std::string_view>, std::less<>>;
-
-// A folder may include itself, `coordinator/base`, and what stands on its line. "proto" is the generated code of
-// proto/. CMake's DEPS in the CMakeLists.txt of coordinator/ and broker/ say the same to the linker.
-const Plan& FloorPlan() {
-  static const auto* const kPlan = new Plan{
-      {"coordinator/base", {}},
-      {"coordinator/process", {}},
-      {"coordinator/tls", {}},
-      {"coordinator/auth", {}},
-      {"coordinator/audit", {}},
-      {"coordinator/runtime", {"coordinator/process"}},
-      {"coordinator/net", {"coordinator/tls", "coordinator/process"}},
-      {"coordinator/consensus", {}},
-      {"coordinator/http", {"coordinator/audit", "coordinator/tls"}},
-      {"coordinator/access", {}},
-      {"coordinator/tree", {"coordinator/access"}},
-      {"coordinator/sessions", {}},
-      {"coordinator/roster", {}},
-      {"coordinator/watches", {"coordinator/tree"}},
-      {"coordinator/interfaces", {"coordinator/consensus"}},
-      {"coordinator/statemachine",
-       {"coordinator/roster", "coordinator/access", "coordinator/tree", "coordinator/sessions",
-        "coordinator/interfaces", "proto"}},
-      {"coordinator/node", {"coordinator/roster", "coordinator/consensus", "coordinator/interfaces"}},
-      {"coordinator/storage/files", {}},
-      {"coordinator/storage",
-       {"coordinator/storage/files", "coordinator/interfaces", "coordinator/consensus", "proto"}},
-      {"coordinator/backup",
-       {"coordinator/statemachine", "coordinator/storage/files", "coordinator/interfaces", "coordinator/consensus"}},
-      {"coordinator/transport",
-       {"coordinator/tls", "coordinator/net", "coordinator/process", "coordinator/interfaces", "coordinator/consensus",
-        "proto"}},
-      {"coordinator/service",
-       {"coordinator/audit", "coordinator/roster", "coordinator/node", "coordinator/statemachine",
-        "coordinator/watches", "coordinator/sessions", "coordinator/tree", "coordinator/access"}},
-      {"coordinator/inspect",
-       {"coordinator/audit", "coordinator/roster", "coordinator/service", "coordinator/tree", "coordinator/access",
-        "proto"}},
-      {"coordinator/console",
-       {"coordinator/audit", "coordinator/frontdoor/commands", "coordinator/service", "coordinator/access",
-        "coordinator/http"}},
-      {"coordinator/console/znodes",
-       {"coordinator/console", "coordinator/service", "coordinator/tree", "coordinator/access", "coordinator/http"}},
-      {"coordinator/console/ensemble",
-       {"coordinator/console", "coordinator/inspect", "coordinator/service", "coordinator/access", "coordinator/http",
-        "proto"}},
-      {"coordinator/console/topics",
-       {"coordinator/kafka", "coordinator/client", "coordinator/console", "coordinator/service", "coordinator/tree",
-        "coordinator/access", "coordinator/http"}},
-      {"coordinator/kafka", {"coordinator/auth", "coordinator/tls", "coordinator/client", "coordinator/process"}},
-      {"coordinator/frontdoor/grpc",
-       {"coordinator/inspect", "coordinator/audit", "coordinator/tls", "coordinator/backup", "coordinator/roster",
-        "coordinator/service", "coordinator/tree", "coordinator/access", "proto"}},
-      {"coordinator/frontdoor/commands",
-       {"coordinator/audit", "coordinator/roster", "coordinator/service", "coordinator/tree", "coordinator/access"}},
-      {"coordinator/frontdoor/admin",
-       {"coordinator/console", "coordinator/audit", "coordinator/tls", "coordinator/frontdoor/commands",
-        "coordinator/service", "coordinator/tree", "coordinator/access", "coordinator/http"}},
-      {"coordinator/frontdoor/zookeeper",
-       {"coordinator/audit", "coordinator/auth", "coordinator/tls", "coordinator/roster",
-        "coordinator/frontdoor/commands", "coordinator/process", "coordinator/service", "coordinator/statemachine",
-        "coordinator/watches", "coordinator/tree", "coordinator/access", "coordinator/net"}},
-      {"coordinator/zkdata", {"coordinator/access", "coordinator/storage/files"}},
-      {"coordinator/zkobserver", {"coordinator/zkdata", "coordinator/roster", "coordinator/tls"}},
-      {"coordinator/migration",
-       {"coordinator/zkdata", "coordinator/statemachine", "coordinator/tree", "coordinator/sessions",
-        "coordinator/interfaces", "coordinator/access"}},
-      {"coordinator/mirror",
-       {"coordinator/zkobserver", "coordinator/zkdata", "coordinator/migration", "coordinator/access", "proto"}},
-      {"coordinator/server", {kAll, "proto"}},
-      {"coordinator/client", {"coordinator/tls", "coordinator/access", "proto"}},
-      {"coordinator/recipes", {"coordinator/client"}},
-      {"coordinator/cli",
-       {"coordinator/tls", "coordinator/auth", "coordinator/roster", "coordinator/client", "coordinator/recipes",
-        "coordinator/backup", "coordinator/process", "coordinator/storage/files", "coordinator/statemachine",
-        "coordinator/zkdata", "coordinator/zkobserver", "coordinator/migration", "coordinator/mirror",
-        "coordinator/kafka", "proto"}},
-
-      {"broker/model", {}},
-      {"broker/access", {"broker/model"}},
-      {"broker/protocol", {"broker/model"}},
-      {"broker/log", {"broker/model", "coordinator/storage/files"}},
-      {"broker/cluster", {"broker/access", "broker/model"}},
-      {"broker/replication",
-       {"broker/protocol", "broker/log", "broker/cluster", "broker/model", "coordinator/storage/files"}},
-      {"broker/group", {"broker/cluster", "broker/model"}},
-      {"broker/controller", {"broker/cluster", "broker/model"}},
-      {"broker/coordination", {"broker/cluster", "broker/model", "coordinator/client"}},
-      {"broker/peers",
-       {"coordinator/auth", "coordinator/tls", "broker/protocol", "broker/replication", "broker/model",
-        "coordinator/net", "coordinator/process"}},
-      {"broker/handlers",
-       {"broker/access", "coordinator/audit", "broker/protocol", "broker/group", "broker/controller",
-        "broker/replication", "broker/log", "broker/cluster", "broker/model", "coordinator/storage/files"}},
-      {"broker/users",
-       {"broker/access", "coordinator/auth", "broker/handlers", "broker/protocol", "broker/cluster", "broker/model"}},
-      {"broker/frontdoor",
-       {"broker/access", "coordinator/audit", "coordinator/auth", "coordinator/tls", "broker/handlers",
-        "broker/protocol", "broker/model", "coordinator/net", "coordinator/process"}},
-      {"broker/node",
-       {"broker/access", "coordinator/audit", "broker/users", "broker/handlers", "broker/group", "broker/controller",
-        "broker/replication", "broker/log", "broker/cluster", "broker/model", "coordinator/storage/files"}},
-      {"broker/server",
-       {kAll, "coordinator/audit", "coordinator/auth", "coordinator/tls", "coordinator/net", "coordinator/http",
-        "coordinator/runtime", "coordinator/process", "coordinator/storage/files", "coordinator/client"}},
-  };
-  return *kPlan;
-}
 
 // Of some folders only the types may be seen: where a rule says "consensus types", the objects that act are out of
 // reach.
@@ -134,7 +23,6 @@ const std::vector<HeaderLimit>& HeaderLimits() {
       {"coordinator/interfaces",
        "coordinator/consensus",
        {"coordinator/consensus/types.h", "coordinator/consensus/message.h", "coordinator/consensus/core.h"}},
-      {"coordinator/kafka", "coordinator/process", {"coordinator/process/properties.h"}},
       {"coordinator/cli", "coordinator/process", {"coordinator/process/properties.h"}},
       {"coordinator/storage", "coordinator/consensus", {"coordinator/consensus/types.h"}},
       {"coordinator/transport",
@@ -193,32 +81,44 @@ bool Contains(const std::vector<std::string_view>& list, std::string_view item) 
   return std::find(list.begin(), list.end(), item) != list.end();
 }
 
-// "coordinator" or "broker"; empty: neither.
-std::string_view PartOf(std::string_view path) {
-  for (const std::string_view part : {"coordinator", "broker"}) {
-    if (path.starts_with(part) && path.substr(part.size()).starts_with("/")) return part;
+// The words that follow DEPS, as target names.
+std::vector<std::string> DepsIn(const std::string& arguments, const std::string& part) {
+  std::vector<std::string> deps;
+  bool listed = false;
+  for (const absl::string_view view : absl::StrSplit(arguments, absl::ByAnyChar(" \n"), absl::SkipEmpty())) {
+    const std::string word(view);
+    if (std::all_of(word.begin(), word.end(), [](char c) { return c >= 'A' && c <= 'Z'; })) {
+      listed = word == "DEPS";
+    } else if (listed) {
+      deps.push_back(word == "proto" || StartsWithOneOf(word, {"coordinator_", "broker_"}) ? word : part + "_" + word);
+    }
   }
-  return {};
+  return deps;
 }
 
-// "coordinator/frontdoor/grpc/convert.h" -> "coordinator/frontdoor/grpc"; nullopt outside both parts.
-std::optional<std::string> FolderOf(std::string_view path) {
-  const size_t last = path.rfind('/');
-  if (PartOf(path).empty() || last == PartOf(path).size()) return std::nullopt;
-  return std::string(path.substr(0, last));
+// The library of the innermost folder around `path`; null if there is none.
+const DependencyTable::value_type* LibraryOf(const DependencyTable& table, std::string path) {
+  for (size_t slash = path.rfind('/'); slash != std::string::npos; slash = path.rfind('/')) {
+    path.resize(slash);
+    if (const auto found = table.find(path); found != table.end()) return &*found;
+  }
+  return nullptr;
 }
 
-std::optional<std::string> Breach(const std::string& folder, const Include& include) {
-  const auto& allowed = FloorPlan().find(folder)->second;
-  if (const auto target = FolderOf(include.target)) {
+bool IsProduct(std::string_view path) { return StartsWithOneOf(path, {"coordinator/", "broker/"}); }
+
+std::optional<std::string> Breach(const DependencyTable& table, const std::string& folder,
+                                  const std::vector<std::string_view>& allowed, const Include& include) {
+  if (IsProduct(include.target)) {
+    const auto* const library = LibraryOf(table, include.target);
+    if (library == nullptr) return include.target + " belongs to no library";
+    const std::string* const target = &library->first;
     if (*target == folder || *target == "coordinator/base") return std::nullopt;
-    if (PartOf(folder) == "coordinator" && PartOf(*target) == "broker")
-      return std::string("the coordinator never includes the broker");
-    const bool whole_part = Contains(allowed, kAll) && PartOf(folder) == PartOf(*target);
-    if (!Contains(allowed, *target) && !whole_part) return folder + " may not include " + *target + " (floor plan)";
+    if (!Contains(allowed, library->second.name))
+      return folder + " may not include " + *target + " (DEPS in CMakeLists.txt)";
     for (const HeaderLimit& limit : HeaderLimits()) {
       if (limit.folder == folder && limit.target_folder == *target && !Contains(limit.headers, include.target)) {
-        return folder + " may include only the types of " + *target + ", not " + include.target + " (floor plan)";
+        return folder + " may include only the types of " + *target + ", not " + include.target;
       }
     }
     return std::nullopt;
@@ -226,7 +126,7 @@ std::optional<std::string> Breach(const std::string& folder, const Include& incl
   if (include.target.starts_with("tests/")) return std::string("no test code in the product");
   const bool grpc_stub = include.target.ends_with(".grpc.pb.h");
   if (include.target.starts_with("synod/v1/") && !Contains(allowed, "proto"))
-    return folder + " may not include proto (floor plan)";
+    return folder + " may not include proto (DEPS in CMakeLists.txt)";
   for (const HeaderGroup& group : HeaderGroups()) {
     const bool named = StartsWithOneOf(include.target, group.prefixes) || (grpc_stub && group.name == "gRPC");
     if (named && !Contains(group.folders, folder))
@@ -237,15 +137,35 @@ std::optional<std::string> Breach(const std::string& folder, const Include& incl
 
 }  // namespace
 
-std::vector<Finding> CheckFloors(const SourceFile& file) {
-  std::vector<Finding> findings;
-  const auto folder = FolderOf(file.path);
-  if (!folder) return findings;
-  if (FloorPlan().find(*folder) == FloorPlan().end()) {
-    return {{file.path, 0, "folder " + *folder + " stands on no line of the floor plan (tests/lint/floors.cc)"}};
+DependencyTable ReadDependencyTable(const std::vector<SourceFile>& cmake_files) {
+  static const std::regex kCall(R"(\nsynod_(library|binary)\(([\w-]+) ([\w/]+)([^)]*)\))");
+  DependencyTable table;
+  for (const SourceFile& file : cmake_files) {
+    const std::string part = file.path.substr(0, file.path.find('/'));
+    for (std::sregex_iterator call(file.text.begin(), file.text.end(), kCall), end; call != end; ++call) {
+      Library& library = table[part + "/" + call->str(3)];
+      if (call->str(1) == "library") {
+        library.name = part + "_" + call->str(2);
+        library.deps = DepsIn(call->str(4), part);
+      } else {
+        library.main_deps = DepsIn(call->str(4), part);
+      }
+    }
   }
+  return table;
+}
+
+std::vector<Finding> CheckFloors(const DependencyTable& table, const SourceFile& file) {
+  if (!IsProduct(file.path)) return {};
+  const auto* const own = LibraryOf(table, file.path);
+  if (own == nullptr) return {{file.path, 0, "belongs to no library; add a synod_library line for its folder"}};
+  const auto& [folder, library] = *own;
+  std::vector<std::string_view> allowed(library.deps.begin(), library.deps.end());
+  if (file.path == folder + "/main.cc")
+    allowed.insert(allowed.end(), library.main_deps.begin(), library.main_deps.end());
+  std::vector<Finding> findings;
   for (const Include& include : Includes(file.text)) {
-    if (auto breach = Breach(*folder, include)) findings.push_back({file.path, include.line, *breach});
+    if (auto breach = Breach(table, folder, allowed, include)) findings.push_back({file.path, include.line, *breach});
   }
   return findings;
 }

@@ -5,6 +5,7 @@
 // lint_test.cc runs them over the repository. A check knows paths relative to the repository's root, with '/'.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -44,11 +45,20 @@ struct Include {
 };
 std::vector<Include> Includes(std::string_view text);
 
+struct Library {
+  std::string name;                    // its CMake target
+  std::vector<std::string> deps;       // the targets that it may include, and "proto"
+  std::vector<std::string> main_deps;  // further ones for its main.cc
+};
+using DependencyTable = std::map<std::string, Library>;  // by folder
+// From the synod_library and synod_binary lines of coordinator/CMakeLists.txt and broker/CMakeLists.txt.
+DependencyTable ReadDependencyTable(const std::vector<SourceFile>& cmake_files);
+
 // ---- checks of one file ----
 
-// A folder of coordinator/ or broker/ includes only what stands on its line of the floor plan, and third-party headers
-// only where they may be.
-std::vector<Finding> CheckFloors(const SourceFile& file);
+// A file of coordinator/ or broker/ includes only the libraries that the table allows, and third-party headers only
+// where they may be.
+std::vector<Finding> CheckFloors(const DependencyTable& table, const SourceFile& file);
 // Clocks, randomness, threads, files and the like outside the adapters. In the deterministic folders also hash tables
 // of the standard library.
 std::vector<Finding> CheckBans(const SourceFile& file);

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/lint/repository.h"
+
 namespace synod::lint {
 namespace {
 
@@ -13,7 +15,7 @@ using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
 std::vector<Finding> Floors(const std::string& path, const std::string& include) {
-  return CheckFloors({path, "#include " + include + "\n"});
+  return CheckFloors(Dependencies(), {path, "#include " + include + "\n"});
 }
 
 TEST(Floors, LowerNeverIncludesHigher) {

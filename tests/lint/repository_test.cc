@@ -1,4 +1,6 @@
 // The checks of lint.h, run over this repository.
+#include "tests/lint/repository.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -47,7 +49,9 @@ std::string FindingsIn(const std::vector<SourceFile>& files, Check check) {
 
 TEST(Repository, IsWhereTheTestLooks) { ASSERT_GT(Code().size(), 20u); }
 
-TEST(Repository, IncludesFollowTheFloorPlan) { EXPECT_EQ(FindingsIn(Code(), CheckFloors), ""); }
+TEST(Repository, IncludesFollowTheFloorPlan) {
+  EXPECT_EQ(FindingsIn(Code(), [](const SourceFile& file) { return CheckFloors(Dependencies(), file); }), "");
+}
 
 TEST(Repository, FilesIncludeWhatTheyName) { EXPECT_EQ(ToString(CheckIncludes(Code())), ""); }
 
