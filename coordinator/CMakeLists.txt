@@ -15,18 +15,18 @@ endif()
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/version.cmake)
 
 # ---- runtime: what both servers are built on ----
-synod_library(process process LIBS PkgConfig::SYSTEMD)
+synod_library(process runtime/process LIBS PkgConfig::SYSTEMD)
 target_sources(coordinator_process PRIVATE ${SYNOD_VERSION_SOURCE})
 # Asio without Boost; it reports errors by code, never by exception, where we call it. aligned_alloc is
 # stated because asio's own guess depends on which headers a file includes before it: two answers in one program free wrongly.
 target_compile_definitions(coordinator_process PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_HAS_STD_ALIGNED_ALLOC=1)
-synod_library(storage_files storage/files)
-synod_library(net net DEPS tls process)
-synod_library(auth auth PROFILE light DEPS tls process
+synod_library(storage_files runtime/files)
+synod_library(net runtime/net DEPS tls process)
+synod_library(auth runtime/auth PROFILE light DEPS tls process
   LIBS PkgConfig::KERBEROS PkgConfig::GSASL re2 OpenSSL::Crypto cjose PkgConfig::CURL nlohmann_json::nlohmann_json)
-synod_library(audit audit PROFILE light)
-synod_library(http http PROFILE light DEPS audit tls LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
-synod_library(runtime runtime PROFILE light DEPS process)
+synod_library(audit runtime/audit PROFILE light)
+synod_library(http runtime/http PROFILE light DEPS audit tls LIBS prometheus-cpp::core synod_httplib nlohmann_json::nlohmann_json)
+synod_library(runtime runtime/program PROFILE light DEPS process)
 
 # ---- raft: the replicated log ----
 synod_library(consensus consensus)

@@ -9,13 +9,13 @@
 #include "absl/strings/str_cat.h"
 #include "broker/access/principal.h"
 #include "broker/frontdoor/socket.h"
-#include "coordinator/auth/runner.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/net/acceptor.h"
-#include "coordinator/net/connection_set.h"
-#include "coordinator/net/tcp_stream.h"
-#include "coordinator/net/tls_handshaker.h"
+#include "coordinator/runtime/auth/runner.h"
+#include "coordinator/runtime/net/acceptor.h"
+#include "coordinator/runtime/net/connection_set.h"
+#include "coordinator/runtime/net/tcp_stream.h"
+#include "coordinator/runtime/net/tls_handshaker.h"
 
 namespace synod::broker::frontdoor {
 namespace {

@@ -15,7 +15,7 @@
 #include "broker/frontdoor/sasl_session.h"
 #include "broker/handlers/dispatch.h"
 #include "coordinator/base/clock.h"
-#include "coordinator/process/loop.h"
+#include "coordinator/runtime/process/loop.h"
 #include "coordinator/tls/context.h"
 
 namespace synod::broker::frontdoor {

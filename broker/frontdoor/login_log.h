@@ -8,7 +8,7 @@
 
 #include "broker/frontdoor/sasl_session.h"
 #include "broker/handlers/dispatch.h"
-#include "coordinator/audit/record.h"
+#include "coordinator/runtime/audit/record.h"
 
 namespace synod::broker::frontdoor {
 

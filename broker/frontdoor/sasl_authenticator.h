@@ -10,9 +10,9 @@
 #include "broker/frontdoor/connection.h"
 #include "broker/frontdoor/login_log.h"
 #include "broker/frontdoor/sasl_session.h"
-#include "coordinator/auth/runner.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
+#include "coordinator/runtime/auth/runner.h"
 
 namespace synod::broker::frontdoor {
 

@@ -14,8 +14,8 @@
 #include "absl/time/time.h"
 #include "broker/model/error_code.h"
 #include "broker/protocol/headers.h"
-#include "coordinator/auth/exchange.h"
 #include "coordinator/base/clock.h"
+#include "coordinator/runtime/auth/exchange.h"
 
 namespace synod::broker::frontdoor {
 

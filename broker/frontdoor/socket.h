@@ -13,8 +13,8 @@
 #include "broker/frontdoor/connection.h"
 #include "broker/frontdoor/sasl_authenticator.h"
 #include "coordinator/base/clock.h"
-#include "coordinator/net/buffered_connection.h"
-#include "coordinator/net/file_sender.h"
+#include "coordinator/runtime/net/buffered_connection.h"
+#include "coordinator/runtime/net/file_sender.h"
 
 namespace synod::broker::frontdoor {
 

@@ -10,8 +10,8 @@
 #include "broker/access/authorizer.h"
 #include "broker/handlers/admin_parts.h"
 #include "broker/handlers/dispatch.h"
-#include "coordinator/audit/record.h"
 #include "coordinator/base/task_scope.h"
+#include "coordinator/runtime/audit/record.h"
 
 namespace synod::broker::handlers {
 

@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "broker/model/record_batch.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
 

@@ -14,7 +14,7 @@
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/log/shortage.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
 

@@ -15,7 +15,7 @@
 #include "broker/log/disk_space.h"
 #include "broker/log/evicting_file_system.h"
 #include "coordinator/base/executor.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
 

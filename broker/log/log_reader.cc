@@ -10,7 +10,7 @@
 #include "broker/log/segment_records.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/storage/files/posix_pages.h"
+#include "coordinator/runtime/files/posix_pages.h"
 
 namespace synod::broker::log {
 namespace {

@@ -18,7 +18,7 @@
 #include "broker/model/file_records.h"
 #include "broker/model/ids.h"
 #include "broker/model/topic_settings.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
 

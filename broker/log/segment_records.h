@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "broker/model/file_records.h"
-#include "coordinator/storage/files/file.h"
-#include "coordinator/storage/files/posix_pages.h"
+#include "coordinator/runtime/files/file.h"
+#include "coordinator/runtime/files/posix_pages.h"
 
 namespace synod::broker::log {
 

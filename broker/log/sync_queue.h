@@ -17,7 +17,7 @@
 #include "broker/log/partition_log.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
-#include "coordinator/storage/files/sync_runner.h"
+#include "coordinator/runtime/files/sync_runner.h"
 
 namespace synod::broker::log {
 

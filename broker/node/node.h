@@ -30,8 +30,8 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
-#include "coordinator/storage/files/file.h"
-#include "coordinator/storage/files/sync_runner.h"
+#include "coordinator/runtime/files/file.h"
+#include "coordinator/runtime/files/sync_runner.h"
 
 namespace synod::broker::node {
 

@@ -7,7 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/protocol/headers.h"
-#include "coordinator/net/tcp_stream.h"
+#include "coordinator/runtime/net/tcp_stream.h"
 
 namespace synod::broker::peers {
 namespace {

@@ -17,8 +17,8 @@
 #include "broker/peers/peer_fetches.h"
 #include "broker/peers/sasl_login.h"
 #include "broker/protocol/headers.h"
-#include "coordinator/net/byte_stream.h"
-#include "coordinator/process/name_resolver.h"
+#include "coordinator/runtime/net/byte_stream.h"
+#include "coordinator/runtime/process/name_resolver.h"
 
 namespace synod::broker::peers {
 

@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "broker/replication/fetch_source.h"
-#include "coordinator/auth/exchange.h"
-#include "coordinator/auth/runner.h"
-#include "coordinator/net/failure_filter.h"
-#include "coordinator/net/tls_handshaker.h"
-#include "coordinator/process/loop.h"
-#include "coordinator/process/name_resolver.h"
+#include "coordinator/runtime/auth/exchange.h"
+#include "coordinator/runtime/auth/runner.h"
+#include "coordinator/runtime/net/failure_filter.h"
+#include "coordinator/runtime/net/tls_handshaker.h"
+#include "coordinator/runtime/process/loop.h"
+#include "coordinator/runtime/process/name_resolver.h"
 
 namespace synod::broker::peers {
 

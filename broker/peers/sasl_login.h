@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "coordinator/auth/exchange.h"
+#include "coordinator/runtime/auth/exchange.h"
 
 namespace synod::broker::peers {
 

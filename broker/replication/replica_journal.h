@@ -17,8 +17,8 @@
 #include "broker/model/ids.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
-#include "coordinator/storage/files/file.h"
-#include "coordinator/storage/files/sync_runner.h"
+#include "coordinator/runtime/files/file.h"
+#include "coordinator/runtime/files/sync_runner.h"
 
 namespace synod::broker::replication {
 

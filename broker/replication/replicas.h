@@ -38,8 +38,8 @@
 #include "broker/replication/upkeep.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
-#include "coordinator/storage/files/file.h"
-#include "coordinator/storage/files/sync_runner.h"
+#include "coordinator/runtime/files/file.h"
+#include "coordinator/runtime/files/sync_runner.h"
 
 namespace synod::broker::replication {
 

@@ -6,9 +6,9 @@
 
 #include "broker/server/admin_pages.h"
 #include "broker/server/metrics.h"
-#include "coordinator/http/log_level_route.h"
-#include "coordinator/http/prometheus_text.h"
-#include "coordinator/http/tls_metrics.h"
+#include "coordinator/runtime/http/log_level_route.h"
+#include "coordinator/runtime/http/prometheus_text.h"
+#include "coordinator/runtime/http/tls_metrics.h"
 
 namespace synod::broker::server {
 namespace {

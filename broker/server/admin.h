@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "broker/node/figures.h"
-#include "coordinator/audit/log.h"
-#include "coordinator/http/server.h"
+#include "coordinator/runtime/audit/log.h"
+#include "coordinator/runtime/http/server.h"
 #include "coordinator/tls/reloader.h"
 
 namespace synod::broker::server {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "broker/node/figures.h"
-#include "coordinator/http/message.h"
-#include "coordinator/process/process_info.h"
+#include "coordinator/runtime/http/message.h"
+#include "coordinator/runtime/process/process_info.h"
 
 namespace synod::broker::server {
 

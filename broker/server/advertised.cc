@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/protocol/headers.h"
 #include "coordinator/base/host_port.h"
-#include "coordinator/process/name_resolver.h"
+#include "coordinator/runtime/process/name_resolver.h"
 
 namespace synod::broker::server {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/server/config.h"
-#include "coordinator/audit/log.h"
+#include "coordinator/runtime/audit/log.h"
 
 namespace synod::broker::server {
 

@@ -12,7 +12,7 @@
 #include "broker/server/listener_security.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/runtime/access_report.h"
+#include "coordinator/runtime/program/access_report.h"
 #include "coordinator/tls/context.h"
 
 namespace synod::broker::server {

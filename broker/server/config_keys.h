@@ -6,7 +6,7 @@
 #include <string>
 
 #include "broker/server/config.h"
-#include "coordinator/runtime/key_table.h"
+#include "coordinator/runtime/program/key_table.h"
 
 namespace synod::broker::server {
 

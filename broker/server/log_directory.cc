@@ -8,8 +8,8 @@
 #include "broker/log/log_files.h"
 #include "broker/replication/quarantine.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/process/properties.h"
-#include "coordinator/runtime/config_file.h"
+#include "coordinator/runtime/process/properties.h"
+#include "coordinator/runtime/program/config_file.h"
 
 namespace synod::broker::server {
 namespace {

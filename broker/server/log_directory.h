@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/model/ids.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::server {
 

@@ -12,8 +12,8 @@
 #include "broker/server/server.h"
 #include "coordinator/base/build_version.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/runtime/program.h"
-#include "coordinator/runtime/serve.h"
+#include "coordinator/runtime/program/program.h"
+#include "coordinator/runtime/program/serve.h"
 
 namespace synod::broker::server {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/server/admin_pages.h"
-#include "coordinator/http/prometheus_text.h"
+#include "coordinator/runtime/http/prometheus_text.h"
 
 namespace synod::broker::server {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "broker/node/figures.h"
-#include "coordinator/process/process_info.h"
+#include "coordinator/runtime/process/process_info.h"
 
 namespace synod::broker::server {
 

@@ -12,8 +12,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/gathering.h"
-#include "coordinator/auth/kafka_entity.h"
 #include "coordinator/base/printable.h"
+#include "coordinator/runtime/auth/kafka_entity.h"
 
 namespace synod::broker::users {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "coordinator/auth/kafka_entity.h"
+#include "coordinator/runtime/auth/kafka_entity.h"
 
 namespace synod::broker::users {
 

@@ -9,9 +9,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/gathering.h"
-#include "coordinator/auth/kafka_entity.h"
-#include "coordinator/auth/scram_credential.h"
 #include "coordinator/base/utf8.h"
+#include "coordinator/runtime/auth/kafka_entity.h"
+#include "coordinator/runtime/auth/scram_credential.h"
 
 namespace synod::broker::users {
 namespace {

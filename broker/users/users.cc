@@ -7,10 +7,10 @@
 #include "broker/cluster/znode_layout.h"
 #include "broker/users/quota_requests.h"
 #include "broker/users/scram_requests.h"
-#include "coordinator/auth/kafka_entity.h"
-#include "coordinator/auth/scram.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/printable.h"
+#include "coordinator/runtime/auth/kafka_entity.h"
+#include "coordinator/runtime/auth/scram.h"
 
 namespace synod::broker::users {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::backup {
 

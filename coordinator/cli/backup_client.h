@@ -15,8 +15,8 @@
 #include "coordinator/cli/environment.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/client/stream_loop.h"
+#include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/statemachine/state_machine.h"
-#include "coordinator/storage/files/posix_file.h"
 #include "synod/v1/backup.pb.h"
 
 namespace synod::cli {

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "coordinator/base/secret.h"
 #include "coordinator/cli/certificate_authority.h"
-#include "coordinator/storage/files/posix_file.h"
+#include "coordinator/runtime/files/posix_file.h"
 
 namespace synod::cli {
 

@@ -24,8 +24,8 @@
 #include "coordinator/client/client_socket.h"
 #include "coordinator/client/server_list.h"
 #include "coordinator/client/stream_loop.h"
-#include "coordinator/process/properties.h"
 #include "coordinator/roster/server_line.h"
+#include "coordinator/runtime/process/properties.h"
 
 namespace synod::cli {
 namespace {

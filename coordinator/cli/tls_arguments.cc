@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/kafka/client_properties.h"
+#include "coordinator/runtime/auth/client_properties.h"
 
 namespace synod::cli {
 namespace {

@@ -13,8 +13,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "coordinator/auth/kafka_entity.h"
-#include "coordinator/auth/scram_credential.h"
 #include "coordinator/base/secret.h"
 #include "coordinator/base/utf8.h"
 #include "coordinator/cli/commands.h"
@@ -23,6 +21,8 @@
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/password_prompt.h"
 #include "coordinator/cli/user_store.h"
+#include "coordinator/runtime/auth/kafka_entity.h"
+#include "coordinator/runtime/auth/scram_credential.h"
 
 namespace synod::cli {
 namespace {

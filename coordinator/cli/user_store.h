@@ -5,8 +5,8 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
-#include "coordinator/auth/kafka_entity.h"
 #include "coordinator/cli/environment.h"
+#include "coordinator/runtime/auth/kafka_entity.h"
 
 namespace synod::cli {
 

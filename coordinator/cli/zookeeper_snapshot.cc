@@ -17,7 +17,7 @@
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/state_reader.h"
 #include "coordinator/migration/convert.h"
-#include "coordinator/storage/files/posix_file.h"
+#include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/zkdata/snapshot.h"
 
 namespace synod::cli {

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "coordinator/access/policy.h"
-#include "coordinator/http/message.h"
+#include "coordinator/runtime/http/message.h"
 #include "coordinator/service/request.h"
 
 namespace synod::console {

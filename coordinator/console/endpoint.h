@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "coordinator/access/acl.h"
-#include "coordinator/http/loop_caller.h"
-#include "coordinator/http/message.h"
+#include "coordinator/runtime/http/loop_caller.h"
+#include "coordinator/runtime/http/message.h"
 #include "coordinator/service/request.h"
 
 namespace synod::console {

@@ -14,7 +14,7 @@
 #include "coordinator/console/authorizer.h"
 #include "coordinator/console/endpoint.h"
 #include "coordinator/console/site_check.h"
-#include "coordinator/http/server.h"
+#include "coordinator/runtime/http/server.h"
 
 namespace synod::console {
 

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/utf8.h"
-#include "coordinator/http/loop_caller.h"
+#include "coordinator/runtime/http/loop_caller.h"
 
 namespace synod::console {
 

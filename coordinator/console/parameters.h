@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "coordinator/http/message.h"
+#include "coordinator/runtime/http/message.h"
 
 namespace synod::console {
 

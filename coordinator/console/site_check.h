@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/http/message.h"
+#include "coordinator/runtime/http/message.h"
 
 namespace synod::console {
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/audit/record.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
@@ -15,6 +14,7 @@
 #include "coordinator/inspect/local_answers.h"
 #include "coordinator/inspect/merge.h"
 #include "coordinator/inspect/peer_queries.h"
+#include "coordinator/runtime/audit/record.h"
 #include "coordinator/service/audit_records.h"
 #include "coordinator/service/inspection.h"
 #include "coordinator/service/service.h"

@@ -8,13 +8,13 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "coordinator/auth/jaas.h"
-#include "coordinator/auth/kerberos.h"
-#include "coordinator/auth/oauth.h"
-#include "coordinator/auth/plain.h"
-#include "coordinator/auth/scram.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/kafka/client_properties.h"
+#include "coordinator/runtime/auth/client_properties.h"
+#include "coordinator/runtime/auth/jaas.h"
+#include "coordinator/runtime/auth/kerberos.h"
+#include "coordinator/runtime/auth/oauth.h"
+#include "coordinator/runtime/auth/plain.h"
+#include "coordinator/runtime/auth/scram.h"
 #include "coordinator/tls/context.h"
 
 namespace synod::kafka {

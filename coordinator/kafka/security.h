@@ -7,9 +7,9 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "coordinator/auth/exchange.h"
 #include "coordinator/client/client_socket.h"
 #include "coordinator/client/tls_options.h"
+#include "coordinator/runtime/auth/exchange.h"
 
 namespace synod::kafka {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "coordinator/audit/log.h"
+#include "coordinator/runtime/audit/log.h"
 #include "coordinator/server/config.h"
 
 namespace synod::server {

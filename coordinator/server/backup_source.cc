@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "coordinator/base/system_random.h"
-#include "coordinator/process/process_info.h"
+#include "coordinator/runtime/process/process_info.h"
 
 namespace synod::server {
 namespace {

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/text_file.h"
-#include "coordinator/process/properties.h"
+#include "coordinator/runtime/process/properties.h"
 #include "coordinator/server/config_authentication.h"
 #include "coordinator/server/config_completion.h"
 #include "coordinator/server/config_keys.h"

@@ -13,9 +13,9 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/access/policy.h"
-#include "coordinator/auth/zookeeper_login.h"
 #include "coordinator/node/formation.h"
 #include "coordinator/roster/roster.h"
+#include "coordinator/runtime/auth/zookeeper_login.h"
 #include "coordinator/tls/settings.h"
 
 namespace synod::server {

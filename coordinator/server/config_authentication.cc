@@ -9,8 +9,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/access/external_schemes.h"
-#include "coordinator/auth/zookeeper_login.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/runtime/auth/zookeeper_login.h"
 
 namespace synod::server {
 namespace {

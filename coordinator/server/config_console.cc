@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "coordinator/runtime/access_report.h"
+#include "coordinator/runtime/program/access_report.h"
 
 namespace synod::server {
 namespace {

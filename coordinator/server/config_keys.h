@@ -6,7 +6,7 @@
 
 #include "absl/status/status.h"
 #include "coordinator/roster/roster.h"
-#include "coordinator/runtime/key_table.h"
+#include "coordinator/runtime/program/key_table.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/tls_keys.h"
 

@@ -13,8 +13,8 @@
 #include "coordinator/console/gateway.h"
 #include "coordinator/console/topics/kafka_api.h"
 #include "coordinator/console/znodes/endpoints.h"
-#include "coordinator/process/process_info.h"
-#include "coordinator/runtime/access_report.h"
+#include "coordinator/runtime/process/process_info.h"
+#include "coordinator/runtime/program/access_report.h"
 
 namespace synod::server {
 namespace {

@@ -15,7 +15,7 @@
 #include "coordinator/frontdoor/commands/facts.h"
 #include "coordinator/frontdoor/grpc/grpc_server.h"
 #include "coordinator/frontdoor/zookeeper/door.h"
-#include "coordinator/process/loop.h"
+#include "coordinator/runtime/process/loop.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/console.h"
 #include "coordinator/server/grpc_connections.h"

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "coordinator/net/acceptor.h"
-#include "coordinator/process/loop.h"
+#include "coordinator/runtime/net/acceptor.h"
+#include "coordinator/runtime/process/loop.h"
 
 namespace synod::server {
 

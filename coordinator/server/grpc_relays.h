@@ -10,8 +10,8 @@
 
 #include "absl/status/status.h"
 #include "coordinator/frontdoor/grpc/grpc_server.h"
-#include "coordinator/net/tls_handshaker.h"
-#include "coordinator/process/loop.h"
+#include "coordinator/runtime/net/tls_handshaker.h"
+#include "coordinator/runtime/process/loop.h"
 
 namespace synod::server {
 

@@ -1,7 +1,7 @@
 // `synod-coordinator --import-zookeeper`: founds an ensemble from ZooKeeper's files (docs/migration_files.md).
 #pragma once
 
-#include "coordinator/runtime/program.h"
+#include "coordinator/runtime/program/program.h"
 
 namespace synod::server {
 

@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "coordinator/runtime/key_table.h"
+#include "coordinator/runtime/program/key_table.h"
 
 namespace synod::server {
 

@@ -9,10 +9,10 @@
 #include "absl/time/time.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/stall_tracker.h"
-#include "coordinator/process/loop.h"
-#include "coordinator/process/standby_thread.h"
-#include "coordinator/process/worker_thread.h"
-#include "coordinator/storage/files/sync_runner.h"
+#include "coordinator/runtime/files/sync_runner.h"
+#include "coordinator/runtime/process/loop.h"
+#include "coordinator/runtime/process/standby_thread.h"
+#include "coordinator/runtime/process/worker_thread.h"
 
 namespace synod::server {
 

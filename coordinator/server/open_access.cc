@@ -7,7 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "coordinator/access/schemes.h"
 #include "coordinator/frontdoor/commands/words.h"
-#include "coordinator/runtime/access_report.h"
+#include "coordinator/runtime/program/access_report.h"
 #include "coordinator/server/audit_log.h"
 #include "coordinator/server/config_console.h"
 

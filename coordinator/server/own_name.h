@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/time/time.h"
-#include "coordinator/process/name_resolver.h"
+#include "coordinator/runtime/process/name_resolver.h"
 #include "coordinator/server/config.h"
 
 namespace synod::server {

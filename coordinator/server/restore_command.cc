@@ -15,6 +15,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/server/audit_log.h"
 #include "coordinator/server/founding.h"
 #include "coordinator/server/restore_fencing.h"
@@ -22,7 +23,6 @@
 #include "coordinator/server/restore_source.h"
 #include "coordinator/statemachine/clock_floor.h"
 #include "coordinator/statemachine/restore.h"
-#include "coordinator/storage/files/posix_file.h"
 
 namespace synod::server {
 namespace {

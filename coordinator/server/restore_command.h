@@ -1,7 +1,7 @@
 // `synod-coordinator --restore` and `--recover` (K3); the manual is docs/restore.md.
 #pragma once
 
-#include "coordinator/runtime/program.h"
+#include "coordinator/runtime/program/program.h"
 
 namespace synod::server {
 

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
-#include "coordinator/runtime/arguments.h"
+#include "coordinator/runtime/program/arguments.h"
 
 namespace synod::server {
 

@@ -12,10 +12,10 @@
 #include "coordinator/consensus/types.h"
 #include "coordinator/interfaces/lineage.h"
 #include "coordinator/interfaces/snapshot_store.h"
+#include "coordinator/runtime/files/file.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/restore_options.h"
 #include "coordinator/statemachine/state_machine.h"
-#include "coordinator/storage/files/file.h"
 
 namespace synod::server {
 

@@ -18,9 +18,9 @@
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "coordinator/base/server_number.h"
-#include "coordinator/process/process_info.h"
+#include "coordinator/runtime/files/posix_file.h"
+#include "coordinator/runtime/process/process_info.h"
 #include "coordinator/server/config_keys.h"
-#include "coordinator/storage/files/posix_file.h"
 
 namespace synod::server {
 namespace {

@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "coordinator/consensus/types.h"
 #include "coordinator/node/formation.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::server {
 

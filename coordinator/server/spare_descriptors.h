@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/storage/files/posix_file.h"
+#include "coordinator/runtime/files/posix_file.h"
 
 namespace synod::server {
 

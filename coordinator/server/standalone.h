@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "coordinator/runtime/arguments.h"
+#include "coordinator/runtime/program/arguments.h"
 #include "coordinator/server/config.h"
 
 namespace synod::server {

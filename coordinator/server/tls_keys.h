@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/runtime/config_file.h"
+#include "coordinator/runtime/program/config_file.h"
 #include "coordinator/tls/settings.h"
 
 namespace synod::server {

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "coordinator/access/acl.h"
-#include "coordinator/audit/record.h"
+#include "coordinator/runtime/audit/record.h"
 
 namespace synod::service {
 

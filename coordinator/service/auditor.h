@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
-#include "coordinator/audit/record.h"
+#include "coordinator/runtime/audit/record.h"
 #include "coordinator/service/connection_table.h"
 #include "coordinator/service/leader_channel.h"
 #include "coordinator/service/service.h"

@@ -16,10 +16,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
-#include "coordinator/audit/record.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/node/node.h"
+#include "coordinator/runtime/audit/record.h"
 #include "coordinator/service/connection.h"
 #include "coordinator/service/node_port.h"
 #include "coordinator/service/reconfigure.h"

@@ -10,9 +10,9 @@
 #include "absl/status/statusor.h"
 #include "coordinator/base/random.h"
 #include "coordinator/consensus/types.h"
+#include "coordinator/runtime/files/file.h"
 #include "coordinator/storage/directory_swap.h"
 #include "coordinator/storage/disk_reserve.h"
-#include "coordinator/storage/files/file.h"
 #include "coordinator/storage/hard_state.h"
 
 namespace synod::storage {

@@ -7,7 +7,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::storage {
 

@@ -18,8 +18,8 @@
 
 #include "coordinator/base/task_scope.h"
 #include "coordinator/interfaces/log_storage.h"
-#include "coordinator/storage/files/file.h"
-#include "coordinator/storage/files/sync_runner.h"
+#include "coordinator/runtime/files/file.h"
+#include "coordinator/runtime/files/sync_runner.h"
 #include "coordinator/storage/hard_state.h"
 #include "coordinator/storage/log_directory.h"
 #include "coordinator/storage/log_recovery.h"

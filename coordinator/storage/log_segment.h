@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 #include "coordinator/storage/log_record.h"
 
 namespace synod::storage {

@@ -5,7 +5,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/consensus/types.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 #include "coordinator/storage/log_record.h"
 
 namespace synod::storage {

@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 #include "coordinator/storage/log_segment.h"
 #include "coordinator/storage/record_io.h"
 

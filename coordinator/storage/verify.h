@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 #include "coordinator/storage/log_recovery.h"
 
 namespace synod::storage {

@@ -8,8 +8,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "coordinator/net/tcp_stream.h"
-#include "coordinator/process/name_resolver.h"
+#include "coordinator/runtime/net/tcp_stream.h"
+#include "coordinator/runtime/process/name_resolver.h"
 
 namespace synod::transport {
 

@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "coordinator/net/byte_stream.h"
+#include "coordinator/runtime/net/byte_stream.h"
 #include "coordinator/transport/message_codec.h"
 
 namespace synod::transport {

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
-#include "coordinator/net/tls_handshaker.h"
+#include "coordinator/runtime/net/tls_handshaker.h"
 
 namespace synod::transport {
 

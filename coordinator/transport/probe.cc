@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/process/loop.h"
+#include "coordinator/runtime/process/loop.h"
 #include "coordinator/tls/connection.h"
 #include "coordinator/transport/dialer.h"
 #include "coordinator/transport/lineage_frames.h"

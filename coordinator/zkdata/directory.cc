@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/storage/files/posix_file.h"
+#include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/zkdata/compression.h"
 #include "coordinator/zkdata/replay.h"
 #include "coordinator/zkdata/snapshot.h"

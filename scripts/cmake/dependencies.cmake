@@ -25,7 +25,7 @@ pkg_check_modules(KERBEROS REQUIRED IMPORTED_TARGET mit-krb5-gssapi mit-krb5)
 pkg_check_modules(GSASL REQUIRED IMPORTED_TARGET libgsasl)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85)
 
-# The servers' allocator (coordinator/runtime/allocator.cc). A sanitizer brings its own.
+# The servers' allocator (coordinator/runtime/program/allocator.cc). A sanitizer brings its own.
 add_library(synod_allocator INTERFACE)
 if(NOT SYNOD_SANITIZER)
   pkg_check_modules(JEMALLOC REQUIRED jemalloc)

@@ -17,8 +17,8 @@
 #include "broker/log/sync_queue.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/check.h"
-#include "coordinator/storage/files/posix_file.h"
-#include "coordinator/storage/files/sync_pool.h"
+#include "coordinator/runtime/files/posix_file.h"
+#include "coordinator/runtime/files/sync_pool.h"
 #include "tests/support/test_executor.h"
 
 namespace synod::broker::log {

@@ -9,10 +9,10 @@ set(sources key_store.cc zookeeper_login.cc zookeeper_files.cc sasl_message.cc
 # Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
 set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc coordinator/server/server_list.cc
   coordinator/server/config.cc coordinator/server/config_completion.cc coordinator/server/config_keys.cc
-  coordinator/server/config_peer_tls.cc coordinator/server/config_console.cc coordinator/runtime/access_report.cc
+  coordinator/server/config_peer_tls.cc coordinator/server/config_console.cc coordinator/runtime/program/access_report.cc
   coordinator/server/ineffective_keys.cc broker/server/config.cc broker/server/config_completion.cc
   broker/server/config_keys.cc broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/config_security.cc
-  coordinator/runtime/config_file.cc coordinator/runtime/config_values.cc coordinator/runtime/key_table.cc
+  coordinator/runtime/program/config_file.cc coordinator/runtime/program/config_values.cc coordinator/runtime/program/key_table.cc
   coordinator/server/config_listeners.cc coordinator/server/config_access.cc coordinator/server/config_authentication.cc broker/server/config_admin.cc broker/server/config_auth_file.cc
   broker/frontdoor/sasl_session.cc broker/server/ensemble_security.cc
   broker/frontdoor/frame_reader.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc

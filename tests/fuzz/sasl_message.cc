@@ -4,12 +4,12 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
-#include "coordinator/auth/kafka_entity.h"
-#include "coordinator/auth/oauth.h"
-#include "coordinator/auth/plain.h"
-#include "coordinator/auth/scram.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/check.h"
+#include "coordinator/runtime/auth/kafka_entity.h"
+#include "coordinator/runtime/auth/oauth.h"
+#include "coordinator/runtime/auth/plain.h"
+#include "coordinator/runtime/auth/scram.h"
 #include "tests/fuzz/targets.h"
 
 namespace synod::fuzz {

@@ -5,10 +5,10 @@
 #include <string_view>
 #include <vector>
 
-#include "coordinator/auth/digest_md5.h"
-#include "coordinator/auth/jaas.h"
-#include "coordinator/auth/kerberos_names.h"
 #include "coordinator/base/check.h"
+#include "coordinator/runtime/auth/digest_md5.h"
+#include "coordinator/runtime/auth/jaas.h"
+#include "coordinator/runtime/auth/kerberos_names.h"
 #include "tests/fuzz/one_of.h"
 #include "tests/fuzz/targets.h"
 

@@ -25,10 +25,10 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/interfaces/command_batch.h"
 #include "coordinator/node/snapshotter.h"
+#include "coordinator/runtime/files/posix_file.h"
+#include "coordinator/runtime/files/sync_pool.h"
 #include "coordinator/server/disk.h"
 #include "coordinator/statemachine/command_codec.h"
-#include "coordinator/storage/files/posix_file.h"
-#include "coordinator/storage/files/sync_pool.h"
 #include "tests/support/test_executor.h"
 
 namespace synod::server {

@@ -115,7 +115,7 @@ TEST(Bans, LetPassWhatOnlyLooksLikeIt) {
 }
 
 TEST(Bans, AdaptersMeetTheWorld) {
-  EXPECT_THAT(Bans("coordinator/storage/files/posix_file.cc", "int fd = ::open(path, O_RDONLY);"), IsEmpty());
+  EXPECT_THAT(Bans("coordinator/runtime/files/posix_file.cc", "int fd = ::open(path, O_RDONLY);"), IsEmpty());
   EXPECT_THAT(Bans("coordinator/base/system_clock.cc", "return std::chrono::steady_clock::now();"), IsEmpty());
   EXPECT_THAT(Bans("coordinator/storage/log_repair.cc", "int fd = ::open(path, O_RDONLY);"), SizeIs(1));
   EXPECT_THAT(Bans("coordinator/base/bytes.cc", "return std::chrono::steady_clock::now();"), SizeIs(1));

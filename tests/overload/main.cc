@@ -3,7 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <string>
 
-#include "coordinator/process/process_info.h"
+#include "coordinator/runtime/process/process_info.h"
 #include "tests/overload/modes.h"
 
 int main(int argc, char** argv) {

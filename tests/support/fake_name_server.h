@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/process/name_resolver.h"
+#include "coordinator/runtime/process/name_resolver.h"
 
 namespace synod::testing {
 

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <utility>
 
-#include "coordinator/net/byte_stream.h"
-#include "coordinator/process/loop.h"
+#include "coordinator/runtime/net/byte_stream.h"
+#include "coordinator/runtime/process/loop.h"
 
 namespace synod::testing {
 

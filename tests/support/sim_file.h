@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "coordinator/base/random.h"
-#include "coordinator/storage/files/file.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::sim {
 

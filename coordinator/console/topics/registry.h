@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/console/topics/requests.h"
-#include "coordinator/http/loop_caller.h"
+#include "coordinator/runtime/http/loop_caller.h"
 #include "coordinator/service/request.h"
 
 namespace synod::service {

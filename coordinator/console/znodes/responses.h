@@ -8,7 +8,7 @@
 #include "coordinator/base/ids.h"
 #include "coordinator/console/json.h"
 #include "coordinator/console/parameters.h"
-#include "coordinator/http/message.h"
+#include "coordinator/runtime/http/message.h"
 #include "coordinator/service/request.h"
 #include "coordinator/tree/stat.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "coordinator/console/znodes/tree_client.h"
-#include "coordinator/http/message.h"
+#include "coordinator/runtime/http/message.h"
 
 namespace synod::console::znodes {
 

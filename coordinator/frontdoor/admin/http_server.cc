@@ -18,8 +18,8 @@
 #include "coordinator/frontdoor/commands/authorize.h"
 #include "coordinator/frontdoor/commands/commands.h"
 #include "coordinator/frontdoor/commands/monitor.h"
-#include "coordinator/http/log_level_route.h"
-#include "coordinator/http/prometheus_text.h"
+#include "coordinator/runtime/http/log_level_route.h"
+#include "coordinator/runtime/http/prometheus_text.h"
 #include "coordinator/service/audit_records.h"
 #include "coordinator/service/credentials.h"
 

@@ -21,12 +21,12 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "coordinator/audit/log.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/frontdoor/admin/slow_log.h"
 #include "coordinator/frontdoor/commands/facts.h"
-#include "coordinator/http/server.h"
-#include "coordinator/http/tls_metrics.h"
+#include "coordinator/runtime/audit/log.h"
+#include "coordinator/runtime/http/server.h"
+#include "coordinator/runtime/http/tls_metrics.h"
 
 namespace synod::console {
 class Gateway;

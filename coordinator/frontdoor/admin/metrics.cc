@@ -6,8 +6,8 @@
 #include "absl/strings/str_format.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
-#include "coordinator/http/prometheus_text.h"
-#include "coordinator/http/tls_metrics.h"
+#include "coordinator/runtime/http/prometheus_text.h"
+#include "coordinator/runtime/http/tls_metrics.h"
 
 namespace synod::frontdoor {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "coordinator/audit/record.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/runtime/audit/record.h"
 
 namespace synod::frontdoor {
 

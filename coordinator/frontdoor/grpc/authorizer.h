@@ -13,7 +13,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "coordinator/access/policy.h"
-#include "coordinator/audit/record.h"
+#include "coordinator/runtime/audit/record.h"
 #include "coordinator/service/request.h"
 
 namespace synod::frontdoor {

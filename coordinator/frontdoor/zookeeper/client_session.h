@@ -10,12 +10,12 @@
 
 #include "absl/time/time.h"
 #include "coordinator/access/policy.h"
-#include "coordinator/auth/exchange.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/frontdoor/commands/connection_facts.h"
 #include "coordinator/frontdoor/zookeeper/decode.h"
 #include "coordinator/frontdoor/zookeeper/shape_queue.h"
+#include "coordinator/runtime/auth/exchange.h"
 #include "coordinator/service/connection.h"
 #include "coordinator/service/service.h"
 

@@ -7,14 +7,14 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/strings/str_cat.h"
-#include "coordinator/audit/record.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/frontdoor/zookeeper/connect_tokens.h"
 #include "coordinator/frontdoor/zookeeper/socket.h"
-#include "coordinator/net/acceptor.h"
-#include "coordinator/net/connection_set.h"
-#include "coordinator/net/tcp_stream.h"
+#include "coordinator/runtime/audit/record.h"
+#include "coordinator/runtime/net/acceptor.h"
+#include "coordinator/runtime/net/connection_set.h"
+#include "coordinator/runtime/net/tcp_stream.h"
 #include "coordinator/service/credentials.h"
 
 namespace synod::frontdoor::zookeeper {

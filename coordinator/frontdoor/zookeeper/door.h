@@ -15,9 +15,9 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/frontdoor/commands/connection_facts.h"
 #include "coordinator/frontdoor/zookeeper/client_session.h"
-#include "coordinator/net/acceptor.h"
-#include "coordinator/net/tls_handshaker.h"
-#include "coordinator/process/loop.h"
+#include "coordinator/runtime/net/acceptor.h"
+#include "coordinator/runtime/net/tls_handshaker.h"
+#include "coordinator/runtime/process/loop.h"
 #include "coordinator/service/service.h"
 
 namespace synod::frontdoor::zookeeper {

@@ -3,9 +3,9 @@
 
 #include <utility>
 
-#include "coordinator/auth/runner.h"
-#include "coordinator/auth/zookeeper_login.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/runtime/auth/runner.h"
+#include "coordinator/runtime/auth/zookeeper_login.h"
 
 namespace synod::frontdoor::zookeeper {
 

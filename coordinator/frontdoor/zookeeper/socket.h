@@ -12,8 +12,8 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "coordinator/frontdoor/zookeeper/client_session.h"
-#include "coordinator/net/acceptor.h"
-#include "coordinator/net/buffered_connection.h"
+#include "coordinator/runtime/net/acceptor.h"
+#include "coordinator/runtime/net/buffered_connection.h"
 #include "coordinator/service/login_slots.h"
 
 namespace synod::frontdoor::zookeeper {

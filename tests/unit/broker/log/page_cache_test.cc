@@ -6,8 +6,8 @@
 #include <array>
 #include <filesystem>
 
-#include "coordinator/storage/files/posix_file.h"
-#include "coordinator/storage/files/posix_pages.h"
+#include "coordinator/runtime/files/posix_file.h"
+#include "coordinator/runtime/files/posix_pages.h"
 #include "tests/support/test_executor.h"
 #include "tests/unit/broker/log/log_harness.h"
 

@@ -7,7 +7,7 @@
 #include <atomic>
 #include <deque>
 
-#include "coordinator/storage/files/sync_pool.h"
+#include "coordinator/runtime/files/sync_pool.h"
 #include "tests/support/test_executor.h"
 #include "tests/unit/broker/log/log_harness.h"
 

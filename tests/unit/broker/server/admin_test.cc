@@ -9,7 +9,7 @@
 
 #include "broker/server/admin_pages.h"
 #include "broker/server/metrics.h"
-#include "coordinator/process/loop.h"
+#include "coordinator/runtime/process/loop.h"
 
 namespace synod::broker::server {
 namespace {

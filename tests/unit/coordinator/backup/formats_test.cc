@@ -9,8 +9,8 @@
 #include "coordinator/backup/archive_writer.h"
 #include "coordinator/backup/digest_check.h"
 #include "coordinator/base/check.h"
+#include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/statemachine/state_machine.h"
-#include "coordinator/storage/files/posix_file.h"
 
 namespace synod::backup {
 namespace {

@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_split.h"
-#include "coordinator/process/process_info.h"
+#include "coordinator/runtime/process/process_info.h"
 
 namespace synod::server {
 namespace {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/storage/files/posix_file.h"
+#include "coordinator/runtime/files/posix_file.h"
 
 namespace synod::server {
 namespace {

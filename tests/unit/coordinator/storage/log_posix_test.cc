@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "coordinator/runtime/files/posix_file.h"
+#include "coordinator/runtime/files/sync_pool.h"
 #include "coordinator/storage/data_directory.h"
-#include "coordinator/storage/files/posix_file.h"
-#include "coordinator/storage/files/sync_pool.h"
 #include "coordinator/storage/log_files.h"
 #include "tests/support/test_executor.h"
 #include "tests/unit/coordinator/storage/log_harness.h"

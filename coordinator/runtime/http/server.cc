@@ -1,0 +1,241 @@
+#include "coordinator/runtime/http/server.h"
+
+#include <fcntl.h>
+#include <httplib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <nlohmann/json.hpp>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "coordinator/base/check.h"
+#include "coordinator/base/host_port.h"
+#include "coordinator/base/log.h"
+#include "coordinator/runtime/http/connection.h"
+#include "coordinator/runtime/http/connection_pool.h"
+#include "coordinator/runtime/http/exchange.h"
+#include "coordinator/runtime/http/query.h"
+#include "coordinator/tls/context.h"
+
+namespace synod::http {
+namespace {
+
+constexpr size_t kMaxBodyBytes = 64 << 10;
+constexpr absl::Duration kMaxIdle = absl::Seconds(1);
+constexpr std::chrono::milliseconds kLinger{100};
+constexpr std::chrono::milliseconds kLingerAfterBody{5000};  // the client may still be sending a refused body
+constexpr std::chrono::milliseconds kAcceptRetryDelay{100};
+
+// Leaves the threads to ConnectionPool.
+class InlineQueue final : public httplib::TaskQueue {
+ public:
+  void enqueue(std::function<void()> task) override { task(); }
+  void shutdown() override {}
+};
+
+// httplib passes its handlers nothing that leads to the connection.
+thread_local ConnectionExchange* current_exchange = nullptr;
+
+// httplib alone has a backlog of 5, accepts any number of connections that its threads have no time for, and closes
+// its port for good on most errors of accept. Its SSLServer can neither reload its certificates nor serve plaintext on
+// the same port. This class corrects all of that.
+class Listener final : public httplib::Server {
+ public:
+  explicit Listener(ServerOptions options)
+      : options_(std::move(options)),
+        pool_(options_.max_connections, std::clamp(options_.idle_timeout, absl::Milliseconds(1), kMaxIdle),
+              [this](Connection* connection) { connection->Finish(Serve(connection)); }) {
+    new_task_queue = [] { return new InlineQueue; };
+    // The default includes SO_REUSEPORT, with which a second server would silently share the port.
+    set_socket_options([](socket_t socket) {
+      const int yes = 1;
+      setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+    });
+  }
+  ~Listener() override { Close(); }
+
+  // Starts accepting on a thread of its own. Returns the port, or 0 if it cannot be bound.
+  uint16_t Open(const std::string& address, uint16_t port) {
+    SYNOD_CHECK(socket_ < 0);
+    const int bound = port == 0 ? bind_to_any_port(address) : bind_to_port(address, port) ? port : -1;
+    if (bound <= 0) return 0;
+    socket_ = svr_sock_.exchange(INVALID_SOCKET);
+    ::listen(socket_, SOMAXCONN);
+    thread_ = std::thread([this, bound] { AcceptUntilClosed(bound); });
+    return static_cast<uint16_t>(bound);
+  }
+
+  // Returns when all handlers have ended. Idempotent.
+  void Close() {
+    if (!thread_.joinable()) return;
+    {
+      const std::lock_guard lock(mutex_);
+      stopping_ = true;
+      ::shutdown(socket_, SHUT_RDWR);  // makes accept fail
+    }
+    wake_.notify_all();
+    pool_.Close();
+    thread_.join();
+    close(socket_);
+  }
+
+ private:
+  void AcceptUntilClosed(int port) {
+    std::unique_lock lock(mutex_);
+    while (!stopping_) {
+      // Under the lock, because listen would undo the shutdown in Close.
+      svr_sock_ = ::listen(socket_, SOMAXCONN) == 0 ? fcntl(socket_, F_DUPFD_CLOEXEC, 0) : INVALID_SOCKET;
+      if (svr_sock_ != INVALID_SOCKET) {
+        lock.unlock();
+        listen_after_bind();  // closes the duplicate
+        lock.lock();
+      }
+      if (wake_.wait_for(lock, kAcceptRetryDelay, [this] { return stopping_; })) return;
+      SLOG_WARN_LIMITED("cannot accept an HTTP connection on port {}, retrying; check the limit on open files", port);
+    }
+  }
+
+  bool process_and_close_socket(socket_t socket) override {
+    pool_.Add(socket);
+    return true;
+  }
+
+  bool AcceptTls(Connection* connection) const {
+    std::string address;
+    int port = 0;
+    connection->get_remote_ip_and_port(address, port);
+    const absl::Status accepted = connection->AcceptTls(options_.tls.get(), options_.plaintext_allowed);
+    if (!accepted.ok() && !absl::IsCancelled(accepted))
+      SLOG_WARN_LIMITED("refused an HTTPS connection from {}: {}", address, std::string(accepted.message()));
+    return accepted.ok();
+  }
+
+  // Serves one request. Returns how long to wait for the client to close.
+  std::chrono::milliseconds Serve(Connection* connection) {
+    if (options_.tls != nullptr && !AcceptTls(connection)) return kLinger;
+    ConnectionExchange exchange(connection);
+    current_exchange = &exchange;
+    bool closed = false;
+    process_request(*connection, /*close_connection=*/true, closed,
+                    [&exchange](httplib::Request& request) { exchange.Begin(&request); });
+    current_exchange = nullptr;
+    return exchange.announces_body() ? kLingerAfterBody : kLinger;
+  }
+
+  const ServerOptions options_;
+  int socket_ = -1;  // httplib gets duplicates, so that it cannot close the port
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  bool stopping_ = false;  // guarded by mutex_
+  ConnectionPool pool_;
+  std::thread thread_;
+};
+
+// httplib applies its size limit only to Content-Length: not to chunks, decompressed data or a body without a length.
+bool HasUnboundedBody(const httplib::Request& request) {
+  const bool expects_body =
+      request.method == "PUT" || request.method == "POST" || request.method == "PATCH" || request.method == "PRI";
+  return request.has_header("Transfer-Encoding") || request.has_header("Content-Encoding") ||
+         (expects_body && !request.has_header("Content-Length"));
+}
+
+Request FromLibrary(const httplib::Request& in) {
+  Request request{in.method, in.path, in.remote_addr, {}, in.body};
+  for (const auto& [name, value] : in.headers) request.headers.emplace(absl::AsciiStrToLower(name), value);
+  request.query = QueryOf(in.target);
+  if (in.ssl != nullptr) {
+    if (auto peer = tls::PeerCertificateOf(const_cast<SSL*>(in.ssl))) request.certificate_subject = peer->subject;
+  }
+  return request;
+}
+
+// For the requests that httplib refuses by itself, without a word.
+httplib::Server::HandlerResponse ExplainRefusal(const httplib::Request& /*request*/, httplib::Response& out) {
+  if (!out.body.empty() || (out.status != 400 && out.status != 414)) return httplib::Server::HandlerResponse::Unhandled;
+  const char* const message = out.status == 414
+                                  ? "the URL is longer than 8 KiB"
+                                  : "the request is malformed or incomplete; in a parameter, write a space as %20 and "
+                                    "a question mark as %3F";
+  const Response response = JsonResponse(out.status, {{"error", message}, {"code", "BadArguments"}});
+  out.set_content(response.body, response.content_type);
+  return httplib::Server::HandlerResponse::Handled;
+}
+
+Response GetOrPutOnly(const Request& /*request*/, const LoopCaller& /*loop*/) {
+  Response response = ErrorResponse(405, "this path accepts only GET and PUT");
+  response.headers["Allow"] = "GET, HEAD, PUT";
+  return response;
+}
+
+class HttplibServer final : public Server {
+ public:
+  HttplibServer(const ServerOptions& options, Executor* loop, Routes routes)
+      : loop_(loop), routes_(std::move(routes)), listener_(std::make_unique<Listener>(options)) {
+    listener_->set_error_handler(httplib::Server::HandlerWithResponse(ExplainRefusal));
+    listener_->set_payload_max_length(kMaxBodyBytes);
+    listener_->set_default_headers({{"X-Content-Type-Options", "nosniff"}});
+    listener_->set_pre_routing_handler(
+        [this](const httplib::Request& request, httplib::Response& out) { return BeforeRouting(request, out); });
+    listener_->set_logger([](const httplib::Request& request, const httplib::Response& response) {
+      SLOG_DEBUG("HTTP {} {} from {}: status {}", request.method, request.path, request.remote_addr, response.status);
+    });
+    for (const Route& route : routes_.fixed) {
+      listener_->Get(route.path, Adapt(route.get));
+      if (route.put) listener_->Put(route.path, Adapt(route.put)).Post(route.path, Adapt(GetOrPutOnly));
+    }
+    port_ = listener_->Open(options.address, options.port);
+  }
+  ~HttplibServer() override { Stop(); }
+
+  uint16_t port() const override { return port_; }
+
+  void Stop() override {
+    loop_.Close();
+    listener_->Close();
+  }
+
+ private:
+  httplib::Server::Handler Adapt(Handler handler) {
+    return [this, handler = std::move(handler)](const httplib::Request& request, httplib::Response& out) {
+      current_exchange->Respond(handler(FromLibrary(request), loop_), &out);
+    };
+  }
+
+  httplib::Server::HandlerResponse BeforeRouting(const httplib::Request& request, httplib::Response& out) {
+    std::optional<Response> response;
+    if (routes_.dynamic) response = routes_.dynamic(FromLibrary(request), loop_);
+    if (!response && routes_.gateway) response = routes_.gateway(FromLibrary(request), loop_, *current_exchange);
+    if (!response && HasUnboundedBody(request)) {
+      response = ErrorResponse(411, "the request must have a Content-Length, and its body must not be compressed");
+    }
+    if (!response) {
+      current_exchange->AskForBody();
+      return httplib::Server::HandlerResponse::Unhandled;
+    }
+    current_exchange->Respond(*std::move(response), &out);
+    return httplib::Server::HandlerResponse::Handled;
+  }
+
+  LoopCaller loop_;
+  const Routes routes_;
+  const std::unique_ptr<Listener> listener_;
+  uint16_t port_ = 0;  // 0: binding failed
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options, Executor* loop, Routes routes) {
+  std::unique_ptr<Server> server = std::make_unique<HttplibServer>(options, loop, std::move(routes));
+  if (server->port() != 0) return server;
+  return absl::UnavailableError(absl::StrCat("cannot listen on ", HostPort(options.address, options.port),
+                                             " (the port is in use or the address is not local)"));
+}
+
+}  // namespace synod::http

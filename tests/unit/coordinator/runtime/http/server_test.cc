@@ -1,0 +1,212 @@
+#include "coordinator/runtime/http/server.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <httplib.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cerrno>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "coordinator/base/log_control.h"
+#include "coordinator/runtime/http/log_level_route.h"
+
+namespace {
+
+std::atomic<int> next_accept_error = 0;
+
+}  // namespace
+
+// Replaces the C library's function for this test program, httplib's calls included.
+extern "C" int accept(int socket, sockaddr* address, socklen_t* size) {
+  const int error = next_accept_error.exchange(0);
+  if (error == 0) return accept4(socket, address, size, 0);
+  errno = error;
+  return -1;
+}
+
+namespace synod::http {
+namespace {
+
+// A loop that runs nothing by itself. It hands the one task that is posted to the test.
+class HeldLoop final : public Executor {
+ public:
+  void Post(Task task) override { posted_.set_value(std::move(task)); }
+  void PostAfter(absl::Duration /*delay*/, Task task) override { Post(std::move(task)); }
+  Task AwaitTask() { return task_.get(); }
+
+ private:
+  std::promise<Task> posted_;
+  std::future<Task> task_ = posted_.get_future();
+};
+
+// A descriptor of this process that listens on `port`, or -1.
+int ListeningSocket(uint16_t port) {
+  for (int fd = 0; fd < 1024; ++fd) {
+    sockaddr_in address = {};
+    socklen_t size = sizeof address;
+    int listens = 0;
+    socklen_t flag_size = sizeof listens;
+    if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &flag_size) == 0 && listens != 0 &&
+        getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size) == 0 && ntohs(address.sin_port) == port)
+      return fd;
+  }
+  return -1;
+}
+
+class HttpServerTest : public ::testing::Test {
+ protected:
+  void Start(uint16_t port = 0) {
+    const auto page = [](const Request&, const LoopCaller&) { return Response{200, "up", "text/plain"}; };
+    const auto on_loop = [this](const Request&, const LoopCaller& loop) {
+      return Response{loop.Call([this] { return ran_on_loop_ = true; }) ? 200 : 503, ""};
+    };
+    auto started = Server::Start({"127.0.0.1", port}, &loop_, {{{"/", page}, {"/loop", on_loop}, LogLevelRoute()}});
+    ASSERT_TRUE(started.ok()) << started.status();
+    server_ = *std::move(started);
+    client_ = std::make_unique<httplib::Client>("127.0.0.1", server_->port());
+    client_->set_read_timeout(60);
+  }
+  static int StatusOf(const httplib::Result& result) { return result ? result->status : 0; }
+
+  HeldLoop loop_;
+  bool ran_on_loop_ = false;
+  std::unique_ptr<Server> server_;
+  std::unique_ptr<httplib::Client> client_;
+};
+
+TEST_F(HttpServerTest, ServesAgainAfterAnErrorOfAccept) {
+  next_accept_error = ENFILE;
+  Start();
+  EXPECT_EQ(StatusOf(client_->Get("/")), 200);
+  EXPECT_EQ(next_accept_error, 0);
+}
+
+TEST_F(HttpServerTest, HasABacklogAndListensAgainAfterItsSocketWasShutDown) {
+  // A socket keeps its port through a shutdown only if it was bound to that number. `reserved` keeps other processes
+  // from being given the port first.
+  const int reserved = ::socket(AF_INET, SOCK_STREAM, 0);
+  const int yes = 1;
+  sockaddr_in address = {};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t address_size = sizeof address;
+  ASSERT_EQ(setsockopt(reserved, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes), 0);
+  ASSERT_EQ(bind(reserved, reinterpret_cast<sockaddr*>(&address), address_size), 0);
+  ASSERT_EQ(getsockname(reserved, reinterpret_cast<sockaddr*>(&address), &address_size), 0);
+  const uint16_t port = ntohs(address.sin_port);
+  ASSERT_NO_FATAL_FAILURE(Start(port));
+  close(reserved);
+  ASSERT_EQ(StatusOf(client_->Get("/")), 200);
+  const int socket = ListeningSocket(port);
+  tcp_info info = {};
+  socklen_t size = sizeof info;
+  ASSERT_EQ(getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size), 0);
+  EXPECT_GE(info.tcpi_sacked, 128u) << "the backlog of a listening socket";
+  ASSERT_EQ(shutdown(socket, SHUT_RDWR), 0);  // accept fails with EINVAL
+  while (ListeningSocket(port) < 0) std::this_thread::yield();
+  EXPECT_EQ(StatusOf(client_->Get("/")), 200);
+}
+
+TEST_F(HttpServerTest, ATakenPortIsUnavailable) {
+  Start();
+  const absl::Status taken = Server::Start({"127.0.0.1", server_->port()}, &loop_, {}).status();
+  EXPECT_TRUE(absl::IsUnavailable(taken));
+  EXPECT_THAT(std::string(taken.message()), ::testing::HasSubstr("cannot listen on 127.0.0.1"));
+}
+
+TEST_F(HttpServerTest, CompressesWithGzipAndNeverWithBrotli) {
+  Start();
+  for (const auto& [accepted, used] : {std::pair("gzip, deflate, br", "gzip"), std::pair("br", "")}) {
+    const httplib::Result result = client_->Get("/", {{"Accept-Encoding", accepted}});
+    ASSERT_TRUE(result);
+    EXPECT_EQ(result->get_header_value("Content-Encoding"), used);
+  }
+}
+
+TEST_F(HttpServerTest, RejectsABodyOfUnknownSize) {
+  Start();
+  for (const auto& [name, value] : {std::pair("Transfer-Encoding", "chunked"), std::pair("Content-Encoding", "gzip")}) {
+    EXPECT_EQ(StatusOf(client_->Put(kLogLevelPath, {{name, value}}, "", "application/json")), 411) << name;
+  }
+}
+
+TEST_F(HttpServerTest, StopEndsAWaitingRequestAndCancelsItsTask) {
+  Start();
+  std::future<int> status = std::async(std::launch::async, [this] { return StatusOf(client_->Get("/loop")); });
+  Task task = loop_.AwaitTask();
+  server_->Stop();
+  EXPECT_EQ(status.get(), 503);
+  task();
+  EXPECT_FALSE(ran_on_loop_);
+}
+
+TEST_F(HttpServerTest, TheLogLevelIsReadWithGetAndChangedWithPut) {
+  Start();
+  const std::string body = R"({"level": "debug"})";
+  EXPECT_EQ(StatusOf(client_->Post(kLogLevelPath, body, "text/plain")), 405);
+  EXPECT_EQ(StatusOf(client_->Put(kLogLevelPath, {{"ORIGIN", "null"}}, body, "text/plain")), 403);
+  EXPECT_EQ(GetLogLevel(), "info");
+  EXPECT_EQ(StatusOf(client_->Put(kLogLevelPath, body, "application/x-www-form-urlencoded")), 200);  // as curl -d
+  const httplib::Result level = client_->Get(kLogLevelPath);
+  ASSERT_TRUE(level);
+  EXPECT_EQ(level->body, "{\n  \"level\": \"debug\"\n}\n");
+  EXPECT_TRUE(SetLogLevel("info"));
+}
+
+// Calls the handler directly, so that the peer can have any address.
+class LogLevelRouteTest : public ::testing::Test {
+ protected:
+  static Request From(const std::string& peer, const std::string& host) {
+    return {"PUT", kLogLevelPath, peer, {{"host", host}}, R"({"level": "error"})"};
+  }
+  int Put(const Request& request, bool authenticated = false) {
+    const Route route = LogLevelRoute([authenticated](const Request&) { return authenticated; });
+    const int status = route.put(request, LoopCaller(&loop_)).status;
+    EXPECT_EQ(GetLogLevel(), status == 200 ? "error" : "info");
+    EXPECT_TRUE(SetLogLevel("info"));
+    return status;
+  }
+
+  HeldLoop loop_;
+};
+
+TEST_F(LogLevelRouteTest, OnlyALocalOrAuthenticatedCallerMayChangeIt) {
+  EXPECT_EQ(Put(From("127.0.0.1", "localhost:8080")), 200);
+  EXPECT_EQ(Put(From("::1", "[::1]:8080")), 200);
+  EXPECT_EQ(Put(From("::ffff:127.0.0.1", "127.0.0.1")), 200);
+  EXPECT_EQ(Put(From("192.0.2.1", "localhost")), 403);
+  EXPECT_EQ(Put(From("127.0.0.1", "127.0.0.1.example.com")), 403);
+  EXPECT_EQ(Put(From("127.0.0.1", "[")), 403);
+  EXPECT_EQ(Put(From("192.0.2.1", "zk.example.com"), /*authenticated=*/true), 200);
+  Request proxied = From("127.0.0.1", "localhost");
+  proxied.headers["x-forwarded-for"] = "192.0.2.1";
+  EXPECT_EQ(Put(proxied), 403);
+}
+
+TEST_F(LogLevelRouteTest, AWebPageMayNeverChangeIt) {
+  Request request = From("127.0.0.1", "localhost:8080");
+  request.headers["origin"] = "http://localhost:8080";
+  EXPECT_EQ(Put(request, /*authenticated=*/true), 403);
+}
+
+TEST_F(LogLevelRouteTest, ABadBodyChangesNothing) {
+  Request request = From("127.0.0.1", "localhost");
+  for (const char* body :
+       {"", "debug", "[1]", "{}", R"({"level": 1})", R"({"level": "off"})", "{\"level\": \"\xff\"}"}) {
+    request.body = body;
+    EXPECT_EQ(Put(request), 400) << body;
+  }
+}
+
+}  // namespace
+}  // namespace synod::http
