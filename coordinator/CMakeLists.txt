@@ -29,18 +29,18 @@ synod_library(http runtime/http PROFILE light DEPS audit tls LIBS prometheus-cpp
 synod_library(runtime runtime/program PROFILE light DEPS process)
 
 # ---- raft: the replicated log ----
-synod_library(consensus consensus)
-synod_library(roster roster PROFILE light)
-synod_library(interfaces interfaces DEPS consensus)
-synod_library(node node DEPS roster consensus interfaces)
-synod_library(storage storage DEPS storage_files interfaces consensus LIBS RocksDB::rocksdb-shared)
-synod_library(transport transport DEPS tls net process interfaces consensus)
+synod_library(consensus raft/consensus)
+synod_library(roster raft/roster PROFILE light)
+synod_library(interfaces raft/interfaces DEPS consensus)
+synod_library(node raft/node DEPS roster consensus interfaces)
+synod_library(storage raft/storage DEPS storage_files interfaces consensus LIBS RocksDB::rocksdb-shared)
+synod_library(transport raft/transport DEPS tls net process interfaces consensus)
 
 # ---- state: what the log is applied to ----
-synod_library(tree tree DEPS access LIBS xxhash)
-synod_library(sessions sessions)
-synod_library(watches watches DEPS tree)
-synod_library(statemachine statemachine DEPS roster access tree sessions interfaces)
+synod_library(tree state/tree DEPS access LIBS xxhash)
+synod_library(sessions state/sessions)
+synod_library(watches state/watches DEPS tree)
+synod_library(statemachine state/statemachine DEPS roster access tree sessions interfaces)
 
 # ---- migration: ZooKeeper's files and peer protocol ----
 synod_library(zkdata zkdata DEPS storage_files access LIBS snappy z)

@@ -10,8 +10,8 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/interfaces/command_batch.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/raft/interfaces/command_batch.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::backup {
 namespace {

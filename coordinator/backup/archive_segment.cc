@@ -7,7 +7,7 @@
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/interfaces/command_batch.h"
+#include "coordinator/raft/interfaces/command_batch.h"
 
 namespace synod::backup {
 namespace {

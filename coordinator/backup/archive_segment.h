@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/backup/frame_file.h"
-#include "coordinator/consensus/types.h"
+#include "coordinator/raft/consensus/types.h"
 
 namespace synod::backup {
 

@@ -10,8 +10,8 @@
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/statemachine/snapshot_codec.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/snapshot_codec.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::backup {
 

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::backup {
 

@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/backup/header.h"
-#include "coordinator/interfaces/state_machine.h"
+#include "coordinator/raft/interfaces/state_machine.h"
 
 namespace synod::statemachine {
 class StateMachine;

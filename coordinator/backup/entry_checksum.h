@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "coordinator/consensus/types.h"
+#include "coordinator/raft/consensus/types.h"
 
 namespace synod::backup {
 

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/base/ids.h"
-#include "coordinator/interfaces/snapshot_store.h"
+#include "coordinator/raft/interfaces/snapshot_store.h"
 
 namespace synod::backup {
 

@@ -17,7 +17,7 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
-#include "coordinator/interfaces/log_storage.h"
+#include "coordinator/raft/interfaces/log_storage.h"
 
 namespace synod::backup {
 

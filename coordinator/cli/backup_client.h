@@ -16,7 +16,7 @@
 #include "coordinator/cli/progress.h"
 #include "coordinator/client/stream_loop.h"
 #include "coordinator/runtime/files/posix_file.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 #include "synod/v1/backup.pb.h"
 
 namespace synod::cli {

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/cli/environment.h"
-#include "coordinator/roster/roster.h"
+#include "coordinator/raft/roster/roster.h"
 
 namespace synod::cli {
 

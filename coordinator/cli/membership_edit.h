@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "coordinator/roster/roster.h"
+#include "coordinator/raft/roster/roster.h"
 
 namespace synod::cli {
 

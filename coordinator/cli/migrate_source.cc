@@ -24,7 +24,7 @@
 #include "coordinator/client/client_socket.h"
 #include "coordinator/client/server_list.h"
 #include "coordinator/client/stream_loop.h"
-#include "coordinator/roster/server_line.h"
+#include "coordinator/raft/roster/server_line.h"
 #include "coordinator/runtime/process/properties.h"
 
 namespace synod::cli {

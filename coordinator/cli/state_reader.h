@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/cli/environment.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::cli {
 

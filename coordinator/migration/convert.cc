@@ -6,7 +6,7 @@
 #include <set>
 
 #include "coordinator/base/status_macros.h"
-#include "coordinator/statemachine/exact_import.h"
+#include "coordinator/state/statemachine/exact_import.h"
 
 namespace synod::migration {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "coordinator/interfaces/snapshot_store.h"
-#include "coordinator/statemachine/state_machine.h"
-#include "coordinator/tree/exact_znode.h"
+#include "coordinator/raft/interfaces/snapshot_store.h"
+#include "coordinator/state/statemachine/state_machine.h"
+#include "coordinator/state/tree/exact_znode.h"
 #include "coordinator/zkdata/image.h"
 
 namespace synod::migration {

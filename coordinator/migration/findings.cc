@@ -14,7 +14,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/migration/convert.h"
-#include "coordinator/statemachine/exact_import.h"
+#include "coordinator/state/statemachine/exact_import.h"
 
 namespace synod::migration {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "coordinator/backup/source.h"
 #include "coordinator/frontdoor/admin/http_server.h"
-#include "coordinator/node/node.h"
+#include "coordinator/raft/node/node.h"
 #include "coordinator/runtime/process/worker_thread.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/disk.h"

@@ -13,8 +13,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/access/policy.h"
-#include "coordinator/node/formation.h"
-#include "coordinator/roster/roster.h"
+#include "coordinator/raft/node/formation.h"
+#include "coordinator/raft/roster/roster.h"
 #include "coordinator/runtime/auth/zookeeper_login.h"
 #include "coordinator/tls/settings.h"
 

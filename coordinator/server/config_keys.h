@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "coordinator/roster/roster.h"
+#include "coordinator/raft/roster/roster.h"
 #include "coordinator/runtime/program/key_table.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/tls_keys.h"

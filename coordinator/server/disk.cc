@@ -11,8 +11,8 @@
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_regions.h"
+#include "coordinator/raft/storage/checked_read.h"
 #include "coordinator/server/startup_members.h"
-#include "coordinator/storage/checked_read.h"
 
 namespace synod::server {
 namespace {

@@ -9,13 +9,13 @@
 #include "absl/status/statusor.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
+#include "coordinator/raft/storage/data_directory.h"
+#include "coordinator/raft/storage/log_files.h"
+#include "coordinator/raft/storage/rocksdb_snapshot.h"
 #include "coordinator/runtime/files/file.h"
 #include "coordinator/runtime/files/sync_runner.h"
 #include "coordinator/server/config.h"
-#include "coordinator/statemachine/state_machine.h"
-#include "coordinator/storage/data_directory.h"
-#include "coordinator/storage/log_files.h"
-#include "coordinator/storage/rocksdb_snapshot.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::server {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "coordinator/roster/roster.h"
+#include "coordinator/raft/roster/roster.h"
 #include "coordinator/server/config.h"
 
 namespace synod::server {

@@ -12,14 +12,14 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_clock.h"
 #include "coordinator/base/system_random.h"
-#include "coordinator/consensus/quorum.h"
+#include "coordinator/raft/consensus/quorum.h"
+#include "coordinator/raft/storage/data_directory.h"
+#include "coordinator/raft/storage/rocksdb_snapshot.h"
 #include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/runtime/process/worker_thread.h"
 #include "coordinator/server/peer_probe.h"
 #include "coordinator/server/server_list.h"
 #include "coordinator/service/founding_state.h"
-#include "coordinator/storage/data_directory.h"
-#include "coordinator/storage/rocksdb_snapshot.h"
 
 namespace synod::server {
 namespace {

@@ -8,11 +8,11 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "coordinator/interfaces/snapshot_store.h"
+#include "coordinator/raft/interfaces/snapshot_store.h"
+#include "coordinator/raft/storage/directory_swap.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/peer_probe.h"
 #include "coordinator/service/founding_state.h"
-#include "coordinator/storage/directory_swap.h"
 
 namespace synod::server {
 

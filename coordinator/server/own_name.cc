@@ -6,7 +6,7 @@
 
 #include "absl/time/clock.h"
 #include "coordinator/base/log.h"
-#include "coordinator/transport/dialer.h"
+#include "coordinator/raft/transport/dialer.h"
 
 namespace synod::server {
 

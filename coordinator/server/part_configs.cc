@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/statemachine/settings.h"
+#include "coordinator/state/statemachine/settings.h"
 
 namespace synod::server {
 namespace {

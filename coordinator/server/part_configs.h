@@ -1,7 +1,7 @@
 // What the node and the service take from a server's configuration.
 #pragma once
 
-#include "coordinator/node/node.h"
+#include "coordinator/raft/node/node.h"
 #include "coordinator/server/config.h"
 #include "coordinator/service/service.h"
 

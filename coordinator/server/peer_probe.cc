@@ -10,9 +10,9 @@
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/roster/roster.h"
+#include "coordinator/raft/roster/roster.h"
+#include "coordinator/raft/transport/probe.h"
 #include "coordinator/server/peer_tls.h"
-#include "coordinator/transport/probe.h"
 
 namespace synod::server {
 namespace {

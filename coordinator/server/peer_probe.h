@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "coordinator/consensus/types.h"
-#include "coordinator/interfaces/lineage.h"
+#include "coordinator/raft/consensus/types.h"
+#include "coordinator/raft/interfaces/lineage.h"
 #include "coordinator/server/config.h"
 
 namespace synod::server {

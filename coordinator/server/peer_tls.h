@@ -4,9 +4,9 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "coordinator/raft/transport/peer_security.h"
 #include "coordinator/server/config.h"
 #include "coordinator/tls/reloader.h"
-#include "coordinator/transport/peer_security.h"
 
 namespace synod::server {
 

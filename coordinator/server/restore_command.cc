@@ -21,8 +21,8 @@
 #include "coordinator/server/restore_fencing.h"
 #include "coordinator/server/restore_options.h"
 #include "coordinator/server/restore_source.h"
-#include "coordinator/statemachine/clock_floor.h"
-#include "coordinator/statemachine/restore.h"
+#include "coordinator/state/statemachine/clock_floor.h"
+#include "coordinator/state/statemachine/restore.h"
 
 namespace synod::server {
 namespace {

@@ -11,7 +11,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/roster/roster.h"
+#include "coordinator/raft/roster/roster.h"
 
 namespace synod::server {
 namespace {

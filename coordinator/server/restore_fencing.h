@@ -5,7 +5,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "coordinator/node/formation.h"
+#include "coordinator/raft/node/formation.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/peer_probe.h"
 #include "coordinator/server/restore_options.h"

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/statemachine/clock_floor.h"
+#include "coordinator/state/statemachine/clock_floor.h"
 
 namespace synod::server {
 namespace {

@@ -10,7 +10,7 @@
 #include "coordinator/backup/archive.h"
 #include "coordinator/backup/backup_file.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/interfaces/command_batch.h"
+#include "coordinator/raft/interfaces/command_batch.h"
 
 namespace synod::server {
 namespace {

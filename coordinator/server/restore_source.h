@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "coordinator/consensus/types.h"
-#include "coordinator/interfaces/lineage.h"
-#include "coordinator/interfaces/snapshot_store.h"
+#include "coordinator/raft/consensus/types.h"
+#include "coordinator/raft/interfaces/lineage.h"
+#include "coordinator/raft/interfaces/snapshot_store.h"
 #include "coordinator/runtime/files/file.h"
 #include "coordinator/server/config.h"
 #include "coordinator/server/restore_options.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::server {
 

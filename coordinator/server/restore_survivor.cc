@@ -9,14 +9,14 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/interfaces/command_batch.h"
+#include "coordinator/raft/interfaces/command_batch.h"
+#include "coordinator/raft/storage/checked_read.h"
+#include "coordinator/raft/storage/hard_state.h"
+#include "coordinator/raft/storage/log_directory.h"
+#include "coordinator/raft/storage/log_recovery.h"
+#include "coordinator/raft/storage/record_io.h"
+#include "coordinator/raft/storage/rocksdb_read_only.h"
 #include "coordinator/server/restore_source.h"
-#include "coordinator/storage/checked_read.h"
-#include "coordinator/storage/hard_state.h"
-#include "coordinator/storage/log_directory.h"
-#include "coordinator/storage/log_recovery.h"
-#include "coordinator/storage/record_io.h"
-#include "coordinator/storage/rocksdb_read_only.h"
 
 namespace synod::server {
 namespace {

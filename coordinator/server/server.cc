@@ -17,7 +17,8 @@
 #include "coordinator/base/task_scope.h"
 #include "coordinator/frontdoor/admin/slow_log.h"
 #include "coordinator/inspect/inspector.h"
-#include "coordinator/node/node.h"
+#include "coordinator/raft/node/node.h"
+#include "coordinator/raft/transport/peer_transport.h"
 #include "coordinator/runtime/process/loop.h"
 #include "coordinator/runtime/process/process_info.h"
 #include "coordinator/runtime/process/stall_detector.h"
@@ -39,10 +40,9 @@
 #include "coordinator/server/spare_descriptors.h"
 #include "coordinator/service/node_adapter.h"
 #include "coordinator/service/service.h"
-#include "coordinator/statemachine/command_codec.h"
-#include "coordinator/statemachine/settings.h"
+#include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/settings.h"
 #include "coordinator/tls/reloader.h"
-#include "coordinator/transport/peer_transport.h"
 
 namespace synod::server {
 namespace {

@@ -11,7 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/storage/checked_read.h"
+#include "coordinator/raft/storage/checked_read.h"
 
 namespace synod::server {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "coordinator/consensus/types.h"
-#include "coordinator/node/formation.h"
+#include "coordinator/raft/consensus/types.h"
+#include "coordinator/raft/node/formation.h"
 #include "coordinator/runtime/files/file.h"
 
 namespace synod::server {

@@ -9,10 +9,10 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/interfaces/command_batch.h"
+#include "coordinator/raft/interfaces/command_batch.h"
 #include "coordinator/server/server_list.h"
-#include "coordinator/statemachine/command_codec.h"
-#include "coordinator/statemachine/settings.h"
+#include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/settings.h"
 
 namespace synod::server {
 namespace {

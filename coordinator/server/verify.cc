@@ -10,13 +10,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/raft/storage/checked_read.h"
+#include "coordinator/raft/storage/hard_state.h"
+#include "coordinator/raft/storage/rocksdb_snapshot.h"
+#include "coordinator/raft/storage/verify.h"
 #include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/runtime/process/worker_thread.h"
-#include "coordinator/statemachine/state_machine.h"
-#include "coordinator/storage/checked_read.h"
-#include "coordinator/storage/hard_state.h"
-#include "coordinator/storage/rocksdb_snapshot.h"
-#include "coordinator/storage/verify.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::server {
 namespace {

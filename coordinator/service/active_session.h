@@ -16,7 +16,7 @@
 #include "coordinator/service/request.h"
 #include "coordinator/service/session_queue.h"
 #include "coordinator/service/watch_replay.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::service {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "coordinator/base/log.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::service {
 namespace {

@@ -9,7 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::service {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "coordinator/base/status_macros.h"
 #include "coordinator/service/founding_gate.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::service {
 namespace {

@@ -11,7 +11,7 @@
 #include "coordinator/service/credentials.h"
 #include "coordinator/service/random_number.h"
 #include "coordinator/service/read_only.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::service {
 namespace {

@@ -8,7 +8,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
-#include "coordinator/tree/data_tree.h"
+#include "coordinator/state/tree/data_tree.h"
 
 namespace synod::service {
 

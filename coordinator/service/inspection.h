@@ -13,9 +13,9 @@
 #include "absl/time/time.h"
 #include "coordinator/access/acl.h"
 #include "coordinator/base/ids.h"
-#include "coordinator/node/node.h"
-#include "coordinator/tree/error.h"
-#include "coordinator/watches/watch_table.h"
+#include "coordinator/raft/node/node.h"
+#include "coordinator/state/tree/error.h"
+#include "coordinator/state/watches/watch_table.h"
 
 namespace synod::service {
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/string_view.h"
 #include "coordinator/base/log.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::service {
 namespace {

@@ -13,7 +13,7 @@
 #include "coordinator/base/ids.h"
 #include "coordinator/service/idle_remover.h"
 #include "coordinator/service/status.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::service {
 

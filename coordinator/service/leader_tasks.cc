@@ -5,7 +5,7 @@
 
 #include "coordinator/base/log.h"
 #include "coordinator/service/founding_gate.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::service {
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/printable.h"
-#include "coordinator/statemachine/mirror_state.h"
+#include "coordinator/state/statemachine/mirror_state.h"
 
 namespace synod::service {
 

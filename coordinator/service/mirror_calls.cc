@@ -10,7 +10,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::service {
 namespace {

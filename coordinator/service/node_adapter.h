@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "coordinator/node/node.h"
+#include "coordinator/raft/node/node.h"
 #include "coordinator/service/node_port.h"
 
 namespace synod::service {

@@ -7,7 +7,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "coordinator/base/ids.h"
-#include "coordinator/node/node.h"
+#include "coordinator/raft/node/node.h"
 
 namespace synod::service {
 

@@ -7,7 +7,7 @@
 #include "coordinator/access/caller.h"
 #include "coordinator/base/check.h"
 #include "coordinator/service/request.h"
-#include "coordinator/tree/event.h"
+#include "coordinator/state/tree/event.h"
 
 namespace synod::service {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "coordinator/service/request.h"
-#include "coordinator/tree/data_tree.h"
+#include "coordinator/state/tree/data_tree.h"
 
 namespace synod::service {
 

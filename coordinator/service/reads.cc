@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/utf8.h"
 #include "coordinator/service/credentials.h"
-#include "coordinator/tree/path.h"
+#include "coordinator/state/tree/path.h"
 
 namespace synod::service {
 namespace {

@@ -7,8 +7,8 @@
 #include "absl/types/span.h"
 #include "coordinator/access/caller.h"
 #include "coordinator/service/request.h"
-#include "coordinator/statemachine/state_machine.h"
-#include "coordinator/watches/watch_table.h"
+#include "coordinator/state/statemachine/state_machine.h"
+#include "coordinator/state/watches/watch_table.h"
 
 namespace synod::service {
 

@@ -6,9 +6,9 @@
 
 #include "coordinator/access/acl.h"
 #include "coordinator/base/ids.h"
-#include "coordinator/roster/change.h"
+#include "coordinator/raft/roster/change.h"
 #include "coordinator/service/request.h"
-#include "coordinator/tree/stat.h"
+#include "coordinator/state/tree/stat.h"
 
 namespace synod::service {
 

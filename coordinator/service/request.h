@@ -16,12 +16,12 @@
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
 #include "coordinator/base/variant_traits.h"
-#include "coordinator/statemachine/command.h"
-#include "coordinator/statemachine/event_window.h"
-#include "coordinator/statemachine/outcome.h"
-#include "coordinator/tree/error.h"
-#include "coordinator/tree/stat.h"
-#include "coordinator/watches/watch_table.h"
+#include "coordinator/state/statemachine/command.h"
+#include "coordinator/state/statemachine/event_window.h"
+#include "coordinator/state/statemachine/outcome.h"
+#include "coordinator/state/tree/error.h"
+#include "coordinator/state/tree/stat.h"
+#include "coordinator/state/watches/watch_table.h"
 
 namespace synod::service {
 

@@ -11,8 +11,8 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/service/audit_records.h"
-#include "coordinator/statemachine/command_codec.h"
-#include "coordinator/statemachine/config_node.h"
+#include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/config_node.h"
 
 namespace synod::service {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "coordinator/base/server_number.h"
-#include "coordinator/statemachine/config_node.h"
+#include "coordinator/state/statemachine/config_node.h"
 
 namespace synod::service {
 namespace {

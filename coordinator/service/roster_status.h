@@ -3,9 +3,9 @@
 
 #include <cstddef>
 
-#include "coordinator/node/node.h"
+#include "coordinator/raft/node/node.h"
 #include "coordinator/service/reconfigure.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::service {
 

@@ -18,7 +18,7 @@
 #include "absl/types/span.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
-#include "coordinator/node/node.h"
+#include "coordinator/raft/node/node.h"
 #include "coordinator/runtime/audit/record.h"
 #include "coordinator/service/connection.h"
 #include "coordinator/service/node_port.h"
@@ -26,9 +26,9 @@
 #include "coordinator/service/request.h"
 #include "coordinator/service/status.h"
 #include "coordinator/service/watch_stream.h"
-#include "coordinator/sessions/reply_cache.h"
-#include "coordinator/statemachine/outcome.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/sessions/reply_cache.h"
+#include "coordinator/state/statemachine/outcome.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::service {
 

@@ -10,9 +10,9 @@
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
 #include "coordinator/service/liveness_codec.h"
-#include "coordinator/sessions/expiry_queue.h"
-#include "coordinator/sessions/session_table.h"
-#include "coordinator/statemachine/outcome.h"
+#include "coordinator/state/sessions/expiry_queue.h"
+#include "coordinator/state/sessions/session_table.h"
+#include "coordinator/state/statemachine/outcome.h"
 
 namespace synod::service {
 

@@ -9,7 +9,7 @@
 #include "coordinator/service/credentials.h"
 #include "coordinator/service/read_cost.h"
 #include "coordinator/service/write_encoder.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::service {
 namespace {

@@ -9,7 +9,7 @@
 #include "coordinator/service/reads.h"
 #include "coordinator/service/service_metrics.h"
 #include "coordinator/service/watch_streams.h"
-#include "coordinator/watches/watch_table.h"
+#include "coordinator/state/watches/watch_table.h"
 
 namespace synod::service {
 

@@ -10,7 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "coordinator/service/past_events.h"
 #include "coordinator/service/watch_stream.h"
-#include "coordinator/tree/path.h"
+#include "coordinator/state/tree/path.h"
 
 namespace synod::service {
 namespace {

@@ -9,7 +9,7 @@
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/service/inspection.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::service {
 

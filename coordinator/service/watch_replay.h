@@ -7,8 +7,8 @@
 
 #include "coordinator/access/caller.h"
 #include "coordinator/service/request.h"
-#include "coordinator/statemachine/event_window.h"
-#include "coordinator/watches/watch_table.h"
+#include "coordinator/state/statemachine/event_window.h"
+#include "coordinator/state/watches/watch_table.h"
 
 namespace synod::service {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "coordinator/tree/path.h"
+#include "coordinator/state/tree/path.h"
 
 namespace synod::service {
 namespace {

@@ -9,7 +9,7 @@
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
 #include "coordinator/service/request.h"
-#include "coordinator/statemachine/event_window.h"
+#include "coordinator/state/statemachine/event_window.h"
 
 namespace synod::service {
 

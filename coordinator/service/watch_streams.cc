@@ -10,7 +10,7 @@
 #include "coordinator/base/log.h"
 #include "coordinator/service/credentials.h"
 #include "coordinator/service/past_events.h"
-#include "coordinator/tree/path.h"
+#include "coordinator/state/tree/path.h"
 
 namespace synod::service {
 namespace {

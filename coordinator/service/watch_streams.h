@@ -16,8 +16,8 @@
 #include "coordinator/service/load_meter.h"
 #include "coordinator/service/status.h"
 #include "coordinator/service/watch_stream.h"
-#include "coordinator/statemachine/state_machine.h"
-#include "coordinator/watches/watch_table.h"
+#include "coordinator/state/statemachine/state_machine.h"
+#include "coordinator/state/watches/watch_table.h"
 
 namespace synod::service {
 

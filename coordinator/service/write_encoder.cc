@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "coordinator/base/log.h"
-#include "coordinator/statemachine/command_codec.h"
-#include "coordinator/statemachine/external_acls.h"
-#include "coordinator/statemachine/limits.h"
+#include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/external_acls.h"
+#include "coordinator/state/statemachine/limits.h"
 
 namespace synod::service {
 

@@ -11,9 +11,9 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/service/credentials.h"
-#include "coordinator/statemachine/command_codec.h"
-#include "coordinator/statemachine/limits.h"
-#include "coordinator/tree/path.h"
+#include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/limits.h"
+#include "coordinator/state/tree/path.h"
 
 namespace synod::service {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "coordinator/service/request.h"
-#include "coordinator/statemachine/command.h"
-#include "coordinator/statemachine/outcome.h"
+#include "coordinator/state/statemachine/command.h"
+#include "coordinator/state/statemachine/outcome.h"
 
 namespace synod::service {
 

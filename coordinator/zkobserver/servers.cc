@@ -10,7 +10,7 @@
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/printable.h"
-#include "coordinator/roster/server_line.h"
+#include "coordinator/raft/roster/server_line.h"
 
 namespace synod::zkobserver {
 namespace {

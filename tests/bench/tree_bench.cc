@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
-#include "coordinator/tree/data_tree.h"
-#include "coordinator/watches/watch_table.h"
+#include "coordinator/state/tree/data_tree.h"
+#include "coordinator/state/watches/watch_table.h"
 
 namespace synod {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/storage/log_recovery.h"
+#include "coordinator/raft/storage/log_recovery.h"
 #include "tests/exhaustive/small_ensemble.h"
 
 namespace synod::exhaustive {

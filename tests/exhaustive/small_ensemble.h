@@ -5,9 +5,9 @@
 #include <array>
 #include <memory>
 
-#include "coordinator/consensus/invariants.h"
-#include "coordinator/node/repairer.h"
-#include "tests/unit/coordinator/consensus/test_server.h"
+#include "coordinator/raft/consensus/invariants.h"
+#include "coordinator/raft/node/repairer.h"
+#include "tests/unit/coordinator/raft/consensus/test_server.h"
 
 namespace synod::exhaustive {
 

@@ -7,7 +7,7 @@ set(sources key_store.cc zookeeper_login.cc zookeeper_files.cc sasl_message.cc
   connection.cc kafka.cc kafka_frames.cc kafka_sasl.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
   coordinator_file.cc backup_file.cc record_batch.cc partition_log.cc broker_file.cc grpc_session.cc server_message.cc configuration.cc)
 # Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
-set(wanted coordinator/transport/frame.cc coordinator/transport/message_codec.cc coordinator/server/server_list.cc
+set(wanted coordinator/raft/transport/frame.cc coordinator/raft/transport/message_codec.cc coordinator/server/server_list.cc
   coordinator/server/config.cc coordinator/server/config_completion.cc coordinator/server/config_keys.cc
   coordinator/server/config_peer_tls.cc coordinator/server/config_console.cc coordinator/runtime/program/access_report.cc
   coordinator/server/ineffective_keys.cc broker/server/config.cc broker/server/config_completion.cc

@@ -13,7 +13,7 @@
 #include "absl/strings/strip.h"
 #include "broker/server/config.h"
 #include "coordinator/base/check.h"
-#include "coordinator/roster/server_line.h"
+#include "coordinator/raft/roster/server_line.h"
 #include "coordinator/server/config.h"
 #include "tests/fuzz/one_of.h"
 #include "tests/fuzz/targets.h"

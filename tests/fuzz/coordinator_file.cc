@@ -5,14 +5,14 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/consensus/types.h"
-#include "coordinator/interfaces/snapshot_store.h"
+#include "coordinator/raft/consensus/types.h"
+#include "coordinator/raft/interfaces/snapshot_store.h"
+#include "coordinator/raft/storage/hard_state.h"
+#include "coordinator/raft/storage/key_format.h"
+#include "coordinator/raft/storage/log_directory.h"
 #include "coordinator/server/server_list.h"
-#include "coordinator/statemachine/command_codec.h"
-#include "coordinator/statemachine/snapshot_codec.h"
-#include "coordinator/storage/hard_state.h"
-#include "coordinator/storage/key_format.h"
-#include "coordinator/storage/log_directory.h"
+#include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/snapshot_codec.h"
 #include "tests/fuzz/again.h"
 #include "tests/fuzz/one_of.h"
 #include "tests/fuzz/targets.h"

@@ -9,9 +9,9 @@
 
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/check.h"
-#include "coordinator/storage/log_files.h"
+#include "coordinator/raft/storage/log_files.h"
 #include "tests/fuzz/targets.h"
-#include "tests/unit/coordinator/storage/log_harness.h"
+#include "tests/unit/coordinator/raft/storage/log_harness.h"
 
 namespace synod::fuzz {
 namespace {

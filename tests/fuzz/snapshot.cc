@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "coordinator/base/bytes.h"
-#include "coordinator/statemachine/state.h"
+#include "coordinator/state/statemachine/state.h"
 #include "tests/fuzz/stored_state.h"
 #include "tests/fuzz/targets.h"
 #include "tests/support/zookeeper_records.h"

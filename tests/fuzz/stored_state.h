@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "coordinator/base/check.h"
-#include "coordinator/interfaces/command_batch.h"
-#include "coordinator/statemachine/command_codec.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/raft/interfaces/command_batch.h"
+#include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::fuzz {
 

@@ -23,12 +23,12 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/interfaces/command_batch.h"
-#include "coordinator/node/snapshotter.h"
+#include "coordinator/raft/interfaces/command_batch.h"
+#include "coordinator/raft/node/snapshotter.h"
 #include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/runtime/files/sync_pool.h"
 #include "coordinator/server/disk.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 #include "tests/support/test_executor.h"
 
 namespace synod::server {

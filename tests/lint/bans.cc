@@ -22,11 +22,11 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/runtime/process/",
     "coordinator/runtime/files/posix_",
     "coordinator/runtime/files/sync_",
-    "coordinator/storage/rocksdb_",
-    "coordinator/storage/directory_lock",
+    "coordinator/raft/storage/rocksdb_",
+    "coordinator/raft/storage/directory_lock",
     "coordinator/runtime/net/",
     "coordinator/tls/",
-    "coordinator/transport/",
+    "coordinator/raft/transport/",
     "coordinator/zkobserver/observer.",
     "coordinator/zkobserver/socket.",
     "coordinator/zkobserver/votes.",
@@ -46,9 +46,18 @@ const std::vector<std::string_view> kAdapters = {
 
 // One seed must replay these, and all servers must agree on what they do.
 const std::vector<std::string_view> kDeterministic = {
-    "coordinator/consensus/",    "coordinator/tree/", "coordinator/sessions/", "coordinator/watches/",
-    "coordinator/statemachine/", "coordinator/node/", "coordinator/service/",  "broker/cluster/",
-    "broker/replication/",       "broker/group/",     "broker/controller/",    "broker/node/",
+    "coordinator/raft/consensus/",
+    "coordinator/state/tree/",
+    "coordinator/state/sessions/",
+    "coordinator/state/watches/",
+    "coordinator/state/statemachine/",
+    "coordinator/raft/node/",
+    "coordinator/service/",
+    "broker/cluster/",
+    "broker/replication/",
+    "broker/group/",
+    "broker/controller/",
+    "broker/node/",
 };
 
 struct Ban {

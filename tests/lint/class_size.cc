@@ -12,7 +12,7 @@ namespace synod::lint {
 namespace {
 
 // The Raft algorithm is one state machine, and reads best as one class.
-constexpr std::string_view kExemptClass = "coordinator/consensus/Core";
+constexpr std::string_view kExemptClass = "coordinator/raft/consensus/Core";
 
 // A declaration or definition at namespace scope.
 struct TopLevelItem {

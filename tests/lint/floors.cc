@@ -20,20 +20,23 @@ struct HeaderLimit {
 const std::vector<HeaderLimit>& HeaderLimits() {
   static const auto* const kLimits = new std::vector<HeaderLimit>{
       // EntryReader, which a log storage implements, is declared by its user: in core.h.
-      {"coordinator/interfaces",
-       "coordinator/consensus",
-       {"coordinator/consensus/types.h", "coordinator/consensus/message.h", "coordinator/consensus/core.h"}},
+      {"coordinator/raft/interfaces",
+       "coordinator/raft/consensus",
+       {"coordinator/raft/consensus/types.h", "coordinator/raft/consensus/message.h",
+        "coordinator/raft/consensus/core.h"}},
       {"coordinator/cli", "coordinator/runtime/process", {"coordinator/runtime/process/properties.h"}},
-      {"coordinator/storage", "coordinator/consensus", {"coordinator/consensus/types.h"}},
-      {"coordinator/transport",
-       "coordinator/consensus",
-       {"coordinator/consensus/types.h", "coordinator/consensus/message.h"}},
+      {"coordinator/raft/storage", "coordinator/raft/consensus", {"coordinator/raft/consensus/types.h"}},
+      {"coordinator/raft/transport",
+       "coordinator/raft/consensus",
+       {"coordinator/raft/consensus/types.h", "coordinator/raft/consensus/message.h"}},
       {"coordinator/frontdoor/admin",
-       "coordinator/tree",
-       {"coordinator/tree/stat.h", "coordinator/tree/error.h", "coordinator/tree/event.h", "coordinator/tree/path.h"}},
+       "coordinator/state/tree",
+       {"coordinator/state/tree/stat.h", "coordinator/state/tree/error.h", "coordinator/state/tree/event.h",
+        "coordinator/state/tree/path.h"}},
       {"coordinator/frontdoor/grpc",
-       "coordinator/tree",
-       {"coordinator/tree/stat.h", "coordinator/tree/error.h", "coordinator/tree/event.h", "coordinator/tree/path.h"}},
+       "coordinator/state/tree",
+       {"coordinator/state/tree/stat.h", "coordinator/state/tree/error.h", "coordinator/state/tree/event.h",
+        "coordinator/state/tree/path.h"}},
   };
   return *kLimits;
 }
@@ -47,13 +50,13 @@ struct HeaderGroup {
 };
 const std::vector<HeaderGroup>& HeaderGroups() {
   static const auto* const kGroups = new std::vector<HeaderGroup>{
-      {"RocksDB", {"rocksdb/"}, {"coordinator/storage"}},
+      {"RocksDB", {"rocksdb/"}, {"coordinator/raft/storage"}},
       {"gRPC",
        {"grpc/", "grpcpp/", "grpc++/", "proto/grpc"},
        {"coordinator/frontdoor/grpc", "coordinator/client", "coordinator/cli", "coordinator/server"}},
       {"Asio",
        {"asio.hpp", "asio/", "boost/asio"},
-       {"coordinator/runtime/process", "coordinator/transport", "coordinator/frontdoor/grpc",
+       {"coordinator/runtime/process", "coordinator/raft/transport", "coordinator/frontdoor/grpc",
         "coordinator/frontdoor/admin", "coordinator/frontdoor/zookeeper", "coordinator/server", "broker/peers",
         "broker/frontdoor", "broker/server", "coordinator/runtime/net"}},
       {"cpp-httplib", {"httplib.h"}, {"coordinator/runtime/http"}},
@@ -69,7 +72,7 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"coordinator/frontdoor/grpc", "coordinator/client", "coordinator/cli", "coordinator/server"}},
       {"sockets",
        {"sys/socket.h", "netinet/", "arpa/inet.h", "netdb.h", "sys/epoll.h"},
-       {"coordinator/transport", "coordinator/frontdoor/grpc", "coordinator/runtime/http",
+       {"coordinator/raft/transport", "coordinator/frontdoor/grpc", "coordinator/runtime/http",
         "coordinator/frontdoor/zookeeper", "coordinator/server", "coordinator/client", "coordinator/cli",
         "broker/peers", "broker/frontdoor", "broker/server", "coordinator/runtime/net", "coordinator/zkobserver",
         "coordinator/kafka", "coordinator/console/topics"}},

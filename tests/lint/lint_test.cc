@@ -19,19 +19,19 @@ std::vector<Finding> Floors(const std::string& path, const std::string& include)
 }
 
 TEST(Floors, LowerNeverIncludesHigher) {
-  EXPECT_THAT(Floors("coordinator/tree/a.cc", "\"coordinator/service/service.h\""), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/consensus/core.cc", "\"coordinator/interfaces/log_storage.h\""), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/node/node.cc", "\"coordinator/storage/hard_state.h\""), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/node/node.cc", "\"coordinator/tree/data_tree.h\""), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/base/a.h", "\"coordinator/consensus/types.h\""), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/client/client.cc", "\"coordinator/tree/stat.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/state/tree/a.cc", "\"coordinator/service/service.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/raft/consensus/core.cc", "\"coordinator/raft/interfaces/log_storage.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/raft/node/node.cc", "\"coordinator/raft/storage/hard_state.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/raft/node/node.cc", "\"coordinator/state/tree/data_tree.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/base/a.h", "\"coordinator/raft/consensus/types.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/client/client.cc", "\"coordinator/state/tree/stat.h\""), SizeIs(1));
 }
 
 TEST(Floors, WhatStandsOnTheLineIsAllowed) {
-  EXPECT_THAT(Floors("coordinator/node/node.cc", "\"coordinator/consensus/core.h\""), IsEmpty());
-  EXPECT_THAT(Floors("coordinator/node/node.cc", "\"coordinator/base/ids.h\""), IsEmpty());
-  EXPECT_THAT(Floors("coordinator/node/node.cc", "\"coordinator/node/proposals.h\""), IsEmpty());
-  EXPECT_THAT(Floors("coordinator/server/server.cc", "\"coordinator/storage/hard_state.h\""), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/raft/node/node.cc", "\"coordinator/raft/consensus/core.h\""), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/raft/node/node.cc", "\"coordinator/base/ids.h\""), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/raft/node/node.cc", "\"coordinator/raft/node/proposals.h\""), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/server/server.cc", "\"coordinator/raft/storage/hard_state.h\""), IsEmpty());
   EXPECT_THAT(Floors("coordinator/cli/main.cc", "\"coordinator/client/client.h\""), IsEmpty());
 }
 
@@ -40,8 +40,8 @@ TEST(Floors, FrontDoorsDoNotKnowEachOther) {
 }
 
 TEST(Floors, OnlyTheTypesOfConsensusAreSeenByAdapters) {
-  EXPECT_THAT(Floors("coordinator/storage/a.cc", "\"coordinator/consensus/types.h\""), IsEmpty());
-  EXPECT_THAT(Floors("coordinator/storage/a.cc", "\"coordinator/consensus/core.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/raft/storage/a.cc", "\"coordinator/raft/consensus/types.h\""), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/raft/storage/a.cc", "\"coordinator/raft/consensus/core.h\""), SizeIs(1));
 }
 
 TEST(Floors, OnlyTwoFoldersOfTheBrokerKnowACoordinator) {
@@ -55,16 +55,16 @@ TEST(Floors, OnlyTwoFoldersOfTheBrokerKnowACoordinator) {
 TEST(Floors, AFolderWithoutALineIsABreach) { EXPECT_THAT(Floors("coordinator/misc/a.cc", "<vector>"), SizeIs(1)); }
 
 TEST(Floors, ThirdPartyHeadersStayBehindTheirInterface) {
-  EXPECT_THAT(Floors("coordinator/node/a.cc", "<rocksdb/db.h>"), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/raft/node/a.cc", "<rocksdb/db.h>"), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/server/a.cc", "<rocksdb/db.h>"), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/storage/a.cc", "<rocksdb/db.h>"), IsEmpty());
-  EXPECT_THAT(Floors("coordinator/transport/a.cc", "<grpcpp/grpcpp.h>"), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/raft/storage/a.cc", "<rocksdb/db.h>"), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/raft/transport/a.cc", "<grpcpp/grpcpp.h>"), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/service/a.cc", "\"synod/v1/coordination.pb.h\""), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/statemachine/a.cc", "\"synod/v1/coordination.grpc.pb.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/state/statemachine/a.cc", "\"synod/v1/coordination.grpc.pb.h\""), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/frontdoor/grpc/a.cc", "\"synod/v1/coordination.grpc.pb.h\""), IsEmpty());
   EXPECT_THAT(Floors("coordinator/service/a.cc", "<asio.hpp>"), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/transport/a.cc", "<asio/ip/tcp.hpp>"), IsEmpty());
-  EXPECT_THAT(Floors("coordinator/node/a.cc", "<spdlog/spdlog.h>"), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/raft/transport/a.cc", "<asio/ip/tcp.hpp>"), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/raft/node/a.cc", "<spdlog/spdlog.h>"), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/base/a.h", "\"broker/model/ids.h\""), SizeIs(1));
 }
 
@@ -93,7 +93,7 @@ TEST(Bans, FindTheWorldOutsideTheAdapters) {
            "throw std::runtime_error(what);",
            "int s = socket(AF_INET, SOCK_STREAM, 0);",
        }) {
-    EXPECT_THAT(Bans("coordinator/node/node.cc", line), SizeIs(1)) << line;
+    EXPECT_THAT(Bans("coordinator/raft/node/node.cc", line), SizeIs(1)) << line;
   }
 }
 
@@ -110,64 +110,67 @@ TEST(Bans, LetPassWhatOnlyLooksLikeIt) {
            "bool operand(int x);",
            "transport_->Send(peer, message);",
        }) {
-    EXPECT_THAT(Bans("coordinator/node/node.cc", line), IsEmpty()) << line;
+    EXPECT_THAT(Bans("coordinator/raft/node/node.cc", line), IsEmpty()) << line;
   }
 }
 
 TEST(Bans, AdaptersMeetTheWorld) {
   EXPECT_THAT(Bans("coordinator/runtime/files/posix_file.cc", "int fd = ::open(path, O_RDONLY);"), IsEmpty());
   EXPECT_THAT(Bans("coordinator/base/system_clock.cc", "return std::chrono::steady_clock::now();"), IsEmpty());
-  EXPECT_THAT(Bans("coordinator/storage/log_repair.cc", "int fd = ::open(path, O_RDONLY);"), SizeIs(1));
+  EXPECT_THAT(Bans("coordinator/raft/storage/log_repair.cc", "int fd = ::open(path, O_RDONLY);"), SizeIs(1));
   EXPECT_THAT(Bans("coordinator/base/bytes.cc", "return std::chrono::steady_clock::now();"), SizeIs(1));
   EXPECT_THAT(Bans("broker/peers/peer.cc", "return std::chrono::steady_clock::now();"), IsEmpty());
   EXPECT_THAT(Bans("broker/group/group.cc", "return std::chrono::steady_clock::now();"), SizeIs(1));
 }
 
 TEST(Bans, NoStandardHashTablesWhereOrderMayShow) {
-  EXPECT_THAT(Bans("coordinator/tree/a.h", "std::unordered_map<int, int> x_;"), SizeIs(1));
-  EXPECT_THAT(Bans("coordinator/transport/a.h", "std::unordered_map<int, int> x_;"), IsEmpty());
+  EXPECT_THAT(Bans("coordinator/state/tree/a.h", "std::unordered_map<int, int> x_;"), SizeIs(1));
+  EXPECT_THAT(Bans("coordinator/raft/transport/a.h", "std::unordered_map<int, int> x_;"), IsEmpty());
 }
 
 TEST(HashOrder, ALoopOverAHashTableMustSayWhyItsOrderDoesNotShow) {
   const std::string header =
       "absl::flat_hash_map<Key, absl::flat_hash_set<int>> watches_;\nabsl::btree_map<int, int> ordered_;\n";
-  EXPECT_THAT(CheckHashOrder({"coordinator/watches/a.cc", "for (const auto& [k, v] : watches_) {"}, header), SizeIs(1));
-  EXPECT_THAT(CheckHashOrder({"coordinator/watches/a.cc", "for (const auto& [k, v] : table.watches_) {"}, header),
+  EXPECT_THAT(CheckHashOrder({"coordinator/state/watches/a.cc", "for (const auto& [k, v] : watches_) {"}, header),
               SizeIs(1));
-  EXPECT_THAT(CheckHashOrder({"coordinator/watches/a.cc", "for (const auto& [k, v] : ordered_) {"}, header), IsEmpty());
-  EXPECT_THAT(CheckHashOrder(
-                  {"coordinator/watches/a.cc", "// order-free: a sum\nfor (const auto& [k, v] : watches_) {"}, header),
+  EXPECT_THAT(CheckHashOrder({"coordinator/state/watches/a.cc", "for (const auto& [k, v] : table.watches_) {"}, header),
+              SizeIs(1));
+  EXPECT_THAT(CheckHashOrder({"coordinator/state/watches/a.cc", "for (const auto& [k, v] : ordered_) {"}, header),
               IsEmpty());
-  EXPECT_THAT(CheckHashOrder({"coordinator/transport/a.cc", "for (const auto& [k, v] : watches_) {"}, header),
+  EXPECT_THAT(
+      CheckHashOrder({"coordinator/state/watches/a.cc", "// order-free: a sum\nfor (const auto& [k, v] : watches_) {"},
+                     header),
+      IsEmpty());
+  EXPECT_THAT(CheckHashOrder({"coordinator/raft/transport/a.cc", "for (const auto& [k, v] : watches_) {"}, header),
               IsEmpty());
 }
 
 TEST(Text, FindsLongFilesLongLinesAndPromises) {
   std::string text = "#pragma once\n";
   for (int i = 0; i < 500; ++i) text += "\n";
-  EXPECT_THAT(CheckText({"coordinator/tree/a.h", text}), SizeIs(1));
-  EXPECT_THAT(CheckText({"coordinator/tree/a.h", "int x;\n"}), SizeIs(1)) << "no #pragma once";
-  EXPECT_THAT(CheckText({"coordinator/tree/a.cc", std::string(121, 'x') + "\n"}), SizeIs(1));
-  EXPECT_THAT(CheckText({"coordinator/tree/a.cc", std::string(120, 'x') + "\n"}), IsEmpty());
-  EXPECT_THAT(CheckText({"coordinator/tree/a.cc", std::string("// TO") + "DO: later\n"}), SizeIs(1));
+  EXPECT_THAT(CheckText({"coordinator/state/tree/a.h", text}), SizeIs(1));
+  EXPECT_THAT(CheckText({"coordinator/state/tree/a.h", "int x;\n"}), SizeIs(1)) << "no #pragma once";
+  EXPECT_THAT(CheckText({"coordinator/state/tree/a.cc", std::string(121, 'x') + "\n"}), SizeIs(1));
+  EXPECT_THAT(CheckText({"coordinator/state/tree/a.cc", std::string(120, 'x') + "\n"}), IsEmpty());
+  EXPECT_THAT(CheckText({"coordinator/state/tree/a.cc", std::string("// TO") + "DO: later\n"}), SizeIs(1));
   EXPECT_THAT(CheckText({"docs/a.md", std::string("FIX") + "ME\n"}), SizeIs(1));
 }
 
 TEST(Text, AWideCharacterIsOneColumn) {
   std::string line;
   for (int i = 0; i < 120; ++i) line += "\xC3\xA4";
-  EXPECT_THAT(CheckText({"coordinator/tree/a.cc", line + "\n"}), IsEmpty());
+  EXPECT_THAT(CheckText({"coordinator/state/tree/a.cc", line + "\n"}), IsEmpty());
 }
 
 TEST(OwnHeader, MustComeFirst) {
-  const std::set<std::string> paths = {"coordinator/tree/a.h", "coordinator/tree/a.cc"};
-  EXPECT_THAT(
-      CheckOwnHeaderFirst({"coordinator/tree/a.cc", "#include \"coordinator/tree/a.h\"\n#include <map>\n"}, paths),
-      IsEmpty());
-  EXPECT_THAT(
-      CheckOwnHeaderFirst({"coordinator/tree/a.cc", "#include <map>\n#include \"coordinator/tree/a.h\"\n"}, paths),
-      SizeIs(1));
-  EXPECT_THAT(CheckOwnHeaderFirst({"coordinator/tree/b.cc", "#include <map>\n"}, paths), IsEmpty());
+  const std::set<std::string> paths = {"coordinator/state/tree/a.h", "coordinator/state/tree/a.cc"};
+  EXPECT_THAT(CheckOwnHeaderFirst(
+                  {"coordinator/state/tree/a.cc", "#include \"coordinator/state/tree/a.h\"\n#include <map>\n"}, paths),
+              IsEmpty());
+  EXPECT_THAT(CheckOwnHeaderFirst(
+                  {"coordinator/state/tree/a.cc", "#include <map>\n#include \"coordinator/state/tree/a.h\"\n"}, paths),
+              SizeIs(1));
+  EXPECT_THAT(CheckOwnHeaderFirst({"coordinator/state/tree/b.cc", "#include <map>\n"}, paths), IsEmpty());
 }
 
 TEST(Includes, AFileReachesWhatItNames) {
@@ -178,7 +181,7 @@ TEST(Includes, AFileReachesWhatItNames) {
 }
 
 TEST(Sleeps, AreForTestsOfRealProcessesOnly) {
-  EXPECT_THAT(CheckSleeps({"tests/unit/coordinator/node/node_test.cc", "absl::SleepFor(absl::Seconds(1));\n"}),
+  EXPECT_THAT(CheckSleeps({"tests/unit/coordinator/raft/node/node_test.cc", "absl::SleepFor(absl::Seconds(1));\n"}),
               SizeIs(1));
   EXPECT_THAT(CheckSleeps({"tests/chaos/chaos_test.cc", "absl::SleepFor(absl::Seconds(1));\n"}), IsEmpty());
 }

@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "coordinator/node/node.h"
+#include "coordinator/raft/node/node.h"
 #include "tests/sim/sim_client.h"
 #include "tests/sim/sim_follower.h"
 #include "tests/sim/sim_server.h"

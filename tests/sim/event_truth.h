@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/statemachine/event_window.h"
-#include "coordinator/statemachine/outcome.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/event_window.h"
+#include "coordinator/state/statemachine/outcome.h"
+#include "coordinator/state/statemachine/state_machine.h"
 #include "tests/sim/world.h"
 
 namespace synod::sim {

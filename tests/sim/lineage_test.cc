@@ -14,9 +14,9 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/service/founding_state.h"
-#include "coordinator/statemachine/clock_floor.h"
-#include "coordinator/statemachine/command_codec.h"
-#include "coordinator/statemachine/restore.h"
+#include "coordinator/state/statemachine/clock_floor.h"
+#include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/restore.h"
 #include "tests/sim/sim_server.h"
 
 namespace synod::sim {

@@ -148,7 +148,7 @@ def judge(builder, mutant, seeds):
     with tempfile.TemporaryDirectory(prefix="mutant-", dir=builder.build) as folder:
         try:
             thing = builder.compile(mutant, folder)
-            of_cores = not mutant.alone and mutant.file.startswith("coordinator/consensus/")
+            of_cores = not mutant.alone and mutant.file.startswith("coordinator/raft/consensus/")
             # The cheapest search first.
             if of_cores:
                 seed, why = hunt_cores(builder, thing, 5 * seeds)

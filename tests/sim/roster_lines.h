@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "coordinator/node/formation.h"
-#include "coordinator/statemachine/settings.h"
+#include "coordinator/raft/node/formation.h"
+#include "coordinator/state/statemachine/settings.h"
 #include "tests/sim/sim_server.h"
 
 namespace synod::sim {

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/storage/log_files.h"
+#include "coordinator/raft/storage/log_files.h"
 
 namespace synod::sim {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::sim {
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "coordinator/tree/path.h"
+#include "coordinator/state/tree/path.h"
 
 namespace synod::sim {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 #include "tests/sim/event_truth.h"
 #include "tests/sim/sim_client.h"
 

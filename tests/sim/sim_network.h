@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/interfaces/transport.h"
+#include "coordinator/raft/interfaces/transport.h"
 #include "tests/sim/world.h"
 
 namespace synod::sim {

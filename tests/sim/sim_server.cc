@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 #include "tests/sim/grpc_door.h"
 
 namespace synod::sim {

@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/consensus/invariants.h"
-#include "coordinator/node/node.h"
+#include "coordinator/raft/consensus/invariants.h"
+#include "coordinator/raft/node/node.h"
+#include "coordinator/raft/storage/data_directory.h"
+#include "coordinator/raft/storage/log_files.h"
 #include "coordinator/service/node_adapter.h"
 #include "coordinator/service/service.h"
-#include "coordinator/statemachine/state_machine.h"
-#include "coordinator/storage/data_directory.h"
-#include "coordinator/storage/log_files.h"
+#include "coordinator/state/statemachine/state_machine.h"
 #include "tests/sim/client_link.h"
 #include "tests/sim/event_truth.h"
 #include "tests/sim/server_disks.h"

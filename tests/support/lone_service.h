@@ -13,9 +13,9 @@
 #include <utility>
 
 #include "coordinator/base/check.h"
-#include "coordinator/interfaces/command_batch.h"
+#include "coordinator/raft/interfaces/command_batch.h"
 #include "coordinator/service/service.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::testing {
 

@@ -10,7 +10,7 @@
 
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
-#include "coordinator/interfaces/snapshot_store.h"
+#include "coordinator/raft/interfaces/snapshot_store.h"
 
 namespace synod::sim {
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "coordinator/storage/rocksdb_snapshot.h"
+#include "coordinator/raft/storage/rocksdb_snapshot.h"
 #include "tests/support/fault_file_system.h"
 #include "tests/support/snapshot_harness.h"
 

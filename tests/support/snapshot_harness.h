@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "coordinator/base/bytes.h"
-#include "coordinator/interfaces/snapshot_store.h"
+#include "coordinator/raft/interfaces/snapshot_store.h"
 #include "tests/support/test_executor.h"
 
 namespace synod::sim {

@@ -10,7 +10,7 @@
 #include "coordinator/console/parameters.h"
 #include "coordinator/runtime/http/message.h"
 #include "coordinator/service/request.h"
-#include "coordinator/tree/stat.h"
+#include "coordinator/state/tree/stat.h"
 
 namespace synod::console::znodes {
 

@@ -10,7 +10,7 @@
 #include "coordinator/frontdoor/grpc/convert.h"
 #include "coordinator/frontdoor/grpc/ensemble_service.h"
 #include "coordinator/frontdoor/grpc/status_map.h"
-#include "coordinator/roster/roster.h"
+#include "coordinator/raft/roster/roster.h"
 #include "coordinator/service/credentials.h"
 
 namespace synod::frontdoor {

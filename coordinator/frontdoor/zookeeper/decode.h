@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "coordinator/frontdoor/zookeeper/protocol.h"
-#include "coordinator/roster/change.h"
+#include "coordinator/raft/roster/change.h"
 #include "coordinator/service/request.h"
 
 namespace synod::frontdoor::zookeeper {

@@ -1,5 +1,5 @@
 #include "coordinator/frontdoor/zookeeper/decode_records.h"
-#include "coordinator/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/command_codec.h"
 
 namespace synod::frontdoor::zookeeper {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "coordinator/service/request.h"
-#include "coordinator/tree/error.h"
+#include "coordinator/state/tree/error.h"
 
 namespace synod::frontdoor::zookeeper {
 

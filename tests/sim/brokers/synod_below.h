@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/consensus/invariants.h"
+#include "coordinator/raft/consensus/invariants.h"
 #include "tests/sim/brokers/ensemble.h"
 #include "tests/sim/event_truth.h"
 #include "tests/sim/sim_network.h"

@@ -10,7 +10,7 @@
 #include "coordinator/backup/digest_check.h"
 #include "coordinator/base/check.h"
 #include "coordinator/runtime/files/posix_file.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::backup {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "coordinator/migration/findings.h"
-#include "coordinator/statemachine/restore.h"
+#include "coordinator/state/statemachine/restore.h"
 
 namespace synod::migration {
 namespace {

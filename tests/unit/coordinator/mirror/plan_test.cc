@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/interfaces/command_batch.h"
 #include "coordinator/migration/convert.h"
 #include "coordinator/mirror/history.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/raft/interfaces/command_batch.h"
+#include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::mirror {
 namespace {

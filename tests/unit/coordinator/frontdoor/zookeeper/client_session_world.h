@@ -14,9 +14,9 @@
 #include "coordinator/base/executor.h"
 #include "coordinator/frontdoor/zookeeper/client_session.h"
 #include "coordinator/frontdoor/zookeeper/jute.h"
-#include "coordinator/interfaces/command_batch.h"
+#include "coordinator/raft/interfaces/command_batch.h"
 #include "coordinator/service/service.h"
-#include "coordinator/statemachine/state_machine.h"
+#include "coordinator/state/statemachine/state_machine.h"
 #include "tests/unit/coordinator/service/fakes.h"
 
 namespace synod::frontdoor::zookeeper::testing {

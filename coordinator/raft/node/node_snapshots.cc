@@ -1,0 +1,67 @@
+// The node's part in taking, sending and installing snapshots (D7, D9).
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "coordinator/base/log.h"
+#include "coordinator/raft/node/node.h"
+
+namespace synod::node {
+
+void Node::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) {
+  if (!core_ || fatal_) return done(absl::UnavailableError("this server has not joined an ensemble yet"));
+  if (scheduler_.running() || receiver_.finishing())
+    return done(absl::UnavailableError("a snapshot is already being written; try again later"));
+  scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), std::move(done));
+}
+
+void Node::SendSnapshot(ServerId peer) {
+  const consensus::CoreStatus status = core_->Status();
+  // A server that lost its disk is known under two identities (D10).
+  for (const consensus::PeerProgress& progress : status.peers) {
+    if (progress.identity.server != peer || !progress.needs_snapshot) continue;
+    const LogIndex at_least = std::max(status.first - 1, progress.next);
+    if (at_least <= scheduler_.durable_index()) {
+      sender_.Begin(peer, at_least, true, Now());
+    } else {
+      // A record has rotted since it was applied (D6). Told of a failure, the core would send all before it again.
+      scheduler_.RequireFor(peer, at_least);
+    }
+  }
+}
+
+void Node::OnSnapshotDurable() {
+  TellDiskLow();
+  for (ServerId peer : scheduler_.TakeWaitingPeers()) SendSnapshot(peer);
+}
+
+void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {
+  absl::StatusOr<LogIndex> first =
+      deps_.log->CompactTo({snapshot.term, snapshot.index}, sender_.KeepFrom().value_or(snapshot.index + 1));
+  if (Durable(first.status()) && first->value() > 1) core_->Compacted(*first - 1);
+}
+
+SnapshotReceiver::Dependencies::Go Node::MayGoLive(LogIndex index) const {
+  using Go = SnapshotReceiver::Dependencies::Go;
+  if (index <= deps_.state_machine->applied_index()) return Go::kNever;
+  return scheduler_.running() ? Go::kNotNow : Go::kYes;
+}
+
+void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<interfaces::StateLoader> state) {
+  Drain();  // nothing of the log as it was may be left to write
+  if (fatal_) return;
+  bool keep_tail = core_->SnapshotInstalled({meta.index, meta.term, meta.configuration});
+  if (!keep_tail && !Durable(deps_.log->ResetTo(meta.index, meta.term))) return;
+  SLOG_INFO("installed the snapshot at index {} of term {}; {}", meta.index.value(), meta.term.value(),
+            keep_tail ? "later log entries are kept" : "the log restarts after it");
+  scheduler_.OnInstalled(meta.index);
+  OnSnapshotDurable();
+  deps_.state_machine->Install(std::move(state), meta);
+  OnDigestChange(digests_.OnSnapshotInstalled(meta.index, core_->configuration()));
+  if (keep_tail) CompactLog(meta);
+  repairs_.OnSnapshotInstalled();
+  ApplyHeld();
+  ScheduleDrain();
+}
+
+}  // namespace synod::node
