@@ -43,10 +43,10 @@ synod_library(watches state/watches DEPS tree)
 synod_library(statemachine state/statemachine DEPS roster access tree sessions interfaces)
 
 # ---- migration: ZooKeeper's files and peer protocol ----
-synod_library(zkdata zkdata DEPS storage_files access LIBS snappy z)
-synod_library(zkobserver zkobserver PROFILE light DEPS zkdata roster tls)
-synod_library(migration migration DEPS zkdata statemachine tree sessions interfaces access)
-synod_library(mirror mirror PROFILE light DEPS zkobserver zkdata migration access proto)
+synod_library(zkdata migration/zkdata DEPS storage_files access LIBS snappy z)
+synod_library(zkobserver migration/zkobserver PROFILE light DEPS zkdata roster tls)
+synod_library(migration migration/convert DEPS zkdata statemachine tree sessions interfaces access)
+synod_library(mirror migration/mirror PROFILE light DEPS zkobserver zkdata migration access proto)
 
 # ---- server: sessions, listeners and synod-coordinator ----
 synod_library(backup backup DEPS statemachine storage_files interfaces consensus LIBS OpenSSL::Crypto)

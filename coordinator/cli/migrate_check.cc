@@ -16,7 +16,7 @@
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/client/stream_loop.h"
-#include "coordinator/mirror/history.h"
+#include "coordinator/migration/mirror/history.h"
 
 namespace synod::cli {
 namespace {

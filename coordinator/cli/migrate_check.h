@@ -6,8 +6,8 @@
 #include "absl/time/time.h"
 #include "coordinator/cli/environment.h"
 #include "coordinator/cli/migrate_source.h"
-#include "coordinator/migration/findings.h"
-#include "coordinator/zkobserver/observer.h"
+#include "coordinator/migration/convert/findings.h"
+#include "coordinator/migration/zkobserver/observer.h"
 #include "synod/v1/migration.pb.h"
 
 namespace synod::cli {

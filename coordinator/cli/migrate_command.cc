@@ -17,8 +17,8 @@
 #include "coordinator/cli/migrate_source.h"
 #include "coordinator/cli/migrate_target.h"
 #include "coordinator/cli/operation_text.h"
-#include "coordinator/mirror/history.h"
-#include "coordinator/zkdata/txn.h"
+#include "coordinator/migration/mirror/history.h"
+#include "coordinator/migration/zkdata/txn.h"
 
 namespace synod::cli {
 namespace {

@@ -8,9 +8,9 @@
 #include "absl/time/clock.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_clock.h"
-#include "coordinator/mirror/cutover_proof.h"
-#include "coordinator/zkdata/txn.h"
-#include "coordinator/zkobserver/votes.h"
+#include "coordinator/migration/mirror/cutover_proof.h"
+#include "coordinator/migration/zkdata/txn.h"
+#include "coordinator/migration/zkobserver/votes.h"
 
 namespace synod::cli {
 namespace {

@@ -17,10 +17,10 @@
 #include "coordinator/cli/migrate_check.h"
 #include "coordinator/cli/migrate_finish.h"
 #include "coordinator/cli/migrate_source.h"
-#include "coordinator/migration/findings.h"
-#include "coordinator/mirror/cutover_files.h"
-#include "coordinator/mirror/history.h"
-#include "coordinator/zkdata/directory.h"
+#include "coordinator/migration/convert/findings.h"
+#include "coordinator/migration/mirror/cutover_files.h"
+#include "coordinator/migration/mirror/history.h"
+#include "coordinator/migration/zkdata/directory.h"
 
 namespace synod::cli {
 namespace {

@@ -13,7 +13,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
-#include "coordinator/zkdata/txn.h"
+#include "coordinator/migration/zkdata/txn.h"
 
 namespace synod::cli {
 namespace {

@@ -11,8 +11,8 @@
 #include "absl/time/time.h"
 #include "coordinator/base/system_clock.h"
 #include "coordinator/cli/environment.h"
-#include "coordinator/migration/findings.h"
-#include "coordinator/mirror/mirror.h"
+#include "coordinator/migration/convert/findings.h"
+#include "coordinator/migration/mirror/mirror.h"
 
 namespace synod::cli {
 

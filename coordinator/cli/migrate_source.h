@@ -9,8 +9,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "coordinator/migration/zkobserver/observer.h"
 #include "coordinator/tls/context.h"
-#include "coordinator/zkobserver/observer.h"
 
 namespace synod::cli {
 

@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "coordinator/cli/environment.h"
-#include "coordinator/mirror/cutover_proof.h"
+#include "coordinator/migration/mirror/cutover_proof.h"
 
 namespace synod::cli {
 

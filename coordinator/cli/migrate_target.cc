@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/migration/convert.h"
+#include "coordinator/migration/convert/convert.h"
 
 namespace synod::cli {
 namespace {

@@ -11,7 +11,7 @@
 #include "coordinator/cli/backup_client.h"
 #include "coordinator/cli/environment.h"
 #include "coordinator/client/stream_loop.h"
-#include "coordinator/mirror/target.h"
+#include "coordinator/migration/mirror/target.h"
 
 namespace synod::cli {
 

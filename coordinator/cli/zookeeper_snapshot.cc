@@ -16,9 +16,9 @@
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/state_reader.h"
-#include "coordinator/migration/convert.h"
+#include "coordinator/migration/convert/convert.h"
+#include "coordinator/migration/zkdata/snapshot.h"
 #include "coordinator/runtime/files/posix_file.h"
-#include "coordinator/zkdata/snapshot.h"
 
 namespace synod::cli {
 namespace {

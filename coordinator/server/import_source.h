@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "coordinator/migration/zkdata/directory.h"
 #include "coordinator/server/config.h"
-#include "coordinator/zkdata/directory.h"
 
 namespace synod::server {
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "coordinator/base/check.h"
-#include "coordinator/zkdata/compression.h"
-#include "coordinator/zkdata/replay.h"
-#include "coordinator/zkdata/txn_log.h"
+#include "coordinator/migration/zkdata/compression.h"
+#include "coordinator/migration/zkdata/replay.h"
+#include "coordinator/migration/zkdata/txn_log.h"
 #include "tests/fuzz/targets.h"
 
 namespace synod::fuzz {

@@ -74,8 +74,8 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"sys/socket.h", "netinet/", "arpa/inet.h", "netdb.h", "sys/epoll.h"},
        {"coordinator/raft/transport", "coordinator/frontdoor/grpc", "coordinator/runtime/http",
         "coordinator/frontdoor/zookeeper", "coordinator/server", "coordinator/client", "coordinator/cli",
-        "broker/peers", "broker/frontdoor", "broker/server", "coordinator/runtime/net", "coordinator/zkobserver",
-        "coordinator/kafka", "coordinator/console/topics"}},
+        "broker/peers", "broker/frontdoor", "broker/server", "coordinator/runtime/net",
+        "coordinator/migration/zkobserver", "coordinator/kafka", "coordinator/console/topics"}},
   };
   return *kGroups;
 }

@@ -11,9 +11,9 @@
 
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/check.h"
-#include "coordinator/zkdata/image.h"
-#include "coordinator/zkdata/jute.h"
-#include "coordinator/zkdata/snapshot.h"
+#include "coordinator/migration/zkdata/image.h"
+#include "coordinator/migration/zkdata/jute.h"
+#include "coordinator/migration/zkdata/snapshot.h"
 
 namespace synod::zkdata::sample {
 
