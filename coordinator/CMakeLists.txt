@@ -60,12 +60,10 @@ synod_library(frontdoor_zookeeper frontdoor/zookeeper
 synod_library(console console PROFILE light DEPS audit frontdoor_commands service access http LIBS nlohmann_json::nlohmann_json)
 synod_library(console_znodes console/znodes PROFILE light DEPS console service tree access http)
 synod_library(console_ensemble console/ensemble PROFILE light DEPS console inspect service access http proto)
-synod_library(kafka kafka PROFILE light DEPS auth tls client process LIBS nlohmann_json::nlohmann_json)
-synod_library(console_topics console/topics PROFILE light DEPS kafka client console service tree access http LIBS snappy lz4 zstd z)
 synod_library(frontdoor_admin frontdoor/admin PROFILE light DEPS console audit tls frontdoor_commands service tree access http
   LIBS nlohmann_json::nlohmann_json)
 synod_library(server server
-  DEPS console_topics console console_znodes console_ensemble frontdoor_grpc frontdoor_zookeeper frontdoor_commands frontdoor_admin inspect service backup
+  DEPS broker_tools_console console console_znodes console_ensemble frontdoor_grpc frontdoor_zookeeper frontdoor_commands frontdoor_admin inspect service backup
        migration zkdata statemachine tree sessions transport storage node interfaces roster consensus
        runtime http audit auth net storage_files process tls access proto)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/console.cmake)
@@ -76,7 +74,7 @@ synod_link_time_optimization(synod-coordinator coordinator_frontdoor_zookeeper c
   coordinator_sessions coordinator_watches coordinator_node coordinator_interfaces coordinator_consensus)
 
 # ---- cli: synod ----
-synod_library(cli cli PROFILE light OPTIMIZED bench_worker.cc histogram.cc
-  DEPS kafka mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls proto
-  LIBS gRPC::grpc++ readline zookeeper_mt rdkafka nlohmann_json::nlohmann_json)
+synod_library(cli cli PROFILE light OPTIMIZED ensemble/bench_worker.cc ensemble/histogram.cc
+  DEPS broker_tools_cli mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls proto
+  LIBS gRPC::grpc++ readline zookeeper_mt nlohmann_json::nlohmann_json)
 synod_binary(synod cli)

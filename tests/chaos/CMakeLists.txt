@@ -12,7 +12,7 @@ if(TARGET synod-coordinator)
   file(GLOB campaign CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/campaign/*.cc)
   list(FILTER campaign EXCLUDE REGEX "/(main|[a-z_]*_test)\\.cc$")
   synod_test_library(chaos_campaign SOURCES ${campaign} workload.cc change_workload.cc
-    DEPS test_support real_cluster coordinator_recipes coordinator_client coordinator_process coordinator_cli broker_cluster)
+    DEPS test_support real_cluster coordinator_recipes coordinator_client coordinator_process broker_tools_cli broker_cluster)
   synod_test(campaign_test SOURCES campaign/judges_test.cc campaign/faults_test.cc DEPS chaos_campaign LABELS release)
   synod_test_program(synod-chaos SOURCES campaign/main.cc DEPS chaos_campaign)
   add_dependencies(synod-chaos synod-coordinator synod-broker synod)

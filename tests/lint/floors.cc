@@ -65,8 +65,8 @@ const std::vector<HeaderGroup>& HeaderGroups() {
       {"isa-l", {"isa-l.h", "isa-l/", "crc.h"}, {"coordinator/base"}},
       {"readline", {"readline/"}, {"coordinator/cli"}},
       {"ZooKeeper's C client", {"zookeeper/"}, {"coordinator/cli"}},
-      {"librdkafka", {"librdkafka/"}, {"coordinator/cli"}},
-      {"CLI11", {"CLI/"}, {"coordinator/cli", "coordinator/runtime/program"}},
+      {"librdkafka", {"librdkafka/"}, {"broker/tools/cli"}},
+      {"CLI11", {"CLI/"}, {"coordinator/cli", "broker/tools/cli", "coordinator/runtime/program"}},
       {"protobuf",
        {"google/protobuf/"},
        {"coordinator/frontdoor/grpc", "coordinator/client", "coordinator/cli", "coordinator/server"}},
@@ -75,7 +75,7 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"coordinator/raft/transport", "coordinator/frontdoor/grpc", "coordinator/runtime/http",
         "coordinator/frontdoor/zookeeper", "coordinator/server", "coordinator/client", "coordinator/cli",
         "broker/peers", "broker/frontdoor", "broker/server", "coordinator/runtime/net",
-        "coordinator/migration/zkobserver", "coordinator/kafka", "coordinator/console/topics"}},
+        "coordinator/migration/zkobserver", "broker/tools/client", "broker/tools/console"}},
   };
   return *kGroups;
 }

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "broker/tools/cli/kafka_topics.h"
 #include "coordinator/base/check.h"
-#include "coordinator/cli/kafka_topics.h"
 #include "tests/chaos/campaign/judges.h"
 #include "tests/chaos/campaign/load.h"
 #include "tests/support/eventually.h"

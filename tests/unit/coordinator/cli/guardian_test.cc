@@ -1,5 +1,5 @@
 // A guarded command ends when its time is over, whatever it, its children or its owner do.
-#include "coordinator/cli/guardian.h"
+#include "coordinator/cli/znodes/guardian.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

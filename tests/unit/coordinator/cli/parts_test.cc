@@ -6,10 +6,10 @@
 
 #include "coordinator/base/random.h"
 #include "coordinator/base/utf8.h"
+#include "coordinator/cli/ensemble/histogram.h"
+#include "coordinator/cli/ensemble/wire.h"
 #include "coordinator/cli/format.h"
-#include "coordinator/cli/histogram.h"
 #include "coordinator/cli/json_output.h"
-#include "coordinator/cli/wire.h"
 #include "coordinator/cli/words.h"
 #include "synod/v1/coordination.pb.h"
 

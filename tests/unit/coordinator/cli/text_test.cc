@@ -3,12 +3,12 @@
 #include <gtest/gtest.h>
 
 #include "coordinator/cli/acl_text.h"
-#include "coordinator/cli/export_record.h"
+#include "coordinator/cli/migration/export_record.h"
 #include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/progress.h"
-#include "coordinator/cli/quota_text.h"
-#include "coordinator/cli/txn_text.h"
 #include "coordinator/cli/words.h"
+#include "coordinator/cli/znodes/quota_text.h"
+#include "coordinator/cli/znodes/txn_text.h"
 
 namespace synod::cli {
 namespace {

@@ -1,0 +1,113 @@
+#include "broker/tools/cli/broker_access.h"
+
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "broker/tools/cli/kafka_security.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr char kRegistrations[] = "/brokers/ids";
+
+// Adds all the brokers' listeners to *offered, for messages.
+client::Result<std::vector<std::string>> AddressesIn(client::BlockingClient& client, client::ReadStrength strength,
+                                                     const ListenerChoice& choice, std::set<std::string>* offered) {
+  std::vector<std::string> addresses;
+  auto ids = client.GetChildren(kRegistrations, false, strength);
+  if (!ids.ok() && ids.error().code == client::ErrorCode::kNoNode) return addresses;
+  if (!ids.ok()) return ids.error();
+  for (const std::string& id : ids->names) {
+    auto registration = client.Get(absl::StrCat(kRegistrations, "/", id), strength);
+    if (!registration.ok()) continue;  // it went meanwhile
+    const std::string json = registration->data.value_or("");
+    if (auto address = ClientAddress(json, choice)) addresses.push_back(*std::move(address));
+    for (const kafka::RegisteredListener& listener : kafka::ListenersOf(json))
+      offered->insert(absl::StrCat(listener.name, " (", listener.protocol, ")"));
+  }
+  return addresses;
+}
+
+// Empty after a message, with the exit code in *code.
+std::string Registered(Environment& env, const ListenerChoice& choice, int* code) {
+  client::BlockingClient* client = env.Reader();
+  if (client == nullptr) {
+    *code = kExitUsage;
+    return "";
+  }
+  // Any broker that lives knows the others, so that old news is good enough, and records flow without a quorum too.
+  // Only "there is none" must be true now.
+  std::set<std::string> offered;
+  auto addresses = AddressesIn(*client, client::ReadStrength::kLocal, choice, &offered);
+  if (!addresses.ok() || addresses->empty())
+    addresses = AddressesIn(*client, client::ReadStrength::kLinearizable, choice, &offered);
+  if (!addresses.ok()) {
+    *code = env.Fail(addresses.error(), kRegistrations);
+    env.Notice(
+        "the broker addresses are read from the ensemble; use --brokers HOST:PORT to connect to the brokers directly");
+    return "";
+  }
+  if (addresses->empty() && !offered.empty()) {
+    *code =
+        env.Refuse(absl::StrCat("no broker has a ", choice.protocol, " listener", choice.name.empty() ? "" : " named ",
+                                choice.name, "; they have ", absl::StrJoin(offered, ", "),
+                                ". Use --command-config with a file that sets security.protocol"));
+  } else if (addresses->empty()) {
+    *code = env.Refuse(absl::StrCat(
+        "no broker is registered ", env.Chroot().empty() ? "in the ensemble" : "under " + env.Chroot(),
+        "; set --servers to the brokers' zookeeper.connect, including the chroot, or use --brokers HOST:PORT"));
+  }
+  return absl::StrJoin(*addresses, ",");
+}
+
+}  // namespace
+
+std::shared_ptr<const KafkaSecurity> BrokerSecurity(Environment& env, int* code) {
+  auto security = ReadKafkaSecurity(env.settings.command_config);
+  if (!security.ok()) {
+    const absl::Status& status = security.status();
+    *code = absl::IsUnauthenticated(status) ? env.Fail(status) : env.UsageError(std::string(status.message()));
+    return nullptr;
+  }
+  if (!(*security)->warning.empty()) env.Notice(env.settings.command_config + ": " + (*security)->warning);
+  return *std::move(security);
+}
+
+BrokerAccess ConnectToBrokers(Environment& env, rd_kafka_type_t type, KafkaOptions options) {
+  BrokerAccess access;
+  if (options.security == nullptr) options.security = BrokerSecurity(env, &access.code);
+  if (options.security == nullptr) return access;
+  if (options.brokers.empty()) options.brokers = env.settings.brokers;
+  if (options.brokers.empty()) options.brokers = options.security->bootstrap_servers;
+  if (options.brokers.empty())
+    options.brokers = Registered(env, {options.security->protocol, env.settings.broker_listener}, &access.code);
+  if (options.brokers.empty()) return access;
+  options.timeout = env.settings.timeout;
+  auto client = KafkaClient::Create(type, std::move(options));
+  if (client.ok()) {
+    access.client = *std::move(client);
+  } else {
+    access.code = env.UsageError(std::string(client.status().message()));
+  }
+  return access;
+}
+
+int FailBrokers(Environment& env, const absl::Status& status, const std::string& topic) {
+  if (topic.empty()) return env.Fail(status);
+  if (absl::IsNotFound(status))
+    return env.Refuse("topic " + topic + " does not exist; `synod topic list` lists the topics");
+  if (absl::IsAlreadyExists(status))
+    return env.Refuse("topic " + topic + " already exists; use `synod topic alter` to change it");
+  return env.Fail(status);
+}
+
+int FailChange(Environment& env, const absl::Status& status, const std::string& topic) {
+  if (!absl::IsDeadlineExceeded(status)) return FailBrokers(env, status, topic);
+  (void)env.Fail(absl::DeadlineExceededError(
+      absl::StrCat(status.message(), ". The change may have been applied: check before you retry.")));
+  return kExitUnknown;
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,250 @@
+// consume: records become lines.
+#include <memory>
+#include <ostream>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/record_text.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/interrupts.h"
+
+namespace synod::cli {
+namespace {
+
+struct ConsumeOptions {
+  std::string topic, group;
+  std::string from = "beginning";
+  std::vector<int32_t> partitions;
+  int64_t count = 0;  // 0: no end
+  std::optional<std::string> key_separator;
+  bool until_end = false;
+};
+
+client::Data ToData(const void* bytes, size_t size) {
+  if (bytes == nullptr) return std::nullopt;
+  return std::string(static_cast<const char*>(bytes), size);
+}
+
+Record ToRecord(const rd_kafka_message_t& message) {
+  rd_kafka_timestamp_type_t type;
+  Record record{rd_kafka_topic_name(message.rkt),
+                message.partition,
+                message.offset,
+                rd_kafka_message_timestamp(&message, &type),
+                ToData(message.key, message.key_len),
+                ToData(message.payload, message.len),
+                {}};
+  rd_kafka_headers_t* headers = nullptr;
+  if (rd_kafka_message_headers(&message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR) return record;
+  const char* name = nullptr;
+  const void* value = nullptr;
+  size_t size = 0;
+  for (size_t i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &size) == RD_KAFKA_RESP_ERR_NO_ERROR; ++i)
+    record.headers.emplace_back(name, ToData(value, size));
+  return record;
+}
+
+// Prints what the partitions given to the client bring.
+class Reader {
+ public:
+  Reader(Environment& env, const ConsumeOptions& o, KafkaClient& client) : env_(env), o_(o), client_(client) {}
+
+  int Run() {
+    Interrupts interrupts;
+    std::optional<int> code;
+    while (!code.has_value() && !interrupts.interrupted()) {
+      KafkaMessage message(rd_kafka_consumer_poll(client_.handle(), 0));
+      if (message == nullptr) {
+        // Nothing more waits: what was printed is shown before we do.
+        if (!Flush()) break;
+        message.reset(rd_kafka_consumer_poll(client_.handle(), 100));
+      }
+      if (message != nullptr) {
+        code = Take(*message);
+      } else {
+        TellTrouble();
+      }
+    }
+    Flush();
+    return code.value_or(kExitOk);
+  }
+
+ private:
+  // The exit code if that was all.
+  std::optional<int> Take(const rd_kafka_message_t& message) {
+    if (message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
+      at_end_.insert({rd_kafka_topic_name(message.rkt), message.partition});
+      return AllAtEnd() ? std::optional(kExitOk) : std::nullopt;
+    }
+    if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
+      const absl::Status status = KafkaStatus(message.err, o_.topic);
+      if (absl::IsNotFound(status)) return FailBrokers(env_, status, o_.topic);
+      env_.Notice(absl::StrCat(status.message(), "; continuing"));
+      return std::nullopt;
+    }
+    const Record record = ToRecord(message);
+    env_.io.out << (env_.settings.json ? RecordJson(record) : env_.Shown(RecordText(record, o_.key_separator), "\n\t"))
+                << "\n";
+    const TopicPartition partition{record.topic, record.partition};
+    read_[partition] = record.offset + 1;
+    at_end_.erase(partition);
+    told_ = false;
+    return o_.count > 0 && ++seen_ == o_.count ? std::optional(kExitOk) : std::nullopt;
+  }
+
+  bool AllAtEnd() const {
+    rd_kafka_topic_partition_list_t* assigned = nullptr;
+    if (rd_kafka_assignment(client_.handle(), &assigned) != RD_KAFKA_RESP_ERR_NO_ERROR) return false;
+    const PartitionList list(assigned);
+    for (int i = 0; i < list->cnt; ++i) {
+      if (at_end_.count({list->elems[i].topic, list->elems[i].partition}) == 0) return false;
+    }
+    return list->cnt > 0;
+  }
+
+  // Only what has left this process counts as read by the group. False: the output takes no more.
+  bool Flush() {
+    if (!env_.io.out.flush()) return false;
+    if (!o_.group.empty() && !read_.empty()) {
+      // Refused for partitions that went to another member meanwhile: it reads them again from the last commit.
+      (void)rd_kafka_offsets_store(client_.handle(), ToList(read_).get());
+    }
+    read_.clear();
+    return true;
+  }
+
+  // Once per interruption.
+  void TellTrouble() {
+    const std::string trouble = client_.TakeTrouble();
+    if (trouble.empty() || told_) return;
+    env_.Notice(trouble + "; retrying");
+    told_ = true;
+  }
+
+  Environment& env_;
+  const ConsumeOptions& o_;
+  KafkaClient& client_;
+  Offsets read_;  // printed since the last flush: the next offset of each
+  std::set<TopicPartition> at_end_;
+  int64_t seen_ = 0;
+  bool told_ = false;
+};
+
+// All partitions, or those named, from where the group is or else from `from`.
+int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const KafkaTopic& topic, LogPosition from) {
+  std::vector<TopicPartition> partitions;
+  for (const KafkaPartition& p : topic.partitions) {
+    if (o.partitions.empty()) partitions.push_back({o.topic, p.id});
+  }
+  for (const int32_t id : o.partitions) {
+    if (id >= static_cast<int32_t>(topic.partitions.size()))
+      return env.Refuse(
+          absl::StrCat(o.topic, " has no partition ", id, "; `synod topic describe` lists its partitions"));
+    partitions.push_back({o.topic, id});
+  }
+  const bool by_time = from.kind == LogPosition::Kind::kTime;
+  auto logs = client.Logs(partitions, by_time ? std::optional(from.value) : std::nullopt);
+  if (!logs.ok()) return FailBrokers(env, logs.status(), o.topic);
+  Offsets start;
+  for (const TopicPartition& partition : partitions) start[partition] = RD_KAFKA_OFFSET_INVALID;
+  const PartitionList committed = ToList(start);
+  const auto asked = o.group.empty() ? RD_KAFKA_RESP_ERR_NO_ERROR
+                                     : rd_kafka_committed(client.handle(), committed.get(), client.timeout_ms());
+  if (asked != RD_KAFKA_RESP_ERR_NO_ERROR) return FailBrokers(env, KafkaStatus(asked, "group " + o.group));
+  for (const TopicPartition& partition : partitions) {
+    const auto log = logs->find(partition);
+    if (log == logs->end())
+      return env.Fail(absl::UnavailableError(ToString(partition) + " has no leader to read from"));
+    const auto* const present =
+        rd_kafka_topic_partition_list_find(committed.get(), partition.topic.c_str(), partition.partition);
+    start[partition] = present->offset >= 0 ? present->offset : *Resolve(from, log->second);
+  }
+  const auto error = rd_kafka_assign(client.handle(), ToList(start).get());
+  return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
+}
+
+int Subscribe(Environment& env, const ConsumeOptions& o, KafkaClient& client) {
+  const PartitionList topics = ToList({{{o.topic, RD_KAFKA_PARTITION_UA}, RD_KAFKA_OFFSET_INVALID}});
+  const auto error = rd_kafka_subscribe(client.handle(), topics.get());
+  return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
+}
+
+// Leaves the group, which then knows all that was printed.
+void Leave(Environment& env, const ConsumeOptions& o, KafkaClient& client) {
+  if (!o.group.empty()) {
+    const auto error = rd_kafka_commit(client.handle(), nullptr, /*async=*/0);
+    if (error != RD_KAFKA_RESP_ERR_NO_ERROR && error != RD_KAFKA_RESP_ERR__NO_OFFSET)
+      env.Notice(absl::StrCat("the offset commit failed, so the group may receive the last records again: ",
+                              rd_kafka_err2str(error)));
+  }
+  rd_kafka_consumer_close(client.handle());
+}
+
+int Consume(Environment& env, const ConsumeOptions& o) {
+  auto from = ParseLogPosition(o.from);
+  if (!from.ok()) return env.UsageError("--from: " + std::string(from.status().message()));
+  const bool from_end = from->kind == LogPosition::Kind::kEnd;
+  const bool member = !o.group.empty() && o.partitions.empty();
+  if (member && !from_end && from->kind != LogPosition::Kind::kBeginning)
+    return env.UsageError(
+        "with --group, --from must be beginning or end, because a group resumes at its committed offsets; use `synod "
+        "group reset-offsets` to change them");
+  KafkaOptions options;
+  options.properties = {
+      // Without a group the name is only a formality: nobody joins it, and nothing is committed.
+      {"group.id", o.group.empty() ? "synod-consume" : o.group},
+      {"enable.auto.commit", o.group.empty() ? "false" : "true"},
+      {"auto.commit.interval.ms", "1000"},
+      {"enable.auto.offset.store", "false"},
+      {"auto.offset.reset", from_end ? "latest" : "earliest"},
+      {"enable.partition.eof", o.until_end ? "true" : "false"},
+      // At this many waiting records librdkafka 2.0 pauses for a second, however fast they go; their bytes are limited
+      // besides.
+      {"queued.min.messages", "10000000"},
+      // A broker holds a question for more than there is for so long: whoever wants no more does not wait for it.
+      {"fetch.wait.max.ms", o.until_end ? "10" : "500"},
+  };
+  const BrokerAccess access = ConnectToBrokers(env, RD_KAFKA_CONSUMER, std::move(options));
+  if (access.client == nullptr) return access.code;
+  // Asked first: librdkafka would wait for a topic that does not exist.
+  auto topic = access.client->Topic(o.topic);
+  if (!topic.ok()) return FailBrokers(env, topic.status(), o.topic);
+  int code = member ? Subscribe(env, o, *access.client) : Assign(env, o, *access.client, *topic, *from);
+  if (code == kExitOk) code = Reader(env, o, *access.client).Run();
+  Leave(env, o, *access.client);
+  return code;
+}
+
+}  // namespace
+
+void AddConsume(CLI::App& app, Environment& env, Run& run) {
+  auto o = std::make_shared<ConsumeOptions>();
+  CLI::App* verb = app.add_subcommand("consume", "Consume records from a topic and print one per line");
+  verb->add_option("TOPIC", o->topic, "Name of the topic")->required();
+  verb->add_option(
+      "--from", o->from,
+      "Start at: beginning or earliest (default), end or latest, an offset, -N (last N per partition), a time");
+  verb->add_option("-p,--partition", o->partitions, "Consume only this partition; repeatable")
+      ->allow_extra_args(false)
+      ->check(CLI::Range(0, 1'000'000));
+  verb->add_option("--count", o->count, "Exit after this many records")
+      ->check(CLI::Range(int64_t{1}, int64_t{1} << 60));
+  verb->add_flag("-e,--until-end", o->until_end, "Exit at the end of all partitions");
+  verb->add_option("-g,--group", o->group,
+                   "Join this consumer group; --from applies only to partitions without a committed offset");
+  verb->add_option("-K,--key-separator", o->key_separator, "Print the key and this separator before each value");
+  verb->footer(
+      "Runs until Ctrl-C, and then exits with 0. With --json, each record is an object with its topic, partition, "
+      "offset,\n"
+      "timestamp, key, value and headers.\n"
+      "Examples:\n"
+      "  synod consume orders\n"
+      "  synod consume orders --from end\n"
+      "  synod consume orders --from=-10 --until-end\n"
+      "  synod consume orders --group billing\n"
+      "  synod --json consume orders -p 2 --from 2026-12-19T08:30 | jq .value");
+  verb->callback([o, &env, &run] { run = [o, &env] { return Consume(env, *o); }; });
+}
+
+}  // namespace synod::cli

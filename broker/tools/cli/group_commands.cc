@@ -1,0 +1,198 @@
+// group list, describe, delete; reset-offsets is in group_reset.cc.
+#include <algorithm>
+#include <memory>
+#include <ostream>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/group_reset.h"
+#include "broker/tools/cli/kafka_groups.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
+#include "coordinator/cli/progress.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr char kNobody[] = "Dead";  // a group's state when there is none of its name
+
+std::string Number(std::optional<int64_t> number) { return number.has_value() ? absl::StrCat(*number) : "-"; }
+
+int NoSuchGroup(Environment& env, const std::string& group) {
+  return env.Refuse("group " + group + " does not exist; `synod group list` lists the groups");
+}
+
+int ListGroups(Environment& env) {
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  auto list = ListGroups(*access.client);
+  if (!list.ok()) return FailBrokers(env, list.status());
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE", "TYPE"}};
+  for (const GroupListing& group : list->groups) {
+    if (env.settings.json)
+      env.io.out << JsonText({{"group", group.name}, {"state", group.state}, {"type", group.type}}) << "\n";
+    rows.push_back({group.name, group.state, group.type});
+  }
+  if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
+  env.io.out.flush();
+  if (!list->failures.empty())
+    return env.Fail(absl::UnavailableError("the list of groups is incomplete: " + absl::StrJoin(list->failures, "; ")));
+  if (rows.size() == 1) env.Notice("there are no groups yet; `synod consume TOPIC --group GROUP` creates one");
+  return kExitOk;
+}
+
+// A partition that the group has committed, or that a member reads.
+struct PartitionRow {
+  TopicPartition partition;
+  std::optional<int64_t> committed, end, lag;
+  const GroupMember* member = nullptr;
+};
+
+std::vector<PartitionRow> RowsOf(const GroupDescription& group, const Offsets& committed,
+                                 const std::map<TopicPartition, LogRange>& logs) {
+  std::map<TopicPartition, PartitionRow> rows;
+  for (const auto& [partition, offset] : committed) rows[partition].committed = offset;
+  for (const GroupMember& member : group.members) {
+    for (const TopicPartition& partition : member.partitions) rows[partition].member = &member;
+  }
+  std::vector<PartitionRow> out;
+  for (auto& [partition, row] : rows) {
+    row.partition = partition;
+    if (const auto log = logs.find(partition); log != logs.end()) {
+      row.end = log->second.end;
+      // Committed beyond the end: the topic was deleted and created again.
+      if (row.committed.has_value()) row.lag = std::max<int64_t>(*row.end - *row.committed, 0);
+    }
+    out.push_back(std::move(row));
+  }
+  return out;
+}
+
+std::string DescriptionJson(const std::string& name, const GroupDescription& group,
+                            const std::vector<PartitionRow>& rows) {
+  JsonValue partitions = JsonValue::array();
+  for (const PartitionRow& row : rows) {
+    partitions.push_back({{"topic", row.partition.topic},
+                          {"partition", row.partition.partition},
+                          {"committed", NumberOrNull(row.committed)},
+                          {"end_offset", NumberOrNull(row.end)},
+                          {"lag", NumberOrNull(row.lag)},
+                          {"member", row.member == nullptr ? JsonValue() : JsonValue(row.member->id)}});
+  }
+  JsonValue members = JsonValue::array();
+  for (const GroupMember& member : group.members) {
+    members.push_back({{"member", member.id},
+                       {"client_id", member.client_id},
+                       {"host", member.host},
+                       {"partitions", member.partitions.size()}});
+  }
+  return JsonText({{"group", name},
+                   {"state", group.state},
+                   {"assignor", group.assignor},
+                   {"type", group.type},
+                   {"coordinator", group.coordinator},
+                   {"partitions", partitions},
+                   {"members", members}});
+}
+
+void PrintDescription(Environment& env, const std::string& name, const GroupDescription& group,
+                      const std::vector<PartitionRow>& rows) {
+  std::vector<std::vector<std::string>> table = {{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER"}};
+  int64_t lag = 0;
+  for (const PartitionRow& row : rows) {
+    lag += row.lag.value_or(0);
+    table.push_back({row.partition.topic, absl::StrCat(row.partition.partition), Number(row.committed), Number(row.end),
+                     Number(row.lag), row.member == nullptr ? "-" : row.member->id});
+  }
+  if (!rows.empty()) env.io.out << AlignedTable(table) << "\n";
+  table = {{"MEMBER", "CLIENT", "HOST", "PARTITIONS"}};
+  for (const GroupMember& member : group.members)
+    table.push_back({member.id, member.client_id, member.host, absl::StrCat(member.partitions.size())});
+  if (!group.members.empty()) env.io.out << AlignedTable(table) << "\n";
+  env.io.out << env.Shown(name) << ": " << group.state << ", " << group.members.size()
+             << (group.members.size() == 1 ? " member" : " members");
+  if (!group.assignor.empty()) env.io.out << " (" << env.Shown(group.assignor) << ")";
+  env.io.out << ", ";
+  if (group.type != kConsumerGroupType) {
+    env.io.out << "protocol type " << env.Shown(group.type);
+  } else if (rows.empty()) {
+    env.io.out << "nothing committed yet";
+  } else {
+    env.io.out << Grouped(static_cast<uint64_t>(lag)) << " records behind";
+  }
+  env.io.out << "; coordinated by broker " << group.coordinator << "." << std::endl;
+}
+
+int Describe(Environment& env, const std::string& name) {
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  auto group = DescribeGroup(*access.client, name);
+  if (!group.ok()) return FailBrokers(env, group.status());
+  auto committed = CommittedOffsets(*access.client, name);
+  if (!committed.ok()) return FailBrokers(env, committed.status());
+  if (group->state == kNobody && committed->empty()) return NoSuchGroup(env, name);
+  std::set<TopicPartition> partitions;
+  for (const auto& [partition, offset] : *committed) partitions.insert(partition);
+  for (const GroupMember& member : group->members)
+    partitions.insert(member.partitions.begin(), member.partitions.end());
+  auto logs = access.client->Logs({partitions.begin(), partitions.end()});
+  if (!logs.ok()) return FailBrokers(env, logs.status());
+  const auto rows = RowsOf(*group, *committed, *logs);
+  if (env.settings.json) {
+    env.io.out << DescriptionJson(name, *group, rows) << std::endl;
+  } else {
+    PrintDescription(env, name, *group, rows);
+  }
+  return kExitOk;
+}
+
+struct DeleteOptions {
+  std::string group;
+  bool force = false;
+};
+
+int Delete(Environment& env, const DeleteOptions& o) {
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  if (env.io.in_is_terminal && !o.force && !env.Confirm("Delete the group " + o.group + " and its committed offsets?"))
+    return env.Refuse("nothing was deleted");
+  const absl::Status deleted = DeleteGroup(*access.client, o.group);
+  if (absl::IsNotFound(deleted)) return NoSuchGroup(env, o.group);
+  if (!deleted.ok()) return FailChange(env, deleted);
+  if (env.settings.json) {
+    env.io.out << JsonText({{"group", o.group}, {"deleted", true}}) << std::endl;
+  } else {
+    env.io.out << "Deleted " << env.Shown(o.group) << std::endl;
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddGroup(CLI::App& app, Environment& env, Run& run) {
+  CLI::App* group = app.add_subcommand("group", "List, describe and delete consumer groups, and reset their offsets");
+  group->require_subcommand(1);
+  group->footer(
+      "Examples:\n  synod group list\n  synod group describe billing\n"
+      "  synod group reset-offsets billing --to-datetime 2026-12-19T08:30\n"
+      "  synod group reset-offsets billing --topic orders:0,2 --shift-by -100 --execute\n  synod group delete billing");
+  group->add_subcommand("list", "List the groups with their states and protocol types")->callback([&env, &run] {
+    run = [&env] { return ListGroups(env); };
+  });
+  auto described = std::make_shared<std::string>();
+  CLI::App* describe =
+      group->add_subcommand("describe", "Print the members of a group and its committed offset and lag per partition");
+  describe->add_option("GROUP", *described, "Group ID")->required();
+  describe->callback([described, &env, &run] { run = [described, &env] { return Describe(env, *described); }; });
+  AddResetOffsets(*group, env, run);
+  auto deleted = std::make_shared<DeleteOptions>();
+  CLI::App* remove = group->add_subcommand("delete", "Delete a group that has no members, and its committed offsets");
+  remove->add_option("GROUP", deleted->group, "Group ID")->required();
+  remove->add_flag("-f,--force", deleted->force, "Do not ask for confirmation on a terminal");
+  remove->callback([deleted, &env, &run] { run = [deleted, &env] { return Delete(env, *deleted); }; });
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,156 @@
+#include "broker/tools/cli/group_reset.h"
+
+#include <algorithm>
+#include <memory>
+#include <ostream>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/cluster_text.h"
+#include "broker/tools/cli/kafka_groups.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
+
+namespace synod::cli {
+namespace {
+
+struct ResetOptions {
+  std::string group;
+  std::vector<std::string> topics;   // TOPIC or TOPIC:0,2
+  std::vector<LogPosition> targets;  // one is right
+  bool execute = false;
+};
+
+// The partitions that --topic names, or all that the group has committed.
+absl::StatusOr<std::vector<TopicPartition>> Chosen(KafkaClient& client, const std::vector<TopicChoice>& choices,
+                                                   const Offsets& committed) {
+  std::set<TopicPartition> chosen;
+  if (choices.empty()) {
+    for (const auto& [partition, offset] : committed) chosen.insert(partition);
+  }
+  for (const TopicChoice& choice : choices) {
+    auto topic = client.Topic(choice.topic);
+    if (!topic.ok()) return topic.status();
+    std::set<int32_t> there;
+    for (const KafkaPartition& p : topic->partitions) there.insert(p.id);
+    for (const int32_t id : choice.partitions.empty() ? there : choice.partitions) {
+      if (there.count(id) == 0)
+        return absl::FailedPreconditionError(absl::StrCat(choice.topic, " has no partition ", id));
+      chosen.insert({choice.topic, id});
+    }
+  }
+  return std::vector<TopicPartition>(chosen.begin(), chosen.end());
+}
+
+void PrintPlan(Environment& env, const ResetOptions& o, const Offsets& committed, const Offsets& plan) {
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITION", "COMMITTED", "NEW"}};
+  for (const auto& [partition, offset] : plan) {
+    const auto present = committed.find(partition);
+    const bool known = present != committed.end();
+    if (env.settings.json) {
+      const JsonValue json = {{"topic", partition.topic},
+                              {"partition", partition.partition},
+                              {"committed", known ? JsonValue(present->second) : JsonValue()},
+                              {"new", offset},
+                              {"done", o.execute}};
+      env.io.out << JsonText(json) << "\n";
+    }
+    rows.push_back({partition.topic, absl::StrCat(partition.partition), known ? absl::StrCat(present->second) : "-",
+                    absl::StrCat(offset)});
+  }
+  if (!env.settings.json) env.io.out << AlignedTable(rows);
+  env.io.out.flush();
+}
+
+int Reset(Environment& env, const ResetOptions& o) {
+  if (o.targets.size() != 1)
+    return env.UsageError(
+        "group reset-offsets needs one of --to-earliest, --to-latest, --to-offset, --to-datetime, --shift-by");
+  std::vector<TopicChoice> choices;
+  for (const std::string& text : o.topics) {
+    auto choice = ParseTopicChoice(text);
+    if (!choice.ok()) return env.UsageError(std::string(choice.status().message()));
+    choices.push_back(*std::move(choice));
+  }
+  const LogPosition target = o.targets[0];
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  auto group = DescribeGroup(*access.client, o.group);
+  if (!group.ok()) return FailBrokers(env, group.status());
+  if (!group->members.empty())
+    return env.Refuse(absl::StrCat(o.group, " has ", group->members.size(),
+                                   " active members; stop them before you reset its offsets"));
+  auto committed = CommittedOffsets(*access.client, o.group);
+  if (!committed.ok()) return FailBrokers(env, committed.status());
+  auto partitions = Chosen(*access.client, choices, *committed);
+  if (!partitions.ok()) return FailBrokers(env, partitions.status());
+  if (partitions->empty()) return env.Refuse(o.group + " has no committed offsets; name its topics with --topic");
+  const bool by_time = target.kind == LogPosition::Kind::kTime;
+  auto logs = access.client->Logs(*partitions, by_time ? std::optional(target.value) : std::nullopt);
+  if (!logs.ok()) return FailBrokers(env, logs.status());
+  Offsets plan;
+  for (const TopicPartition& partition : *partitions) {
+    const auto log = logs->find(partition);
+    if (log == logs->end())
+      return env.Fail(absl::UnavailableError(ToString(partition) + " has no leader, so its offsets are unavailable"));
+    const auto present = committed->find(partition);
+    if (present != committed->end()) log->second.committed = present->second;
+    const auto offset = Resolve(target, log->second);
+    if (!offset.has_value())
+      return env.Refuse(absl::StrCat(o.group, " has no committed offset for ", ToString(partition), " to shift from"));
+    plan[partition] = *offset;
+  }
+  if (o.execute) {
+    const absl::Status done = CommitOffsets(*access.client, o.group, plan);
+    if (!done.ok()) return FailChange(env, done);
+  }
+  PrintPlan(env, o, *committed, plan);
+  if (!o.execute) env.Notice("dry run: nothing was changed; add --execute to reset the offsets");
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddResetOffsets(CLI::App& group, Environment& env, Run& run) {
+  using Kind = LogPosition::Kind;
+  auto o = std::make_shared<ResetOptions>();
+  CLI::App* verb = group.add_subcommand("reset-offsets", "Reset the committed offsets of a group that has no members");
+  verb->add_option("GROUP", o->group, "Group ID")->required();
+  verb->add_option("--topic", o->topics,
+                   "TOPIC, or TOPIC:0,2 for some partitions; repeatable (default: all with a committed offset)")
+      ->allow_extra_args(false);
+  const auto flag = [&](const char* name, const char* help, Kind kind) {
+    verb->add_flag_callback(
+        name,
+        [o, kind] {
+          o->targets.push_back({kind, 0});
+        },
+        help);
+  };
+  const auto number = [&](const char* name, const char* help, Kind kind) {
+    verb->add_option_function<int64_t>(
+        name,
+        [o, kind](int64_t n) {
+          o->targets.push_back({kind, n});
+        },
+        help);
+  };
+  flag("--to-earliest", "Reset to the log start offset", Kind::kBeginning);
+  flag("--to-latest", "Reset to the log end offset", Kind::kEnd);
+  number("--to-offset", "Reset to this offset, or to the nearest one in the log", Kind::kOffset);
+  number("--shift-by", "Add this number, which may be negative, to the committed offset", Kind::kShift);
+  verb->add_option_function<std::string>(
+          "--to-datetime",
+          [o](const std::string& text) {
+            o->targets.push_back({Kind::kTime, ParseMoment(text).value_or(0)});
+          },
+          "Reset to the first record at or after this time, such as 2026-12-19T08:30 (default zone: UTC)")
+      ->check([](const std::string& text) {
+        return ParseMoment(text).has_value() ? "" : "expected a time such as 2026-12-19T08:30:00, got " + text;
+      });
+  verb->add_flag("--execute", o->execute, "Apply the new offsets; without it, they are only printed (dry run)");
+  verb->callback([o, &env, &run] { run = [o, &env] { return Reset(env, *o); }; });
+}
+
+}  // namespace synod::cli

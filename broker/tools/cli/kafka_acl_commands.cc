@@ -1,0 +1,266 @@
+#include "broker/tools/cli/kafka_acl_commands.h"
+
+#include <algorithm>
+#include <memory>
+#include <ostream>
+#include <set>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/kafka_acls.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
+
+namespace synod::cli {
+namespace {
+
+using AclTexts = std::vector<std::string>;
+using KafkaOperations = std::set<rd_kafka_AclOperation_t>;
+
+struct KafkaAclOptions {
+  AclTexts topics, groups, operations, principals;
+  AclTexts allowed, denied, allowed_hosts, denied_hosts;
+  bool cluster = false, producer = false, consumer = false, force = false;
+  rd_kafka_ResourcePatternType_t pattern = RD_KAFKA_RESOURCE_PATTERN_LITERAL;
+};
+
+// Indexed by Kafka's numbers.
+constexpr const char* kKafkaOperationNames[] = {
+    "Unknown",        "Any",   "All",      "Read",          "Write",           "Create",
+    "Delete",         "Alter", "Describe", "ClusterAction", "DescribeConfigs", "AlterConfigs",
+    "IdempotentWrite"};
+// librdkafka calls the cluster resource BROKER.
+constexpr auto kClusterResource = RD_KAFKA_RESOURCE_BROKER;
+
+const char* KafkaOperationName(rd_kafka_AclOperation_t operation) {
+  return kKafkaOperationNames[static_cast<size_t>(operation) < std::size(kKafkaOperationNames) ? operation : 0];
+}
+
+const char* KafkaResourceName(rd_kafka_ResourceType_t type) {
+  if (type == RD_KAFKA_RESOURCE_TOPIC) return "Topic";
+  if (type == RD_KAFKA_RESOURCE_GROUP) return "Group";
+  return type == kClusterResource ? "Cluster" : "Other";
+}
+
+// As in kafka-acls.
+KafkaOperations OperationsOfType(rd_kafka_ResourceType_t type) {
+  KafkaOperations all = {RD_KAFKA_ACL_OPERATION_ALL, RD_KAFKA_ACL_OPERATION_DESCRIBE};
+  if (type != kClusterResource) all.insert({RD_KAFKA_ACL_OPERATION_READ, RD_KAFKA_ACL_OPERATION_DELETE});
+  if (type == RD_KAFKA_RESOURCE_GROUP) return all;
+  all.insert({RD_KAFKA_ACL_OPERATION_CREATE, RD_KAFKA_ACL_OPERATION_ALTER, RD_KAFKA_ACL_OPERATION_DESCRIBE_CONFIGS,
+              RD_KAFKA_ACL_OPERATION_ALTER_CONFIGS});
+  if (type == RD_KAFKA_RESOURCE_TOPIC) all.insert(RD_KAFKA_ACL_OPERATION_WRITE);
+  if (type == kClusterResource)
+    all.insert({RD_KAFKA_ACL_OPERATION_CLUSTER_ACTION, RD_KAFKA_ACL_OPERATION_IDEMPOTENT_WRITE});
+  return all;
+}
+
+absl::StatusOr<KafkaOperations> ChosenOperations(const KafkaAclOptions& o, rd_kafka_ResourceType_t type) {
+  KafkaOperations chosen;
+  if (o.producer && type == RD_KAFKA_RESOURCE_TOPIC)
+    chosen = {RD_KAFKA_ACL_OPERATION_WRITE, RD_KAFKA_ACL_OPERATION_DESCRIBE, RD_KAFKA_ACL_OPERATION_CREATE};
+  if (o.consumer) chosen.insert(RD_KAFKA_ACL_OPERATION_READ);
+  if (o.consumer && type == RD_KAFKA_RESOURCE_TOPIC) chosen.insert(RD_KAFKA_ACL_OPERATION_DESCRIBE);
+  const KafkaOperations valid = OperationsOfType(type);
+  for (const std::string& name : o.operations) {
+    const std::string joined = absl::StrReplaceAll(name, {{"_", ""}});
+    const auto found = std::find_if(valid.begin(), valid.end(), [&](rd_kafka_AclOperation_t operation) {
+      return absl::EqualsIgnoreCase(KafkaOperationName(operation), joined);
+    });
+    if (found == valid.end()) {
+      std::string message = absl::StrCat("\"", name, "\" is not an operation on a ",
+                                         absl::AsciiStrToLower(KafkaResourceName(type)), "; use one of");
+      for (const auto operation : valid) absl::StrAppend(&message, " ", KafkaOperationName(operation));
+      return absl::InvalidArgumentError(message);
+    }
+    chosen.insert(*found);
+  }
+  if (chosen.empty()) chosen = {RD_KAFKA_ACL_OPERATION_ALL};
+  return chosen;
+}
+
+std::vector<KafkaAcl> ChosenResources(const KafkaAclOptions& o) {
+  std::vector<KafkaAcl> resources;
+  for (const std::string& topic : o.topics) resources.push_back({RD_KAFKA_RESOURCE_TOPIC, o.pattern, topic});
+  for (const std::string& group : o.groups) resources.push_back({RD_KAFKA_RESOURCE_GROUP, o.pattern, group});
+  if (o.cluster) resources.push_back({kClusterResource, RD_KAFKA_RESOURCE_PATTERN_LITERAL, "kafka-cluster"});
+  return resources;
+}
+
+// Empty if the options fit together.
+std::string ProblemOfAclOptions(const KafkaAclOptions& o) {
+  if (ChosenResources(o).empty()) return "name a resource with --topic, --group or --cluster";
+  if (o.producer || o.consumer) {
+    if (!o.operations.empty() || !o.denied.empty() || o.cluster)
+      return "--producer and --consumer cannot be combined with --operation, --deny-principal or --cluster";
+    if (o.topics.empty() || o.allowed.empty()) return "--producer and --consumer need --topic and --allow-principal";
+    if (o.consumer == o.groups.empty()) return "--consumer and --group must be given together";
+  }
+  if (o.allowed.empty() && !o.allowed_hosts.empty()) return "--allow-host needs --allow-principal";
+  if (o.denied.empty() && !o.denied_hosts.empty()) return "--deny-host needs --deny-principal";
+  if (o.allowed.empty() && o.denied.empty() && !o.operations.empty())
+    return "--operation needs --allow-principal or --deny-principal";
+  for (const AclTexts* principals : {&o.allowed, &o.denied}) {
+    for (const std::string& principal : *principals) {
+      if (!absl::StrContains(principal, ':')) return absl::StrCat("\"", principal, "\" must have the form User:NAME");
+    }
+  }
+  return "";
+}
+
+void AppendAclEntries(KafkaAcl acl, const AclTexts& principals, const AclTexts& hosts, std::vector<KafkaAcl>* out) {
+  for (const std::string& principal : principals) {
+    for (const std::string& host : hosts.empty() ? AclTexts{"*"} : hosts) {
+      acl.principal = principal;
+      acl.host = host;
+      out->push_back(acl);
+    }
+  }
+}
+
+// Without principals: a filter for all ACLs of each resource.
+absl::StatusOr<std::vector<KafkaAcl>> ChosenAcls(const KafkaAclOptions& o) {
+  if (const std::string problem = ProblemOfAclOptions(o); !problem.empty()) return absl::InvalidArgumentError(problem);
+  if (o.allowed.empty() && o.denied.empty()) return ChosenResources(o);
+  std::vector<KafkaAcl> acls;
+  for (KafkaAcl& acl : ChosenResources(o)) {
+    const auto operations = ChosenOperations(o, acl.type);
+    if (!operations.ok()) return operations.status();
+    for (const auto operation : *operations) {
+      acl.operation = operation;
+      acl.permission = RD_KAFKA_ACL_PERMISSION_TYPE_ALLOW;
+      AppendAclEntries(acl, o.allowed, o.allowed_hosts, &acls);
+      acl.permission = RD_KAFKA_ACL_PERMISSION_TYPE_DENY;
+      AppendAclEntries(acl, o.denied, o.denied_hosts, &acls);
+    }
+  }
+  return acls;
+}
+
+void PrintKafkaAcls(Environment& env, const std::vector<KafkaAcl>& acls) {
+  std::set<AclTexts> sorted;
+  for (const KafkaAcl& acl : acls) {
+    sorted.insert({KafkaResourceName(acl.type), *acl.name,
+                   acl.pattern == RD_KAFKA_RESOURCE_PATTERN_PREFIXED ? "prefixed" : "literal", *acl.principal,
+                   acl.permission == RD_KAFKA_ACL_PERMISSION_TYPE_ALLOW ? "Allow" : "Deny",
+                   KafkaOperationName(acl.operation), *acl.host});
+  }
+  std::vector<AclTexts> rows = {{"RESOURCE", "NAME", "PATTERN", "PRINCIPAL", "PERMISSION", "OPERATION", "HOST"}};
+  rows.insert(rows.end(), sorted.begin(), sorted.end());
+  for (size_t row = 1; row < rows.size() && env.settings.json; ++row) {
+    JsonValue json;
+    for (size_t i = 0; i < rows[0].size(); ++i) json[absl::AsciiStrToLower(rows[0][i])] = rows[row][i];
+    env.io.out << JsonText(json) << "\n";
+  }
+  if (!env.settings.json && !acls.empty()) env.io.out << AlignedTable(rows);
+  env.io.out.flush();
+}
+
+int AddKafkaAcls(Environment& env, const KafkaAclOptions& o) {
+  const auto acls = ChosenAcls(o);
+  if (!acls.ok()) return env.UsageError(std::string(acls.status().message()));
+  if (o.allowed.empty() && o.denied.empty()) return env.UsageError("give --allow-principal or --deny-principal");
+  if (o.pattern != RD_KAFKA_RESOURCE_PATTERN_LITERAL && o.pattern != RD_KAFKA_RESOURCE_PATTERN_PREFIXED)
+    return env.UsageError("--resource-pattern-type must be literal or prefixed when adding ACLs");
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  absl::Status status;
+  PrintKafkaAcls(env, CreateKafkaAcls(*access.client, *acls, &status));
+  return status.ok() ? kExitOk : FailChange(env, status);
+}
+
+int RemoveKafkaAcls(Environment& env, const KafkaAclOptions& o) {
+  const auto filters = ChosenAcls(o);
+  if (!filters.ok()) return env.UsageError(std::string(filters.status().message()));
+  if (o.allowed.empty() && o.denied.empty() && !o.force) {
+    if (!env.io.in_is_terminal)
+      return env.UsageError("name a principal, or give --force to remove all ACLs of the resource");
+    if (!env.Confirm("Remove all ACLs of these resources?")) return env.Refuse("nothing was removed");
+  }
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  absl::Status status;
+  const std::vector<KafkaAcl> removed = DeleteKafkaAcls(*access.client, *filters, &status);
+  PrintKafkaAcls(env, removed);
+  if (!status.ok()) return FailChange(env, status);
+  if (removed.empty()) env.Notice("no ACL matched; operations, hosts and the pattern type must match exactly");
+  return kExitOk;
+}
+
+int ShowKafkaAcls(Environment& env, const KafkaAclOptions& o) {
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  std::vector<KafkaAcl> filters = ChosenResources(o);
+  if (filters.empty()) filters.emplace_back();
+  std::vector<KafkaAcl> acls;
+  for (const KafkaAcl& filter : filters) {
+    const auto found = ListKafkaAcls(*access.client, filter);
+    if (!found.ok()) return FailBrokers(env, found.status());
+    acls.insert(acls.end(), found->begin(), found->end());
+  }
+  if (acls.empty()) env.Notice("no ACL matches, or you lack the Describe permission on the cluster");
+  std::erase_if(acls, [&](const KafkaAcl& acl) {
+    return !o.principals.empty() && std::count(o.principals.begin(), o.principals.end(), *acl.principal) == 0;
+  });
+  PrintKafkaAcls(env, acls);
+  return kExitOk;
+}
+
+void AddRepeatable(CLI::App* verb, const char* name, AclTexts* values, const char* help) {
+  verb->add_option(name, *values, absl::StrCat(help, "; repeatable"))->allow_extra_args(false);
+}
+
+void AddAclEntryOptions(CLI::App* verb, KafkaAclOptions* o) {
+  AddRepeatable(verb, "--allow-principal", &o->allowed, "User:NAME to allow, or User:* for everybody");
+  AddRepeatable(verb, "--deny-principal", &o->denied, "User:NAME to deny; a Deny overrules every Allow");
+  AddRepeatable(verb, "--allow-host", &o->allowed_hosts, "IP address of the allowed principals (default: *)");
+  AddRepeatable(verb, "--deny-host", &o->denied_hosts, "IP address of the denied principals (default: *)");
+  AddRepeatable(verb, "--operation", &o->operations,
+                "Read, Write, Create, Delete, Alter, Describe, ... (default: All)");
+  verb->add_flag("--producer", o->producer, "Write, Describe and Create on the topics");
+  verb->add_flag("--consumer", o->consumer, "Read and Describe on the topics, and Read on the groups");
+}
+
+constexpr char kKafkaAclExamples[] =
+    "The brokers need authorizer.class.name; docs/kafka_acls.md lists what each request needs.\n"
+    "Examples:\n"
+    "  synod topic acl add --allow-principal User:alice --producer --topic orders\n"
+    "  synod topic acl add --allow-principal User:bob --consumer --topic orders --group billing\n"
+    "  synod topic acl list --topic orders --resource-pattern-type match\n"
+    "  synod topic acl remove --allow-principal User:alice --producer --topic orders";
+
+}  // namespace
+
+void AddKafkaAclVerbs(CLI::App& topic, Environment& env, Run& run) {
+  CLI::App* group = topic.add_subcommand("acl", "Add, remove and list the ACLs of topics, groups and the cluster");
+  group->require_subcommand(1);
+  group->footer(kKafkaAclExamples);
+  const auto add = [&](const char* name, const char* help, int (*command)(Environment&, const KafkaAclOptions&)) {
+    auto o = std::make_shared<KafkaAclOptions>();
+    CLI::App* verb = group->add_subcommand(name, help);
+    AddRepeatable(verb, "--topic", &o->topics, "A topic, or * for all");
+    AddRepeatable(verb, "--group", &o->groups, "A consumer group, or * for all");
+    verb->add_flag("--cluster", o->cluster, "The cluster");
+    verb->add_option("--resource-pattern-type", o->pattern,
+                     "literal (default) or prefixed; to list or remove also any, or match for all that apply to a name")
+        ->transform(OneOf<rd_kafka_ResourcePatternType_t>({{"literal", RD_KAFKA_RESOURCE_PATTERN_LITERAL},
+                                                           {"prefixed", RD_KAFKA_RESOURCE_PATTERN_PREFIXED},
+                                                           {"any", RD_KAFKA_RESOURCE_PATTERN_ANY},
+                                                           {"match", RD_KAFKA_RESOURCE_PATTERN_MATCH}}));
+    verb->callback([o, command, &env, &run] { run = [o, command, &env] { return command(env, *o); }; });
+    return std::make_pair(verb, o.get());
+  };
+  const auto [create, created] = add("add", "Add ACLs, and print them", &AddKafkaAcls);
+  AddAclEntryOptions(create, created);
+  const auto [remove, removed] =
+      add("remove", "Remove ACLs, and print them; without a principal, all ACLs of the resources", &RemoveKafkaAcls);
+  AddAclEntryOptions(remove, removed);
+  remove->add_flag("-f,--force", removed->force, "Remove all ACLs of a resource without asking");
+  const auto [list, listed] = add("list", "List all ACLs, or those of some resources", &ShowKafkaAcls);
+  AddRepeatable(list, "--principal", &listed->principals, "Only the ACLs of this User:NAME");
+}
+
+}  // namespace synod::cli

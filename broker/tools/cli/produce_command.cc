@@ -1,0 +1,206 @@
+// produce: arguments or lines become records.
+#include <algorithm>
+#include <istream>
+#include <memory>
+#include <ostream>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/cli/record_text.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/input.h"
+#include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/progress.h"
+
+namespace synod::cli {
+namespace {
+
+struct ProduceOptions {
+  std::string topic;
+  std::vector<std::string> values;
+  std::optional<std::string> key, key_separator;
+  int32_t partition = RD_KAFKA_PARTITION_UA;  // chosen by the key
+  bool null = false;
+  bool raw = false;
+};
+
+// Counts what the brokers answer, and remembers how bad it was.
+class Outcomes {
+ public:
+  void Take(const rd_kafka_message_t& message) {
+    if (message.err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+      production_.Written(message.partition, message.offset);
+      return;
+    }
+    production_.Failed(rd_kafka_err2str(message.err));
+    const absl::Status status = KafkaStatus(message.err, "");
+    unanswered_ = unanswered_ || absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+    unknown_ = unknown_ || rd_kafka_message_status(&message) == RD_KAFKA_MSG_STATUS_POSSIBLY_PERSISTED;
+  }
+  const Production& production() const { return production_; }
+  int Code() const {
+    if (production_.failed() == 0) return kExitOk;
+    return unknown_ ? kExitUnknown : unanswered_ ? kExitUnavailable : kExitRefused;
+  }
+
+ private:
+  Production production_;
+  bool unanswered_ = false, unknown_ = false;
+};
+
+// Hands one record to librdkafka, which sends it. Waits while its queue is full.
+absl::Status Send(KafkaClient& client, const ProduceOptions& o, const client::Data& key, const client::Data& value) {
+  const char* const key_bytes = key.has_value() ? key->c_str() : nullptr;
+  // The macro wants it without const; nothing writes to it.
+  char* const value_bytes = value.has_value() ? const_cast<char*>(value->c_str()) : nullptr;
+  const size_t key_size = key.has_value() ? key->size() : 0;
+  const size_t value_size = value.has_value() ? value->size() : 0;
+  for (;;) {
+    const auto error =
+        rd_kafka_producev(client.handle(), RD_KAFKA_V_TOPIC(o.topic.c_str()), RD_KAFKA_V_PARTITION(o.partition),
+                          RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_KEY(key_bytes, key_size),
+                          RD_KAFKA_V_VALUE(value_bytes, value_size), RD_KAFKA_V_END);
+    if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) return KafkaStatus(error, o.topic);
+    rd_kafka_poll(client.handle(), 100);
+  }
+}
+
+// Sends all lines of the input until Ctrl-C. What else makes it stop early is returned; the lines before are on their
+// way.
+absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptions& o, const Outcomes& outcomes,
+                       const Interrupts& interrupts) {
+  // A person who types would find the line of the progress in their own.
+  Progress progress(env.io.in_is_terminal ? nullptr : env.ProgressStream(), "produce " + o.topic, 0);
+  int64_t number = 0;
+  InputLines lines(env.io.in, o.raw ? InputLines::Mode::kRaw : InputLines::Mode::kKeepCr);
+  for (std::string line; !interrupts.interrupted() && lines.Next(&line) && !interrupts.interrupted();) {
+    ++number;
+    client::Data key = o.key;
+    if (o.key_separator.has_value()) {
+      auto parted = SplitKey(line, *o.key_separator);
+      if (!parted.has_value())
+        return absl::InvalidArgumentError(
+            absl::StrCat("line ", number, " has no \"", *o.key_separator,
+                         "\" between key and value; this line and the following ones were not sent"));
+      key = std::move(parted->first);
+      line = std::move(parted->second);
+    }
+    if (absl::Status sent = Send(client, o, key, line); !sent.ok()) return sent;
+    rd_kafka_poll(client.handle(), 0);
+    progress.Set(static_cast<uint64_t>(outcomes.production().written()));
+  }
+  if (lines.status().ok() || interrupts.interrupted()) return absl::OkStatus();
+  const bool encoding = absl::IsInvalidArgument(lines.status());
+  return absl::InvalidArgumentError(
+      absl::StrCat("standard input: ", lines.status().message(), encoding ? ", or send its bytes with --raw" : ""));
+}
+
+// The largest batch that the topic takes. librdkafka does not part one that was refused: small records would fail for
+// no fault of theirs.
+absl::StatusOr<int64_t> BatchLimit(KafkaClient& client, const std::string& topic) {
+  int64_t limit = 1'000'000;  // librdkafka's own, below the brokers' default
+  const absl::Status found = client.Topic(topic).status();
+  if (absl::IsUnavailable(found) || absl::IsUnauthenticated(found)) return found;
+  if (!found.ok()) return limit;  // writing to it may create it
+  auto settings = SettingsOf(client, topic);
+  if (!settings.ok()) return limit;
+  for (const TopicSetting& setting : *settings) {
+    int64_t bytes = 0;
+    if (setting.name == "max.message.bytes" && absl::SimpleAtoi(setting.value, &bytes))
+      limit = std::clamp<int64_t>(bytes, 1, limit);
+  }
+  return limit;
+}
+
+int Produce(Environment& env, const ProduceOptions& o) {
+  if (env.shell && o.values.empty() && !o.null)
+    return env.UsageError("in the shell, produce needs its records as arguments");
+  if (o.null && (!o.key.has_value() || !o.values.empty()))
+    return env.UsageError("--null requires --key and no VALUE: it produces a tombstone for the key");
+  if (o.key_separator.has_value() && (o.key_separator->empty() || o.key.has_value() || !o.values.empty()))
+    return env.UsageError(
+        "--key-separator splits lines of standard input; it must not be empty and cannot be combined with --key or "
+        "VALUE");
+  KafkaOptions options;
+  {
+    const BrokerAccess asking = ConnectToBrokers(env);
+    if (asking.client == nullptr) return asking.code;
+    auto limit = BatchLimit(*asking.client, o.topic);
+    if (!limit.ok()) return FailBrokers(env, limit.status());
+    options.brokers = asking.client->brokers();
+    options.security = asking.client->security();
+    options.properties["batch.size"] = absl::StrCat(*limit);
+  }
+  Outcomes outcomes;
+  const int64_t patience = absl::ToInt64Milliseconds(env.settings.timeout);
+  options.properties.merge(std::map<std::string, std::string>{
+      {"enable.idempotence", "true"},  // acks=all with it: each record once, in order
+      {"message.timeout.ms", absl::StrCat(patience)},
+      // A topic that is not there is said to be so, and not to be slow. librdkafka takes an hour at most.
+      {"topic.metadata.propagation.max.ms", absl::StrCat(std::min<int64_t>(patience / 2, 3'600'000))},
+      // The topic's own limit counts.
+      {"message.max.bytes", "1000000000"},
+      // A key goes where Java's clients put it.
+      {"partitioner", "murmur2_random"},
+  });
+  options.on_delivered = [&outcomes](const rd_kafka_message_t& message) { outcomes.Take(message); };
+  const BrokerAccess access = ConnectToBrokers(env, RD_KAFKA_PRODUCER, std::move(options));
+  if (access.client == nullptr) return access.code;
+  if (env.interrupted()) return env.Interrupted();
+  // Ctrl-C ends the reading, not the process: what was read is still written and counted.
+  Interrupts interrupts;
+  absl::Status stopped;
+  if (o.null) stopped = Send(*access.client, o, o.key, std::nullopt);
+  for (const std::string& value : o.values) {
+    if (stopped.ok()) stopped = Send(*access.client, o, o.key, value);
+  }
+  if (o.values.empty() && !o.null) stopped = SendLines(env, *access.client, o, outcomes, interrupts);
+  // Every record has an answer by its timeout.
+  while (rd_kafka_flush(access.client->handle(), 1000) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
+  }
+  const Production& production = outcomes.production();
+  if (env.settings.json) {
+    env.io.out << production.Json(o.topic) << std::endl;
+  } else if (production.written() > 0 || (production.failed() == 0 && stopped.ok())) {
+    env.io.out << env.Shown(production.Text(o.topic)) << std::endl;
+  }
+  if (production.failed() > 0) {
+    const std::string trouble = access.client->TakeTrouble();
+    (void)env.Refuse(production.Failures() + (trouble.empty() ? "" : " (" + trouble + ")"));
+  }
+  if (!stopped.ok()) return FailBrokers(env, stopped, o.topic);
+  const int code = outcomes.Code();
+  return code == kExitOk && interrupts.interrupted() ? 128 + interrupts.signal() : code;
+}
+
+}  // namespace
+
+void AddProduce(CLI::App& app, Environment& env, Run& run) {
+  auto o = std::make_shared<ProduceOptions>();
+  CLI::App* verb =
+      app.add_subcommand("produce", "Produce records to a topic, from arguments or lines of standard input");
+  verb->add_option("TOPIC", o->topic, "Name of the topic")->required();
+  verb->add_option("VALUE", o->values, "One record per argument (default: one per line of standard input)");
+  verb->add_option("-k,--key", o->key, "Key of all the records, which puts them in one partition, in order");
+  verb->add_option("-K,--key-separator", o->key_separator,
+                   "Split each input line into key and value at this separator");
+  verb->add_option("-p,--partition", o->partition, "Produce to this partition instead of choosing it by key")
+      ->check(CLI::Range(0, 1'000'000));
+  verb->add_flag("--null", o->null, "Produce a tombstone (null value), which deletes --key from a compacted topic");
+  verb->add_flag("--raw", o->raw, "Keep a byte-order mark at the start of the input, and accept any encoding");
+  verb->footer(
+      "Uses an idempotent producer with acks=all: each record is written once and in order, and is acknowledged when "
+      "all\n"
+      "in-sync replicas have it on disk. Prints the partitions and offsets. The exit code is not 0 if any record "
+      "failed.\n"
+      "Examples:\n"
+      "  synod produce orders 'two apples'\n"
+      "  synod produce orders -K : < orders.txt\n"
+      "  tail -F app.log | synod produce logs\n"
+      "  synod produce profiles --key bob --null");
+  verb->callback([o, &env, &run] { run = [o, &env] { return Produce(env, *o); }; });
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,248 @@
+// topic quarantine, adopt, purge. They work on the brokers' znodes alone, so they need no running broker.
+#include <map>
+#include <memory>
+#include <optional>
+#include <ostream>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "broker/tools/cli/cluster_acl.h"
+#include "broker/tools/cli/quarantined_topics.h"
+#include "coordinator/base/system_clock.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
+#include "coordinator/cli/subtree.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr char kQuarantineReports[] = "/synod/quarantine";
+
+struct QuarantineOptions {
+  std::string name;
+  std::string id;
+  bool force = false;
+  bool partial = false;
+};
+
+// The content of a znode; nullopt inside: there is none.
+client::Result<std::optional<std::string>> ReadIfThere(client::BlockingClient& client, const std::string& path) {
+  auto node = client.Get(path, client::ReadStrength::kLinearizable);
+  if (node.ok()) return std::optional<std::string>(node->data.value_or(""));
+  if (node.error().code == client::ErrorCode::kNoNode) return std::optional<std::string>();
+  return node.error();
+}
+
+// Fills `topics` with all that is reported and not purged, by id. Returns the exit code.
+int ReadQuarantine(Environment& env, client::BlockingClient& client, std::vector<QuarantinedTopic>* topics) {
+  std::map<std::string, QuarantinedTopic> by_id;
+  WalkOptions options;
+  options.strength = client::ReadStrength::kLinearizable;
+  options.with_data = true;
+  std::string unreadable;
+  const client::Error error = Walk(client, kQuarantineReports, options, [&](WalkedNode& node) {
+    const std::vector<std::string> parts = absl::StrSplit(node.path, '/');
+    int32_t broker = 0;
+    const bool is_report = parts.size() == 5 && absl::SimpleAtoi(parts[3], &broker);
+    if (node.denied || (is_report && !AddQuarantineReport(broker, node.data.value_or(""), &by_id[parts[4]])))
+      unreadable = node.path;
+    return unreadable.empty() ? WalkStep::kGoOn : WalkStep::kStop;
+  });
+  if (!error.ok() && error.code != client::ErrorCode::kNoNode) return env.Fail(error, kQuarantineReports);
+  if (!unreadable.empty())
+    return env.Refuse(
+        unreadable +
+        " is not a readable quarantine report; check --auth, or delete the znode so that its broker writes it again");
+  for (auto& [id, topic] : by_id) {
+    const std::string path = absl::StrCat("/synod/deleted_topics/", id);
+    const auto tombstone = ReadIfThere(client, path);
+    if (!tombstone.ok()) return env.Fail(tombstone.error(), path);
+    topic.id = id;
+    if (!tombstone->has_value()) topics->push_back(std::move(topic));
+  }
+  return kExitOk;
+}
+
+int ListQuarantine(Environment& env) {
+  client::BlockingClient* client = env.Reader();
+  if (client == nullptr) return kExitUsage;
+  std::vector<QuarantinedTopic> topics;
+  if (const int code = ReadQuarantine(env, *client, &topics); code != kExitOk) return code;
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "ID", "PARTITIONS", "BROKERS", "SIZE"}};
+  for (const QuarantinedTopic& topic : topics) {
+    const std::string brokers = absl::StrJoin(topic.Brokers(), ",");
+    if (env.settings.json) {
+      const JsonValue json = {{"topic", topic.name},
+                              {"id", topic.id},
+                              {"partitions", topic.partitions.size()},
+                              {"brokers", topic.Brokers()},
+                              {"bytes", topic.Bytes()}};
+      env.io.out << JsonText(json) << "\n";
+    }
+    rows.push_back({topic.name, topic.id, absl::StrCat(topic.partitions.size()), brokers,
+                    HumanBytes(static_cast<uint64_t>(topic.Bytes()))});
+  }
+  if (!env.settings.json && !topics.empty()) env.io.out << AlignedTable(rows);
+  env.io.out.flush();
+  if (topics.empty()) env.Notice("no broker reports a quarantined topic; --servers must include the brokers' chroot");
+  return kExitOk;
+}
+
+// The one topic that the options name, and the content of the znode that has its name now. Returns the exit code.
+int FindQuarantined(Environment& env, client::BlockingClient& client, const QuarantineOptions& o,
+                    QuarantinedTopic* topic, std::optional<std::string>* registered) {
+  std::vector<QuarantinedTopic> topics;
+  if (const int code = ReadQuarantine(env, client, &topics); code != kExitOk) return code;
+  std::erase_if(topics,
+                [&o](const QuarantinedTopic& t) { return t.name != o.name || (!o.id.empty() && t.id != o.id); });
+  if (topics.empty()) {
+    return env.Refuse(absl::StrCat("no topic ", o.name, o.id.empty() ? "" : " with ID ", o.id,
+                                   " is in quarantine; `synod topic quarantine` lists the quarantined topics"));
+  }
+  if (topics.size() > 1) {
+    return env.Refuse(absl::StrCat(topics.size(), " topics named ", o.name,
+                                   " are in quarantine; choose one with --id, from `synod topic quarantine`"));
+  }
+  *topic = std::move(topics.front());
+  const std::string path = absl::StrCat("/brokers/topics/", topic->name);
+  const auto node = ReadIfThere(client, path);
+  if (!node.ok()) return env.Fail(node.error(), path);
+  *registered = *node;
+  return kExitOk;
+}
+
+std::string Holdings(const QuarantinedTopic& topic) {
+  return absl::StrCat(topic.partitions.size(), topic.partitions.size() == 1 ? " partition, " : " partitions, ",
+                      HumanBytes(static_cast<uint64_t>(topic.Bytes())), " on brokers ",
+                      absl::StrJoin(topic.Brokers(), ","));
+}
+
+int CommitForTopic(Environment& env, client::BlockingClient& client, const QuarantinedTopic& topic,
+                   std::vector<std::vector<client::Operation>> multis, const char* json_name, const std::string& text) {
+  const client::Result<ClusterAcl> acl = ClusterAcl::Read(client);
+  if (!acl.ok()) return env.Fail(acl.error(), "the topic " + topic.name);
+  for (std::vector<client::Operation>& operations : multis) {
+    const auto outcome = client.Multi(acl->Apply(std::move(operations)));
+    const client::Error error = outcome.ok() ? outcome->error : outcome.error();
+    if (!error.ok()) return env.Fail(error, "the topic " + topic.name);
+  }
+  const JsonValue json = {{"topic", topic.name}, {"id", topic.id}, {json_name, true}};
+  env.io.out << (env.settings.json ? JsonText(json) : text) << std::endl;
+  return kExitOk;
+}
+
+// Adds the names of the children of `path`, which need not exist. Returns the exit code.
+int ReadChildNames(Environment& env, client::BlockingClient& client, const std::string& path,
+                   std::set<std::string>* names) {
+  WalkOptions options;
+  options.strength = client::ReadStrength::kLinearizable;
+  const client::Error error = Walk(client, path, options, [&](WalkedNode& node) {
+    if (node.path == path) return WalkStep::kGoOn;
+    names->insert(node.path.substr(path.size() + 1));
+    return WalkStep::kSkipChildren;
+  });
+  return error.ok() || error.code == client::ErrorCode::kNoNode ? kExitOk : env.Fail(error, path);
+}
+
+// Refuses if some records of the topic may be in a replica that an adoption would erase or truncate. Returns the exit
+// code.
+int CheckAllReported(Environment& env, client::BlockingClient& client, const QuarantinedTopic& topic) {
+  if (topic.MissingPartitions() > 0) {
+    return env.Refuse(absl::StrCat("no broker reports ", topic.MissingPartitions(), " of the partitions of ",
+                                   topic.name,
+                                   "; start the brokers that hold them, or use --partial to recreate them empty"));
+  }
+  if (const std::string replica = topic.UnreadableReplica(); !replica.empty()) {
+    return env.Refuse(absl::StrCat(replica, " cannot be read and may have the latest records of ", topic.name,
+                                   "; see that broker's log, fix the cause and restart it, or use --partial"));
+  }
+  std::set<std::string> silent;
+  std::set<std::string> running;
+  if (const int code = ReadChildNames(env, client, "/synod/known_brokers", &silent); code != kExitOk) return code;
+  if (const int code = ReadChildNames(env, client, "/brokers/ids", &running); code != kExitOk) return code;
+  for (const std::string& broker : running) silent.erase(broker);
+  for (const int32_t broker : topic.Brokers()) silent.erase(absl::StrCat(broker));
+  if (silent.empty()) return kExitOk;
+  return env.Refuse(absl::StrCat("broker ", *silent.begin(), " is not running and may have the latest records of ",
+                                 topic.name, "; start it, or use --partial, which leaves its replicas in quarantine"));
+}
+
+int AdoptTopic(Environment& env, const QuarantineOptions& o) {
+  client::BlockingClient* client = env.Session();
+  if (client == nullptr) return kExitUsage;
+  QuarantinedTopic topic;
+  std::optional<std::string> registered;
+  if (const int code = FindQuarantined(env, *client, o, &topic, &registered); code != kExitOk) return code;
+  const bool resume = registered == AdoptionPlaceholder(topic);
+  if (registered.has_value() && !resume) {
+    return env.Refuse(absl::StrCat("topic ", o.name, " already exists",
+                                   RegisteredTopicId(*registered) == topic.id
+                                       ? " with this ID; a replica leaves quarantine when it is assigned to its broker"
+                                       : "; delete it before you adopt the quarantined topic"));
+  }
+  if (const int code = o.partial ? kExitOk : CheckAllReported(env, *client, topic); code != kExitOk) return code;
+  const std::string config_path = absl::StrCat("/config/topics/", topic.name);
+  const auto config = ReadIfThere(*client, config_path);
+  if (!config.ok()) return env.Fail(config.error(), config_path);
+  const std::string question = absl::StrCat("Adopt ", o.name, " (", Holdings(topic),
+                                            ")? Replicas on brokers that are not listed will not be used.");
+  if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was adopted");
+  return CommitForTopic(env, *client, topic, AdoptionOf(topic, config->value_or(""), resume), "adopted",
+                        absl::StrCat("Adopted ", o.name, " (", Holdings(topic), ") with retention off"));
+}
+
+int PurgeTopic(Environment& env, const QuarantineOptions& o) {
+  client::BlockingClient* client = env.Session();
+  if (client == nullptr) return kExitUsage;
+  QuarantinedTopic topic;
+  std::optional<std::string> registered;
+  if (const int code = FindQuarantined(env, *client, o, &topic, &registered); code != kExitOk) return code;
+  if (registered.has_value()) {
+    const std::string id = RegisteredTopicId(*registered);
+    if (id.empty())
+      return env.Refuse(
+          absl::StrCat("/brokers/topics/", o.name, " has no topic ID; repair or delete that znode first"));
+    if (id == topic.id) {
+      return env.Refuse(absl::StrCat("topic ", o.name,
+                                     " is in use; to delete its quarantined replicas, remove quarantine/", id,
+                                     " from the log directory while the broker is stopped"));
+    }
+  }
+  const std::string question =
+      absl::StrCat("Delete all records of ", o.name, " in quarantine (", Holdings(topic), ")?");
+  if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was deleted");
+  return CommitForTopic(env, *client, topic, {PurgeOf(topic, SystemClock().WallMillis())}, "purged",
+                        "Purged " + o.name);
+}
+
+}  // namespace
+
+void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run) {
+  topic
+      .add_subcommand("quarantine",
+                      "List quarantined topics: those with logs on the brokers but no metadata in the ensemble")
+      ->callback([&env, &run] { run = [&env] { return ListQuarantine(env); }; });
+  const auto add = [&](const char* name, const char* help, int (*command)(Environment&, const QuarantineOptions&)) {
+    auto o = std::make_shared<QuarantineOptions>();
+    CLI::App* verb = topic.add_subcommand(name, help);
+    verb->add_option("TOPIC", o->name, "Name of the topic")->required();
+    verb->add_option("--id", o->id, "Topic ID, if several quarantined topics have this name");
+    verb->add_flag("-f,--force", o->force, "Do not ask for confirmation on a terminal");
+    verb->callback([o, command, &env, &run] { run = [o, command, &env] { return command(env, *o); }; });
+    return std::make_pair(verb, o);
+  };
+  auto [adopt, adopted] = add("adopt", "Restore a quarantined topic, with unlimited retention", &AdoptTopic);
+  adopt->add_flag("--partial", adopted->partial,
+                  "Proceed even if some replicas are unreadable or not reported; their records are lost");
+  add("purge", "Delete the records of a quarantined topic", &PurgeTopic);
+  AddRecoverVerb(topic, env, run);
+}
+
+}  // namespace synod::cli

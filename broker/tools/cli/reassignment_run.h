@@ -1,0 +1,111 @@
+// Carries out a drain or a rebalance.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "broker/tools/cli/reassignment_store.h"
+#include "broker/tools/cli/replica_plan.h"
+#include "broker/tools/client/log_dirs.h"
+
+namespace synod::cli {
+
+struct ReassignmentOptions {
+  PlacementGoal goal;
+  int64_t throttle = int64_t{50} << 20;  // bytes per second and broker; 0: none
+  size_t max_moves = 10;
+  bool cancel = false;  // instead of the goal, take back the moves that an earlier command left running
+  absl::Duration broker_timeout = absl::Seconds(3);
+  std::shared_ptr<const KafkaSecurity> security;  // not null
+};
+
+struct PartitionMove {
+  TopicPartition partition;
+  std::vector<int32_t> from, to;
+  int64_t bytes = 0;  // to copy, for all new replicas together
+};
+
+struct MoveTotals {
+  size_t partitions = 0, partitions_done = 0;
+  int64_t bytes = 0, bytes_done = 0;
+};
+
+// The caller repeats Step until done(). Each step reads the cluster again and plans anew if somebody else has changed
+// it, so nothing but the store's record is needed to resume. One thread; errors are those of ReassignmentStore.
+class ReassignmentRun {
+ public:
+  // `store` must outlive this. `on_moved` is called for every finished partition.
+  ReassignmentRun(ReassignmentStore* store, ReassignmentOptions options,
+                  std::function<void(const PartitionMove&)> on_moved);
+
+  // Reads and plans, but writes nothing. FailedPrecondition also if the goal cannot be reached.
+  absl::Status Prepare();
+  // The moves that are running or waiting.
+  std::vector<PartitionMove> Remaining() const;
+  MoveTotals Totals() const;
+  const ClusterLayout& layout() const { return layout_; }
+
+  // REQUIRES: Prepare succeeded, under the store's lock.
+  absl::Status Step();
+  bool done() const { return done_; }
+  // Whether, since the last call, a move started, finished or came closer to its end than ever before.
+  bool TakeProgress();
+  // Why the remaining work does not advance, as of the last step; a sentence for each partition.
+  std::vector<std::string> Obstacles() const;
+
+ private:
+  struct RunningMove {
+    PartitionMove move;
+    int64_t copied = 0;
+    std::optional<int64_t> least_lag;
+  };
+
+  absl::Status Observe();
+  void Plan();
+  void TrackMoves();
+  void MeasureMoves();
+  absl::Status StartMoves();
+  absl::Status Own(const Assignment& starting);
+  absl::Status ElectLeaders();
+
+  bool IsLive(int32_t broker) const { return layout_.racks.contains(broker); }
+  int64_t SizeOn(int32_t broker, const TopicPartition& name) const;
+  PartitionMove MoveTo(const TopicPartition& name, const std::vector<int32_t>& target) const;
+  // Why the partition cannot reach `target` now; empty if it can.
+  std::string Blocker(const TopicPartition& name, const std::vector<int32_t>& target) const;
+  std::string WhySlow(const RunningMove& running) const;
+  void Finish(const PartitionMove& move);
+
+  ReassignmentStore* const store_;
+  const ReassignmentOptions options_;
+  const std::function<void(const PartitionMove&)> on_moved_;
+
+  ClusterLayout layout_;
+  Leaderships states_;
+  std::map<int32_t, absl::StatusOr<kafka::LogDirUsage>> usage_;
+
+  // What the plan assumes, including the moves started since.
+  Assignment planned_for_;
+  std::optional<std::map<int32_t, std::string>> planned_racks_;
+  absl::Status plan_status_;
+  Assignment waiting_;
+  std::map<TopicPartition, RunningMove> running_;  // includes other tools' moves that the goal depends on
+  std::set<TopicPartition> owned_;                 // started by this command or an interrupted one
+  std::optional<OwnedMoves> recorded_;
+  std::set<TopicPartition> moved_;
+  std::optional<size_t> elections_left_;
+  MoveTotals finished_;
+  bool progress_ = false;
+  bool done_ = false;
+};
+
+}  // namespace synod::cli

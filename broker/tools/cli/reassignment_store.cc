@@ -1,0 +1,366 @@
+#include "broker/tools/cli/reassignment_store.h"
+
+#include <algorithm>
+#include <iterator>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "broker/tools/cli/broker_access.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/cli/format.h"
+
+namespace synod::cli {
+namespace {
+
+using ZnodeJson = nlohmann::json;
+
+constexpr char kMovesRecordPath[] = "/synod/reassignment";
+constexpr char kMovesLockPath[] = "/synod/reassignment_lock";
+constexpr char kElectionRequestPath[] = "/admin/preferred_replica_election";
+constexpr size_t kStatesPerRead = 500;
+constexpr size_t kConfigsPerRead = 20;
+
+absl::Status EnsembleFailure(const client::Error& error, const std::string& path) {
+  if (error.code == client::ErrorCode::kSessionExpired)
+    return absl::FailedPreconditionError("the session with the ensemble expired");
+  const bool transient = static_cast<int>(error.code) >= 100 && error.code != client::ErrorCode::kMalformed;
+  return {transient ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition, ErrorText(error, path)};
+}
+
+absl::Status UnreadableZnode(const std::string& path) {
+  return absl::FailedPreconditionError(absl::StrCat(path, " has an unknown format; repair or delete that znode"));
+}
+
+ZnodeJson ParseZnode(const client::Data& data) {
+  return ZnodeJson::parse(data.value_or(""), nullptr, /*allow_exceptions=*/false);
+}
+
+std::string EncodeZnode(const ZnodeJson& json) {
+  return json.dump(-1, ' ', false, ZnodeJson::error_handler_t::replace);
+}
+
+// Null if `json` is not an object or lacks the member.
+const ZnodeJson& ZnodeMember(const ZnodeJson& json, const std::string& name) {
+  static const auto* const kNull = new ZnodeJson();
+  const auto found = json.find(name);
+  return found == json.end() ? *kNull : *found;
+}
+
+int32_t ZnodeNumber(const ZnodeJson& json) { return json.is_number_integer() ? json.get<int32_t>() : -1; }
+std::string ZnodeString(const ZnodeJson& json) { return json.is_string() ? json.get<std::string>() : ""; }
+
+std::vector<int32_t> ZnodeNumbers(const ZnodeJson& json) {
+  std::vector<int32_t> numbers;
+  if (json.is_array()) std::transform(json.begin(), json.end(), std::back_inserter(numbers), ZnodeNumber);
+  return numbers;
+}
+
+bool AddTopicLayout(const client::ListEntry& entry, ClusterLayout* layout) {
+  const ZnodeJson json = ParseZnode(entry.data);
+  const ZnodeJson& lists = ZnodeMember(json, "partitions");
+  if (!lists.is_object() || lists.empty()) return false;
+  std::map<TopicPartition, PartitionReplicas> partitions;
+  for (int32_t index = 0; index < static_cast<int32_t>(lists.size()); ++index) {
+    const std::string key = absl::StrCat(index);
+    const PartitionReplicas partition = {ZnodeNumbers(ZnodeMember(lists, key)),
+                                         ZnodeNumbers(ZnodeMember(ZnodeMember(json, "adding_replicas"), key)),
+                                         ZnodeNumbers(ZnodeMember(ZnodeMember(json, "removing_replicas"), key))};
+    const std::set<int32_t> distinct(partition.replicas.begin(), partition.replicas.end());
+    if (partition.Target().empty() || partition.Original().empty()) return false;
+    if (distinct.size() != partition.replicas.size() || *distinct.begin() < 0) return false;
+    partitions[{entry.name, index}] = partition;
+  }
+  layout->partitions.merge(partitions);
+  layout->topics[entry.name] = {entry.data.value_or(""), entry.stat->mzxid};
+  return true;
+}
+
+// Keeps the members that it does not know.
+void SetTopicReplicas(int32_t index, const PartitionReplicas& partition, ZnodeJson* topic) {
+  const std::string key = absl::StrCat(index);
+  for (const auto& [name, brokers] :
+       {std::pair("partitions", &partition.replicas), std::pair("adding_replicas", &partition.adding),
+        std::pair("removing_replicas", &partition.removing)}) {
+    ZnodeJson& lists = (*topic)[name];
+    if (!lists.is_object()) lists = ZnodeJson::object();
+    lists.erase(key);
+    if (!brokers->empty()) lists[key] = *brokers;
+  }
+}
+
+std::string TopicZnodePath(const std::string& topic) { return "/brokers/topics/" + topic; }
+
+std::string StateZnodePath(const TopicPartition& partition) {
+  return absl::StrCat(TopicZnodePath(partition.topic), "/partitions/", partition.partition, "/state");
+}
+
+// `mzxid` 0: it is still missing.
+client::Compare ZnodeUnchanged(const std::string& path, int64_t mzxid) {
+  if (mzxid == 0) return client::Compare::Missing(path);
+  return client::Compare::Number(path, client::Compare::Target::kMzxid, client::Compare::Relation::kEqual, mzxid);
+}
+
+int64_t MzxidOf(const client::ReadResult& znode) { return znode.stat.has_value() ? znode.stat->mzxid : 0; }
+
+client::Operation EnsureZnode(const std::string& path) {
+  client::CreateOptions options;
+  options.on_existing = client::OnExisting::kKeep;
+  return client::Operation::Create(path, "", options);
+}
+
+ZnodeJson PartitionJson(const TopicPartition& partition) {
+  return {{"topic", partition.topic}, {"partition", partition.partition}};
+}
+
+// Like the brokers, treats what it cannot parse as no settings.
+DynamicConfig ParseDynamicConfig(const client::Data& data) {
+  const ZnodeJson json = ParseZnode(data);
+  const ZnodeJson& values = ZnodeMember(json, "config");
+  DynamicConfig config;
+  if (!values.is_object()) return config;
+  for (auto value = values.begin(); value != values.end(); ++value) config[value.key()] = ZnodeString(*value);
+  return config;
+}
+
+struct MovesRecord {
+  std::set<TopicPartition> partitions;
+  std::map<std::string, ThrottleEdits> edits;  // by the path of the config znode
+};
+
+absl::StatusOr<MovesRecord> ParseMovesRecord(const client::ReadResult& znode) {
+  MovesRecord record;
+  if (!znode.stat.has_value()) return record;
+  const ZnodeJson json = ParseZnode(znode.data);
+  if (ZnodeNumber(ZnodeMember(json, "version")) != 1) return UnreadableZnode(kMovesRecordPath);
+  for (const ZnodeJson& move : ZnodeMember(json, "partitions"))
+    record.partitions.insert({ZnodeString(ZnodeMember(move, "topic")), ZnodeNumber(ZnodeMember(move, "partition"))});
+  for (const ZnodeJson& throttle : ZnodeMember(json, "throttles")) {
+    const std::string path = ZnodeString(ZnodeMember(throttle, "path"));
+    if (!path.starts_with("/config/")) return UnreadableZnode(kMovesRecordPath);
+    ThrottleEdit& edit = record.edits[path][ZnodeString(ZnodeMember(throttle, "key"))];
+    edit.written = ZnodeString(ZnodeMember(throttle, "written"));
+    if (const ZnodeJson& before = ZnodeMember(throttle, "before"); before.is_string())
+      edit.before = ZnodeString(before);
+  }
+  return record;
+}
+
+std::string MovesRecordText(const MovesRecord& record) {
+  ZnodeJson json = {{"version", 1}, {"partitions", ZnodeJson::array()}, {"throttles", ZnodeJson::array()}};
+  for (const TopicPartition& partition : record.partitions) json["partitions"].push_back(PartitionJson(partition));
+  for (const auto& [path, edits] : record.edits) {
+    for (const auto& [key, edit] : edits) {
+      ZnodeJson throttle = {{"path", path}, {"key", key}, {"written", edit.written}};
+      if (edit.before.has_value()) throttle["before"] = *edit.before;
+      json["throttles"].push_back(std::move(throttle));
+    }
+  }
+  return EncodeZnode(json);
+}
+
+}  // namespace
+
+PartitionReplicas PartitionReplicas::ReassignedTo(const std::vector<int32_t>& target) const {
+  PartitionReplicas next = {target, BrokersWithout(target, Original()), BrokersWithout(Original(), target)};
+  next.replicas.insert(next.replicas.end(), next.removing.begin(), next.removing.end());
+  return next;
+}
+
+ReassignmentStore::~ReassignmentStore() {
+  // A shell's session outlives the command. If this fails, the lock ends with the session.
+  if (locked_) (void)client_->Delete(kMovesLockPath);
+}
+
+absl::Status ReassignmentStore::Lock(const std::string& command) {
+  const client::Result<ClusterAcl> acl = ClusterAcl::Read(*client_);
+  if (!acl.ok()) return EnsembleFailure(acl.error(), "/synod");
+  acl_ = *acl;
+  const auto outcome = client_->Multi(acl_.Apply(
+      {EnsureZnode("/synod"), client::Operation::Create(kMovesLockPath, command, client::CreateMode::kEphemeral)}));
+  const client::Error error = outcome.ok() ? outcome->error : outcome.error();
+  locked_ = error.ok();
+  if (locked_) return absl::OkStatus();
+  if (error.code != client::ErrorCode::kNodeExists) return EnsembleFailure(error, kMovesLockPath);
+  const auto holder = client_->Get(kMovesLockPath);
+  return absl::AlreadyExistsError(holder.ok() ? holder->data.value_or("") : "another command");
+}
+
+absl::StatusOr<std::vector<client::ListEntry>> ReassignmentStore::ReadChildren(const std::string& path) {
+  std::vector<client::ListEntry> entries;
+  client::ListOptions options;
+  options.with_stat = options.with_data = true;
+  const auto collect = [&entries](client::Listing& page) {
+    std::move(page.entries.begin(), page.entries.end(), std::back_inserter(entries));
+    return true;
+  };
+  const auto listed = client_->ListAll(path, options, collect, client::ReadStrength::kLinearizable);
+  if (!listed.ok() && listed.error().code != client::ErrorCode::kNoNode) return EnsembleFailure(listed.error(), path);
+  for (const client::ListEntry& entry : entries) {
+    if (entry.denied)
+      return absl::FailedPreconditionError(
+          absl::StrCat("an ACL denies reading ", path, "/", entry.name, "; use --auth"));
+  }
+  return entries;
+}
+
+absl::StatusOr<std::vector<client::ReadResult>> ReassignmentStore::ReadZnodes(const std::vector<std::string>& paths,
+                                                                              size_t batch) {
+  std::vector<client::ReadResult> znodes;
+  while (znodes.size() < paths.size()) {
+    std::vector<client::ReadOperation> reads;
+    for (size_t i = znodes.size(); i < paths.size() && reads.size() < batch; ++i)
+      reads.push_back(client::ReadOperation::Get(paths[i]));
+    auto read = client_->MultiRead(std::move(reads), client::ReadStrength::kLinearizable);
+    if (!read.ok()) return EnsembleFailure(read.error(), paths[znodes.size()]);
+    for (client::ReadResult& znode : (*read).results) {
+      if (znode.error == client::ErrorCode::kNoNode) {
+        znode.stat.reset();
+      } else if (znode.error != client::ErrorCode::kOk) {
+        return EnsembleFailure({znode.error, client::Effect::kNotDone, ""}, paths[znodes.size()]);
+      }
+      znodes.push_back(std::move(znode));
+    }
+  }
+  return znodes;
+}
+
+absl::Status ReassignmentStore::Commit(std::vector<client::Compare> compares, std::vector<client::Operation> operations,
+                                       const std::string& subject) {
+  const auto outcome = client_->Txn(std::move(compares), acl_.Apply(std::move(operations)));
+  const client::Error error = outcome.ok() ? outcome->error : outcome.error();
+  if (!error.ok()) return EnsembleFailure(error, subject);
+  return outcome->succeeded ? absl::OkStatus() : absl::AbortedError(subject + " is being changed concurrently");
+}
+
+absl::StatusOr<ClusterLayout> ReassignmentStore::ReadLayout() {
+  ClusterLayout layout;
+  SYNOD_ASSIGN_OR_RETURN(const auto brokers, ReadChildren("/brokers/ids"));
+  for (const client::ListEntry& broker : brokers) {
+    int32_t id = 0;
+    const ZnodeJson json = ParseZnode(broker.data);
+    if (!absl::SimpleAtoi(broker.name, &id) || !ZnodeMember(json, "endpoints").is_array()) continue;
+    layout.racks[id] = ZnodeString(ZnodeMember(json, "rack"));
+    layout.addresses[id] = ClientAddress(broker.data.value_or(""), listener_).value_or("");
+  }
+  // Before the topics: a recovery that ends in between has then written its replica lists.
+  SYNOD_ASSIGN_OR_RETURN(const auto recoveries, ReadChildren("/synod/recovery"));
+  for (const client::ListEntry& topic : recoveries) layout.recovering_topics.insert(topic.name);
+  SYNOD_ASSIGN_OR_RETURN(const auto topics, ReadChildren("/brokers/topics"));
+  for (const client::ListEntry& topic : topics) {
+    if (!AddTopicLayout(topic, &layout)) layout.unreadable_topics.insert(topic.name);
+  }
+  return layout;
+}
+
+absl::StatusOr<Leaderships> ReassignmentStore::ReadLeaderships(const std::set<TopicPartition>& partitions) {
+  std::vector<std::string> paths;
+  std::transform(partitions.begin(), partitions.end(), std::back_inserter(paths), StateZnodePath);
+  SYNOD_ASSIGN_OR_RETURN(const auto znodes, ReadZnodes(paths, kStatesPerRead));
+  Leaderships states;
+  auto znode = znodes.begin();
+  for (const TopicPartition& partition : partitions) {
+    const ZnodeJson json = ParseZnode(znode->data);
+    states[partition] = {ZnodeNumber(ZnodeMember(json, "leader")), ZnodeNumbers(ZnodeMember(json, "isr")),
+                         MzxidOf(*znode)};
+    ++znode;
+  }
+  return states;
+}
+
+absl::StatusOr<BrokerRoles> ReassignmentStore::ReadRoles(int32_t broker) {
+  const std::vector<std::string> paths = {absl::StrCat("/synod/known_brokers/", broker), "/controller"};
+  SYNOD_ASSIGN_OR_RETURN(const auto znodes, ReadZnodes(paths, kConfigsPerRead));
+  SYNOD_ASSIGN_OR_RETURN(const auto slots, ReadChildren("/synod/group_slots"));
+  SYNOD_ASSIGN_OR_RETURN(const auto reports, ReadChildren(absl::StrCat("/synod/quarantine/", broker)));
+  const auto names_broker = [broker](const client::Data& data, const char* member) {
+    const ZnodeJson json = ParseZnode(data);
+    return ZnodeNumber(ZnodeMember(json, member)) == broker;
+  };
+  BrokerRoles roles = {znodes[0].stat.has_value(), names_broker(znodes[1].data, "brokerid"), 0, reports.size()};
+  for (const client::ListEntry& slot : slots) roles.group_slots += names_broker(slot.data, "broker") ? 1 : 0;
+  return roles;
+}
+
+absl::StatusOr<std::set<TopicPartition>> ReassignmentStore::ReadOwnedPartitions() {
+  SYNOD_ASSIGN_OR_RETURN(const auto znodes, ReadZnodes({kMovesRecordPath}, 1));
+  SYNOD_ASSIGN_OR_RETURN(MovesRecord record, ParseMovesRecord(znodes[0]));
+  return std::move(record.partitions);
+}
+
+absl::Status ReassignmentStore::SetOwnedMoves(const OwnedMoves& moves) {
+  const std::vector<std::string> fixed_paths = {kMovesRecordPath, "/config/brokers/<default>"};
+  SYNOD_ASSIGN_OR_RETURN(const auto fixed, ReadZnodes(fixed_paths, kConfigsPerRead));
+  SYNOD_ASSIGN_OR_RETURN(MovesRecord before, ParseMovesRecord(fixed[0]));
+  if (!fixed[0].stat.has_value() && moves.partitions.empty()) return absl::OkStatus();
+  const DynamicConfig defaults = ParseDynamicConfig(fixed[1].data);
+
+  std::vector<client::Compare> compares = {ZnodeUnchanged(kMovesRecordPath, MzxidOf(fixed[0]))};
+  std::map<std::string, const ThrottledReplicaLists*> wanted;  // null for a broker
+  for (const int32_t id : moves.brokers) wanted[absl::StrCat("/config/brokers/", id)] = nullptr;
+  for (const auto& [topic, lists] : moves.topics) {
+    wanted["/config/topics/" + topic] = &lists;
+    compares.push_back(client::Compare::Exists(TopicZnodePath(topic)));  // a deleted topic must leave no config
+  }
+  for (const auto& entry : wanted) before.edits.try_emplace(entry.first);
+  std::vector<std::string> paths;
+  paths.reserve(before.edits.size());
+  for (const auto& entry : before.edits) paths.push_back(entry.first);
+  SYNOD_ASSIGN_OR_RETURN(const auto znodes, ReadZnodes(paths, kConfigsPerRead));
+
+  MovesRecord after = {moves.partitions, {}};
+  std::vector<client::Operation> operations;
+  for (size_t i = 0; i < paths.size(); ++i) {
+    const std::string& path = paths[i];
+    const DynamicConfig present = ParseDynamicConfig(znodes[i].data);
+    DynamicConfig config = present;
+    UndoThrottles(before.edits[path], &config);
+    if (const auto want = wanted.find(path); want != wanted.end()) {
+      after.edits[path] = want->second == nullptr ? ThrottleBroker(moves.rate, defaults, &config)
+                                                  : ThrottleReplicas(*want->second, &config);
+    }
+    compares.push_back(ZnodeUnchanged(path, MzxidOf(znodes[i])));
+    if (config == present) continue;
+    if (!znodes[i].stat.has_value()) {
+      operations.push_back(EnsureZnode("/config"));
+      operations.push_back(EnsureZnode(path.substr(0, path.rfind('/'))));
+    }
+    operations.push_back(client::Operation::Put(path, EncodeZnode({{"version", 1}, {"config", config}})));
+  }
+  operations.push_back(moves.partitions.empty() ? client::Operation::Delete(kMovesRecordPath)
+                                                : client::Operation::Put(kMovesRecordPath, MovesRecordText(after)));
+  return Commit(std::move(compares), std::move(operations), "/config");
+}
+
+absl::Status ReassignmentStore::Reassign(const ClusterLayout& layout, const Leaderships& states,
+                                         const Assignment& targets) {
+  for (auto target = targets.begin(); target != targets.end();) {
+    const std::string& topic = target->first.topic;
+    const std::string path = TopicZnodePath(topic);
+    const ClusterLayout::TopicZnode& znode = layout.topics.at(topic);
+    ZnodeJson json = ParseZnode(znode.data);
+    std::vector<client::Compare> compares = {ZnodeUnchanged(path, znode.mzxid)};
+    for (; target != targets.end() && target->first.topic == topic; ++target) {
+      const auto& [name, replicas] = *target;
+      const PartitionReplicas& partition = layout.partitions.at(name);
+      if (partition.moving()) compares.push_back(ZnodeUnchanged(StateZnodePath(name), states.at(name).mzxid));
+      SetTopicReplicas(name.partition, partition.ReassignedTo(replicas), &json);
+    }
+    SYNOD_RETURN_IF_ERROR(Commit(std::move(compares), {client::Operation::Set(path, EncodeZnode(json))}, path));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ReassignmentStore::RequestPreferredLeaders(const std::vector<TopicPartition>& partitions) {
+  ZnodeJson json = {{"version", 1}, {"partitions", ZnodeJson::array()}};
+  for (const TopicPartition& partition : partitions) json["partitions"].push_back(PartitionJson(partition));
+  const absl::Status status =
+      Commit({client::Compare::Missing(kElectionRequestPath)},
+             {EnsureZnode("/admin"), client::Operation::Create(kElectionRequestPath, EncodeZnode(json))},
+             kElectionRequestPath);
+  return absl::IsAborted(status) ? absl::OkStatus() : status;
+}
+
+}  // namespace synod::cli

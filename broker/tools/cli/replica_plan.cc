@@ -1,0 +1,255 @@
+#include "broker/tools/cli/replica_plan.h"
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::cli {
+namespace {
+
+class ReplicaPlanner {
+ public:
+  ReplicaPlanner(const Assignment& current, const std::map<int32_t, std::string>& racks, const PlacementGoal& goal)
+      : goal_(goal) {
+    std::map<std::string, int> rack_numbers;
+    for (const auto& [id, rack] : racks) {
+      if (goal.leaving.contains(id)) continue;
+      brokers_[id].rack = rack_numbers.emplace(rack, static_cast<int>(rack_numbers.size())).first->second;
+    }
+    if (rack_numbers.contains("")) {
+      for (auto& [id, broker] : brokers_) broker.rack = 0;
+    }
+    for (const auto& [name, replicas] : current) {
+      const bool covered = goal.Covers(name.topic);
+      const size_t index = partitions_.size();
+      if (covered) {
+        if (index == 0 || partitions_.back().name->topic != name.topic) ++topics_;
+        partitions_.push_back({&name, &replicas, replicas, topics_ - 1});
+      }
+      for (const int32_t id : replicas) {
+        if (!brokers_.contains(id)) continue;
+        if (covered) {
+          brokers_[id].held.insert(index);
+        } else {
+          ++brokers_[id].other_replicas;
+        }
+      }
+    }
+    for (auto& [id, broker] : brokers_) {
+      broker.of_topic.resize(topics_);
+      for (const size_t index : broker.held) ++broker.of_topic[partitions_[index].topic];
+    }
+  }
+
+  absl::StatusOr<Assignment> Plan() {
+    for (size_t index = 0; index < partitions_.size(); ++index) SYNOD_RETURN_IF_ERROR(Evacuate(index));
+    if (goal_.rebalance) {
+      for (size_t index = 0; index < partitions_.size(); ++index) SpreadOverRacks(index);
+      for (bool moved = true; moved;) moved = MoveOneReplica();
+    }
+    BalanceLeaders();
+    Assignment changes;
+    for (const Partition& partition : partitions_) {
+      if (partition.replicas != *partition.before) changes[*partition.name] = partition.replicas;
+    }
+    return changes;
+  }
+
+ private:
+  struct Partition {
+    const TopicPartition* name;
+    const std::vector<int32_t>* before;
+    std::vector<int32_t> replicas;
+    size_t topic;
+  };
+  struct Broker {
+    int rack = 0;
+    std::set<size_t> held;      // indexes of partitions_
+    std::vector<int> of_topic;  // how many of them each topic has
+    size_t other_replicas = 0;  // of topics that the goal does not cover
+    size_t leads = 0;
+    std::set<size_t> reorderable;  // those that it leads and whose order may change
+  };
+
+  int64_t InRack(const Partition& partition, int rack) const {
+    return std::count_if(partition.replicas.begin(), partition.replicas.end(), [&](int32_t id) {
+      const auto broker = brokers_.find(id);
+      return broker != brokers_.end() && broker->second.rack == rack;
+    });
+  }
+
+  void Move(size_t index, int32_t from, int32_t to) {
+    Partition& partition = partitions_[index];
+    std::replace(partition.replicas.begin(), partition.replicas.end(), from, to);
+    if (const auto source = brokers_.find(from); source != brokers_.end()) {
+      source->second.held.erase(index);
+      --source->second.of_topic[partition.topic];
+    }
+    brokers_[to].held.insert(index);
+    ++brokers_[to].of_topic[partition.topic];
+  }
+
+  // The best broker for one more replica; nullopt if all have one.
+  std::optional<int32_t> Destination(const Partition& partition) const {
+    std::optional<int32_t> best;
+    std::tuple<int64_t, size_t, int, size_t> best_cost;
+    for (const auto& [id, broker] : brokers_) {
+      if (HasBroker(partition.replicas, id)) continue;
+      const std::tuple cost(InRack(partition, broker.rack), broker.held.size(), broker.of_topic[partition.topic],
+                            broker.other_replicas);
+      if (best.has_value() && cost >= best_cost) continue;
+      best = id;
+      best_cost = cost;
+    }
+    return best;
+  }
+
+  absl::Status Evacuate(size_t index) {
+    const Partition& partition = partitions_[index];
+    for (const int32_t id : *partition.before) {
+      if (goal_.leaving.contains(id)) {
+        const std::optional<int32_t> to = Destination(partition);
+        if (!to.has_value()) {
+          return absl::FailedPreconditionError(absl::StrCat(
+              "topic ", partition.name->topic, " has replication factor ", partition.replicas.size(), ", but only ",
+              brokers_.size(), " running brokers would remain; start another broker first"));
+        }
+        Move(index, id, *to);
+      } else if (goal_.rebalance && !brokers_.contains(id)) {
+        return absl::FailedPreconditionError(absl::StrCat("broker ", id, " is down and has a replica of ",
+                                                          ToString(*partition.name), "; start it, or use --exclude ",
+                                                          id, " to move its replicas to the other brokers"));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // While one rack has several replicas and another has none, moves the one on the fullest broker.
+  void SpreadOverRacks(size_t index) {
+    const Partition& partition = partitions_[index];
+    for (;;) {
+      const std::optional<int32_t> to = Destination(partition);
+      if (!to.has_value() || InRack(partition, brokers_[*to].rack) > 0) return;
+      std::optional<int32_t> from;
+      for (const int32_t id : partition.replicas) {
+        if (InRack(partition, brokers_[id].rack) < 2) continue;
+        if (!from.has_value() || brokers_[id].held.size() > brokers_[*from].held.size()) from = id;
+      }
+      if (!from.has_value()) return;
+      Move(index, *from, *to);
+    }
+  }
+
+  // The best replica to move between two brokers: one that saves a copy or moves anyway, then one of the topic that is
+  // most uneven between them.
+  std::optional<size_t> ReplicaToMove(int32_t from, int32_t to) const {
+    const Broker& source = brokers_.at(from);
+    const Broker& target = brokers_.at(to);
+    std::optional<size_t> best;
+    std::pair<int, int> best_cost;
+    for (const size_t index : source.held) {
+      const Partition& partition = partitions_[index];
+      const std::pair cost((HasBroker(*partition.before, from) ? 1 : 0) - (HasBroker(*partition.before, to) ? 1 : 0),
+                           target.of_topic[partition.topic] - source.of_topic[partition.topic]);
+      if ((best.has_value() && cost >= best_cost) || HasBroker(partition.replicas, to)) continue;
+      if (source.rack != target.rack && InRack(partition, target.rack) >= InRack(partition, source.rack)) continue;
+      best = index;
+      best_cost = cost;
+    }
+    return best;
+  }
+
+  bool MoveOneReplica() {
+    std::vector<std::tuple<size_t, size_t, int32_t>> by_load;
+    by_load.reserve(brokers_.size());
+    for (const auto& [id, broker] : brokers_) by_load.emplace_back(broker.held.size(), broker.other_replicas, id);
+    std::sort(by_load.begin(), by_load.end());
+    for (auto full = by_load.rbegin(); full != by_load.rend(); ++full) {
+      for (const auto& [load, others, to] : by_load) {
+        if (load + 2 > std::get<0>(*full)) break;
+        if (const std::optional<size_t> index = ReplicaToMove(std::get<2>(*full), to)) {
+          Move(*index, std::get<2>(*full), to);
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  void BalanceLeaders() {
+    for (size_t index = 0; index < partitions_.size(); ++index) {
+      const Partition& partition = partitions_[index];
+      const auto leader = brokers_.find(partition.replicas.front());
+      if (leader == brokers_.end()) continue;
+      ++leader->second.leads;
+      if (goal_.rebalance || partition.replicas != *partition.before) leader->second.reorderable.insert(index);
+    }
+    for (bool shifted = true; shifted;) {
+      std::vector<std::pair<size_t, int32_t>> by_leads;
+      by_leads.reserve(brokers_.size());
+      for (const auto& [id, broker] : brokers_) by_leads.emplace_back(broker.leads, id);
+      std::sort(by_leads.begin(), by_leads.end());
+      shifted = std::any_of(by_leads.rbegin(), by_leads.rend(), [&](const auto& busy) {
+        return busy.first >= by_leads.front().first + 2 && ShiftLeadership(busy.second);
+      });
+    }
+  }
+
+  // Passes one leadership from `start` to a broker that has at least two fewer. They may share no partition, so this
+  // searches breadth-first for a chain in which every broker passes one on.
+  bool ShiftLeadership(int32_t start) {
+    std::map<int32_t, size_t> reached_by = {{start, 0}};  // the partition that a broker would take over
+    std::vector<int32_t> queue = {start};
+    for (size_t next = 0; next < queue.size(); ++next) {
+      for (const size_t index : brokers_[queue[next]].reorderable) {
+        if (reached_by.size() == brokers_.size()) break;
+        for (const int32_t id : partitions_[index].replicas) {
+          if (brokers_.contains(id) && reached_by.emplace(id, index).second) queue.push_back(id);
+        }
+      }
+      int32_t id = *std::min_element(queue.begin(), queue.end(),
+                                     [this](int32_t a, int32_t b) { return brokers_[a].leads < brokers_[b].leads; });
+      if (brokers_[id].leads + 2 > brokers_[start].leads) continue;
+      ++brokers_[id].leads;
+      --brokers_[start].leads;
+      while (id != start) {
+        const size_t index = reached_by[id];
+        std::vector<int32_t>& replicas = partitions_[index].replicas;
+        const int32_t previous = replicas.front();
+        std::iter_swap(replicas.begin(), std::find(replicas.begin(), replicas.end(), id));
+        brokers_[previous].reorderable.erase(index);
+        brokers_[id].reorderable.insert(index);
+        id = previous;
+      }
+      return true;
+    }
+    return false;
+  }
+
+  const PlacementGoal& goal_;
+  std::map<int32_t, Broker> brokers_;  // those that are live and stay
+  std::vector<Partition> partitions_;  // those that the goal covers
+  size_t topics_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<Assignment> PlanReplicas(const Assignment& current, const std::map<int32_t, std::string>& racks,
+                                        const PlacementGoal& goal) {
+  return ReplicaPlanner(current, racks, goal).Plan();
+}
+
+bool HasBroker(const std::vector<int32_t>& brokers, int32_t broker) {
+  return std::find(brokers.begin(), brokers.end(), broker) != brokers.end();
+}
+
+std::vector<int32_t> BrokersWithout(std::vector<int32_t> brokers, const std::vector<int32_t>& removed) {
+  std::erase_if(brokers, [&removed](int32_t id) { return HasBroker(removed, id); });
+  return brokers;
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,42 @@
+// Decides where replicas go when brokers are drained or topics are rebalanced. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/tools/cli/kafka_client.h"
+
+namespace synod::cli {
+
+// The replicas of each partition, with the preferred leader first.
+using Assignment = std::map<TopicPartition, std::vector<int32_t>>;
+
+struct PlacementGoal {
+  std::set<int32_t> leaving;     // brokers that keep no replica of the topics
+  bool rebalance = false;        // also even out the other brokers
+  std::set<std::string> topics;  // empty: all
+
+  bool Covers(const std::string& topic) const { return topics.empty() || topics.contains(topic); }
+};
+
+// Returns the new replica lists of the partitions that change; applying them and planning again changes nothing.
+// `racks` has every live broker. Racks count only if all brokers that stay have one.
+//
+// A replica of a leaving broker goes to the rack where its partition has fewest, and there to the broker with fewest
+// replicas. A rebalance also spreads each partition over as many racks as possible, and then moves replicas from the
+// fullest to the emptiest brokers until they differ by at most one or racks forbid it. Preferred leaders are evened out
+// by reordering, which copies nothing.
+//
+// FailedPrecondition: too few brokers stay for a replication factor, or a rebalance meets a broker that is down.
+absl::StatusOr<Assignment> PlanReplicas(const Assignment& current, const std::map<int32_t, std::string>& racks,
+                                        const PlacementGoal& goal);
+
+bool HasBroker(const std::vector<int32_t>& brokers, int32_t broker);
+// Keeps the order of `brokers`.
+std::vector<int32_t> BrokersWithout(std::vector<int32_t> brokers, const std::vector<int32_t>& removed);
+
+}  // namespace synod::cli

@@ -1,0 +1,219 @@
+// topic create, list, describe, delete, alter.
+#include <algorithm>
+#include <memory>
+#include <ostream>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/cluster_text.h"
+#include "broker/tools/cli/kafka_acl_commands.h"
+#include "broker/tools/cli/reassignment_commands.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
+
+namespace synod::cli {
+namespace {
+
+struct TopicOptions {
+  std::string name;
+  int partitions = -1;
+  int replication_factor = -1;
+  std::vector<std::string> settings, removed;
+  bool if_absent = false, if_there = false, force = false, all_settings = false;
+};
+
+// What was done, as a line or as an object with `json` beside the topic.
+int Done(Environment& env, const std::string& topic, const std::string& text, const char* json, bool done = true) {
+  if (env.settings.json) {
+    env.io.out << JsonText({{"topic", topic}, {json, done}}) << std::endl;
+  } else {
+    env.io.out << env.Shown(text) << std::endl;
+  }
+  return kExitOk;
+}
+
+int Create(Environment& env, const TopicOptions& o) {
+  auto settings = ParseSettings(o.settings);
+  if (!settings.ok()) return env.UsageError(std::string(settings.status().message()));
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  const absl::Status created =
+      CreateTopic(*access.client, {o.name, o.partitions, o.replication_factor, *std::move(settings)});
+  if (o.if_absent && absl::IsAlreadyExists(created)) return Done(env, o.name, "Kept " + o.name, "created", false);
+  if (!created.ok()) return FailChange(env, created, o.name);
+  return Done(env, o.name, "Created " + o.name, "created");
+}
+
+int ListTopics(Environment& env) {
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  auto cluster = access.client->Cluster();
+  if (!cluster.ok()) return FailBrokers(env, cluster.status());
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITIONS", "REPLICAS", "NOT IN SYNC", "WITHOUT LEADER"}};
+  for (const KafkaTopic& topic : cluster->topics) {
+    const ReplicaCounts counts = CountReplicas({topic});
+    if (env.settings.json) {
+      const JsonValue json = {{"topic", topic.name},
+                              {"partitions", counts.partitions},
+                              {"replicas", counts.replicas},
+                              {"not_in_sync", counts.not_in_sync},
+                              {"without_leader", counts.without_leader}};
+      env.io.out << JsonText(json) << "\n";
+    }
+    rows.push_back({topic.name, absl::StrCat(counts.partitions), absl::StrCat(counts.replicas),
+                    absl::StrCat(counts.not_in_sync), absl::StrCat(counts.without_leader)});
+  }
+  if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
+  env.io.out.flush();
+  if (rows.size() == 1) env.Notice("there are no topics yet; `synod topic create` creates one");
+  return kExitOk;
+}
+
+std::string DescriptionJson(const KafkaTopic& topic, const std::map<TopicPartition, LogRange>& logs,
+                            const std::vector<TopicSetting>& settings) {
+  JsonValue partitions = JsonValue::array();
+  for (const KafkaPartition& p : topic.partitions) {
+    JsonValue json = {{"partition", p.id}, {"leader", p.leader}, {"replicas", p.replicas}, {"in_sync", p.in_sync}};
+    const auto log = logs.find({topic.name, p.id});
+    if (log != logs.end()) json.update({{"first_offset", log->second.first}, {"end_offset", log->second.end}});
+    partitions.push_back(std::move(json));
+  }
+  JsonValue values = JsonValue::object();
+  for (const TopicSetting& setting : settings) values[setting.name] = setting.value;
+  return JsonText({{"topic", topic.name}, {"partitions", partitions}, {"settings", values}});
+}
+
+int Describe(Environment& env, const TopicOptions& o) {
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  auto topic = access.client->Topic(o.name);
+  if (!topic.ok()) return FailBrokers(env, topic.status(), o.name);
+  std::vector<TopicPartition> partitions;
+  for (const KafkaPartition& p : topic->partitions) partitions.push_back({o.name, p.id});
+  auto logs = access.client->Logs(partitions);
+  if (!logs.ok()) return FailBrokers(env, logs.status(), o.name);
+  auto settings = SettingsOf(*access.client, o.name);
+  if (!settings.ok()) return FailBrokers(env, settings.status(), o.name);
+  if (!o.all_settings) std::erase_if(*settings, [](const TopicSetting& setting) { return !setting.own; });
+  if (env.settings.json) {
+    env.io.out << DescriptionJson(*topic, *logs, *settings) << std::endl;
+    return kExitOk;
+  }
+  std::vector<std::vector<std::string>> rows = {{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "FIRST OFFSET", "END"}};
+  for (const KafkaPartition& p : topic->partitions) {
+    const auto log = logs->find({o.name, p.id});
+    const bool known = log != logs->end();
+    rows.push_back({absl::StrCat(p.id), p.leader < 0 ? "none" : absl::StrCat(p.leader), IdList(p.replicas),
+                    IdList(p.in_sync), known ? absl::StrCat(log->second.first) : "-",
+                    known ? absl::StrCat(log->second.end) : "-"});
+  }
+  env.io.out << AlignedTable(rows);
+  rows = {{"SETTING", "VALUE", "SET FOR"}};
+  for (const TopicSetting& setting : *settings)
+    rows.push_back({setting.name, setting.value, setting.own ? "this topic" : setting.is_default ? "" : "all topics"});
+  env.io.out << HealthText(CountReplicas({*topic})) << "\n";
+  if (rows.size() > 1) env.io.out << "\n" << AlignedTable(rows);
+  env.io.out.flush();
+  return kExitOk;
+}
+
+int Delete(Environment& env, const TopicOptions& o) {
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  if (env.io.in_is_terminal && !o.force) {
+    auto topic = access.client->Topic(o.name);
+    if (!topic.ok() && !(o.if_there && absl::IsNotFound(topic.status())))
+      return FailBrokers(env, topic.status(), o.name);
+    const std::string question = "Delete the topic " + o.name + " and all its records?";
+    if (topic.ok() && !env.Confirm(question)) return env.Refuse("nothing was deleted");
+  }
+  const absl::Status deleted = DeleteTopic(*access.client, o.name);
+  if (o.if_there && absl::IsNotFound(deleted)) return Done(env, o.name, o.name + " was not there", "deleted", false);
+  if (!deleted.ok()) return FailChange(env, deleted, o.name);
+  return Done(env, o.name, "Deleted " + o.name, "deleted");
+}
+
+int Alter(Environment& env, const TopicOptions& o) {
+  auto settings = ParseSettings(o.settings);
+  if (!settings.ok()) return env.UsageError(std::string(settings.status().message()));
+  if (o.partitions < 0 && settings->empty() && o.removed.empty())
+    return env.UsageError("topic alter needs one of --partitions, --config, --remove-config");
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.client == nullptr) return access.code;
+  if (!settings->empty() || !o.removed.empty()) {
+    // librdkafka 2.0 can only replace all settings at once. Of two who do so at the same moment the later one wins.
+    auto present = SettingsOf(*access.client, o.name);
+    if (!present.ok()) return FailBrokers(env, present.status(), o.name);
+    const absl::Status replaced = ReplaceSettings(*access.client, o.name, Changed(*present, *settings, o.removed));
+    if (!replaced.ok()) return FailChange(env, replaced, o.name);
+  }
+  if (o.partitions >= 0) {
+    const absl::Status added = AddPartitions(*access.client, o.name, o.partitions);
+    if (!added.ok()) return FailChange(env, added, o.name);
+  }
+  return Done(env, o.name, "Altered " + o.name, "altered");
+}
+
+constexpr char kExamples[] =
+    "docs/topics.md describes the topic configs, and how adding partitions changes the partition of a key.\n"
+    "Examples:\n"
+    "  synod topic create orders --partitions 6 --replication-factor 3 --config retention.ms=86400000\n"
+    "  synod topic list\n"
+    "  synod topic describe orders --settings\n"
+    "  synod topic alter orders --partitions 12 --remove-config retention.ms\n"
+    "  synod topic rebalance --dry-run\n"
+    "  synod topic delete orders";
+
+}  // namespace
+
+void AddTopic(CLI::App& app, Environment& env, Run& run) {
+  CLI::App* group = app.add_subcommand("topic", "Create, list, describe, alter and delete topics");
+  group->require_subcommand(1);
+  group->footer(kExamples);
+  // Each with options of its own: the shell parses anew for every line, but one line knows all verbs.
+  const auto add = [&](const char* name, const char* help, int (*command)(Environment&, const TopicOptions&)) {
+    auto o = std::make_shared<TopicOptions>();
+    CLI::App* verb = group->add_subcommand(name, help);
+    verb->add_option("TOPIC", o->name, "Name of the topic")->required();
+    verb->callback([o, command, &env, &run] { run = [o, command, &env] { return command(env, *o); }; });
+    return std::make_pair(verb, o);
+  };
+  const auto partitions = CLI::Range(1, 1'000'000);
+  auto [create, created] = add("create", "Create a topic", &Create);
+  create
+      ->add_option("-p,--partitions", created->partitions,
+                   "Number of partitions (default: the brokers' num.partitions)")
+      ->check(partitions);
+  create
+      ->add_option("-r,--replication-factor", created->replication_factor,
+                   "Replicas per partition (default: the brokers' default.replication.factor)")
+      ->check(CLI::Range(1, 32'767));
+  create->add_option("-c,--config", created->settings, "Set a topic config, NAME=VALUE; repeatable")
+      ->allow_extra_args(false);
+  create->add_flag("--if-absent", created->if_absent, "If the topic exists, succeed and leave it unchanged");
+  group->add_subcommand("list", "List the topics with their numbers of under-replicated and offline partitions")
+      ->callback([&env, &run] { run = [&env] { return ListTopics(env); }; });
+  auto [describe, described] =
+      add("describe", "Print each partition's leader, replicas, ISR and offsets, and the topic's configs", &Describe);
+  describe->add_flag("--settings", described->all_settings,
+                     "Print all effective configs, not only the topic's overrides");
+  auto [remove, removed] = add("delete", "Delete a topic and its records", &Delete);
+  remove->add_flag("--if-there", removed->if_there, "Succeed if the topic does not exist");
+  remove->add_flag("-f,--force", removed->force, "Do not ask for confirmation on a terminal");
+  AddRebalance(*group, env, run);
+  AddQuarantineVerbs(*group, env, run);
+  AddKafkaAclVerbs(*group, env, run);
+  auto [alter, altered] = add("alter", "Add partitions to a topic, or change its configs", &Alter);
+  alter->add_option("-p,--partitions", altered->partitions, "New total number of partitions; it can only increase")
+      ->check(partitions);
+  alter->add_option("-c,--config", altered->settings, "Set a topic config, NAME=VALUE; repeatable")
+      ->allow_extra_args(false);
+  alter
+      ->add_option("--remove-config", altered->removed,
+                   "Remove a topic config, so that the brokers' default applies; repeatable")
+      ->allow_extra_args(false);
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,48 @@
+// A connection to one broker, without librdkafka.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "broker/tools/client/security.h"
+#include "coordinator/client/client_socket.h"
+#include "coordinator/client/tls_relay.h"
+
+namespace synod::kafka {
+
+// Blocks; one thread. `timeout` limits each step: connecting, sending and every read.
+class KafkaConnection {
+ public:
+  // Connects to host:port, and authenticates. Unavailable, or Unauthenticated. Every wait ends when the socket `cancel`
+  // is shut down.
+  static absl::StatusOr<std::unique_ptr<KafkaConnection>> Open(const std::string& address,
+                                                               const KafkaSecurity& security, absl::Duration timeout,
+                                                               int cancel = -1);
+  // Why TLS with the broker fails; empty if it works, or fails for a reason that has nothing to do with certificates.
+  static std::string TlsProblem(const std::string& address, const client::TlsContext& tls);
+
+  // `body` is what follows the client id. Returns what follows the correlation id. After an error the connection is
+  // unusable: Unavailable, or ResourceExhausted for a response of more than `max_bytes`.
+  absl::StatusOr<std::string> Call(uint16_t api_key, uint16_t version, std::string_view body,
+                                   size_t max_bytes = 64 << 20);
+
+ private:
+  KafkaConnection(absl::Duration timeout, int cancel) : timeout_(timeout), cancel_(cancel) {}
+  absl::Status Connect(const std::string& address, const client::TlsContext& tls);
+  absl::Status Authenticate(const std::string& host, const KafkaSecurity& security);
+  bool Await(short events) const;
+  bool Send(std::string_view bytes);
+  bool Receive(size_t size, std::string* bytes);
+
+  const absl::Duration timeout_;
+  const int cancel_;
+  std::unique_ptr<client::TlsRelay> relay_;
+  std::optional<client::Descriptor> socket_;
+};
+
+}  // namespace synod::kafka

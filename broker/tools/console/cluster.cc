@@ -1,0 +1,148 @@
+#include "broker/tools/console/cluster.h"
+
+#include <algorithm>
+#include <list>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "broker/tools/client/log_dirs.h"
+#include "coordinator/base/printable.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::console::topics {
+
+std::optional<int64_t> Sizes::Of(const TopicPartition& partition, int32_t leader) const {
+  const auto broker = replicas.find(leader);
+  if (broker == replicas.end()) return std::nullopt;
+  const auto size = broker->second.find(partition);
+  return size == broker->second.end() ? std::nullopt : std::optional(size->second);
+}
+
+std::vector<TopicPartition> PartitionsOf(const std::string& name, const Topic& topic) {
+  std::vector<TopicPartition> partitions;
+  partitions.reserve(topic.partitions.size());
+  for (const auto& [id, partition] : topic.partitions) partitions.push_back({name, id});
+  return partitions;
+}
+
+Cluster::Cluster(Registry registry, std::shared_ptr<const kafka::KafkaSecurity> security)
+    : registry_(std::move(registry)), security_(std::move(security)), links_(security_), fetch_links_(security_) {}
+
+Shared<Metadata> Cluster::GetMetadata(std::chrono::milliseconds max_age) {
+  return metadata_.Get([this] { return LoadMetadata(); }, max_age);
+}
+
+absl::StatusOr<Metadata> Cluster::LoadMetadata() {
+  if (!security_->bootstrap_servers.empty())
+    return AskAnyBroker(absl::StrSplit(security_->bootstrap_servers, absl::ByAnyChar(", "), absl::SkipEmpty()));
+  absl::StatusOr<std::vector<std::string>> addresses = registry_.PlaintextAddresses();
+  if (absl::IsNotFound(addresses.status())) {
+    Metadata none;
+    none.has_brokers = false;
+    return none;
+  }
+  if (!addresses.ok()) return addresses.status();
+  return addresses->empty() ? registry_.Assignments() : AskAnyBroker(*std::move(addresses));
+}
+
+// Asks another broker whenever the others have failed or have been silent for a moment.
+absl::StatusOr<Metadata> Cluster::AskAnyBroker(std::vector<std::string> addresses) {
+  constexpr std::chrono::milliseconds kHeadStart{200}, kPollTime{5};
+  std::rotate(addresses.begin(), std::find(addresses.begin(), addresses.end(), last_responder_), addresses.end());
+  std::list<Pending<Metadata>> asked;
+  std::string problem;
+  Time next_turn = Now();
+  const Time last_turn = next_turn + kBrokerWait;
+  for (auto next = addresses.begin();;) {
+    if (next != addresses.end() && Now() < last_turn && (asked.empty() || Now() >= next_turn)) {
+      asked.push_back(links_.Submit<Metadata>(*next++, topics::GetMetadata));
+      next_turn = Now() + kHeadStart;
+    }
+    if (asked.empty()) return absl::UnavailableError(absl::StrCat("no broker responds (", problem, ")"));
+    const auto ready = std::find_if(asked.begin(), asked.end(), [&](const auto& one) { return one.Await(kPollTime); });
+    if (ready == asked.end()) continue;
+    absl::StatusOr<Metadata> metadata = ready->Take();
+    if (metadata.ok()) {
+      last_responder_ = ready->address();
+      return metadata;
+    }
+    problem = absl::StrCat(ready->address(), ": ", metadata.status().message());
+    if (absl::IsUnauthenticated(metadata.status()))
+      return absl::UnauthenticatedError(
+          absl::StrCat("cannot log in to ", problem, "; check admin.console.kafkaConfig"));
+    asked.erase(ready);
+  }
+}
+
+absl::StatusOr<FoundTopic> Cluster::FindTopic(const std::string& name) {
+  // The second attempt finds a topic that was created a moment ago.
+  for (const auto max_age : {kCacheTime, std::chrono::milliseconds(0)}) {
+    SYNOD_ASSIGN_OR_RETURN(const std::shared_ptr<const Metadata> metadata, GetMetadata(max_age));
+    if (const auto found = metadata->topics.find(name); found != metadata->topics.end())
+      return FoundTopic{metadata, &found->second};
+  }
+  return absl::NotFoundError(
+      absl::StrCat("topic \"", Printable(name), "\" does not exist, or a Kafka ACL hides it from the console"));
+}
+
+std::shared_ptr<const Sizes> Cluster::GetSizes(const Metadata& metadata) {
+  return *sizes_.Get([&] {
+    const Query<kafka::LogDirUsage> query = [](KafkaConnection& broker) { return kafka::DescribeLogDirs(broker); };
+    std::map<int32_t, Pending<kafka::LogDirUsage>> asked;
+    for (const auto& [id, broker] : metadata.brokers) asked.emplace(id, links_.Submit(broker.address, query));
+    Sizes sizes;
+    for (auto& [id, pending] : asked) {
+      absl::StatusOr<kafka::LogDirUsage> usage = pending.Take();
+      if (usage.ok()) sizes.replicas[id] = std::move(usage->sizes);
+      if (absl::IsUnavailable(usage.status())) sizes.unreachable.insert(id);
+    }
+    return sizes;
+  });
+}
+
+std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name, const FoundTopic& found) {
+  return *details_.Get(name, [&] {
+    const std::vector<TopicPartition> partitions = PartitionsOf(name, *found.topic);
+    TopicDetails details;
+    details.start = OffsetsAt(*found.metadata, partitions, kEarliest);
+    details.end = OffsetsAt(*found.metadata, partitions, kLatest);
+    const Time last_turn = Now() + kBrokerWait;
+    for (const auto& [id, broker] : found.metadata->brokers) {
+      const Query<Settings> query = [name](KafkaConnection& to) { return DescribeTopicSettings(to, name); };
+      absl::StatusOr<Settings> settings = links_.Submit(broker.address, query).Take();
+      if (settings.ok()) details.settings.swap(*settings);
+      if (settings.ok() || Now() >= last_turn) break;
+    }
+    return details;
+  });
+}
+
+Offsets Cluster::OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time) {
+  std::map<std::string, std::vector<TopicPartition>> by_leader;
+  for (const TopicPartition& partition : partitions) by_leader[metadata.LeaderAddress(partition)].push_back(partition);
+  by_leader.erase("");
+  std::list<Pending<Offsets>> asked;
+  for (auto& entry : by_leader) {
+    asked.push_back(links_.Submit<Offsets>(entry.first, [led = std::move(entry.second), time](KafkaConnection& leader) {
+      return ListOffsets(leader, led, time);
+    }));
+  }
+  Offsets offsets;
+  for (Pending<Offsets>& pending : asked) {
+    if (absl::StatusOr<Offsets> part = pending.Take(); part.ok()) offsets.merge(*part);
+  }
+  return offsets;
+}
+
+void Cluster::CloseIdle() {
+  links_.CloseIdle();
+  fetch_links_.CloseIdle();
+}
+
+void Cluster::Stop() {
+  links_.Stop();
+  fetch_links_.Stop();
+}
+
+}  // namespace synod::console::topics

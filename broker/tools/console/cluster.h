@@ -1,0 +1,72 @@
+// The brokers and topics, as a Kafka client sees them.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/tools/console/broker_links.h"
+#include "broker/tools/console/cached.h"
+#include "broker/tools/console/registry.h"
+#include "broker/tools/console/requests.h"
+
+namespace synod::console::topics {
+
+struct Sizes {
+  std::map<int32_t, Offsets> replicas;  // bytes, by broker; one that did not tell is missing
+  std::set<int32_t> unreachable;
+
+  // Of the leader's replica.
+  std::optional<int64_t> Of(const TopicPartition& partition, int32_t leader) const;
+};
+
+struct TopicDetails {
+  Offsets start, end;
+  Settings settings;  // empty if they could not be read
+};
+
+// The metadata, and a topic in it.
+struct FoundTopic {
+  std::shared_ptr<const Metadata> metadata;
+  const Topic* topic = nullptr;
+};
+
+// Thread-safe. Every call waits for the brokers, and leaves out what they do not tell in time.
+class Cluster {
+ public:
+  Cluster(Registry registry, std::shared_ptr<const kafka::KafkaSecurity> security);
+
+  // Unavailable: no broker responds. Unauthenticated. FailedPrecondition: admin.console.kafkaConfig is needed.
+  Shared<Metadata> GetMetadata(std::chrono::milliseconds max_age = kCacheTime);
+  // Also NotFound.
+  absl::StatusOr<FoundTopic> FindTopic(const std::string& name);
+  std::shared_ptr<const Sizes> GetSizes(const Metadata& metadata);
+  std::shared_ptr<const TopicDetails> GetDetails(const std::string& name, const FoundTopic& found);
+  // One request to each leader; `time` as for ListOffsets.
+  Offsets OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time);
+
+  BrokerLinks& links() { return links_; }
+  // Fetches have their own connections, so that they do not delay the other requests.
+  BrokerLinks& fetch_links() { return fetch_links_; }
+  void CloseIdle();
+  void Stop();
+
+ private:
+  absl::StatusOr<Metadata> LoadMetadata();
+  absl::StatusOr<Metadata> AskAnyBroker(std::vector<std::string> addresses);
+
+  const Registry registry_;
+  const std::shared_ptr<const kafka::KafkaSecurity> security_;
+  BrokerLinks links_, fetch_links_;
+  Cached<Metadata> metadata_;
+  std::string last_responder_;  // used only while metadata_ loads
+  Cached<Sizes> sizes_;
+  CachedByName<TopicDetails> details_;
+};
+
+std::vector<TopicPartition> PartitionsOf(const std::string& name, const Topic& topic);
+
+}  // namespace synod::console::topics

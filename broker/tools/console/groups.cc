@@ -1,0 +1,227 @@
+#include "broker/tools/console/groups.h"
+
+#include <algorithm>
+#include <list>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "coordinator/base/printable.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::console::topics {
+namespace {
+
+constexpr size_t kGroupsPerRequest = 50;
+constexpr size_t kMaxSummaryTopics = 100;
+constexpr size_t kMaxViewedGroups = 16;
+constexpr size_t kMaxSampledGroups = 2000;
+constexpr std::chrono::minutes kHistoryTime{15};
+constexpr int64_t kHistoryMs = std::chrono::milliseconds(kHistoryTime).count();
+constexpr int64_t kMinSampleGapMs = 1500;
+constexpr std::chrono::seconds kFullSampleInterval{10};
+
+// Partitions that no longer exist do not count.
+std::optional<int64_t> TotalLag(const Metadata& metadata, const Offsets& committed, const Offsets& ends) {
+  std::optional<int64_t> total;
+  for (const auto& [partition, offset] : committed) {
+    if (metadata.Find(partition) == nullptr) continue;
+    const auto end = ends.find(partition);
+    if (end == ends.end()) return std::nullopt;
+    total = total.value_or(0) + Lag(offset, end->second);
+  }
+  return total;
+}
+
+// Keeps no group's offsets. It returns what it has before the caller stops waiting.
+absl::StatusOr<GroupSummaryMap> Summarize(KafkaConnection& coordinator, const std::vector<std::string>& names,
+                                          const Metadata& metadata, const Offsets& ends, Time deadline) {
+  GroupSummaryMap groups;
+  const auto add_topic = [](GroupSummary& group, const std::string& topic) {
+    if (group.topics.size() < kMaxSummaryTopics) group.topics.insert(topic);
+  };
+  for (size_t first = 0; first < names.size() && Now() < deadline; first += kGroupsPerRequest) {
+    const auto batch = std::span(names).subspan(first, std::min(kGroupsPerRequest, names.size() - first));
+    SYNOD_RETURN_IF_ERROR(DescribeGroups(coordinator, batch, [&](const auto& name, const GroupDescription& found) {
+      GroupSummary& group = groups[name];
+      group.members = found.members.size();
+      for (const Member& member : found.members) {
+        for (const TopicPartition& partition : member.partitions) add_topic(group, partition.topic);
+      }
+    }));
+    SYNOD_RETURN_IF_ERROR(FetchCommitted(coordinator, batch, [&](const auto& name, const Offsets& committed) {
+      GroupSummary& group = groups[name];
+      group.lag = TotalLag(metadata, committed, ends);
+      for (const auto& [partition, offset] : committed) add_topic(group, partition.topic);
+    }));
+  }
+  return groups;
+}
+
+absl::StatusOr<GroupDetails> DescribeOne(KafkaConnection& coordinator, const std::string& name) {
+  GroupDetails details;
+  int answers = 0;
+  SYNOD_RETURN_IF_ERROR(DescribeGroups(coordinator, {&name, 1}, [&](const auto&, GroupDescription found) {
+    details.description = std::move(found);
+    ++answers;
+  }));
+  SYNOD_RETURN_IF_ERROR(FetchCommitted(coordinator, {&name, 1}, [&](const auto&, Offsets committed) {
+    details.committed = std::move(committed);
+    ++answers;
+  }));
+  if (answers != 2) return absl::AbortedError("it is loading the group, or no longer coordinates it");
+  return details;
+}
+
+}  // namespace
+
+Shared<Groups::Listing> Groups::List(const Metadata& metadata, std::chrono::milliseconds max_age) {
+  if (metadata.has_brokers && metadata.brokers.empty())
+    return absl::UnavailableError("no broker is online; start the brokers to see their groups");
+  const auto load = [&] {
+    std::map<int32_t, Pending<GroupStates>> asked;
+    for (const auto& [id, broker] : metadata.brokers)
+      asked.emplace(id, cluster_.links().Submit<GroupStates>(broker.address, ListGroups));
+    Listing listing;
+    for (auto& [id, pending] : asked) {
+      absl::StatusOr<GroupStates> groups = pending.Take();
+      listing.complete = listing.complete && groups.ok();
+      if (groups.ok()) listing.by_coordinator[id] = *std::move(groups);
+    }
+    return listing;
+  };
+  return listing_.Get(load, max_age);
+}
+
+Shared<GroupSummaries> Groups::Summaries() {
+  return summaries_.Get([this] { return LoadSummaries(); });
+}
+
+absl::StatusOr<GroupSummaries> Groups::LoadSummaries() {
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster_.GetMetadata());
+  SYNOD_ASSIGN_OR_RETURN(const auto listing, List(*metadata, kCacheTime));
+  GroupSummaries all;
+  all.complete = listing->complete;
+  std::map<std::string, std::vector<std::string>> by_address;
+  for (const auto& [id, states] : listing->by_coordinator) {
+    const auto broker = metadata->brokers.find(id);
+    for (const auto& [name, state] : states) {
+      all.groups[name].state = state;
+      if (broker != metadata->brokers.end()) by_address[broker->second.address].push_back(name);
+    }
+  }
+  if (by_address.empty()) return all;
+  std::vector<TopicPartition> partitions;
+  for (const auto& [name, topic] : metadata->topics) {
+    for (const auto& [id, partition] : topic.partitions) partitions.push_back({name, id});
+  }
+  const auto ends = std::make_shared<const Offsets>(cluster_.OffsetsAt(*metadata, partitions, kLatest));
+  const Time deadline = Now() + kBrokerWait * 3 / 4;
+  std::list<Pending<GroupSummaryMap>> asked;
+  for (auto& entry : by_address) {
+    asked.push_back(cluster_.links().Submit<GroupSummaryMap>(
+        entry.first, [names = std::move(entry.second), metadata, ends, deadline](KafkaConnection& coordinator) {
+          return Summarize(coordinator, names, *metadata, *ends, deadline);
+        }));
+  }
+  size_t described = 0;
+  for (Pending<GroupSummaryMap>& pending : asked) {
+    for (auto& [name, group] : pending.Take().value_or(GroupSummaryMap())) {
+      AddSample(name, group.lag);
+      group.state = all.groups[name].state;
+      all.groups[name] = std::move(group);
+      ++described;
+    }
+  }
+  all.complete = all.complete && described >= all.groups.size();
+  return all;
+}
+
+// The name is compared with the brokers' own, byte for byte, so one that does not exist is never sent to them.
+absl::StatusOr<int32_t> Groups::CoordinatorOf(const Metadata& metadata, const std::string& name) {
+  bool complete = true;
+  for (const auto max_age : {kCacheTime, std::chrono::milliseconds(0)}) {
+    SYNOD_ASSIGN_OR_RETURN(const auto listing, List(metadata, max_age));
+    for (const auto& [id, states] : listing->by_coordinator) {
+      if (states.contains(name) && metadata.brokers.contains(id)) return id;
+    }
+    complete = listing->complete;
+  }
+  const std::string group = absl::StrCat("group \"", Printable(name), "\"");
+  if (complete) return absl::NotFoundError(group + " does not exist, or a Kafka ACL hides it from the console");
+  return absl::UnavailableError(group + " was not found, but not all brokers have listed their groups; try again");
+}
+
+Shared<GroupDetails> Groups::Details(const std::string& name) {
+  return details_.Get(name, [&] { return LoadDetails(name); });
+}
+
+absl::StatusOr<GroupDetails> Groups::LoadDetails(const std::string& name) {
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster_.GetMetadata());
+  SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, CoordinatorOf(*metadata, name));
+  const Query<GroupDetails> query = [name](KafkaConnection& broker) { return DescribeOne(broker, name); };
+  auto details = cluster_.links().Submit(metadata->brokers.at(coordinator).address, query).Take();
+  if (!details.ok()) {
+    return absl::UnavailableError(absl::StrCat("broker ", coordinator, " did not describe the group (",
+                                               details.status().message(), "); try again"));
+  }
+  details->coordinator = coordinator;
+  std::set<TopicPartition> partitions;
+  for (const auto& [partition, offset] : details->committed) partitions.insert(partition);
+  for (const Member& member : details->description.members)
+    partitions.insert(member.partitions.begin(), member.partitions.end());
+  details->end = cluster_.OffsetsAt(*metadata, {partitions.begin(), partitions.end()}, kLatest);
+  details->lag = TotalLag(*metadata, details->committed, details->end);
+  AddSample(name, details->lag);
+  return details;
+}
+
+Shared<GroupDetails> Groups::View(const std::string& name) {
+  Shared<GroupDetails> details = Details(name);
+  if (!details.ok()) return details;
+  const std::lock_guard lock(mutex_);
+  viewed_[name] = Now();
+  if (viewed_.size() > kMaxViewedGroups) {
+    viewed_.erase(std::min_element(viewed_.begin(), viewed_.end(),
+                                   [](const auto& a, const auto& b) { return a.second < b.second; }));
+  }
+  return details;
+}
+
+void Groups::AddSample(const std::string& name, std::optional<int64_t> lag) {
+  if (!lag) return;
+  const int64_t now = absl::ToUnixMillis(absl::Now());
+  const std::lock_guard lock(mutex_);
+  if (history_.size() >= kMaxSampledGroups && !history_.contains(name) && !viewed_.contains(name)) return;
+  std::vector<LagSample>& samples = history_[name];
+  // The wall clock may have been set back.
+  while (!samples.empty() && samples.back().time_ms > now + kMinSampleGapMs) samples.pop_back();
+  if (samples.empty() || now - samples.back().time_ms >= kMinSampleGapMs) samples.push_back({now, *lag});
+}
+
+std::vector<LagSample> Groups::History(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  const auto found = history_.find(name);
+  return found == history_.end() ? std::vector<LagSample>() : found->second;
+}
+
+void Groups::Sample() {
+  std::map<std::string, Time> viewed;
+  {
+    const int64_t oldest = absl::ToUnixMillis(absl::Now()) - kHistoryMs;
+    const std::lock_guard lock(mutex_);
+    for (auto& [name, samples] : history_)
+      std::erase_if(samples, [oldest](const LagSample& sample) { return sample.time_ms < oldest; });
+    std::erase_if(history_, [](const auto& entry) { return entry.second.empty(); });
+    std::erase_if(viewed_, [](const auto& entry) { return Now() - entry.second > kHistoryTime; });
+    viewed = viewed_;
+  }
+  for (const auto& [name, time] : viewed) Details(name).IgnoreError();
+  if (const Time start = Now(); start >= next_full_sample_) {
+    Summaries().IgnoreError();
+    // In a large cluster this takes at most a twentieth of the time.
+    next_full_sample_ = start + std::max<Time::duration>(kFullSampleInterval, (Now() - start) * 20);
+  }
+}
+
+}  // namespace synod::console::topics

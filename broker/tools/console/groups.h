@@ -1,0 +1,79 @@
+// Consumer groups and their lag.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/tools/console/cluster.h"
+
+namespace synod::console::topics {
+
+struct GroupSummary {
+  std::string state;
+  size_t members = 0;
+  std::set<std::string> topics;
+  std::optional<int64_t> lag;  // nullopt: nothing is committed, or an offset is unknown
+};
+using GroupSummaryMap = std::map<std::string, GroupSummary>;
+struct GroupSummaries {
+  GroupSummaryMap groups;
+  bool complete = true;  // every broker has listed and described its groups
+};
+
+struct GroupDetails {
+  GroupDescription description;
+  int32_t coordinator = -1;
+  Offsets committed, end;
+  std::optional<int64_t> lag;
+};
+
+struct LagSample {
+  int64_t time_ms = 0, lag = 0;
+};
+
+// Thread-safe.
+class Groups {
+ public:
+  explicit Groups(Cluster* cluster) : cluster_(*cluster) {}
+
+  Shared<GroupSummaries> Summaries();
+  // Also makes Sample follow the group. NotFound.
+  Shared<GroupDetails> View(const std::string& name);
+  std::vector<LagSample> History(const std::string& name);
+  // Adds to the history of the viewed groups, and now and then of all. One thread calls it every 2 s.
+  void Sample();
+
+ private:
+  struct Listing {
+    std::map<int32_t, GroupStates> by_coordinator;
+    bool complete = true;
+  };
+
+  Shared<Listing> List(const Metadata& metadata, std::chrono::milliseconds max_age);
+  absl::StatusOr<GroupSummaries> LoadSummaries();
+  Shared<GroupDetails> Details(const std::string& name);
+  absl::StatusOr<GroupDetails> LoadDetails(const std::string& name);
+  absl::StatusOr<int32_t> CoordinatorOf(const Metadata& metadata, const std::string& name);
+  void AddSample(const std::string& name, std::optional<int64_t> lag);
+
+  Cluster& cluster_;
+  Cached<Listing> listing_;
+  Cached<GroupSummaries> summaries_;
+  CachedByName<GroupDetails> details_;
+  Time next_full_sample_;  // Sample's own
+
+  std::mutex mutex_;
+  std::map<std::string, Time> viewed_;
+  std::map<std::string, std::vector<LagSample>> history_;
+};
+
+// The lag of one partition. A commit can be ahead of an end offset that was read just before it.
+inline int64_t Lag(int64_t committed, int64_t end) { return end > committed ? end - committed : 0; }
+
+}  // namespace synod::console::topics

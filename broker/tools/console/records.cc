@@ -1,0 +1,135 @@
+#include "broker/tools/console/records.h"
+
+#include <algorithm>
+#include <future>
+#include <nlohmann/json.hpp>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/tools/console/views.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::console::topics {
+namespace {
+
+constexpr size_t kTailRecordsPerLine = 200;
+constexpr std::chrono::milliseconds kTailInterval{250};
+constexpr std::chrono::milliseconds kTailCheckInterval{50};
+constexpr std::chrono::milliseconds kTailProgressInterval{1000};
+
+absl::StatusOr<std::vector<TopicPartition>> ChosenPartitions(const RecordSource& source, const Topic& topic) {
+  if (!source.partition) return PartitionsOf(source.topic, topic);
+  const auto id = static_cast<int32_t>(*source.partition);
+  if (topic.partitions.contains(id)) return std::vector<TopicPartition>{{source.topic, id}};
+  return absl::NotFoundError(
+      absl::StrCat("topic ", source.topic, " has no partition ", id, "; it has ", topic.partitions.size()));
+}
+
+absl::Status CheckReadable(const std::string& topic, const RecordPage& page) {
+  for (const auto& [id, status] : page.failures) {
+    if (!absl::IsPermissionDenied(status)) continue;
+    return absl::PermissionDeniedError(
+        absl::StrCat("the console may not read topic ", topic, "; add a Kafka ACL, or set admin.console.kafkaConfig"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, std::optional<int64_t> offset,
+                                 std::optional<int64_t> time_ms, size_t limit) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(source.topic));
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<TopicPartition> partitions, ChosenPartitions(source, *found.topic));
+  const Offsets starts = cluster.OffsetsAt(*found.metadata, partitions, time_ms.value_or(kEarliest));
+  const Offsets ends = cluster.OffsetsAt(*found.metadata, partitions, kLatest);
+  RecordQuery query{source.topic, {}, limit, !offset && !time_ms};
+  for (const auto& [partition, start] : starts) {
+    if (const auto end = ends.find(partition); end != ends.end())
+      query.ranges[partition.partition] = {start < 0 ? end->second : std::max(start, offset.value_or(0)), end->second};
+  }
+  if (query.ranges.empty())
+    return absl::UnavailableError(absl::StrCat("no leader responds for topic ", source.topic, "; check the brokers"));
+  const RecordPage page = ReadRecords(cluster, *found.metadata, query);
+  SYNOD_RETURN_IF_ERROR(CheckReadable(source.topic, page));
+  if (page.records.empty() && !page.failures.empty()) {
+    const auto& [id, status] = *page.failures.begin();
+    return absl::UnavailableError(absl::StrCat("cannot read ", source.topic, "/", id, ": ", status.message()));
+  }
+  const bool complete = !page.cut_short && page.failures.empty() && query.ranges.size() == partitions.size();
+  return Json{{"records", RecordList(page.records)}, {"complete", complete}};
+}
+
+absl::StatusOr<Tail> Tail::Open(Cluster& cluster, RecordSource source) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(source.topic));
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<TopicPartition> partitions, ChosenPartitions(source, *found.topic));
+  Tail tail;
+  tail.source_ = std::move(source);
+  tail.topic_id_ = found.topic->id;
+  for (const TopicPartition& partition : partitions) tail.next_[partition.partition] = std::nullopt;
+  for (const auto& [partition, end] : cluster.OffsetsAt(*found.metadata, partitions, kLatest))
+    tail.next_[partition.partition] = end;
+  return tail;
+}
+
+absl::StatusOr<Tail::Arrivals> Tail::Poll(Cluster& cluster) {
+  const absl::StatusOr<FoundTopic> found = cluster.FindTopic(source_.topic);
+  if (absl::IsUnavailable(found.status())) return Arrivals();
+  if (!found.ok()) return found.status();
+  if (found->topic->id.empty()) return Arrivals();  // no broker is online
+  if (topic_id_.empty()) topic_id_ = found->topic->id;
+  if (found->topic->id != topic_id_) return absl::NotFoundError(absl::StrCat("topic ", source_.topic, " was deleted"));
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<TopicPartition> partitions, ChosenPartitions(source_, *found->topic));
+  RecordQuery query{source_.topic, {}, kTailRecordsPerLine, /*last=*/true};
+  for (const auto& [partition, end] : cluster.OffsetsAt(*found->metadata, partitions, kLatest)) {
+    std::optional<int64_t>& next = next_.try_emplace(partition.partition, 0).first->second;
+    next = std::min(next.value_or(end), end);  // an unclean election can move the end back
+    if (*next < end) query.ranges[partition.partition] = {*next, end};
+  }
+  RecordPage page = ReadRecords(cluster, *found->metadata, query);
+  SYNOD_RETURN_IF_ERROR(CheckReadable(source_.topic, page));
+  // After a change of leader the range is read again.
+  for (const auto& [id, status] : page.failures) {
+    if (!absl::IsDataLoss(status) && !absl::IsResourceExhausted(status)) query.ranges.erase(id);
+  }
+  std::erase_if(page.records, [&query](const Record& record) { return !query.ranges.contains(record.partition); });
+  Arrivals arrivals{std::move(page.records), 0};
+  for (const auto& [id, range] : query.ranges) {
+    arrivals.skipped += range.end - range.first;
+    next_[id] = range.end;
+  }
+  arrivals.skipped -= std::ssize(arrivals.records);
+  return arrivals;
+}
+
+void Tail::Run(Cluster& cluster, http::BodyWriter& writer, const std::function<void()>& on_poll) {
+  Time written = Now() - kTailProgressInterval;
+  const auto line = [](const Arrivals& news) {
+    return Json{{"records", RecordList(news.records)}, {"skipped", news.skipped}};
+  };
+  const auto write = [&](const Json& json) {
+    written = Now();
+    return writer.Write(JsonLine(json));
+  };
+  const auto keep_open = [&] { return Now() - written < kTailProgressInterval ? writer.IsOpen() : write(line({})); };
+  while (keep_open()) {
+    on_poll();
+    const Time next_poll = Now() + kTailInterval;
+    // On another thread, so that progress marks continue while a broker is silent.
+    auto polling = std::async(std::launch::async, [this, &cluster] { return Poll(cluster); });
+    while (polling.wait_for(kTailCheckInterval) != std::future_status::ready) {
+      if (!keep_open()) return;
+    }
+    const absl::StatusOr<Arrivals> arrivals = polling.get();
+    if (!arrivals.ok()) {
+      Json last = line({});
+      last["end"] = ErrorJson(ErrorCode(arrivals.status()), std::string(arrivals.status().message()));
+      write(last);
+      return;
+    }
+    if ((!arrivals->records.empty() || arrivals->skipped > 0) && !write(line(*arrivals))) return;
+    while (Now() < next_poll && writer.IsOpen()) std::this_thread::sleep_for(kTailCheckInterval);
+  }
+}
+
+}  // namespace synod::console::topics

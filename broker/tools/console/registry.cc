@@ -1,0 +1,114 @@
+#include "broker/tools/console/registry.h"
+
+#include <nlohmann/json.hpp>
+#include <set>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "broker/tools/client/registration.h"
+#include "coordinator/base/absl_view.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/service/service.h"
+
+namespace synod::console::topics {
+namespace {
+
+// Any client may be able to write these znodes, so what is read from them is limited.
+constexpr size_t kMaxRegistryBytes = 16 << 20;
+constexpr size_t kMaxBootstrapAddresses = 16;
+constexpr size_t kMaxRegisteredPartitions = 200'000;
+constexpr size_t kMaxRegisteredBrokers = 1000;
+
+absl::Status NeedsKafkaConfig(const std::string& why) {
+  return absl::FailedPreconditionError(
+      absl::StrCat(why,
+                   "; set admin.console.kafkaConfig to a client.properties file with bootstrap.servers and the "
+                   "TLS or SASL settings"));
+}
+
+Topic ParseAssignment(const std::string& text) {
+  Topic topic;
+  const auto json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object() || !json.contains("partitions") || !json["partitions"].is_object()) return topic;
+  for (const auto& entry : json["partitions"].items()) {
+    int32_t id = 0;
+    if (!absl::SimpleAtoi(entry.key(), &id)) continue;
+    Partition& partition = topic.partitions[id];
+    for (const nlohmann::json& replica : entry.value()) {
+      if (replica.is_number_integer()) partition.replicas.push_back(replica.get<int32_t>());
+    }
+  }
+  return topic;
+}
+
+}  // namespace
+
+Registry::Registry(service::Service* service, http::LoopCaller loop, std::string chroot)
+    : service_(service), loop_(std::move(loop)), chroot_(chroot == "/" ? "" : std::move(chroot)) {}
+
+absl::Status Registry::ForEachChild(const std::string& path,
+                                    const std::function<void(const service::ListEntry&)>& visit) const {
+  service::List list{.path = chroot_ + path, .with_data = true};
+  const auto denied = [&list] { return NeedsKafkaConfig("an ACL hides " + list.path + " from the console"); };
+  for (size_t bytes = 0; bytes < kMaxRegistryBytes;) {
+    const auto reply = loop_.CallAsync<service::Reply>([service = service_, list](const auto& done) {
+      service::CallRequest call;
+      call.request.strength = service::ReadStrength::kLocal;
+      call.request.operation = list;
+      service->Call(std::move(call), done);
+    });
+    if (!reply) return absl::UnavailableError(http::kLoopNotResponding);
+    if (reply->error == service::ToErrorCode(tree::Error::kNoNode)) return absl::NotFoundError(list.path);
+    if (reply->error == service::ToErrorCode(tree::Error::kNoAuth)) return denied();
+    if (reply->error != service::ErrorCode::kOk)
+      return absl::UnavailableError(absl::StrCat("cannot read ", list.path, ": ", Sv(ErrorCodeName(reply->error))));
+    for (const service::ListEntry& entry : reply->entries) {
+      if (entry.denied) return denied();
+      visit(entry);
+      bytes += sizeof(entry) + entry.name.size() + (entry.data ? entry.data->size() : 0);
+    }
+    if (!reply->more || reply->entries.empty()) return absl::OkStatus();
+    list.after = reply->entries.back().name;
+  }
+  return absl::UnavailableError(absl::StrCat("the children of ", list.path, " hold more than 16 MiB"));
+}
+
+absl::StatusOr<std::vector<std::string>> Registry::PlaintextAddresses() const {
+  std::vector<std::string> addresses;
+  bool secured = false;
+  SYNOD_RETURN_IF_ERROR(ForEachChild("/brokers/ids", [&](const service::ListEntry& entry) {
+    const std::string registration = entry.data.value_or("");
+    const std::optional<std::string> address = kafka::ClientAddress(registration);
+    if (address && addresses.size() < kMaxBootstrapAddresses) addresses.push_back(*address);
+    secured = secured || !kafka::ListenersOf(registration).empty();
+  }));
+  if (addresses.empty() && secured) return NeedsKafkaConfig("no broker has a PLAINTEXT listener");
+  return addresses;
+}
+
+absl::StatusOr<Metadata> Registry::Assignments() const {
+  Metadata metadata;
+  size_t partitions = 0;
+  std::set<int32_t> brokers;
+  const auto too_large = [&] {
+    return partitions > kMaxRegisteredPartitions || brokers.size() > kMaxRegisteredBrokers;
+  };
+  const absl::Status status = ForEachChild("/brokers/topics", [&](const service::ListEntry& entry) {
+    if (too_large()) return;
+    const Topic& topic = metadata.topics[entry.name] = ParseAssignment(entry.data.value_or(""));
+    partitions += topic.partitions.size();
+    for (const auto& [id, partition] : topic.partitions)
+      brokers.insert(partition.replicas.begin(), partition.replicas.end());
+  });
+  if (too_large()) {
+    return absl::UnavailableError(absl::StrCat("the znodes in ", chroot_, "/brokers/topics name more than ",
+                                               kMaxRegisteredPartitions, " partitions or ", kMaxRegisteredBrokers,
+                                               " brokers; start a broker, or check who wrote them"));
+  }
+  if (absl::IsFailedPrecondition(status)) return Metadata();
+  if (!status.ok() && !absl::IsNotFound(status)) return status;
+  return metadata;
+}
+
+}  // namespace synod::console::topics

@@ -1,0 +1,38 @@
+// What the brokers have stored in this server's tree.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/tools/console/requests.h"
+#include "coordinator/runtime/http/loop_caller.h"
+#include "coordinator/service/request.h"
+
+namespace synod::service {
+class Service;
+}  // namespace synod::service
+
+namespace synod::console::topics {
+
+// Reads locally, so it works without a quorum, and without credentials. Any thread but the loop's.
+class Registry {
+ public:
+  Registry(service::Service* service, http::LoopCaller loop, std::string chroot);
+
+  // The PLAINTEXT listeners of the registered brokers. FailedPrecondition: there are brokers, but none has one.
+  // NotFound: no broker has ever registered.
+  absl::StatusOr<std::vector<std::string>> PlaintextAddresses() const;
+  // The topics and their replicas, for when no broker is online.
+  absl::StatusOr<Metadata> Assignments() const;
+
+ private:
+  absl::Status ForEachChild(const std::string& path, const std::function<void(const service::ListEntry&)>& visit) const;
+
+  service::Service* const service_;
+  const http::LoopCaller loop_;
+  const std::string chroot_;
+};
+
+}  // namespace synod::console::topics

@@ -1,0 +1,278 @@
+#include "broker/tools/console/views.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/base/utf8.h"
+
+namespace synod::console::topics {
+namespace {
+
+template <typename T>
+Json OrNull(const std::optional<T>& value) {
+  return value ? Json(*value) : Json();
+}
+
+Json NullIfNegative(int64_t id) { return id < 0 ? Json() : Json(id); }
+
+std::optional<int64_t> OffsetOf(const Offsets& offsets, const TopicPartition& partition) {
+  const auto found = offsets.find(partition);
+  return found == offsets.end() ? std::nullopt : std::optional(found->second);
+}
+
+struct PartitionCounts {
+  size_t all = 0, under_replicated = 0, offline = 0;
+
+  // As in Kafka's metrics, a partition without a leader is not also under-replicated.
+  void Add(const Partition& partition) {
+    ++all;
+    offline += partition.leader < 0 ? 1 : 0;
+    under_replicated += partition.leader >= 0 && partition.in_sync.size() < partition.replicas.size() ? 1 : 0;
+  }
+};
+
+Json HealthJson(const char* level, const std::string& summary, const std::string& advice) {
+  return {{"level", level}, {"summary", summary}, {"advice", advice}};
+}
+
+std::string PartitionsAre(size_t count) {
+  return absl::StrCat(count, count == 1 ? " partition is" : " partitions are");
+}
+
+std::string BrokerNames(const std::set<int32_t>& ids) {
+  return absl::StrCat(ids.size() == 1 ? "broker " : "brokers ", absl::StrJoin(ids, ", "));
+}
+
+Json BrokerHealth(const Metadata& metadata, const PartitionCounts& counts, const std::set<int32_t>& offline,
+                  const std::set<int32_t>& unreachable) {
+  if (!metadata.has_brokers) return HealthJson("ok", "No broker has registered with this ensemble.", "");
+  const std::string start = offline.empty() ? "Check the brokers' logs, disks and network."
+                                            : "Start " + BrokerNames(offline) + ", and check the log for the cause.";
+  const std::string because =
+      offline.empty() ? "."
+                      : ", and " + BrokerNames(offline) + (offline.size() == 1 ? " is offline." : " are offline.");
+  if (metadata.brokers.empty()) return HealthJson("critical", "No broker is online.", start);
+  if (counts.offline > 0)
+    return HealthJson("critical", PartitionsAre(counts.offline) + " without a leader" + because, start);
+  if (counts.under_replicated > 0) {
+    return HealthJson(
+        "warning", PartitionsAre(counts.under_replicated) + " under-replicated" + because,
+        offline.empty() ? "Wait for the replicas to catch up. If they do not, check the brokers' logs." : start);
+  }
+  if (!offline.empty()) return HealthJson("warning", "All partitions have a leader" + because, start);
+  if (!unreachable.empty()) {
+    return HealthJson("warning", "The console gets no response from " + BrokerNames(unreachable) + ".",
+                      "Check the process, and that this server can reach its advertised address.");
+  }
+  const size_t online = metadata.brokers.size();
+  return HealthJson(
+      "ok", absl::StrCat(online, online == 1 ? " broker is" : " brokers are", " online, and all replicas are in sync."),
+      "");
+}
+
+Json BrokersJson(Json health, Json brokers, int32_t controller, const PartitionCounts& counts) {
+  return {{"health", std::move(health)},
+          {"brokers", std::move(brokers)},
+          {"controller_id", NullIfNegative(controller)},
+          {"partitions", counts.all},
+          {"under_replicated", counts.under_replicated},
+          {"offline", counts.offline}};
+}
+
+Json ExcerptJson(const std::optional<Excerpt>& excerpt) {
+  if (!excerpt) return nullptr;
+  std::string_view bytes = excerpt->bytes;
+  const bool truncated = excerpt->size > std::ssize(bytes);
+  // The cut may have split a character.
+  for (size_t cut = 0; truncated && cut <= 3; ++cut) {
+    if (!IsUtf8(bytes.substr(0, bytes.size() - cut))) continue;
+    bytes.remove_suffix(cut);
+    break;
+  }
+  Json json = BytesJson(bytes);
+  json["size"] = excerpt->size;
+  json["truncated"] = truncated;
+  return json;
+}
+
+}  // namespace
+
+absl::StatusOr<Json> BrokersView(Cluster& cluster) {
+  const Shared<Metadata> loaded = cluster.GetMetadata();
+  if (absl::IsUnavailable(loaded.status())) {
+    const Json health =
+        HealthJson("critical", absl::StrCat("The state of the brokers is unknown: ", loaded.status().message(), "."),
+                   "Check that the brokers are running, and that this server can reach their addresses.");
+    return BrokersJson(health, Json::array(), -1, {});
+  }
+  if (!loaded.ok()) return loaded.status();
+  const Metadata& metadata = **loaded;
+  struct Duties {
+    size_t leads = 0, replicas = 0;
+  };
+  std::map<int32_t, Duties> duties;
+  PartitionCounts counts;
+  for (const auto& [id, broker] : metadata.brokers) duties[id] = {};
+  for (const auto& [name, topic] : metadata.topics) {
+    for (const auto& [id, partition] : topic.partitions) {
+      counts.Add(partition);
+      if (partition.leader >= 0) ++duties[partition.leader].leads;
+      for (const int32_t replica : partition.replicas) ++duties[replica].replicas;
+    }
+  }
+  const std::shared_ptr<const Sizes> sizes = cluster.GetSizes(metadata);
+  Json brokers = Json::array();
+  std::set<int32_t> offline;
+  for (const auto& [id, duty] : duties) {
+    const auto broker = metadata.brokers.find(id);
+    const bool online = broker != metadata.brokers.end();
+    if (!online) offline.insert(id);
+    std::optional<int64_t> size;
+    if (const auto replicas = sizes->replicas.find(id); online && replicas != sizes->replicas.end()) {
+      size = 0;
+      for (const auto& [partition, bytes] : replicas->second) *size += bytes;
+    }
+    brokers.push_back({{"id", id},
+                       {"online", online},
+                       {"address", online ? Json(broker->second.address) : Json()},
+                       {"rack", online ? OrNull(broker->second.rack) : Json()},
+                       {"leads", duty.leads},
+                       {"replicas", duty.replicas},
+                       {"size_bytes", OrNull(size)}});
+  }
+  return BrokersJson(BrokerHealth(metadata, counts, offline, sizes->unreachable), std::move(brokers),
+                     metadata.controller, counts);
+}
+
+absl::StatusOr<Json> TopicsView(Cluster& cluster) {
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
+  const std::shared_ptr<const Sizes> sizes = cluster.GetSizes(*metadata);
+  Json list = Json::array();
+  for (const auto& [name, topic] : metadata->topics) {
+    PartitionCounts counts;
+    size_t replication_factor = 0;
+    int64_t size = 0;
+    bool size_known = true;
+    for (const auto& [id, partition] : topic.partitions) {
+      counts.Add(partition);
+      replication_factor = std::max(replication_factor, partition.replicas.size());
+      const std::optional<int64_t> bytes = sizes->Of({name, id}, partition.leader);
+      size += bytes.value_or(0);
+      size_known = size_known && bytes.has_value();
+    }
+    list.push_back({{"name", name},
+                    {"partitions", counts.all},
+                    {"replication_factor", replication_factor},
+                    {"under_replicated", counts.under_replicated},
+                    {"offline", counts.offline},
+                    {"size_bytes", size_known ? Json(size) : Json()}});
+  }
+  return Json{{"topics", std::move(list)}};
+}
+
+absl::StatusOr<Json> TopicView(Cluster& cluster, const std::string& name) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(name));
+  const std::shared_ptr<const Sizes> sizes = cluster.GetSizes(*found.metadata);
+  const std::shared_ptr<const TopicDetails> details = cluster.GetDetails(name, found);
+  Json partitions = Json::array(), settings = Json::array();
+  for (const auto& [id, partition] : found.topic->partitions) {
+    const TopicPartition key{name, id};
+    partitions.push_back({{"id", id},
+                          {"leader", NullIfNegative(partition.leader)},
+                          {"replicas", partition.replicas},
+                          {"in_sync", partition.in_sync},
+                          {"start_offset", OrNull(OffsetOf(details->start, key))},
+                          {"end_offset", OrNull(OffsetOf(details->end, key))},
+                          {"size_bytes", OrNull(sizes->Of(key, partition.leader))}});
+  }
+  for (const auto& [key, setting] : details->settings)
+    settings.push_back({{"name", key}, {"value", OrNull(setting.value)}, {"is_default", setting.is_default}});
+  return Json{{"name", name}, {"partitions", std::move(partitions)}, {"settings", std::move(settings)}};
+}
+
+absl::StatusOr<Json> GroupsView(Groups& groups) {
+  SYNOD_ASSIGN_OR_RETURN(const auto all, groups.Summaries());
+  Json list = Json::array();
+  for (const auto& [name, group] : all->groups) {
+    list.push_back({{"name", name},
+                    {"state", group.state},
+                    {"members", group.members},
+                    {"topics", group.topics},
+                    {"lag", OrNull(group.lag)}});
+  }
+  return Json{{"groups", std::move(list)}, {"complete", all->complete}};
+}
+
+absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
+  SYNOD_ASSIGN_OR_RETURN(const auto group, groups.View(name));
+  std::map<TopicPartition, const Member*> owners;
+  for (const auto& [partition, offset] : group->committed) owners[partition] = nullptr;
+  Json members = Json::array(), offsets = Json::array(), history = Json::array();
+  for (const Member& member : group->description.members) {
+    Json assigned = Json::array();
+    for (const TopicPartition& partition : member.partitions) {
+      owners[partition] = &member;
+      assigned.push_back({{"topic", partition.topic}, {"partition", partition.partition}});
+    }
+    members.push_back({{"id", member.id},
+                       {"client_id", member.client_id},
+                       {"host", member.host},
+                       {"partitions", std::move(assigned)}});
+  }
+  for (const auto& [partition, owner] : owners) {
+    const std::optional<int64_t> committed = OffsetOf(group->committed, partition),
+                                 end = OffsetOf(group->end, partition);
+    offsets.push_back({{"topic", partition.topic},
+                       {"partition", partition.partition},
+                       {"committed", OrNull(committed)},
+                       {"end_offset", OrNull(end)},
+                       {"lag", committed && end ? Json(Lag(*committed, *end)) : Json()},
+                       {"member_id", owner == nullptr ? Json() : Json(owner->id)}});
+  }
+  for (const LagSample& sample : groups.History(name))
+    history.push_back({{"time_ms", sample.time_ms}, {"lag", sample.lag}});
+  return Json{{"name", name},
+              {"state", group->description.state},
+              {"assignor", group->description.assignor},
+              {"coordinator_id", NullIfNegative(group->coordinator)},
+              {"lag", OrNull(group->lag)},
+              {"members", std::move(members)},
+              {"offsets", std::move(offsets)},
+              {"history", std::move(history)}};
+}
+
+Json RecordList(const std::vector<Record>& records) {
+  Json list = Json::array();
+  for (const Record& record : records) {
+    Json headers = Json::array();
+    for (const RecordHeader& header : record.headers)
+      headers.push_back({{"name", header.name}, {"value", ExcerptJson(header.value)}});
+    list.push_back({{"partition", record.partition},
+                    {"offset", record.offset},
+                    {"time_ms", NullIfNegative(record.time_ms)},
+                    {"key", ExcerptJson(record.key)},
+                    {"value", ExcerptJson(record.value)},
+                    {"headers", std::move(headers)}});
+  }
+  return list;
+}
+
+const char* ErrorCode(const absl::Status& status) {
+  if (absl::IsNotFound(status)) return "NotFound";
+  if (absl::IsPermissionDenied(status)) return "NoAuth";
+  return absl::IsFailedPrecondition(status) ? "Disabled" : "Unavailable";
+}
+
+http::Response ErrorResponse(const absl::Status& status) {
+  const bool forbidden = absl::IsPermissionDenied(status) || absl::IsFailedPrecondition(status);
+  return Failure(absl::IsNotFound(status) ? 404
+                 : forbidden              ? 403
+                                          : 503,
+                 ErrorCode(status), std::string(status.message()));
+}
+
+}  // namespace synod::console::topics

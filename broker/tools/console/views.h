@@ -1,0 +1,26 @@
+// The responses of openapi.yaml about brokers, topics and groups.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/tools/console/cluster.h"
+#include "broker/tools/console/groups.h"
+#include "broker/tools/console/record_batch.h"
+#include "coordinator/console/json.h"
+
+namespace synod::console::topics {
+
+absl::StatusOr<Json> BrokersView(Cluster& cluster);
+absl::StatusOr<Json> TopicsView(Cluster& cluster);
+absl::StatusOr<Json> TopicView(Cluster& cluster, const std::string& name);
+absl::StatusOr<Json> GroupsView(Groups& groups);
+absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name);
+Json RecordList(const std::vector<Record>& records);
+
+// The code and the HTTP status of an error.
+const char* ErrorCode(const absl::Status& status);
+http::Response ErrorResponse(const absl::Status& status);
+
+}  // namespace synod::console::topics

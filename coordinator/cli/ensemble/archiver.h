@@ -1,0 +1,48 @@
+// `synod backup --follow`: keeps an archive up to date (K2).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "coordinator/backup/archive_writer.h"
+#include "coordinator/cli/ensemble/backup_client.h"
+
+namespace synod::cli {
+
+// One thread. Problems of the servers are reported and outlasted.
+class Archiver {
+ public:
+  // `id` names this archiver to the servers, and stays the same after a restart.
+  Archiver(Environment* env, BackupClient* client, backup::ArchiveWriter* archive, Interrupts* interrupts, uint64_t id,
+           absl::Duration backup_every);
+
+  // Returns OK after a signal. An error: the directory cannot be written, or every server rejects the credentials.
+  absl::Status Run();
+
+ private:
+  // These return the errors that end the archiver.
+  absl::Status Step();
+  absl::Status FindServer();
+  absl::Status TakeBackup(bool new_chain, EnsembleId ensemble);
+  absl::Status Store(const v1::ReadLogReply& reply);
+
+  absl::StatusOr<v1::ReadLogReply> Read(const std::string& server, bool confirm);
+  // Prints the problem unless it is the one printed last.
+  void Report(const absl::Status& problem);
+
+  Environment& env_;
+  BackupClient& client_;
+  backup::ArchiveWriter& archive_;
+  Interrupts& interrupts_;
+  const uint64_t id_;
+  const absl::Duration backup_every_;
+  std::string server_;  // empty: none
+  absl::Duration next_backup_;
+  absl::Duration last_stored_;
+  std::optional<absl::Duration> other_ensemble_since_;
+  absl::Status reported_;
+};
+
+}  // namespace synod::cli

@@ -1,0 +1,101 @@
+#include "coordinator/cli/ensemble/top_poller.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/time/clock.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr absl::Duration kSubtreesInterval = absl::Minutes(1);
+constexpr absl::Duration kSubtreesRetryDelay = absl::Seconds(10);
+
+}  // namespace
+
+TopPoller::TopPoller(InspectionClient* client, TopReport report, absl::Duration interval, Interrupts* interrupts)
+    : client_(*client),
+      interval_(interval),
+      limit_(static_cast<uint32_t>(report.limit)),
+      interrupts_(*interrupts),
+      report_(std::move(report)),
+      by_(report_.by),
+      subtrees_by_(report_.subtrees_by),
+      load_thread_([this] { PollLoad(); }),
+      subtrees_thread_([this] { PollSubtrees(); }) {}
+
+TopPoller::~TopPoller() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  client_.Cancel();
+  wake_.notify_all();
+  load_thread_.join();
+  subtrees_thread_.join();
+}
+
+std::optional<TopReport> TopPoller::TakeReport() {
+  const std::lock_guard lock(mutex_);
+  if (!std::exchange(changed_, false)) return std::nullopt;
+  return report_;
+}
+
+void TopPoller::SortBy(v1::LoadOrder by) {
+  const std::lock_guard lock(mutex_);
+  by_ = by;
+  wake_.notify_all();
+}
+
+void TopPoller::ToggleSubtreeOrder() {
+  const std::lock_guard lock(mutex_);
+  subtrees_by_ = subtrees_by_ == v1::SUBTREE_ORDER_BYTES ? v1::SUBTREE_ORDER_ZNODES : v1::SUBTREE_ORDER_BYTES;
+  wake_.notify_all();
+}
+
+void TopPoller::PollLoad() {
+  std::unique_lock lock(mutex_);
+  while (!stopping_) {
+    const v1::LoadOrder by = by_;
+    lock.unlock();
+    absl::StatusOr<v1::OverviewReply> overview = client_.Overview();
+    const int64_t time_ms = absl::ToUnixMillis(absl::Now());
+    absl::StatusOr<v1::LoadReply> load;
+    absl::StatusOr<v1::SlowReply> slow;
+    if (overview.ok()) {
+      load = client_.Load(by, limit_);
+      slow = client_.Slow();
+    }
+    lock.lock();
+    if (overview.ok()) report_.time_ms = time_ms;
+    report_.by = by;
+    report_.overview = std::move(overview);
+    report_.load = std::move(load);
+    report_.slow = std::move(slow);
+    changed_ = true;
+    interrupts_.Wake();
+    wake_.notify_all();
+    wake_.wait_for(lock, absl::ToChronoMilliseconds(interval_), [&] { return stopping_ || by_ != by; });
+  }
+}
+
+void TopPoller::PollSubtrees() {
+  std::unique_lock lock(mutex_);
+  while (true) {
+    wake_.wait(lock, [this] { return stopping_ || report_.overview.ok(); });
+    if (stopping_) return;
+    const v1::SubtreeOrder by = subtrees_by_;
+    lock.unlock();
+    absl::StatusOr<v1::SubtreesReply> subtrees = client_.Subtrees(by, limit_);
+    const absl::Duration pause = std::max(interval_, subtrees.ok() ? kSubtreesInterval : kSubtreesRetryDelay);
+    lock.lock();
+    report_.subtrees_by = by;
+    report_.subtrees_time_ms = absl::ToUnixMillis(absl::Now());
+    report_.subtrees = std::move(subtrees);
+    changed_ = true;
+    interrupts_.Wake();
+    wake_.wait_for(lock, absl::ToChronoMilliseconds(pause), [&] { return stopping_ || subtrees_by_ != by; });
+  }
+}
+
+}  // namespace synod::cli

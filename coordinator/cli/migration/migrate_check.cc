@@ -1,0 +1,133 @@
+#include "coordinator/cli/migration/migrate_check.h"
+
+#include <algorithm>
+#include <optional>
+#include <ostream>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "coordinator/base/printable.h"
+#include "coordinator/cli/json_output.h"
+#include "coordinator/cli/progress.h"
+#include "coordinator/client/stream_loop.h"
+#include "coordinator/migration/mirror/history.h"
+
+namespace synod::cli {
+namespace {
+
+// ZooKeeper 3.6 and later report it, if `mntr` is allowed. 3.4 has no local sessions.
+std::optional<uint64_t> LocalSessionsAt(const std::string& address, absl::Duration timeout) {
+  const std::string answer = AskFourLetters(address, "mntr", timeout).value_or("");
+  if (answer.starts_with("zk_version\t3.4.")) return 0;
+  for (absl::string_view line : absl::StrSplit(answer, '\n')) {
+    uint64_t count = 0;
+    if (absl::ConsumePrefix(&line, "zk_local_sessions\t") && absl::SimpleAtoi(line, &count)) return count;
+  }
+  return std::nullopt;
+}
+
+absl::StatusOr<zkdata::Image> ReadSourceOnce(zkobserver::ObserverOptions options, absl::Duration timeout,
+                                             const Interrupts& interrupts) {
+  zkobserver::Observer observer(std::move(options));
+  const absl::Duration deadline = client::MonotonicNow() + timeout;
+  while (!interrupts.interrupted()) {
+    std::optional<zkobserver::Event> event = observer.Next(absl::Milliseconds(100));
+    if (!event) continue;
+    if (auto* attached = std::get_if<zkobserver::Attached>(&*event); attached != nullptr && attached->image)
+      return *std::move(attached->image);
+    if (const auto* detached = std::get_if<zkobserver::Detached>(&*event)) {
+      if (detached->fatal) return detached->why;
+      // Only a failed attempt ends the wait: a snapshot may take longer than the timeout.
+      if (client::MonotonicNow() >= deadline) return mirror::CannotAttach(detached->why);
+    }
+  }
+  return absl::CancelledError("interrupted");
+}
+
+}  // namespace
+
+migration::TargetLimits LimitsOf(const v1::DescribeMirrorReply& target) {
+  return {.min_session_timeout_ms = target.min_session_timeout_ms(),
+          .max_session_timeout_ms = target.max_session_timeout_ms(),
+          .max_data_bytes = target.max_data_bytes(),
+          .ttl_enabled = target.ttl_enabled(),
+          .acl_schemes = {target.acl_schemes().begin(), target.acl_schemes().end()}};
+}
+
+std::vector<migration::Finding> FindLocalSessions(const MigrateSource& source, absl::Duration timeout) {
+  migration::Finding found;
+  found.problem = "local sessions";
+  found.advice =
+      "ZooKeeper does not replicate them, so they expire at the cut-over and their clients must open new ones; they "
+      "own no ephemeral znodes. To keep them, restart ZooKeeper's servers with localSessionsEnabled=false";
+  std::set<std::string> answered;
+  for (const std::string& address : source.client_addresses) {
+    const std::optional<uint64_t> count = LocalSessionsAt(address, std::min(timeout, absl::Seconds(5)));
+    if (count) answered.insert(address);
+    if (count.value_or(0) == 0) continue;
+    found.count += *count;
+    found.examples.push_back(absl::StrCat(*count, " on ", Printable(address)));
+  }
+  if (found.count > 0) return {std::move(found)};
+  const bool enabled = source.local_sessions.value_or(false);
+  if (!enabled && (source.local_sessions.has_value() || answered.size() >= source.servers.size())) return {};
+  for (const zkobserver::SourceServer& server : source.servers) {
+    if (enabled || !answered.contains(server.client_address)) found.examples.push_back(zkobserver::ServerName(server));
+  }
+  found.count = found.examples.size();
+  found.problem =
+      enabled ? "servers whose zoo.cfg enables local sessions" : "servers that could not be asked for local sessions";
+  if (!enabled) {
+    found.advice =
+        "If they have localSessionsEnabled=true, sessions without ephemeral znodes expire at the cut-over. To find "
+        "out, give ZooKeeper's zoo.cfg, or all client addresses with `mntr` allowed";
+  }
+  return {std::move(found)};
+}
+
+int RunMigrateCheck(Environment& env, const MigrateSource& source, zkobserver::ObserverOptions observer,
+                    const v1::DescribeMirrorReply& target, const Interrupts& interrupts) {
+  const absl::StatusOr<zkdata::Image> image = ReadSourceOnce(std::move(observer), env.settings.timeout, interrupts);
+  if (!image.ok()) return interrupts.interrupted() ? env.Interrupted() : env.Fail(image.status());
+  std::vector<migration::Finding> findings = migration::Examine(*image, LimitsOf(target));
+  for (migration::Finding& finding : FindLocalSessions(source, env.settings.timeout))
+    findings.push_back(std::move(finding));
+  const absl::Status usable = mirror::CheckTarget(target);
+  const bool ready = usable.ok() && !migration::AnyBlocking(findings);
+
+  if (env.settings.json) {
+    JsonValue list = JsonValue::array();
+    for (const migration::Finding& finding : findings) {
+      list.push_back({{"blocking", finding.blocking},
+                      {"problem", finding.problem},
+                      {"count", finding.count},
+                      {"examples", finding.examples},
+                      {"advice", finding.advice}});
+    }
+    env.io.out << JsonText({{"ready", ready},
+                            {"zxid", image->zxid()},
+                            {"znodes", image->nodes().size()},
+                            {"sessions", image->sessions().size()},
+                            {"target_error", usable.ok() ? JsonValue() : JsonValue(std::string(usable.message()))},
+                            {"findings", std::move(list)}})
+               << std::endl;
+  } else {
+    env.io.out << "ZooKeeper has " << Grouped(image->nodes().size()) << " znodes and "
+               << Grouped(image->sessions().size()) << " sessions at zxid " << zkdata::ZxidText(image->zxid()) << ".\n";
+    if (!usable.ok()) env.io.out << "error: " << Printable(std::string(usable.message())) << "\n";
+    for (const migration::Finding& finding : findings) env.io.out << migration::FindingText(finding) << "\n";
+    env.io.out << (!ready             ? "The migration cannot start until the errors are resolved."
+                   : findings.empty() ? "The migration can start; no problems were found."
+                                      : "The migration can start; read the warnings first.")
+               << std::endl;
+  }
+  return ready ? kExitOk : kExitRefused;
+}
+
+}  // namespace synod::cli
