@@ -49,18 +49,18 @@ synod_library(migration migration/convert DEPS zkdata statemachine tree sessions
 synod_library(mirror migration/mirror PROFILE light DEPS zkobserver zkdata migration access proto)
 
 # ---- server: sessions, listeners and synod-coordinator ----
-synod_library(backup backup DEPS statemachine storage_files interfaces consensus LIBS OpenSSL::Crypto)
-synod_library(service service DEPS audit roster node statemachine watches sessions tree access)
-synod_library(inspect inspect PROFILE light DEPS audit roster service tree access proto)
-synod_library(frontdoor_grpc frontdoor/grpc DEPS inspect audit tls backup roster service tree access proto
+synod_library(backup server/backup DEPS statemachine storage_files interfaces consensus LIBS OpenSSL::Crypto)
+synod_library(service server/service DEPS audit roster node statemachine watches sessions tree access)
+synod_library(inspect server/inspect PROFILE light DEPS audit roster service tree access proto)
+synod_library(frontdoor_grpc server/frontdoor/grpc DEPS inspect audit tls backup roster service tree access proto
   LIBS gRPC::grpc++ gRPC::grpc++_reflection)
-synod_library(frontdoor_commands frontdoor/commands PROFILE light DEPS audit roster service tree access LIBS nlohmann_json::nlohmann_json)
-synod_library(frontdoor_zookeeper frontdoor/zookeeper
+synod_library(frontdoor_commands server/frontdoor/commands PROFILE light DEPS audit roster service tree access LIBS nlohmann_json::nlohmann_json)
+synod_library(frontdoor_zookeeper server/frontdoor/zookeeper
   DEPS audit auth tls roster frontdoor_commands service statemachine watches tree access net process)
-synod_library(console console PROFILE light DEPS audit frontdoor_commands service access http LIBS nlohmann_json::nlohmann_json)
-synod_library(console_znodes console/znodes PROFILE light DEPS console service tree access http)
-synod_library(console_ensemble console/ensemble PROFILE light DEPS console inspect service access http proto)
-synod_library(frontdoor_admin frontdoor/admin PROFILE light DEPS console audit tls frontdoor_commands service tree access http
+synod_library(console server/console PROFILE light DEPS audit frontdoor_commands service access http LIBS nlohmann_json::nlohmann_json)
+synod_library(console_znodes server/console/znodes PROFILE light DEPS console service tree access http)
+synod_library(console_ensemble server/console/ensemble PROFILE light DEPS console inspect service access http proto)
+synod_library(frontdoor_admin server/frontdoor/admin PROFILE light DEPS console audit tls frontdoor_commands service tree access http
   LIBS nlohmann_json::nlohmann_json)
 synod_library(server server
   DEPS broker_tools_console console console_znodes console_ensemble frontdoor_grpc frontdoor_zookeeper frontdoor_commands frontdoor_admin inspect service backup

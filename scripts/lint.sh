@@ -16,7 +16,7 @@ if [[ $("$tools/bin/ruff" --version 2>/dev/null) != "ruff $ruff" ]]; then
   "$tools/bin/pip" install --quiet --disable-pip-version-check "ruff==$ruff"
 fi
 # The copy of the lock file says what is installed, so it is made last.
-ui=coordinator/console/ui
+ui=coordinator/server/console/ui
 if ! cmp -s "$ui/package-lock.json" "$tools/console/installed.json"; then
   command -v npm >/dev/null || scripts/packages.sh build
   mkdir -p "$tools/console"

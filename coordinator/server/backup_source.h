@@ -4,12 +4,12 @@
 #include <functional>
 #include <memory>
 
-#include "coordinator/backup/source.h"
-#include "coordinator/frontdoor/admin/http_server.h"
 #include "coordinator/raft/node/node.h"
 #include "coordinator/runtime/process/worker_thread.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/backup/source.h"
+#include "coordinator/server/config/config.h"
 #include "coordinator/server/disk.h"
+#include "coordinator/server/frontdoor/admin/http_server.h"
 
 namespace synod::server {
 

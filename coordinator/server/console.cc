@@ -10,11 +10,11 @@
 #include "broker/tools/console/kafka_api.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/server_number.h"
-#include "coordinator/console/ensemble/endpoints.h"
-#include "coordinator/console/gateway.h"
-#include "coordinator/console/znodes/endpoints.h"
 #include "coordinator/runtime/process/process_info.h"
 #include "coordinator/runtime/program/access_report.h"
+#include "coordinator/server/console/ensemble/endpoints.h"
+#include "coordinator/server/console/gateway.h"
+#include "coordinator/server/console/znodes/endpoints.h"
 
 namespace synod::server {
 namespace {

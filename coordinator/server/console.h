@@ -6,8 +6,8 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "coordinator/frontdoor/commands/facts.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
+#include "coordinator/server/frontdoor/commands/facts.h"
 
 namespace synod::console {
 class Gateway;

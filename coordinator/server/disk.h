@@ -14,7 +14,7 @@
 #include "coordinator/raft/storage/rocksdb_snapshot.h"
 #include "coordinator/runtime/files/file.h"
 #include "coordinator/runtime/files/sync_runner.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 #include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::server {

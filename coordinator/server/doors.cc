@@ -12,8 +12,8 @@
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/frontdoor/commands/words.h"
-#include "coordinator/frontdoor/zookeeper/sasl_server.h"
+#include "coordinator/server/frontdoor/commands/words.h"
+#include "coordinator/server/frontdoor/zookeeper/sasl_server.h"
 #include "coordinator/server/server_facts.h"
 
 namespace synod::server {

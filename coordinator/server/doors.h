@@ -10,19 +10,19 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/base/clock.h"
-#include "coordinator/frontdoor/admin/http_server.h"
-#include "coordinator/frontdoor/admin/slow_log.h"
-#include "coordinator/frontdoor/commands/facts.h"
-#include "coordinator/frontdoor/grpc/grpc_server.h"
-#include "coordinator/frontdoor/zookeeper/door.h"
 #include "coordinator/runtime/process/loop.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 #include "coordinator/server/console.h"
+#include "coordinator/server/frontdoor/admin/http_server.h"
+#include "coordinator/server/frontdoor/admin/slow_log.h"
+#include "coordinator/server/frontdoor/commands/facts.h"
+#include "coordinator/server/frontdoor/grpc/grpc_server.h"
+#include "coordinator/server/frontdoor/zookeeper/door.h"
 #include "coordinator/server/grpc_connections.h"
 #include "coordinator/server/grpc_listener.h"
 #include "coordinator/server/grpc_relays.h"
 #include "coordinator/server/listener_tls.h"
-#include "coordinator/service/service.h"
+#include "coordinator/server/service/service.h"
 
 namespace synod::server {
 

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "coordinator/frontdoor/grpc/grpc_server.h"
 #include "coordinator/runtime/net/tls_handshaker.h"
 #include "coordinator/runtime/process/loop.h"
+#include "coordinator/server/frontdoor/grpc/grpc_server.h"
 
 namespace synod::server {
 

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 #include "coordinator/tls/context.h"
 #include "coordinator/tls/reloader.h"
 

@@ -12,14 +12,14 @@
 #include "coordinator/runtime/process/service_manager.h"
 #include "coordinator/runtime/program/program.h"
 #include "coordinator/runtime/program/serve.h"
-#include "coordinator/server/config.h"
-#include "coordinator/server/config_check.h"
-#include "coordinator/server/founding.h"
-#include "coordinator/server/import_command.h"
-#include "coordinator/server/restore_command.h"
+#include "coordinator/server/config/config.h"
+#include "coordinator/server/offline/config_check.h"
+#include "coordinator/server/offline/founding.h"
+#include "coordinator/server/offline/import_command.h"
+#include "coordinator/server/offline/restore_command.h"
+#include "coordinator/server/offline/verify.h"
 #include "coordinator/server/server.h"
 #include "coordinator/server/standalone.h"
-#include "coordinator/server/verify.h"
 
 namespace synod::server {
 namespace {

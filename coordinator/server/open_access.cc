@@ -6,10 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/access/schemes.h"
-#include "coordinator/frontdoor/commands/words.h"
 #include "coordinator/runtime/program/access_report.h"
 #include "coordinator/server/audit_log.h"
-#include "coordinator/server/config_console.h"
+#include "coordinator/server/config/config_console.h"
+#include "coordinator/server/frontdoor/commands/words.h"
 
 namespace synod::server {
 namespace {

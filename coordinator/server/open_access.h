@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 #include "coordinator/server/listener_tls.h"
 #include "coordinator/tls/context.h"
 

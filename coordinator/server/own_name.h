@@ -3,7 +3,7 @@
 
 #include "absl/time/time.h"
 #include "coordinator/runtime/process/name_resolver.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 
 namespace synod::server {
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "coordinator/raft/node/node.h"
-#include "coordinator/server/config.h"
-#include "coordinator/service/service.h"
+#include "coordinator/server/config/config.h"
+#include "coordinator/server/service/service.h"
 
 namespace synod::server {
 

@@ -5,7 +5,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/raft/transport/peer_security.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 #include "coordinator/tls/reloader.h"
 
 namespace synod::server {

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "coordinator/base/executor.h"
-#include "coordinator/server/config.h"
-#include "coordinator/server/dynamic_file.h"
+#include "coordinator/server/config/config.h"
+#include "coordinator/server/config/dynamic_file.h"
 
 namespace synod::server {
 

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 
 namespace synod::server {
 

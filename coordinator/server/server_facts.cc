@@ -20,7 +20,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/runtime/process/process_info.h"
-#include "coordinator/server/config_keys.h"
+#include "coordinator/server/config/config_keys.h"
 
 namespace synod::server {
 namespace {

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
-#include "coordinator/frontdoor/commands/facts.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
+#include "coordinator/server/frontdoor/commands/facts.h"
 
 namespace synod::server {
 

@@ -8,7 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/server/config_console.h"
+#include "coordinator/server/config/config_console.h"
 
 namespace synod::server {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/runtime/program/arguments.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 
 namespace synod::server {
 

@@ -10,7 +10,7 @@
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/raft/interfaces/command_batch.h"
-#include "coordinator/server/server_list.h"
+#include "coordinator/server/config/server_list.h"
 #include "coordinator/state/statemachine/command_codec.h"
 #include "coordinator/state/statemachine/settings.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 #include "coordinator/server/disk.h"
 
 namespace synod::server {

@@ -5,7 +5,7 @@ find_program(SYNOD_NPM npm REQUIRED)
 find_program(SYNOD_ESBUILD esbuild REQUIRED)
 
 block()
-  set(console ${PROJECT_SOURCE_DIR}/coordinator/console)
+  set(console ${PROJECT_SOURCE_DIR}/coordinator/server/console)
   set(work ${PROJECT_BINARY_DIR}/console)
   file(MAKE_DIRECTORY ${work})
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 PROJECT = Path(__file__).resolve().parents[2]
 MODULES = PROJECT / "build/tools/console/node_modules"
-UI = Path("coordinator/console/ui")
+UI = Path("coordinator/server/console/ui")
 
 
 def check(root: Path, paths: list[str], program: str, *arguments: str) -> str:

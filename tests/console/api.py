@@ -1,4 +1,4 @@
-"""A client of /api/v1 that checks every response against coordinator/console/openapi.yaml."""
+"""A client of /api/v1 that checks every response against coordinator/server/console/openapi.yaml."""
 import base64
 import collections
 import contextlib

@@ -1,13 +1,13 @@
 // A backup or a file of the log archive: frames as { u8 kind , blob payload }*. Their checksums are made right, so that
 // the input reaches what decodes the payloads.
-#include "coordinator/backup/backup_file.h"
+#include "coordinator/server/backup/backup_file.h"
 
 #include <string>
 #include <vector>
 
-#include "coordinator/backup/archive_segment.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/check.h"
+#include "coordinator/server/backup/archive_segment.h"
 #include "tests/fuzz/targets.h"
 #include "tests/support/sim_file.h"
 

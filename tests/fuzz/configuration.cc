@@ -14,7 +14,7 @@
 #include "broker/server/config.h"
 #include "coordinator/base/check.h"
 #include "coordinator/raft/roster/server_line.h"
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 #include "tests/fuzz/one_of.h"
 #include "tests/fuzz/targets.h"
 

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "coordinator/base/check.h"
-#include "coordinator/frontdoor/commands/words.h"
-#include "coordinator/frontdoor/zookeeper/client_session.h"
-#include "coordinator/frontdoor/zookeeper/jute.h"
+#include "coordinator/server/frontdoor/commands/words.h"
+#include "coordinator/server/frontdoor/zookeeper/client_session.h"
+#include "coordinator/server/frontdoor/zookeeper/jute.h"
 #include "tests/fuzz/lone_server.h"
 #include "tests/fuzz/targets.h"
 #include "tests/support/zookeeper_records.h"

@@ -10,7 +10,7 @@
 #include "coordinator/raft/storage/hard_state.h"
 #include "coordinator/raft/storage/key_format.h"
 #include "coordinator/raft/storage/log_directory.h"
-#include "coordinator/server/server_list.h"
+#include "coordinator/server/config/server_list.h"
 #include "coordinator/state/statemachine/command_codec.h"
 #include "coordinator/state/statemachine/snapshot_codec.h"
 #include "tests/fuzz/again.h"

@@ -4,9 +4,9 @@
 #include <variant>
 
 #include "coordinator/base/check.h"
-#include "coordinator/frontdoor/zookeeper/decode.h"
-#include "coordinator/frontdoor/zookeeper/encode.h"
-#include "coordinator/frontdoor/zookeeper/jute.h"
+#include "coordinator/server/frontdoor/zookeeper/decode.h"
+#include "coordinator/server/frontdoor/zookeeper/encode.h"
+#include "coordinator/server/frontdoor/zookeeper/jute.h"
 #include "tests/fuzz/targets.h"
 #include "tests/support/zookeeper_records.h"
 

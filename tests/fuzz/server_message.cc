@@ -15,8 +15,8 @@
 #include "coordinator/client/follower.h"
 #include "coordinator/client/requests.h"
 #include "coordinator/client/session.h"
-#include "coordinator/frontdoor/grpc/convert.h"
-#include "coordinator/frontdoor/grpc/status_map.h"
+#include "coordinator/server/frontdoor/grpc/convert.h"
+#include "coordinator/server/frontdoor/grpc/status_map.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/targets.h"
 

@@ -15,9 +15,9 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/base/stall_tracker.",
     "coordinator/runtime/audit/log",
     "coordinator/runtime/auth/",
-    "coordinator/backup/private_file.",
-    "coordinator/console/authorizer.",
-    "coordinator/console/znodes/watch_buffer.",
+    "coordinator/server/backup/private_file.",
+    "coordinator/server/console/authorizer.",
+    "coordinator/server/console/znodes/watch_buffer.",
     "coordinator/runtime/http/",
     "coordinator/runtime/process/",
     "coordinator/runtime/files/posix_",
@@ -30,12 +30,13 @@ const std::vector<std::string_view> kAdapters = {
     "coordinator/migration/zkobserver/observer.",
     "coordinator/migration/zkobserver/socket.",
     "coordinator/migration/zkobserver/votes.",
-    "coordinator/frontdoor/",
+    "coordinator/server/frontdoor/",
     "coordinator/client/",
     "coordinator/recipes/",
     "broker/tools/",
     "coordinator/cli/",
-    "coordinator/server/",
+    "coordinator/server/config/",
+    "coordinator/server/offline/",
     "coordinator/runtime/program/",
     "broker/peers/",
     "broker/frontdoor/",
@@ -51,7 +52,7 @@ const std::vector<std::string_view> kDeterministic = {
     "coordinator/state/watches/",
     "coordinator/state/statemachine/",
     "coordinator/raft/node/",
-    "coordinator/service/",
+    "coordinator/server/service/",
     "broker/cluster/",
     "broker/replication/",
     "broker/group/",
@@ -120,7 +121,7 @@ std::vector<Finding> Match(const SourceFile& file, const std::vector<Ban>& bans)
 std::vector<Finding> CheckBans(const SourceFile& file) {
   if (!file.path.starts_with("coordinator/") && !file.path.starts_with("broker/")) return {};
   std::vector<Finding> findings;
-  if (!StartsWithOneOf(file.path, kAdapters)) findings = Match(file, WorldBans());
+  if (!StartsWithOneOf(file.path, kAdapters) && file.path.substr(0, file.path.rfind('/')) != "coordinator/server") findings = Match(file, WorldBans());
   if (StartsWithOneOf(file.path, kDeterministic)) {
     static const auto* const kHash =
         new std::vector<Ban>{{Pattern(R"(\bstd::unordered_\w+)"), "a hash table of the standard library",

@@ -19,7 +19,7 @@ std::vector<Finding> Floors(const std::string& path, const std::string& include)
 }
 
 TEST(Floors, LowerNeverIncludesHigher) {
-  EXPECT_THAT(Floors("coordinator/state/tree/a.cc", "\"coordinator/service/service.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/state/tree/a.cc", "\"coordinator/server/service/service.h\""), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/raft/consensus/core.cc", "\"coordinator/raft/interfaces/log_storage.h\""), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/raft/node/node.cc", "\"coordinator/raft/storage/hard_state.h\""), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/raft/node/node.cc", "\"coordinator/state/tree/data_tree.h\""), SizeIs(1));
@@ -36,7 +36,8 @@ TEST(Floors, WhatStandsOnTheLineIsAllowed) {
 }
 
 TEST(Floors, FrontDoorsDoNotKnowEachOther) {
-  EXPECT_THAT(Floors("coordinator/frontdoor/grpc/a.cc", "\"coordinator/frontdoor/admin/metrics.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/server/frontdoor/grpc/a.cc", "\"coordinator/server/frontdoor/admin/metrics.h\""),
+              SizeIs(1));
 }
 
 TEST(Floors, OnlyTheTypesOfConsensusAreSeenByAdapters) {
@@ -59,10 +60,10 @@ TEST(Floors, ThirdPartyHeadersStayBehindTheirInterface) {
   EXPECT_THAT(Floors("coordinator/server/a.cc", "<rocksdb/db.h>"), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/raft/storage/a.cc", "<rocksdb/db.h>"), IsEmpty());
   EXPECT_THAT(Floors("coordinator/raft/transport/a.cc", "<grpcpp/grpcpp.h>"), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/service/a.cc", "\"synod/v1/coordination.pb.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/server/service/a.cc", "\"synod/v1/coordination.pb.h\""), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/state/statemachine/a.cc", "\"synod/v1/coordination.grpc.pb.h\""), SizeIs(1));
-  EXPECT_THAT(Floors("coordinator/frontdoor/grpc/a.cc", "\"synod/v1/coordination.grpc.pb.h\""), IsEmpty());
-  EXPECT_THAT(Floors("coordinator/service/a.cc", "<asio.hpp>"), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/server/frontdoor/grpc/a.cc", "\"synod/v1/coordination.grpc.pb.h\""), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/server/service/a.cc", "<asio.hpp>"), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/raft/transport/a.cc", "<asio/ip/tcp.hpp>"), IsEmpty());
   EXPECT_THAT(Floors("coordinator/raft/node/a.cc", "<spdlog/spdlog.h>"), SizeIs(1));
   EXPECT_THAT(Floors("coordinator/base/a.h", "\"broker/model/ids.h\""), SizeIs(1));

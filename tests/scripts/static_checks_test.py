@@ -13,7 +13,7 @@ from report import Report, check, equal  # noqa: E402
 IMPLICIT = "struct Box {\n  Box(int size);\n};\n"
 UNTYPED = "def double(number):\n    return 2 * number\n"
 UNQUOTED = "#!/bin/sh\nrm $1\n"
-PAGE = "coordinator/console/ui/src/page.tsx"
+PAGE = "coordinator/server/console/ui/src/page.tsx"
 OVERVIEW = 'import type { components } from "./schema";\n\ndeclare const overview: components["schemas"]["Overview"];\n'
 CLEAN = {"broker/new/box.h": "#pragma once\n\nstruct Box {\n  explicit Box(int size);\n};\n",
          "broker/new/box.cc": '#include "broker/new/box.h"\n',

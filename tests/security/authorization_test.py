@@ -118,7 +118,7 @@ def routes_in(path):
 
 
 def command_aliases():
-    table = source("coordinator/frontdoor/commands/commands.cc", r'^      \{"(\w+)", \{([^}]*)\}')
+    table = source("coordinator/server/frontdoor/commands/commands.cc", r'^      \{"(\w+)", \{([^}]*)\}')
     return {name: [name, *re.findall(r"\w+", aliases)] for name, aliases in table}
 
 
@@ -169,7 +169,7 @@ def check_words(port, callers):
 def every_operation_has_a_row(site):
     server = site.start_ensemble(1)[0]
     offered = set()
-    declared = source("coordinator/frontdoor/zookeeper/protocol.h", r"(?s)enum class OpCode.*?\};")[0]
+    declared = source("coordinator/server/frontdoor/zookeeper/protocol.h", r"(?s)enum class OpCode.*?\};")[0]
     for opcode in map(int, re.findall(r"= (-?\d+),", declared)):
         with ZooKeeper(server.port) as client:
             if client.call(opcode)[0] != "Unimplemented":
@@ -180,11 +180,11 @@ def every_operation_has_a_row(site):
     equal(
         {field.name for field in pool.FindMessageTypeByName("synod.v1.Request").oneofs_by_name["operation"].fields}, set(SESSION_REQUESTS)
     )
-    equal(routes_in("coordinator/frontdoor/admin/http_server.cc"), set(ROUTES))
+    equal(routes_in("coordinator/server/frontdoor/admin/http_server.cc"), set(ROUTES))
     equal(routes_in("broker/server/admin.cc"), set(BROKER_ROUTES))
     equal(set(command_aliases()), set(COMMANDS))
     equal(set(re.findall(r">(\w+)</a>", server.page("/commands"))), {name for name, level in COMMANDS.items() if level != UNSUPPORTED})
-    equal(set(source("coordinator/frontdoor/commands/words.cc", r'^    \{"(\w{4})"')), set(WORDS))
+    equal(set(source("coordinator/server/frontdoor/commands/words.cc", r'^    \{"(\w{4})"')), set(WORDS))
 
 
 def start(site, schemes, users, administrators, settings=None):

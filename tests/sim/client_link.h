@@ -9,7 +9,7 @@
 #include <string>
 
 #include "absl/functional/any_invocable.h"
-#include "coordinator/service/service.h"
+#include "coordinator/server/service/service.h"
 #include "tests/sim/way.h"
 #include "tests/sim/world.h"
 #include "tests/sim/zookeeper_door.h"

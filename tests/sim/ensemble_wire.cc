@@ -1,7 +1,7 @@
 #include "tests/sim/ensemble_wire.h"
 
 #include "coordinator/base/check.h"
-#include "coordinator/frontdoor/grpc/convert.h"
+#include "coordinator/server/frontdoor/grpc/convert.h"
 
 namespace synod::sim {
 namespace {

@@ -13,8 +13,8 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "coordinator/frontdoor/grpc/session_stream.h"
-#include "coordinator/frontdoor/grpc/watch_reactor.h"
+#include "coordinator/server/frontdoor/grpc/session_stream.h"
+#include "coordinator/server/frontdoor/grpc/watch_reactor.h"
 #include "synod/v1/coordination.pb.h"
 #include "tests/sim/client_link.h"
 #include "tests/sim/grpc_door.h"

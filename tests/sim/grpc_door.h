@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "coordinator/base/executor.h"
-#include "coordinator/frontdoor/grpc/session_stream.h"
+#include "coordinator/server/frontdoor/grpc/session_stream.h"
 
 namespace synod::sim {
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/service/request.h"
+#include "coordinator/server/service/request.h"
 #include "tests/sim/event_truth.h"
 #include "tests/sim/sim_run.h"
 #include "tests/sim/world.h"

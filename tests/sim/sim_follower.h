@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/service/service.h"
+#include "coordinator/server/service/service.h"
 #include "tests/sim/client_link.h"
 #include "tests/sim/event_truth.h"
 #include "tests/sim/world.h"

@@ -11,7 +11,7 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
-#include "coordinator/frontdoor/zookeeper/client_session.h"
+#include "coordinator/server/frontdoor/zookeeper/client_session.h"
 
 namespace synod::sim {
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "coordinator/base/check.h"
-#include "coordinator/frontdoor/zookeeper/jute.h"
-#include "coordinator/frontdoor/zookeeper/protocol.h"
+#include "coordinator/server/frontdoor/zookeeper/jute.h"
+#include "coordinator/server/frontdoor/zookeeper/protocol.h"
 
 namespace synod::sim {
 

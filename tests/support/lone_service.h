@@ -14,7 +14,7 @@
 
 #include "coordinator/base/check.h"
 #include "coordinator/raft/interfaces/command_batch.h"
-#include "coordinator/service/service.h"
+#include "coordinator/server/service/service.h"
 #include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::testing {

@@ -14,7 +14,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/znode_path.h"
-#include "coordinator/console/parameters.h"
+#include "coordinator/server/console/parameters.h"
 
 namespace synod::console {
 namespace {

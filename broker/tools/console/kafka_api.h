@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "coordinator/console/endpoint.h"
+#include "coordinator/server/console/endpoint.h"
 
 namespace synod::service {
 class Service;

@@ -9,7 +9,7 @@
 
 #include "broker/tools/console/cluster.h"
 #include "broker/tools/console/record_reader.h"
-#include "coordinator/console/json.h"
+#include "coordinator/server/console/json.h"
 
 namespace synod::console::topics {
 

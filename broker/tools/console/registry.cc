@@ -9,7 +9,7 @@
 #include "broker/tools/client/registration.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/service/service.h"
+#include "coordinator/server/service/service.h"
 
 namespace synod::console::topics {
 namespace {

@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "broker/tools/console/requests.h"
 #include "coordinator/runtime/http/loop_caller.h"
-#include "coordinator/service/request.h"
+#include "coordinator/server/service/request.h"
 
 namespace synod::service {
 class Service;

@@ -8,7 +8,7 @@
 #include "broker/tools/console/cluster.h"
 #include "broker/tools/console/groups.h"
 #include "broker/tools/console/record_batch.h"
-#include "coordinator/console/json.h"
+#include "coordinator/server/console/json.h"
 
 namespace synod::console::topics {
 

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "coordinator/backup/archive_writer.h"
 #include "coordinator/cli/ensemble/backup_client.h"
+#include "coordinator/server/backup/archive_writer.h"
 
 namespace synod::cli {
 

@@ -11,12 +11,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "coordinator/backup/digest_check.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/server/backup/digest_check.h"
 
 namespace synod::cli {
 namespace {

@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "coordinator/backup/backup_file.h"
-#include "coordinator/backup/private_file.h"
 #include "coordinator/cli/environment.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/client/stream_loop.h"
 #include "coordinator/runtime/files/posix_file.h"
+#include "coordinator/server/backup/backup_file.h"
+#include "coordinator/server/backup/private_file.h"
 #include "coordinator/state/statemachine/state_machine.h"
 #include "synod/v1/backup.pb.h"
 

@@ -10,10 +10,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/backup/private_file.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/ensemble/certs_settings.h"
 #include "coordinator/cli/input.h"
+#include "coordinator/server/backup/private_file.h"
 
 namespace synod::cli {
 namespace {

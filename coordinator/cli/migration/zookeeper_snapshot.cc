@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/backup/private_file.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/ensemble/state_reader.h"
 #include "coordinator/cli/format.h"
@@ -19,6 +18,7 @@
 #include "coordinator/migration/convert/convert.h"
 #include "coordinator/migration/zkdata/snapshot.h"
 #include "coordinator/runtime/files/posix_file.h"
+#include "coordinator/server/backup/private_file.h"
 
 namespace synod::cli {
 namespace {

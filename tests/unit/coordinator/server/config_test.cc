@@ -1,5 +1,5 @@
 // zoo.cfg as ZooKeeper's users write it, and every value that cannot be.
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

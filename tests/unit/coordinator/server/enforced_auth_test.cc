@@ -6,9 +6,9 @@
 #include "coordinator/access/schemes.h"
 #include "coordinator/client/blocking.h"
 #include "coordinator/client/ensemble_client.h"
-#include "coordinator/frontdoor/admin/http_server.h"
-#include "coordinator/frontdoor/commands/commands.h"
-#include "coordinator/frontdoor/commands/words.h"
+#include "coordinator/server/frontdoor/admin/http_server.h"
+#include "coordinator/server/frontdoor/commands/commands.h"
+#include "coordinator/server/frontdoor/commands/words.h"
 #include "tests/unit/coordinator/server/ensemble.h"
 
 namespace synod::server {

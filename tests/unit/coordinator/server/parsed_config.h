@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 
 namespace synod::server {
 

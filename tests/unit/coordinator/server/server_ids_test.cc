@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "coordinator/base/server_number.h"
+#include "coordinator/server/offline/verify.h"
 #include "coordinator/server/own_name.h"
-#include "coordinator/server/verify.h"
 #include "tests/unit/coordinator/server/ensemble.h"
 #include "tests/unit/coordinator/server/parsed_config.h"
 

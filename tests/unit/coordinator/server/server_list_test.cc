@@ -1,5 +1,5 @@
 // D11: the server lines against what the data directory knows of its ensemble.
-#include "coordinator/server/server_list.h"
+#include "coordinator/server/config/server_list.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

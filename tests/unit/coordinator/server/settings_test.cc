@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/server/config.h"
+#include "coordinator/server/config/config.h"
 #include "coordinator/server/server.h"
 #include "tests/unit/coordinator/server/ensemble.h"
 

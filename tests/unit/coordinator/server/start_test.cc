@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
+#include "coordinator/server/offline/verify.h"
 #include "coordinator/server/server.h"
-#include "coordinator/server/verify.h"
 #include "tests/unit/coordinator/server/ensemble.h"
 
 namespace synod::server {

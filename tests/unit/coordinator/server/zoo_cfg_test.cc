@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "coordinator/server/config.h"
-#include "coordinator/server/config_keys.h"
+#include "coordinator/server/config/config.h"
+#include "coordinator/server/config/config_keys.h"
 #include "tests/unit/coordinator/server/parsed_config.h"
 
 namespace synod::server {

@@ -1,0 +1,90 @@
+#include "coordinator/server/config/config_console.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "coordinator/runtime/program/access_report.h"
+
+namespace synod::server {
+namespace {
+
+bool HasOnlyAlphanumericsOr(absl::string_view others, absl::string_view text) {
+  return !text.empty() && std::all_of(text.begin(), text.end(), [others](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || others.find(c) != absl::string_view::npos;
+  });
+}
+
+runtime::Setter HostNames(std::vector<std::string>* out) {
+  return [=](const Property& property, runtime::Dialect) -> absl::Status {
+    *out = runtime::SplitList(property.value);
+    for (const std::string& name : *out) {
+      if (!HasOnlyAlphanumericsOr(".-_", name))
+        return InvalidProperty(property, "must be host names separated by commas, without a scheme, port or wildcard");
+    }
+    return absl::OkStatus();
+  };
+}
+
+// The pages use absolute paths, so a proxy cannot serve them below a path of its own.
+runtime::Setter ConsoleOrigin(std::string* out) {
+  return [=](const Property& property, runtime::Dialect) -> absl::Status {
+    const absl::string_view url = absl::StripSuffix(property.value, "/");
+    absl::string_view authority = url;
+    const bool has_scheme = absl::ConsumePrefix(&authority, "http://") || absl::ConsumePrefix(&authority, "https://");
+    if (!has_scheme || !HasOnlyAlphanumericsOr(".-_:[]", authority) || authority.front() == ':')
+      return InvalidProperty(property, "must be http://HOST[:PORT] or https://HOST[:PORT], without a path");
+    *out = std::string(url);
+    return absl::OkStatus();
+  };
+}
+
+// Without enforce.auth.identities, every password and every address is accepted.
+bool AcceptsAnybody(const access::Policy& policy) {
+  const auto is_unproved = [](const std::string& scheme) { return scheme == "digest" || scheme == "ip"; };
+  return !policy.enforced() ||
+         (policy.allowed.empty() && std::any_of(policy.schemes.begin(), policy.schemes.end(), is_unproved));
+}
+
+}  // namespace
+
+std::vector<std::string> ConsoleAccessLevels() { return {"off", "status", "read", "write"}; }
+
+void AddConsoleKeys(RawConfig* raw, runtime::Setters* setters) {
+  ConsoleConfig& console = raw->config.console;
+  setters->merge(runtime::Setters{
+      {"admin.console.access", runtime::OneOf(&console.access, ConsoleAccessLevels())},
+      {"admin.console.allowedHosts", HostNames(&console.allowed_hosts)},
+      {"admin.console.url", ConsoleOrigin(&console.url)},
+      {"admin.console.kafkaConfig", runtime::Text(&console.kafka_config)},
+      {"admin.console.kafkaChroot", runtime::Text(&console.kafka_chroot)},
+  });
+}
+
+bool IsConsoleOpenToNetwork(const ServerConfig& config) {
+  const ListenerSecurity& security = config.listener_security;
+  const bool needs_certificate =
+      security.admin && !security.admin_plaintext_allowed && security.admin->client_auth == tls::ClientAuth::kNeed;
+  return config.admin_enabled && config.console.shows_data() && !runtime::IsLoopback(config.admin_address) &&
+         !needs_certificate && AcceptsAnybody(config.policy);
+}
+
+void WarnOfConsole(ServerConfig* config) {
+  if (IsConsoleOpenToNetwork(*config)) {
+    config->warnings.push_back(
+        absl::StrCat("admin.console.access=", config->console.access, " lets anybody who can reach ",
+                     config->admin_address, config->console.access == "write" ? " read and change" : " read",
+                     " the znodes that no ACL protects; set enforce.auth.enabled, enforce.auth.schemes and "
+                     "enforce.auth.identities, or admin.serverAddress=127.0.0.1"));
+  }
+  const std::string& commands = config->admin_command_url;
+  if (config->console.access != "off" &&
+      (commands == "/ui" || commands == "/ui/assets" || commands.starts_with("/api/v1"))) {
+    config->warnings.push_back(
+        absl::StrCat("admin.commandURL=", commands, " hides a part of the console; choose another path to use both"));
+  }
+}
+
+}  // namespace synod::server

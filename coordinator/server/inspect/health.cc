@@ -1,0 +1,284 @@
+#include "coordinator/server/inspect/health.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "coordinator/base/printable.h"
+#include "coordinator/server/inspect/ensemble_view.h"
+
+namespace synod::inspect {
+namespace {
+
+using Finding = std::optional<v1::EnsembleHealth>;
+using Ids = std::vector<uint32_t>;
+
+constexpr uint64_t kLaggingEntries = 1000;
+constexpr uint64_t kLongElectionMs = 10'000;
+constexpr char kSeeDown[] = " See docs/troubleshooting.md#a-coordinator-is-down.";
+constexpr char kSeeSlow[] = " See docs/troubleshooting.md#slow-disks-and-stalls.";
+constexpr char kSeeFullDisk[] = " See docs/runbooks.md#full-disk.";
+constexpr char kSeeMajority[] = " See docs/runbooks.md#lost-majority.";
+
+v1::EnsembleHealth HealthOf(const char* level, std::string summary, std::string advice) {
+  v1::EnsembleHealth health;
+  health.set_level(level);
+  health.set_summary(std::move(summary));
+  health.set_advice(std::move(advice));
+  return health;
+}
+
+template <typename Predicate>
+Ids ServersWhere(const EnsembleView& view, Predicate predicate) {
+  Ids ids;
+  for (const ServerView& server : view.servers) {
+    if (predicate(server)) ids.push_back(server.id);
+  }
+  return ids;
+}
+
+template <typename Field>
+Ids ServersReporting(const EnsembleView& view, Field field) {
+  return ServersWhere(view, [field](const ServerView& s) { return s.state != nullptr && (s.state->*field)() != 0; });
+}
+
+// "server 1", "servers 1, 2 and 3". REQUIRES an id.
+std::string Named(const Ids& ids) {
+  if (ids.size() == 1) return absl::StrCat("server ", ids[0]);
+  return absl::StrCat("servers ", absl::StrJoin(ids.begin(), ids.end() - 1, ", "), " and ", ids.back());
+}
+
+// "Server 1 is", "Servers 1 and 2 are".
+std::string Subject(const Ids& ids, const char* singular = "is", const char* plural = "are") {
+  return absl::StrCat("S", Named(ids).substr(1), " ", ids.size() == 1 ? singular : plural);
+}
+
+std::string Tolerance(const EnsembleView& view) {
+  const uint32_t count = view.failures_tolerated();
+  if (count == 0) return "one more failure will stop the ensemble";
+  return absl::StrCat("the ensemble tolerates ", count, count == 1 ? " more failure" : " more failures");
+}
+
+Finding CheckOwnMembership(const EnsembleView& view) {
+  if (view.own->superseded()) {
+    return HealthOf("critical", "This server belongs to an ensemble that was replaced by a restore or recovery.",
+                    absl::StrCat("Stop it, run `synod-coordinator --rejoin FILE`, and start it again.", kSeeMajority));
+  }
+  if (view.own->removed()) {
+    return HealthOf("critical", "This server was removed from the ensemble and serves no clients.",
+                    absl::StrCat("Ask another server, and stop this one.", kSeeDown));
+  }
+  if (view.own->role() != "starting" || view.leader) return std::nullopt;
+  return HealthOf("critical", "This server has not joined an ensemble yet.",
+                  "Start the other servers, and check that their server lines are the same and that their peer ports "
+                  "are reachable. See docs/runbooks.md#form-an-ensemble.");
+}
+
+Finding CheckQuorum(const EnsembleView& view) {
+  if (view.leader) return std::nullopt;
+  if (view.voters_up >= view.majority()) {
+    if (view.own->leaderless_ms() < kLongElectionMs)
+      return HealthOf("warning", "A leader election is in progress.", "Wait a few seconds; clients retry meanwhile.");
+    return HealthOf("critical",
+                    absl::StrCat("No leader has been elected for ", view.own->leaderless_ms() / 1000,
+                                 " seconds, although ", view.voters_up, " of ", view.voters, " voters are reachable."),
+                    absl::StrCat("Check the servers' logs and disks, and the network between them.", kSeeSlow));
+  }
+  const Ids down = ServersWhere(view, [](const ServerView& s) { return s.voter && !s.up; });
+  if (down.empty())
+    return HealthOf("critical", "This server knows no voters.", absl::StrCat("Read its log.", kSeeDown));
+  const uint32_t needed = view.majority() - view.voters_up;
+  // No server can tell dead peers from unreachable ones.
+  return HealthOf("critical",
+                  absl::StrCat("No quorum: this server reaches ", view.voters_up, " of ", view.voters,
+                               " voters, and needs ", view.majority(), "."),
+                  absl::StrCat("Start ", needed < down.size() ? absl::StrCat("at least ", needed, " of ") : "",
+                               Named(down), ". If ", down.size() == 1 ? "it is" : "they are",
+                               " running, this server is cut off: check the network and the peer ports, and ask "
+                               "another server.",
+                               kSeeMajority));
+}
+
+Finding CheckWrites(const EnsembleView& view) {
+  if (!ServersReporting(view, &v1::PeerState::writes_stopped).empty()) {
+    return HealthOf("critical", "Writes are stopped, because no majority of the servers has the same data.",
+                    "Compare the servers with `synod ensemble digest`. See docs/troubleshooting.md#writes-stopped.");
+  }
+  if (view.best->waiting_to_serve()) {
+    return HealthOf("critical", "The new or restored ensemble does not serve clients yet.",
+                    absl::StrCat("It reports: ", Printable(view.best->refusal()), ". See docs/runbooks.md#restore."));
+  }
+  if (!view.best->refusing_growth()) return std::nullopt;
+  const Ids low = ServersWhere(view, [](const ServerView& s) { return s.voter && s.state && s.state->disk_low(); });
+  if (view.voters - low.size() < view.majority()) {
+    return HealthOf("critical", "Writes that add data are refused, because too many voters are low on disk space.",
+                    absl::StrCat("Free disk space on ", Named(low), ".", kSeeFullDisk));
+  }
+  return HealthOf("critical", "Writes that add data are refused, because memory or disk space is low.",
+                  "Delete znodes that are not needed, or raise memoryLimitMb, and check the disks. See "
+                  "docs/troubleshooting.md#the-memory-limit-is-near.");
+}
+
+Finding CheckServersUp(const EnsembleView& view) {
+  if (!view.own->has_leader_id() && view.own->refusal().empty() && view.own->role() != "starting") {
+    return HealthOf("warning",
+                    absl::StrCat("This server is cut off from the leader, server ", *view.leader,
+                                 ", but the ensemble has a quorum."),
+                    absl::StrCat("Check that the two can reach each other's peer ports.", kSeeDown));
+  }
+  const Ids down = ServersWhere(view, [](const ServerView& s) { return s.voter && !s.up && s.state == nullptr; });
+  if (!down.empty()) {
+    return HealthOf("warning", absl::StrCat(Subject(down), " down or unreachable; ", Tolerance(view), "."),
+                    absl::StrCat("Start ", Named(down), ", or check the network and the peer ports.", kSeeDown));
+  }
+  const Ids apart = ServersWhere(view, [](const ServerView& s) { return s.voter && !s.up; });
+  if (apart.empty()) return std::nullopt;
+  return HealthOf(
+      "warning", absl::StrCat(Subject(apart), " running but not following the leader; ", Tolerance(view), "."),
+      absl::StrCat("If this lasts, read the log of ", Named(apart), ", and check the peer ports.", kSeeDown));
+}
+
+Finding CheckDisks(const EnsembleView& view) {
+  if (const Ids ids = ServersReporting(view, &v1::PeerState::damaged_records); !ids.empty()) {
+    return HealthOf("warning", absl::StrCat(Subject(ids, "has", "have"), " damaged log records that wait for repair."),
+                    "Keep all servers running, so that the records can be copied from a peer, and check the disk. See "
+                    "docs/runbooks.md#replace-a-disk.");
+  }
+  const Ids ids = ServersReporting(view, &v1::PeerState::disk_low);
+  if (ids.empty()) return std::nullopt;
+  return HealthOf("warning", absl::StrCat(Subject(ids), " low on disk space."),
+                  absl::StrCat("Free some space before writes are refused.", kSeeFullDisk));
+}
+
+Finding CheckMembershipChange(const EnsembleView& view) {
+  constexpr char kAdvice[] =
+      "`synod ensemble members` shows the state of each server. See "
+      "docs/troubleshooting.md#a-membership-change-does-not-finish.";
+  if (view.best->membership_stalled())
+    return HealthOf("warning", "A membership change is making no progress.", kAdvice);
+  if (view.best->membership_changing()) return HealthOf("warning", "A membership change is in progress.", kAdvice);
+  const Ids pending = ServersWhere(view, [](const ServerView& s) { return s.pending; });
+  if (pending.empty()) return std::nullopt;
+  return HealthOf("warning", absl::StrCat(Subject(pending, "has", "have"), " not finished joining the ensemble."),
+                  kAdvice);
+}
+
+bool IsLagging(const ServerView& server) { return server.lag.value_or(0) >= kLaggingEntries; }
+
+Finding CheckFollowers(const EnsembleView& view) {
+  if (const Ids ids = ServersWhere(view, [](const ServerView& s) { return !s.up && s.state == nullptr; });
+      !ids.empty()) {
+    return HealthOf("warning", absl::StrCat(Subject(ids), " down or unreachable, but the quorum is not affected."),
+                    absl::StrCat("Start ", Named(ids), ", or check the network and the peer ports.", kSeeDown));
+  }
+  if (const Ids ids = ServersWhere(view, [](const ServerView& s) { return !s.up; }); !ids.empty()) {
+    return HealthOf(
+        "warning", absl::StrCat(Subject(ids), " running but not following the leader; the quorum is not affected."),
+        absl::StrCat("If this lasts, read the log of ", Named(ids), ", and check the peer ports.", kSeeDown));
+  }
+  if (const Ids ids = ServersWhere(view, [](const ServerView& s) { return !s.reachable; }); !ids.empty()) {
+    return HealthOf("warning", absl::StrCat(Subject(ids), " up, but unreachable from this server."),
+                    absl::StrCat("Check the peer ports: the next election may need this connection.", kSeeDown));
+  }
+  const Ids ids = ServersWhere(
+      view, [](const ServerView& s) { return IsLagging(s) || (s.state != nullptr && !s.state->report().ready()); });
+  if (ids.empty()) return std::nullopt;
+  return HealthOf("warning", absl::StrCat(Subject(ids), " catching up."),
+                  absl::StrCat("Wait. If the lag does not fall, check the disk and the network.", kSeeSlow));
+}
+
+Finding CheckMigration(const EnsembleView& view) {
+  const std::string& phase = view.best->migration();
+  if (phase == "awaiting") {
+    return HealthOf("warning", "The ensemble waits for a migration from ZooKeeper and serves no clients.",
+                    "Run `synod migrate`, or remove awaitMigration and restart. See docs/migration_live.md.");
+  }
+  if (phase != "mirroring" && phase != "finishing") return std::nullopt;
+  return HealthOf("warning", "The ensemble is mirroring ZooKeeper and serves no clients yet.",
+                  "Cut over with `synod migrate --finish`. See docs/migration_live.md#the-cut-over.");
+}
+
+v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
+  // From the worst problem down. Those after CheckQuorum can rely on a leader.
+  for (const auto check : {CheckOwnMembership, CheckQuorum, CheckWrites, CheckServersUp, CheckDisks,
+                           CheckMembershipChange, CheckFollowers, CheckMigration}) {
+    if (Finding finding = check(view)) return *std::move(finding);
+  }
+  if (view.servers.size() == 1) return HealthOf("ok", "The server is healthy; it runs alone, without a replica.", "");
+  const uint32_t tolerated = view.failures_tolerated();
+  if (tolerated == 0) {
+    return HealthOf("warning",
+                    absl::StrCat("All servers are healthy, but with ", view.voters == 1 ? "one voter" : "two voters",
+                                 " the ensemble tolerates no voter's failure."),
+                    "Use three voters: run `synod ensemble add`. See docs/runbooks.md#add-a-server.");
+  }
+  return HealthOf("ok",
+                  absl::StrCat("All ", view.servers.size(), " servers are healthy; the ensemble tolerates ", tolerated,
+                               tolerated == 1 ? " failure." : " failures."),
+                  "");
+}
+
+std::string ProblemOf(const ServerView& server, const EnsembleView& view) {
+  const v1::PeerState& state = *server.state;
+  if (!state.refusal().empty()) return Printable(state.refusal());
+  if (state.writes_stopped()) return "writes are stopped";
+  if (state.role() == "starting") return "has not joined an ensemble yet";
+  if (!view.leader) return "no quorum";
+  if (!server.up) return "not following the leader";
+  if (state.damaged_records() != 0) return absl::StrCat("damaged log records: ", state.damaged_records());
+  if (state.disk_low()) return "low on disk space";
+  if (state.refusing_growth()) return "refuses writes that add data";
+  return IsLagging(server) || !state.report().ready() ? "catching up" : "";
+}
+
+std::string RoleOf(const ServerView& server, const EnsembleView& view) {
+  if (server.state == nullptr) {
+    if (!server.reachable || !server.up) return "unreachable";
+    return view.leader == server.id ? "leader" : server.voter ? "follower" : "observer";
+  }
+  const std::string& role = server.state->role();
+  if (server.state->removed()) return "removed";
+  if (role == "leader" && view.leader != server.id) return "candidate";  // it has lost its majority or its term
+  return role == "learner" ? "observer" : Printable(role);
+}
+
+}  // namespace
+
+v1::OverviewReply OverviewOf(uint32_t self, const Answers& answers) {
+  const EnsembleView view = ViewOf(self, answers);
+  v1::OverviewReply reply;
+  *reply.mutable_health() = AssessHealth(view);
+  reply.set_quorum(view.leader.has_value());
+  if (view.leader) reply.set_leader_id(*view.leader);
+  reply.set_term(view.term);
+  reply.set_failures_tolerated(view.failures_tolerated());
+  reply.set_znodes(view.best->znodes());
+  reply.set_sessions(view.best->sessions());
+  for (const ServerView& server : view.servers) {
+    v1::ServerOverview* out = reply.add_servers();
+    out->set_id(server.id);
+    out->set_address(server.address);
+    out->set_voter(server.voter);
+    out->set_role(RoleOf(server, view));
+    out->set_self(server.id == self);
+    if (server.state == nullptr) continue;
+    v1::ServerReport* report = out->mutable_report();
+    *report = server.state->report();
+    report->set_ready(report->ready() && view.leader.has_value());
+    report->set_problem(ProblemOf(server, view));
+    report->clear_lag_entries();
+    if (server.lag) report->set_lag_entries(*server.lag);
+    // The pages make a link of it.
+    const std::string& url = report->console_url();
+    if (!absl::StartsWith(url, "http://") && !absl::StartsWith(url, "https://")) report->clear_console_url();
+    reply.set_watches(reply.watches() + server.state->watches());
+    reply.set_connections(reply.connections() + report->connections());
+  }
+  return reply;
+}
+
+}  // namespace synod::inspect

@@ -1,0 +1,50 @@
+// Admits client connections and closes them.
+#pragma once
+
+#include <string_view>
+
+#include "coordinator/server/service/auditor.h"
+#include "coordinator/server/service/connection_table.h"
+#include "coordinator/server/service/flow_control.h"
+#include "coordinator/server/service/leader_channel.h"
+#include "coordinator/server/service/migration_gate.h"
+#include "coordinator/server/service/session_watches.h"
+
+namespace synod::service {
+
+// The only way into and out of the ConnectionTable.
+// Invariant: a closed connection has no watch, liveness entry or share of the flow totals, and its listener gets no
+// call after OnClose. Writes that it submitted may still be applied, but are not sent again (S2).
+class ConnectionLifecycle {
+ public:
+  struct Dependencies {
+    const ServiceConfig& config;
+    const ServiceDependencies& host;
+    ServiceMetrics& metrics;
+    ConnectionTable& connections;
+    Liveness& liveness;
+    FlowControl& flow;
+    LeaderChannel& leader;
+    SessionWatches& watches;
+    Auditor& auditor;
+    const MigrationGate& migration;
+  };
+  explicit ConnectionLifecycle(const Dependencies& deps) : deps_(deps) {}
+
+  // As Service::Open and Service::ConnectionClosed.
+  ConnectionId Open(Connection* client, const ConnectionOptions& options);
+  void OnDisconnected(ConnectionId id, bool by_peer);
+
+  // Tells the listener; an empty `message` stands for the name of the reason. Does nothing if already closed.
+  void Close(ClientConnection& connection, CloseReason reason, std::string_view message = {});
+  void CloseAll(CloseReason reason, std::string_view message = {});
+  void CloseReadOnlySessions();
+
+ private:
+  bool HasRoom() const;
+  void Release(ClientConnection& connection);
+
+  const Dependencies deps_;
+};
+
+}  // namespace synod::service

@@ -1,0 +1,95 @@
+#include "coordinator/server/service/read_cost.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "coordinator/server/service/reads.h"
+
+namespace synod::service {
+namespace {
+
+constexpr uint64_t kLookupCost = 4;  // of finding a node, or building its path or Stat
+// Estimating a multiRead takes a lookup per read; only so many are looked up.
+constexpr size_t kEstimatedReadsMax = 1024;
+
+// Zeros if there is no such node.
+tree::Stat StatOf(const std::string& path, const tree::DataTree& tree) {
+  tree::Stat stat;
+  (void)tree.Exists(access::Caller::Unrestricted(), path.empty() ? std::string_view("/") : path, &stat);
+  return stat;
+}
+
+uint64_t ChildCount(const std::string& path, const tree::DataTree& tree) {
+  return static_cast<uint64_t>(StatOf(path, tree).num_children);
+}
+
+uint64_t DataCost(const std::string& path, const tree::DataTree& tree) {
+  return static_cast<uint64_t>(StatOf(path, tree).data_length) / kBytesPerUnit;
+}
+
+uint64_t MultiReadCost(const MultiRead& multi, const tree::DataTree& tree) {
+  uint64_t cost = multi.ops.size() * kLookupCost;
+  for (size_t i = 0; i < std::min(multi.ops.size(), kEstimatedReadsMax); ++i) {
+    if (const auto* get = std::get_if<GetData>(&multi.ops[i])) cost += DataCost(get->path, tree);
+    if (const auto* list = std::get_if<GetChildren>(&multi.ops[i])) cost += ChildCount(list->path, tree);
+  }
+  return cost;
+}
+
+struct ListCostVisitor {
+  const tree::DataTree& tree;
+
+  std::optional<uint64_t> operator()(const GetChildren& op) const { return ChildCount(op.path, tree); }
+  std::optional<uint64_t> operator()(const MultiRead& op) const { return MultiReadCost(op, tree); }
+  std::optional<uint64_t> operator()(const SetWatches& op) const { return op.watches.size() * kLookupCost; }
+  std::optional<uint64_t> operator()(const List& op) const {
+    const uint64_t entries = std::min<uint64_t>(ChildCount(op.path, tree), PageLimit(op.limit));
+    return op.with_stat || op.with_data ? entries * kLookupCost : entries;
+  }
+  // Upper bounds: nodes that are hidden from the caller are visited too.
+  std::optional<uint64_t> operator()(const GetEphemerals& op) const {
+    return op.all_sessions ? std::min(tree.node_count(), kEphemeralsVisitedMax) : tree.ephemeral_count();
+  }
+  template <typename Op>
+  std::optional<uint64_t> operator()(const Op&) const {
+    constexpr ResultKind kResult = RequestTraitsOf<Op>().result;
+    static_assert(kResult != ResultKind::kPage && kResult != ResultKind::kWholeList,
+                  "an operation that returns a list needs an estimate of its cost");
+    return std::nullopt;
+  }
+};
+
+// nullopt: the operation returns no list.
+std::optional<uint64_t> ListCost(const Operation& operation, const tree::DataTree& tree) {
+  return std::visit(ListCostVisitor{tree}, operation);
+}
+
+}  // namespace
+
+uint64_t EstimateCost(const Operation& operation, const tree::DataTree& tree) {
+  return 1 + ListCost(operation, tree).value_or(0);
+}
+
+uint32_t CostAfterWrites(const Operation& operation, const tree::DataTree& tree, uint32_t list_min) {
+  uint64_t cost = 1;
+  if (const auto* get = std::get_if<GetData>(&operation)) {
+    cost += DataCost(get->path, tree);
+  } else if (const std::optional<uint64_t> list = ListCost(operation, tree)) {
+    cost = std::max<uint64_t>(cost + *list, list_min);
+  }
+  return static_cast<uint32_t>(std::min<uint64_t>(cost, UINT32_MAX));
+}
+
+uint64_t CostOfLists(const Reply& reply) {
+  size_t bytes = BytesOfReply(reply);
+  for (const ListEntry& entry : reply.entries) bytes += entry.name.size() + (entry.data ? entry.data->size() : 0);
+  uint64_t cost = 1 + bytes / kBytesPerUnit + reply.children.size() + reply.entries.size() + reply.results.size();
+  for (const Reply& read : reply.reads) cost += kLookupCost + BytesOfReply(read) / kBytesPerUnit + read.children.size();
+  // A multiRead that was refused for its size had been read up to a limit.
+  if (reply.error == ToErrorCode(tree::Error::kTooLarge)) cost += kMultiReadBytesMax / kBytesPerUnit;
+  return cost;
+}
+
+}  // namespace synod::service

@@ -1,0 +1,97 @@
+#include "coordinator/server/service/read_turns.h"
+
+#include "coordinator/base/check.h"
+#include "coordinator/server/service/read_cost.h"
+
+namespace synod::service {
+
+uint64_t ReadTurns::Estimate(const Operation& operation) const {
+  return EstimateCost(operation, deps_.host.state_machine->tree());
+}
+
+std::optional<uint64_t> ReadTurns::Admit(ClientConnection& connection, const Operation& operation) {
+  const uint64_t cost = Estimate(operation);
+  if (std::exchange(connection.session().turn.state, ReadTurn::State::kNone) == ReadTurn::State::kGranted) return cost;
+  if (WithinSlice() && (IsSmall(cost) || scheduler_.idle())) return cost;
+  Queue(connection, std::max(cost, burst_));
+  return std::nullopt;
+}
+
+bool ReadTurns::Grant(ClientConnection& connection) {
+  ReadTurn& turn = connection.session().turn;
+  if (!std::exchange(turn.drained, false) && !connection.client().HasRoomForReplay()) {
+    turn.state = ReadTurn::State::kClientFull;
+    turn.full_since = Now();
+    return false;
+  }
+  turn.state = ReadTurn::State::kGranted;
+  return true;
+}
+
+void ReadTurns::OnClientDrained(ClientConnection& connection) {
+  ActiveSession& session = connection.session();
+  if (session.turn.state != ReadTurn::State::kClientFull) return;
+  SYNOD_CHECK(!session.queue.empty());
+  session.turn.drained = true;
+  Queue(connection, Estimate(session.queue.Front().operation));
+}
+
+bool ReadTurns::RunOrQueueCall(uint64_t call, const CallRequest& request, absl::FunctionRef<void()> answer) {
+  const uint64_t cost = Estimate(request.request.operation);
+  if (IsSmall(cost)) {
+    answer();
+    return true;
+  }
+  const bool idle = scheduler_.idle();
+  if (idle) {
+    const absl::Duration began = Now();
+    BeginBurst();
+    answer();
+    scheduler_.Spend(std::max(cost, burst_), Now() - began);
+  } else {
+    scheduler_.AddCall(call, request.address, cost);
+  }
+  PauseIfDue();
+  return idle;
+}
+
+void ReadTurns::RunQueuedCall(const CallRequest& request, absl::FunctionRef<void()> answer) {
+  SYNOD_CHECK(serving_);
+  const uint64_t cost = Estimate(request.request.operation);
+  answer();
+  burst_ = std::max(burst_, cost);
+}
+
+void ReadTurns::Queue(ClientConnection& connection, uint64_t cost) {
+  ReadTurn& turn = connection.session().turn;
+  turn.state = ReadTurn::State::kQueued;
+  scheduler_.AddConnection(connection.id(), cost, &turn.tag);
+  PauseIfDue();
+}
+
+// A timer rather than a posted task: the loop flushes its sockets only when it runs out of tasks or has run many.
+void ReadTurns::PauseIfDue() {
+  const std::optional<absl::Duration> pause = serving_ ? std::nullopt : scheduler_.BeginPause();
+  if (!pause) return;
+  Task resume = deps_.scope.Bind([this] { ServeQueue(); });
+  if (*pause > absl::ZeroDuration()) {
+    deps_.host.loop->PostAfter(*pause, std::move(resume));
+  } else {
+    deps_.host.loop->Post(std::move(resume));
+  }
+}
+
+void ReadTurns::ServeQueue() {
+  scheduler_.EndPause();
+  serving_ = true;
+  while (const std::optional<ReadScheduler::Reader> reader = scheduler_.Next()) {
+    const absl::Duration began = Now();
+    BeginBurst();
+    on_turn_(*reader);
+    scheduler_.Spend(burst_, Now() - began);
+  }
+  serving_ = false;
+  PauseIfDue();
+}
+
+}  // namespace synod::service

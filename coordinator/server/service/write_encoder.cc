@@ -1,0 +1,77 @@
+#include "coordinator/server/service/write_encoder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "coordinator/base/log.h"
+#include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/external_acls.h"
+#include "coordinator/state/statemachine/limits.h"
+
+namespace synod::service {
+
+std::optional<tree::Error> WriteEncoder::Validate(const Operation& operation, Limit* limit) const {
+  if (std::optional<tree::Error> refusal = RefusalOf(operation, deps_.config.max_data_bytes)) return refusal;
+  if (!CreatesTooDeep(operation, deps_.state.tree())) return std::nullopt;
+  *limit = Limit::kPathDepth;
+  return tree::Error::kTooLarge;
+}
+
+std::string WriteEncoder::EncodeForSession(const ActiveSession& session, Sequence sequence, Operation&& operation,
+                                           Limit* limit) {
+  const ReplicatedSession* replicated = session.if_replicated();
+  SYNOD_CHECK(replicated != nullptr);
+  command_.session = session.id;
+  command_.generation = replicated->generation;
+  command_.sequence = sequence;
+  command_.confirmed_below = replicated->unconfirmed.confirmed_below();
+  command_.identities.clear();  // the state machine has the session's identities
+  command_.max_data_bytes = deps_.config.max_data_bytes;
+  command_.origin = {};
+  if (const std::optional<tree::Error> refusal = Validate(operation, limit)) {
+    ++deps_.metrics.counters().refused_writes;
+    if (*refusal == tree::Error::kAuthFailed) ++deps_.metrics.counters().auth_failed;
+    command_.operation = statemachine::RefusedOp{*refusal};
+    command_.version = 1;
+  } else {
+    // The session may have ended already; then the command fails whatever its version.
+    const sessions::Session* stored = deps_.state.sessions().Find(session.id);
+    const IdentitySetId identities = stored == nullptr ? access::kNoIdentities : stored->identities();
+    SetOperation(std::move(operation), deps_.state.identities().Get(identities), limit);
+  }
+  return statemachine::EncodeCommand(command_);
+}
+
+std::string WriteEncoder::EncodeForCall(const statemachine::Origin& origin, const access::IdentitySet& identities,
+                                        Operation&& operation, Limit* limit) {
+  command_.session = SessionId(0);
+  command_.generation = OwnerGeneration(0);
+  command_.sequence = Sequence(0);
+  command_.confirmed_below = Sequence(0);
+  command_.identities = identities;
+  command_.max_data_bytes = deps_.config.max_data_bytes;
+  command_.origin = origin;
+  SetOperation(std::move(operation), identities, limit);
+  return statemachine::EncodeCommand(command_);
+}
+
+// L6: the node raises the version for a command that needs it, or logs kTooLarge in its place.
+void WriteEncoder::SetOperation(Operation&& operation, const access::IdentitySet& caller, Limit* limit) {
+  command_.operation = ToCommandOperation(std::move(operation));
+  command_.version = statemachine::VersionNeeded(command_.operation, deps_.config.max_data_bytes);
+  const uint32_t in_force = deps_.state.version_in_force();
+  // A server without TLS or SASL leaves the version low, so the ACL is invalid, as in ZooKeeper without the provider.
+  const bool external = (deps_.config.external_acls || in_force >= statemachine::kExternalAclVersion) &&
+                        statemachine::HasExternalAcl(command_.operation, caller);
+  if (external) command_.version = std::max(command_.version, statemachine::kExternalAclVersion);
+  if (command_.version > in_force) *limit = external ? Limit::kExternalAclVersion : Limit::kVersion;
+}
+
+void ExplainRefusal(Limit limit, Reply* reply) {
+  // A multi that was executed has results, even if it failed.
+  if (limit == Limit::kNone || reply->error != ToErrorCode(tree::Error::kTooLarge) || !reply->results.empty()) return;
+  reply->message = Explain(limit);
+  SLOG_WARN_LIMITED("refused a write: {}", reply->message);
+}
+
+}  // namespace synod::service
