@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "broker/handlers/acls.h"
-#include "broker/handlers/authorization.h"
+#include "broker/handlers/authorization/authorization.h"
 #include "broker/handlers/describe_cluster.h"
 #include "broker/handlers/unsupported.h"
 

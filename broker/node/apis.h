@@ -6,11 +6,11 @@
 #include "broker/handlers/admin.h"
 #include "broker/handlers/data_parts.h"
 #include "broker/handlers/dispatch.h"
-#include "broker/handlers/fetch.h"
-#include "broker/handlers/groups.h"
-#include "broker/handlers/log_offsets.h"
-#include "broker/handlers/produce.h"
-#include "broker/handlers/producer_ids.h"
+#include "broker/handlers/groups/groups.h"
+#include "broker/handlers/records/fetch.h"
+#include "broker/handlers/records/log_offsets.h"
+#include "broker/handlers/records/produce.h"
+#include "broker/handlers/records/producer_ids.h"
 #include "broker/users/throttler.h"
 
 namespace synod::broker::node {

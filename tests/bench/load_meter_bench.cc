@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
-#include "coordinator/server/service/load_meter.h"
+#include "coordinator/server/service/admin/load_meter.h"
 
 namespace synod::service {
 namespace {

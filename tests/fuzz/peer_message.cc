@@ -8,7 +8,7 @@
 
 #include "coordinator/base/check.h"
 #include "coordinator/raft/transport/message_codec.h"
-#include "coordinator/server/service/liveness_codec.h"
+#include "coordinator/server/service/leader/liveness_codec.h"
 #include "tests/fuzz/again.h"
 #include "tests/fuzz/targets.h"
 

@@ -13,7 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/server/service/founding_state.h"
+#include "coordinator/server/service/leader/founding_state.h"
 #include "coordinator/state/statemachine/clock_floor.h"
 #include "coordinator/state/statemachine/command_codec.h"
 #include "coordinator/state/statemachine/restore.h"

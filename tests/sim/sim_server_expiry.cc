@@ -1,6 +1,6 @@
 // An operator's expiry of a session, and what its answer promises (S11).
 #include "absl/strings/str_cat.h"
-#include "coordinator/server/service/inspection.h"
+#include "coordinator/server/service/admin/inspection.h"
 #include "tests/sim/sim_server.h"
 
 namespace synod::sim {

@@ -15,8 +15,8 @@
 #include "coordinator/server/inspect/local_answers.h"
 #include "coordinator/server/inspect/merge.h"
 #include "coordinator/server/inspect/peer_queries.h"
-#include "coordinator/server/service/audit_records.h"
-#include "coordinator/server/service/inspection.h"
+#include "coordinator/server/service/admin/audit_records.h"
+#include "coordinator/server/service/admin/inspection.h"
 #include "coordinator/server/service/service.h"
 
 namespace synod::inspect {

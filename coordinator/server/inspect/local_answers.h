@@ -6,7 +6,7 @@
 
 #include "absl/time/time.h"
 #include "coordinator/server/inspect/inspector.h"
-#include "coordinator/server/service/inspection.h"
+#include "coordinator/server/service/admin/inspection.h"
 #include "synod/v1/inspection.pb.h"
 
 namespace synod::inspect {

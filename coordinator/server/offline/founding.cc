@@ -19,7 +19,7 @@
 #include "coordinator/runtime/process/worker_thread.h"
 #include "coordinator/server/config/server_list.h"
 #include "coordinator/server/offline/peer_probe.h"
-#include "coordinator/server/service/founding_state.h"
+#include "coordinator/server/service/leader/founding_state.h"
 
 namespace synod::server {
 namespace {

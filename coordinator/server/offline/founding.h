@@ -12,7 +12,7 @@
 #include "coordinator/raft/storage/directory_swap.h"
 #include "coordinator/server/config/config.h"
 #include "coordinator/server/offline/peer_probe.h"
-#include "coordinator/server/service/founding_state.h"
+#include "coordinator/server/service/leader/founding_state.h"
 
 namespace synod::server {
 

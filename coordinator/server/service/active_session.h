@@ -12,10 +12,10 @@
 
 #include "absl/time/time.h"
 #include "coordinator/base/check.h"
-#include "coordinator/server/service/liveness.h"
+#include "coordinator/server/service/leader/liveness.h"
 #include "coordinator/server/service/request.h"
 #include "coordinator/server/service/session_queue.h"
-#include "coordinator/server/service/watch_replay.h"
+#include "coordinator/server/service/watches/watch_replay.h"
 #include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::service {

@@ -6,9 +6,9 @@
 
 #include "absl/time/time.h"
 #include "coordinator/server/service/connection_dispatcher.h"
-#include "coordinator/server/service/leader_tasks.h"
+#include "coordinator/server/service/leader/leader_tasks.h"
 #include "coordinator/server/service/unary_calls.h"
-#include "coordinator/server/service/watch_streams.h"
+#include "coordinator/server/service/watches/watch_streams.h"
 
 namespace synod::service {
 

@@ -3,12 +3,12 @@
 
 #include <string_view>
 
-#include "coordinator/server/service/auditor.h"
+#include "coordinator/server/service/admin/auditor.h"
 #include "coordinator/server/service/connection_table.h"
 #include "coordinator/server/service/flow_control.h"
-#include "coordinator/server/service/leader_channel.h"
+#include "coordinator/server/service/leader/leader_channel.h"
 #include "coordinator/server/service/migration_gate.h"
-#include "coordinator/server/service/session_watches.h"
+#include "coordinator/server/service/watches/session_watches.h"
 
 namespace synod::service {
 

@@ -14,8 +14,8 @@
 #include "absl/time/time.h"
 #include "coordinator/base/check.h"
 #include "coordinator/server/service/active_session.h"
+#include "coordinator/server/service/admin/load_meter.h"
 #include "coordinator/server/service/connection.h"
-#include "coordinator/server/service/load_meter.h"
 #include "coordinator/server/service/service.h"
 
 namespace synod::service {

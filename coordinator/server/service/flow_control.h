@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "coordinator/server/service/connection_table.h"
-#include "coordinator/server/service/liveness.h"
+#include "coordinator/server/service/leader/liveness.h"
 #include "coordinator/server/service/service_metrics.h"
 
 namespace synod::service {

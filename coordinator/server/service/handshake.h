@@ -7,8 +7,8 @@
 #include "absl/time/time.h"
 #include "coordinator/server/service/catch_up_list.h"
 #include "coordinator/server/service/connection_lifecycle.h"
-#include "coordinator/server/service/quorum_monitor.h"
-#include "coordinator/server/service/watch_restorer.h"
+#include "coordinator/server/service/leader/quorum_monitor.h"
+#include "coordinator/server/service/watches/watch_restorer.h"
 
 namespace synod::service {
 

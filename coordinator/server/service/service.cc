@@ -7,16 +7,16 @@
 
 #include "coordinator/base/log.h"
 #include "coordinator/base/task_scope.h"
-#include "coordinator/server/service/admin_operations.h"
+#include "coordinator/server/service/admin/admin_operations.h"
+#include "coordinator/server/service/admin/auditor.h"
+#include "coordinator/server/service/admin/inspector.h"
+#include "coordinator/server/service/admin/mirror_calls.h"
+#include "coordinator/server/service/admin/roster_changes.h"
+#include "coordinator/server/service/admin/roster_status.h"
+#include "coordinator/server/service/admin/status_reporter.h"
 #include "coordinator/server/service/apply_dispatcher.h"
-#include "coordinator/server/service/auditor.h"
-#include "coordinator/server/service/inspector.h"
-#include "coordinator/server/service/liveness_exchange.h"
-#include "coordinator/server/service/mirror_calls.h"
+#include "coordinator/server/service/leader/liveness_exchange.h"
 #include "coordinator/server/service/random_number.h"
-#include "coordinator/server/service/roster_changes.h"
-#include "coordinator/server/service/roster_status.h"
-#include "coordinator/server/service/status_reporter.h"
 
 namespace synod::service {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "absl/time/time.h"
 #include "coordinator/server/service/connection_lifecycle.h"
-#include "coordinator/server/service/quorum_monitor.h"
+#include "coordinator/server/service/leader/quorum_monitor.h"
 #include "coordinator/server/service/read_turns.h"
-#include "coordinator/server/service/session_watches.h"
+#include "coordinator/server/service/watches/session_watches.h"
 
 namespace synod::service {
 

@@ -5,7 +5,7 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/server/service/connection_lifecycle.h"
 #include "coordinator/server/service/flow_control.h"
-#include "coordinator/server/service/leader_channel.h"
+#include "coordinator/server/service/leader/leader_channel.h"
 #include "coordinator/server/service/write_encoder.h"
 
 namespace synod::service {

@@ -10,10 +10,10 @@
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "coordinator/base/clock.h"
-#include "coordinator/server/service/auditor.h"
+#include "coordinator/server/service/admin/auditor.h"
 #include "coordinator/server/service/catch_up_list.h"
+#include "coordinator/server/service/leader/quorum_monitor.h"
 #include "coordinator/server/service/migration_gate.h"
-#include "coordinator/server/service/quorum_monitor.h"
 #include "coordinator/server/service/read_turns.h"
 #include "coordinator/server/service/write_encoder.h"
 

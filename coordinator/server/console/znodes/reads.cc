@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/server/console/znodes/responses.h"
-#include "coordinator/server/service/inspection.h"
+#include "coordinator/server/service/admin/inspection.h"
 
 namespace synod::console::znodes {
 namespace {

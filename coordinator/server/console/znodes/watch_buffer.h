@@ -10,7 +10,7 @@
 
 #include "absl/time/time.h"
 #include "coordinator/server/service/service.h"
-#include "coordinator/server/service/watch_stream.h"
+#include "coordinator/server/service/watches/watch_stream.h"
 
 namespace synod::console::znodes {
 

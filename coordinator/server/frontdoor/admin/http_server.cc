@@ -20,7 +20,7 @@
 #include "coordinator/server/frontdoor/commands/authorize.h"
 #include "coordinator/server/frontdoor/commands/commands.h"
 #include "coordinator/server/frontdoor/commands/monitor.h"
-#include "coordinator/server/service/audit_records.h"
+#include "coordinator/server/service/admin/audit_records.h"
 #include "coordinator/server/service/credentials.h"
 
 namespace synod::frontdoor {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "coordinator/server/service/audit_records.h"
+#include "coordinator/server/service/admin/audit_records.h"
 
 namespace synod::frontdoor::commands {
 

@@ -4,7 +4,7 @@
 #include "absl/strings/str_join.h"
 #include "coordinator/base/log.h"
 #include "coordinator/server/frontdoor/grpc/peer_address.h"
-#include "coordinator/server/service/audit_records.h"
+#include "coordinator/server/service/admin/audit_records.h"
 #include "coordinator/server/service/credentials.h"
 
 namespace synod::frontdoor {

@@ -5,7 +5,7 @@
 
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/crc32c.h"
-#include "coordinator/server/service/audit_records.h"
+#include "coordinator/server/service/admin/audit_records.h"
 
 namespace synod::frontdoor {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "coordinator/server/service/request.h"
 #include "coordinator/server/service/status.h"
-#include "coordinator/server/service/watch_stream.h"
+#include "coordinator/server/service/watches/watch_stream.h"
 #include "synod/v1/coordination.pb.h"
 #include "synod/v1/ensemble.pb.h"
 

@@ -7,7 +7,7 @@
 #include "coordinator/server/frontdoor/grpc/admin_audit.h"
 #include "coordinator/server/frontdoor/grpc/convert.h"
 #include "coordinator/server/frontdoor/grpc/status_map.h"
-#include "coordinator/server/service/audit_records.h"
+#include "coordinator/server/service/admin/audit_records.h"
 
 namespace synod::frontdoor {
 

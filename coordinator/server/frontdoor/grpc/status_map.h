@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "coordinator/server/service/request.h"
-#include "coordinator/server/service/watch_stream.h"
+#include "coordinator/server/service/watches/watch_stream.h"
 
 namespace synod::frontdoor {
 

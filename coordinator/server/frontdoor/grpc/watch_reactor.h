@@ -17,7 +17,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "coordinator/server/frontdoor/grpc/session_stream.h"
-#include "coordinator/server/service/watch_stream.h"
+#include "coordinator/server/service/watches/watch_stream.h"
 #include "synod/v1/coordination.grpc.pb.h"
 
 namespace synod::frontdoor {

@@ -1,4 +1,4 @@
-#include "broker/handlers/fetch.h"
+#include "broker/handlers/records/fetch.h"
 
 #include <gtest/gtest.h>
 

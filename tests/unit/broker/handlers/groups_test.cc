@@ -1,5 +1,5 @@
 // What clients of each version get to see of consumer groups (specification, sections 7.6 to 7.10).
-#include "broker/handlers/groups.h"
+#include "broker/handlers/groups/groups.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

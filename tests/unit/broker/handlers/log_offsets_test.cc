@@ -1,4 +1,4 @@
-#include "broker/handlers/log_offsets.h"
+#include "broker/handlers/records/log_offsets.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Order, fairness and bounds of the batches that are validated off the loop.
-#include "broker/handlers/produce_queue.h"
+#include "broker/handlers/records/produce_queue.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

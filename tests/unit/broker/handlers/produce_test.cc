@@ -1,4 +1,4 @@
-#include "broker/handlers/produce.h"
+#include "broker/handlers/records/produce.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "broker/handlers/producer_ids.h"
+#include "broker/handlers/records/producer_ids.h"
 
 #include <gtest/gtest.h>
 

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "broker/cluster/topic_config.h"
-#include "broker/handlers/fetch.h"
-#include "broker/handlers/log_offsets.h"
-#include "broker/handlers/produce.h"
+#include "broker/handlers/records/fetch.h"
+#include "broker/handlers/records/log_offsets.h"
+#include "broker/handlers/records/produce.h"
 #include "broker/replication/replicas.h"
 #include "tests/support/memory_ensemble.h"
 #include "tests/support/sim_file.h"

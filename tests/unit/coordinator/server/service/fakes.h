@@ -15,7 +15,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/random.h"
 #include "coordinator/raft/interfaces/command_batch.h"
-#include "coordinator/server/service/liveness_codec.h"
+#include "coordinator/server/service/leader/liveness_codec.h"
 #include "coordinator/server/service/service.h"
 #include "coordinator/state/statemachine/command_codec.h"
 #include "coordinator/state/statemachine/state_machine.h"

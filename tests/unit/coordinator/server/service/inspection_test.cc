@@ -1,4 +1,4 @@
-#include "coordinator/server/service/inspection.h"
+#include "coordinator/server/service/admin/inspection.h"
 
 #include <cmath>
 #include <optional>

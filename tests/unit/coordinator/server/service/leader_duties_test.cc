@@ -1,5 +1,5 @@
 // What the leader does of its own accord: idle nodes, closing sessions, settings; and quota warnings.
-#include "coordinator/server/service/leader_duties.h"
+#include "coordinator/server/service/leader/leader_duties.h"
 
 #include "tests/unit/coordinator/server/service/watch_fakes.h"
 

@@ -1,8 +1,8 @@
 // The two sides of S6 and S8 by themselves: Liveness at the serving server, SessionExpirer at the leader.
-#include "coordinator/server/service/liveness.h"
+#include "coordinator/server/service/leader/liveness.h"
 
 #include "coordinator/base/random.h"
-#include "coordinator/server/service/session_expirer.h"
+#include "coordinator/server/service/leader/session_expirer.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

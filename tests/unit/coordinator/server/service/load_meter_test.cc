@@ -1,4 +1,4 @@
-#include "coordinator/server/service/load_meter.h"
+#include "coordinator/server/service/admin/load_meter.h"
 
 #include <string>
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "coordinator/server/service/founding_gate.h"
+#include "coordinator/server/service/leader/founding_gate.h"
 #include "tests/unit/coordinator/server/service/watch_fakes.h"
 
 namespace synod::service::testing {

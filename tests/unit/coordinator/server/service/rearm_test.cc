@@ -1,5 +1,5 @@
 // A client that comes back misses nothing of its persistent watches (W2, W3), and hears no more than it may (13.7).
-#include "coordinator/server/service/watch_replay.h"
+#include "coordinator/server/service/watches/watch_replay.h"
 #include "tests/unit/coordinator/server/service/watch_fakes.h"
 
 namespace synod::service::testing {

@@ -1,0 +1,155 @@
+// Authorization of the APIs that change the cluster as a whole: leaders, replicas, ACLs, quotas and credentials.
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/handlers/acls.h"
+#include "broker/handlers/authorization/authorization_rules.h"
+
+namespace synod::broker::handlers {
+namespace {
+
+// ---- responses that fail every entry of a request ----
+
+protocol::CreateAclsResponse FailAll(const protocol::CreateAclsRequest& request, const EntryResult& why) {
+  protocol::CreateAclsResponse response;
+  response.results.assign(request.creations.size(), {why.code(), why.text()});
+  return response;
+}
+
+protocol::DeleteAclsResponse FailAll(const protocol::DeleteAclsRequest& request, const EntryResult& why) {
+  protocol::DeleteAclsResponse response;
+  response.filter_results.assign(request.filters.size(), {why.code(), why.text()});
+  return response;
+}
+
+protocol::AlterClientQuotasResponse FailAll(const protocol::AlterClientQuotasRequest& request, const EntryResult& why) {
+  protocol::AlterClientQuotasResponse response;
+  for (const auto& entry : request.entries) {
+    response.entries.push_back({why.code(), why.text()});
+    for (const auto& part : entry.entity)
+      response.entries.back().entity.push_back({part.entity_type, part.entity_name});
+  }
+  return response;
+}
+
+protocol::AlterUserScramCredentialsResponse FailAll(const protocol::AlterUserScramCredentialsRequest& request,
+                                                    const EntryResult& why) {
+  std::set<std::string> users;
+  for (const auto& deletion : request.deletions) users.insert(deletion.name);
+  for (const auto& upsertion : request.upsertions) users.insert(upsertion.name);
+  protocol::AlterUserScramCredentialsResponse response;
+  for (const std::string& user : users) response.results.push_back({user, why.code(), why.text()});
+  return response;
+}
+
+// Changes of who may do what. With an audit log they run only after it has recorded the attempt (A17); `audit` then
+// records the outcome.
+template <typename Request, typename Audit>
+void AuthorizeAdministration(Caller& caller, Call<Request>& call, AclOperation operation, Audit audit) {
+  if (!caller.Require(operation, ResourceType::kCluster))
+    return call.respond(FailAll(call.request, {ErrorCode::kClusterAuthorizationFailed, kAuthorizationFailed}));
+  if (!caller.audits()) return Proceed(call);
+  caller.AuditFirst([caller, audit, info = call.info, request = std::move(call.request), handler = call.handler,
+                     respond = std::move(call.respond)](const absl::Status& status) mutable {
+    if (!status.ok()) {
+      return respond(FailAll(request, {ErrorCode::kUnknownServerError,
+                                       absl::StrCat("refused because it cannot be audited: ", status.message())}));
+    }
+    Request consumed = request;
+    handler(info, consumed,
+            [caller, audit, request = std::move(request),
+             respond = std::move(respond)](const typename Request::Response& response) mutable {
+              audit(caller, request, response);
+              respond(response);
+            });
+  });
+}
+
+}  // namespace
+
+void Authorize(Caller& caller, Call<protocol::DescribeClusterRequest>& call) {
+  if (!call.request.include_cluster_authorized_operations) return Proceed(call);
+  Proceed(call, [caller](protocol::DescribeClusterResponse& response) {
+    if (response.error_code == 0) LimitClusterOperations(caller, &response.cluster_authorized_operations);
+  });
+}
+
+void Authorize(Caller& caller, Call<protocol::ElectLeadersRequest>& call) {
+  using Response = protocol::ElectLeadersResponse;
+  if (caller.Require(AclOperation::kAlter, ResourceType::kCluster)) {
+    return Proceed(call, [caller, type = call.request.election_type](const Response& response) {
+      for (const auto& topic : response.replica_election_results) {
+        caller.Audit(ResourceText(ResourceType::kTopic, topic.topic), FirstError(topic.partition_result),
+                     type == 0 ? "preferred" : "unclean");
+      }
+    });
+  }
+  auto response = Failure<Response>(DenialCode(ResourceType::kCluster));
+  if (!call.request.topic_partitions.has_value()) return call.respond(response);
+  for (const auto& topic : *call.request.topic_partitions) {
+    auto& out = response.replica_election_results.emplace_back();
+    out.topic = topic.topic;
+    for (const int32_t partition : topic.partitions) out.partition_result.push_back({partition, response.error_code});
+  }
+  call.respond(response);
+}
+
+void Authorize(Caller& caller, Call<protocol::AlterPartitionReassignmentsRequest>& call) {
+  using Response = protocol::AlterPartitionReassignmentsResponse;
+  if (caller.Require(AclOperation::kAlter, ResourceType::kCluster)) {
+    return Proceed(call, [caller](const Response& response) {
+      for (const auto& topic : response.responses)
+        caller.Audit(ResourceText(ResourceType::kTopic, topic.name), FirstError(topic.partitions));
+    });
+  }
+  auto response = Failure<Response>(DenialCode(ResourceType::kCluster));
+  for (const auto& topic : call.request.topics)
+    response.responses.push_back(DeniedPartitions<Response::Responses>(topic, ResourceType::kCluster));
+  call.respond(response);
+}
+
+void Authorize(Caller& caller, Call<protocol::CreateAclsRequest>& call) {
+  AuthorizeAdministration(caller, call, AclOperation::kAlter,
+                          [](Caller& who, const auto& request, const auto& response) {
+                            for (size_t i = 0; i < request.creations.size(); ++i) {
+                              const auto& acl = request.creations[i];
+                              who.Audit(AclResourceOf(acl, acl.resource_pattern_type).ToString(),
+                                        response.results[i].error_code, AclEntryOf(acl).ToString());
+                            }
+                          });
+}
+
+void Authorize(Caller& caller, Call<protocol::DeleteAclsRequest>& call) {
+  AuthorizeAdministration(caller, call, AclOperation::kAlter, [](Caller& who, const auto&, const auto& response) {
+    for (const auto& filter : response.filter_results) {
+      for (const auto& acl : filter.matching_acls)
+        who.Audit(AclResourceOf(acl, acl.pattern_type).ToString(), acl.error_code, AclEntryOf(acl).ToString());
+      if (filter.error_code != 0 || filter.matching_acls.empty())
+        who.Audit(ResourceText(ResourceType::kCluster), filter.error_code);
+    }
+  });
+}
+
+void Authorize(Caller& caller, Call<protocol::AlterClientQuotasRequest>& call) {
+  AuthorizeAdministration(
+      caller, call, AclOperation::kAlterConfigs, [](Caller& who, const auto& request, const auto& response) {
+        for (const auto& entry : response.entries) {
+          std::string entity;
+          for (const auto& part : entry.entity)
+            absl::StrAppend(&entity, entity.empty() ? "" : ",", part.entity_type, ":",
+                            part.entity_name.value_or("<default>"));
+          who.Audit(std::move(entity), entry.error_code, request.validate_only ? "validate only" : "");
+        }
+      });
+}
+
+void Authorize(Caller& caller, Call<protocol::AlterUserScramCredentialsRequest>& call) {
+  AuthorizeAdministration(caller, call, AclOperation::kAlter, [](Caller& who, const auto&, const auto& response) {
+    for (const auto& result : response.results)
+      who.Audit(ResourceText(ResourceType::kUser, result.user), result.error_code);
+  });
+}
+
+}  // namespace synod::broker::handlers

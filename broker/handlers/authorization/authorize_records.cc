@@ -1,0 +1,185 @@
+// Authorization of the APIs that write, read and delete records.
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/handlers/authorization/authorization_rules.h"
+#include "broker/model/error_code.h"
+#include "broker/model/record_batch.h"
+
+namespace synod::broker::handlers {
+namespace {
+
+// The log takes one batch for each partition and refuses more, so only the first can matter.
+bool HasTransactionalBatch(const protocol::ProduceRequest& request) {
+  for (const auto& topic : request.topic_data) {
+    for (const auto& partition : topic.partition_data) {
+      const std::string_view batch = partition.records.value_or("");
+      if (batch.size() >= kBatchHeaderBytes &&
+          (BatchHeader::Decode(batch).attributes & BatchHeader::kTransactional) != 0)
+        return true;
+    }
+  }
+  return false;
+}
+
+bool RequireTransactionalId(Caller& caller, const std::optional<std::string>& id) {
+  if (id.has_value()) return caller.Require(AclOperation::kWrite, ResourceType::kTransactionalId, *id);
+  caller.Deny(ResourceText(ResourceType::kTransactionalId, ""), "transactional records need a transactional id");
+  return false;
+}
+
+// Whether the caller may ask for the offsets of any topic: as a replica it must, and then Describe does not help (A15).
+enum class OffsetAccess : uint8_t { kAll, kByTopic, kNone };
+
+OffsetAccess OffsetAccessOf(Caller& caller, int32_t replica_id) {
+  if (replica_id < 0)
+    return caller.May(AclOperation::kClusterAction, ResourceType::kCluster) ? OffsetAccess::kAll
+                                                                            : OffsetAccess::kByTopic;
+  return caller.Require(AclOperation::kClusterAction, ResourceType::kCluster) ? OffsetAccess::kAll
+                                                                              : OffsetAccess::kNone;
+}
+
+bool MayAskOffsets(Caller& caller, OffsetAccess access, const std::string& topic) {
+  if (access != OffsetAccess::kByTopic) return access == OffsetAccess::kAll;
+  return caller.Require(AclOperation::kDescribe, ResourceType::kTopic, topic);
+}
+
+using FetchedTopic = protocol::FetchResponse::Responses;
+
+FetchedTopic::Partitions UnfetchedPartition(int32_t index, int16_t error_code) {
+  auto partition = Failure<FetchedTopic::Partitions>(error_code);
+  partition.partition_index = index;
+  partition.high_watermark = -1;
+  partition.records = "";
+  return partition;
+}
+
+FetchedTopic UnfetchedTopic(const protocol::FetchRequest::Topics& asked, int16_t error_code) {
+  FetchedTopic topic{asked.topic, asked.topic_id};
+  for (const auto& partition : asked.partitions)
+    topic.partitions.push_back(UnfetchedPartition(partition.partition, error_code));
+  return topic;
+}
+
+// 0, or why the caller cannot read the topic of this name or, in newer versions, id.
+int16_t FetchError(Caller& caller, const std::string& name, const TopicId& id) {
+  std::string resolved;
+  if (!id.empty() && caller.image().topic(id, &resolved) == nullptr)
+    return caller.options().authorizer ? Code(ErrorCode::kUnknownTopicId) : 0;
+  const bool allowed = caller.Require(AclOperation::kRead, ResourceType::kTopic, id.empty() ? name : resolved);
+  return allowed ? 0 : DenialCode(ResourceType::kTopic);
+}
+
+// Takes the records that the caller may no longer read out of a response that has waited.
+void Reauthorize(Caller& caller, bool as_replica, protocol::FetchResponse* response) {
+  if (as_replica) {
+    if (!caller.Require(AclOperation::kClusterAction, ResourceType::kCluster))
+      *response = Failure<protocol::FetchResponse>(DenialCode(ResourceType::kCluster));
+    return;
+  }
+  for (FetchedTopic& topic : response->responses) {
+    const int16_t error = FetchError(caller, topic.topic, topic.topic_id);
+    if (error == 0) continue;
+    for (auto& partition : topic.partitions) partition = UnfetchedPartition(partition.partition_index, error);
+  }
+}
+
+}  // namespace
+
+void Authorize(Caller& caller, Call<protocol::ProduceRequest>& call) {
+  using Topic = protocol::ProduceResponse::Responses;
+  const bool whole = caller.options().authorizer && HasTransactionalBatch(call.request) &&
+                     !RequireTransactionalId(caller, call.request.transactional_id);
+  auto refused = TakeRefused(&call.request.topic_data, [&](const auto& asked) -> std::optional<Topic> {
+    if (!whole && caller.Require(AclOperation::kWrite, ResourceType::kTopic, asked.name)) return std::nullopt;
+    Topic topic{asked.name};
+    for (const auto& partition : asked.partition_data) {
+      topic.partition_responses.push_back(
+          {partition.index, DenialCode(whole ? ResourceType::kTransactionalId : ResourceType::kTopic), -1});
+    }
+    return topic;
+  });
+  Proceed(call, std::move(refused), &protocol::ProduceResponse::responses);
+}
+
+// Only followers have fetch sessions, and each of their requests carries the replica id. So checking every request
+// covers all partitions of a session, and a denied one never reaches the session.
+void Authorize(Caller& caller, Call<protocol::FetchRequest>& call) {
+  protocol::FetchRequest& request = call.request;
+  const bool as_replica =
+      request.replica_id >= 0 || (request.replica_state.has_value() && request.replica_state->replica_id >= 0);
+  if (as_replica && !caller.Require(AclOperation::kClusterAction, ResourceType::kCluster)) {
+    protocol::FetchResponse response;
+    // Kafka's answer has only the partitions' errors. Synod's followers also get this one, to log it and back off.
+    if (request.replica_state.has_value()) response.error_code = DenialCode(ResourceType::kCluster);
+    for (const auto& topic : request.topics)
+      response.responses.push_back(UnfetchedTopic(topic, DenialCode(ResourceType::kTopic)));
+    return call.respond(response);
+  }
+  auto refused = TakeRefused(&request.topics, [&](const auto& asked) -> std::optional<FetchedTopic> {
+    const int16_t error = as_replica ? 0 : FetchError(caller, asked.topic, asked.topic_id);
+    if (error == 0) return std::nullopt;
+    return UnfetchedTopic(asked, error);
+  });
+  call.handler(call.info, request,
+               [caller, as_replica, generation = caller.image().acls().generation(), refused = std::move(refused),
+                respond = std::move(call.respond)](const protocol::FetchResponse& original) mutable {
+                 const bool acls_changed = caller.image().acls().generation() != generation;
+                 if (refused.empty() && !acls_changed) return respond(original);
+                 protocol::FetchResponse response = original;
+                 if (acls_changed) Reauthorize(caller, as_replica, &response);
+                 if (response.error_code == 0) AddRefused(refused, &response.responses);
+                 respond(response);
+               });
+}
+
+void Authorize(Caller& caller, Call<protocol::ListOffsetsRequest>& call) {
+  using Topic = protocol::ListOffsetsResponse::Topics;
+  const OffsetAccess access = OffsetAccessOf(caller, call.request.replica_id);
+  auto refused = TakeRefused(&call.request.topics, [&](const auto& asked) -> std::optional<Topic> {
+    if (MayAskOffsets(caller, access, asked.name)) return std::nullopt;
+    return DeniedPartitions<Topic>(asked);
+  });
+  Proceed(call, std::move(refused), &protocol::ListOffsetsResponse::topics);
+}
+
+void Authorize(Caller& caller, Call<protocol::OffsetForLeaderEpochRequest>& call) {
+  using Topic = protocol::OffsetForLeaderEpochResponse::Topics;
+  const OffsetAccess access = OffsetAccessOf(caller, call.request.replica_id);
+  auto refused = TakeRefused(&call.request.topics, [&](const auto& asked) -> std::optional<Topic> {
+    if (MayAskOffsets(caller, access, asked.topic)) return std::nullopt;
+    Topic topic{asked.topic};
+    for (const auto& partition : asked.partitions)
+      topic.partitions.push_back({DenialCode(ResourceType::kTopic), partition.partition});
+    return topic;
+  });
+  Proceed(call, std::move(refused), &protocol::OffsetForLeaderEpochResponse::topics);
+}
+
+void Authorize(Caller& caller, Call<protocol::DeleteRecordsRequest>& call) {
+  using Response = protocol::DeleteRecordsResponse;
+  auto refused = TakeDeniedTopics<Response::Topics>(caller, AclOperation::kDelete, &call.request.topics);
+  for (auto& topic : refused) {
+    for (auto& partition : topic.partitions) partition.low_watermark = -1;
+  }
+  Proceed(call, [caller, refused = std::move(refused)](Response& response) {
+    for (const auto& topic : response.topics)
+      caller.Audit(ResourceText(ResourceType::kTopic, topic.name), FirstError(topic.partitions));
+    AddRefused(refused, &response.topics);
+  });
+}
+
+void Authorize(Caller& caller, Call<protocol::InitProducerIdRequest>& call) {
+  const std::optional<std::string>& id = call.request.transactional_id;
+  const bool allowed = id.has_value() ? RequireTransactionalId(caller, id)
+                                      : caller.MayForSome(AclOperation::kWrite, ResourceType::kTopic) ||
+                                            caller.Require(AclOperation::kIdempotentWrite, ResourceType::kCluster);
+  if (allowed) return Proceed(call);
+  auto response = Failure<protocol::InitProducerIdResponse>(
+      DenialCode(id.has_value() ? ResourceType::kTransactionalId : ResourceType::kCluster));
+  response.producer_epoch = -1;
+  call.respond(response);
+}
+
+}  // namespace synod::broker::handlers

@@ -1,0 +1,142 @@
+// What one reader wants of the partitions of this broker, and the answer as soon as there is one (specification,
+// section 13).
+//
+// A consumer's lives as long as its request. A follower's goes on from request to request (KIP-227): only what has
+// changed is looked at, so that partitions in which nothing happens cost nothing.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "broker/handlers/data_parts.h"
+#include "broker/handlers/handler.h"
+#include "broker/handlers/records/leader_check.h"
+#include "broker/protocol/messages.h"
+
+namespace synod::broker::handlers {
+
+// Who reads, and how far.
+struct Reader {
+  enum class Kind : uint8_t {
+    kConsumer,  // up to the high watermark, from the leader
+    kFollower,  // up to the end; its offsets say what it has
+    kDebugger,  // up to the high watermark, from any replica
+    kVerifier   // up to the end, from any replica; it names a broker id, and so needs a replica's permission
+  };
+  bool reads_to_end() const { return kind == Kind::kFollower || kind == Kind::kVerifier; }
+  bool needs_leader() const { return kind == Kind::kConsumer || kind == Kind::kFollower; }
+
+  Kind kind = Kind::kConsumer;
+  BrokerId broker = kNoBroker;  // kFollower
+  int64_t czxid = 0;            // kFollower: of its registration
+};
+
+// Loop thread only. Held by shared_ptr: a request that waits keeps it alive.
+class FetchSession : public std::enable_shared_from_this<FetchSession> {
+ public:
+  // `records` is where answers are put together, by one session at a time. `id` 0: it lives for one request.
+  FetchSession(const DataParts& parts, std::shared_ptr<std::string> records, const Reader& reader, int32_t id)
+      : parts_(parts), records_(std::move(records)), reader_(reader), id_(id) {}
+  ~FetchSession();
+  FetchSession(const FetchSession&) = delete;
+
+  const Reader& reader() const { return reader_; }
+  int32_t id() const { return id_; }
+  int32_t next_epoch() const { return next_epoch_; }
+
+  // A request that belongs here. One that still waits is answered first, with nothing.
+  void Handle(const RequestInfo& info, const protocol::FetchRequest& request, Respond<protocol::FetchResponse> respond);
+  // Answers the request that waits, if any, with nothing.
+  void AnswerEmpty();
+
+ private:
+  using Wish = protocol::FetchRequest::Topics::Partitions;
+  using Answer = protocol::FetchResponse::Responses::Partitions;
+  struct Entry final : replication::PartitionObserver {
+    void OnChange(Change change) override { session->OnChange(this, change); }
+
+    FetchSession* session = nullptr;
+    TopicId topic_id;   // from version 13 on
+    std::string topic;  // before
+    Wish wish;
+    replication::Partition* partition = nullptr;  // null: not hosted here
+    bool watching = false;
+    bool accepted =
+        false;  // where it goes on was found good, and a follower's offset was noted; or an error says why not
+    bool satisfied = false;  // it has an answer, and has not said where it goes on
+    bool dirty = false;      // in dirty_
+    bool doubtful = false;   // a consumer is beyond our log, but another broker may lead by now
+    ErrorCode error = ErrorCode::kNone;
+    log::EpochEnd diverging;  // end_offset -1: its log agrees with ours
+    int64_t told_high_watermark = -1;
+    int64_t told_start = -1;
+  };
+  using Key = std::tuple<TopicId, std::string, int32_t>;
+
+  void Update(const protocol::FetchRequest& request);
+  void Put(const TopicId& topic_id, const std::string& topic, const Wish& wish);
+  void Forget(const Key& key);
+  void Watch(Entry* entry);
+  void Unwatch(Entry* entry);
+  void OnChange(Entry* entry, replication::PartitionObserver::Change change);
+  void MarkDirty(Entry* entry);
+
+  // Those that the next answer may be about.
+  std::vector<Entry*>* candidates() { return id_ == 0 ? &order_ : &dirty_; }
+  // Finds out whether the reader can go on from where it says.
+  void Accept(Entry* entry);
+  ErrorCode Locate(Entry* entry);
+  void CompareLogs(Entry* entry);
+  void AcceptAll();
+  int64_t LimitOf(const Entry& entry) const;
+  size_t ReadableBytes(const Entry& entry) const;
+  // Whether what is sent for it counts against leader.replication.throttled.rate.
+  bool IsThrottled(const Entry& entry) const;
+  void LookWhenThrottleAllows();
+  // There is reason to answer before the time is up.
+  bool IsReady();
+  void LookSoon();
+
+  // Unless the disk or the ensemble must be waited for: then soon.
+  void AnswerNow();
+  // Asks the ensemble about the doubtful entries, once for each request. True until it has answered.
+  bool AwaitsLeaderCheck();
+  bool LeadsForCertain(const replication::Partition& partition) const;
+  void Load(log::PartitionLog* log);
+  // Whether the entry belongs in the answer. `left`: bytes that there is room for; `found`: one partition had records.
+  bool Fill(Entry* entry, Answer* answer, size_t* left, bool* found);
+  // Into records_, or, if they can stay in their file, into `answer`. As PartitionLog::Read.
+  absl::StatusOr<size_t> ReadRecords(const Entry& entry, size_t max_bytes, bool at_least_one, Answer* answer);
+  void Describe(const Entry& entry, Answer* answer) const;
+
+  const DataParts parts_;
+  const std::shared_ptr<std::string> records_;
+  const Reader reader_;
+  const int32_t id_;
+  int32_t next_epoch_ = 0;
+  std::map<Key, std::unique_ptr<Entry>> entries_;
+  std::vector<Entry*> order_;  // as first asked for; only if id_ is 0
+  std::vector<Entry*> dirty_;  // first come, first served; only if id_ is not 0
+
+  // The request that waits, if respond_ is set.
+  RequestInfo info_;
+  Respond<protocol::FetchResponse> respond_;
+  size_t min_bytes_ = 0;
+  size_t max_bytes_ = 0;
+  bool read_committed_ = false;
+  replication::Deadlines::Id deadline_;
+  bool looking_soon_ = false;
+  bool waits_for_throttle_ = false;
+  bool loading_ = false;    // something that was not in memory
+  int loading_rounds_ = 0;  // for the request that waits
+  bool checking_leaders_ = false;
+  std::optional<LedEpochs> led_;  // the result of that check
+};
+
+}  // namespace synod::broker::handlers

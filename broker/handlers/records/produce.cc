@@ -1,0 +1,201 @@
+#include "broker/handlers/records/produce.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/handlers/leaders.h"
+#include "broker/handlers/topic_name.h"
+#include "broker/model/record_batch.h"
+
+namespace synod::broker::handlers {
+namespace {
+
+constexpr int16_t kAcksAll = -1;
+constexpr int16_t kKnowsStorageError = 4;
+constexpr int16_t kKnowsZstd = 7;
+constexpr int16_t kProduceTakesHints = 10;
+// How much of one request is validated on the loop. Up to here reading a batch costs less than copying it for the
+// validation thread.
+constexpr int64_t kLoopBytesMax = 2 << 20;
+constexpr int64_t kLoopRecordsMax = 20'000;
+
+// What a batch may be in this version of the request. The log looks at all the rest, and says what is wrong.
+ErrorCode CheckCodec(const std::optional<std::string_view>& records, int16_t version) {
+  if (!records.has_value()) return ErrorCode::kInvalidRecord;
+  const bool is_zstd = records->size() >= kBatchHeaderBytes && BatchHeader::Decode(*records).codec() == Codec::kZstd;
+  return is_zstd && version < kKnowsZstd ? ErrorCode::kUnsupportedCompressionType : ErrorCode::kNone;
+}
+
+int16_t CodeFor(ErrorCode error, int16_t version) {
+  const bool too_new = error == ErrorCode::kKafkaStorageError && version < kKnowsStorageError;
+  return static_cast<int16_t>(too_new ? ErrorCode::kNotLeaderOrFollower : error);
+}
+
+}  // namespace
+
+// The answer while batches are validated and replicas are waited for.
+struct Produce::Answer : std::enable_shared_from_this<Answer> {
+  struct Open {
+    replication::Partition* partition = nullptr;  // lives at least until it has ended the wait; null after that
+    replication::Partition::Wait wait;
+    Entry* entry = nullptr;
+  };
+  RequestInfo info;
+  int16_t acks = 0;
+  absl::Duration timeout;
+  protocol::ProduceResponse response;
+  Respond<protocol::ProduceResponse> respond;
+  int64_t loop_bytes = 0;  // validated on the loop
+  int64_t loop_records = 0;
+  size_t appending = 1;  // queued batches, and one for Handle
+  std::vector<Open> waits;
+  size_t replicating = 0;
+  replication::Deadlines* deadlines = nullptr;
+  replication::Deadlines::Id deadline;
+
+  void Fail(Entry* entry, ErrorCode error, const std::string& message = "") const {
+    entry->error_code = CodeFor(error, info.version);
+    entry->base_offset = -1;
+    if (!message.empty()) entry->error_message = message;
+  }
+  // Whether the loop may validate this batch too; counts it if so.
+  bool TakeOnLoop(const BatchHeader& batch) {
+    const auto bytes = static_cast<int64_t>(batch.size_bytes());
+    if (loop_bytes + bytes > kLoopBytesMax || loop_records + batch.record_count > kLoopRecordsMax) return false;
+    loop_bytes += bytes;
+    loop_records += batch.record_count;
+    return true;
+  }
+  void AwaitReplicas(replication::Partition* partition, int64_t end_offset, Entry* entry) {
+    const size_t index = waits.size();
+    waits.push_back({partition, {}, entry});
+    ++replicating;
+    waits[index].wait = partition->WhenReplicated(
+        end_offset, [self = shared_from_this(), index](ErrorCode error) { self->OnReplicated(index, error); });
+  }
+  void OnReplicated(size_t index, ErrorCode error) {
+    waits[index].partition = nullptr;
+    if (error != ErrorCode::kNone) Fail(waits[index].entry, error);
+    if (--replicating > 0 || appending > 0) return;
+    deadlines->Cancel(deadline);
+    respond(response);
+  }
+  // As in Kafka the request's timeout counts from the last append.
+  void OnAppended() {
+    if (--appending > 0) return;
+    if (replicating == 0) return respond(response);
+    deadline = deadlines->After(timeout, [self = shared_from_this()] { self->TimeOut(); });
+  }
+  void TimeOut() {
+    for (Open& one : waits) {
+      if (one.partition == nullptr) continue;
+      one.partition->Forget(one.wait);
+      Fail(one.entry, ErrorCode::kRequestTimedOut);
+    }
+    respond(response);
+  }
+};
+
+void Produce::Handle(const RequestInfo& info, const protocol::ProduceRequest& request,
+                     Respond<protocol::ProduceResponse> respond) {
+  auto answer = std::make_shared<Answer>();
+  answer->info = info;
+  answer->acks = request.acks;
+  answer->timeout = absl::Milliseconds(request.timeout_ms);
+  answer->respond = std::move(respond);
+  answer->deadlines = parts_.replicas->deadlines();
+  answer->response.responses.reserve(request.topic_data.size());
+  for (const auto& topic : request.topic_data) {
+    auto& out = answer->response.responses.emplace_back();
+    out.name = topic.name;
+    out.partition_responses.resize(topic.partition_data.size());  // entries stay where they are from here on
+    for (size_t i = 0; i < topic.partition_data.size(); ++i)
+      Begin(answer, topic.name, topic.partition_data[i], &out.partition_responses[i]);
+  }
+  answer->OnAppended();
+}
+
+void Produce::Begin(const std::shared_ptr<Answer>& answer, const std::string& topic, const Records& records,
+                    Entry* entry) {
+  entry->index = records.index;
+  if (answer->acks < kAcksAll || answer->acks > 1) return answer->Fail(entry, ErrorCode::kInvalidRequiredAcks);
+  if (IsInternalTopic(topic)) return answer->Fail(entry, ErrorCode::kInvalidTopicException);
+  const Led led = FindLed(parts_, topic, records.index);
+  if (led.error != ErrorCode::kNone) return RefuseAsNotLed(answer.get(), topic, led.error, entry);
+  if (const ErrorCode error = CheckCodec(records.records, answer->info.version); error != ErrorCode::kNone)
+    return answer->Fail(entry, error);
+
+  const std::string_view batch = *records.records;
+  const TopicSettings& settings = led.partition->log()->settings();
+  // What fails these checks is refused for the price of its checksum at most, and need not be copied.
+  if (!log::RefuseClientBatch(batch, settings)) {
+    const BatchHeader header = BatchHeader::Decode(batch);
+    const bool plain = header.codec() == Codec::kNone && settings.compression.value_or(Codec::kNone) == Codec::kNone;
+    if (!plain || queue_.Holds(led.partition->name()) || !answer->TakeOnLoop(header))
+      return Enqueue(answer, *led.partition, batch, entry);
+  }
+  Append(answer, led.partition, batch,
+         validator_.Validate(batch, led.partition->name(), settings, parts_.clock->WallMillis()), entry);
+}
+
+void Produce::Enqueue(const std::shared_ptr<Answer>& answer, const replication::Partition& partition,
+                      std::string_view batch, Entry* entry) {
+  if (queue_.full()) {
+    return answer->Fail(entry, ErrorCode::kRequestTimedOut,
+                        "too many batches are waiting for validation; this one was not appended, send it again");
+  }
+  ++answer->appending;
+  auto done = [this, answer, entry, name = partition.name(), topic_id = partition.topic_id()](
+                  std::string_view sent, const log::ValidatedBatch& validated) {
+    // Meanwhile the leader may have changed, or the topic been replaced by another of the same name.
+    Led led = FindLed(parts_, name.topic, name.partition);
+    if (led.partition != nullptr && led.partition->topic_id() != topic_id) led = {ErrorCode::kUnknownTopicOrPartition};
+    if (led.partition == nullptr) {
+      RefuseAsNotLed(answer.get(), name.topic, led.error, entry);
+    } else {
+      Append(answer, led.partition, sent, validated, entry);
+    }
+    answer->OnAppended();
+  };
+  queue_.Add(absl::StrCat(answer->info.client_host, " ", answer->info.client_id), partition.name(), batch,
+             partition.log()->settings(), parts_.clock->WallMillis(), std::move(done));
+}
+
+void Produce::Append(const std::shared_ptr<Answer>& answer, replication::Partition* partition, std::string_view sent,
+                     const log::ValidatedBatch& validated, Entry* entry) {
+  if (validated.error != ErrorCode::kNone) {
+    for (const log::RecordError& error : validated.record_errors) {
+      auto& record = entry->record_errors.emplace_back();
+      record.batch_index = error.index;
+      record.batch_index_error_message = error.message;
+    }
+    return answer->Fail(entry, validated.error, validated.message);
+  }
+  const std::string_view batch = validated.rewritten.empty() ? sent : std::string_view(validated.rewritten);
+  const BatchHeader header = BatchHeader::Decode(batch);
+  // The one error that every client retries without changing its sequences, its epoch or its metadata.
+  if (!starts_.Admit(*partition, header)) {
+    return answer->Fail(entry, ErrorCode::kNotEnoughReplicas,
+                        absl::StrCat("producer ", header.producer_id, " is new to this partition and sent sequence ",
+                                     header.base_sequence, "; retry from the oldest unacknowledged batch"));
+  }
+  if (answer->acks == kAcksAll && partition->leadership()->under_min_insync())
+    return answer->Fail(entry, ErrorCode::kNotEnoughReplicas);
+  const log::Appended appended = partition->Append(batch);
+  if (appended.error != ErrorCode::kNone) return answer->Fail(entry, appended.error, appended.message);
+  starts_.Appended(*partition, header);
+  entry->base_offset = appended.base_offset;
+  entry->log_append_time_ms = appended.append_time_ms;
+  entry->log_start_offset = partition->log()->start_offset();
+  if (answer->acks == kAcksAll) answer->AwaitReplicas(partition, appended.last_offset + 1, entry);
+}
+
+void Produce::RefuseAsNotLed(Answer* answer, const std::string& topic, ErrorCode error, Entry* entry) const {
+  answer->Fail(entry, error);
+  if (error == ErrorCode::kNotLeaderOrFollower && answer->info.version >= kProduceTakesHints)
+    HintLeader(*parts_.image, answer->info.listener, {topic, entry->index}, entry, &answer->response);
+}
+
+}  // namespace synod::broker::handlers

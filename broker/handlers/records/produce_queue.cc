@@ -1,0 +1,125 @@
+#include "broker/handlers/records/produce_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace synod::broker::handlers {
+namespace {
+
+// What a queued batch costs beside its bytes, so that the limits also bound the number of batches.
+constexpr size_t kQueuedBatchOverhead = 1 << 10;
+
+}  // namespace
+
+// The half that lives on the validation thread. It shares nothing with the loop: jobs are moved there and back.
+class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
+ public:
+  Worker(Executor* loop, Executor* thread, ProduceQueue* queue, TaskScope::Token token, size_t growth_max)
+      : loop_(loop), thread_(thread), queue_(queue), token_(std::move(token)), growth_max_(growth_max) {}
+
+  void Add(std::unique_ptr<Job> job) {
+    const auto [client, is_new] = clients_.try_emplace(job->client);
+    if (is_new) turns_.emplace(served_, client);
+    client->second.push_back(std::move(job));
+    if (!std::exchange(running_, true)) Step();
+  }
+
+  // The loop has appended batches that recompression had made larger by `bytes`.
+  void Release(size_t bytes) { growth_ -= bytes; }
+
+ private:
+  using Clients = std::map<std::string, std::deque<std::unique_ptr<Job>>>;
+  // Start-time fair queuing: the key is the amount of work after which it is the client's turn again.
+  using Turns = std::multimap<uint64_t, Clients::iterator>;
+
+  // While too much recompressed data waits on the loop only the oldest job runs, whose result waits for no other.
+  Turns::iterator NextTurn() {
+    if (growth_ < growth_max_) return turns_.begin();
+    return std::min_element(turns_.begin(), turns_.end(), [](const auto& a, const auto& b) {
+      return a.second->second.front()->number < b.second->second.front()->number;
+    });
+  }
+
+  // Validates one batch. The next one gets a task of its own, so that batches added meanwhile compete for it.
+  void Step() {
+    running_ = !turns_.empty();
+    if (!running_) return;
+    const auto turn = NextTurn();
+    const auto client = turn->second;
+    served_ = turns_.begin()->first;
+    const uint64_t start = turn->first;
+    turns_.erase(turn);
+    std::unique_ptr<Job> job = std::move(client->second.front());
+    client->second.pop_front();
+
+    job->result = validator_.Validate(job->batch, job->partition, job->settings, job->now_ms);
+    job->growth = std::max(job->result.rewritten.size(), job->batch.size()) - job->batch.size();
+    growth_ += job->growth;
+    if (client->second.empty()) {
+      clients_.erase(client);
+    } else {
+      turns_.emplace(start + job->batch.size() + job->result.bytes_read + kQueuedBatchOverhead, client);
+    }
+
+    loop_->Post([queue = queue_, token = token_, job = std::move(job)]() mutable {
+      if (!token.cancelled()) queue->OnValidated(std::move(job));
+    });
+    Task next = [self = shared_from_this()] { self->Step(); };
+    if (growth_ < growth_max_) return thread_->Post(std::move(next));
+    // By way of the loop, so that the thread does not run ahead of it.
+    loop_->Post([queue = queue_, token = token_, next = std::move(next)]() mutable {
+      if (!token.cancelled()) queue->thread_->Post(std::move(next));
+    });
+  }
+
+  Executor* const loop_;
+  Executor* const thread_;
+  ProduceQueue* const queue_;  // used on the loop only, unless token_ is cancelled
+  const TaskScope::Token token_;
+  const size_t growth_max_;
+  log::BatchValidator validator_;
+  Clients clients_;  // those with jobs; each has one entry in turns_
+  Turns turns_;
+  uint64_t served_ = 0;
+  size_t growth_ = 0;
+  bool running_ = false;  // a Step is posted
+};
+
+ProduceQueue::ProduceQueue(Executor* loop, Executor* thread, ProduceQueueLimits limits)
+    : thread_(thread),
+      limits_(limits),
+      worker_(std::make_shared<Worker>(loop, thread, this, scope_.token(), limits.backlog_bytes)) {}
+
+void ProduceQueue::Add(std::string client, const TopicPartition& partition, std::string_view batch,
+                       const TopicSettings& settings, int64_t now_ms, Done done) {
+  auto job = std::make_unique<Job>();
+  job->number = next_number_++;
+  job->client = std::move(client);
+  job->partition = partition;
+  job->settings = settings;
+  job->now_ms = now_ms;
+  job->batch = batch;
+  bytes_ += batch.size() + job->client.size() + kQueuedBatchOverhead;
+  partitions_[partition].push_back({job->number, std::move(done), nullptr});
+  thread_->Post([worker = worker_, job = std::move(job)]() mutable { worker->Add(std::move(job)); });
+}
+
+void ProduceQueue::OnValidated(std::unique_ptr<Job> job) {
+  const auto partition = partitions_.find(job->partition);
+  std::deque<Queued>& queued = partition->second;
+  const auto place = std::lower_bound(queued.begin(), queued.end(), job->number,
+                                      [](const Queued& entry, uint64_t number) { return entry.number < number; });
+  place->validated = std::move(job);
+  size_t growth = 0;
+  while (!queued.empty() && queued.front().validated != nullptr) {
+    Queued first = std::move(queued.front());
+    queued.pop_front();
+    bytes_ -= first.validated->batch.size() + first.validated->client.size() + kQueuedBatchOverhead;
+    growth += first.validated->growth;
+    first.done(first.validated->batch, first.validated->result);
+  }
+  if (queued.empty()) partitions_.erase(partition);
+  if (growth > 0) thread_->Post([worker = worker_, growth] { worker->Release(growth); });
+}
+
+}  // namespace synod::broker::handlers

@@ -1,0 +1,119 @@
+#include "coordinator/server/service/admin/inspector.h"
+
+#include <algorithm>
+
+#include "coordinator/access/schemes.h"
+#include "coordinator/base/check.h"
+#include "coordinator/base/host_port.h"
+
+namespace synod::service {
+namespace {
+
+std::string AddressAndPort(const ClientConnection& connection) {
+  const ConnectionOptions& options = connection.options();
+  return options.port == 0 ? options.address : HostPort(options.address, options.port);
+}
+
+WatcherKind WatcherKindOf(WatchKind kind) {
+  switch (kind) {
+    case WatchKind::kChildren:
+      return WatcherKind::kChildren;
+    case WatchKind::kPersistent:
+      return WatcherKind::kPersistent;
+    case WatchKind::kPersistentRecursive:
+      return WatcherKind::kRecursive;
+    case WatchKind::kData:
+    case WatchKind::kExists:
+      break;
+  }
+  return WatcherKind::kData;
+}
+
+}  // namespace
+
+LoadReport Inspector::Load(LoadOrder order, size_t limit) {
+  LoadReport report = deps_.load.Report(order, limit, deps_.clock.Monotonic());
+  for (ClientLoad& client : report.clients) {
+    if (std::optional<SessionInfo> session = FindSession(client.session)) {
+      client.identities = std::move(session->identities);
+    }
+    const ClientConnection* connection = deps_.connections.FindBySession(client.session);
+    if (connection != nullptr && connection->options().address == client.address) {
+      client.address = AddressAndPort(*connection);
+    }
+  }
+  return report;
+}
+
+SessionInfo Inspector::Describe(const sessions::Session& session) const {
+  SessionInfo info{
+      session.id(), absl::Milliseconds(session.timeout_ms()), {}, deps_.state.tree().EphemeralCount(session.id())};
+  for (const access::Identity& identity : deps_.state.identities().Get(session.identities())) {
+    info.identities.push_back((identity.scheme + ":").append(access::DisplayName(identity)));
+  }
+  return info;
+}
+
+SessionPage Inspector::Sessions(std::optional<SessionId> after, size_t limit) const {
+  SessionPage page;
+  page.total = deps_.state.sessions().count();
+  deps_.state.sessions().ForEachAfter(after, [&](const sessions::Session& session) {
+    page.more = page.sessions.size() >= limit;
+    if (!page.more) page.sessions.push_back(Describe(session));
+    return !page.more;
+  });
+  return page;
+}
+
+std::optional<SessionInfo> Inspector::FindSession(SessionId session) const {
+  const sessions::Session* stored = deps_.state.sessions().Find(session);
+  if (stored == nullptr) return std::nullopt;
+  return Describe(*stored);
+}
+
+std::optional<ConnectionInfo> Inspector::FindConnection(SessionId session) const {
+  ClientConnection* connection = deps_.connections.FindBySession(session);
+  if (connection == nullptr) return std::nullopt;
+  return ConnectionInfo{session, connection->session().replicated().generation, AddressAndPort(*connection),
+                        connection->options().numbers_own_writes ? "grpc" : "zookeeper",
+                        deps_.watches.table().PathCountOf(watches::WatcherId(connection->id().value()))};
+}
+
+EphemeralPage Inspector::Ephemerals(const access::IdentitySet& who, SessionId session, std::string_view after,
+                                    size_t limit) const {
+  EphemeralPage page;
+  bool more = false;
+  page.paths = deps_.state.tree().EphemeralsPage(deps_.state.CallerOf(who), session, "", after,
+                                                 std::max<size_t>(limit, 1), tree::kEphemeralPageBytes, &more);
+  if (more) page.next = page.paths.back();
+  return page;
+}
+
+WatcherList Inspector::Watchers(std::string_view path, size_t limit) const {
+  WatcherList list;
+  deps_.watches.table().VisitWatches(path, [&](watches::WatcherId id, WatchKind kind, std::string_view watched) {
+    if (++list.total > limit) return;
+    ClientConnection* connection = deps_.connections.Find(ConnectionId(id.value()));
+    SYNOD_CHECK(connection != nullptr) << "a watch outlived its connection";
+    list.watchers.push_back(
+        {connection->session().id, AddressAndPort(*connection), WatcherKindOf(kind), std::string(watched)});
+  });
+  deps_.streams.ListWatchers(path, limit, &list);
+  return list;
+}
+
+bool Inspector::MaySee(const access::IdentitySet& who, std::string_view path) const {
+  const access::Caller caller = deps_.state.CallerOf(who);
+  if (caller.bypass() || path == "/") return true;
+  for (size_t slash = 0; slash != std::string_view::npos; slash = path.find('/', slash + 1)) {
+    const tree::Error error = deps_.state.tree().Exists(caller, slash == 0 ? "/" : path.substr(0, slash), nullptr);
+    if (error != tree::Error::kOk) return false;
+  }
+  return true;
+}
+
+bool Inspector::MayRead(const access::IdentitySet& who, std::string_view path) const {
+  return deps_.state.tree().Exists(deps_.state.CallerOf(who), path, nullptr) != tree::Error::kNoAuth;
+}
+
+}  // namespace synod::service
