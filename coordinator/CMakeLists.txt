@@ -63,18 +63,18 @@ synod_library(console_ensemble server/console/ensemble PROFILE light DEPS consol
 synod_library(frontdoor_admin server/frontdoor/admin PROFILE light DEPS console audit tls frontdoor_commands service tree access http
   LIBS nlohmann_json::nlohmann_json)
 synod_library(server server
-  DEPS broker_tools_console console console_znodes console_ensemble frontdoor_grpc frontdoor_zookeeper frontdoor_commands frontdoor_admin inspect service backup
+  DEPS console console_znodes console_ensemble frontdoor_grpc frontdoor_zookeeper frontdoor_commands frontdoor_admin inspect service backup
        migration zkdata statemachine tree sessions transport storage node interfaces roster consensus
        runtime http audit auth net storage_files process tls access proto)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/console.cmake)
 target_link_libraries(coordinator_server PRIVATE synod_console_assets)
-synod_binary(synod-coordinator server)
+synod_binary(synod-coordinator server DEPS broker_tools_console)
 target_link_libraries(synod-coordinator PRIVATE synod_allocator)
 synod_link_time_optimization(synod-coordinator coordinator_frontdoor_zookeeper coordinator_service coordinator_statemachine coordinator_tree
   coordinator_sessions coordinator_watches coordinator_node coordinator_interfaces coordinator_consensus)
 
 # ---- cli: synod ----
 synod_library(cli cli PROFILE light OPTIMIZED ensemble/bench_worker.cc ensemble/histogram.cc
-  DEPS broker_tools_cli mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls proto
+  DEPS mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls proto
   LIBS gRPC::grpc++ readline zookeeper_mt nlohmann_json::nlohmann_json)
-synod_binary(synod cli)
+synod_binary(synod cli DEPS broker_tools_cli)

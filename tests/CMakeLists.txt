@@ -69,6 +69,9 @@ if(TARGET storage_test)
   target_link_libraries(storage_test PRIVATE sim_disk)
 endif()
 
+# They run whole command lines.
+target_link_libraries(cli_test PRIVATE broker_tools_cli)
+
 # It replaces operator new.
 if(TARGET frontdoor_zookeeper_test)
   target_sources(frontdoor_zookeeper_test PRIVATE support/allocations.cc)

@@ -152,17 +152,13 @@ int Parse(CLI::App& app, const std::vector<std::string>& words, Environment& env
 }  // namespace
 
 void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
-  for (auto add :
-       {&AddCreate, &AddGet,        &AddSet,    &AddDelete, &AddRm,      &AddLs,      &AddTree,     &AddStat,
-        &AddExists, &AddCount,      &AddWatch,  &AddMulti,  &AddTxn,     &AddAcl,     &AddAuth,     &AddWhoAmI,
-        &AddQuota,  &AddEphemerals, &AddExport, &AddImport, &AddLock,    &AddElect,   &AddEnsemble, &AddBench,
-        &AddTopic,  &AddGroup,      &AddBroker, &AddUser,   &AddProduce, &AddConsume, &AddBackup,   &AddMigrate}) {
+  for (auto add : {&AddCreate, &AddGet,        &AddSet,    &AddDelete, &AddRm,   &AddLs,    &AddTree,     &AddStat,
+                   &AddExists, &AddCount,      &AddWatch,  &AddMulti,  &AddTxn,  &AddAcl,   &AddAuth,     &AddWhoAmI,
+                   &AddQuota,  &AddEphemerals, &AddExport, &AddImport, &AddLock, &AddElect, &AddEnsemble, &AddBench}) {
     add(app, env, run);
   }
-  AddTop(app, env, run);
-  AddSession(app, env, run);
-  AddCerts(app, env, run);
-  AddCluster(app, env, run);
+  env.add_broker_verbs(app, env, run);
+  for (auto add : {&AddBackup, &AddMigrate, &AddTop, &AddSession, &AddCerts}) add(app, env, run);
   AddZkCliVerbs(app, env, run);
 }
 
@@ -209,10 +205,11 @@ int RunVerb(Environment& env, std::vector<std::string> words) {
 }
 
 int RunCommandLine(std::vector<std::string> arguments, const std::string& default_servers, bool interactive,
-                   Streams streams, const std::string& version) {
+                   Streams streams, AddVerbs add_broker_verbs, const std::string& version) {
   Settings settings;
   settings.servers = default_servers;
   Environment env(settings, streams);
+  env.add_broker_verbs = add_broker_verbs;
   CLI::App app("Command-line client for Synod's ZooKeeper-compatible ensemble and Kafka-protocol brokers.", "synod");
   Run run;
   app.fallthrough();  // global options may stand behind the verb; the verbs inherit this

@@ -3,13 +3,10 @@
 #pragma once
 
 #include <CLI/App.hpp>
-#include <functional>
 
 #include "coordinator/cli/environment.h"
 
 namespace synod::cli {
-
-using Run = std::function<int()>;
 
 // Everything below, in the order of the help text.
 void AddAllVerbs(CLI::App& app, Environment& env, Run& run);
@@ -62,19 +59,8 @@ void AddZkCliVerbs(CLI::App& app, Environment& env, Run& run);  // zkcli_command
 void AddCerts(CLI::App& app, Environment& env, Run& run);       // certs_command.cc
 void AddTop(CLI::App& app, Environment& env, Run& run);         // top_command.cc
 void AddSession(CLI::App& app, Environment& env, Run& run);     // session_commands.cc
-// Of the brokers.
-void AddCluster(CLI::App& app, Environment& env, Run& run);  // cluster_commands.cc
-void AddTopic(CLI::App& app, Environment& env, Run& run);    // topic_commands.cc
-void AddGroup(CLI::App& app, Environment& env, Run& run);    // group_commands.cc
-void AddBroker(CLI::App& app, Environment& env, Run& run);   // broker_commands.cc
-void AddUser(CLI::App& app, Environment& env, Run& run);     // user_commands.cc
-void AddProduce(CLI::App& app, Environment& env, Run& run);  // produce_command.cc
-void AddConsume(CLI::App& app, Environment& env, Run& run);  // consume_command.cc
 
 // The verbs of `ensemble` that change the membership; membership_commands.cc.
 void AddMembershipVerbs(CLI::App& ensemble, Environment& env, Run& run);
-// The verbs quarantine, adopt and purge of `topic`; quarantine_commands.cc.
-void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run);
-void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run);
 
 }  // namespace synod::cli

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <iosfwd>
 #include <memory>
 #include <mutex>
@@ -19,7 +20,17 @@
 #include "coordinator/client/ensemble_client.h"
 #include "coordinator/client/follow.h"
 
+namespace CLI {
+class App;
+}  // namespace CLI
+
 namespace synod::cli {
+
+class Environment;
+
+// What a parsed verb does; it returns the exit code.
+using Run = std::function<int()>;
+using AddVerbs = void (*)(CLI::App& app, Environment& env, Run& run);
 
 struct Settings {
   std::string servers;
@@ -102,6 +113,7 @@ class Environment {
 
   Settings settings;
   Streams io;
+  AddVerbs add_broker_verbs = nullptr;
   bool shell = false;
   std::optional<std::string> shell_servers;  // those of a shell's session
   SignalMark command_start;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/tools/cli/commands.h"
 #include "coordinator/base/build_version.h"
 #include "coordinator/cli/cli.h"
 #include "coordinator/cli/credential_arguments.h"
@@ -26,7 +27,7 @@ int main(int argc, char** argv) {
                                  isatty(STDIN_FILENO) && isatty(STDOUT_FILENO),
                                  {std::cin, std::cout, std::cerr, isatty(STDIN_FILENO) != 0, isatty(STDERR_FILENO) != 0,
                                   isatty(STDOUT_FILENO) != 0},
-                                 synod::kBuildVersion);
+                                 synod::cli::AddBrokerVerbs, synod::kBuildVersion);
   if (std::cout.flush()) return code;
   // A reader that went away wanted no more; anything else is output that the user misses.
   pollfd out = {STDOUT_FILENO, POLLOUT, 0};

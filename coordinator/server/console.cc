@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
-#include "broker/tools/console/kafka_api.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/runtime/process/process_info.h"
 #include "coordinator/runtime/program/access_report.h"
 #include "coordinator/server/console/ensemble/endpoints.h"
 #include "coordinator/server/console/gateway.h"
+#include "coordinator/server/console/kafka_api.h"
 #include "coordinator/server/console/znodes/endpoints.h"
 
 namespace synod::server {
@@ -43,8 +43,8 @@ std::vector<std::string> ConsoleHostNames(const ServerConfig& config) {
 
 }  // namespace
 
-absl::Status CheckConsoleFiles(const ServerConfig& config) {
-  return console::CheckKafkaApiOptions(KafkaOptionsOf(config));
+absl::Status CheckConsoleFiles(const ServerConfig& config, const console::KafkaApiFactory* kafka) {
+  return kafka == nullptr ? absl::OkStatus() : kafka->check(KafkaOptionsOf(config));
 }
 
 std::string ConsoleUrlOf(const ServerConfig& config) {
@@ -62,15 +62,17 @@ std::string ConsoleUrlOf(const ServerConfig& config) {
 }
 
 Console::Console(const ServerConfig& config, const frontdoor::commands::CommandContext* context,
-                 inspect::Inspector* inspector, size_t descriptors) {
+                 inspect::Inspector* inspector, const console::KafkaApiFactory* kafka, size_t descriptors) {
   std::vector<console::Endpoint> endpoints;
   const auto add = [&endpoints](const std::vector<console::Endpoint>& more) {
     endpoints.insert(endpoints.end(), more.begin(), more.end());
   };
   add(console::ZnodeEndpoints(context->service));
   add(console::EnsembleEndpoints(inspector));
-  kafka_ = std::make_unique<console::KafkaApi>(context->service, KafkaOptionsOf(config));
-  add(kafka_->Endpoints());
+  if (kafka != nullptr) {
+    kafka_ = kafka->create(context->service, KafkaOptionsOf(config));
+    add(kafka_->Endpoints());
+  }
   console::GatewayOptions options{
       .access = console::AccessNamed(config.console.access),
       .host_names = ConsoleHostNames(config),
@@ -83,6 +85,8 @@ Console::Console(const ServerConfig& config, const frontdoor::commands::CommandC
 
 Console::~Console() = default;
 
-void Console::Stop() { kafka_->Stop(); }
+void Console::Stop() {
+  if (kafka_ != nullptr) kafka_->Stop();
+}
 
 }  // namespace synod::server

@@ -12,6 +12,7 @@
 namespace synod::console {
 class Gateway;
 class KafkaApi;
+struct KafkaApiFactory;
 }  // namespace synod::console
 
 namespace synod::inspect {
@@ -20,8 +21,8 @@ class Inspector;
 
 namespace synod::server {
 
-// Reads admin.console.kafkaConfig.
-absl::Status CheckConsoleFiles(const ServerConfig& config);
+// Reads admin.console.kafkaConfig. Here and below, `kafka` is null in a server without the Kafka pages.
+absl::Status CheckConsoleFiles(const ServerConfig& config, const console::KafkaApiFactory* kafka);
 
 // Where a browser finds this server's console, without "/ui". Empty if there is none, or if that is not known.
 std::string ConsoleUrlOf(const ServerConfig& config);
@@ -31,7 +32,7 @@ class Console {
  public:
   // `context` and `inspector` outlive it. `descriptors` is how many the process has for clients.
   Console(const ServerConfig& config, const frontdoor::commands::CommandContext* context, inspect::Inspector* inspector,
-          size_t descriptors);
+          const console::KafkaApiFactory* kafka, size_t descriptors);
   ~Console();
 
   console::Gateway* gateway() { return gateway_.get(); }

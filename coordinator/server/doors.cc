@@ -99,7 +99,7 @@ void Doors::OpenHttp(const ServerConfig& config) {
   admin.tls = deps_.tls.admin;
   admin.plaintext_allowed = security.admin_plaintext_allowed;
   if (config.admin_enabled) {
-    console_ = std::make_unique<Console>(config, &context_, deps_.inspector, descriptors_max_);
+    console_ = std::make_unique<Console>(config, &context_, deps_.inspector, deps_.kafka_api, descriptors_max_);
     admin.console = console_->gateway();
     admin_ = OpenAdmin(admin);
   }

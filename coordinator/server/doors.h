@@ -31,6 +31,7 @@ struct DoorsDependencies {
   process::Loop* loop = nullptr;
   service::Service* service = nullptr;
   inspect::Inspector* inspector = nullptr;
+  const console::KafkaApiFactory* kafka_api = nullptr;
   backup::Source* backups = nullptr;
   const Clock* clock = nullptr;
   const frontdoor::SlowLog* slow = nullptr;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/tools/console/kafka_api.h"
 #include "coordinator/base/build_version.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
@@ -61,6 +62,7 @@ int Serve(const ServerConfig& config, const std::string& config_file, Announced 
       .initial_status = "waiting for a quorum"};
   const Server* started = nullptr;
   ServerHooks hooks;
+  hooks.kafka_api = &console::kKafkaApiFactory;
   hooks.ready = [&started, announced] {
     if (announced == Announced::kReady) runtime::PrintReadyLine(started->Summary());
     process::NotifyStatus(started->Summary());
@@ -98,7 +100,7 @@ absl::StatusOr<int> Verify(const Arguments& arguments) {
 
 absl::StatusOr<int> CheckConfig(const Arguments& arguments) {
   SYNOD_RETURN_IF_ERROR(arguments.CheckOperandsAtMost(0));
-  const ConfigReport report = CheckConfigFile(arguments.Value("--check-config"));
+  const ConfigReport report = CheckConfigFile(arguments.Value("--check-config"), &console::kKafkaApiFactory);
   return Report(report.text, report.accepted);
 }
 

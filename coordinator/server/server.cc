@@ -175,7 +175,7 @@ struct Server::Impl {
 
 absl::Status Server::Impl::Build() {
   SYNOD_RETURN_IF_ERROR(CheckDirectories(config));
-  SYNOD_RETURN_IF_ERROR(CheckConsoleFiles(config));
+  SYNOD_RETURN_IF_ERROR(CheckConsoleFiles(config, hooks.kafka_api));
   AwaitOwnName(config);
   DisableReconfigWithoutPeerPort(&config);
   SYNOD_ASSIGN_OR_RETURN(peer_tls, LoadPeerTls(config, &tls_reloader));
@@ -304,6 +304,7 @@ absl::Status Server::Impl::Listen() {
   backups = std::make_unique<BackupSource>(config, &loop, &clock, node.get(), &disk, [this] { return disk_low; });
   DoorsDependencies deps;
   deps.backups = backups->get();
+  deps.kafka_api = hooks.kafka_api;
   deps.inspector = inspector.get();
   deps.loop = &loop;
   deps.service = service.get();

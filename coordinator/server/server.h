@@ -10,6 +10,10 @@
 #include "absl/status/statusor.h"
 #include "coordinator/server/config/config.h"
 
+namespace synod::console {
+struct KafkaApiFactory;
+}  // namespace synod::console
+
 namespace synod::server {
 
 struct ServerHooks {
@@ -18,6 +22,8 @@ struct ServerHooks {
   std::function<void(absl::Status)> fatal;
   // On the loop, once: a leader is known that a quorum confirms, and this server is caught up. May be empty.
   std::function<void()> ready;
+  // The console's API for brokers, topics and groups. Null: the console has none.
+  const console::KafkaApiFactory* kafka_api = nullptr;
 };
 
 // One loop (the thread that calls Run, or its standby), and beside it the log's sync thread, the snapshot store's, a

@@ -17,7 +17,7 @@ from hosts import BIN, ROOT, TOKEN, Report, Scratch, Site, check, equal, eventua
 
 __all__ = ["BIN", "ROOT", "SPEC", "TOKEN", "WRITE", "Api", "Site", "check", "equal", "eventually", "main", "operations", "run"]
 
-SPEC_FILE = os.path.join(ROOT, "coordinator", "console", "openapi.yaml")
+SPEC_FILE = os.path.join(ROOT, "coordinator", "server", "console", "openapi.yaml")
 WRITE = {"admin.console.access": "write"}
 Response = collections.namedtuple("Response", "status headers body")
 

@@ -53,6 +53,17 @@ TEST(Floors, OnlyTwoFoldersOfTheBrokerKnowACoordinator) {
   EXPECT_THAT(Floors("broker/server/a.cc", "\"coordinator/server/server.h\""), SizeIs(1));
 }
 
+TEST(Floors, OnlyMainIncludesTheBrokersTools) {
+  EXPECT_THAT(Floors("coordinator/cli/main.cc", "\"broker/tools/cli/commands.h\""), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/cli/cli.cc", "\"broker/tools/cli/commands.h\""), SizeIs(1));
+  EXPECT_THAT(Floors("coordinator/server/main.cc", "\"broker/log/disk_log.h\""), SizeIs(1));
+}
+
+TEST(Floors, ASubfolderWithoutALineBelongsToTheLibraryAroundIt) {
+  EXPECT_THAT(Floors("coordinator/server/service/leader/a.cc", "\"coordinator/server/service/request.h\""), IsEmpty());
+  EXPECT_THAT(Floors("coordinator/server/service/leader/a.cc", "\"coordinator/server/config/config.h\""), SizeIs(1));
+}
+
 TEST(Floors, AFolderWithoutALineIsABreach) { EXPECT_THAT(Floors("coordinator/misc/a.cc", "<vector>"), SizeIs(1)); }
 
 TEST(Floors, ThirdPartyHeadersStayBehindTheirInterface) {

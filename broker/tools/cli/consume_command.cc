@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/record_text.h"
-#include "coordinator/cli/commands.h"
 #include "coordinator/cli/interrupts.h"
 
 namespace synod::cli {

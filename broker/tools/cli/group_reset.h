@@ -1,7 +1,7 @@
 // `group reset-offsets`, a verb below `group`.
 #pragma once
 
-#include "coordinator/cli/commands.h"
+#include "broker/tools/cli/commands.h"
 
 namespace synod::cli {
 

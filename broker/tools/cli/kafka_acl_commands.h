@@ -1,7 +1,7 @@
 // topic acl add, remove and list, with the options of kafka-acls.
 #pragma once
 
-#include "coordinator/cli/commands.h"
+#include "broker/tools/cli/commands.h"
 
 namespace synod::cli {
 

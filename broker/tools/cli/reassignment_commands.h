@@ -1,7 +1,7 @@
 // `broker drain` and `topic rebalance`.
 #pragma once
 
-#include "coordinator/cli/commands.h"
+#include "broker/tools/cli/commands.h"
 
 namespace synod::cli {
 

@@ -9,8 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/tools/cli/commands.h"
 #include "coordinator/base/printable.h"
-#include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/subtree.h"

@@ -7,9 +7,9 @@
 #include "absl/strings/str_join.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
+#include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/kafka_acl_commands.h"
 #include "broker/tools/cli/reassignment_commands.h"
-#include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 

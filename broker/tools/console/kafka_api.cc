@@ -44,23 +44,24 @@ topics::RecordSource ReadRecordSource(Parameters& parameters) {
   return {parameters.RequiredText("name"), parameters.Integer("partition", 0, std::numeric_limits<int32_t>::max())};
 }
 
-}  // namespace
-
-class KafkaApi::Impl {
+class BrokersApi final : public KafkaApi {
  public:
-  Impl(service::Service* service, KafkaApiOptions options) : service_(service), options_(std::move(options)) {}
-  ~Impl() {
+  BrokersApi(service::Service* service, KafkaApiOptions options) : service_(service), options_(std::move(options)) {}
+  ~BrokersApi() override {
     Stop();
     if (sampler_.joinable()) sampler_.join();
   }
 
-  void Stop() {
+  std::vector<Endpoint> Endpoints() override;
+
+  void Stop() override {
     const std::lock_guard lock(mutex_);
     stopped_ = true;
     if (client_ != nullptr) client_->cluster.Stop();
     wake_.notify_all();
   }
 
+ private:
   // A handler for an operation without parameters, or with only a name.
   std::function<http::Response(const Call&)> Handler(
       bool named, std::function<absl::StatusOr<Json>(KafkaClient&, const std::string&)> view) {
@@ -102,7 +103,6 @@ class KafkaApi::Impl {
     return response;
   }
 
- private:
   std::optional<http::Response> Refusal(const Call& call, const Parameters& parameters) const {
     if (options_.config_file.empty() || call.administrator) return parameters.Refusal();
     const bool anonymous = call.credentials.empty();
@@ -161,29 +161,29 @@ absl::Status CheckKafkaApiOptions(const KafkaApiOptions& options) {
   return ReadKafkaConfig(options.config_file).status();
 }
 
-KafkaApi::KafkaApi(service::Service* service, KafkaApiOptions options)
-    : impl_(std::make_unique<Impl>(service, std::move(options))) {}
-KafkaApi::~KafkaApi() = default;
-
-void KafkaApi::Stop() { impl_->Stop(); }
-
-std::vector<Endpoint> KafkaApi::Endpoints() {
+std::vector<Endpoint> BrokersApi::Endpoints() {
   using Name = const std::string&;
-  Impl* const impl = impl_.get();
   const auto get = [](const char* path, std::function<http::Response(const Call&)> handle, bool streams = false) {
     return Endpoint{"GET", absl::StrCat("/api/v1", path), Access::kRead, std::move(handle), streams};
   };
   return {
-      get("/brokers", impl->Handler(false, [](KafkaClient& client, Name) { return BrokersView(client.cluster); })),
-      get("/topics", impl->Handler(false, [](KafkaClient& client, Name) { return TopicsView(client.cluster); })),
-      get("/topic",
-          impl->Handler(true, [](KafkaClient& client, Name name) { return TopicView(client.cluster, name); })),
-      get("/topic/records", [impl](const Call& call) { return impl->Records(call); }),
+      get("/brokers", Handler(false, [](KafkaClient& client, Name) { return BrokersView(client.cluster); })),
+      get("/topics", Handler(false, [](KafkaClient& client, Name) { return TopicsView(client.cluster); })),
+      get("/topic", Handler(true, [](KafkaClient& client, Name name) { return TopicView(client.cluster, name); })),
+      get("/topic/records", [this](const Call& call) { return Records(call); }),
       get(
-          "/topic/tail", [impl](const Call& call) { return impl->Tail(call); }, /*streams=*/true),
-      get("/groups", impl->Handler(false, [](KafkaClient& client, Name) { return GroupsView(client.groups); })),
-      get("/group", impl->Handler(true, [](KafkaClient& client, Name name) { return GroupView(client.groups, name); })),
+          "/topic/tail", [this](const Call& call) { return Tail(call); }, /*streams=*/true),
+      get("/groups", Handler(false, [](KafkaClient& client, Name) { return GroupsView(client.groups); })),
+      get("/group", Handler(true, [](KafkaClient& client, Name name) { return GroupView(client.groups, name); })),
   };
 }
+
+std::unique_ptr<KafkaApi> CreateKafkaApi(service::Service* service, KafkaApiOptions options) {
+  return std::make_unique<BrokersApi>(service, std::move(options));
+}
+
+}  // namespace
+
+const KafkaApiFactory kKafkaApiFactory = {&CheckKafkaApiOptions, &CreateKafkaApi};
 
 }  // namespace synod::console

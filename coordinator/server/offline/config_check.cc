@@ -35,11 +35,11 @@ void AddReportLine(absl::string_view kind, absl::string_view text, ConfigReport*
 }
 
 // Loads the stores. An incomplete configuration, without its refused keys, is not described.
-absl::Status CheckStores(const ServerConfig& config, ConfigReport* report) {
+absl::Status CheckStores(const ServerConfig& config, const console::KafkaApiFactory* kafka, ConfigReport* report) {
   SYNOD_ASSIGN_OR_RETURN(const transport::PeerTlsOptions peers, LoadPeerTls(config, nullptr));
   if (const std::string warning = OwnCertificateWarning(config, peers); !warning.empty())
     AddReportLine("warning", warning, report);
-  SYNOD_RETURN_IF_ERROR(CheckConsoleFiles(config));
+  SYNOD_RETURN_IF_ERROR(CheckConsoleFiles(config, kafka));
   tls::Reloader reloader;
   SYNOD_ASSIGN_OR_RETURN(const ListenerContexts contexts, LoadListenerContexts(config, &reloader));
   if (report->accepted) report->text += DescribeOpenAccess(config, contexts, peers.context.get());
@@ -49,7 +49,7 @@ absl::Status CheckStores(const ServerConfig& config, ConfigReport* report) {
 
 }  // namespace
 
-ConfigReport CheckConfigFile(const std::string& path) {
+ConfigReport CheckConfigFile(const std::string& path, const console::KafkaApiFactory* kafka) {
   std::vector<std::string> refused;
   const absl::StatusOr<ServerConfig> config = LoadConfig(path, &refused);
   ConfigReport report;
@@ -58,7 +58,7 @@ ConfigReport CheckConfigFile(const std::string& path) {
   if (config.ok()) {
     for (const std::string& warning : config->warnings) AddReportLine("warning", warning, &report);
   }
-  if (const absl::Status loaded = config.ok() ? CheckStores(*config, &report) : config.status(); !loaded.ok()) {
+  if (const absl::Status loaded = config.ok() ? CheckStores(*config, kafka, &report) : config.status(); !loaded.ok()) {
     report.accepted = false;
     AddReportLine("error", loaded.message(), &report);
   }

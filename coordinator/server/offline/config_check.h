@@ -3,6 +3,10 @@
 
 #include <string>
 
+namespace synod::console {
+struct KafkaApiFactory;
+}  // namespace synod::console
+
 namespace synod::server {
 
 struct ConfigReport {
@@ -12,6 +16,6 @@ struct ConfigReport {
 
 // Reads the file, its dynamicConfigFile, myid, stores and JAAS file. Opens no port and no data, so it can run beside a
 // live server.
-ConfigReport CheckConfigFile(const std::string& path);
+ConfigReport CheckConfigFile(const std::string& path, const console::KafkaApiFactory* kafka);
 
 }  // namespace synod::server

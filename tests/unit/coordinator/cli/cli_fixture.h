@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/tools/cli/commands.h"
 #include "coordinator/cli/cli.h"
 #include "tests/support/fake_coordination.h"
 
@@ -26,7 +27,7 @@ class CliTest : public ::testing::Test {
   int Synod(std::vector<std::string> arguments, const std::string& input = "") {
     std::istringstream in(input);
     std::ostringstream out, err;
-    const int code = RunCommandLine(std::move(arguments), List(), false, {in, out, err});
+    const int code = RunCommandLine(std::move(arguments), List(), false, {in, out, err}, AddBrokerVerbs);
     out_ = out.str();
     err_ = err.str();
     return code;
@@ -35,7 +36,7 @@ class CliTest : public ::testing::Test {
   int SynodOnTerminal(std::vector<std::string> arguments, const std::string& input) {
     std::istringstream in(input);
     std::ostringstream out, err;
-    const int code = RunCommandLine(std::move(arguments), List(), true, {in, out, err, true, true});
+    const int code = RunCommandLine(std::move(arguments), List(), true, {in, out, err, true, true}, AddBrokerVerbs);
     out_ = out.str();
     err_ = err.str();
     return code;

@@ -210,7 +210,7 @@ TEST_F(CliTest, GetWithWatchWaitsForOneChange) {
   auto watching = std::async(std::launch::async, [this] {
     std::istringstream in;
     std::ostringstream out, err;
-    (void)RunCommandLine({"get", "-w", "/a"}, List(), false, {in, out, err});
+    (void)RunCommandLine({"get", "-w", "/a"}, List(), false, {in, out, err}, AddBrokerVerbs);
     return out.str();
   });
   state_->WaitForWatch();

@@ -54,7 +54,8 @@ class InputTest : public CliTest {
   int RunWith(std::vector<std::string> arguments, std::streambuf* input, bool terminal) {
     std::istream in(input);
     std::ostringstream out, err;
-    const int code = RunCommandLine(std::move(arguments), List(), false, {in, out, err, false, terminal, terminal});
+    const int code =
+        RunCommandLine(std::move(arguments), List(), false, {in, out, err, false, terminal, terminal}, AddBrokerVerbs);
     out_ = out.str();
     err_ = err.str();
     return code;

@@ -27,7 +27,7 @@ class WatchTest : public CliTest {
     return std::async(std::launch::async, [this, arguments = std::move(arguments)] {
       std::istringstream in;
       std::ostringstream out, err;
-      const int code = RunCommandLine(arguments, List(), false, {in, out, err});
+      const int code = RunCommandLine(arguments, List(), false, {in, out, err}, AddBrokerVerbs);
       return Ran{code, out.str(), err.str()};
     });
   }

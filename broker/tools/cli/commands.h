@@ -1,0 +1,26 @@
+// The verbs of `synod` for brokers, topics, groups and Kafka users. coordinator/cli/commands.h describes their form.
+#pragma once
+
+#include "coordinator/cli/commands.h"
+
+namespace synod::cli {
+
+void AddCluster(CLI::App& app, Environment& env, Run& run);  // cluster_commands.cc
+void AddTopic(CLI::App& app, Environment& env, Run& run);    // topic_commands.cc
+void AddGroup(CLI::App& app, Environment& env, Run& run);    // group_commands.cc
+void AddBroker(CLI::App& app, Environment& env, Run& run);   // broker_commands.cc
+void AddUser(CLI::App& app, Environment& env, Run& run);     // user_commands.cc
+void AddProduce(CLI::App& app, Environment& env, Run& run);  // produce_command.cc
+void AddConsume(CLI::App& app, Environment& env, Run& run);  // consume_command.cc
+
+// The verbs quarantine, adopt and purge of `topic`; quarantine_commands.cc.
+void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run);
+void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run);
+
+// All of them, in the order of the help text.
+inline void AddBrokerVerbs(CLI::App& app, Environment& env, Run& run) {
+  for (auto add : {&AddTopic, &AddGroup, &AddBroker, &AddUser, &AddProduce, &AddConsume, &AddCluster})
+    add(app, env, run);
+}
+
+}  // namespace synod::cli
