@@ -9,7 +9,7 @@
 
 namespace synod::server {
 
-// "3.9.3-synod-0.1.0, built on 2026-01-31 12:00 UTC". The time is that of the program's file, so that a build is the
+// "3.9.3-synod-0.3.0, built on 2026-01-31 12:00 UTC". The time is that of the program's file, so that a build is the
 // same bytes whenever it is made: a packager's file keeps the time that the package gives it.
 std::string VersionText();
 
