@@ -1,4 +1,5 @@
-// ACLs as Kafka stores them in ZooKeeper: one znode for each resource pattern (docs/formats/cluster_znodes.md).
+// ACLs as Kafka stores them in ZooKeeper: one znode for each resource pattern
+// (docs/internals/formats/cluster_znodes.md).
 #pragma once
 
 #include <optional>

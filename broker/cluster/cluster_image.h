@@ -1,6 +1,6 @@
 // What this broker knows of the cluster: brokers, topics, partition states, the controller, group slots (B4). Fed by
 // one recursive watch over the cluster's znodes (all but /consumers), whose layout and JSON are Kafka's ZooKeeper mode
-// and a few of our own (docs/formats/cluster_znodes.md).
+// and a few of our own (docs/internals/formats/cluster_znodes.md).
 #pragma once
 
 #include <cstdint>

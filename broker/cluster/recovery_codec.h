@@ -1,5 +1,5 @@
-// The JSON of journal entries, recovery reports and recovery statuses (docs/formats/replica_journal.md). Errors are as
-// in znode_codec.h.
+// The JSON of journal entries, recovery reports and recovery statuses (docs/internals/formats/replica_journal.md).
+// Errors are as in znode_codec.h.
 #pragma once
 
 #include <cstdint>

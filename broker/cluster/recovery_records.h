@@ -1,4 +1,4 @@
-// What brokers remember and tell each other when the ensemble has lost history (K10 to K12, docs/broker_recovery.md).
+// What brokers remember and tell each other when the ensemble has lost history (K10 to K12, docs/backup.md).
 #pragma once
 
 #include <cstdint>

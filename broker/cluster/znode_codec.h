@@ -1,6 +1,6 @@
 // The content of the cluster's znodes: Kafka's JSON of ZooKeeper mode, and a few fields more
-// (docs/formats/cluster_znodes.md). Unknown members are ignored, as Kafka does. Every error is an InvalidArgument that
-// says what is wrong, for ClusterImage::problems().
+// (docs/internals/formats/cluster_znodes.md). Unknown members are ignored, as Kafka does. Every error is an
+// InvalidArgument that says what is wrong, for ClusterImage::problems().
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Where the cluster's znodes are, within its chroot: Kafka's layout of ZooKeeper mode, and /synod for what is ours
-// (docs/formats/cluster_znodes.md). Every path is made and taken apart here.
+// (docs/internals/formats/cluster_znodes.md). Every path is made and taken apart here.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // How the encoded state of a group is stored: in one znode, or split over several if it is large
-// (docs/formats/group_znodes.md).
+// (docs/internals/formats/group_znodes.md).
 #pragma once
 
 #include <cstddef>

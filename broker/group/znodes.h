@@ -1,4 +1,5 @@
-// How groups are written in the ensemble (docs/formats/group_znodes.md). Where they lie: cluster/znode_layout.h.
+// How groups are written in the ensemble (docs/internals/formats/group_znodes.md). Where they lie:
+// cluster/znode_layout.h.
 #pragma once
 
 #include <cstdint>

@@ -58,7 +58,7 @@ struct LogState {
   // Offset behind the range of segments[i].
   int64_t EndOf(size_t i) const { return i + 1 < segments.size() ? segments[i + 1].base_offset : end_offset; }
 
-  // docs/formats/partition_log.md. DataLoss: damaged, or of a newer version.
+  // docs/internals/formats/partition_log.md. DataLoss: damaged, or of a newer version.
   std::string Encode() const;
   static absl::StatusOr<LogState> Decode(std::string_view bytes);
 };

@@ -1,6 +1,6 @@
 // The log of one partition on disk: record batches in offset order, in segments, exactly as they go over the wire (B5).
 //
-// Layout and recovery: docs/formats/partition_log.md. One object owns the directory and every file in it.
+// Layout and recovery: docs/internals/formats/partition_log.md. One object owns the directory and every file in it.
 #pragma once
 
 #include <cstdint>

@@ -38,7 +38,7 @@ class SegmentIndex {
   const std::vector<Entry>& entries() const { return entries_; }
   size_t memory_bytes() const { return entries_.capacity() * sizeof(Entry); }
 
-  // docs/formats/partition_log.md. `log_bytes`: size of the segment that it describes.
+  // docs/internals/formats/partition_log.md. `log_bytes`: size of the segment that it describes.
   std::string Encode(uint64_t log_bytes) const;
   // DataLoss: damaged, or made for another size.
   static absl::StatusOr<SegmentIndex> Decode(std::string_view bytes, uint64_t log_bytes);

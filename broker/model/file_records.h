@@ -1,5 +1,5 @@
 // Record batches that a fetch response sends straight from their segment file
-// (docs/decisions/0032-fetches-from-the-page-cache.md).
+// (docs/internals/decisions/0032-fetches-from-the-page-cache.md).
 #pragma once
 
 #include <cstddef>

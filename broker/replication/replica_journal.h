@@ -1,5 +1,5 @@
 // What this broker knows of its partitions' leaders and replicas, kept on its own disk so that it survives a restore of
-// the ensemble (K10, docs/formats/replica_journal.md).
+// the ensemble (K10, docs/internals/formats/replica_journal.md).
 #pragma once
 
 #include <cstdint>

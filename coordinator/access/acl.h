@@ -77,7 +77,7 @@ Acl Masked(const Acl& acl);
 // names as its super user ("user:base64"; empty: none).
 bool IsSuper(const IdentitySet& identities, std::string_view super_digest);
 
-// Bytes, as in commands and snapshots (docs/formats/command.md):
+// Bytes, as in commands and snapshots (docs/internals/formats/command.md):
 //   acl        := varint n , {varint permissions , blob scheme , blob id}{n}
 //   identities := varint n , {blob scheme , blob id}{n}
 // A list that FixUp would refuse is read all the same: its refusal is an outcome. Identities come only from Insert; a

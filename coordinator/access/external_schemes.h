@@ -1,5 +1,5 @@
 // The schemes x509 and sasl, whose identities are established by a TLS handshake or a SASL exchange (A8). Which ids an
-// ACL may name in them is part of state-machine version 4 and must not change (docs/formats/command.md).
+// ACL may name in them is part of state-machine version 4 and must not change (docs/internals/formats/command.md).
 #pragma once
 
 #include <string_view>

@@ -29,8 +29,9 @@ namespace synod::access {
 // did not use is gone after it.
 //
 // Snapshot (D7): CloseChanges cuts; values never change, so a closed one is written from here, or from its saved bytes
-// if it was dropped since. Key: kPrefix + id, 4 bytes big-endian (docs/formats/access_record.md). The digest and the
-// snapshot hold values, not counts: these come back as nodes and sessions are loaded. The fixed values are in neither.
+// if it was dropped since. Key: kPrefix + id, 4 bytes big-endian (docs/internals/formats/access_record.md). The digest
+// and the snapshot hold values, not counts: these come back as nodes and sessions are loaded. The fixed values are in
+// neither.
 template <typename Traits>
 class InternTable {
  public:

@@ -1,5 +1,5 @@
 // Connects TLS clients to gRPC (A5). TLS ends in our own stream, and gRPC gets one end of a socket pair that nobody
-// else can reach. docs/decisions/0023 says why gRPC's own TLS is not used.
+// else can reach. docs/internals/decisions/0023 says why gRPC's own TLS is not used.
 #pragma once
 
 #include <cstddef>

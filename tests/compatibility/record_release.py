@@ -1,6 +1,6 @@
 """Records a release in tests/compatibility/releases/COMMIT: a stored cluster and the lists of its interfaces.
 
-It needs a checkout of the release in which the three programs are built. See docs/compatibility.md.
+It needs a checkout of the release in which the three programs are built. See docs/upgrades.md.
 """
 import argparse
 import logging

@@ -13,5 +13,5 @@ def read(release, kind):
 
 
 def require_none_missing(release, kind, missing):
-    check(not missing, f"these entries of releases/{release.name}/{kind}.txt no longer hold; restore them (see docs/compatibility.md):\n"
+    check(not missing, f"these entries of releases/{release.name}/{kind}.txt no longer hold; restore them (see docs/upgrades.md):\n"
           + "\n".join(sorted(missing)))

@@ -1,5 +1,5 @@
-// The rules of docs/style.md that a program can check: the floor plan, the bans, sizes, documents, cited rules,
-// mutants.
+// The rules of docs/internals/contributing.md that a program can check: the floor plan, the bans, sizes, documents,
+// cited rules, mutants.
 //
 // Every check is a pure function from file contents to findings, so that each is itself tested on bad samples;
 // lint_test.cc runs them over the repository. A check knows paths relative to the repository's root, with '/'.
@@ -82,7 +82,7 @@ std::vector<Finding> CheckClassSizes(const std::vector<SourceFile>& files, int l
 // Every document is reached from `root_document` by links, and every relative link leads to a file of `all_paths`.
 std::vector<Finding> CheckDocuments(const std::vector<SourceFile>& documents, const std::string& root_document,
                                     const std::set<std::string>& all_paths);
-// The rules (L1, D4, ...) that docs/rules.md states: what begins an item of its lists.
+// The rules (L1, D4, ...) that docs/internals/rules.md states: what begins an item of its lists.
 std::set<std::string> StatedRules(std::string_view document);
 // Those that a text names anywhere.
 std::set<std::string> CitedRules(std::string_view text);

@@ -145,7 +145,7 @@ TEST(Repository, EveryCounterexampleIsCitedByATest) {
       out->insert(std::stoi((*it)[1]));
   };
   std::set<int> defined, cited;
-  for (const SourceFile& file : LoadTree(SourceDirectory(), "docs", {"counterexamples.md"}))
+  for (const SourceFile& file : LoadTree(SourceDirectory(), "docs", {"rules.md"}))
     numbers(file.text, definition, &defined);
   for (const SourceFile& file : Tests()) numbers(file.text, mention, &cited);
   EXPECT_GT(defined.size(), 20u);

@@ -31,7 +31,7 @@ std::string FolderPart(const std::string& path) {
   return slash == std::string::npos ? "" : path.substr(0, slash);
 }
 
-// "docs/formats" + "../glossary.md" -> "docs/glossary.md".
+// "docs/internals/formats" + "../glossary.md" -> "docs/internals/glossary.md".
 std::string Resolve(const std::string& folder, std::string_view link) {
   std::vector<std::string> parts;
   const std::string joined = folder.empty() ? std::string(link) : folder + "/" + std::string(link);

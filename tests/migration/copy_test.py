@@ -1,4 +1,4 @@
-"""`synod import --from-zookeeper`, `synod export --to-zookeeper` and `--mirror` (K8, docs/migration_copy.md)."""
+"""`synod import --from-zookeeper`, `synod export --to-zookeeper` and `--mirror` (K8, docs/migration.md)."""
 import contextlib
 import json
 import os

@@ -1,4 +1,5 @@
-// The brokers' quarantine reports, and the znodes that bring a reported topic back (docs/formats/cluster_znodes.md).
+// The brokers' quarantine reports, and the znodes that bring a reported topic back
+// (docs/internals/formats/cluster_znodes.md).
 #pragma once
 
 #include <cstdint>

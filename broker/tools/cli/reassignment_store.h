@@ -1,4 +1,5 @@
-// The brokers' znodes, as `broker drain` and `topic rebalance` read and write them (docs/formats/cluster_znodes.md).
+// The brokers' znodes, as `broker drain` and `topic rebalance` read and write them
+// (docs/internals/formats/cluster_znodes.md).
 //
 // The commands use the ensemble instead of Kafka's admin requests because one transaction can then set a throttle and
 // record who set it, and because those requests cannot remove the rate of a broker that is down.

@@ -27,7 +27,7 @@ struct RecoverOptions {
   bool force = false;
 };
 
-// The content of /synod/recovery/TOPIC (docs/formats/replica_journal.md); null if it is something else.
+// The content of /synod/recovery/TOPIC (docs/internals/formats/replica_journal.md); null if it is something else.
 JsonValue ParseRecoveryStatus(const std::string& data) {
   JsonValue status = JsonValue::parse(data, nullptr, /*allow_exceptions=*/false);
   const auto is_wait = [](const JsonValue& wait) {

@@ -1,4 +1,5 @@
-// A subtree as lines of JSON (docs/formats/export.md): a head, a line per node, parents before children, and an end.
+// A subtree as lines of JSON (docs/internals/formats/export.md): a head, a line per node, parents before children, and
+// an end.
 #pragma once
 
 #include <cstdint>

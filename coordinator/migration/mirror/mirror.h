@@ -1,4 +1,4 @@
-// Keeps a Synod ensemble equal to a running ZooKeeper ensemble; see docs/decisions/0029-live-migration.md.
+// Keeps a Synod ensemble equal to a running ZooKeeper ensemble; see docs/internals/decisions/0029-live-migration.md.
 #pragma once
 
 #include <cstdint>

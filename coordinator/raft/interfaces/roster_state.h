@@ -1,4 +1,4 @@
-// The replicated state of online membership changes (M1). Format: docs/formats/command.md.
+// The replicated state of online membership changes (M1). Format: docs/internals/formats/command.md.
 #pragma once
 
 #include <cstdint>

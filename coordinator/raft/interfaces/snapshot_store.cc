@@ -10,7 +10,7 @@ constexpr uint8_t kMetaVersion = 1;
 
 }  // namespace
 
-// docs/formats/snapshot.md, "meta".
+// docs/internals/formats/snapshot.md, "meta".
 std::string SnapshotMeta::Encode() const {
   ByteWriter out;
   out.U8(kMetaVersion);

@@ -1,5 +1,5 @@
 // One server's directories: whose they are, whether they are whole (D10), and that nobody else uses them.
-// Format and layout: docs/formats/data_directory.md.
+// Format and layout: docs/internals/formats/data_directory.md.
 #pragma once
 
 #include <memory>

@@ -2,7 +2,7 @@
 //
 // The new contents are built in `synod.new`, in dataDir and in dataLogDir. Renaming dataDir/synod.new to
 // dataDir/synod.swap commits the swap; whoever locks the directories next completes it.
-// Layout: docs/formats/data_directory.md.
+// Layout: docs/internals/formats/data_directory.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // What a server must never forget (D1): who it is, its term and vote, and what the log needs to be read truthfully (D4,
-// D5, D9). Format: docs/formats/hard_state.md.
+// D5, D9). Format: docs/internals/formats/hard_state.md.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
-// Names and bytes of the snapshot store on disk (docs/formats/snapshot.md): keys inside RocksDB, the CURRENT file,
-// folder names.
+// Names and bytes of the snapshot store on disk (docs/internals/formats/snapshot.md): keys inside RocksDB, the CURRENT
+// file, folder names.
 #pragma once
 
 #include <cstdint>

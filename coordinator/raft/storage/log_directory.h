@@ -1,5 +1,5 @@
 // The log's directory: which files are in it and what they hold. Shared by LogFiles (which goes on writing) and by the
-// offline check. Format: docs/formats/log.md.
+// offline check. Format: docs/internals/formats/log.md.
 #pragma once
 
 #include <memory>

@@ -4,7 +4,7 @@
 // The rules it keeps: a record says how far the log was synced when it was written (D3); a cut is durable before
 // anything is overwritten, and cut, reset or recycled bytes never read as records (D4, D9); at the start torn and
 // damaged are told apart (D5, log_recovery.h); damaged records are brought back one by one (D6). Format:
-// docs/formats/log.md.
+// docs/internals/formats/log.md.
 #pragma once
 
 #include <array>

@@ -1,5 +1,5 @@
 // One record of the durable log (D3): a header of fixed size, the payload, zeros up to the next multiple of 8.
-// Format: docs/formats/log.md.
+// Format: docs/internals/formats/log.md.
 #pragma once
 
 #include <cstdint>

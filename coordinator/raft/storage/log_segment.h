@@ -1,4 +1,4 @@
-// One preallocated file of the log: a header block, then records. Format: docs/formats/log.md.
+// One preallocated file of the log: a header block, then records. Format: docs/internals/formats/log.md.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,4 @@
-// Reads and erases single records, in a segment or in the repair file. Format: docs/formats/log.md.
+// Reads and erases single records, in a segment or in the repair file. Format: docs/internals/formats/log.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Peer messages as bytes (docs/formats/peer_protocol.md). Both directions are pure; sockets are elsewhere.
+// Peer messages as bytes (docs/internals/formats/peer_protocol.md). Both directions are pure; sockets are elsewhere.
 //
 //   frame := u32 length of body , u32 crc32c of body , body
 //   body  := u8 kind , payload

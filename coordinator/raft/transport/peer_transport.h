@@ -1,4 +1,4 @@
-// The peer port: one connection to each other server, made anew for ever (docs/formats/peer_protocol.md).
+// The peer port: one connection to each other server, made anew for ever (docs/internals/formats/peer_protocol.md).
 //
 // Both servers of a pair dial; whoever is first serves, and of two that crossed the one dialled by the higher id stays.
 // The lower id waits a little before it dials, so that crossing is rare, and a restarted server, whichever it is, need

@@ -1,4 +1,4 @@
-// The text of an audit line (docs/audit.md).
+// The text of an audit line (docs/security.md).
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Whom Kafka's credentials and quotas belong to, and where they are below the znode /config
-// (docs/formats/cluster_znodes.md). The broker and the command line share it.
+// (docs/internals/formats/cluster_znodes.md). The broker and the command line share it.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // Reads an archive: a directory of backups and of the log entries that follow them (K2). Format:
-// docs/formats/archive.md.
+// docs/internals/formats/archive.md.
 #pragma once
 
 #include <cstdint>

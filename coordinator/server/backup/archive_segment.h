@@ -1,4 +1,4 @@
-// One file of archived log entries (K2). Format: docs/formats/archive.md.
+// One file of archived log entries (K2). Format: docs/internals/formats/archive.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Appends to an archive (K2). Format: docs/formats/archive.md.
+// Appends to an archive (K2). Format: docs/internals/formats/archive.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Writes, reads and verifies a backup (K1). Format: docs/formats/backup.md.
+// Writes, reads and verifies a backup (K1). Format: docs/internals/formats/backup.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The checksummed frames of which backups and archived logs consist. Format: docs/formats/backup.md.
+// The checksummed frames of which backups and archived logs consist. Format: docs/internals/formats/backup.md.
 #pragma once
 
 #include <cstdint>

@@ -195,11 +195,11 @@ Finding CheckMigration(const EnsembleView& view) {
   const std::string& phase = view.best->migration();
   if (phase == "awaiting") {
     return HealthOf("warning", "The ensemble waits for a migration from ZooKeeper and serves no clients.",
-                    "Run `synod migrate`, or remove awaitMigration and restart. See docs/migration_live.md.");
+                    "Run `synod migrate`, or remove awaitMigration and restart. See docs/migration.md.");
   }
   if (phase != "mirroring" && phase != "finishing") return std::nullopt;
   return HealthOf("warning", "The ensemble is mirroring ZooKeeper and serves no clients yet.",
-                  "Cut over with `synod migrate --finish`. See docs/migration_live.md#the-cut-over.");
+                  "Cut over with `synod migrate --finish`. See docs/migration.md#the-cut-over.");
 }
 
 v1::EnsembleHealth AssessHealth(const EnsembleView& view) {

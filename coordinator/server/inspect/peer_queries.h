@@ -1,4 +1,4 @@
-// Sends a query to all servers and collects their answers (docs/formats/inspection.md).
+// Sends a query to all servers and collects their answers (docs/internals/formats/inspection.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// `synod-coordinator --restore` and `--recover` (K3); the manual is docs/restore.md.
+// `synod-coordinator --restore` and `--recover` (K3); the manual is docs/backup.md.
 #pragma once
 
 #include "coordinator/runtime/program/program.h"

@@ -69,8 +69,8 @@ enum class ResultKind : uint8_t {
   kWholeList,  // a list whose size the limits of one znode do not bound
 };
 
-// Each operation below describes itself (docs/adding_an_operation.md) with kTraits, and with Bytes(): what it holds on
-// the heap, for memory budgets.
+// Each operation below describes itself (docs/internals/contributing.md) with kTraits, and with Bytes(): what it holds
+// on the heap, for memory budgets.
 struct RequestTraits {
   constexpr RequestTraits(std::string_view name, ResultKind result) : name(name), result(result) {}
 

@@ -87,7 +87,7 @@ struct Ownership {
 // of numbers to add and one to bury.
 //
 // Keys: 's' + id (8 bytes, big-endian) for a session, 'r' + id + sequence (8 bytes each, big-endian) for a reply.
-// docs/formats/session_record.md.
+// docs/internals/formats/session_record.md.
 class SessionTable {
  public:
   using Emit = std::function<void(std::string key, std::optional<std::string> value)>;

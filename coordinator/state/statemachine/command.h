@@ -1,7 +1,7 @@
 // What the log carries: commands that hold all that their outcome needs (L4). Plain values; command_codec writes and
 // reads them.
 //
-// Each operation describes itself (docs/adding_an_operation.md):
+// Each operation describes itself (docs/internals/contributing.md):
 //   kTraits    see OperationTraits
 //   Fields     passes its fields to `visit` in the order of the log format, which must never change. The codec, the
 //              size limits and the range checks handle each field by its type. Operations of a multi unpack themselves

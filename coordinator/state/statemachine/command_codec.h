@@ -1,4 +1,4 @@
-// Commands and outcomes as bytes: the log's payload and the reply tables. Grammar: docs/formats/command.md.
+// Commands and outcomes as bytes: the log's payload and the reply tables. Grammar: docs/internals/formats/command.md.
 #pragma once
 
 #include <cstdint>

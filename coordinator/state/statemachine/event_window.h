@@ -49,7 +49,7 @@ struct PastEvent {
 // the window is over its bound, so the window may be short of the bound by a block. Snapshot (D7): CloseChanges seals
 // the block under construction; a sealed block never changes. Keys: "w" for the header (where the window begins, and a
 // checksum of it all), "w" + first zxid (8 bytes, big-endian) + first number (4 bytes, big-endian) for a block.
-// docs/formats/event_window.md.
+// docs/internals/formats/event_window.md.
 class EventWindow {
  public:
   using Emit = std::function<void(std::string key, std::optional<std::string> value)>;

@@ -1,4 +1,5 @@
-// How far the ensemble has mirrored a ZooKeeper ensemble (Z2). Stored as a setting; see docs/formats/command.md.
+// How far the ensemble has mirrored a ZooKeeper ensemble (Z2). Stored as a setting; see
+// docs/internals/formats/command.md.
 #pragma once
 
 #include <cstdint>

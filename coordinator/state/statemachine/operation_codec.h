@@ -1,5 +1,5 @@
 // The operations of commands as bytes. The header around them is command_codec's. Grammar:
-// docs/formats/command.md.
+// docs/internals/formats/command.md.
 #pragma once
 
 #include <cstdint>

@@ -23,7 +23,7 @@ struct OperationTraits {
   constexpr OperationTraits(uint8_t kind, std::string_view name, uint32_t version, Actor actor, Growth growth)
       : kind(kind), name(name), version(version), actor(actor), growth(growth) {}
 
-  uint8_t kind;           // its number in the log (docs/formats/command.md); never reused
+  uint8_t kind;           // its number in the log (docs/internals/formats/command.md); never reused
   std::string_view name;  // in logs and metrics
   uint32_t version;       // the first state-machine version that has it; older servers would stop on reading it
   Actor actor;

@@ -1,4 +1,4 @@
-// What a restore or a forced recovery does to the state (K5 to K7); see StateMachine::Restore and docs/restore.md.
+// What a restore or a forced recovery does to the state (K5 to K7); see StateMachine::Restore and docs/backup.md.
 #pragma once
 
 #include <cstdint>

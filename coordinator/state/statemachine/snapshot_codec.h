@@ -1,6 +1,6 @@
-// The small records of a snapshot: counters ('c') and settings ('t' + name). Grammar: docs/formats/session_record.md.
-// Nodes ('n') are the tree's, sessions ('s') and replies ('r') the session table's, ACLs ('a') and identity sets ('i')
-// their tables', past events ('w') the window's.
+// The small records of a snapshot: counters ('c') and settings ('t' + name). Grammar:
+// docs/internals/formats/session_record.md. Nodes ('n') are the tree's, sessions ('s') and replies ('r') the session
+// table's, ACLs ('a') and identity sets ('i') their tables', past events ('w') the window's.
 #pragma once
 
 #include <cstdint>

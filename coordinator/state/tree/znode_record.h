@@ -1,4 +1,4 @@
-// A znode as bytes in a snapshot (docs/formats/znode_record.md). Private to tree.
+// A znode as bytes in a snapshot (docs/internals/formats/znode_record.md). Private to tree.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-# A sample configuration of Prometheus for three coordinators and three brokers; see operations.md.
+# A sample configuration of Prometheus for three coordinators and three brokers; see monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -1,7 +1,7 @@
 """Every difference between ZooKeeper 3.8.0 and Synod that is meant to be, with its reason.
 
 `steps` say where the comparison sees it: (scenario, step, ZooKeeper's outcome, Synod's outcome), where * stands for anything. A difference
-without steps is one that no scripted session can show. docs/zookeeper_differences.md is written from this table, and what operators see
+without steps is one that no scripted session can show. docs/compatibility.md is written from this table, and what operators see
 is in differences_words.py.
 """
 from difference import Difference

@@ -1,4 +1,4 @@
-"""Writes docs/zookeeper_differences.md from differences.py, and tells whether the two agree."""
+"""Writes docs/compatibility.md from differences.py, and tells whether the two agree."""
 from differences import DIFFERENCES, INTRODUCTION, TOPICS
 
 

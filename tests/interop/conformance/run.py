@@ -7,7 +7,7 @@
 --show              print the whole transcripts, side by side by step
 --zookeeper-only    run (and show) ZooKeeper alone
 --itself            compare ZooKeeper with itself: what differs is a race, or a fault of a scenario
---write-docs        write docs/zookeeper_differences.md from differences.py and stop
+--write-docs        write docs/compatibility.md from differences.py and stop
 
 A step that differs and is not in differences.py fails its scenario, and so does one that is in it and differs no more.
 The last line is `N passed, N failed`: one per scenario, and one for the document.

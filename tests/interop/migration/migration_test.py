@@ -1,4 +1,4 @@
-"""A tree moves from a real ZooKeeper to Synod and back, by the commands of docs/migration_copy.md.
+"""A tree moves from a real ZooKeeper to Synod and back, by the commands of docs/migration.md.
 
     migration_test.py [--base-port P] [--data DIR] [--only NAME]
 """

@@ -197,7 +197,7 @@ class Cluster {
     counts_["fetches denied"] += tenant_->denied();
   }
 
-  // The two cases in which a recovery needs the operator although no disk was lost (docs/broker_recovery.md).
+  // The two cases in which a recovery needs the operator although no disk was lost (docs/backup.md).
   void HelpRecoveries() {
     // The topic was deleted after the backup, and only some of its replicas were erased.
     restores_->GiveUpOnLostLogs("gone", [](int32_t) { return true; });

@@ -12,7 +12,7 @@ namespace {
 
 constexpr size_t kAuditedArchiversMax = 64;
 
-// For the client's progress bar. Keys: docs/formats/znode_record.md.
+// For the client's progress bar. Keys: docs/internals/formats/znode_record.md.
 uint64_t CountZnodeRecords(std::string_view records) {
   uint64_t znodes = 0;
   for (ByteReader in(records); in.remaining() > 0; in.Blob()) znodes += in.Blob().starts_with('n') ? 1 : 0;

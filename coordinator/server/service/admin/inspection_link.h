@@ -1,4 +1,4 @@
-// Carries the opaque messages of Inspection between servers (docs/formats/peer_protocol.md).
+// Carries the opaque messages of Inspection between servers (docs/internals/formats/peer_protocol.md).
 #pragma once
 
 #include <functional>

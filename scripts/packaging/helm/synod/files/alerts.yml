@@ -1,4 +1,4 @@
-# Prometheus alert rules for Synod; see operations.md. They expect the jobs `synod-coordinator` and `synod-broker`, and a target label
+# Prometheus alert rules for Synod; see monitoring.md. They expect the jobs `synod-coordinator` and `synod-broker`, and a target label
 # `synod_cluster` if one Prometheus scrapes several clusters. Every selector begins with `job`, where the Helm chart adds its release.
 groups:
   - name: synod-coordinators

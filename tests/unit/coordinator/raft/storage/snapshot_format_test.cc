@@ -1,4 +1,4 @@
-// docs/formats/snapshot.md: what is written reads back, what is spoiled does not.
+// docs/internals/formats/snapshot.md: what is written reads back, what is spoiled does not.
 #include <gtest/gtest.h>
 
 #include "coordinator/raft/storage/key_format.h"

@@ -1,4 +1,4 @@
-// docs/formats/peer_protocol.md: every message reads back, nothing spoiled is accepted.
+// docs/internals/formats/peer_protocol.md: every message reads back, nothing spoiled is accepted.
 #include "coordinator/raft/transport/message_codec.h"
 
 #include <gtest/gtest.h>

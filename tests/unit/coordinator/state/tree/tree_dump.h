@@ -88,7 +88,8 @@ inline std::unique_ptr<DataTree> Load(const Records& records, access::AclTable* 
   return tree;
 }
 
-// A record as docs/formats/znode_record.md has it, of a persistent node with zxids and times 0 and empty data.
+// A record as docs/internals/formats/znode_record.md has it, of a persistent node with zxids and times 0 and empty
+// data.
 inline std::string PlainRecord(int32_t version, uint64_t create_counter) {
   ByteWriter out;
   out.U8(2);  // format
