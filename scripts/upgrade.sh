@@ -42,4 +42,4 @@ if [[ -z $new ]]; then
   "$root/scripts/build.sh" release "${programs[@]}"
   new=$root/build/release/bin
 fi
-exec /usr/bin/python3 "$root/tests/compatibility/rolling_upgrade.py" --release "$release" --old "$old" --new "$new" "${options[@]}"
+PYTHONPATH=$root exec /usr/bin/python3 -m tests.compatibility.rolling_upgrade --release "$release" --old "$old" --new "$new" "${options[@]}"

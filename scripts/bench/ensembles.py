@@ -22,8 +22,8 @@ def die_with_parent():
 
 def maven_class_path(project, name, binaries, *properties):
     """Fetches what a Maven project below tests/ needs into the build tree of `binaries`, as the tests do."""
-    sys.path.append(os.path.join(TESTS, "interop", "support"))
-    import registries
+    sys.path.append(os.path.dirname(TESTS))
+    from tests.harness import registries
     try:
         return registries.java_class_path(os.path.join(TESTS, project), os.path.join(os.path.dirname(binaries), "tests", "interop", name), *properties)
     except (registries.EnsembleError, registries.Unavailable) as error:

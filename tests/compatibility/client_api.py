@@ -9,7 +9,8 @@ from pathlib import Path
 
 from clang.cindex import AccessSpecifier, AvailabilityKind, Config, Index, conf
 from clang.cindex import CursorKind as Kind
-from harness import HERE, attempt, check
+
+from tests.compatibility.harness import HERE, attempt, check
 
 # Each header comes after those that it includes: its declarations are checked before a later header is included.
 PUBLIC_HEADERS = [f"coordinator/client/{name}.h" for name in ("types", "client", "blocking", "follow")] + [

@@ -7,17 +7,13 @@ import contextlib
 import re
 import select
 import subprocess
-import sys
 import tempfile
 from collections import defaultdict
 from pathlib import Path
 
-import key_samples
-from harness import TIMEOUT, check, equal, eventually, program, run
-
-sys.path.append(str(Path(__file__).resolve().parents[1] / "security"))
-
-import pki  # noqa: E402
+from tests.compatibility import key_samples
+from tests.compatibility.harness import TIMEOUT, check, equal, eventually, program, run
+from tests.security import pki
 
 # Added to every file: if the server does not warn about this key, its silence about the others means nothing.
 CONTROL = "compatibility.control.key"

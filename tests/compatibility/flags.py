@@ -2,7 +2,7 @@
 import itertools
 import re
 
-from harness import program, run
+from tests.compatibility.harness import program, run
 
 OPTION = r"(?<![\w-])(?:--[a-z][a-z0-9-]*|-[A-Za-z](?![\w-]))"
 VARIABLE = r"\bSYNOD_[A-Z_]+"

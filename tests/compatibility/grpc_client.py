@@ -7,7 +7,8 @@ import queue
 
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
-from harness import TIMEOUT, check
+
+from tests.compatibility.harness import TIMEOUT, check
 
 
 def encoded(data):

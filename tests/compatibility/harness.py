@@ -1,18 +1,16 @@
-"""What the compatibility tests share: paths, the stored releases, and the cluster helpers of tests/interop/support."""
+"""What the compatibility tests share: paths, the stored releases, and the cluster helpers of tests/harness."""
 import os
 import subprocess
-import sys
 import urllib.error
 import urllib.request
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
-sys.path.insert(0, str(ROOT / "tests" / "interop" / "support"))
 
-from brokers import Brokers  # noqa: E402
-from ensemble import Scratch, four_letters  # noqa: E402
-from report import Report, check, equal, eventually, raises  # noqa: E402
+from tests.harness.brokers import Brokers
+from tests.harness.ensemble import Scratch, four_letters
+from tests.harness.report import Report, check, equal, eventually, raises
 
 __all__ = ["Report", "Scratch", "check", "equal", "eventually", "four_letters", "raises"]
 

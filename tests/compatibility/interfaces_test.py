@@ -7,13 +7,8 @@ import shutil
 import sys
 from pathlib import Path
 
-import client_api
-import config_keys
-import flags
-import proto_api
-import stored_lists
-import web_api
-from harness import HERE, ROOT, Report, Scratch, check, equal, program, raises, releases, run
+from tests.compatibility import client_api, config_keys, flags, proto_api, stored_lists, web_api
+from tests.compatibility.harness import HERE, ROOT, Report, Scratch, check, equal, program, raises, releases, run
 
 
 def require(release, kind, observed):

@@ -1,8 +1,6 @@
 """Single Kafka requests, encoded by kafka-python. Its producer is not idempotent and cannot resend a given batch."""
 import socket
 
-from grpc_client import encoded
-from harness import TIMEOUT, check, equal, eventually
 from kafka.protocol.admin import CreateTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest
 from kafka.protocol.api import Request, Response
 from kafka.protocol.commit import GroupCoordinatorRequest, OffsetCommitRequest, OffsetFetchRequest
@@ -13,6 +11,9 @@ from kafka.protocol.produce import ProduceRequest
 from kafka.protocol.types import Int16, Int32, Int64, Schema, String
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from kafka.record.memory_records import MemoryRecords
+
+from tests.compatibility.grpc_client import encoded
+from tests.compatibility.harness import TIMEOUT, check, equal, eventually
 
 CODECS = {"none": 0, "gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4}
 # The protocol tells clients to ask again: the partition or group is being loaded, or has just moved.

@@ -1,8 +1,9 @@
 """A multi that needs state-machine version 2, during and after a rolling upgrade."""
-from grpc_client import Server
-from harness import TIMEOUT, equal, raises
 from kazoo.client import KazooClient
 from kazoo.exceptions import BadArgumentsError
+
+from tests.compatibility.grpc_client import Server
+from tests.compatibility.harness import TIMEOUT, equal, raises
 
 PATHS = [f"/large-multi-{number}" for number in range(6000)]
 

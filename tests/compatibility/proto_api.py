@@ -3,7 +3,8 @@ import tempfile
 from pathlib import Path
 
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto, FileDescriptorSet
-from harness import run
+
+from tests.compatibility.harness import run
 
 
 def descriptors(directory):

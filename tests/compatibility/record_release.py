@@ -7,14 +7,8 @@ import logging
 import os
 from pathlib import Path
 
-import client_api
-import config_keys
-import flags
-import proto_api
-import stored_cluster
-import stored_lists
-import web_api
-from harness import HERE, Scratch
+from tests.compatibility import client_api, config_keys, flags, proto_api, stored_cluster, stored_lists, web_api
+from tests.compatibility.harness import HERE, Scratch
 
 PARTS = ("proto", "flags", "keys", "web", "client", "cluster")
 

@@ -7,12 +7,12 @@ import signal
 import sys
 from pathlib import Path
 
-from grpc_client import Server
-from harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually
-from kafka_client import Kafka
-from large_multi import check_large_multi_raises_version, check_large_multi_refused, check_version
-from upgrade_load import TOPIC, GrpcWriter, Pipeline, ZooKeeperWriter
-from upgrade_membership import check_change_refused, check_change_works
+from tests.compatibility.grpc_client import Server
+from tests.compatibility.harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually
+from tests.compatibility.kafka_client import Kafka
+from tests.compatibility.large_multi import check_large_multi_raises_version, check_large_multi_refused, check_version
+from tests.compatibility.upgrade_load import TOPIC, GrpcWriter, Pipeline, ZooKeeperWriter
+from tests.compatibility.upgrade_membership import check_change_refused, check_change_works
 
 # Every client must get this many operations through each mix of old and new processes.
 OPERATIONS_PER_STEP = 100

@@ -5,12 +5,12 @@ import tarfile
 import time
 from pathlib import Path
 
-import stored_topics
-import stored_znodes
-from harness import TIMEOUT, Cluster, check, eventually, program, run
-from kafka_client import Kafka
 from kazoo.client import KazooClient
-from stored_znodes import IN_LOG, IN_SNAPSHOT, OWNER, SESSION_MS, SUPER, connect
+
+from tests.compatibility import stored_topics, stored_znodes
+from tests.compatibility.harness import TIMEOUT, Cluster, check, eventually, program, run
+from tests.compatibility.kafka_client import Kafka
+from tests.compatibility.stored_znodes import IN_LOG, IN_SNAPSHOT, OWNER, SESSION_MS, SUPER, connect
 
 BASE_PORT = 12400
 SETTINGS = {"preAllocSize": 1024, "diskReserveMb": 1, "maxSessionTimeout": SESSION_MS,

@@ -13,11 +13,9 @@ import time
 from pathlib import Path
 from unittest import mock
 
-import stored_cluster
-import stored_topics
-import stored_znodes
-from harness import Report, Scratch, check, equal, raises, releases
-from kafka_client import Kafka, batch
+from tests.compatibility import stored_cluster, stored_topics, stored_znodes
+from tests.compatibility.harness import Report, Scratch, check, equal, raises, releases
+from tests.compatibility.kafka_client import Kafka, batch
 
 HOUR = 3600
 YEAR = 365 * 24 * HOUR

@@ -1,5 +1,5 @@
 """The lists of a release's interfaces: releases/COMMIT/KIND.txt, one entry per line."""
-from harness import check
+from tests.compatibility.harness import check
 
 
 def write(release, kind, entries):

@@ -2,10 +2,11 @@
 import base64
 from pathlib import Path
 
-from grpc_client import encoded
-from harness import TIMEOUT, check, equal, eventually, same
 from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, SyncGroupRequest
-from kafka_client import CODECS, batch, decode
+
+from tests.compatibility.grpc_client import encoded
+from tests.compatibility.harness import TIMEOUT, check, equal, eventually, same
+from tests.compatibility.kafka_client import CODECS, batch, decode
 
 CENTURY_MS = str(100 * 365 * 86_400_000)
 # Records and offsets must never expire. The short interval makes the brokers look for expired data during the test.

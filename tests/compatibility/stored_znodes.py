@@ -6,9 +6,10 @@ import socket
 import struct
 from pathlib import Path
 
-from grpc_client import Server, Session, digest_credential, encoded, node_data, succeeded
-from harness import TIMEOUT, attempt, check, equal, program, run, same
 from kazoo.client import KazooClient
+
+from tests.compatibility.grpc_client import Server, Session, digest_credential, encoded, node_data, succeeded
+from tests.compatibility.harness import TIMEOUT, attempt, check, equal, program, run, same
 
 SUPER, OWNER = "super:secret", "owner:password"
 SESSION_MS = 3_600_000

@@ -8,11 +8,12 @@ import threading
 from collections import Counter
 
 import grpc
-from grpc_client import Server, Session, node_data, succeeded
-from harness import TIMEOUT, check, equal, eventually
-from kafka_client import Kafka
 from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss
+
+from tests.compatibility.grpc_client import Server, Session, node_data, succeeded
+from tests.compatibility.harness import TIMEOUT, check, equal, eventually
+from tests.compatibility.kafka_client import Kafka
 
 PACE_SECONDS = 0.005
 SESSION_SECONDS = 30

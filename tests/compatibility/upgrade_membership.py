@@ -1,5 +1,5 @@
 """Membership changes during and after a rolling upgrade (M9)."""
-from harness import attempt, check, program, run
+from tests.compatibility.harness import attempt, check, program, run
 
 
 def command(cluster, *words):

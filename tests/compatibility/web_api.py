@@ -3,9 +3,10 @@ import contextlib
 import json
 import re
 
-from harness import TIMEOUT, Cluster, eventually, four_letters, http_get
-from kafka_client import Kafka, batch
 from kazoo.client import KazooClient
+
+from tests.compatibility.harness import TIMEOUT, Cluster, eventually, four_letters, http_get
+from tests.compatibility.kafka_client import Kafka, batch
 
 BASE_PORT = 12600
 TOPIC = "sample"

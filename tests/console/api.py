@@ -11,9 +11,7 @@ import urllib.parse
 import jsonschema
 import yaml
 
-sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "operations"))
-
-from hosts import BIN, ROOT, TOKEN, Report, Scratch, Site, check, equal, eventually, run  # noqa: E402
+from tests.harness.hosts import BIN, ROOT, TOKEN, Report, Scratch, Site, check, equal, eventually, run
 
 __all__ = ["BIN", "ROOT", "SPEC", "TOKEN", "WRITE", "Api", "Site", "check", "equal", "eventually", "main", "operations", "run"]
 

@@ -4,9 +4,10 @@ import logging
 import signal
 import sys
 
-from api import TOKEN, WRITE, Api, check, equal, eventually, main
-from browser import NARROW, WIDE, Browser, Keys, checked
 from kazoo.client import KazooClient, KazooState
+
+from tests.console.api import TOKEN, WRITE, Api, check, equal, eventually, main
+from tests.console.browser import NARROW, WIDE, Browser, Keys, checked
 
 SECONDS = 60
 HEALTH = ("region", "Health")

@@ -2,10 +2,11 @@
 import sys
 import types
 
-from api import WRITE, check, equal, main
-from browser import NARROW, WIDE, Browser, checked
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.structs import OffsetAndMetadata
+
+from tests.console.api import WRITE, check, equal, main
+from tests.console.browser import NARROW, WIDE, Browser, checked
 
 HTML = "<img src=x onerror=alert(1)>"
 GROUP = f"{HTML}/a&b=c"

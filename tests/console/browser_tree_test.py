@@ -5,10 +5,11 @@ import sys
 import types
 import urllib.parse
 
-from api import WRITE, Api, check, equal, eventually, main
-from browser import NARROW, WIDE, Browser, Keys, checked
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
+
+from tests.console.api import WRITE, Api, check, equal, eventually, main
+from tests.console.browser import NARROW, WIDE, Browser, Keys, checked
 
 CHILDREN = 250
 DATA = ("group", "Data")

@@ -8,9 +8,10 @@ import sys
 import time
 from pathlib import Path
 
-from api import ROOT, TOKEN, WRITE, Api, check, equal, eventually, main
 from kazoo.client import KazooClient, KazooState
 from kazoo.security import make_digest_acl
+
+from tests.console.api import ROOT, TOKEN, WRITE, Api, check, equal, eventually, main
 
 SECONDS = 60
 

@@ -8,11 +8,8 @@ import socket
 import sys
 import time
 
-from api import ROOT, SPEC_FILE, TOKEN, WRITE, Api, check, equal, eventually, main, operations, run
-
-sys.path.append(os.path.join(ROOT, "tests", "security"))
-
-from pki import Authority  # noqa: E402
+from tests.console.api import SPEC_FILE, TOKEN, WRITE, Api, check, equal, eventually, main, operations, run
+from tests.security.pki import Authority
 
 LEVELS = ["off", "status", "read", "write"]
 OPERATIONS = [(method, path, operation["x-access"]) for method, path, operation in operations()]

@@ -15,12 +15,13 @@ import threading
 import time
 from pathlib import Path
 
-from api import WRITE, Site
-from browser import NARROW, WIDE, Browser
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.structs import OffsetAndMetadata
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
+
+from tests.console.api import WRITE, Site
+from tests.console.browser import NARROW, WIDE, Browser
 
 CONFIG = "/config/checkout"
 PAGES = {

@@ -17,10 +17,11 @@ import threading
 import time
 import unicodedata
 
-from api import BIN, check, equal, eventually, main, run
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.protocol.states import KazooState
+
+from tests.console.api import BIN, check, equal, eventually, main, run
 
 DEADLINE_SECONDS = 60
 WIDE = "/" + "表" * 60 + "/end"

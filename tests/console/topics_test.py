@@ -12,8 +12,9 @@ import time
 import types
 
 import kafka
-from api import TOKEN, Api, Site, check, equal, eventually, main, run
 from kazoo.client import KazooClient
+
+from tests.console.api import TOKEN, Api, Site, check, equal, eventually, main, run
 
 READ = {"admin.console.access": "read"}
 SECONDS = 60

@@ -12,10 +12,11 @@ import sys
 import threading
 import types
 
-from api import WRITE, Api, check, equal, eventually, main
 from kazoo.client import KazooClient
 from kazoo.exceptions import CancelledError
 from kazoo.security import make_acl, make_digest_acl
+
+from tests.console.api import WRITE, Api, check, equal, eventually, main
 
 ALICE, BOB = "alice:secret", "bob:other"
 DATA_MAX = 1048575

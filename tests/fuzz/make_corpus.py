@@ -8,8 +8,7 @@ import sys
 
 TREE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 sys.dont_write_bytecode = True
-sys.path.insert(0, os.path.join(TREE, "broker/protocol"))
-import generate
+from broker.protocol import generate
 
 
 def number(value): return struct.pack(">i", value)

@@ -10,13 +10,12 @@ import os
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(HERE, "support"), os.path.join(HERE, "kafka"), os.path.join(os.path.dirname(HERE), "migration")]
 
-import drivers  # noqa: E402
-import zookeepers  # noqa: E402
-from ensemble import EnsembleError  # noqa: E402
-from registries import java_class_path  # noqa: E402
-from report import Unavailable  # noqa: E402
+from tests.harness.ensemble import EnsembleError
+from tests.harness.registries import java_class_path
+from tests.harness.report import Unavailable
+from tests.interop.kafka import drivers
+from tests.migration import zookeepers
 
 
 def main():

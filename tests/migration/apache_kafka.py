@@ -7,10 +7,10 @@ import signal
 import subprocess
 import time
 
-from zookeepers import CLIENTS, DEADLINE_SECONDS, JAVA, check, eventually
+from tests.migration.zookeepers import CLIENTS, DEADLINE_SECONDS, JAVA, check, eventually
 
 # isort: split
-from registries import java_class_path
+from tests.harness.registries import java_class_path
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LOG4J = """log4j.rootLogger=WARN, out

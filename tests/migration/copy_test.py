@@ -8,8 +8,9 @@ import tempfile
 import zlib
 
 from kazoo.security import make_acl
-from trees import assert_same, connected, fill, picture
-from zookeepers import (
+
+from tests.migration.trees import assert_same, connected, fill, picture
+from tests.migration.zookeepers import (
     DEADLINE_SECONDS,
     LATEST,
     SUPER,

@@ -10,15 +10,13 @@ import sys
 import threading
 import time
 
-from cutover import freeze
-from cutover_test import UNDONE, Move, Terminal, Writer, then
 from kazoo.exceptions import ConnectionLoss
-from trees import connected
-from zookeepers import DEADLINE_SECONDS, DEBIAN, JAVA, LATEST, ROOT, SUPER, check, equal, eventually, four_letters, main
 
-sys.path.append(os.path.join(ROOT, "tests", "security"))
-
-import pki  # noqa: E402
+from tests.migration.cutover import freeze
+from tests.migration.cutover_test import UNDONE, Move, Terminal, Writer, then
+from tests.migration.trees import connected
+from tests.migration.zookeepers import DEADLINE_SECONDS, DEBIAN, JAVA, LATEST, SUPER, check, equal, eventually, four_letters, main
+from tests.security import pki
 
 JAAS = """QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_peer="secret"; };
 QuorumLearner { org.apache.zookeeper.server.auth.DigestLoginModule required username="peer" password="secret"; };

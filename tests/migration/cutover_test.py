@@ -13,12 +13,13 @@ import threading
 import time
 import uuid
 
-from cutover import Hook, freeze
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
-from proxy import Proxy
-from trees import assert_same, connect, connected, fill, picture
-from zookeepers import (
+
+from tests.migration.cutover import Hook, freeze
+from tests.migration.proxy import Proxy
+from tests.migration.trees import assert_same, connect, connected, fill, picture
+from tests.migration.zookeepers import (
     BIN,
     CLIENTS,
     DEADLINE_SECONDS,
@@ -37,7 +38,7 @@ from zookeepers import (
 )
 
 # isort: split
-from registries import java_class_path
+from tests.harness.registries import java_class_path
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SYNOD_SETTINGS = {**SUPER_SETTINGS, "maxSessionTimeout": 60000, "awaitMigration": "true"}

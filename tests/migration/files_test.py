@@ -8,9 +8,9 @@ import time
 import zlib
 from pathlib import Path
 
-from importing import FUZZY, SETTINGS, Source, fingerprint, handshake, import_files, says
-from trees import connect, connected
-from zookeepers import DEBIAN, LATEST, ZooKeeperEnsemble, check, equal, eventually, main, run
+from tests.migration.importing import FUZZY, SETTINGS, Source, fingerprint, handshake, import_files, says
+from tests.migration.trees import connect, connected
+from tests.migration.zookeepers import DEBIAN, LATEST, ZooKeeperEnsemble, check, equal, eventually, main, run
 
 
 def an_ensemble_of_3_8_moves_with_its_sessions(site):

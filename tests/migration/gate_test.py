@@ -9,12 +9,9 @@ import sys
 import time
 from pathlib import Path
 
-from zookeepers import DEADLINE_SECONDS, ROOT, TOKEN, check, equal, eventually, main
-
-sys.path.append(str(Path(ROOT, "tests", "security")))
-
-import trees  # noqa: E402
-from coordinator_clients import Caller, Grpc, ZooKeeper, ask, await_audit, encoded, wire  # noqa: E402
+from tests.migration import trees
+from tests.migration.zookeepers import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
+from tests.security.coordinator_clients import Caller, Grpc, ZooKeeper, ask, await_audit, encoded, wire
 
 SOURCE = "zk1:2888,zk2:2888"
 ZXID = 0x7_0000_0100

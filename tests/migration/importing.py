@@ -5,8 +5,8 @@ import socket
 import struct
 from pathlib import Path
 
-from trees import Load, assert_same, connect, connected, fill, picture
-from zookeepers import DEADLINE_SECONDS, SUPER_SETTINGS, check, equal, eventually, run
+from tests.migration.trees import Load, assert_same, connect, connected, fill, picture
+from tests.migration.zookeepers import DEADLINE_SECONDS, SUPER_SETTINGS, check, equal, eventually, run
 
 SETTINGS = {**SUPER_SETTINGS, "maxSessionTimeout": 60000}
 # Snapshots are frequent, so that they are written while the tree changes.

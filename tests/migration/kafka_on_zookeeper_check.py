@@ -12,11 +12,11 @@ import subprocess
 import sys
 import time
 
-from apache_kafka import Clients, KafkaBroker, check_load, class_path, wait_for
-from cutover import Hook
-from proxy import Proxy
-from trees import connected
-from zookeepers import BIN, SUPER_SETTINGS, TOKEN, ZooKeeperEnsemble, check, equal, main
+from tests.migration.apache_kafka import Clients, KafkaBroker, check_load, class_path, wait_for
+from tests.migration.cutover import Hook
+from tests.migration.proxy import Proxy
+from tests.migration.trees import connected
+from tests.migration.zookeepers import BIN, SUPER_SETTINGS, TOKEN, ZooKeeperEnsemble, check, equal, main
 
 CHROOT = "/kafka"
 BROKERS = [1, 2, 3]

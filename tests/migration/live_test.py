@@ -6,13 +6,20 @@ import signal
 import sys
 from pathlib import Path
 
-import trees
-from mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, open_and_compare, says
-from zookeepers import DEADLINE_SECONDS, DEBIAN, LATEST, ROOT, SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, eventually, main
-
-sys.path.append(os.path.join(ROOT, "tests", "security"))
-
-import pki  # noqa: E402
+from tests.migration import trees
+from tests.migration.mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, open_and_compare, says
+from tests.migration.zookeepers import (
+    DEADLINE_SECONDS,
+    DEBIAN,
+    LATEST,
+    SUPER_SETTINGS,
+    ZooKeeperEnsemble,
+    check,
+    equal,
+    eventually,
+    main,
+)
+from tests.security import pki
 
 SYNOD = {**SUPER_SETTINGS, "maxSessionTimeout": 60000}
 

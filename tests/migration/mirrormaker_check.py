@@ -10,8 +10,8 @@ import signal
 import sys
 import time
 
-from apache_kafka import Clients, KafkaBroker, MirrorMaker, check_load, class_path, wait_for
-from zookeepers import ROOT, ZooKeeperEnsemble, check, equal, main
+from tests.migration.apache_kafka import Clients, KafkaBroker, MirrorMaker, check_load, class_path, wait_for
+from tests.migration.zookeepers import ROOT, ZooKeeperEnsemble, check, equal, main
 
 AUTHORIZER = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS"}
 DAY_MS = 86_400_000

@@ -3,15 +3,11 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import tempfile
 
-import trees
-from zookeepers import BIN, DEADLINE_SECONDS, ROOT, TOKEN, check, equal, eventually
-
-sys.path.append(os.path.join(ROOT, "tests", "security"))
-
-from coordinator_clients import Caller, Grpc  # noqa: E402
+from tests.migration import trees
+from tests.migration.zookeepers import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually
+from tests.security.coordinator_clients import Caller, Grpc
 
 # A leader then sends a snapshot to whoever is more than 500 commits behind.
 NO_DIFF_FROM_LOGS = {"snapshotSizeFactor": -1}

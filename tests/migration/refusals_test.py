@@ -7,11 +7,12 @@ import shutil
 import sys
 import time
 
-import trees
 from kazoo.security import make_acl
-from mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, mirror_status, open_and_compare, says
-from scripted_leader import DIGEST, ScriptedLeader
-from zookeepers import SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, main
+
+from tests.migration import trees
+from tests.migration.mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, mirror_status, open_and_compare, says
+from tests.migration.scripted_leader import DIGEST, ScriptedLeader
+from tests.migration.zookeepers import SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, main
 
 
 def checks_first(site, zookeeper, client):

@@ -10,7 +10,8 @@ from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.protocol.serialization import Create2
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
-from zookeepers import DEADLINE_SECONDS, SUPER, check, eventually
+
+from tests.migration.zookeepers import DEADLINE_SECONDS, SUPER, check, eventually
 
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 

@@ -2,8 +2,8 @@
 """Imports the files of the ZooKeeper releases that CI does not run, fetched from Maven Central. The argument selects some of them."""
 import sys
 
-from importing import FUZZY, SETTINGS, Source, import_files
-from zookeepers import ZooKeeperEnsemble, main
+from tests.migration.importing import FUZZY, SETTINGS, Source, import_files
+from tests.migration.zookeepers import ZooKeeperEnsemble, main
 
 VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2"]
 

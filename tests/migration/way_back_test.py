@@ -8,9 +8,22 @@ import sys
 from kazoo.client import KazooState
 from kazoo.exceptions import NoAuthError
 from kazoo.security import make_digest_acl
-from proxy import Proxy
-from trees import Load, assert_same, connect, connected, create_container, create_ttl, fill, picture
-from zookeepers import DEBIAN, JAVA, LATEST, SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, eventually, four_letters, main, run
+
+from tests.migration.proxy import Proxy
+from tests.migration.trees import Load, assert_same, connect, connected, create_container, create_ttl, fill, picture
+from tests.migration.zookeepers import (
+    DEBIAN,
+    JAVA,
+    LATEST,
+    SUPER_SETTINGS,
+    ZooKeeperEnsemble,
+    check,
+    equal,
+    eventually,
+    four_letters,
+    main,
+    run,
+)
 
 QUICK_CONTAINERS = (*JAVA, "-Xmx256m", "-Dznode.container.checkIntervalMs=100")
 SETTINGS = {**SUPER_SETTINGS, "maxSessionTimeout": 60000}

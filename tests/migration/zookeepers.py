@@ -3,16 +3,14 @@ import contextlib
 import os
 import signal
 import subprocess
-import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.join(os.path.dirname(HERE), "operations"))
 
-from hosts import BIN, DEADLINE_SECONDS, ROOT, TOKEN, Site, check, equal, eventually, main, run  # noqa: E402
+from tests.harness.hosts import BIN, DEADLINE_SECONDS, ROOT, TOKEN, Site, check, equal, eventually, main, run
 
 # isort: split
-from ensemble import four_letters  # noqa: E402
-from registries import java_class_path  # noqa: E402
+from tests.harness.ensemble import four_letters
+from tests.harness.registries import java_class_path
 
 __all__ = ["BIN", "CLIENTS", "DEADLINE_SECONDS", "DEBIAN", "JAVA", "LATEST", "ROOT", "SUPER", "SUPER_SETTINGS", "TOKEN", "Site",
            "ZooKeeperEnsemble", "check", "class_path", "equal", "eventually", "four_letters", "main", "run"]

@@ -8,7 +8,7 @@ import socket
 import sys
 from pathlib import Path
 
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 
 OPERATOR, STRANGER = "ops:a long password", "ops:another password"
 OPERATOR_HASH = base64.b64encode(hashlib.sha1(OPERATOR.encode()).digest()).decode()

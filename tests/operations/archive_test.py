@@ -7,8 +7,8 @@ import sys
 import time
 from pathlib import Path
 
-from backup_support import DEADLINE, Background, metric, pause, session, verify, write
-from hosts import check, equal, eventually, main, run
+from tests.harness.hosts import check, equal, eventually, main, run
+from tests.operations.backup_support import DEADLINE, Background, metric, pause, session, verify, write
 
 MB = 1 << 20
 

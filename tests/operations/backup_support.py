@@ -5,8 +5,9 @@ import os
 import signal
 import subprocess
 
-from hosts import BIN, TOKEN, run
 from kazoo.client import KazooClient
+
+from tests.harness.hosts import BIN, TOKEN, run
 
 DEADLINE = 60
 

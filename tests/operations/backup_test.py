@@ -12,8 +12,8 @@ import threading
 import time
 from pathlib import Path
 
-from backup_support import DEADLINE, Background, metric, session, verify, write
-from hosts import check, equal, eventually, main, run
+from tests.harness.hosts import check, equal, eventually, main, run
+from tests.operations.backup_support import DEADLINE, Background, metric, session, verify, write
 
 
 class StallingProxy:

@@ -7,7 +7,7 @@ import shutil
 import signal
 import sys
 
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 
 
 def offline(command, server, code=0):

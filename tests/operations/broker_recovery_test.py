@@ -8,8 +8,9 @@ import signal
 import subprocess
 import sys
 
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 from kafka import KafkaConsumer
+
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 
 
 class Cluster:

@@ -11,10 +11,11 @@ import subprocess
 import sys
 import threading
 
-from hosts import BIN, DEADLINE_SECONDS, check, equal, eventually, main, run
 from kafka import KafkaProducer
 from kafka.errors import KafkaError
 from kazoo.client import KazooClient
+
+from tests.harness.hosts import BIN, DEADLINE_SECONDS, check, equal, eventually, main, run
 
 RATE = "leader.replication.throttled.rate"
 LEADERS = "leader.replication.throttled.replicas"

@@ -7,7 +7,7 @@ import signal
 import sys
 import time
 
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 
 FENCE_SECONDS = 4
 

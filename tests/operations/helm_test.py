@@ -5,9 +5,9 @@ import signal
 import sys
 import time
 
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from machines import helm, set_up_system
-from pods import NAMES, Release, render
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.operations.machines import helm, set_up_system
+from tests.operations.pods import NAMES, Release, render
 
 EVERYTHING = {"backup.enabled": True, "backup.existingClaim": "backups", "monitoring.serviceMonitor": True,
               "monitoring.prometheusRule": True, "monitoring.labels.release": "prometheus", "broker.antiAffinity": "preferred",

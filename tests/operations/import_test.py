@@ -2,9 +2,10 @@
 import json
 import sys
 
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 from kazoo.security import make_acl
-from restoring import history_floor, said, session
+
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.operations.restoring import history_floor, said, session
 
 
 def single(site, number):

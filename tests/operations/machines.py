@@ -12,8 +12,8 @@ import tempfile
 import urllib.request
 from pathlib import Path
 
-from hosts import BIN, ROOT, check
-from report import Report, Unavailable
+from tests.harness.hosts import BIN, ROOT, check
+from tests.harness.report import Report, Unavailable
 
 UID = 10001
 HELM = os.path.join(ROOT, "build", "tools", "helm", "bin", "helm")

@@ -4,10 +4,11 @@ import json
 import logging
 import re
 
-from hosts import DEADLINE_SECONDS, TOKEN, equal, eventually
 from kazoo.client import KazooClient
 
-from ensemble import four_letters  # isort: skip (hosts puts it on the path)
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, equal, eventually
+
+from tests.harness.ensemble import four_letters  # isort: skip (hosts puts it on the path)
 
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 

@@ -7,8 +7,8 @@ import socket
 import sys
 from pathlib import Path
 
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
-from membership import add, address, change, expect_states, lines_of, mode, session, start_new, voters
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.operations.membership import add, address, change, expect_states, lines_of, mode, session, start_new, voters
 
 
 def restart(servers, how=signal.SIGKILL):

@@ -10,9 +10,10 @@ import sys
 import threading
 import time
 
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from kazoo.exceptions import ConnectionLoss
-from membership import add, change, expect_states, leader, session, start_new, voters
+
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.operations.membership import add, change, expect_states, leader, session, start_new, voters
 
 WRITES_PER_STEP = 100
 # Between two writes of one client, so that the clients leave the processor to the servers.

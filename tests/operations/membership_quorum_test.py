@@ -4,11 +4,12 @@ import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from hosts import DEADLINE_SECONDS, Site, check, equal, eventually, main
 from kazoo.exceptions import NewConfigNoQuorumError, ReconfigInProcessError
-from membership import add, change, expect_states, session, start_new, states, voters
 
-from report import raises  # isort: skip (hosts puts it on the path)
+from tests.harness.hosts import DEADLINE_SECONDS, Site, check, equal, eventually, main
+from tests.operations.membership import add, change, expect_states, session, start_new, states, voters
+
+from tests.harness.report import raises  # isort: skip (hosts puts it on the path)
 
 
 def mistyped_address_from_one_to_two(site):

@@ -8,8 +8,21 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
-from membership import add, address, change, expect_states, four_letters, leader, lines_of, mode, session, start_new, states, voters
+from tests.harness.hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
+from tests.operations.membership import (
+    add,
+    address,
+    change,
+    expect_states,
+    four_letters,
+    leader,
+    lines_of,
+    mode,
+    session,
+    start_new,
+    states,
+    voters,
+)
 
 
 def says(done, *texts):

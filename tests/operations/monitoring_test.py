@@ -7,8 +7,9 @@ import urllib.parse
 from pathlib import Path
 
 import yaml
-from hosts import DEADLINE_SECONDS, ROOT, check, equal, eventually, main, run
-from machines import PACKAGING, page
+
+from tests.harness.hosts import DEADLINE_SECONDS, ROOT, check, equal, eventually, main, run
+from tests.operations.machines import PACKAGING, page
 
 MONITORING = PACKAGING / "monitoring"
 RULES = [rule for group in yaml.safe_load((MONITORING / "alerts.yml").read_text())["groups"] for rule in group["rules"]]

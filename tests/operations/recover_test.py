@@ -6,8 +6,8 @@ import shutil
 import signal
 import sys
 
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from restoring import check_kept, contents, flip_byte, offline, read_file, said, session
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.operations.restoring import check_kept, contents, flip_byte, offline, read_file, said, session
 
 
 def segments(directory):

@@ -10,10 +10,11 @@ import subprocess
 import sys
 import time
 
-from hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
 from kazoo.exceptions import BadVersionError
-from report import raises
-from restoring import (
+
+from tests.harness.hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
+from tests.harness.report import raises
+from tests.operations.restoring import (
     check_kept,
     contents,
     flip_byte,

@@ -6,8 +6,9 @@ import os
 import socket
 import struct
 
-from hosts import DEADLINE_SECONDS, equal, run
 from kazoo.client import KazooClient
+
+from tests.harness.hosts import DEADLINE_SECONDS, equal, run
 
 
 @contextlib.contextmanager

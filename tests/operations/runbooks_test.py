@@ -5,11 +5,12 @@ import logging
 import os
 import sys
 
-import runbook
-from hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from kazoo.client import KazooClient
-from machines import UID
-from runbook import Fleet
+
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.operations import runbook
+from tests.operations.machines import UID
+from tests.operations.runbook import Fleet
 
 
 def ensemble(site, **options):

@@ -15,11 +15,10 @@ import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(os.path.dirname(HERE), "interop", "support")]
-from ensemble import Ensemble, Scratch, arguments, four_letters  # noqa: E402  pylint: disable=wrong-import-position
-from report import Report, Unavailable, check, equal, eventually  # noqa: E402  pylint: disable=wrong-import-position
-from kazoo.client import KazooClient  # noqa: E402  pylint: disable=wrong-import-position
-from kazoo.exceptions import KazooException  # noqa: E402  pylint: disable=wrong-import-position
+from tests.harness.ensemble import Ensemble, Scratch, arguments, four_letters
+from tests.harness.report import Report, Unavailable, check, equal, eventually
+from kazoo.client import KazooClient
+from kazoo.exceptions import KazooException
 
 NORMAL_SECONDS = 10
 CROWD_SECONDS = 6  # after which a session that nobody hears of expires

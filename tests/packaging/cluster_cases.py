@@ -2,7 +2,7 @@
 import os
 from pathlib import Path
 
-from harness import ROOT, check, contains, equal, run, scratch
+from tests.packaging.harness import ROOT, check, contains, equal, run, scratch
 
 NOBODY = 65534
 

@@ -3,7 +3,7 @@ import json
 import re
 import shlex
 
-from harness import BIN, ROOT, Service, check, contains, equal, run, scratch
+from tests.packaging.harness import BIN, ROOT, Service, check, contains, equal, run, scratch
 
 
 def documented(language, part):

@@ -3,9 +3,8 @@ import os
 import re
 import sys
 
-import cluster_cases
-import consumer
-from harness import BUILD, PROGRAMS, ROOT, Suite, check, contains, equal, files_below, refusal, run, scratch
+from tests.packaging import cluster_cases, consumer
+from tests.packaging.harness import BUILD, PROGRAMS, ROOT, Suite, check, contains, equal, files_below, refusal, run, scratch
 
 # Root runs package.sh with another uid and without capabilities, but still owns the build tree.
 UNPRIVILEGED = ("unshare", "--user", "--map-user=1000", "--map-group=1000") if os.geteuid() == 0 else ()

@@ -2,8 +2,8 @@
 import shutil
 import sys
 
-import consumer
-from harness import BUILD, GIT, ROOT, Suite, equal, files_below, run, scratch
+from tests.packaging import consumer
+from tests.packaging.harness import BUILD, GIT, ROOT, Suite, equal, files_below, run, scratch
 
 # The same in every run, so that the compiler cache serves the next one.
 WORK = BUILD / "tests/packaging/fetch_content"

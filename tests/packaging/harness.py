@@ -17,9 +17,8 @@ PROGRAMS = ("synod", "synod-coordinator", "synod-broker")
 COMMANDS = (*PROGRAMS, "synod-cluster")
 GIT = ("git", "-c", "user.name=test", "-c", "user.email=test@test.invalid", "-c", "commit.gpgsign=false")
 
-sys.path[:0] = [str(ROOT / "tests/interop/support"), str(ROOT / "tests/support")]
-import report  # noqa: E402
-from supervise import ensure_supervised  # noqa: E402
+from tests.harness import report
+from tests.support.supervise import ensure_supervised
 
 check, equal, eventually = report.check, report.equal, report.eventually
 

@@ -1,11 +1,8 @@
 """`cmake --install`, and the installed programs."""
 import sys
 
-import cluster_cases
-import manual_cases
-import service_cases
-import version_cases
-from harness import BUILD, COMMANDS, Suite, check, contains, equal, files_below, run, scratch
+from tests.packaging import cluster_cases, manual_cases, service_cases, version_cases
+from tests.packaging.harness import BUILD, COMMANDS, Suite, check, contains, equal, files_below, run, scratch
 
 UNITS = ("synod-coordinator.service", "synod-broker.service")
 

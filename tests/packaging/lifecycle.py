@@ -10,9 +10,8 @@ import shutil
 import sys
 from pathlib import Path
 
-import consumer
-import sandbox
-from harness import Service, check, contains, equal, eventually, files_below, run
+from tests.packaging import consumer, sandbox
+from tests.packaging.harness import Service, check, contains, equal, eventually, files_below, run
 
 UNITS = Path("/lib/systemd/system")
 CONFIG = Path("/etc/synod/zoo.cfg")

@@ -1,7 +1,7 @@
 """The installed man pages and bash completion."""
 import re
 
-from harness import COMMANDS, check, contains, equal, run
+from tests.packaging.harness import COMMANDS, check, contains, equal, run
 
 
 def render(prefix, command):

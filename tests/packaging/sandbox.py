@@ -4,7 +4,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from harness import check, run
+from tests.packaging.harness import check, run
 
 OVERLAID = ("etc", "usr", "var")
 WRITTEN = ("/etc/dpkg", "/etc/logrotate.d", "/lib/systemd", "/usr/bin", "/usr/sbin", "/usr/include", "/usr/share/doc", "/usr/share/man",

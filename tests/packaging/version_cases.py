@@ -2,7 +2,7 @@
 import re
 import shutil
 
-from harness import BIN, BUILD, GIT, PROGRAMS, ROOT, check, contains, equal, run, scratch
+from tests.packaging.harness import BIN, BUILD, GIT, PROGRAMS, ROOT, check, contains, equal, run, scratch
 
 
 def all_programs_print_the_version_of_the_project_and_a_commit():

@@ -5,9 +5,8 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "scripts/packaging/manuals"), str(ROOT / "tests/interop/support")]
-import reference  # noqa: E402
-from report import Report, check  # noqa: E402
+from scripts.packaging.manuals import reference
+from tests.harness.report import Report, check
 
 
 def the_page_matches_the_help():

@@ -9,8 +9,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/interop/support"))
-from report import Report, check, equal, eventually  # noqa: E402
+from tests.harness.report import Report, check, equal, eventually
 
 RUNNER = [sys.executable, "-B", str(ROOT / "scripts/run_tests.py")]
 PASSES = "echo '1 passed, 0 failed'"

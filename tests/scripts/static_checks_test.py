@@ -7,8 +7,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = os.environ.get("SYNOD_BUILD_DIR", ROOT / "build/release")
-sys.path.insert(0, str(ROOT / "tests/interop/support"))
-from report import Report, check, equal  # noqa: E402
+from tests.harness.report import Report, check, equal
 
 IMPLICIT = "struct Box {\n  Box(int size);\n};\n"
 UNTYPED = "def double(number):\n    return 2 * number\n"

@@ -3,10 +3,11 @@
 import os
 import sys
 
-from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from kazoo.exceptions import BadArgumentsError, InvalidACLError, NoAuthError
 from kazoo.security import ACL, CREATOR_ALL_ACL, Id, make_digest_acl_credential
-from zookeeper_sasl import digest, digest_server, kazoo, raises
+
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.zookeeper_sasl import digest, digest_server, kazoo, raises
 
 ALICE = digest("alice", "secret")
 PROTECTED = [ACL(31, Id("sasl", "alice")), ACL(1, Id("x509", "CN=b,O=Acme\\, Inc")), ACL(1, Id("sasl", "kafka/h@R"))]

@@ -9,8 +9,8 @@ import signal
 import sys
 from pathlib import Path
 
-from coordinator_clients import Caller, Grpc, ZooKeeper, audit_lines, await_audit, digest_id, fetch, wire
-from harness import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
+from tests.security.coordinator_clients import Caller, Grpc, ZooKeeper, audit_lines, await_audit, digest_id, fetch, wire
+from tests.security.harness import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
 
 ON = {"audit.enable": "true", "reconfigEnabled": "false"}  # a server that cannot grow starts sooner
 ALICE, ADMIN = Caller("alice:a password"), Caller(TOKEN)

@@ -9,10 +9,23 @@ import re
 import sys
 from pathlib import Path
 
-import kafka_site
-from coordinator_clients import ANONYMOUS, Caller, Grpc, ZooKeeper, ask, audit_lines, await_audit, digest_id, encoded, fetch, protos, wire
-from harness import ROOT, check, equal, main
-from pki import Authority
+from tests.security import kafka_site
+from tests.security.coordinator_clients import (
+    ANONYMOUS,
+    Caller,
+    Grpc,
+    ZooKeeper,
+    ask,
+    audit_lines,
+    await_audit,
+    digest_id,
+    encoded,
+    fetch,
+    protos,
+    wire,
+)
+from tests.security.harness import ROOT, check, equal, main
+from tests.security.pki import Authority
 
 # The callers, from the weakest. A row's level is the first caller that is admitted.
 NOBODY, WRONG, USER, ADMIN = range(4)

@@ -6,9 +6,9 @@ import shutil
 import signal
 import sys
 
-from cli_support import TIMEOUT, fails, identity, logs, start_tls_ensemble, write
-from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from pki import STORE_PASSWORD, Authority
+from tests.security.cli_support import TIMEOUT, fails, identity, logs, start_tls_ensemble, write
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.pki import STORE_PASSWORD, Authority
 
 
 def start(site, number, settings, chroot="/kafka"):

@@ -4,10 +4,10 @@
 import sys
 from pathlib import Path
 
-import kafka_site
-from coordinator_clients import digest_id
-from harness import check, equal, main, run
-from pki import LOOPBACK, STORE_PASSWORD, Certificate
+from tests.security import kafka_site
+from tests.security.coordinator_clients import digest_id
+from tests.security.harness import check, equal, main, run
+from tests.security.pki import LOOPBACK, STORE_PASSWORD, Certificate
 
 
 def report(host, *words, code=0):

@@ -13,9 +13,9 @@ import subprocess
 import sys
 import threading
 
-from cli_support import TIMEOUT, fails, identity, logs, read, start_tls_ensemble, write
-from harness import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
-from pki import STORE_PASSWORD, Authority
+from tests.security.cli_support import TIMEOUT, fails, identity, logs, read, start_tls_ensemble, write
+from tests.security.harness import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
+from tests.security.pki import STORE_PASSWORD, Authority
 
 SYNOD = os.path.join(BIN, "synod")
 

@@ -11,17 +11,14 @@ import queue
 import socket
 import struct
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
-from harness import DEADLINE_SECONDS, ROOT, equal, eventually
 
-sys.path.append(str(Path(ROOT, "tests", "interop", "conformance")))
-
-import wire  # noqa: E402
+from tests.interop.conformance import wire
+from tests.security.harness import DEADLINE_SECONDS, ROOT, equal, eventually
 
 __all__ = [
     "ANONYMOUS",

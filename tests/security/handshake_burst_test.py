@@ -4,11 +4,12 @@ import resource
 import socket
 import sys
 
-from harness import DEADLINE_SECONDS, equal, main
 from kazoo.client import KazooClient
-from peer_support import issue_for, quorum, start
-from pki import Authority
-from tls_clients import SteppedClient
+
+from tests.security.harness import DEADLINE_SECONDS, equal, main
+from tests.security.peer_support import issue_for, quorum, start
+from tests.security.pki import Authority
+from tests.security.tls_clients import SteppedClient
 
 CLIENTS = 2000
 

@@ -1,10 +1,7 @@
 """The hosts of tests/operations, and the paths of the real clients, for the security suites."""
 import os
-import sys
 
-sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "operations"))
-
-from hosts import BIN, DEADLINE_SECONDS, ROOT, TOKEN, Broker, Coordinator, Site, check, equal, eventually, main, run  # noqa: E402
+from tests.harness.hosts import BIN, DEADLINE_SECONDS, ROOT, TOKEN, Broker, Coordinator, Site, check, equal, eventually, main, run
 
 __all__ = ["BIN", "CLIENTS", "DEADLINE_SECONDS", "ROOT", "TOKEN", "Broker", "Coordinator", "Site", "check", "equal", "eventually", "main",
            "run"]

@@ -5,9 +5,9 @@ import signal
 import sys
 import time
 
-from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from pki import Authority
-from tls_clients import SteppedClient, connect, curl, logs, replace, stores, until_closed
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.pki import Authority
+from tests.security.tls_clients import SteppedClient, connect, curl, logs, replace, stores, until_closed
 
 PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 SET_LEVEL = ("-X", "PUT", "-d", '{"level": "info"}')

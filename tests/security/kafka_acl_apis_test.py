@@ -5,9 +5,9 @@ import json
 import os
 import sys
 
-import kafka_site
-from harness import DEADLINE_SECONDS, check, equal, eventually, main
-from kafka_acl_site import (
+from tests.security import kafka_site
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.security.kafka_acl_site import (
     DENIALS,
     EVERY_ACL,
     OPERATIONS,
@@ -23,7 +23,7 @@ from kafka_acl_site import (
     start,
     wait_for_coordinator,
 )
-from kafka_wire import APIS, batch, errors
+from tests.security.kafka_wire import APIS, batch, errors
 
 OPEN = {"ApiVersions", "SaslHandshake", "SaslAuthenticate"}
 # These filter their answers and deny nothing; test_answers_are_filtered covers them.

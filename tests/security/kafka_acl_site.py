@@ -1,7 +1,7 @@
 """Brokers with an authorizer, and ACLs in a short form: "Allow alice Read Topic orders", with a final * on a prefix."""
-import kafka_site
-from harness import DEADLINE_SECONDS, equal, eventually
-from kafka_wire import Connection, batch, errors
+from tests.security import kafka_site
+from tests.security.harness import DEADLINE_SECONDS, equal, eventually
+from tests.security.kafka_wire import Connection, batch, errors
 
 USERS = ("alice", "bob", "admin")
 TYPES = {"Topic": 2, "Group": 3, "Cluster": 4, "TransactionalId": 5}

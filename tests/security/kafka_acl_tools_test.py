@@ -5,13 +5,10 @@ import os
 import subprocess
 import sys
 
-import kafka_site
-from harness import CLIENTS, DEADLINE_SECONDS, ROOT, check, equal, main
-from kafka_acl_site import connect, create_topics, start
-
-sys.path.append(os.path.join(ROOT, "tests", "interop", "kafka"))
-
-import drivers  # noqa: E402
+from tests.interop.kafka import drivers
+from tests.security import kafka_site
+from tests.security.harness import CLIENTS, DEADLINE_SECONDS, check, equal, main
+from tests.security.kafka_acl_site import connect, create_topics, start
 
 
 def client_properties(site, user):

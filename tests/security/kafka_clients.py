@@ -4,16 +4,13 @@ import json
 import os
 import socket
 import subprocess
-import sys
 import unittest.mock
 
 import kafka
-from harness import CLIENTS, DEADLINE_SECONDS, ROOT, check, eventually
-from kafka_site import OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, password_entry, password_of
 
-sys.path.append(os.path.join(ROOT, "tests", "interop", "support"))
-
-from registries import java_class_path  # noqa: E402
+from tests.harness.registries import java_class_path
+from tests.security.harness import CLIENTS, DEADLINE_SECONDS, ROOT, check, eventually
+from tests.security.kafka_site import OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, password_entry, password_of
 
 JAVA_VERSIONS = ("3.9.1", "4.4.0")
 JVM_OPTIONS = ("-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC", "-Xmx256m")

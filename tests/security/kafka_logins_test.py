@@ -5,11 +5,11 @@ import os
 import sys
 import unittest.mock
 
-import kafka_site as brokers
-from harness import DEADLINE_SECONDS, check, equal, eventually, main
-from kafka_clients import JAVA_VERSIONS, Credentials, Java, KafkaPython, Kcat, refusal
-from kerberos_realm import Realm
-from pki import Authority
+from tests.security import kafka_site as brokers
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.security.kafka_clients import JAVA_VERSIONS, Credentials, Java, KafkaPython, Kcat, refusal
+from tests.security.kerberos_realm import Realm
+from tests.security.pki import Authority
 
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI")
 TOPIC = "logins"

@@ -11,11 +11,12 @@ import time
 import unittest.mock
 
 import kafka
-import kafka_site as brokers
-from harness import DEADLINE_SECONDS, check, equal, eventually, main
-from kafka_clients import Credentials, KafkaPython, Kcat
-from kerberos_realm import Realm
-from pki import Authority
+
+from tests.security import kafka_site as brokers
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.security.kafka_clients import Credentials, KafkaPython, Kcat
+from tests.security.kerberos_realm import Realm
+from tests.security.pki import Authority
 
 TOPIC = "replicated"
 PLAINTEXT = Credentials("PLAINTEXT")

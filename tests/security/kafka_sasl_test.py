@@ -8,9 +8,9 @@ import struct
 import sys
 import time
 
-import kafka_site as brokers
-from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from pki import Authority
+from tests.security import kafka_site as brokers
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.pki import Authority
 
 METADATA, HANDSHAKE, API_VERSIONS, AUTHENTICATE = 3, 17, 18, 36
 UNSUPPORTED_SASL_MECHANISM, ILLEGAL_SASL_STATE, SASL_AUTHENTICATION_FAILED = 33, 34, 58

@@ -9,8 +9,9 @@ import time
 
 import jwt
 from cryptography.hazmat.primitives.asymmetric import rsa
-from harness import DEADLINE_SECONDS, eventually
-from pki import STORE_PASSWORD
+
+from tests.security.harness import DEADLINE_SECONDS, eventually
+from tests.security.pki import STORE_PASSWORD
 
 # Each listener is named after its protocol.
 LISTENERS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")

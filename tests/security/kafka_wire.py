@@ -2,14 +2,11 @@
 import os
 import socket
 import struct
-import sys
 
-from harness import DEADLINE_SECONDS, ROOT, equal
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-sys.path.append(os.path.join(ROOT, "broker", "protocol"))
-
-import generate  # noqa: E402
+from broker.protocol import generate
+from tests.security.harness import DEADLINE_SECONDS, ROOT, equal
 
 APIS = {api.name: api for api in generate.parse(os.path.join(ROOT, "broker", "protocol", "messages.txt"))}
 FORMATS = {"bool": ">?", "i8": ">b", "i16": ">h", "i32": ">i", "i64": ">q", "f64": ">d", "uuid": "16s"}

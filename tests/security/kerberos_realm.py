@@ -5,7 +5,7 @@ import socket
 import subprocess
 from pathlib import Path
 
-from harness import DEADLINE_SECONDS, check, eventually
+from tests.security.harness import DEADLINE_SECONDS, check, eventually
 
 
 def _program(name):

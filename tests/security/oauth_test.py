@@ -6,13 +6,14 @@ import os
 import sys
 import time
 
-import pki
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from identity_provider import AUDIENCE, CLIENT_SECRET, LOGIN_MODULE, IdentityProvider, SigningKey, base64url
 from kafka import KafkaProducer
-from sasl_wire import Connection, sasl_listener, sasl_port
+
+from tests.security import pki
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.identity_provider import AUDIENCE, CLIENT_SECRET, LOGIN_MODULE, IdentityProvider, SigningKey, base64url
+from tests.security.sasl_wire import Connection, sasl_listener, sasl_port
 
 BACKOFF_MAX = "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"
 

@@ -9,11 +9,12 @@ import struct
 import sys
 import threading
 
-from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError
 from kazoo.retry import KazooRetry
-from peer_support import (
+
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.peer_support import (
     HELLO,
     LINEAGE,
     PROBE,
@@ -31,7 +32,7 @@ from peer_support import (
     tls_metric,
     wait_for_log,
 )
-from pki import Authority
+from tests.security.pki import Authority
 
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 

@@ -3,8 +3,8 @@
 
 import sys
 
-from coordinator_clients import Caller, Grpc, ZooKeeper, digest_id, encoded, wire
-from harness import check, equal, main
+from tests.security.coordinator_clients import Caller, Grpc, ZooKeeper, digest_id, encoded, wire
+from tests.security.harness import check, equal, main
 
 OWNER = Caller("owner:a password")
 PRIVATE = ((wire.ALL, "digest", digest_id(OWNER.password)),)

@@ -6,9 +6,10 @@ import subprocess
 import sys
 import time
 
-from harness import DEADLINE_SECONDS, check, equal, eventually, main
 from kafka.record.default_records import DefaultRecordBatchBuilder
-from sasl_wire import PLAIN_MODULE, Connection, sasl_listener, sasl_port, string
+
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.security.sasl_wire import PLAIN_MODULE, Connection, sasl_listener, sasl_port, string
 
 TOPIC = "metered"
 ONE_PARTITION = struct.pack(">i", 1) + string(TOPIC) + struct.pack(">ii", 1, 0)

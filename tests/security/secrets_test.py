@@ -10,13 +10,13 @@ import struct
 import sys
 from pathlib import Path
 
-import kafka_site
-import zookeeper_sasl
-from coordinator_clients import Caller, Grpc, ZooKeeper, ask, await_audit, digest_id, encoded, fetch, wire
-from harness import DEADLINE_SECONDS, TOKEN, check, equal, main, run
 from kafka import KafkaAdminClient
 from kafka.admin import ConfigResource, ConfigResourceType
-from pki import STORE_PASSWORD, Authority
+
+from tests.security import kafka_site, zookeeper_sasl
+from tests.security.coordinator_clients import Caller, Grpc, ZooKeeper, ask, await_audit, digest_id, encoded, fetch, wire
+from tests.security.harness import DEADLINE_SECONDS, TOKEN, check, equal, main, run
+from tests.security.pki import STORE_PASSWORD, Authority
 
 SECRET = "Zq7planted"
 ADMIN = Caller(TOKEN)

@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 
-from harness import BIN, DEADLINE_SECONDS, ROOT, check, equal, eventually, main
+from tests.security.harness import BIN, DEADLINE_SECONDS, ROOT, check, equal, eventually, main
 
 CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
 # Debian's zookeeper.jar does not list all parts of Netty that TLS needs.

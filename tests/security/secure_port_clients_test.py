@@ -4,11 +4,12 @@ import os
 import subprocess
 import sys
 
-from harness import CLIENTS, DEADLINE_SECONDS, ROOT, check, equal, main
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
-from pki import STORE_PASSWORD, Authority
-from tls_clients import Grpc, logs, replace
+
+from tests.security.harness import CLIENTS, DEADLINE_SECONDS, ROOT, check, equal, main
+from tests.security.pki import STORE_PASSWORD, Authority
+from tests.security.tls_clients import Grpc, logs, replace
 
 JVM = ["-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC"]
 LIMITED = ["timeout", str(2 * DEADLINE_SECONDS)]  # so that a read from a client that hangs ends

@@ -6,15 +6,12 @@ import socket
 import ssl
 import struct
 import subprocess
-import sys
 
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
-from harness import DEADLINE_SECONDS, ROOT, check, eventually
 
-sys.path.append(os.path.join(ROOT, "tests", "interop", "conformance"))
-
-import wire  # noqa: E402
+from tests.interop.conformance import wire
+from tests.security.harness import DEADLINE_SECONDS, ROOT, check, eventually
 
 WHO_AM_I, AUTH = 107, 100
 

@@ -5,8 +5,8 @@ import signal
 import subprocess
 import sys
 
-from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from peer_support import (
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.peer_support import (
     PROBE,
     answer,
     frame,
@@ -20,7 +20,7 @@ from peer_support import (
     tls_metric,
     wait_for_log,
 )
-from pki import STORE_PASSWORD, Authority, Certificate
+from tests.security.pki import STORE_PASSWORD, Authority, Certificate
 
 SUBJECT = r"CN=a\, b\+c\=d,1.2.840.113549.1.9.1=x@example.org,OU=\#1+UID=u,O=\ padded\ ,DC=example"
 

@@ -10,10 +10,10 @@ import subprocess
 import sys
 import termios
 
-from cli_support import fails, identity, start_tls_ensemble, write
-from harness import BIN, CLIENTS, DEADLINE_SECONDS, check, equal, eventually, main, run
-from pki import Authority
-from sasl_wire import PLAIN_MODULE, SCRAM_MODULE, Connection, sasl_listener, sasl_port, scram_login
+from tests.security.cli_support import fails, identity, start_tls_ensemble, write
+from tests.security.harness import BIN, CLIENTS, DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.pki import Authority
+from tests.security.sasl_wire import PLAIN_MODULE, SCRAM_MODULE, Connection, sasl_listener, sasl_port, scram_login
 
 # SASLprep would change it; Kafka does not apply that.
 PASSWORD = "pass\u00adw\u00f6rd \u2168 7c41"

@@ -11,13 +11,14 @@ import sys
 import threading
 from unittest import mock
 
-from harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from kazoo.exceptions import NoAuthError
 from kazoo.security import ACL, CREATOR_ALL_ACL, Id, make_digest_acl_credential
-from pki import Authority
 from puresasl.client import SASLClient
-from tls_clients import logs, stores
-from zookeeper_sasl import (
+
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.pki import Authority
+from tests.security.tls_clients import logs, stores
+from tests.security.zookeeper_sasl import (
     AUTH_FAILED,
     DIGEST_MODULE,
     EXISTS,

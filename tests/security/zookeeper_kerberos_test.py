@@ -5,11 +5,22 @@ import sys
 from unittest import mock
 
 import gssapi
-from harness import check, equal, main, run
 from kazoo.exceptions import NoAuthError
 from kazoo.security import CREATOR_ALL_ACL
-from kerberos_realm import Realm
-from zookeeper_sasl import AUTH_FAILED, DIGEST_MODULE, Wire, check_kazoo_is_refused, curator, kazoo, raises, write_jaas, zkcli
+
+from tests.security.harness import check, equal, main, run
+from tests.security.kerberos_realm import Realm
+from tests.security.zookeeper_sasl import (
+    AUTH_FAILED,
+    DIGEST_MODULE,
+    Wire,
+    check_kazoo_is_refused,
+    curator,
+    kazoo,
+    raises,
+    write_jaas,
+    zkcli,
+)
 
 SHORT_NAMES = {"kerberos.removeHostFromPrincipal": "true", "kerberos.removeRealmFromPrincipal": "true"}
 

@@ -6,9 +6,10 @@ import socket
 import struct
 import subprocess
 
-from harness import CLIENTS, DEADLINE_SECONDS, check, eventually
 from kazoo.client import KazooClient
 from kazoo.exceptions import AuthFailedError, ConnectionClosedError
+
+from tests.security.harness import CLIENTS, DEADLINE_SECONDS, check, eventually
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 JVM = ["-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC"]

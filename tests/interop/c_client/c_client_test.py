@@ -5,14 +5,12 @@
 
 PROGRAM is the binary made of the C++ files beside this one.
 """
-import os
 import shlex
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
 
-from ensemble import Ensemble, EnsembleError, Scratch, arguments  # noqa: E402
+from tests.harness.ensemble import Ensemble, EnsembleError, Scratch, arguments
 
 
 def main():

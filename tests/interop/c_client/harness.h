@@ -18,7 +18,7 @@
 
 namespace synod::interop {
 
-// The ensemble under test, run by tests/interop/support/ensemble.py.
+// The ensemble under test, run by tests/harness/ensemble.py.
 class Ensemble {
  public:
   // `control`: the shell command that, followed by "kill 1" and the like, works the ensemble. Servers listen on

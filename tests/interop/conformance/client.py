@@ -1,6 +1,6 @@
 """One method per request type, each with a text that tells what was asked and a reader for the reply's record."""
-import wire
-from connection import Connection
+from tests.interop.conformance import wire
+from tests.interop.conformance.connection import Connection
 
 
 def show_path(path):

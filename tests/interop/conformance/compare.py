@@ -1,7 +1,7 @@
 """Holds the transcripts of both sides against each other and against the differences that are expected."""
 import fnmatch
 
-from differences import DIFFERENCES
+from tests.interop.conformance.differences import DIFFERENCES
 
 NOTHING = "(no such step)"
 

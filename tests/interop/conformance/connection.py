@@ -7,8 +7,8 @@ import contextlib
 import socket
 import time
 
-import wire
-from transcript import Zxid
+from tests.interop.conformance import wire
+from tests.interop.conformance.transcript import Zxid
 
 ANSWER_SECONDS = 8
 

@@ -4,8 +4,8 @@
 without steps is one that no scripted session can show. docs/compatibility.md is written from this table, and what operators see
 is in differences_words.py.
 """
-from difference import Difference
-from differences_words import ADMIN, OPERATORS, WORDS
+from tests.interop.conformance.difference import Difference
+from tests.interop.conformance.differences_words import ADMIN, OPERATORS, WORDS
 
 INTRODUCTION = """
 Synod implements ZooKeeper's client protocol. `tests/interop/conformance` runs the same scripted sessions against ZooKeeper 3.8.0 and Synod,

@@ -1,5 +1,5 @@
 """The expected differences in what operators see: words, metrics, the admin server's commands. See differences.py."""
-from difference import Difference
+from tests.interop.conformance.difference import Difference
 
 WORDS = "Four-letter commands and metrics"
 ADMIN = "The admin server"

@@ -1,5 +1,5 @@
 """Writes docs/compatibility.md from differences.py, and tells whether the two agree."""
-from differences import DIFFERENCES, INTRODUCTION, TOPICS
+from tests.interop.conformance.differences import DIFFERENCES, INTRODUCTION, TOPICS
 
 
 def text():

@@ -25,15 +25,14 @@ import traceback
 sys.dont_write_bytecode = True
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 DOCUMENT = os.path.join(ROOT, "docs", "zookeeper_differences.md")
-sys.path.append(os.path.join(ROOT, "tests", "support"))
 
 # pylint: disable=wrong-import-position
-import compare
-import document
-import scenarios  # noqa: F401  (registers them)
-import servers
-from scenario import FIRST, LAST, QUICK, SCENARIOS, SLOW, Run
-from supervise import ensure_supervised
+from tests.interop.conformance import compare
+from tests.interop.conformance import document
+from tests.interop.conformance import scenarios  # noqa: F401  (registers them)
+from tests.interop.conformance import servers
+from tests.interop.conformance.scenario import FIRST, LAST, QUICK, SCENARIOS, SLOW, Run
+from tests.support.supervise import ensure_supervised
 
 BASE_PORT = 26100
 

@@ -2,10 +2,10 @@
 import re
 import time
 
-import servers
-import wire
-from client import Client
-from transcript import Trace
+from tests.interop.conformance import servers
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import Client
+from tests.interop.conformance.transcript import Trace
 
 SCENARIOS = {}
 # FIRST run alone on untouched servers, LAST when all others have ended; SLOW ones mostly wait and run beside the others.

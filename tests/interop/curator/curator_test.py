@@ -10,11 +10,10 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "support"))
 
-from ensemble import Ensemble, EnsembleError, Scratch, arguments  # noqa: E402
-from registries import java_class_path  # noqa: E402
-from report import Unavailable  # noqa: E402
+from tests.harness.ensemble import Ensemble, EnsembleError, Scratch, arguments
+from tests.harness.registries import java_class_path
+from tests.harness.report import Unavailable
 
 
 def main():

@@ -8,11 +8,10 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(os.path.dirname(HERE), "support"), HERE]
-from ensemble import Ensemble, Scratch, arguments  # noqa: E402  pylint: disable=wrong-import-position
-from report import Report, check, equal  # noqa: E402  pylint: disable=wrong-import-position
-import raw  # noqa: E402  pylint: disable=wrong-import-position
-import wire  # noqa: E402  pylint: disable=wrong-import-position
+from tests.harness.ensemble import Ensemble, Scratch, arguments
+from tests.harness.report import Report, check, equal
+from tests.interop.hostile import raw
+from tests.interop.conformance import wire
 
 IDLE_CLIENTS, IDLE_PROCESSES = 20000, 3
 FRAME_MAX = 1048575  # jute.maxbuffer

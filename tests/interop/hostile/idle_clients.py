@@ -10,7 +10,7 @@ import struct
 import sys
 import time
 
-import raw
+from tests.interop.hostile import raw
 
 PING = raw.request_frame(-2, raw.PING)
 AT_ONCE = 200

@@ -1,13 +1,10 @@
 """The little of ZooKeeper's protocol that hostile clients need, and a client that must not suffer from them."""
-import os
 import socket
 import struct
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "conformance"))
-import wire  # noqa: E402  pylint: disable=wrong-import-position
+from tests.interop.conformance import wire
 
 SET_DATA, GET_DATA, CREATE, PING = wire.SET_DATA, wire.GET_DATA, wire.CREATE, wire.PING
 

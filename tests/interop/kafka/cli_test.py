@@ -17,11 +17,10 @@ import termios
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
-sys.path.insert(0, os.path.join(ROOT, "tests", "interop", "support"))
 
-from brokers import Brokers  # noqa: E402  pylint: disable=wrong-import-position
-from ensemble import Scratch, arguments  # noqa: E402  pylint: disable=wrong-import-position
-from report import Report, check, equal, eventually  # noqa: E402  pylint: disable=wrong-import-position
+from tests.harness.brokers import Brokers
+from tests.harness.ensemble import Scratch, arguments
+from tests.harness.report import Report, check, equal, eventually
 
 SYNOD = os.path.join(os.environ.get("SYNOD_BIN_DIR", os.path.join(ROOT, "build", "release", "bin")), "synod")
 REFUSED, UNAVAILABLE = 1, 3

@@ -14,14 +14,13 @@ import sys
 import time
 import traceback
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
 
-from brokers import Brokers  # noqa: E402
-from ensemble import Scratch, arguments  # noqa: E402
-from report import Report, check, equal, eventually  # noqa: E402
+from tests.harness.brokers import Brokers
+from tests.harness.ensemble import Scratch, arguments
+from tests.harness.report import Report, check, equal, eventually
 
-import drivers  # noqa: E402
-from drivers import CODECS, Refused  # noqa: E402
+from tests.interop.kafka import drivers
+from tests.interop.kafka.drivers import CODECS, Refused
 
 RECORDS = 12
 # Kafka's numbers.

@@ -19,9 +19,9 @@ import json
 import os
 import subprocess
 
-from ensemble import EnsembleError
-from registries import go_program, java_class_path, node_modules
-from report import Unavailable
+from tests.harness.ensemble import EnsembleError
+from tests.harness.registries import go_program, java_class_path, node_modules
+from tests.harness.report import Unavailable
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]

@@ -6,7 +6,6 @@ leaders that there are, commits are refused, and all goes on when the quorum is 
 
 PROGRAM is kafka_driver.
 """
-import os
 import sys
 import time
 import traceback
@@ -14,14 +13,13 @@ import traceback
 from kafka.client_async import KafkaClient
 from kafka.protocol.commit import OffsetCommitRequest
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
 
-from brokers import Brokers  # noqa: E402
-from ensemble import Scratch, arguments  # noqa: E402
-from report import Report, check, equal, eventually  # noqa: E402
+from tests.harness.brokers import Brokers
+from tests.harness.ensemble import Scratch, arguments
+from tests.harness.report import Report, check, equal, eventually
 
-from drivers import Driver  # noqa: E402
-from streams import Follower, Member, Writer  # noqa: E402
+from tests.interop.kafka.drivers import Driver
+from tests.interop.kafka.streams import Follower, Member, Writer
 
 TOPIC, PARTITIONS, RATE = "flow", 6, 1000
 SESSION_SECONDS = 4

@@ -16,14 +16,13 @@ import sys
 import time
 import traceback
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
 
-from brokers import Brokers  # noqa: E402
-from ensemble import Scratch, arguments  # noqa: E402
-from report import Report, check, equal, eventually  # noqa: E402
+from tests.harness.brokers import Brokers
+from tests.harness.ensemble import Scratch, arguments
+from tests.harness.report import Report, check, equal, eventually
 
-from drivers import JAVA_VERSIONS, Driver, java  # noqa: E402
-from streams import Follower, Writer  # noqa: E402
+from tests.interop.kafka.drivers import JAVA_VERSIONS, Driver, java
+from tests.interop.kafka.streams import Follower, Writer
 
 TOPIC, PARTITIONS = "numbers", 6
 MESSAGES = 100000

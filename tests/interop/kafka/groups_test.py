@@ -6,19 +6,17 @@ whose coordinator is gone goes on without a rebalance, and so do the others when
 
 PROGRAM is kafka_driver.
 """
-import os
 import sys
 import time
 import traceback
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
 
-from brokers import Brokers  # noqa: E402
-from ensemble import Scratch, arguments  # noqa: E402
-from report import Report, check, equal, eventually  # noqa: E402
+from tests.harness.brokers import Brokers
+from tests.harness.ensemble import Scratch, arguments
+from tests.harness.report import Report, check, equal, eventually
 
-from drivers import Driver  # noqa: E402
-from streams import Member, Writer  # noqa: E402
+from tests.interop.kafka.drivers import Driver
+from tests.interop.kafka.streams import Member, Writer
 
 TOPIC, PARTITIONS, RATE = "work", 6, 600
 SESSION_MS = 3000

@@ -10,15 +10,13 @@ import os
 import re
 import socket
 import struct
-import sys
 import threading
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
 
-from brokers import Brokers  # noqa: E402
-from ensemble import ROOT, Scratch, arguments  # noqa: E402
+from tests.harness.brokers import Brokers
+from tests.harness.ensemble import ROOT, Scratch, arguments
 
-import drivers  # noqa: E402
+from tests.interop.kafka import drivers
 
 OUT = os.path.join(ROOT, "tests", "unit", "broker", "protocol", "recorded")
 LONGEST = 1500

@@ -3,7 +3,7 @@ import subprocess
 import threading
 import time
 
-from report import check, equal, eventually
+from tests.harness.report import check, equal, eventually
 
 END_SECONDS = 130
 

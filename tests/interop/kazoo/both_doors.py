@@ -4,12 +4,12 @@ import os
 import subprocess
 import threading
 
-from clients import connected
-from ensemble import ROOT
+from tests.interop.kazoo.clients import connected
+from tests.harness.ensemble import ROOT
 from kazoo import exceptions as errors
 from kazoo.protocol.states import EventType
 from kazoo.security import make_digest_acl
-from report import check, equal, eventually, raises
+from tests.harness.report import check, equal, eventually, raises
 
 PROGRAM = os.path.join(os.environ.get("SYNOD_BIN_DIR", os.path.join(ROOT, "build", "release", "bin")), "synod")
 

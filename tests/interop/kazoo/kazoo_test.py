@@ -8,15 +8,14 @@ import os
 import sys
 import traceback
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
 
-from ensemble import Ensemble, Scratch, arguments  # noqa: E402
-from report import Report  # noqa: E402
+from tests.harness.ensemble import Ensemble, Scratch, arguments
+from tests.harness.report import Report
 
-import both_doors  # noqa: E402
-import killing  # noqa: E402
-import operations  # noqa: E402
-import recipes  # noqa: E402
+from tests.interop.kazoo import both_doors
+from tests.interop.kazoo import killing
+from tests.interop.kazoo import operations
+from tests.interop.kazoo import recipes
 
 
 def main():

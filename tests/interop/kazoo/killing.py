@@ -2,10 +2,10 @@
 import threading
 import time
 
-from clients import States, connected
+from tests.interop.kazoo.clients import States, connected
 from kazoo.exceptions import ConnectionLoss
-from loads import LOADS
-from report import check, equal
+from tests.interop.kazoo.loads import LOADS
+from tests.harness.report import check, equal
 
 # A server stays down for this long, and all are up for this long before the next one goes.
 DOWN_SECONDS = 2.5

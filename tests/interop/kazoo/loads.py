@@ -3,13 +3,13 @@ import datetime
 import threading
 import time
 
-from clients import States, end, new_client
+from tests.interop.kazoo.clients import States, end, new_client
 from kazoo.exceptions import ConnectionLoss, KazooException, LockTimeout, NoNodeError
 from kazoo.recipe.cache import TreeCache
 from kazoo.recipe.watchers import ChildrenWatch, DataWatch
 from kazoo.retry import ForceRetryError, KazooRetry, RetryFailedError
-from recipes import Occupancy, settle
-from report import check, equal, eventually
+from tests.interop.kazoo.recipes import Occupancy, settle
+from tests.harness.report import check, equal, eventually
 
 # A pause in each loop: they are many, and share two cores with the servers.
 PAUSE = 0.1

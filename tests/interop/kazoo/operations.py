@@ -2,12 +2,12 @@
 import threading
 import time
 
-from clients import States, connected, end, new_client
+from tests.interop.kazoo.clients import States, connected, end, new_client
 from kazoo import exceptions as errors
 from kazoo.protocol.states import EventType, KazooState
 from kazoo.retry import KazooRetry
 from kazoo.security import ACL, CREATOR_ALL_ACL, OPEN_ACL_UNSAFE, READ_ACL_UNSAFE, Id, make_acl, make_digest_acl, make_digest_acl_credential
-from report import check, equal, eventually, raises
+from tests.harness.report import check, equal, eventually, raises
 
 
 def run(report, ensemble):

@@ -5,12 +5,12 @@ import datetime
 import threading
 import time
 
-from clients import connected, end, new_client
+from tests.interop.kazoo.clients import connected, end, new_client
 from kazoo.exceptions import CancelledError, LockTimeout, NodeExistsError
 from kazoo.protocol.states import EventType
 from kazoo.recipe.cache import TreeCache, TreeEvent
 from kazoo.recipe.watchers import ChildrenWatch, DataWatch, PatientChildrenWatch
-from report import check, equal, eventually, raises
+from tests.harness.report import check, equal, eventually, raises
 
 NAMES = {}
 

@@ -9,11 +9,10 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [os.path.join(os.path.dirname(HERE), "support")]
-from ensemble import ROOT, Ensemble, Scratch, arguments  # noqa: E402  pylint: disable=wrong-import-position
-from report import Report, check, equal  # noqa: E402  pylint: disable=wrong-import-position
-from kazoo.client import KazooClient  # noqa: E402  pylint: disable=wrong-import-position
-from kazoo.security import make_digest_acl  # noqa: E402  pylint: disable=wrong-import-position
+from tests.harness.ensemble import ROOT, Ensemble, Scratch, arguments
+from tests.harness.report import Report, check, equal
+from kazoo.client import KazooClient
+from kazoo.security import make_digest_acl
 
 SUPER = "DigestAuthenticationProvider.superDigest"
 SUPER_DIGEST = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="  # of super:test

@@ -10,15 +10,15 @@ import sys
 import threading
 
 INTEROP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path += [os.path.join(os.path.dirname(INTEROP), "operations"), os.path.join(INTEROP, "support"), os.path.join(INTEROP, "zkcli")]
 
-from hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main  # noqa: E402
-from kazoo.exceptions import BadArgumentsError, BadVersionError, NoAuthError  # noqa: E402
-from kazoo.security import make_digest_acl, make_digest_acl_credential  # noqa: E402
-from membership import expect_states, lines_of, mode, session, start_new, voters  # noqa: E402
-from registries import java_class_path  # noqa: E402
-from report import raises  # noqa: E402
-from shell import Shell  # noqa: E402
+from kazoo.exceptions import BadArgumentsError, BadVersionError, NoAuthError
+from kazoo.security import make_digest_acl, make_digest_acl_credential
+
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
+from tests.harness.registries import java_class_path
+from tests.harness.report import raises
+from tests.interop.zkcli.shell import Shell
+from tests.operations.membership import expect_states, lines_of, mode, session, start_new, voters
 
 
 def version_of(config):

@@ -8,13 +8,12 @@ With --against zookeeper both sides are ZooKeeper, which tests the test.
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
 
-from ensemble import Ensemble, EnsembleError, Scratch, arguments  # noqa: E402
-from report import Report, check, equal  # noqa: E402
+from tests.harness.ensemble import Ensemble, EnsembleError, Scratch, arguments
+from tests.harness.report import Report, check, equal
 
-from sections import SECTIONS  # noqa: E402
-from shell import Normalizer, Shell, once  # noqa: E402
+from tests.interop.zkcli.sections import SECTIONS
+from tests.interop.zkcli.shell import Normalizer, Shell, once
 
 # The server to compare with runs on ports of its own.
 REFERENCE_PORTS = 20

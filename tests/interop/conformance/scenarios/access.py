@@ -1,7 +1,7 @@
 """ACLs and authentication (section 7; conformance tests 20, 21, 22)."""
-import wire
-from client import check_op
-from scenario import scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import check_op
+from tests.interop.conformance.scenario import scenario
 
 BOB = "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="
 

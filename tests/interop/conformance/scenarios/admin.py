@@ -3,9 +3,9 @@ import json
 import urllib.error
 import urllib.request
 
-import wire
-from scenario import scenario
-from scenarios.words import show_metrics
+from tests.interop.conformance import wire
+from tests.interop.conformance.scenario import scenario
+from tests.interop.conformance.scenarios.words import show_metrics
 
 
 def shapes(value, path=""):

@@ -1,8 +1,8 @@
 """Containers and TTL nodes, with a scan every 500 ms (sections 8.5 and 8.6; conformance tests 25, 26)."""
-import wire
-from client import create_op
-from scenario import SLOW, scenario
-from scenarios.sessions import names_below, seconds_until
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import create_op
+from tests.interop.conformance.scenario import SLOW, scenario
+from tests.interop.conformance.scenarios.sessions import names_below, seconds_until
 
 
 @scenario(when=SLOW)

@@ -1,9 +1,9 @@
 """A server without an ensemble and with the defaults of its switches."""
-import wire
-from client import create_ttl_op
-from scenario import scenario
-from scenarios.quotas import remove_quota, set_quota
-from scenarios.words import by_line, talk
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import create_ttl_op
+from tests.interop.conformance.scenario import scenario
+from tests.interop.conformance.scenarios.quotas import remove_quota, set_quota
+from tests.interop.conformance.scenarios.words import by_line, talk
 
 
 @scenario

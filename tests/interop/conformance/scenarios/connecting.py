@@ -1,8 +1,8 @@
 """Connecting, resuming and being refused (section 2; conformance tests 15, 16, 17)."""
-import wire
-from client import create_op
-from connection import Pending
-from scenario import SLOW, scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import create_op
+from tests.interop.conformance.connection import Pending
+from tests.interop.conformance.scenario import SLOW, scenario
 
 FAR = (1 << 63) - 1
 

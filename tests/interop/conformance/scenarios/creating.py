@@ -1,6 +1,6 @@
 """create, create2, createContainer and createTTL: flags, names, errors and their precedence (sections 8, 9 and 11.1)."""
-import wire
-from scenario import scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.scenario import scenario
 
 BAD_ACL = ()
 

@@ -1,7 +1,7 @@
 """Headers, special xids, order of replies and events on one connection (section 3), and opcodes (section 4)."""
-import wire
-from client import create_op
-from scenario import scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import create_op
+from tests.interop.conformance.scenario import scenario
 
 
 @scenario

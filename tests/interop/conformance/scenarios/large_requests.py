@@ -1,7 +1,7 @@
 """Multis that fill a frame, multiReads with megabytes of results, and deep paths."""
-import wire
-from client import check_op, create_op, delete_op, get_op
-from scenario import scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import check_op, create_op, delete_op, get_op
+from tests.interop.conformance.scenario import scenario
 
 
 def send_many(client, op, operations, text):

@@ -1,6 +1,6 @@
 """Requests that end early, that hold odd lengths, or more than they should (sections 1 and 10)."""
-import wire
-from scenario import scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.scenario import scenario
 
 LONG_TEXT = 0x7fffffff
 

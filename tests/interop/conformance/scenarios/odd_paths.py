@@ -1,7 +1,7 @@
 """Watches, multiRead and sync with empty and malformed paths, which ZooKeeper looks up without validating them."""
-import wire
-from client import children_op, get_op
-from scenario import scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import children_op, get_op
+from tests.interop.conformance.scenario import scenario
 
 
 def malformed(run):

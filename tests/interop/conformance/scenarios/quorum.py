@@ -1,10 +1,10 @@
 """Without a quorum, with readonlymode.enabled=true (section 16.1). Runs last: the servers end, and one starts again with other settings."""
 import time
 
-import wire
-from client import check_op, create_op, get_op
-from scenario import LAST, scenario, shape
-from scenarios.words import talk
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import check_op, create_op, get_op
+from tests.interop.conformance.scenario import LAST, scenario, shape
+from tests.interop.conformance.scenarios.words import talk
 
 
 @scenario(when=LAST)

@@ -1,6 +1,6 @@
 """Reads (sections 11.6 to 11.10, 5.3)."""
-import wire
-from scenario import scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.scenario import scenario
 
 
 @scenario

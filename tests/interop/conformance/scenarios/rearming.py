@@ -1,6 +1,6 @@
 """setWatches and setWatches2: the watches of a client that comes back (section 13.5; conformance test 18)."""
-import wire
-from scenario import scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.scenario import scenario
 
 
 @scenario

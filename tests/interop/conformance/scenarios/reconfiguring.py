@@ -1,7 +1,7 @@
 """reconfig on an ensemble with reconfigEnabled=true (M5). It restarts the ensemble, and ZooKeeper rewrites its files, so it runs last."""
 import re
 
-from scenario import LAST, scenario
+from tests.interop.conformance.scenario import LAST, scenario
 
 # Nothing listens on these ports, and no change waits for an observer.
 OBSERVER = "server.9=127.0.0.1:26291:26292:observer;127.0.0.1:26293"

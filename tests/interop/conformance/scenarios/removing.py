@@ -1,5 +1,5 @@
 """checkWatches and removeWatches (section 13.6)."""
-from scenario import scenario
+from tests.interop.conformance.scenario import scenario
 
 
 @scenario

@@ -1,8 +1,8 @@
 """Sessions that expire, and what becomes of their ephemerals (section 14; conformance test 24)."""
 import time
 
-import wire
-from scenario import SLOW, scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.scenario import SLOW, scenario
 
 
 @scenario(when=SLOW)

@@ -1,6 +1,6 @@
 """The /zookeeper subtree, the configuration node and reconfig (section 17)."""
-import wire
-from scenario import scenario, shape
+from tests.interop.conformance import wire
+from tests.interop.conformance.scenario import scenario, shape
 
 
 @scenario

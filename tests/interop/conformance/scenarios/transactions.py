@@ -1,7 +1,7 @@
 """multi and multiRead (section 12; conformance tests 12, 13, 14)."""
-import wire
-from client import Op, check_op, children_op, create_op, create_ttl_op, delete_op, get_op, set_op
-from scenario import scenario
+from tests.interop.conformance import wire
+from tests.interop.conformance.client import Op, check_op, children_op, create_op, create_ttl_op, delete_op, get_op, set_op
+from tests.interop.conformance.scenario import scenario
 
 
 @scenario

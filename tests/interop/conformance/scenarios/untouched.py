@@ -1,7 +1,7 @@
 """A fresh ensemble (sections 6.3, 6.5 and 17; conformance test 1). Runs first and alone: it looks at what all others change."""
-import servers
-import wire
-from scenario import FIRST, scenario, shape
+from tests.interop.conformance import servers
+from tests.interop.conformance import wire
+from tests.interop.conformance.scenario import FIRST, scenario, shape
 
 
 @scenario(when=FIRST)

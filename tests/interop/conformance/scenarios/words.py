@@ -2,8 +2,8 @@
 import re
 import socket
 
-from scenario import scenario, shape
-from wire import EPHEMERAL
+from tests.interop.conformance.scenario import scenario, shape
+from tests.interop.conformance.wire import EPHEMERAL
 
 
 def kind(value):

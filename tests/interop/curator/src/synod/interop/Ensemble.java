@@ -8,7 +8,7 @@ import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.retry.RetryForever;
 
-/** The ensemble under test, run by tests/interop/support/ensemble.py, and clients of it. */
+/** The ensemble under test, run by tests/harness/ensemble.py, and clients of it. */
 final class Ensemble {
   static final int SERVERS = 3;
   static final int SESSION_MS = 15_000;

@@ -6,7 +6,7 @@ import re
 import urllib.error
 import urllib.request
 
-from ensemble import Ensemble, EnsembleError
+from tests.harness.ensemble import Ensemble, EnsembleError
 
 
 class Brokers(Ensemble):

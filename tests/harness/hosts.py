@@ -9,10 +9,9 @@ import sys
 import urllib.request
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.append(os.path.join(ROOT, "tests", "interop", "support"))
 
-from ensemble import Scratch, grants_session  # noqa: E402
-from report import Report, check, equal, eventually  # noqa: E402
+from tests.harness.ensemble import Scratch, grants_session
+from tests.harness.report import Report, check, equal, eventually
 
 __all__ = ["BIN", "ROOT", "Broker", "Coordinator", "Site", "check", "equal", "eventually", "main", "run"]
 

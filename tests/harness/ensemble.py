@@ -16,9 +16,8 @@ import sys
 import tempfile
 import time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
-sys.path.append(os.path.join(ROOT, "tests", "support"))
-from supervise import ensure_supervised  # noqa: E402
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from tests.support.supervise import ensure_supervised
 
 CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
 SERVE_SECONDS = 60
