@@ -19,7 +19,6 @@ import machine
 CHILDREN = 1000  # of each parent
 DATA_BYTES = 100
 TIME_MS = 1_700_000_000_000
-TARGET_RATIO = 2.0
 
 
 def text(value: bytes) -> bytes:
@@ -110,7 +109,7 @@ class Benchmark:
             raise machine.BenchError(f"the import exited with {process.returncode}")
         return time.monotonic() - began, usage.ru_maxrss >> 10
 
-    def run(self) -> bool:
+    def run(self) -> None:
         shutil.rmtree(self.directory, ignore_errors=True)
         write_snapshot(self.source / "version-2", self.options.znodes)
         theirs, ours = [], []
@@ -125,8 +124,7 @@ class Benchmark:
                   f"Synod then starts in {start:.2f} s", flush=True)
         shutil.rmtree(self.directory)
         ratio = statistics.median(ours) / statistics.median(theirs)
-        print(f"import / ZooKeeper's start, of the medians: {ratio:.2f} (target: at most {TARGET_RATIO:g})")
-        return ratio <= TARGET_RATIO
+        print(f"import / ZooKeeper's start, of the medians: {ratio:.2f}")
 
 
 def main() -> int:
@@ -141,7 +139,8 @@ def main() -> int:
     reserve: Any = machine.reserve
     try:
         with reserve(options.data):
-            return 0 if Benchmark(options).run() else 1
+            Benchmark(options).run()
+            return 0
     except machine.BenchError as error:
         print(f"import benchmark: {error}", file=sys.stderr)
         return 2

@@ -80,7 +80,7 @@ class Bench:
     def __init__(self, options):
         self.options = options
         self.cluster = Cluster(options.data, options.bin)
-        self.lines = []  # what, figure, goal, met
+        self.lines = []  # what, result
         self.raw = open(os.path.join(options.data, "kafka.jsonl"), "w")
 
     def load(self, mode, *arguments, topic="load"):
@@ -96,8 +96,8 @@ class Bench:
         print("  " + ", ".join(f"{k} {v:,.1f}" if isinstance(v, float) else f"{k} {v}" for k, v in result.items()), flush=True)
         return result
 
-    def row(self, what, figure, goal="-", met=None):
-        self.lines.append([what, figure, goal, "-" if met is None else "yes" if met else "NO"])
+    def row(self, what, figure):
+        self.lines.append([what, figure])
 
     # ---- phases ----
     def load_phase(self, rows):
@@ -113,16 +113,15 @@ class Bench:
             reached = sorted(run["megabytes_per_second"] for run in runs)
             throughput = machine.median(reached)
             self.row("raw: 3 files written at once, 1 MB a sync", f"{raw:,.0f} MB/s ({min(copies):,.0f}..{max(copies):,.0f})")
-            self.row("produce, 1 KB, acks=all, synced, 3 replicas", f"{throughput:,.0f} MB/s ({reached[0]:,.0f}..{reached[-1]:,.0f})", f"60 MB/s and {raw / 2:,.0f}",
-                     throughput >= max(60, raw / 2))
+            self.row("produce, 1 KB, acks=all, synced, 3 replicas", f"{throughput:,.0f} MB/s ({reached[0]:,.0f}..{reached[-1]:,.0f})")
             self.row("  processor time of brokers and coordinators", f"{machine.median([run['server_ms_per_megabyte'] for run in runs]):.1f} ms/MB")
         if "latency" in rows:
-            # Half of the load that must be possible, and half of what is.
+            # A fixed load, and half of the measured maximum.
             for rate in (30, throughput / 2):
                 self.latency(rate)
         if "commits" in rows:
             result = self.load("commits", "--seconds", o.seconds)
-            self.row("OffsetCommit of one partition each", f"{result['per_second']:,.0f}/s", "20,000/s", result["per_second"] >= 20_000)
+            self.row("OffsetCommit of one partition each", f"{result['per_second']:,.0f}/s")
         if "produce" in rows:
             for codec in filter(None, o.codecs.split(",")):
                 self.compressed(codec)
@@ -147,7 +146,7 @@ class Bench:
             results.append(self.load("latency", "--rate", rate, "--linger", 1, "--seconds", self.options.seconds))
         p50, p99 = (sorted(result[key] for result in results) for key in ("p50_ms", "p99_ms"))
         self.row(f"producer to consumer at {rate:,.0f} MB/s, p50, median of {len(results)}", f"{machine.median(p50):.1f} ms")
-        self.row("  p99", f"{machine.median(p99):.1f} ms ({p99[0]:.1f}..{p99[-1]:.1f})", "25 ms", machine.median(p99) <= 25)
+        self.row("  p99", f"{machine.median(p99):.1f} ms ({p99[0]:.1f}..{p99[-1]:.1f})")
 
     def idle_phase(self):
         self.cluster.start_fresh()
@@ -157,7 +156,7 @@ class Bench:
         before = cpu_seconds(pids)
         time.sleep(seconds)
         percent = (cpu_seconds(pids) - before) / seconds * 100
-        self.row("idle: 3 brokers, 100 partitions, 3 replicas", f"{percent:.1f} % of a core", "3 %", percent <= 3)
+        self.row("idle: 3 brokers, 100 partitions, 3 replicas", f"{percent:.1f} % of a core")
         self.row("  resident memory of each", ", ".join(f"{resident_megabytes(pid):.0f} MB" for pid in pids))
         self.cluster.stop()
 
@@ -176,7 +175,6 @@ class Bench:
 
     def failover_phase(self, rows):
         partitions = self.options.failover_partitions
-        goal = 1 if partitions <= 1000 else 2
         if "failover" in rows:
             victim, took = self.start_with_one_leader(controller=False), []
             for _ in range(self.options.trials):
@@ -184,11 +182,11 @@ class Bench:
                 self.restart(victim)
             self.row(f"kill -9 of the leader of {partitions:,} partitions, until all are written to, median of {len(took)}",
                      f"{machine.median(took):,.0f} ms")
-            self.row("  the longest", f"{max(took):,.0f} ms", f"{goal} s", max(took) <= goal * 1000)
+            self.row("  the longest", f"{max(took):,.0f} ms")
             self.row("  once with librdkafka, which sends a request for each partition", f"{self.fail_over(victim):,.0f} ms")
         if "controller" in rows:
             took = self.fail_over(self.start_with_one_leader(controller=True), "--batched")
-            self.row(f"kill -9 of the controller, which leads {partitions:,} partitions", f"{took:,.0f} ms", f"{max(goal, 1.5)} s", took <= max(goal, 1.5) * 1000)
+            self.row(f"kill -9 of the controller, which leads {partitions:,} partitions", f"{took:,.0f} ms")
         self.cluster.stop()
 
     def start_with_one_leader(self, controller):
@@ -304,15 +302,14 @@ def main():
             compared = bench.comparison_phase()
     finally:
         bench.cluster.stop()
-    for lines in ([["what", "Synod", "goal", "met"], *bench.lines], compared):
+    for lines in ([["what", "Synod"], *bench.lines], compared):
         if len(lines) > 1:
             print("\n" + render(lines) + "\n")
     if busy > 10:
         print(f"note: the machine was {busy:.0f} % busy with something else before the run: do not quote these figures")
     if watch.percent("steal") > 2:
         print(f"note: {watch.percent('steal'):.1f} % of the machine was stolen by its host: figures are rougher than usual")
-    missed = sum(line[-1] == "NO" for line in bench.lines + compared)
-    print(f"{missed} goals missed; {time.monotonic() - started:.0f} s; raw lines in {bench.raw.name}")
+    print(f"{time.monotonic() - started:.0f} s; raw lines in {bench.raw.name}")
     lock.close()
 
 

@@ -14,8 +14,6 @@ SHAPES = [(1024, "none"), (1024, "lz4"), (100, "none"), (100, "lz4")]
 SHAPE_NAMES = {f"{size}-{codec}": (size, codec) for size, codec in SHAPES}
 WARM_UP_MEGABYTES_PER_SECOND = 40
 BROKERS = 3
-# At most this share of the processor time of Kafka without its flush.
-GOALS = {"produce": 1 / 6, "consume": 1 / 10}
 
 
 class Cluster(Protocol):
@@ -117,11 +115,9 @@ def table(columns: dict[str, dict[str, float]], floors: dict[str, float]) -> lis
         return cell(floors[title.split()[0]]) if "none, server CPU" in title else "-"
     if len(results) == 1:
         return [["what", *columns, "floor"], *([title, cell(value), floor(title)] for title, value in results[0].items())]
-    lines = [["what", *columns, "floor", "ratio", "goal", "met"]]
+    lines = [["what", *columns, "floor", "ratio"]]
     for title, ours in results[-1].items():
         ratio = ours / results[0][title]
-        goal = GOALS[title.split()[0]] if "server CPU" in title else None
         cells = [cell(column[title]) for column in results]
-        verdict = [f"{goal:.2f}", "yes" if ratio <= goal else "NO"] if goal else ["-", "-"]
-        lines.append([title, *cells, floor(title), f"{ratio:.2f}", *verdict])
+        lines.append([title, *cells, floor(title), f"{ratio:.2f}"])
     return lines

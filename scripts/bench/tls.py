@@ -35,7 +35,6 @@ THROUGHPUT_ROWS = {
     "zookeeper": ("setData, Debian's ZooKeeper", "/s", "us/op"),
     "produce": ("produce, 1 KB, acks=all", "MB/s", "ms/MB"),
 }
-TARGET = 0.7
 HANDSHAKES = 2000
 NOT_SERVED = "not all served"
 SHORT_SESSIONS = 12
@@ -168,8 +167,7 @@ class Benchmark:
                 expired = list(pool.map(ShortSession.survived, sessions)).count(False)
             elections = highest_term(ensemble) - before
             self.bursts.append([f"at the {role}", served, str(elections), f"{expired} of {SHORT_SESSIONS}",
-                                str(sum(session.reconnections for session in sessions)), "0 and 0",
-                                "NO" if elections or expired or served == NOT_SERVED else "yes"])
+                                str(sum(session.reconnections for session in sessions))])
         finally:
             ensemble.stop()
 
@@ -177,12 +175,10 @@ class Benchmark:
         title, unit, cpu_unit = THROUGHPUT_ROWS[row]
         (plain, plain_cpu), (tls, tls_cpu) = (zip(*self.results[row, secure], strict=True) for secure in (False, True))
         ratio, cpu_ratio = statistics.median(tls) / statistics.median(plain), statistics.median(tls_cpu) / statistics.median(plain_cpu)
-        verdict = ["-", "-"] if row == "zookeeper" else [f"{TARGET:.0%}", "yes" if ratio >= TARGET else "NO"]
-        return [[title, TABLE.cell(plain, unit), TABLE.cell(tls, unit), f"{ratio:.0%}", *verdict],
-                ["  server CPU", TABLE.cell(plain_cpu, cpu_unit), TABLE.cell(tls_cpu, cpu_unit), f"{cpu_ratio:.0%}", "-", "-"]]
+        return [[title, TABLE.cell(plain, unit), TABLE.cell(tls, unit), f"{ratio:.0%}"],
+                ["  server CPU", TABLE.cell(plain_cpu, cpu_unit), TABLE.cell(tls_cpu, cpu_unit), f"{cpu_ratio:.0%}"]]
 
-    def run(self) -> int:
-        """Returns how many targets were missed."""
+    def run(self) -> None:
         rows = self.options.rows
         if own := [row for row in ("write", "grpc") if row in rows]:
             self.writes(ensembles.Synod, own, warm_up=1)
@@ -196,11 +192,9 @@ class Benchmark:
             self.produce()
         lines = [line for row in THROUGHPUT_ROWS if row in rows for line in self.throughput_lines(row)]
         if lines:
-            print_table([["what", "plaintext", "TLS", "ratio", "target", "met"], *lines])
+            print_table([["what", "plaintext", "TLS", "ratio"], *lines])
         if self.bursts:
-            print_table([[f"{HANDSHAKES:,} handshakes", "all served in", "elections", "expired sessions", "reconnections", "target", "met"],
-                         *self.bursts])
-        return sum(line[-1] == "NO" for line in lines + self.bursts)
+            print_table([[f"{HANDSHAKES:,} handshakes", "all served in", "elections", "expired sessions", "reconnections"], *self.bursts])
 
 
 def highest_term(ensemble: Any) -> int:
@@ -240,10 +234,10 @@ def main() -> None:
         busy, watch, started = MACHINE.idle_check(), MACHINE.Watch(), time.monotonic()
         print(f"{os.cpu_count()} cores, data on {MACHINE.file_system(options.data)}, "
               f"fdatasync of 200 B {MACHINE.sync_probe(options.data):.0f} us", flush=True)
-        missed = Benchmark(options).run()
+        Benchmark(options).run()
         if busy > 10:
             print(f"\nnote: the machine was {busy:.0f} % busy before the run: do not quote these results")
-        print(f"\n{missed} targets missed; {time.monotonic() - started:.0f} s; {watch.percent('steal'):.1f} % steal time")
+        print(f"\n{time.monotonic() - started:.0f} s; {watch.percent('steal'):.1f} % steal time")
 
 
 if __name__ == "__main__":

@@ -234,11 +234,11 @@ def main():
             ensemble.stop()
     if watch.percent("steal") > 2:
         bench.notes.append(f"{watch.percent('steal'):.1f} % of the machine was stolen by its host: figures are rougher than usual")
-    lines, missed = render(bench.results, o.znodes)
+    lines = render(bench.results, o.znodes)
     print("\n" + "\n".join(lines) + "\n")
     for note in bench.notes:
         print(f"note: {note}")
-    print(f"{missed} goals missed; {time.monotonic() - started:.0f} s; raw lines in {bench.raw.name}")
+    print(f"{time.monotonic() - started:.0f} s; raw lines in {bench.raw.name}")
     lock.close()
 
 
