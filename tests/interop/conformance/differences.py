@@ -1,20 +1,19 @@
 """Every difference between ZooKeeper 3.8.0 and Synod that is meant to be, with its reason.
 
 `steps` say where the comparison sees it: (scenario, step, ZooKeeper's outcome, Synod's outcome), where * stands for anything. A difference
-without steps is one that no scripted session can show. docs/compatibility.md is written from this table, and what operators see
-is in differences_words.py.
+without steps is one that no scripted session can show. A section of docs/compatibility.md is written from this table. What
+operators see is in differences_words.py.
 """
 from tests.interop.conformance.difference import Difference
 from tests.interop.conformance.differences_words import ADMIN, OPERATORS, WORDS
 
 INTRODUCTION = """
-Synod implements ZooKeeper's client protocol. `tests/interop/conformance` runs the same scripted sessions against ZooKeeper 3.8.0 and Synod,
-with every request type and error, and compares every reply, Stat, error and event except for times and ids. This page lists all differences.
-It is generated from `tests/interop/conformance/differences.py`, and the test fails if a difference that the sessions show is
-missing from it, or no longer occurs. Ids such as S2 refer to the [invariants](rules.md).
+A test runs the same scripted sessions against ZooKeeper 3.8.0 and Synod, with every request type and error, and compares every reply, Stat,
+error and event except for times and ids. These are all the differences; those in `zoo.cfg` are under
+[configuration](configuration.md#differences-from-zookeeper). Ids such as S2 refer to the [invariants](internals/rules.md).
 
 Where ZooKeeper 3.9 differs from 3.8, Synod follows 3.9. The Java, C, Go and Python clients, Curator and Kafka depend on none of these
-differences. See also the [tested clients](interop.md) and the [configuration](configuration.md#differences-from-zookeeper).
+differences.
 """
 
 CONNECTIONS = "Connections and sessions"
@@ -171,7 +170,7 @@ DIFFERENCES = [
     # ---- multi ----
     Difference(
         MULTI, "A multi of more than 5,000 operations", "done",
-        "done; but the first one is BadArguments while a server is down or runs the first release (e9708d2)",
+        "done; but the first one is BadArguments unless every server is up and [supports it](upgrades.md#state-machine-versions)",
         "It needs a newer log format, which every server must support (rule L6)."),
     Difference(
         MULTI, "A multi of more than 500,000 operations; a multiRead with more than 64 MiB of results", "answered if the heap allows",

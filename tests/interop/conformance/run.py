@@ -7,7 +7,7 @@
 --show              print the whole transcripts, side by side by step
 --zookeeper-only    run (and show) ZooKeeper alone
 --itself            compare ZooKeeper with itself: what differs is a race, or a fault of a scenario
---write-docs        write docs/compatibility.md from differences.py and stop
+--write-docs        write the ZooKeeper section of docs/compatibility.md from differences.py and stop
 
 A step that differs and is not in differences.py fails its scenario, and so does one that is in it and differs no more.
 The last line is `N passed, N failed`: one per scenario, and one for the document.
@@ -24,7 +24,7 @@ import traceback
 
 sys.dont_write_bytecode = True
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
-DOCUMENT = os.path.join(ROOT, "docs", "zookeeper_differences.md")
+DOCUMENT = os.path.join(ROOT, "docs", "compatibility.md")
 
 # pylint: disable=wrong-import-position
 from tests.interop.conformance import compare
@@ -93,8 +93,7 @@ def main():
     parser.add_argument("--write-docs", action="store_true")
     arguments = parser.parse_args()
     if arguments.write_docs:
-        with open(DOCUMENT, "w", encoding="utf-8") as file:
-            file.write(document.text())
+        document.write(DOCUMENT)
         return 0
 
     began = time.monotonic()
@@ -124,7 +123,7 @@ def main():
     complete = arguments.only == "*" and not arguments.itself
     failed = compare.report(names, played[0], played[1], arguments.show, complete)
     if complete and not document.agrees(DOCUMENT):
-        print(f"FAIL document: {DOCUMENT} is not what differences.py says; write it anew: run.py --write-docs")
+        print(f"FAIL document: {DOCUMENT} does not match differences.py; run this script with --write-docs")
         failed += 1
     print(f"{len(names) + complete - failed} passed, {failed} failed ({time.monotonic() - began:.0f} s)" if arguments.show else
           f"{len(names) + complete - failed} passed, {failed} failed")
