@@ -11,9 +11,10 @@ import urllib.parse
 import jsonschema
 import yaml
 
-from tests.harness.hosts import BIN, ROOT, TOKEN, Report, Scratch, Site, check, equal, eventually, run
+from tests import ROOT
+from tests.harness.hosts import TOKEN, Report, Scratch, Site, check, equal, eventually, run
 
-__all__ = ["BIN", "ROOT", "SPEC", "TOKEN", "WRITE", "Api", "Site", "check", "equal", "eventually", "main", "operations", "run"]
+__all__ = ["SPEC", "TOKEN", "WRITE", "Api", "Site", "check", "equal", "eventually", "main", "operations", "run"]
 
 SPEC_FILE = os.path.join(ROOT, "coordinator", "server", "console", "openapi.yaml")
 WRITE = {"admin.console.access": "write"}

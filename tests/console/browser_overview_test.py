@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The overview, load and session pages in Chromium, against three servers that fail while the pages are open."""
 import logging
 import signal

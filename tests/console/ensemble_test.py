@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The ensemble-wide view: what clients do on one server is seen from the others, and the overview stays true through failures."""
 import json
 import logging
@@ -11,7 +10,8 @@ from pathlib import Path
 from kazoo.client import KazooClient, KazooState
 from kazoo.security import make_digest_acl
 
-from tests.console.api import ROOT, TOKEN, WRITE, Api, check, equal, eventually, main
+from tests import ROOT
+from tests.console.api import TOKEN, WRITE, Api, check, equal, eventually, main
 
 SECONDS = 60
 

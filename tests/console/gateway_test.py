@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The checks in front of /api/v1, the handling of HTTP itself, and clients that are slow."""
 import contextlib
 import os

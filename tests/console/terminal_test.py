@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`synod top` and `synod session` against a real ensemble, with kazoo clients and a pseudo-terminal."""
 import contextlib
 import fcntl
@@ -21,7 +20,8 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 from kazoo.protocol.states import KazooState
 
-from tests.console.api import BIN, check, equal, eventually, main, run
+from tests import BIN
+from tests.console.api import check, equal, eventually, main, run
 
 DEADLINE_SECONDS = 60
 WIDE = "/" + "表" * 60 + "/end"

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The console's operations on brokers, topics, records and groups, against real brokers and clients."""
 import base64
 import concurrent.futures

@@ -1,9 +1,9 @@
 """An ensemble of real server processes on loopback for the tests with ZooKeeper's clients: Synod, or ZooKeeper itself.
 
-    ensemble.py --against synod|zookeeper --data DIR --base-port P [--servers N] [--set KEY=VALUE]... COMMAND [ID]
+    python3 -m tests.harness.ensemble --against synod|zookeeper --data DIR --base-port P [--servers N] [--set KEY=VALUE]... COMMAND [ID]
 
 COMMAND is up, kill ID, start ID, wait ID (until it serves), leader or down. The state stands in DIR, so that the C++ and Java programs
-work the same ensemble by running this file. Server N listens for clients on P+N. Synod's servers are run by scripts/cluster.sh.
+work the same ensemble by running this module. Server N listens for clients on P+N. Synod's servers are run by scripts/cluster.sh.
 """
 import argparse
 import os
@@ -16,7 +16,7 @@ import sys
 import tempfile
 import time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from tests import ROOT, module_command
 from tests.support.supervise import ensure_supervised
 
 CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
@@ -85,7 +85,7 @@ class Ensemble:
     def control(self):
         """The words that, followed by `kill 1` and the like, do the same from another program."""
         sets = [word for key, value in self.settings.items() for word in ("--set", f"{key}={value}")]
-        return [sys.executable, os.path.abspath(__file__), "--against", self.against, "--data", self.data,
+        return [*module_command("tests.harness.ensemble"), "--against", self.against, "--data", self.data,
                 "--base-port", str(self.base_port), "--servers", str(self.servers), *sets]
 
     # ---- processes ----

@@ -8,14 +8,12 @@ import subprocess
 import sys
 import urllib.request
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-
+from tests import BIN, ROOT
 from tests.harness.ensemble import Scratch, grants_session
 from tests.harness.report import Report, check, equal, eventually
 
 __all__ = ["BIN", "ROOT", "Broker", "Coordinator", "Site", "check", "equal", "eventually", "main", "run"]
 
-BIN = os.environ.get("SYNOD_BIN_DIR", os.path.join(ROOT, "build", "release", "bin"))
 DEADLINE_SECONDS = 60
 # One token for all servers of a site.
 TOKEN = "synod-admin:token-of-the-tests"

@@ -1,16 +1,13 @@
-#!/usr/bin/python3
 """Fetches and builds the clients that Debian does not have, so that the tests themselves need no network.
 
-    fetch_clients.py DIR
+    python3 -m tests.interop.fetch_clients
 
-DIR is this folder's place in the build tree. A client that cannot be fetched is named; its tests will then be skipped or fail.
+They go to tests/interop in $SYNOD_BUILD_DIR (default: build/release). The exit code is 1 if any of them is missing afterwards.
 """
 import functools
-import os
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-
+from tests import CLIENTS, ROOT
 from tests.harness.ensemble import EnsembleError
 from tests.harness.registries import java_class_path
 from tests.harness.report import Unavailable
@@ -19,23 +16,24 @@ from tests.migration import zookeepers
 
 
 def main():
-    if len(sys.argv) != 2:
+    if len(sys.argv) != 1:
         sys.exit(__doc__)
-    build = os.path.abspath(sys.argv[1])
-    kafka = os.path.join(build, "kafka")
     clients = {
-        "Curator": functools.partial(java_class_path, os.path.join(HERE, "curator"), os.path.join(build, "curator")),
-        "ZooKeeper's server": functools.partial(zookeepers.class_path, zookeepers.LATEST, build),
-        "kafkajs": functools.partial(drivers.kafkajs_modules, kafka),
-        **{f"Kafka's Java client {version}": functools.partial(drivers.java, version, kafka) for version in drivers.JAVA_VERSIONS},
-        **{f"Kafka's tools {version}": functools.partial(drivers.tools, version, kafka) for version in drivers.JAVA_VERSIONS},
+        "Curator": functools.partial(java_class_path, ROOT / "tests/interop/curator", CLIENTS / "curator"),
+        "ZooKeeper's server": functools.partial(zookeepers.class_path, zookeepers.LATEST),
+        "kafkajs": drivers.kafkajs_modules,
+        **{f"Kafka's Java client {version}": functools.partial(drivers.java, version) for version in drivers.JAVA_VERSIONS},
+        **{f"Kafka's tools {version}": functools.partial(drivers.tools, version) for version in drivers.JAVA_VERSIONS},
     }
+    code = 0
     for name, fetch in clients.items():
         try:
             fetch()
         except (Unavailable, EnsembleError) as error:
-            print(f"fetch_clients.py: cannot fetch {name}: {error}", flush=True)
+            print(f"fetch_clients.py: cannot fetch {name}: {error}", file=sys.stderr, flush=True)
+            code = 1
+    return code
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

@@ -7,10 +7,9 @@ import signal
 import subprocess
 import time
 
-from tests.migration.zookeepers import CLIENTS, DEADLINE_SECONDS, JAVA, check, eventually
-
-# isort: split
+from tests import CLIENTS
 from tests.harness.registries import java_class_path
+from tests.migration.zookeepers import DEADLINE_SECONDS, JAVA, check, eventually
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LOG4J = """log4j.rootLogger=WARN, out

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The observer and the cut-over against sources that CI has no time for: old releases, quorum TLS and SASL, reconfig, slow failures.
 
-    tests/support/own_network.sh tests/migration/cutover_check.py [NAME]
+    tests/support/own_network.sh python3 -m tests.migration.cutover_check [NAME]
 """
 import contextlib
 import os

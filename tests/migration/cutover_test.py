@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`synod migrate --finish` from real ZooKeeper servers: clients keep what they hold, and Synod opens only after the proof (Z6)."""
 import contextlib
 import json
@@ -16,17 +15,16 @@ import uuid
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
+from tests import BIN, CLIENTS, ROOT
+from tests.harness.registries import java_class_path
 from tests.migration.cutover import Hook, freeze
 from tests.migration.proxy import Proxy
 from tests.migration.trees import assert_same, connect, connected, fill, picture
 from tests.migration.zookeepers import (
-    BIN,
-    CLIENTS,
     DEADLINE_SECONDS,
     DEBIAN,
     JAVA,
     LATEST,
-    ROOT,
     SUPER_SETTINGS,
     TOKEN,
     ZooKeeperEnsemble,
@@ -36,9 +34,6 @@ from tests.migration.zookeepers import (
     four_letters,
     main,
 )
-
-# isort: split
-from tests.harness.registries import java_class_path
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SYNOD_SETTINGS = {**SUPER_SETTINGS, "maxSessionTimeout": 60000, "awaitMigration": "true"}

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """`synod-coordinator --import-zookeeper` on the files of real ZooKeeper servers that were killed under write load."""
 import re
 import shutil

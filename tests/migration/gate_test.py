@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Z4: the Migration RPCs and the closed ensemble, on real Synod servers. The test plays the part of `synod migrate`."""
 import base64
 import concurrent.futures

@@ -1,8 +1,7 @@
-#!/usr/bin/python3
 """Moves the ensemble of a running Apache Kafka cluster from ZooKeeper to Synod, under a producer and a consumer.
 
-    kafka_on_zookeeper_check.py --fetch                           # once; needs Maven Central
-    tests/support/own_network.sh tests/migration/kafka_on_zookeeper_check.py
+    python3 -m tests.migration.kafka_on_zookeeper_check --fetch  # once; needs Maven Central
+    tests/support/own_network.sh python3 -m tests.migration.kafka_on_zookeeper_check
 """
 import contextlib
 import json
@@ -12,11 +11,12 @@ import subprocess
 import sys
 import time
 
+from tests import BIN
 from tests.migration.apache_kafka import Clients, KafkaBroker, check_load, class_path, wait_for
 from tests.migration.cutover import Hook
 from tests.migration.proxy import Proxy
 from tests.migration.trees import connected
-from tests.migration.zookeepers import BIN, SUPER_SETTINGS, TOKEN, ZooKeeperEnsemble, check, equal, main
+from tests.migration.zookeepers import SUPER_SETTINGS, TOKEN, ZooKeeperEnsemble, check, equal, main
 
 CHROOT = "/kafka"
 BROKERS = [1, 2, 3]

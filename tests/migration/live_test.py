@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """`synod migrate` between real ZooKeeper ensembles and real Synod servers, with failures on both sides."""
 import os
 import re

@@ -1,8 +1,7 @@
-#!/usr/bin/python3
 """Moves Apache Kafka's topics and groups to Synod's brokers with MirrorMaker 2, and back, as docs/migration_kafka.md says.
 
-    mirrormaker_check.py --fetch                                  # once; needs Maven Central
-    tests/support/own_network.sh tests/migration/mirrormaker_check.py
+    python3 -m tests.migration.mirrormaker_check --fetch  # once; needs Maven Central
+    tests/support/own_network.sh python3 -m tests.migration.mirrormaker_check
 """
 import os
 import re
@@ -10,8 +9,9 @@ import signal
 import sys
 import time
 
+from tests import ROOT
 from tests.migration.apache_kafka import Clients, KafkaBroker, MirrorMaker, check_load, class_path, wait_for
-from tests.migration.zookeepers import ROOT, ZooKeeperEnsemble, check, equal, main
+from tests.migration.zookeepers import ZooKeeperEnsemble, check, equal, main
 
 AUTHORIZER = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS"}
 DAY_MS = 86_400_000

@@ -5,8 +5,9 @@ import signal
 import subprocess
 import tempfile
 
+from tests import BIN
 from tests.migration import trees
-from tests.migration.zookeepers import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually
+from tests.migration.zookeepers import DEADLINE_SECONDS, TOKEN, check, equal, eventually
 from tests.security.coordinator_clients import Caller, Grpc
 
 # A leader then sends a snapshot to whoever is more than 500 commits behind.

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """`synod migrate --check`, and what the mirror refuses: bad input, znodes that Synod cannot hold, and another ensemble."""
 import json
 import os

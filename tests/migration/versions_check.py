@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Imports the files of the ZooKeeper releases that CI does not run, fetched from Maven Central. The argument selects some of them."""
 import sys
 

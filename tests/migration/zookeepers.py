@@ -4,19 +4,14 @@ import os
 import signal
 import subprocess
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-
-from tests.harness.hosts import BIN, DEADLINE_SECONDS, ROOT, TOKEN, Site, check, equal, eventually, main, run
-
-# isort: split
+from tests import CLIENTS, ROOT
 from tests.harness.ensemble import four_letters
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, Site, check, equal, eventually, main, run
 from tests.harness.registries import java_class_path
 
-__all__ = ["BIN", "CLIENTS", "DEADLINE_SECONDS", "DEBIAN", "JAVA", "LATEST", "ROOT", "SUPER", "SUPER_SETTINGS", "TOKEN", "Site",
+__all__ = ["DEADLINE_SECONDS", "DEBIAN", "JAVA", "LATEST", "SUPER", "SUPER_SETTINGS", "TOKEN", "Site",
            "ZooKeeperEnsemble", "check", "class_path", "equal", "eventually", "four_letters", "main", "run"]
 
-# What tests/interop/fetch_clients.py has fetched.
-CLIENTS = os.path.join(os.path.dirname(BIN), "tests", "interop")
 DEBIAN, LATEST = "3.8", "3.9.5"
 JAVA = ["/usr/bin/java", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
 # The super user's digest credentials, and the keys that enable it and TTL znodes in ZooKeeper and in Synod.
@@ -24,11 +19,11 @@ SUPER = "super:test"
 SUPER_SETTINGS = {"DigestAuthenticationProvider.superDigest": "super:D/InIHSb7yEEbrWz8b9l71RjZJU=", "extendedTypesEnabled": "true"}
 
 
-def class_path(version, clients=CLIENTS):
+def class_path(version):
     """Debian's ZooKeeper for DEBIAN, otherwise that release from Maven Central."""
     if version == DEBIAN:
         return "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"
-    return java_class_path(os.path.join(HERE, "zookeeper"), os.path.join(clients, f"zookeeper-{version}"), f"-Dzookeeper.version={version}")
+    return java_class_path(ROOT / "tests/migration/zookeeper", CLIENTS / f"zookeeper-{version}", f"-Dzookeeper.version={version}")
 
 
 class ZooKeeperServer:

@@ -7,7 +7,8 @@ import subprocess
 
 from kazoo.client import KazooClient
 
-from tests.harness.hosts import BIN, TOKEN, run
+from tests import BIN
+from tests.harness.hosts import TOKEN, run
 
 DEADLINE = 60
 

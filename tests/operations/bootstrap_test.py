@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Founding an ensemble with --bootstrap, the guards against a second one, and old copies of a data directory (M7, M8, K8)."""
 import json
 import os

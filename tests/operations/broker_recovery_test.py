@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """K10 to K14: the ensemble goes back in time under real brokers, and no acknowledged record is lost."""
 import json
 import os

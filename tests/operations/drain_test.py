@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """`synod broker drain` and `synod topic rebalance` against real brokers, while kafka-python produces."""
 import collections
 import contextlib
@@ -15,7 +14,8 @@ from kafka import KafkaProducer
 from kafka.errors import KafkaError
 from kazoo.client import KazooClient
 
-from tests.harness.hosts import BIN, DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests import BIN
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 
 RATE = "leader.replication.throttled.rate"
 LEADERS = "leader.replication.throttled.replicas"

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Old members beside a recovered ensemble (K4), and the wait before it serves (K6)."""
 import os
 import re

@@ -12,7 +12,8 @@ import tempfile
 import urllib.request
 from pathlib import Path
 
-from tests.harness.hosts import BIN, ROOT, check
+from tests import BIN, ROOT
+from tests.harness.hosts import check
 from tests.harness.report import Report, Unavailable
 
 UID = 10001

@@ -6,9 +6,8 @@ import re
 
 from kazoo.client import KazooClient
 
+from tests.harness.ensemble import four_letters
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, equal, eventually
-
-from tests.harness.ensemble import four_letters  # isort: skip (hosts puts it on the path)
 
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Configuration files before and after an online membership change (D11, M6)."""
 import json
 import os

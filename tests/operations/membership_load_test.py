@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Grows an ensemble from 1 to 3 to 5 servers and shrinks it to 3 without its leader, under compare-and-set load (M1, M2, M4).
 
 It checks that no write is lost and no session expires. It is also the benchmark of the write gap, which it prints and never judges.

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Changes that would cost the ensemble its quorum are withdrawn, and it serves meanwhile (M3, M5)."""
 import os
 import sys
@@ -7,9 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from kazoo.exceptions import NewConfigNoQuorumError, ReconfigInProcessError
 
 from tests.harness.hosts import DEADLINE_SECONDS, Site, check, equal, eventually, main
+from tests.harness.report import raises
 from tests.operations.membership import add, change, expect_states, session, start_new, states, voters
-
-from tests.harness.report import raises  # isort: skip (hosts puts it on the path)
 
 
 def mistyped_address_from_one_to_two(site):

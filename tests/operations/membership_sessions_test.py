@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Sessions outlive the server that they were connected to, even those with a disconnect grace period (M4, S8)."""
 import signal
 import sys

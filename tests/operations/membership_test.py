@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The commands of `synod ensemble` that change the membership (M1, M4, M5, A13)."""
 import json
 import os
@@ -8,7 +7,8 @@ import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.harness.hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
+from tests import BIN
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
 from tests.operations.membership import (
     add,
     address,

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import yaml
 
-from tests.harness.hosts import DEADLINE_SECONDS, ROOT, check, equal, eventually, main, run
+from tests import ROOT
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.operations.machines import PACKAGING, page
 
 MONITORING = PACKAGING / "monitoring"
@@ -117,7 +118,7 @@ def each_alert_links_to_a_section_that_exists(_):
         name, anchor = rule["annotations"]["runbook_url"].removeprefix("file:///usr/share/doc/synod/").split("#")
         titles = re.findall(r"^#+ (.*)$", Path(ROOT, "docs", name).read_text(), re.M)
         check(anchor in [title.lower().replace(" ", "-") for title in titles], f"{rule['alert']}: {name} has no #{anchor}")
-        check(f"`{rule['alert']}`" in Path(ROOT, "docs", "operations.md").read_text(), f"operations.md lacks {rule['alert']}")
+        check(f"`{rule['alert']}`" in Path(ROOT, "docs", "monitoring.md").read_text(), f"monitoring.md lacks {rule['alert']}")
 
 
 def prometheus_answers_every_query_from_a_running_cluster(site):

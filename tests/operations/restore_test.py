@@ -12,7 +12,8 @@ import time
 
 from kazoo.exceptions import BadVersionError
 
-from tests.harness.hosts import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
+from tests import BIN
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
 from tests.harness.report import raises
 from tests.operations.restoring import (
     check_kept,

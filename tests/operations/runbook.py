@@ -7,7 +7,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from tests.harness.hosts import BIN, DEADLINE_SECONDS, ROOT, check, equal, eventually
+from tests import BIN, ROOT
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually
 from tests.operations.machines import PACKAGING, PATH, UID, command_on, mount, page, set_up_system
 
 NAMES = [(f"host{number}", f"127.0.1.{number}") for number in range(1, 5)]

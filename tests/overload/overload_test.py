@@ -1,7 +1,7 @@
 """More than real servers can take: load, retries, sessions, watchers, data, disk. Nobody who is alive loses a session, no server outgrows
 its bounds or ends, and all is well within ten seconds after it is over, by itself.
 
-    overload_test.py LOAD [--base-port P] [--data DIR] [--only NAME] [--part processor|space]
+    python3 -m tests.overload.overload_test LOAD [--base-port P] [--data DIR] [--only NAME] [--part processor|space]
 
 LOAD is the program overload_load. What was measured is printed with each test. SYNOD_FLOOD_SECONDS is the length of the flood
 (default 60).
@@ -14,7 +14,7 @@ import sys
 import threading
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+from tests import ROOT
 from tests.harness.ensemble import Ensemble, Scratch, arguments, four_letters
 from tests.harness.report import Report, Unavailable, check, equal, eventually
 from kazoo.client import KazooClient
@@ -386,8 +386,8 @@ def main():
     given = parser.parse_args()
     mounts = os.environ.get("SYNOD_OWN_MOUNTS")
     if mounts is None:
-        wrapper = os.path.join(os.path.dirname(HERE), "support", "own_mounts.sh")
-        os.execv(wrapper, [wrapper, sys.executable, *sys.argv])
+        wrapper = os.path.join(ROOT, "tests", "support", "own_mounts.sh")
+        os.execv(wrapper, [wrapper, *sys.orig_argv])
     scratch, report = Scratch("overload", given.data), Report(given.only)
     world = World(os.path.abspath(given.load), scratch.path, given.base_port)
     for test in TESTS[given.part] if given.part else sum(TESTS.values(), []):

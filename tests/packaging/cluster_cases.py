@@ -2,7 +2,8 @@
 import os
 from pathlib import Path
 
-from tests.packaging.harness import ROOT, check, contains, equal, run, scratch
+from tests import ROOT
+from tests.packaging.harness import check, contains, equal, run, scratch
 
 NOBODY = 65534
 

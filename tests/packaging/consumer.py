@@ -3,7 +3,8 @@ import json
 import re
 import shlex
 
-from tests.packaging.harness import BIN, ROOT, Service, check, contains, equal, run, scratch
+from tests import BIN, ROOT
+from tests.packaging.harness import Service, check, contains, equal, run, scratch
 
 
 def documented(language, part):

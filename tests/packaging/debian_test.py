@@ -3,8 +3,9 @@ import os
 import re
 import sys
 
+from tests import BUILD, ROOT, module_command
 from tests.packaging import cluster_cases, consumer
-from tests.packaging.harness import BUILD, PROGRAMS, ROOT, Suite, check, contains, equal, files_below, refusal, run, scratch
+from tests.packaging.harness import PROGRAMS, Suite, check, contains, equal, files_below, refusal, run, scratch
 
 # Root runs package.sh with another uid and without capabilities, but still owns the build tree.
 UNPRIVILEGED = ("unshare", "--user", "--map-user=1000", "--map-group=1000") if os.geteuid() == 0 else ()
@@ -103,14 +104,14 @@ def the_proto_files_compile(work):
 
 
 def dpkg_installs_upgrades_removes_and_purges_and_the_data_stays(work):
-    print(run(*SANDBOX, sys.executable, "-B", ROOT / "tests/packaging/lifecycle.py", work, package(work, "synod"),
+    print(run(*SANDBOX, *module_command("tests.packaging.lifecycle"), work, package(work, "synod"),
               package(work, "libsynod-dev")), end="")
 
 
 def sandbox_refusal(work):
     if os.geteuid() != 0:
         return "needs root: in a user namespace, dpkg can neither write below root's directories nor give files to a second user"
-    return refusal(*SANDBOX, sys.executable, "-B", str(ROOT / "tests/packaging/sandbox.py"), str(work))
+    return refusal(*SANDBOX, *module_command("tests.packaging.sandbox"), str(work))
 
 
 def main():

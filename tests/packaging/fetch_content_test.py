@@ -2,8 +2,9 @@
 import shutil
 import sys
 
+from tests import BUILD, ROOT
 from tests.packaging import consumer
-from tests.packaging.harness import BUILD, GIT, ROOT, Suite, equal, files_below, run, scratch
+from tests.packaging.harness import GIT, Suite, equal, files_below, run, scratch
 
 # The same in every run, so that the compiler cache serves the next one.
 WORK = BUILD / "tests/packaging/fetch_content"

@@ -10,18 +10,16 @@ import tempfile
 import urllib.request
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-BUILD = Path(os.environ.get("SYNOD_BUILD_DIR", ROOT / "build/release")).resolve()
-BIN = BUILD / "bin"
+from tests.harness import report
+from tests.support.supervise import ensure_supervised
+
 PROGRAMS = ("synod", "synod-coordinator", "synod-broker")
 COMMANDS = (*PROGRAMS, "synod-cluster")
 GIT = ("git", "-c", "user.name=test", "-c", "user.email=test@test.invalid", "-c", "commit.gpgsign=false")
 
-from tests.harness import report
-from tests.support.supervise import ensure_supervised
-
 check, equal, eventually = report.check, report.equal, report.eventually
 
+# An installed synod-cluster must find its programs by itself.
 for variable in ("SYNOD_BIN_DIR", "SYNOD_SERVERS", "SYNOD_BROKERS", "NOTIFY_SOCKET", "DESTDIR"):
     os.environ.pop(variable, None)
 os.environ["PATH"] += ":/usr/sbin:/sbin"

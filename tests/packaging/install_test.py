@@ -1,8 +1,9 @@
 """`cmake --install`, and the installed programs."""
 import sys
 
+from tests import BUILD
 from tests.packaging import cluster_cases, manual_cases, service_cases, version_cases
-from tests.packaging.harness import BUILD, COMMANDS, Suite, check, contains, equal, files_below, run, scratch
+from tests.packaging.harness import COMMANDS, Suite, check, contains, equal, files_below, run, scratch
 
 UNITS = ("synod-coordinator.service", "synod-broker.service")
 

@@ -1,6 +1,6 @@
 """The life of the packages on a machine, from installation to purge. debian_test.py runs this in namespaces of its own.
 
-    lifecycle.py WORK_DIRECTORY SYNOD_DEB LIBSYNOD_DEV_DEB
+    python3 -m tests.packaging.lifecycle WORK_DIRECTORY SYNOD_DEB LIBSYNOD_DEV_DEB
 """
 import os
 import pwd

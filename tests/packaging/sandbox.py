@@ -1,4 +1,4 @@
-"""Makes the system directories of this process disposable. Run as a script, it tries that and exits."""
+"""Makes the system directories of this process disposable. Run as a program, it tries that and exits."""
 import os
 import shutil
 import sys

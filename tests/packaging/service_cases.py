@@ -3,7 +3,8 @@ import contextlib
 import signal
 import socket
 
-from tests.packaging.harness import BIN, Service, check, contains, equal, eventually, free_ports, is_ready, run, scratch
+from tests import BIN
+from tests.packaging.harness import Service, check, contains, equal, eventually, free_ports, is_ready, run, scratch
 
 
 def coordinator(directory, ports, *lines, myid=1):

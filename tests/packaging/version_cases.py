@@ -2,7 +2,8 @@
 import re
 import shutil
 
-from tests.packaging.harness import BIN, BUILD, GIT, PROGRAMS, ROOT, check, contains, equal, run, scratch
+from tests import BIN, BUILD, ROOT
+from tests.packaging.harness import GIT, PROGRAMS, check, contains, equal, run, scratch
 
 
 def all_programs_print_the_version_of_the_project_and_a_commit():

@@ -1,19 +1,22 @@
 """docs/commands.md is what its generator makes of the current synod program's help."""
 import difflib
-import os
+import json
+import subprocess
 import sys
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-from scripts.packaging.manuals import reference
+from tests import BIN, ROOT
 from tests.harness.report import Report, check
+
+# The generator imports its siblings by their bare names, and as a program it would overwrite the page.
+RENDER = "import json, sys, reference; print(json.dumps([reference.render(sys.argv[1]), reference.REGENERATE]))"
 
 
 def the_page_matches_the_help():
-    program = Path(os.environ.get("SYNOD_BIN_DIR", ROOT / "build/release/bin"), "synod")
-    stored, current = reference.PAGE.read_text(encoding="utf-8"), reference.render(str(program))
+    command = [sys.executable, "-B", "-c", RENDER, BIN / "synod"]
+    current, regenerate = json.loads(subprocess.check_output(command, cwd=ROOT / "scripts/packaging/manuals"))
+    stored = (ROOT / "docs/commands.md").read_text(encoding="utf-8")
     difference = difflib.unified_diff(stored.splitlines(), current.splitlines(), "docs/commands.md", "synod --help", n=0, lineterm="")
-    check(stored == current, "\n".join([*difference, f"docs/commands.md is stale. Regenerate it: {reference.REGENERATE}"]))
+    check(stored == current, "\n".join([*difference, f"docs/commands.md is stale. Regenerate it: {regenerate}"]))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """ACLs with the schemes x509 and sasl: state-machine version 4 (A3, L6), and that copies of the tree keep them."""
 import os
 import sys

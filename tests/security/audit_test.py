@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A17: the audit log of real coordinators and brokers."""
 
 import datetime

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A1, A13: every operation of every listener of a coordinator, and the admin routes of a broker, against each kind of caller.
 
 The operations are enumerated from the product, so a new one fails here until it has a row. The rows prevent ZooKeeper's CVE-2017-5637
@@ -9,6 +8,7 @@ import re
 import sys
 from pathlib import Path
 
+from tests import ROOT
 from tests.security import kafka_site
 from tests.security.coordinator_clients import (
     ANONYMOUS,
@@ -24,7 +24,7 @@ from tests.security.coordinator_clients import (
     protos,
     wire,
 )
-from tests.security.harness import ROOT, check, equal, main
+from tests.security.harness import check, equal, main
 from tests.security.pki import Authority
 
 # The callers, from the weakest. A row's level is the first caller that is admitted.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Brokers connect to the ensemble with TLS, and protect their znodes (A16)."""
 import json
 import os

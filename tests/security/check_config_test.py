@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A2, A3: what `--check-config` reports on both servers."""
 
 import sys

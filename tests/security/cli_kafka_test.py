@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The command line against brokers with TLS and SASL: --command-config."""
 import os
 import subprocess

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The command line, and with it the C++ client, over TLS (A4, A7); `synod certs`; passwords in the command line (A18)."""
 import contextlib
 import json
@@ -13,8 +12,9 @@ import subprocess
 import sys
 import threading
 
+from tests import BIN
 from tests.security.cli_support import TIMEOUT, fails, identity, logs, read, start_tls_ensemble, write
-from tests.security.harness import BIN, DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
+from tests.security.harness import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
 from tests.security.pki import STORE_PASSWORD, Authority
 
 SYNOD = os.path.join(BIN, "synod")

@@ -17,8 +17,9 @@ from pathlib import Path
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
+from tests import ROOT
 from tests.interop.conformance import wire
-from tests.security.harness import DEADLINE_SECONDS, ROOT, equal, eventually
+from tests.security.harness import DEADLINE_SECONDS, equal, eventually
 
 __all__ = [
     "ANONYMOUS",

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Handshakes run off the loop, so a burst of them disturbs neither Raft nor the sessions (A12)."""
 import resource
 import socket

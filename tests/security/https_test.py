@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A4, A6, A8, A13: HTTPS on the admin ports of both programs and on the metrics port, with curl."""
 import os
 import signal

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A1, A14, A15: every API that a broker serves, asked without an identity, with too few permissions and with just enough."""
 import itertools
 import json

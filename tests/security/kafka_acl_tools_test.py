@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A14: Kafka's kafka-acls and kafka-configs tools, and `synod topic acl`."""
 import json
 import os
@@ -7,7 +6,7 @@ import sys
 
 from tests.interop.kafka import drivers
 from tests.security import kafka_site
-from tests.security.harness import CLIENTS, DEADLINE_SECONDS, check, equal, main
+from tests.security.harness import DEADLINE_SECONDS, check, equal, main
 from tests.security.kafka_acl_site import connect, create_topics, start
 
 
@@ -24,7 +23,7 @@ def run_tool(site, broker, version, tool, commands):
     script = "".join("\t".join(["--bootstrap-server", kafka_site.address(broker, "SASL_PLAINTEXT"), "--command-config",
                                 client_properties(site, user), *options.split()]) + "\n" for user, options in commands)
     package = "kafka.admin" if version.startswith("3.") else "org.apache.kafka.tools"
-    done = subprocess.run([*drivers.tools(version, os.path.join(CLIENTS, "kafka")), f"{package}.{tool}"], input=script,
+    done = subprocess.run([*drivers.tools(version), f"{package}.{tool}"], input=script,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=4 * DEADLINE_SECONDS, check=False)
     outputs = done.stdout.split("=====")
     equal(len(outputs), len(commands), f"the commands that ran, of which the last must fail: {done.stdout}")

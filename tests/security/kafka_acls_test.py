@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A14: ACLs as they are stored, changed and kept."""
 import json
 import sys

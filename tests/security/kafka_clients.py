@@ -8,8 +8,9 @@ import unittest.mock
 
 import kafka
 
+from tests import CLIENTS, ROOT
 from tests.harness.registries import java_class_path
-from tests.security.harness import CLIENTS, DEADLINE_SECONDS, ROOT, check, eventually
+from tests.security.harness import DEADLINE_SECONDS, check, eventually
 from tests.security.kafka_site import OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, password_entry, password_of
 
 JAVA_VERSIONS = ("3.9.1", "4.4.0")

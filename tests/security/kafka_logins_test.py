@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A8, A11: each real Kafka client is admitted with the right credentials and refused with wrong ones."""
 import contextlib
 import os

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A6, A15: brokers authenticate to each other, and TLS and SASL are turned on and renewed in a running cluster."""
 import itertools
 import json

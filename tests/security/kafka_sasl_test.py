@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A2, A11, A12: the SASL framing byte by byte, the limits before authentication, and the settings that stop the start."""
 import contextlib
 import json

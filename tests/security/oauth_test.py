@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """OAUTHBEARER against a mock identity provider on loopback: which tokens pass, key rotation, outages, and brokers as clients (A11)."""
 import hmac
 import json

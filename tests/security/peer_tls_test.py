@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """TLS between servers: turning it on in a running ensemble (A6), and who may act as which server (A7)."""
 import itertools
 import logging

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A1: published faults by which a client learned or changed what a znode's ACL denies it."""
 
 import sys

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Byte-rate quotas with real brokers. The arithmetic is tested with a fake clock in tests/unit/broker/users."""
 import re
 import struct

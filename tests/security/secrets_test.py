@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A18, and etcd's CVE-2021-28235: known secrets are planted in every key, file and credential, and no output of a server may show one."""
 
 import base64

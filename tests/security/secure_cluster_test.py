@@ -1,11 +1,11 @@
-#!/usr/bin/python3
 """`cluster.sh up --secure`: every command that it prints works, and nobody else gets in."""
 import json
 import os
 import subprocess
 import sys
 
-from tests.security.harness import BIN, DEADLINE_SECONDS, ROOT, check, equal, eventually, main
+from tests import BIN, ROOT
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
 
 CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
 # Debian's zookeeper.jar does not list all parts of Netty that TLS needs.

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A4, A5: real clients on secureClientPort, with a good, an expired, a foreign and no certificate."""
 import os
 import subprocess
@@ -7,7 +6,8 @@ import sys
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
-from tests.security.harness import CLIENTS, DEADLINE_SECONDS, ROOT, check, equal, main
+from tests import CLIENTS, ROOT
+from tests.security.harness import DEADLINE_SECONDS, check, equal, main
 from tests.security.pki import STORE_PASSWORD, Authority
 from tests.security.tls_clients import Grpc, logs, replace
 

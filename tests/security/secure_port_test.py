@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """A5, A6, A8, A12: the secure client port, x509 identities, and the limits on clients that have not authenticated."""
 import base64
 import json

@@ -10,8 +10,9 @@ import subprocess
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
+from tests import ROOT
 from tests.interop.conformance import wire
-from tests.security.harness import DEADLINE_SECONDS, ROOT, check, eventually
+from tests.security.harness import DEADLINE_SECONDS, check, eventually
 
 WHO_AM_I, AUTH = 107, 100
 

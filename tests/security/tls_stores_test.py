@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The formats of key stores and trust stores (A4), and reloading them (A6), on the peer port."""
 import os
 import signal

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """PLAIN and SCRAM message by message, and the management of users by `synod user` and by Kafka's admin client (A9, A11)."""
 import base64
 import json
@@ -10,8 +9,9 @@ import subprocess
 import sys
 import termios
 
+from tests import BIN, CLIENTS
 from tests.security.cli_support import fails, identity, start_tls_ensemble, write
-from tests.security.harness import BIN, CLIENTS, DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.security.pki import Authority
 from tests.security.sasl_wire import PLAIN_MODULE, SCRAM_MODULE, Connection, sasl_listener, sasl_port, scram_login
 

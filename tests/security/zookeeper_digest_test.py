@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """SASL DIGEST-MD5 on ZooKeeper's protocol (A9, A10), with real clients and beside the real ZooKeeper."""
 import contextlib
 import ctypes

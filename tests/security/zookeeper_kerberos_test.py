@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Kerberos on ZooKeeper's protocol (A9, A10), with real clients and Debian's KDC."""
 import os
 import sys

@@ -9,7 +9,8 @@ import subprocess
 from kazoo.client import KazooClient
 from kazoo.exceptions import AuthFailedError, ConnectionClosedError
 
-from tests.security.harness import CLIENTS, DEADLINE_SECONDS, check, eventually
+from tests import CLIENTS
+from tests.security.harness import DEADLINE_SECONDS, check, eventually
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 JVM = ["-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC"]

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """ZooKeeper's C client, as Debian packages it, against an ensemble of three servers.
 
-    c_client_test.py [--against zookeeper] [--only NAME] PROGRAM
+    python3 -m tests.interop.c_client.c_client_test [--against zookeeper] [--only NAME] PROGRAM
 
 PROGRAM is the binary made of the C++ files beside this one.
 """

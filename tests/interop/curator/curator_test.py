@@ -1,16 +1,14 @@
-#!/usr/bin/env python3
 """Curator's recipes and the newest Java client, had from Maven Central, against an ensemble of three servers.
 
-    curator_test.py [--against zookeeper] [--only NAME] [--build DIR]
+    python3 -m tests.interop.curator.curator_test [--against zookeeper] [--only NAME]
 
-Where Maven Central cannot be reached it is skipped. DIR takes what Maven builds.
+Where Maven Central cannot be reached it is skipped.
 """
 import os
 import subprocess
 import sys
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-
+from tests import CLIENTS, ROOT
 from tests.harness.ensemble import Ensemble, EnsembleError, Scratch, arguments
 from tests.harness.registries import java_class_path
 from tests.harness.report import Unavailable
@@ -18,7 +16,6 @@ from tests.harness.report import Unavailable
 
 def main():
     parser = arguments(__doc__.splitlines()[0], 24190)
-    parser.add_argument("--build", help="what Maven builds goes here (default: into the data directory)")
     given = parser.parse_args()
     scratch = Scratch("curator", given.data)
     # Quick removal of TTL nodes and containers, so that it can be seen.
@@ -26,7 +23,7 @@ def main():
     ensemble = Ensemble(given.against, os.path.join(scratch.path, "servers"), given.base_port, settings=settings)
     code = 1
     try:
-        classpath = java_class_path(HERE, os.path.abspath(given.build or os.path.join(scratch.path, "build")))
+        classpath = java_class_path(ROOT / "tests/interop/curator", CLIENTS / "curator")
         ensemble.up()
         code = subprocess.run(["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classpath, "synod.interop.Main",
                                " ".join(ensemble.control()), str(given.base_port), given.against, given.only],

@@ -1,13 +1,12 @@
 """Clients that mean harm, or are broken, against three real servers: each gets a defined answer, and the sessions of others are served on.
 
-    hostile_test.py [--against zookeeper] [--base-port P] [--data DIR] [--only NAME]
+    python3 -m tests.interop.hostile.hostile_test [--against zookeeper] [--base-port P] [--data DIR] [--only NAME]
 """
-import os
 import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+from tests import module_command
 from tests.harness.ensemble import Ensemble, Scratch, arguments
 from tests.harness.report import Report, check, equal
 from tests.interop.hostile import raw
@@ -93,7 +92,7 @@ def flood_without_a_session_is_not_kept(ensemble):
 def idle_sessions_cost_the_others_nothing(ensemble):
     each = IDLE_CLIENTS // IDLE_PROCESSES + 1
     ports = [str(ensemble.port(i)) for i in ensemble.ids()]
-    children = [subprocess.Popen([sys.executable, os.path.join(HERE, "idle_clients.py"), str(each), str(10 + n), *ports], text=True,
+    children = [subprocess.Popen([*module_command("tests.interop.hostile.idle_clients"), str(each), str(10 + n), *ports], text=True,
                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE) for n in range(IDLE_PROCESSES)]
     try:
         for child in children:

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """`synod topic|group|broker|produce|consume` with real brokers, and kcat beside it.
 
-    cli_test.py [--only NAME]
+    python3 -m tests.interop.kafka.cli_test [--only NAME]
 """
 import json
 import os
@@ -16,13 +15,13 @@ import tempfile
 import termios
 import time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
+from tests import BIN
 
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
 
-SYNOD = os.path.join(os.environ.get("SYNOD_BIN_DIR", os.path.join(ROOT, "build", "release", "bin")), "synod")
+SYNOD = os.path.join(BIN, "synod")
 REFUSED, UNAVAILABLE = 1, 3
 
 

@@ -1,10 +1,9 @@
-#!/usr/bin/python3
 """Kafka's clients against three brokers: what each writes all read, groups that one client leaves and the next goes on with, administration,
 and refusals that each client understands.
 
-    clients_test.py [--only NAME] [--build DIR] [--go] PROGRAM
+    python3 -m tests.interop.kafka.clients_test [--only NAME] [--go] PROGRAM
 
-PROGRAM is kafka_driver. DIR takes what comes from Maven Central and the npm registry; where they cannot be reached those clients are
+PROGRAM is kafka_driver. Where Maven Central or the npm registry cannot be reached, the clients that come from there are
 skipped and the others are tested. --go adds sarama and franz-go, which take minutes to compile.
 """
 import concurrent.futures
@@ -179,7 +178,6 @@ def run(report, cluster, clients):
 
 def main():
     parser = arguments(__doc__.splitlines()[0], 22100)
-    parser.add_argument("--build", help="what comes from registries goes here (default: into the data directory)")
     parser.add_argument("--go", action="store_true", help="also test the clients written in Go")
     parser.add_argument("program")
     given = parser.parse_args()
@@ -187,10 +185,9 @@ def main():
     cluster = Brokers(scratch.path, given.base_port, broker_settings={"auto.create.topics.enable": "false"})
     try:
         cluster.up()
-        build = os.path.abspath(given.build or os.path.join(scratch.path, "build"))
-        clients = drivers.start_all(given.program, cluster.bootstrap(), build, report.skip)
+        clients = drivers.start_all(given.program, cluster.bootstrap(), report.skip)
         if given.go:
-            clients += drivers.start_go(cluster.bootstrap(), build, report.skip)
+            clients += drivers.start_go(cluster.bootstrap(), report.skip)
         run(report, cluster, {client.name: client for client in clients})
     except Exception:  # pylint: disable=broad-except
         report.add("the cluster", traceback.format_exc())

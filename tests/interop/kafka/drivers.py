@@ -19,11 +19,13 @@ import json
 import os
 import subprocess
 
+from tests import CLIENTS, module_command
 from tests.harness.ensemble import EnsembleError
 from tests.harness.registries import go_program, java_class_path, node_modules
 from tests.harness.report import Unavailable
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+BUILD = CLIENTS / "kafka"
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 JAVA_VERSIONS = ["3.9.1", "4.4.0"]
 # Name: (package of go/, versions that replace those of its go.mod). sarama before 1.45.1 leaves a batch's max_timestamp at -1.
@@ -115,51 +117,50 @@ class Kcat:
         return done.stdout
 
 
-def java(version, build):
+def java(version):
     """How the Java client of a version from Maven Central is run."""
-    class_path = java_class_path(os.path.join(HERE, "java"), os.path.join(build, f"java-{version}"), f"-Dkafka.version={version}")
+    class_path = java_class_path(os.path.join(HERE, "java"), os.path.join(BUILD, f"java-{version}"), f"-Dkafka.version={version}")
     return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", class_path, "synod.interop.Driver"]
 
 
-def tools(version, build):
+def tools(version):
     """How Kafka's command-line tools of a version are run; the next word is the class of one (Tool.java)."""
     artifact = "kafka_2.13" if version.startswith("3.") else "kafka-tools"
-    class_path = java_class_path(os.path.join(HERE, "tools"), os.path.join(build, f"tools-{version}"), f"-Dkafka.version={version}",
+    class_path = java_class_path(os.path.join(HERE, "tools"), os.path.join(BUILD, f"tools-{version}"), f"-Dkafka.version={version}",
                                  f"-Dkafka.tools={artifact}")
     return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", class_path, "synod.interop.Tool"]
 
 
-def kafkajs_modules(build):
-    return node_modules(os.path.join(HERE, "kafkajs"), os.path.join(build, "kafkajs"))
+def kafkajs_modules():
+    return node_modules(os.path.join(HERE, "kafkajs"), os.path.join(BUILD, "kafkajs"))
 
 
-def start_all(program, brokers, build, skip):
-    """All clients that can be had; `skip` is called with the name and the reason for each of the others. `program` is kafka_driver; what
-    comes from registries is built in the directory `build`."""
+def start_all(program, brokers, skip):
+    """All clients that can be had; `skip` is called with the name and the reason for each of the others. `program` is kafka_driver."""
     drivers = [
         Kcat(brokers),
         Driver("librdkafka", [program, brokers]),
-        Driver("kafka-python", ["/usr/bin/python3", os.path.join(HERE, "kafka_python_driver.py"), brokers],
+        Driver("kafka-python", [*module_command("tests.interop.kafka.kafka_python_driver"), brokers],
                lacks=("idempotence", "delete_records", "begin_transaction")),
     ]
     try:
-        drivers.append(Driver("kafkajs", ["node", os.path.join(HERE, "kafkajs", "driver.js"), brokers], {"NODE_PATH": kafkajs_modules(build)}))
+        drivers.append(Driver("kafkajs", ["node", os.path.join(HERE, "kafkajs", "driver.js"), brokers], {"NODE_PATH": kafkajs_modules()}))
     except Unavailable as reason:
         skip("kafkajs", reason)
     for version in JAVA_VERSIONS:
         try:
-            drivers.append(Driver(f"java-{version}", [*java(version, build), brokers]))
+            drivers.append(Driver(f"java-{version}", [*java(version), brokers]))
         except Unavailable as reason:
             skip(f"java-{version}", reason)
     return drivers
 
 
-def start_go(brokers, build, skip):
+def start_go(brokers, skip):
     """The clients written in Go, with the arguments of start_all."""
     drivers = []
     for name, (package, requirements) in GO_CLIENTS.items():
         try:
-            drivers.append(Driver(name, [go_program(os.path.join(HERE, "go"), package, os.path.join(build, name), *requirements), brokers]))
+            drivers.append(Driver(name, [go_program(os.path.join(HERE, "go"), package, os.path.join(BUILD, name), *requirements), brokers]))
         except Unavailable as reason:
             skip(name, reason)
     return drivers

@@ -1,15 +1,13 @@
-#!/usr/bin/python3
 """A hundred thousand numbered messages, written by one idempotent producer with acks=all to a topic with three replicas, while brokers, the
 controller and coordinators are killed and paused one after the other. In the end each number stands in the log once, those of a partition
 in the order in which they were sent, and a consumer that read all the while saw exactly that.
 
-    faults_test.py [--only NAME] [--rounds N] [--seed S] [--build DIR] PROGRAM
+    python3 -m tests.interop.kafka.faults_test [--only NAME] [--rounds N] [--seed S] PROGRAM
 
 All faults come in each round, after the first in an order that the seed draws. PROGRAM is kafka_driver. The producer is the Java client from
-Maven Central, built in DIR: librdkafka itself doubles records now and then when leaders change (its issues 4438 and 4953). It writes only
+Maven Central: librdkafka itself doubles records now and then when leaders change (its issues 4438 and 4953). It writes only
 where Maven Central cannot be reached, or with --librdkafka.
 """
-import os
 import random
 import subprocess
 import sys
@@ -165,7 +163,6 @@ def main():
     parser = arguments(__doc__.splitlines()[0], 22200)
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--build", help="what comes from Maven Central goes here (default: into the data directory)")
     parser.add_argument("--librdkafka", action="store_true", help="the producer is librdkafka")
     parser.add_argument("program")
     given = parser.parse_args()
@@ -176,8 +173,7 @@ def main():
         admin = Driver("librdkafka", [given.program, cluster.bootstrap()])
         admin.ask("create_topic", topic=TOPIC, partitions=PARTITIONS, replicas=3, config={})
         admin.end()
-        build = os.path.abspath(given.build or os.path.join(scratch.path, "build"))
-        producer = None if given.librdkafka else java(JAVA_VERSIONS[-1], build)
+        producer = None if given.librdkafka else java(JAVA_VERSIONS[-1])
         writer = Writer(producer or [given.program], cluster.bootstrap(), TOPIC, MESSAGES, RATE)
         follower = Follower([given.program], cluster.bootstrap(), TOPIC, PARTITIONS)
         streams += [writer, follower]

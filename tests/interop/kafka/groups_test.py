@@ -1,8 +1,7 @@
-#!/usr/bin/python3
 """Consumer groups while members and coordinating brokers die: what a killed member had is taken over from where it had committed, a group
 whose coordinator is gone goes on without a rebalance, and so do the others when a static member comes again.
 
-    groups_test.py [--only NAME] PROGRAM
+    python3 -m tests.interop.kafka.groups_test [--only NAME] PROGRAM
 
 PROGRAM is kafka_driver.
 """

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """kafka-python, as Debian packages it, as a driver: drivers.py tells what it is asked and answers.
 
-    kafka_python_driver.py BROKERS
+    python3 -m tests.interop.kafka.kafka_python_driver BROKERS
 """
 import json
 import logging

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """Records what Kafka's clients send, for tests/unit/broker/protocol/recorded_test.cc: of each API the first request in each version.
 
-    record.py [--build DIR] PROGRAM
+    python3 -m tests.interop.kafka.record PROGRAM
 
 PROGRAM is kafka_driver. Run it by hand when a client is added or renewed; each gets a file of tests/unit/broker/protocol/recorded. A line is
 the name of the request, its version, and its frame without the size, in hex.
@@ -13,8 +12,9 @@ import struct
 import threading
 
 
+from tests import ROOT
 from tests.harness.brokers import Brokers
-from tests.harness.ensemble import ROOT, Scratch, arguments
+from tests.harness.ensemble import Scratch, arguments
 
 from tests.interop.kafka import drivers
 
@@ -91,7 +91,6 @@ def use(client):
 
 def main():
     parser = arguments(__doc__.splitlines()[0], 22900)
-    parser.add_argument("--build", help="what comes from registries goes here (default: into the data directory)")
     parser.add_argument("program")
     given = parser.parse_args()
     scratch = Scratch("kafka-record", given.data)
@@ -103,8 +102,7 @@ def main():
     os.makedirs(OUT, exist_ok=True)
     try:
         cluster.up()
-        build = os.path.abspath(given.build or os.path.join(scratch.path, "build"))
-        for client in drivers.start_all(given.program, f"127.0.0.1:{tap_port}", build, lambda name, why: print(f"skipped: {name}: {why}")):
+        for client in drivers.start_all(given.program, f"127.0.0.1:{tap_port}", lambda name, why: print(f"skipped: {name}: {why}")):
             tap.requests = {}
             use(client)
             if isinstance(client, drivers.Driver):

@@ -5,13 +5,13 @@ import subprocess
 import threading
 
 from tests.interop.kazoo.clients import connected
-from tests.harness.ensemble import ROOT
+from tests import BIN
 from kazoo import exceptions as errors
 from kazoo.protocol.states import EventType
 from kazoo.security import make_digest_acl
 from tests.harness.report import check, equal, eventually, raises
 
-PROGRAM = os.path.join(os.environ.get("SYNOD_BIN_DIR", os.path.join(ROOT, "build", "release", "bin")), "synod")
+PROGRAM = os.path.join(BIN, "synod")
 
 
 def run(report, ensemble):

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """kazoo, as Debian packages it, against an ensemble of three servers: every operation, every recipe, and all of them while servers die.
 
-    kazoo_test.py [--against zookeeper] [--only NAME]
+    python3 -m tests.interop.kazoo.kazoo_test [--against zookeeper] [--only NAME]
 """
 import logging
 import os

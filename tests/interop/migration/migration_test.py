@@ -1,6 +1,6 @@
 """A tree moves from a real ZooKeeper to Synod and back, by the commands of docs/migration.md.
 
-    migration_test.py [--base-port P] [--data DIR] [--only NAME]
+    python3 -m tests.interop.migration.migration_test [--base-port P] [--data DIR] [--only NAME]
 """
 import os
 import signal
@@ -8,15 +8,14 @@ import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-from tests.harness.ensemble import ROOT, Ensemble, Scratch, arguments
+from tests import BIN, ROOT
+from tests.harness.ensemble import Ensemble, Scratch, arguments
 from tests.harness.report import Report, check, equal
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
 
 SUPER = "DigestAuthenticationProvider.superDigest"
 SUPER_DIGEST = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="  # of super:test
-BIN = os.environ.get("SYNOD_BIN_DIR", os.path.join(ROOT, "build", "release", "bin"))
 MANY = 1100  # several batches of every kind
 CREDENTIALS = ["--zookeeper-auth", "digest:super:test", "--auth", "digest:super:test"]
 

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """ZooKeeper's `reconfig` from kazoo, zkCli.sh and Curator (M5, A13).
 
-    reconfig_test.py CURATOR_BUILD_DIR [NAME]
+    python3 -m tests.interop.reconfig.reconfig_test [NAME]
 """
 import os
 import queue
@@ -9,11 +8,10 @@ import subprocess
 import sys
 import threading
 
-INTEROP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-
 from kazoo.exceptions import BadArgumentsError, BadVersionError, NoAuthError
 from kazoo.security import make_digest_acl, make_digest_acl_credential
 
+from tests import CLIENTS, ROOT
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
 from tests.harness.registries import java_class_path
 from tests.harness.report import raises
@@ -100,7 +98,7 @@ def curator_follows_the_new_list(site):
     one, = site.start_ensemble(1)
     new = start_new(site, [2, 3, 4], [one])
     command = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
-               java_class_path(os.path.join(INTEROP, "curator"), CURATOR_BUILD), "synod.interop.Membership", one.address, TOKEN]
+               java_class_path(ROOT / "tests/interop/curator", CLIENTS / "curator"), "synod.interop.Membership", one.address, TOKEN]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1) as curator:
         watchdog = threading.Timer(3 * DEADLINE_SECONDS, curator.kill)
         watchdog.start()
@@ -129,8 +127,5 @@ def curator_follows_the_new_list(site):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 2:
-        sys.exit(__doc__)
-    CURATOR_BUILD = os.path.abspath(sys.argv[1])
     sys.exit(main("reconfig", [kazoo_changes_incrementally_and_in_bulk, reconfig_needs_an_administrator_or_write_permission,
-                               zkcli_adds_removes_and_replaces, curator_follows_the_new_list], only=" ".join(sys.argv[2:])))
+                               zkcli_adds_removes_and_replaces, curator_follows_the_new_list]))

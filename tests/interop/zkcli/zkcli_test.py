@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """ZooKeeper's Java shell, as Debian packages it: the same commands against Synod and against ZooKeeper, line by line.
 
-    zkcli_test.py [--against zookeeper] [--only NAME]
+    python3 -m tests.interop.zkcli.zkcli_test [--against zookeeper] [--only NAME]
 
 With --against zookeeper both sides are ZooKeeper, which tests the test.
 """
