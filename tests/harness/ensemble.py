@@ -7,6 +7,7 @@ work the same ensemble by running this module. Server N listens for clients on P
 """
 import argparse
 import os
+import resource
 import shutil
 import signal
 import socket
@@ -226,6 +227,8 @@ class Scratch:
 
     def __init__(self, name, given=None):
         ensure_supervised()
+        # A user's login allows 1,024 open files, and some tests open thousands of connections.
+        resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         self.path = os.path.abspath(given) if given else tempfile.mkdtemp(prefix=f"synod-{name}-")
         os.makedirs(self.path, exist_ok=True)
 

@@ -39,15 +39,23 @@ def mount(*words):
     subprocess.run(["mount", "--no-mtab", *map(str, words)], check=True)
 
 
+def mount_programs(source, target):
+    """One by one, because `source` may hold links to a directory that other users cannot enter."""
+    os.mkdir(target)
+    for name in ("synod", "synod-coordinator", "synod-broker"):
+        Path(target, name).touch()
+        mount("--bind", Path(source, name).resolve(strict=True), Path(target, name))
+
+
 def set_up_system(addresses):
     """Gives this namespace the user `synod`, the host names of `addresses` and no name server, and our programs in /run/programs."""
     enter_namespace()
     os.umask(0o022)
     mount("-t", "tmpfs", "-o", "mode=755", "tmpfs", "/run")
-    for name in ("bin", "programs", "synod", "synod-chart", "synod-admin", "synod-tls", "synod-secrets/jaas",
+    for name in ("bin", "synod", "synod-chart", "synod-admin", "synod-tls", "synod-secrets/jaas",
                  *(f"layer/{path}" for path in MOUNT_POINTS)):
         os.makedirs(f"/run/{name}")
-    mount("--bind", BIN, "/run/programs")
+    mount_programs(BIN, "/run/programs")
     etc = Path("/run/layer/etc")
     (etc / "hosts").write_text("127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in addresses))
     (etc / "nsswitch.conf").write_text("passwd: files\ngroup: files\nhosts: files\n")

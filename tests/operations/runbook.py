@@ -9,7 +9,7 @@ from pathlib import Path
 
 from tests import BIN, ROOT
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually
-from tests.operations.machines import PACKAGING, PATH, UID, command_on, mount, page, set_up_system
+from tests.operations.machines import PACKAGING, PATH, UID, command_on, mount, mount_programs, page, set_up_system
 
 NAMES = [(f"host{number}", f"127.0.1.{number}") for number in range(1, 5)]
 # Less disk space, and a shorter wait after a recovery.
@@ -30,8 +30,7 @@ not_run = {(title, index) for title, blocks in BLOCKS.items() for index in range
 def set_up():
     """The test of the upgrade starts from the programs in SYNOD_OLD_BIN_DIR; by default, from the current ones under another path."""
     set_up_system(NAMES)
-    os.mkdir("/run/old-programs")
-    mount("--bind", os.environ.get("SYNOD_OLD_BIN_DIR", BIN), "/run/old-programs")
+    mount_programs(os.environ.get("SYNOD_OLD_BIN_DIR", BIN), "/run/old-programs")
     for name in ("systemctl", "sudo", "ssh", "apt-get"):
         Path("/run/bin", name).write_bytes(Path(__file__).with_name("stand_in.py").read_bytes())
         Path("/run/bin", name).chmod(0o755)

@@ -1,38 +1,24 @@
-"""The Debian packages: built, inspected, used from another project, and installed in a sandbox."""
+"""The Debian packages: built, inspected, and used from another project. dpkg_test.py installs them."""
 import os
 import re
 import sys
 
-from tests import BUILD, ROOT, module_command
+from tests import ROOT
 from tests.packaging import cluster_cases, consumer
 from tests.packaging.harness import PROGRAMS, Suite, check, contains, equal, files_below, refusal, run, scratch
+from tests.packaging.packages import build, package
 
 # Root runs package.sh with another uid and without capabilities, but still owns the build tree.
 UNPRIVILEGED = ("unshare", "--user", "--map-user=1000", "--map-group=1000") if os.geteuid() == 0 else ()
-# Ending the first process ends all others in it.
-SANDBOX = ("unshare", "--mount", "--net", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc")
 # Until a licence is chosen there is no copyright notice to give.
 LICENCE_TAGS = {"copyright-without-copyright-notice"}
 
 
-def package(work, name):
-    (found,) = (work / "packages").glob(f"{name}_*.deb")
-    return found
-
-
-def build_packages(work, *wrapper):
-    run(*wrapper, ROOT / "scripts/package.sh", "--built", BUILD, "--output", work / "packages")
+def the_packages_build_without_root(work):
+    build(work, *UNPRIVILEGED)
     for name in ("synod", "libsynod-dev"):
         run("dpkg-deb", "--extract", package(work, name), work / "root")
         equal({line.split()[1] for line in run("dpkg-deb", "--contents", package(work, name)).splitlines()}, {"root/root"}, "owners")
-
-
-def the_packages_build_without_root(work):
-    build_packages(work, *UNPRIVILEGED)
-
-
-def the_packages_build(work):
-    build_packages(work)
 
 
 def an_unfinished_tree_is_refused(work):
@@ -103,25 +89,11 @@ def the_proto_files_compile(work):
     run("protoc", "-I", directory, "--descriptor_set_out", work / "descriptors", *names, cwd=work)
 
 
-def dpkg_installs_upgrades_removes_and_purges_and_the_data_stays(work):
-    print(run(*SANDBOX, *module_command("tests.packaging.lifecycle"), work, package(work, "synod"),
-              package(work, "libsynod-dev")), end="")
-
-
-def sandbox_refusal(work):
-    if os.geteuid() != 0:
-        return "needs root: in a user namespace, dpkg can neither write below root's directories nor give files to a second user"
-    return refusal(*SANDBOX, *module_command("tests.packaging.sandbox"), str(work))
-
-
 def main():
     suite = Suite()
     with scratch() as work:
         suite.run(an_unfinished_tree_is_refused, work)
-        no_namespace = refusal(*UNPRIVILEGED, "true")
-        built = suite.run(the_packages_build_without_root, work, needs=["dh"], unless=no_namespace)
-        if no_namespace:
-            built = suite.run(the_packages_build, work, needs=["dh"])
+        built = suite.run(the_packages_build_without_root, work, needs=["dh"], unless=refusal(*UNPRIVILEGED, "true"))
         failed = "" if built else "the packages were not built"
         for test, needs in (
             (lintian_finds_no_error, ["lintian"]),
@@ -134,8 +106,6 @@ def main():
             (the_proto_files_compile, []),
         ):
             suite.run(test, work, needs=needs, unless=failed)
-        suite.run(dpkg_installs_upgrades_removes_and_purges_and_the_data_stays, work,
-                  needs=["adduser", "curl", "ip", "logrotate", "man", "systemd-analyze"], unless=failed or sandbox_refusal(work))
     return suite.end()
 
 

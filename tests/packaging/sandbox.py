@@ -13,7 +13,7 @@ WRITTEN = ("/etc/dpkg", "/etc/logrotate.d", "/lib/systemd", "/usr/bin", "/usr/sb
 
 def enter(work):
     """What is written to /etc, /usr and /var from now on goes to memory. /run is empty, so no service manager can be reached."""
-    check(os.getpid() == 1, "this must be the first process of new PID and mount namespaces; run debian_test.py")
+    check(os.getpid() == 1, "this must be the first process of new PID and mount namespaces; run dpkg_test.py")
     for path in WRITTEN:
         check(Path(path).resolve().parts[1] in OVERLAID, f"{path} leads to a directory that the overlays would not cover")
     layers = work / "layers"

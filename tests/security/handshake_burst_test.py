@@ -1,5 +1,4 @@
 """Handshakes run off the loop, so a burst of them disturbs neither Raft nor the sessions (A12)."""
-import resource
 import socket
 import sys
 
@@ -14,7 +13,6 @@ CLIENTS = 2000
 
 
 def two_thousand_handshakes_cause_no_election_and_expire_no_session(site):
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     ca, servers = Authority(site.path), [site.coordinator(number) for number in (1, 2, 3)]
     public = ca.issue("public", use_rsa=True)
     for server in servers:
