@@ -3,10 +3,9 @@ ends exactly the processes that it started."""
 import json
 import os
 import re
-import urllib.error
-import urllib.request
 
 from tests.harness.ensemble import Ensemble, EnsembleError
+from tests.harness.servers import page, read_log
 
 
 class Brokers(Ensemble):
@@ -78,22 +77,15 @@ class Brokers(Ensemble):
     def logs(self, lines=15):
         out = [super().logs(lines)]
         for broker in self.broker_ids():
-            path = os.path.join(self.data, f"broker-{broker}", "log")
-            if os.path.exists(path):
-                with open(path, encoding="utf-8", errors="replace") as file:
-                    out += [f"broker {broker}: {line.rstrip()}" for line in file.readlines()[-lines:]]
+            out += [f"broker {broker}: {line}" for line in read_log(f"{self.data}/broker-{broker}").splitlines()[-lines:]]
         return "\n".join(out)
 
     # ---- inside ----
-    def _admin(self, broker, page):
-        said = self._page(broker, page)
+    def _admin(self, broker, name):
+        said = self._page(broker, name)
         return None if said is None else json.loads(said)
 
-    def _page(self, broker, page):
+    def _page(self, broker, name):
         if broker not in self.broker_ids():
             raise EnsembleError(f"there is no broker {broker}")
-        try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{self.base_port + 5920 + broker}/{page}", timeout=2) as answer:
-                return answer.read().decode()
-        except (OSError, urllib.error.URLError, ValueError):
-            return None
+        return page("127.0.0.1", self.base_port + 5920 + broker, f"/{name}", timeout=2)

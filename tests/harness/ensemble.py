@@ -10,15 +10,16 @@ import os
 import resource
 import shutil
 import signal
-import socket
-import struct
 import subprocess
 import sys
 import tempfile
 import time
 
 from tests import ROOT, module_command
+from tests.harness.servers import Process, four_letters, grants_session, mode_of, read_log, write_config, write_myid
 from tests.support.supervise import ensure_supervised
+
+__all__ = ["Ensemble", "EnsembleError", "Scratch", "arguments", "four_letters"]
 
 CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
 SERVE_SECONDS = 60
@@ -28,41 +29,6 @@ COMMON = {"4lw.commands.whitelist": "*", "extendedTypesEnabled": "true"}
 
 class EnsembleError(Exception):
     pass
-
-
-def four_letters(port, word, timeout=2.0):
-    """The answer to a four-letter word, or None if nobody listens."""
-    try:
-        with socket.create_connection(("127.0.0.1", port), timeout) as s:
-            s.sendall(word.encode())
-            out = b""
-            while True:
-                piece = s.recv(65536)
-                if not piece:
-                    return out.decode("utf-8", "replace")
-                out += piece
-    except OSError:
-        return None
-
-
-def grants_session(port, timeout=2.0):
-    """Whether a server gives a session, which takes a quorum; the session is closed again."""
-    try:
-        with socket.create_connection(("127.0.0.1", port), timeout) as s:
-            s.settimeout(timeout)
-            s.sendall(struct.pack(">iiqiqi16s?", 45, 0, 0, 10000, 0, 16, b"", False))
-            answer = b""
-            while len(answer) < 41:
-                piece = s.recv(64)
-                if not piece:
-                    return False
-                answer += piece
-            granted = struct.unpack_from(">i", answer, 8)[0] > 0
-            s.sendall(struct.pack(">iii", 8, 1, -11))
-            s.recv(64)
-            return granted
-    except OSError:
-        return False
 
 
 class Ensemble:
@@ -111,8 +77,7 @@ class Ensemble:
         read_only = self.settings.get("readonlymode.enabled", "false")
         command = ["/usr/bin/java", "-Xmx256m", "-XX:+UseSerialGC", f"-Dreadonlymode.enabled={read_only}", "-cp", "/usr/share/java/zookeeper.jar",
                    "org.apache.zookeeper.server.quorum.QuorumPeerMain", os.path.join(directory, "zoo.cfg")]
-        with open(os.path.join(directory, "log"), "ab") as log:
-            child = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        child = Process(f"server {server}", directory).launch(command, start_new_session=True).process
         with open(os.path.join(directory, "pid"), "w", encoding="utf-8") as file:
             file.write(f"{child.pid} {_start_time(child.pid)}")
 
@@ -132,10 +97,7 @@ class Ensemble:
 
     def mode(self, server):
         """leader, follower, ... or None."""
-        for line in (four_letters(self.port(server), "srvr") or "").splitlines():
-            if line.startswith("Mode: "):
-                return line[6:].strip()
-        return None
+        return mode_of(self.port(server))
 
     def leader(self):
         found = []
@@ -158,13 +120,7 @@ class Ensemble:
 
     def logs(self, lines=15):
         """The ends of the servers' logs, for a report."""
-        out = []
-        for server in self.ids():
-            path = os.path.join(self._directory(server), "log")
-            if os.path.exists(path):
-                with open(path, encoding="utf-8", errors="replace") as file:
-                    out += [f"server {server}: {line.rstrip()}" for line in file.readlines()[-lines:]]
-        return "\n".join(out)
+        return "\n".join(f"server {i}: {line}" for i in self.ids() for line in read_log(self._directory(i)).splitlines()[-lines:])
 
     # ---- inside ----
     def _directory(self, server):
@@ -186,16 +142,11 @@ class Ensemble:
 
     def _write_zookeeper(self, server):
         directory = self._directory(server)
-        os.makedirs(os.path.join(directory, "data"), exist_ok=True)
-        with open(os.path.join(directory, "data", "myid"), "w", encoding="utf-8") as file:
-            file.write(f"{server}\n")
-        lines = ["tickTime=2000", "initLimit=10", "syncLimit=5", f"dataDir={directory}/data", f"clientPort={self.port(server)}",
-                 "admin.enableServer=false"]
-        lines += [f"{key}={value}" for key, value in self.settings.items()]
-        if self.servers > 1:
-            lines += [f"server.{i}=127.0.0.1:{self.base_port + 200 + i}:{self.base_port + 300 + i}" for i in self.ids()]
-        with open(os.path.join(directory, "zoo.cfg"), "w", encoding="utf-8") as file:
-            file.write("\n".join(lines) + "\n")
+        write_myid(f"{directory}/data", server)
+        settings = {"tickTime": 2000, "initLimit": 10, "syncLimit": 5, "dataDir": f"{directory}/data", "clientPort": self.port(server),
+                    "admin.enableServer": "false", **self.settings}
+        lines = [f"server.{i}=127.0.0.1:{self.base_port + 200 + i}:{self.base_port + 300 + i}" for i in self.ids() if self.servers > 1]
+        write_config(f"{directory}/zoo.cfg", settings, lines)
 
     def _zookeeper_pid(self, server):
         """Its process, if it still is the one that was started here."""

@@ -1,20 +1,17 @@
 """Coordinators and brokers as an operator runs them: each with its own directory, configuration file and log, on loopback."""
-import contextlib
 import json
 import os
 import shutil
-import signal
 import subprocess
 import sys
-import urllib.request
 
-from tests import BIN, ROOT
-from tests.harness.ensemble import Scratch, grants_session
+from tests import BIN
+from tests.harness.ensemble import Scratch
 from tests.harness.report import Report, check, equal, eventually
+from tests.harness.servers import DEADLINE_SECONDS, Process, grants_session, page, write_config, write_myid
 
-__all__ = ["BIN", "ROOT", "Broker", "Coordinator", "Site", "check", "equal", "eventually", "main", "run"]
+__all__ = ["DEADLINE_SECONDS", "TOKEN", "Broker", "Coordinator", "Site", "check", "equal", "eventually", "main", "run"]
 
-DEADLINE_SECONDS = 60
 # One token for all servers of a site.
 TOKEN = "synod-admin:token-of-the-tests"
 
@@ -27,55 +24,32 @@ def run(program, *words, code=0, stdin=None, seconds=2 * DEADLINE_SECONDS):
     return done
 
 
-class Host:
+class Host(Process):
     """One server process. Subclasses set program, config and admin_port."""
 
     def __init__(self, site, name, number):
-        self.site, self.name, self.id, self.process = site, name, number, None
-        self.directory = os.path.join(site.path, name)
+        super().__init__(name, os.path.join(site.path, name))
+        self.site, self.id = site, number
         self.data = os.path.join(self.directory, "data")
         os.makedirs(self.data)
 
     def start(self, binaries=BIN):
-        with open(os.path.join(self.directory, "log"), "ab") as log:
-            self.process = subprocess.Popen([os.path.join(binaries, self.program), self.config], stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log)
-        return self
-
-    def running(self):
-        return self.process is not None and self.process.poll() is None
-
-    def stop(self, how=signal.SIGKILL):
-        if self.running():
-            self.process.send_signal(how)
-            self.process.wait(DEADLINE_SECONDS)
+        return self.launch([os.path.join(binaries, self.program), self.config])
 
     def lose_disk(self):
         self.stop()
         shutil.rmtree(self.data)
         os.makedirs(self.data)
 
-    def log(self):
-        with contextlib.suppress(FileNotFoundError), open(os.path.join(self.directory, "log"), encoding="utf-8", errors="replace") as file:
-            return file.read()
-        return ""
-
     def page(self, path):
-        """The body of an admin page, or None if it is not served with status 200."""
-        with contextlib.suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{self.admin_port}{path}", timeout=10) as reply:
-            return reply.read().decode()
-        return None
+        return page("127.0.0.1", self.admin_port, path)
 
     def status(self):
         return json.loads(self.page("/status") or "{}")
 
     def wait_ready(self):
-        eventually(lambda: self.page("/ready") is not None, f"{self.name} is ready", DEADLINE_SECONDS)
+        self.wait_until(lambda: self.page("/ready") is not None, "is ready")
         return self
-
-    def _write_config(self, settings, lines=()):
-        with open(self.config, "w", encoding="utf-8") as file:
-            file.writelines(f"{line}\n" for line in [*(f"{key}={value}" for key, value in settings.items() if value is not None), *lines])
 
 
 class Coordinator(Host):
@@ -96,7 +70,8 @@ class Coordinator(Host):
         """Writes zoo.cfg. `members` are coordinators or server lines; a setting of None is left out."""
         defaults = {"dataDir": self.data, "admin.serverPort": self.admin_port, "tickTime": 500, "4lw.commands.whitelist": "*",
                     "preAllocSize": 1024, "diskReserveMb": 1, "reconfigEnabled": "true", "standaloneEnabled": "false"}
-        self._write_config({**defaults, **(settings or {})}, [member if isinstance(member, str) else member.line() for member in members])
+        lines = [member if isinstance(member, str) else member.line() for member in members]
+        write_config(self.config, {**defaults, **(settings or {})}, lines)
         return self
 
     def lose_disk(self):
@@ -107,9 +82,9 @@ class Coordinator(Host):
         return grants_session(self.port)
 
     def _provision(self):
-        for path, text in ((os.path.join(self.data, "myid"), self.id), (self.token_file, TOKEN)):
-            with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
-                file.write(f"{text}\n")
+        write_myid(self.data, self.id)
+        with open(os.open(self.token_file, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
+            file.write(f"{TOKEN}\n")
 
 
 class Broker(Host):
@@ -122,9 +97,9 @@ class Broker(Host):
         self.address = f"127.0.0.1:{self.port}"
 
     def configure(self, coordinators, settings=None):
-        self._write_config({"broker.id": self.id, "zookeeper.connect": ",".join(server.address for server in coordinators),
-                            "listeners": f"PLAINTEXT://{self.address}", "log.dirs": self.data, "synod.admin.port": self.admin_port,
-                            **(settings or {})})
+        defaults = {"broker.id": self.id, "zookeeper.connect": ",".join(server.address for server in coordinators),
+                    "listeners": f"PLAINTEXT://{self.address}", "log.dirs": self.data, "synod.admin.port": self.admin_port}
+        write_config(self.config, {**defaults, **(settings or {})})
         return self
 
 

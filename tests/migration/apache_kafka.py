@@ -1,14 +1,13 @@
 """Apache Kafka 3.9 from Maven Central on loopback: brokers in ZooKeeper mode, MirrorMaker 2 and the Java clients."""
-import contextlib
 import functools
 import json
 import os
-import signal
 import subprocess
 import time
 
 from tests import CLIENTS
 from tests.harness.registries import java_class_path
+from tests.harness.servers import Process
 from tests.migration.zookeepers import DEADLINE_SECONDS, JAVA, check, eventually
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -33,12 +32,11 @@ def wait_for(condition, what):
     return eventually(lambda: condition() or time.sleep(0.5), what, 3 * DEADLINE_SECONDS)
 
 
-class Program:
+class Program(Process):
     """A Java program with its own directory and log. Use it in a `with`, which kills it but does not start it."""
 
     def __init__(self, directory, main_class, properties=None):
-        self.directory, self.process = directory, None
-        os.makedirs(directory)
+        super().__init__(os.path.basename(directory), directory)
         self._command = [*JAVA, "-Xmx512m", f"-Dlog4j.configuration=file:{self._write('log4j.properties', LOG4J)}", "-cp", class_path(),
                          main_class, *([self._write("program.properties", properties)] if properties else [])]
 
@@ -49,22 +47,7 @@ class Program:
         self.stop()
 
     def start(self):
-        with open(os.path.join(self.directory, "log"), "ab") as log:
-            self.process = subprocess.Popen(self._command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, encoding="utf-8")
-        return self
-
-    def running(self):
-        return self.process is not None and self.process.poll() is None
-
-    def stop(self, how=signal.SIGKILL):
-        if self.running():
-            self.process.send_signal(how)
-            self.process.wait(2 * DEADLINE_SECONDS)
-
-    def log(self):
-        with contextlib.suppress(FileNotFoundError), open(os.path.join(self.directory, "log"), encoding="utf-8", errors="replace") as file:
-            return file.read()
-        return ""
+        return self.launch(self._command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8")
 
     def _write(self, name, text):
         path = os.path.join(self.directory, name)

@@ -1,13 +1,11 @@
 """Real ZooKeeper ensembles on loopback, as the source or the target of a migration."""
-import contextlib
 import os
 import signal
-import subprocess
 
 from tests import CLIENTS, ROOT
-from tests.harness.ensemble import four_letters
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, Site, check, equal, eventually, main, run
 from tests.harness.registries import java_class_path
+from tests.harness.servers import Process, four_letters, mode_of, write_config, write_myid
 
 __all__ = ["DEADLINE_SECONDS", "DEBIAN", "JAVA", "LATEST", "SUPER", "SUPER_SETTINGS", "TOKEN", "Site",
            "ZooKeeperEnsemble", "check", "class_path", "equal", "eventually", "four_letters", "main", "run"]
@@ -26,17 +24,15 @@ def class_path(version):
     return java_class_path(ROOT / "tests/migration/zookeeper", CLIENTS / f"zookeeper-{version}", f"-Dzookeeper.version={version}")
 
 
-class ZooKeeperServer:
+class ZooKeeperServer(Process):
     def __init__(self, ensemble, number, position):
-        self.ensemble, self.id, self.process = ensemble, number, None
-        self.directory = os.path.join(ensemble.path, f"server-{number}")
+        super().__init__(f"ZooKeeper {number}", os.path.join(ensemble.path, f"server-{number}"))
+        self.ensemble, self.id = ensemble, number
         self.config, self.data = os.path.join(self.directory, "zoo.cfg"), os.path.join(self.directory, "data")
         self.log_data = os.path.join(self.directory, "txnlog") if ensemble.separate_log else self.data
         self.port, self.quorum_port, self.election_port = (ensemble.base_port + offset + position for offset in (0, 20, 40))
         self.address, self.quorum_address = f"127.0.0.1:{self.port}", f"127.0.0.1:{self.quorum_port}"
-        os.makedirs(self.data)
-        with open(os.path.join(self.data, "myid"), "w", encoding="utf-8") as file:
-            file.write(f"{number}\n")
+        write_myid(self.data, number)
 
     def line(self):
         return f"server.{self.id}={self.quorum_address}:{self.election_port}"
@@ -46,23 +42,10 @@ class ZooKeeperServer:
         ensemble = self.ensemble
         settings = {"dataDir": self.data, "dataLogDir": self.log_data, "clientPort": self.port, "clientPortAddress": "127.0.0.1",
                     **ensemble.settings}
-        lines = [f"{key}={value}" for key, value in settings.items() if value is not None]
-        lines += [server.line() for server in ensemble.servers if len(ensemble.servers) > 1]
-        with open(self.config, "w", encoding="utf-8") as file:
-            file.writelines(f"{line}\n" for line in lines)
+        write_config(self.config, settings, [server.line() for server in ensemble.servers if len(ensemble.servers) > 1])
         command = [*ensemble.java, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dzookeeper.jmx.log4j.disable=true",
                    "-cp", class_path(ensemble.version), "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.config]
-        with open(os.path.join(self.directory, "log"), "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        return self
-
-    def running(self):
-        return self.process is not None and self.process.poll() is None
-
-    def stop(self, how=signal.SIGKILL):
-        if self.running():
-            self.process.send_signal(how)
-            self.process.wait(DEADLINE_SECONDS)
+        return self.launch(command)
 
     def freeze(self):
         self.process.send_signal(signal.SIGSTOP)
@@ -76,16 +59,8 @@ class ZooKeeperServer:
         return dict(line.split(": ", 1) for line in answer.splitlines() if ": " in line)
 
     def wait_ready(self):
-        def ready():
-            check(self.running(), f"ZooKeeper {self.id} has exited:\n{self.log()[-3000:]}")
-            return "Mode" in self.srvr()
-        eventually(ready, f"ZooKeeper {self.id} serves", 2 * DEADLINE_SECONDS)
+        self.wait_until(lambda: mode_of(self.port), "serves", 2 * DEADLINE_SECONDS)
         return self
-
-    def log(self):
-        with contextlib.suppress(FileNotFoundError), open(os.path.join(self.directory, "log"), encoding="utf-8", errors="replace") as file:
-            return file.read()
-        return ""
 
 
 class ZooKeeperEnsemble:
@@ -115,7 +90,7 @@ class ZooKeeperEnsemble:
 
     def leader(self):
         def find():
-            return next((s for s in self.servers if s.running() and s.srvr().get("Mode") in ("leader", "standalone")), None)
+            return next((s for s in self.servers if s.running() and mode_of(s.port) in ("leader", "standalone")), None)
         return eventually(find, "ZooKeeper has a leader", 2 * DEADLINE_SECONDS)
 
     def followers(self):

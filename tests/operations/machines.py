@@ -5,11 +5,9 @@ Everything happens in mount namespaces of the test, so the real system directori
 import json
 import os
 import shlex
-import ssl
 import subprocess
 import sys
 import tempfile
-import urllib.request
 from pathlib import Path
 
 from tests import BIN, ROOT
@@ -83,14 +81,3 @@ def helm(*words, values=None, code=0):
                               text=True, check=False)
     check(done.returncode == code, f"helm {words} {values} exited with {done.returncode}:\n{done.stdout}{done.stderr}")
     return done.stderr if code else done.stdout
-
-
-def page(host, port, path, scheme="HTTP"):
-    """The body of a page, or None if it is not served with status 200. Like the kubelet, it accepts any certificate."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    try:
-        with urllib.request.urlopen(f"{scheme.lower()}://{host}:{port}{path}", timeout=10, context=context) as reply:
-            return reply.read().decode()
-    except OSError:
-        return None

@@ -2,12 +2,11 @@
 import contextlib
 import json
 import logging
-import re
 
 from kazoo.client import KazooClient
 
-from tests.harness.ensemble import four_letters
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, equal, eventually
+from tests.harness.servers import mode_of
 
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 
@@ -48,8 +47,7 @@ def voters(*numbers):
 
 
 def mode(server):
-    found = re.search(r"^Mode: (\S+)", four_letters(server.port, "srvr", DEADLINE_SECONDS) or "", re.M)
-    return found and found[1]
+    return mode_of(server.port, DEADLINE_SECONDS)
 
 
 def leader(servers):

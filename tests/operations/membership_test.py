@@ -9,12 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests import BIN
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
+from tests.harness.servers import four_letters
 from tests.operations.membership import (
     add,
     address,
     change,
     expect_states,
-    four_letters,
     leader,
     lines_of,
     mode,

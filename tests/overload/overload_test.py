@@ -15,7 +15,8 @@ import threading
 import time
 
 from tests import ROOT
-from tests.harness.ensemble import Ensemble, Scratch, arguments, four_letters
+from tests.harness.ensemble import Ensemble, Scratch, arguments
+from tests.harness.servers import four_letters
 from tests.harness.report import Report, Unavailable, check, equal, eventually
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException

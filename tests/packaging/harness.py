@@ -7,7 +7,6 @@ import socket
 import subprocess
 import sys
 import tempfile
-import urllib.request
 from pathlib import Path
 
 from tests.harness import report
@@ -81,19 +80,6 @@ def scratch():
 
 def files_below(directory):
     return {str(path.relative_to(directory)) for path in directory.rglob("*") if not path.is_dir()}
-
-
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
-
-
-def is_ready(admin_port):
-    try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{admin_port}/ready", timeout=5):
-            return True
-    except OSError:
-        return False
 
 
 class Service:

@@ -4,16 +4,16 @@ import signal
 import socket
 
 from tests import BIN
-from tests.packaging.harness import Service, check, contains, equal, eventually, free_ports, is_ready, run, scratch
+from tests.harness.servers import free_ports, page, write_config, write_myid
+from tests.packaging.harness import Service, check, contains, equal, eventually, run, scratch
 
 
 def coordinator(directory, ports, *lines, myid=1):
     """`ports`: for clients, gRPC and admin."""
-    (directory / "data").mkdir(parents=True)
-    (directory / "data/myid").write_text(f"{myid}\n")
+    write_myid(directory / "data", myid)
     lines = [f"dataDir={directory}/data", f"logFile={directory}/log", "clientPortAddress=127.0.0.1", f"clientPort={ports[0]}",
              f"grpcPort={ports[1]}", f"admin.serverPort={ports[2]}", *lines]
-    (directory / "config").write_text("\n".join(lines) + "\n")
+    write_config(directory / "config", {}, lines)
     return Service(BIN / "synod-coordinator", directory / "config")
 
 
@@ -22,7 +22,7 @@ def broker(directory, ensemble_port, ports, *lines):
     directory.mkdir()
     lines = ["broker.id=1", f"zookeeper.connect=127.0.0.1:{ensemble_port}", f"log.dirs={directory}/data",
              f"synod.messages.file={directory}/log", f"listeners=PLAINTEXT://127.0.0.1:{ports[0]}", f"synod.admin.port={ports[1]}", *lines]
-    (directory / "config").write_text("\n".join(lines) + "\n")
+    write_config(directory / "config", {}, lines)
     return Service(BIN / "synod-broker", directory / "config")
 
 
@@ -35,7 +35,7 @@ def a_coordinator_has_started_before_its_peers_and_reports_the_quorum_later():
             servers.append(stack.enter_context(coordinator(work / str(n), ports[5 * n:], *lines, myid=n + 1)))
             equal(servers[n].notification(), {"READY": "1", "STATUS": "waiting for a quorum"})
             socket.create_connection(("127.0.0.1", ports[5 * n])).close()
-            check(n > 0 or not is_ready(ports[2]), "one server of three says that it serves")
+            check(n > 0 or page("127.0.0.1", ports[2], "/ready") is None, "one server of three says that it serves")
         for n, server in enumerate(servers):
             contains(server.notification()["STATUS"], f"server {n + 1} serves clients on")
         for server in servers:

@@ -5,6 +5,7 @@ import socket
 import subprocess
 from pathlib import Path
 
+from tests.harness.servers import free_ports
 from tests.security.harness import DEADLINE_SECONDS, check, eventually
 
 
@@ -14,16 +15,11 @@ def _program(name):
     return path
 
 
-def _free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
-
-
 class Realm:
     """Use it in a `with` statement. The host of every service principal is `localhost`."""
 
     def __init__(self, directory, name="SYNOD.TEST", max_life="10h"):
-        self.name, self.directory, self.port, self.process = name, Path(directory) / name, _free_port(), None
+        self.name, self.directory, self.port, self.process = name, Path(directory) / name, free_ports(1)[0], None
         self.directory.mkdir(parents=True)
         self.config = self.directory / "krb5.conf"
         self.environment = {"KRB5_CONFIG": str(self.config), "KRB5RCACHEDIR": str(self.directory)}

@@ -2,7 +2,7 @@
 import re
 import time
 
-from tests.interop.conformance import servers
+from tests.harness import servers
 from tests.interop.conformance import wire
 from tests.interop.conformance.client import Client
 from tests.interop.conformance.transcript import Trace

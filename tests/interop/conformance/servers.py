@@ -2,12 +2,10 @@
 
 Both sides are given the same configuration file, but for directories and ports.
 """
-import ctypes
 import os
-import signal
-import socket
-import subprocess
 import time
+
+from tests.harness.servers import Process, mode_of, write_myid
 
 START_SECONDS = 60
 SUPER = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="  # The digest of super:test.
@@ -42,46 +40,16 @@ ALONE = COMMON + "reconfigEnabled=true\n"
 JAVA_PROPERTIES = ("-Dznode.container.checkIntervalMs=500", "-Dreadonlymode.enabled=true")
 
 
-def end_with_parent():
-    """A server must not outlive this script, however that ends."""
-    ctypes.CDLL("libc.so.6", use_errno=True).prctl(1, signal.SIGKILL)
-
-
-def ask(address, word, seconds=30):
-    """The answer to a four-letter word, to the end of the connection."""
-    with socket.create_connection(address, timeout=seconds) as connection:
-        connection.sendall(word if isinstance(word, bytes) else word.encode())
-        answer = b""
-        while more := connection.recv(1 << 16):
-            answer += more
-    return answer.decode("utf-8", "backslashreplace")
-
-
-class Server:
+class Server(Process):
     def __init__(self, directory, port, admin_port, command):
-        self.admin = ("127.0.0.1", admin_port)
-        self.directory, self.address, self.command, self.process, self.mode = directory, ("127.0.0.1", port), command, None, ""
+        super().__init__(f"{command[0]} at port {port}", directory)
+        self.address, self.admin, self.command, self.mode = ("127.0.0.1", port), ("127.0.0.1", admin_port), command, ""
 
     def start(self):
-        log = open(os.path.join(self.directory, "log"), "ab")
-        self.process = subprocess.Popen(self.command, cwd=self.directory, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                        start_new_session=True, preexec_fn=end_with_parent)
-        log.close()
+        self.launch(self.command, cwd=self.directory)
 
     def wait(self):
-        until = time.monotonic() + START_SECONDS
-        while True:
-            try:
-                for line in ask(self.address, "srvr").splitlines():
-                    if line.startswith("Mode: "):
-                        self.mode = line[6:]
-                        return
-            except OSError:
-                pass
-            if self.process.poll() is not None or time.monotonic() > until:
-                with open(os.path.join(self.directory, "log"), encoding="utf-8", errors="replace") as log:
-                    raise RuntimeError(f"{self.command[0]} at {self.address} does not serve: {log.read()[-2000:]}")
-            time.sleep(0.1)
+        self.mode = self.wait_until(lambda: mode_of(self.address[1], 30), "serves")
 
     def configure(self, **settings):
         """Changes lines of zoo.cfg for the next start; a dot in a key is written as __."""
@@ -95,10 +63,7 @@ class Server:
         with open(config, "w", encoding="utf-8") as file:
             file.write("\n".join(lines) + "\n")
 
-    def kill(self):
-        if self.process is not None:
-            self.process.kill()
-            self.process.wait()
+    kill = Process.stop
 
 
 class Side:
@@ -118,8 +83,7 @@ class Side:
                 file.write(f"grpcPort={base + 30 + number}\nadmin.serverPort={base + 40 + number}\n")
                 file.write(lines if number < 4 else "")
             if number < 4:
-                with open(os.path.join(home, "data", "myid"), "w", encoding="utf-8") as file:
-                    file.write(f"{number}\n")
+                write_myid(os.path.join(home, "data"), number)
             self.servers.append(Server(home, base + number, base + 40 + number, command(home, config, number)))
 
     def start(self):
