@@ -124,7 +124,6 @@ class Partition {
   ErrorCode DeleteBelow(int64_t offset);
   // As WhenReplicated: kNone when no registered replica begins below `offset` any more.
   Wait WhenDeletedEverywhere(int64_t offset, absl::AnyInvocable<void(ErrorCode)> done);
-  void ForgetDeletion(Wait wait) { deletion_waits_.erase(wait); }
   int64_t low_watermark() const;
 
   // ---- leading: followers ----

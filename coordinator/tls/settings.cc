@@ -159,16 +159,6 @@ absl::StatusOr<Settings> ReadZooKeeperSettings(std::string name, std::string_vie
   return keys.Finish(std::move(settings));
 }
 
-bool IsZooKeeperSetting(std::string_view key) {
-  bool asked = false;
-  KeyReader keys("", [&](const std::string& candidate) {
-    asked = asked || candidate == key;
-    return std::optional<std::string>();
-  });
-  ReadZooKeeperKeys(keys, false);
-  return asked;
-}
-
 absl::StatusOr<Settings> ReadKafkaSettings(std::string name, const Lookup& lookup) {
   KeyReader keys("ssl.", lookup);
   Settings settings = ReadKafkaCommon(std::move(name), keys);

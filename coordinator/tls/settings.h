@@ -51,8 +51,6 @@ using Lookup = std::function<std::optional<std::string>(const std::string& key)>
 
 // ZooKeeper's keys below `prefix`, "ssl." or "ssl.quorum.", with its defaults.
 absl::StatusOr<Settings> ReadZooKeeperSettings(std::string name, std::string_view prefix, const Lookup& lookup);
-// Whether ReadZooKeeperSettings reads `key`, which is given without its prefix.
-bool IsZooKeeperSetting(std::string_view key);
 // Kafka's ssl.* keys. The caller's `lookup` tries listener.name.NAME.KEY first.
 absl::StatusOr<Settings> ReadKafkaSettings(std::string name, const Lookup& lookup);
 // Kafka's zookeeper.ssl.* keys.
