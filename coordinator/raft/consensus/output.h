@@ -32,12 +32,12 @@ struct Output {
   std::optional<HardState> hard_state;
   // 2. Cut the log's suffix from this index on, durably (D4), before `append` is written.
   std::optional<LogIndex> cut_from;
-  // 3. Write to the log, in order; call LogSynced when a sync that covers them has returned. Nothing below waits for
-  // that sync:
-  //    the core itself emits acknowledgements only after LogSynced.
-  std::vector<Entry> append;
-  // 4. Send. May be lost, delayed, duplicated or reordered by the transport.
+  // 3. Send, before `append` is written, so that the peers write while this server does. May be lost, delayed,
+  // duplicated or reordered by the transport.
   std::vector<Message> messages;
+  // 4. Write to the log, in order; call LogSynced when a sync that covers them has returned. Nothing waits for that
+  // sync: the core itself emits acknowledgements only after LogSynced.
+  std::vector<Entry> append;
   // 5. Apply, in order. Contiguous with the previous Output's. Bounded in bytes; more follows in the next Output.
   std::vector<Entry> committed;
   // 6. Answers to reads.
