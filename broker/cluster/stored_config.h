@@ -1,5 +1,5 @@
-// The form in which settings are stored in /config (docs/internals/formats/cluster_znodes.md). Brokers of release
-// e9708d2 take an empty cleanup.policy or a retention size below -1 for unset, and would delete records that are to be
+// The form in which settings are stored in /config (docs/internals/formats/cluster_znodes.md). Brokers of Synod 0.1
+// take an empty cleanup.policy or a retention size below -1 for unset, and would delete records that are to be
 // kept.
 #pragma once
 

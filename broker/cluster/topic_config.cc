@@ -172,7 +172,7 @@ std::optional<std::string> ProblemOfBrokerConfig(const ConfigText& config) {
                           "' cannot be changed at run time: only topic defaults can, such as log.retention.ms");
     }
     if (auto problem = ProblemOfValue(*setting, name, value)) return problem;
-    // As a default it has no stored form under which brokers of release e9708d2 keep the records of every topic.
+    // As a default it has no stored form under which brokers of Synod 0.1 keep the records of every topic.
     if (setting->name == "cleanup.policy" && Items(value).empty())
       return absl::StrCat(name,
                           " cannot be set to an empty value at run time: set an empty cleanup.policy on each topic");

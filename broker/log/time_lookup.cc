@@ -13,7 +13,7 @@
 namespace synod::broker::log {
 namespace {
 
-// Release e9708d2 stored the batches of some producers without max_timestamp, so the index lacks their times. They are
+// Synod 0.1 stored the batches of some producers without max_timestamp, so the index lacks their times. They are
 // found by their first timestamps, which are assumed to increase.
 int64_t KnownTime(const BatchHeader& batch) {
   return batch.max_timestamp >= 0 ? batch.max_timestamp : batch.base_timestamp;

@@ -21,7 +21,7 @@
 namespace synod::broker::server {
 namespace {
 
-// Release e9708d2 started with any value of these keys, and its files keep working.
+// Synod 0.1 started with any value of these keys, and its files keep working.
 bool StartsDespiteBadValue(std::string_view key) {
   return key.starts_with("compression.") || key == "log.roll.jitter.ms" || key == "max.decompressed.message.bytes";
 }
