@@ -40,15 +40,9 @@ absl::StatusOr<Descriptor> ConnectToOne(const addrinfo& peer, const WaitLimit& l
 // The first four bytes that the port answers `greeting` with; empty if there are fewer.
 std::string FirstAnswer(const std::string& address, std::string_view greeting, const WaitLimit& limit) {
   const absl::StatusOr<Descriptor> socket = ConnectSocket(address, limit);
-  if (!socket.ok() || send(socket->get(), greeting.data(), greeting.size(), MSG_NOSIGNAL) < 0) return "";
-  std::string answer(4, '\0');
-  for (size_t have = 0; have < answer.size();) {
-    if (!AwaitSocket(socket->get(), POLLIN, limit)) return "";
-    const ssize_t got = recv(socket->get(), answer.data() + have, answer.size() - have, 0);
-    if (got <= 0) return "";
-    have += static_cast<size_t>(got);
-  }
-  return answer;
+  std::string answer;
+  if (!socket.ok() || !SendAll(socket->get(), greeting, limit)) return "";
+  return ReceiveAll(socket->get(), 4, &answer, limit) ? answer : "";
 }
 
 std::string ClientHello() {
@@ -83,6 +77,29 @@ bool AwaitSocket(int fd, short events, const WaitLimit& limit) {
     if (ready > 0) return fds[1].revents == 0;
     if (left_ms <= 0) return false;
   }
+}
+
+bool SendAll(int fd, std::string_view bytes, WaitLimit limit, absl::Duration idle) {
+  while (!bytes.empty() && AwaitSocket(fd, POLLOUT, limit)) {
+    const ssize_t sent = send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+    if (sent < 0) break;
+    bytes.remove_prefix(static_cast<size_t>(sent));
+    limit.until = std::max(limit.until, MonotonicNow() + idle);
+  }
+  return bytes.empty();
+}
+
+bool ReceiveAll(int fd, size_t size, std::string* bytes, WaitLimit limit, absl::Duration idle) {
+  bytes->resize(size);
+  size_t have = 0;
+  while (have < size && AwaitSocket(fd, POLLIN, limit)) {
+    const ssize_t got = recv(fd, bytes->data() + have, size - have, MSG_DONTWAIT);
+    if (got <= 0) break;
+    have += static_cast<size_t>(got);
+    limit.until = std::max(limit.until, MonotonicNow() + idle);
+  }
+  bytes->resize(have);
+  return have == size;
 }
 
 absl::StatusOr<Descriptor> ConnectSocket(const std::string& address, const WaitLimit& limit) {

@@ -36,6 +36,11 @@ std::string HostOf(std::string_view address);
 // Waits for poll(2) events. False: the limit was reached.
 bool AwaitSocket(int fd, short events, const WaitLimit& limit);
 
+// Both return false at the limit and if the connection ends. Each transfer extends the limit to at least `idle` later.
+bool SendAll(int fd, std::string_view bytes, WaitLimit limit, absl::Duration idle = {});
+// Replaces `bytes` with what has arrived, which is less than `size` after a failure.
+bool ReceiveAll(int fd, size_t size, std::string* bytes, WaitLimit limit, absl::Duration idle = {});
+
 // Connects to each address of the host in turn. The limit does not interrupt the name lookup. Unavailable.
 absl::StatusOr<Descriptor> ConnectSocket(const std::string& address, const WaitLimit& limit);
 

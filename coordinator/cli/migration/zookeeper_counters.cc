@@ -1,8 +1,5 @@
 #include "coordinator/cli/migration/zookeeper_counters.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <charconv>
 #include <string_view>
@@ -28,18 +25,14 @@ constexpr size_t kZooKeeperCounterWarningsMax = 10;
 int64_t AskLastZxid(const std::string& address, absl::Duration timeout) {
   const client::WaitLimit limit{client::MonotonicNow() + timeout};
   const auto connection = client::ConnectSocket(address, limit);
-  if (!connection.ok() || ::send(connection->get(), "srvr", 4, MSG_NOSIGNAL) != 4) return 0;
-  char buffer[4096];
-  size_t size = 0;
-  while (size < sizeof buffer && client::AwaitSocket(connection->get(), POLLIN, limit)) {
-    const ssize_t got = ::recv(connection->get(), buffer + size, sizeof buffer - size, 0);
-    if (got <= 0) break;
-    size += static_cast<size_t>(got);
-  }
+  if (!connection.ok() || !client::SendAll(connection->get(), "srvr", limit)) return 0;
+  std::string text;
+  client::ReceiveAll(connection->get(), 4096, &text, limit);  // the server closes the connection before that
   constexpr std::string_view kLabel = "\nZxid: 0x";
-  const size_t at = std::string_view(buffer, size).find(kLabel);
+  const size_t at = text.find(kLabel);
   int64_t zxid = 0;
-  if (at != std::string_view::npos) std::from_chars(buffer + at + kLabel.size(), buffer + size, zxid, 16);
+  if (at != std::string_view::npos)
+    std::from_chars(text.data() + at + kLabel.size(), text.data() + text.size(), zxid, 16);
   return zxid;
 }
 
