@@ -136,7 +136,7 @@ def declare_message(api, direction):
     if direction == "Request":
         constants.append(f"using Response = {api.name}Response;")
     functions = ["void Encode(int16_t version, std::string* out) const;",
-                 f"static absl::StatusOr<{name}> Decode(std::string_view body, int16_t version);"]
+                 f"static absl::StatusOr<{name}> Decode(std::string_view body, int16_t version, size_t max_array_bytes = SIZE_MAX);"]
     if direction == "Response":
         functions.append("bool HasError() const;")
     return declare_struct(api.messages[direction], 0, (constants, functions)) + [""]
@@ -149,7 +149,7 @@ def header(apis):
     lines += ["enum class ApiKey : int16_t {"] + [f"  k{api.name} = {api.key}," for api in apis] + ["};", ""]
     lines += ["// Encode appends the body in `version`, which must be one of kMinVersion to kMaxVersion; fields that it lacks are left out.",
               "// Decode fails with InvalidArgument: such a version is not ours, or the body is not well-formed. More bytes behind it are passed over.",
-              "// `records` point into the body that was decoded.",
+              "// `records` point into the body that was decoded. `max_array_bytes` lowers the limit on the memory of its arrays (wire.h).",
               "// HasError: an error code stands in the response, at its top or for one of its parts.", ""]
     for api in apis:
         lines += [f"// ---- {api.name} ----", "", f"struct {api.name}Response;"]
@@ -280,9 +280,9 @@ def define_message(api, direction):
     if records:
         lines += ["  size_t bytes = 0;"] + records + ["  MakeRoom(bytes, out);"]
     lines += ["  Writer writer(out, version >= kFlexibleVersion);", "  Write(writer, version, *this);", "}", "",
-              f"absl::StatusOr<{message.name}> {message.name}::Decode(std::string_view body, int16_t version) {{",
+              f"absl::StatusOr<{message.name}> {message.name}::Decode(std::string_view body, int16_t version, size_t max_array_bytes) {{",
               f"  absl::StatusOr<{message.name}> message(absl::in_place);",
-              "  Reader in(body, version >= kFlexibleVersion);",
+              "  Reader in(body, version >= kFlexibleVersion, max_array_bytes);",
               "  const bool known = version >= kMinVersion && version <= kMaxVersion;",
               "  if (known) Read(in, version, &*message);",
               f'  if (!known || !in.ok()) message = Malformed("{api.name} {direction.lower()}", version, known);',

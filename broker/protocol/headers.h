@@ -64,10 +64,10 @@ void AppendResponse(const Response& response, int16_t version, int32_t correlati
 
 // InvalidArgument: malformed. `records` of the response point into the frame.
 template <typename Response>
-absl::StatusOr<Response> DecodeResponse(std::string_view frame, int16_t version) {
+absl::StatusOr<Response> DecodeResponse(std::string_view frame, int16_t version, size_t max_array_bytes = SIZE_MAX) {
   const std::optional<std::string_view> body = ResponseBody(frame, HasFlexibleResponseHeader<Response>(version));
   if (!body) return absl::InvalidArgumentError("malformed response header");
-  return Response::Decode(*body, version);
+  return Response::Decode(*body, version, max_array_bytes);
 }
 
 }  // namespace synod::broker::protocol

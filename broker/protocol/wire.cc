@@ -56,11 +56,11 @@ int32_t Reader::Count(size_t element_bytes, bool null_allowed) {
   const int64_t count = flexible_ ? int64_t{Uvarint()} - 1 : I32();
   if (count == -1 && null_allowed && ok_) return -1;
   if (count < 0 || count > kArrayElementsMax || static_cast<size_t>(count) > remaining() ||
-      static_cast<size_t>(count) * element_bytes > kArrayBytesMax - array_bytes_) {
+      static_cast<size_t>(count) * element_bytes > array_bytes_left_) {
     Fail();
     return 0;
   }
-  array_bytes_ += static_cast<size_t>(count) * element_bytes;
+  array_bytes_left_ -= static_cast<size_t>(count) * element_bytes;
   return static_cast<int32_t>(count);
 }
 

@@ -4,6 +4,7 @@
 // (messages.h).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -26,7 +27,12 @@ inline constexpr size_t kArrayBytesMax = 256 << 20;  // of all its arrays in mem
 // that a decoder checks ok() once at its end.
 class Reader {
  public:
-  Reader(std::string_view in, bool flexible) : at_(in.data()), end_(in.data() + in.size()), flexible_(flexible) {}
+  // `max_array_bytes` can only lower kArrayBytesMax.
+  Reader(std::string_view in, bool flexible, size_t max_array_bytes = kArrayBytesMax)
+      : at_(in.data()),
+        end_(in.data() + in.size()),
+        array_bytes_left_(std::min(max_array_bytes, kArrayBytesMax)),
+        flexible_(flexible) {}
 
   bool Bool() { return I8() != 0; }
   int8_t I8() { return static_cast<int8_t>(Integer<uint8_t>()); }
@@ -94,7 +100,7 @@ class Reader {
 
   const char* at_;
   const char* end_;
-  size_t array_bytes_ = 0;
+  size_t array_bytes_left_;
   const bool flexible_;
   bool ok_ = true;
 };
