@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "coordinator/base/absl_view.h"
 
 namespace synod::broker::log {

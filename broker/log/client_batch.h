@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "broker/log/partition_log.h"
 #include "broker/model/error_code.h"
 #include "broker/model/ids.h"

@@ -10,7 +10,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "broker/log/key_hash.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"

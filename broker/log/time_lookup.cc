@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {

@@ -94,7 +94,7 @@ struct Record {
 // nullopt: malformed.
 std::optional<std::vector<RecordHeader>> ReadRecordHeaders(std::string_view headers);
 
-// Goes over the records of a batch, which must not be compressed (any more): log/compression.h.
+// Goes over the records of a batch, which must not be compressed (any more): log/compression/compression.h.
 class RecordReader {
  public:
   explicit RecordReader(std::string_view records) : rest_(records) {}

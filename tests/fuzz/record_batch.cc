@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/log/client_batch.h"
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "coordinator/base/check.h"
 #include "tests/fuzz/batches.h"
 #include "tests/fuzz/targets.h"

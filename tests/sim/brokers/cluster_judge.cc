@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/check.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/check.h"
 

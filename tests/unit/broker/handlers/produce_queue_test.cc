@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "broker/model/record_batch.h"
 #include "tests/support/test_executor.h"
 

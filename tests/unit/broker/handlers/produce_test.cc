@@ -5,7 +5,7 @@
 
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "broker/model/record_batch.h"
 #include "tests/unit/broker/handlers/replica_cluster.h"
 

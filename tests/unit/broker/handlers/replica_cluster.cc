@@ -6,7 +6,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/controller/election.h"
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "broker/model/record_batch.h"
 #include "tests/support/tombstone.h"
 

@@ -5,7 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "broker/log/client_batch.h"
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "tests/unit/broker/log/log_harness.h"
 
 namespace synod::broker::log {

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "tests/unit/broker/log/log_harness.h"
 
 namespace synod::broker::log {

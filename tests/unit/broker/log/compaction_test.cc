@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <map>
 
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 #include "broker/log/key_hash.h"
 #include "coordinator/base/check.h"
 #include "tests/unit/broker/log/log_harness.h"

@@ -1,5 +1,5 @@
 // The codecs, beside what clients make and what attackers do.
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 
 #include <gtest/gtest.h>
 

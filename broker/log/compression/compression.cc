@@ -1,4 +1,4 @@
-#include "broker/log/compression.h"
+#include "broker/log/compression/compression.h"
 
 #include <lz4frame.h>
 #include <lz4hc.h>
@@ -14,7 +14,6 @@
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
 namespace {
