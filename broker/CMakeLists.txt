@@ -38,7 +38,7 @@ target_link_libraries(synod-broker PRIVATE synod_allocator)
 synod_library(tools_client tools/client PROFILE light DEPS coordinator_auth coordinator_tls coordinator_client
   LIBS nlohmann_json::nlohmann_json)
 synod_library(tools_console tools/console PROFILE light
-  DEPS tools_client coordinator_console coordinator_service coordinator_tree coordinator_access coordinator_http coordinator_client
-  LIBS snappy lz4 zstd z)
+  DEPS tools_client compression protocol cluster model coordinator_console coordinator_service coordinator_tree coordinator_access
+       coordinator_http coordinator_client)
 synod_library(tools_cli tools/cli PROFILE light DEPS tools_client coordinator_cli coordinator_client coordinator_auth coordinator_tls
   LIBS rdkafka)

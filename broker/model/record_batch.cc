@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "broker/model/record_fields.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/crc32c.h"
 
@@ -41,91 +42,18 @@ void PutBytes(std::optional<std::string_view> bytes, std::string* out) {
   if (bytes) out->append(*bytes);
 }
 
-// Reads the fields of a record. As in Java's reader, an int takes at most 5 bytes and a long at most 10.
-class FieldCursor {
- public:
-  explicit FieldCursor(std::string_view bytes) : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
-
-  size_t left() const { return static_cast<size_t>(end_ - at_); }
-  std::string_view rest() const { return {at_, left()}; }
-
-  bool Long(int64_t* value) {
-    uint64_t raw = 0;
-    if (!Unsigned(10, &raw)) return false;
-    *value = static_cast<int64_t>(raw >> 1) ^ -static_cast<int64_t>(raw & 1);
-    return true;
-  }
-  bool Int(int32_t* value) {
-    uint64_t raw = 0;
-    if (!Unsigned(5, &raw) || raw > UINT32_MAX) return false;
-    *value = static_cast<int32_t>(raw >> 1) ^ -static_cast<int32_t>(raw & 1);
-    return true;
-  }
-  // A length and that many bytes; -1 is null.
-  bool Bytes(std::optional<std::string_view>* bytes) {
-    int32_t size = 0;
-    if (!Int(&size)) return false;
-    if (size < 0) {
-      bytes->reset();
-      return size == -1;
-    }
-    if (static_cast<size_t>(size) > left()) return false;
-    *bytes = std::string_view(at_, static_cast<size_t>(size));
-    at_ += size;
-    return true;
-  }
-
- private:
-  bool Unsigned(int max_bytes, uint64_t* value) {
-    // Nearly all take one or two bytes.
-    if (left() >= 2) {
-      const auto first = static_cast<uint8_t>(at_[0]);
-      const auto second = static_cast<uint8_t>(at_[1]);
-      if (first < 0x80) return *value = first, ++at_, true;
-      if (second < 0x80) return *value = (first & 0x7fu) | (uint64_t{second} << 7), at_ += 2, true;
-    }
-    for (int i = 0; i < max_bytes && at_ != end_; ++i) {
-      const auto byte = static_cast<uint8_t>(*at_++);
-      *value |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
-      if (byte < 0x80) return true;
-    }
-    return false;
-  }
-
-  const char* at_;
-  const char* end_;
-};
-
-// Calls `visit` with each header. Returns what is wrong with them; empty: nothing.
-template <typename Visit>
-std::string_view VisitHeaders(FieldCursor fields, Visit visit) {
-  int32_t count = 0;
-  if (!fields.Int(&count) || count < 0) return "its number of headers is missing or negative";
-  for (; count > 0; --count) {
-    std::optional<std::string_view> key;
-    std::optional<std::string_view> value;
-    if (!fields.Bytes(&key) || !key) return "a header key is null or does not fit into the record";
-    if (!fields.Bytes(&value)) return "a header value does not fit into the record";
-    visit(RecordHeader{*key, value});
-  }
-  if (fields.left() != 0) return "it is longer than its fields";
-  return {};
-}
-
 // Reads the first record of `rest` and removes it. Returns what is wrong with it; empty: nothing.
 std::string_view TakeRecord(std::string_view* rest, Record* record) {
   FieldCursor outer(*rest);
   std::optional<std::string_view> body;
   if (!outer.Bytes(&body) || !body || body->empty()) return "its length is invalid or exceeds the batch";
   FieldCursor fields(body->substr(1));  // the first byte holds attributes, of which none is defined
-  if (!fields.Long(&record->timestamp_delta)) return "its timestamp delta is not a varint";
-  if (!fields.Int(&record->offset_delta) || record->offset_delta < 0) return "its offset delta is invalid";
-  if (!fields.Bytes(&record->key)) return "its key does not fit into the record";
-  if (!fields.Bytes(&record->value)) return "its value does not fit into the record";
+  const std::string_view fault = ReadRecordFields(fields, record, &record->key, &record->value);
+  if (!fault.empty()) return fault;
   record->length = body->size();
   record->headers = fields.rest();
   *rest = outer.rest();
-  return VisitHeaders(fields, [](const RecordHeader&) {});
+  return VisitHeaders(fields, [](const FieldCursor::Field&, const FieldCursor::Field&) { return true; });
 }
 
 }  // namespace
@@ -221,8 +149,12 @@ std::array<char, kBatchHeaderBytes> StampedHeader(std::string_view batch, int64_
 
 std::optional<std::vector<RecordHeader>> ReadRecordHeaders(std::string_view headers) {
   std::vector<RecordHeader> out;
-  const auto add = [&out](const RecordHeader& header) { out.push_back(header); };
-  if (!VisitHeaders(FieldCursor(headers), add).empty()) return std::nullopt;
+  FieldCursor fields(headers);
+  const auto add = [&out](const FieldCursor::Field& key, const FieldCursor::Field& value) {
+    out.push_back({*key, value});
+    return true;
+  };
+  if (!VisitHeaders(fields, add).empty()) return std::nullopt;
   return out;
 }
 

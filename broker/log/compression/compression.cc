@@ -33,33 +33,19 @@ absl::Status TooLarge(size_t max_bytes) {
   return absl::ResourceExhaustedError(absl::StrCat("the records decompress to more than ", max_bytes, " bytes"));
 }
 
-// Makes room for the next step, within the bound; false if there is none left.
-bool Grow(size_t used, size_t max_bytes, std::string* out) {
-  if (used >= max_bytes) return false;
-  if (used == out->size()) out->resize(std::min(max_bytes, std::max(kStep, 2 * out->size() + 1)));
-  return true;
-}
-
-absl::StatusOr<size_t> Gunzip(z_stream& stream, std::string_view in, size_t max_bytes, std::string* out) {
-  SYNOD_CHECK_EQ(inflateReset(&stream), Z_OK);
-  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(in.data()));
-  stream.avail_in = static_cast<uInt>(in.size());
-  size_t used = 0;
-  while (true) {
-    // One byte more than allowed: so that a result of exactly max_bytes is told from a larger one.
-    if (!Grow(used, max_bytes + 1, out)) return TooLarge(max_bytes);
-    stream.next_out = reinterpret_cast<Bytef*>(out->data() + used);
-    stream.avail_out = static_cast<uInt>(out->size() - used);
-    const int result = inflate(&stream, Z_NO_FLUSH);
-    used = out->size() - stream.avail_out;
-    if (result == Z_STREAM_END) {
-      if (stream.avail_in == 0) break;
-      if (inflateReset(&stream) != Z_OK) return Malformed(Codec::kGzip);  // members may follow each other
-      continue;
-    }
-    if (result != Z_OK || (stream.avail_in == 0 && stream.avail_out != 0)) return Malformed(Codec::kGzip);
-  }
-  return used;
+// The Un* functions make one call to their library. It consumes the start of `in`, and writes to `out` from `*used` on.
+// They return whether the input is finished.
+absl::StatusOr<bool> Ungzip(z_stream& stream, std::string_view* in, std::string* out, size_t* used) {
+  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(in->data()));
+  stream.avail_in = static_cast<uInt>(in->size());
+  stream.next_out = reinterpret_cast<Bytef*>(out->data() + *used);
+  stream.avail_out = static_cast<uInt>(out->size() - *used);
+  const int result = inflate(&stream, Z_NO_FLUSH);
+  *used = out->size() - stream.avail_out;
+  in->remove_prefix(in->size() - stream.avail_in);
+  if (result == Z_STREAM_END && inflateReset(&stream) == Z_OK) return in->empty();  // members may follow each other
+  if (result != Z_OK || (in->empty() && stream.avail_out != 0)) return Malformed(Codec::kGzip);
+  return false;
 }
 
 std::string Gzip(std::string_view in, int level) {
@@ -105,21 +91,14 @@ absl::Status AddSnappyBlock(std::string_view block, size_t max_bytes, std::strin
   return absl::OkStatus();
 }
 
-absl::StatusOr<size_t> Unsnappy(std::string_view in, size_t max_bytes, std::string* out) {
-  size_t used = 0;
-  if (!in.starts_with(kXerial)) {
-    SYNOD_RETURN_IF_ERROR(AddSnappyBlock(in, max_bytes, out, &used));
-    return used;
-  }
-  if (in.size() < kXerialHeader) return Malformed(Codec::kSnappy);
-  in.remove_prefix(kXerialHeader);
-  while (!in.empty()) {
-    if (in.size() < 4 || BigEndian(in) > in.size() - 4) return Malformed(Codec::kSnappy);
-    const std::string_view block = in.substr(4, BigEndian(in));
-    SYNOD_RETURN_IF_ERROR(AddSnappyBlock(block, max_bytes, out, &used));
-    in.remove_prefix(4 + block.size());
-  }
-  return used;
+// `in` follows the header of Java's stream.
+absl::StatusOr<bool> Unxerial(std::string_view* in, size_t max_bytes, std::string* out, size_t* used) {
+  if (in->empty()) return true;
+  if (in->size() < 4 || BigEndian(*in) > in->size() - 4) return Malformed(Codec::kSnappy);
+  const std::string_view block = in->substr(4, BigEndian(*in));
+  SYNOD_RETURN_IF_ERROR(AddSnappyBlock(block, max_bytes, out, used));
+  in->remove_prefix(4 + block.size());
+  return in->empty();
 }
 
 std::string Snappy(std::string_view in) {
@@ -137,19 +116,14 @@ std::string Snappy(std::string_view in) {
   return out;
 }
 
-absl::StatusOr<size_t> Unlz4(LZ4F_dctx* context, std::string_view in, size_t max_bytes, std::string* out) {
-  size_t used = 0;
-  size_t hint = 1;  // 0 once a frame is complete
-  while (!in.empty() || hint != 0) {
-    if (!Grow(used, max_bytes + 1, out)) return TooLarge(max_bytes);
-    size_t room = out->size() - used;
-    size_t taken = in.size();
-    hint = LZ4F_decompress(context, out->data() + used, &room, in.data(), &taken, nullptr);
-    if (LZ4F_isError(hint) || (room == 0 && taken == 0 && used < out->size())) return Malformed(Codec::kLz4);
-    used += room;
-    in.remove_prefix(taken);
-  }
-  return used;
+absl::StatusOr<bool> Unlz4(LZ4F_dctx* context, std::string_view* in, std::string* out, size_t* used) {
+  size_t room = out->size() - *used;
+  size_t taken = in->size();
+  const size_t hint = LZ4F_decompress(context, out->data() + *used, &room, in->data(), &taken, nullptr);
+  if (LZ4F_isError(hint) || (room == 0 && taken == 0)) return Malformed(Codec::kLz4);
+  *used += room;
+  in->remove_prefix(taken);
+  return in->empty() && hint == 0;  // 0: a frame is complete
 }
 
 std::string Lz4(std::string_view in, std::optional<int> level) {
@@ -166,19 +140,14 @@ std::string Lz4(std::string_view in, std::optional<int> level) {
   return out;
 }
 
-absl::StatusOr<size_t> Unzstd(ZSTD_DCtx* context, std::string_view in, size_t max_bytes, std::string* out) {
-  ZSTD_inBuffer from{in.data(), in.size(), 0};
-  size_t used = 0;
-  size_t hint = 1;
-  while (from.pos < from.size || hint != 0) {
-    if (!Grow(used, max_bytes + 1, out)) return TooLarge(max_bytes);
-    ZSTD_outBuffer to{out->data() + used, out->size() - used, 0};
-    const size_t before = from.pos;
-    hint = ZSTD_decompressStream(context, &to, &from);
-    if (ZSTD_isError(hint) || (to.pos == 0 && from.pos == before && hint != 0)) return Malformed(Codec::kZstd);
-    used += to.pos;
-  }
-  return used;
+absl::StatusOr<bool> Unzstd(ZSTD_DCtx* context, std::string_view* in, std::string* out, size_t* used) {
+  ZSTD_inBuffer from{in->data(), in->size(), 0};
+  ZSTD_outBuffer to{out->data() + *used, out->size() - *used, 0};
+  const size_t hint = ZSTD_decompressStream(context, &to, &from);
+  if (ZSTD_isError(hint) || (to.pos == 0 && from.pos == 0 && hint != 0)) return Malformed(Codec::kZstd);
+  *used += to.pos;
+  in->remove_prefix(from.pos);
+  return in->empty() && hint == 0;
 }
 
 std::string Zstd(ZSTD_CCtx* context, std::string_view in, int level) {
@@ -263,38 +232,63 @@ struct Codecs::Contexts {
   std::unique_ptr<ZSTD_CCtx, size_t (*)(ZSTD_CCtx*)> zstd_writer{nullptr, ZSTD_freeCCtx};
 };
 
-Codecs::Codecs() : contexts_(std::make_unique<Contexts>()) {}
+Codecs::Codecs(int zstd_window_log) : contexts_(std::make_unique<Contexts>()), zstd_window_log_(zstd_window_log) {}
 Codecs::~Codecs() = default;
 
-absl::StatusOr<size_t> Codecs::Decompress(Codec codec, std::string_view in, size_t max_bytes, std::string* buffer) {
+void Codecs::Begin(Codec codec, std::string_view in) {
   Contexts& kept = *contexts_;
-  absl::StatusOr<size_t> size = 0;
-  if (codec == Codec::kNone) {
-    if (in.size() > max_bytes) return TooLarge(max_bytes);
-    buffer->replace(0, in.size(), in);
-    size = in.size();
-  } else if (codec == Codec::kGzip) {
-    if (kept.gzip.state == nullptr) SYNOD_CHECK_EQ(inflateInit2(&kept.gzip, kGzipWindow), Z_OK);
-    size = Gunzip(kept.gzip, in, max_bytes, buffer);
-  } else if (codec == Codec::kSnappy) {
-    size = Unsnappy(in, max_bytes, buffer);
-  } else if (codec == Codec::kLz4) {
-    if (kept.lz4 == nullptr) {
-      LZ4F_dctx* context = nullptr;
-      SYNOD_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION)));
-      kept.lz4.reset(context);
-    }
-    size = Unlz4(kept.lz4.get(), in, max_bytes, buffer);
-    if (!size.ok()) kept.lz4.reset();  // it stopped inside a frame
-  } else if (codec == Codec::kZstd) {
-    if (kept.zstd == nullptr) kept.zstd.reset(ZSTD_createDCtx());
-    size = Unzstd(kept.zstd.get(), in, max_bytes, buffer);
-    if (!size.ok() || ZSTD_sizeof_DCtx(kept.zstd.get()) > kKeptContextBytes) kept.zstd.reset();
-  } else {
-    return Malformed(codec);
+  if (!finished_) {  // the previous input stopped inside a frame
+    kept.lz4.reset();
+    kept.zstd.reset();
   }
-  if (size.ok() && *size > max_bytes) return TooLarge(max_bytes);
-  return size;
+  codec_ = codec;
+  finished_ = false;
+  xerial_ = codec == Codec::kSnappy && in.starts_with(kXerial) && in.size() >= kXerialHeader;
+  in_ = in.substr(xerial_ ? kXerialHeader : 0);
+  if (codec == Codec::kGzip) {
+    SYNOD_CHECK_EQ(kept.gzip.state == nullptr ? inflateInit2(&kept.gzip, kGzipWindow) : inflateReset(&kept.gzip), Z_OK);
+  } else if (codec == Codec::kLz4 && kept.lz4 == nullptr) {
+    LZ4F_dctx* context = nullptr;
+    SYNOD_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION)));
+    kept.lz4.reset(context);
+  } else if (codec == Codec::kZstd && kept.zstd == nullptr) {
+    kept.zstd.reset(ZSTD_createDCtx());
+    ZSTD_DCtx_setParameter(kept.zstd.get(), ZSTD_d_windowLogMax, zstd_window_log_);
+  }
+}
+
+absl::StatusOr<bool> Codecs::Step(size_t max_bytes, std::string* out, size_t* used) {
+  if (xerial_) return Unxerial(&in_, max_bytes, out, used);
+  if (codec_ == Codec::kSnappy) {
+    SYNOD_RETURN_IF_ERROR(AddSnappyBlock(in_, max_bytes, out, used));
+    return true;
+  }
+  // One byte more than allowed, to tell a result of exactly max_bytes from a larger one.
+  if (*used == out->size()) out->resize(std::min(max_bytes + 1, std::max(kStep, 2 * out->size() + 1)));
+  if (codec_ == Codec::kGzip) return Ungzip(contexts_->gzip, &in_, out, used);
+  if (codec_ == Codec::kLz4) return Unlz4(contexts_->lz4.get(), &in_, out, used);
+  if (codec_ == Codec::kZstd) return Unzstd(contexts_->zstd.get(), &in_, out, used);
+  if (codec_ != Codec::kNone) return Malformed(codec_);
+  const size_t copied = in_.copy(out->data() + *used, out->size() - *used);
+  *used += copied;
+  in_.remove_prefix(copied);
+  return in_.empty();
+}
+
+absl::Status Codecs::Continue(size_t max_bytes, std::string* buffer, size_t* used) {
+  const absl::StatusOr<bool> finished = Step(max_bytes, buffer, used);
+  finished_ = finished.ok() && *finished;
+  return finished.ok() && *used > max_bytes ? TooLarge(max_bytes) : finished.status();
+}
+
+absl::StatusOr<size_t> Codecs::Decompress(Codec codec, std::string_view in, size_t max_bytes, std::string* buffer) {
+  Begin(codec, in);
+  size_t used = 0;
+  absl::Status status;
+  while (status.ok() && !finished_) status = Continue(max_bytes, buffer, &used);
+  if (codec == Codec::kZstd && ZSTD_sizeof_DCtx(contexts_->zstd.get()) > kKeptContextBytes) contexts_->zstd.reset();
+  if (!status.ok()) return status;
+  return used;
 }
 
 std::string Codecs::Compress(Codec codec, std::string_view in, std::optional<int> level) {

@@ -19,18 +19,33 @@ inline constexpr size_t kMaxUnpackedBytes = 256u << 20;
 // Keeps the contexts of the compression libraries from one batch to the next. One thread at a time.
 class Codecs {
  public:
-  Codecs();
+  // A zstd frame that needs a window of more than 2^zstd_window_log bytes is invalid. 0: the library's limit, 128 MiB.
+  explicit Codecs(int zstd_window_log = 0);
   ~Codecs();
 
   // Writes to the start of `buffer`, which grows as needed and never shrinks, and returns the number of bytes. Errors
   // as of the function Decompress.
   absl::StatusOr<size_t> Decompress(Codec codec, std::string_view in, size_t max_bytes, std::string* buffer);
+  // The same piece by piece: Begin, then Continue until it fails or finished() holds. `in` must outlive these calls.
+  void Begin(Codec codec, std::string_view in);
+  // Writes to `buffer` from `*used` on, and advances `*used`, perhaps by 0. The buffer grows only if it is full or too
+  // small for a snappy block, so a caller that resets `*used` each time needs little memory.
+  absl::Status Continue(size_t max_bytes, std::string* buffer, size_t* used);
+  bool finished() const { return finished_; }
+
   // `level` has the meaning of Kafka's compression.*.level; none: the default.
   std::string Compress(Codec codec, std::string_view in, std::optional<int> level);
 
  private:
   struct Contexts;
+  absl::StatusOr<bool> Step(size_t max_bytes, std::string* out, size_t* used);
+
   std::unique_ptr<Contexts> contexts_;
+  const int zstd_window_log_;
+  Codec codec_ = Codec::kNone;
+  std::string_view in_;  // not consumed yet
+  bool xerial_ = false;
+  bool finished_ = true;
 };
 
 // Why Java's consumer cannot read `in` although the C libraries may; empty: no such reason. Looks at the framing only.

@@ -4,72 +4,96 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/tools/client/fields.h"
-#include "broker/tools/console/decompressor.h"
+#include "broker/log/compression/compression.h"
+#include "broker/model/record_fields.h"
 
 namespace synod::console::topics {
 namespace {
 
-constexpr int64_t kKeptValueBytes = 16 << 10;
-constexpr int64_t kKeptHeaderBytes = 1 << 10;
-constexpr int64_t kKeptHeaders = 100;
-constexpr int64_t kMaxBatchBytes = 256 << 20;  // the brokers' own limit after decompression
+constexpr size_t kKeptValueBytes = 16 << 10;
+constexpr size_t kKeptHeaderBytes = 1 << 10;
+constexpr size_t kKeptHeaders = 100;
+constexpr size_t kMaxSnappyBlockBytes = 32 << 20;
+constexpr int kMaxZstdWindowLog = 25;  // 32 MiB: enough for levels up to 20
 
-// The decompressed records of a batch. After an error it returns zeros, and ok() is false.
-class RecordInput {
+// A cursor for record_fields.h that decompresses piece by piece. A few kilobytes can expand to hundreds of megabytes,
+// which a coordinator must not hold. Unusable after a method has returned false.
+class RecordStream {
  public:
-  explicit RecordInput(Decompressor* source) : source_(source) {}
-  bool ok() const { return ok_; }
-  int64_t position() const { return position_; }
+  using Field = std::optional<Excerpt>;
 
-  // Appends to `out`, unless that is null.
-  void Consume(int64_t count, std::string* out = nullptr) {
-    ok_ = ok_ && count >= 0 && count <= kMaxBatchBytes - position_;
-    while (count > 0 && Fill()) {
-      const std::string_view part = piece_.substr(0, static_cast<size_t>(count));
-      if (out != nullptr) out->append(part);
-      piece_.remove_prefix(part.size());
-      position_ += std::ssize(part);
-      count -= std::ssize(part);
+  RecordStream(broker::Codec codec, std::string_view records) {
+    if (codec == broker::Codec::kNone) {
+      piece_ = records;
+    } else {
+      codecs_.Begin(codec, records);
     }
   }
 
-  int64_t Varint() {
-    uint64_t value = 0;
-    for (int shift = 0; shift < 64 && Fill(); shift += 7) {
-      const auto byte = static_cast<uint8_t>(piece_.front());
-      Consume(1);
-      value |= uint64_t{byte & 0x7fU} << shift;
-      if (byte < 0x80) break;
-    }
-    return static_cast<int64_t>(value >> 1) ^ -static_cast<int64_t>(value & 1);
+  // Reads the next record. It has headers only if its offset is at least `from`.
+  bool Next(const broker::BatchHeader& batch, int64_t from, Record* record) {
+    int32_t length = 0;
+    end_ = broker::log::kMaxUnpackedBytes;
+    if (!Int(&length) || length < 0 || static_cast<size_t>(length) > left()) return false;
+    end_ = position_ + static_cast<size_t>(length);
+    kept_ = kKeptValueBytes;
+    broker::Record deltas;
+    if (!Consume(1) || !broker::ReadRecordFields(*this, &deltas, &record->key, &record->value).empty()) return false;
+    record->time_ms = deltas.timestamp(batch);
+    record->offset = static_cast<int64_t>(static_cast<uint64_t>(batch.base_offset) + deltas.offset_delta);
+    kept_ = kKeptHeaderBytes;
+    const auto add = [record](Field& name, Field& value) {
+      record->headers.push_back({std::move(name->bytes), std::move(value)});
+      return record->headers.size() < kKeptHeaders;
+    };
+    return (record->offset < from || broker::VisitHeaders(*this, add).empty()) && Consume(left());
   }
 
-  std::optional<Excerpt> Field(int64_t kept) {
-    Excerpt field;
-    field.size = Varint();
-    if (field.size < 0) return std::nullopt;
-    Consume(std::min(field.size, kept), &field.bytes);
-    Consume(field.size - std::min(field.size, kept));
-    return field;
+  size_t left() const { return end_ - position_; }
+  bool Long(int64_t* value) { return broker::FieldCursor(TakeVarint()).Long(value); }
+  bool Int(int32_t* value) { return broker::FieldCursor(TakeVarint()).Int(value); }
+  bool Bytes(Field* field) {
+    int32_t size = 0;
+    if (!Int(&size)) return false;
+    if (size < 0) return size == -1;
+    *field = Excerpt{"", size};
+    const size_t kept = std::min(static_cast<size_t>(size), kept_);
+    return Consume(kept, &(*field)->bytes) && Consume(static_cast<size_t>(size) - kept);
   }
 
  private:
-  bool Fill() {
-    if (ok_ && piece_.empty()) piece_ = source_->Next();
-    return ok_ = ok_ && !piece_.empty();
+  // Appends to `out`, unless that is null.
+  bool Consume(size_t count, std::string* out = nullptr) {
+    if (count > left()) return false;
+    for (position_ += count; count > 0;) {
+      if (piece_.empty()) {
+        size_t size = 0;
+        if (codecs_.finished() || !codecs_.Continue(kMaxSnappyBlockBytes, &buffer_, &size).ok()) return false;
+        piece_ = {buffer_.data(), size};
+      }
+      const std::string_view part = piece_.substr(0, count);
+      if (out != nullptr) out->append(part);
+      piece_.remove_prefix(part.size());
+      count -= part.size();
+    }
+    return true;
   }
 
-  Decompressor* const source_;
-  std::string_view piece_;
-  int64_t position_ = 0;
-  bool ok_ = true;
-};
+  // A varint may span two pieces.
+  std::string TakeVarint() {
+    std::string bytes;
+    while (bytes.size() < 10 && Consume(1, &bytes) && (bytes.back() & 0x80) != 0) {
+    }
+    return bytes;
+  }
 
-// Producers choose the operands, so the sum may overflow.
-int64_t WrappingSum(int64_t a, int64_t b) {
-  return static_cast<int64_t>(static_cast<uint64_t>(a) + static_cast<uint64_t>(b));
-}
+  broker::log::Codecs codecs_{kMaxZstdWindowLog};
+  std::string buffer_;
+  std::string_view piece_;  // not consumed yet
+  size_t position_ = 0;
+  size_t end_ = 0;   // of the record
+  size_t kept_ = 0;  // of each field
+};
 
 }  // namespace
 
@@ -81,53 +105,27 @@ size_t Record::Bytes() const {
 }
 
 std::optional<RecordBatch> RecordBatch::Take(std::string_view* bytes) {
-  constexpr int64_t kPrefixBytes = 12, kHeaderBytes = 49;
-  kafka::FieldReader in(*bytes);
+  if (bytes->size() < broker::kBatchHeaderBytes) return std::nullopt;
   RecordBatch batch;
-  batch.base_offset_ = in.Integer(8);
-  const int64_t length = in.Integer(4);
-  in.Bytes(9);  // leader epoch, magic and checksum; the brokers store only format 2
-  batch.attributes_ = in.Int16();
-  batch.end_offset_ = WrappingSum(batch.base_offset_, in.Integer(4) + 1);
-  batch.base_time_ = in.Integer(8);
-  batch.max_time_ = in.Integer(8);
-  in.Bytes(14);  // producer id, epoch and sequence
-  batch.count_ = in.Int32();
-  batch.records_ = in.Bytes(static_cast<uint64_t>(length - kHeaderBytes));
-  if (!in.ok()) return std::nullopt;
-  bytes->remove_prefix(static_cast<size_t>(kPrefixBytes + length));
+  batch.header_ = broker::BatchHeader::Decode(*bytes);
+  const size_t size = batch.header_.size_bytes();
+  if (size < broker::kBatchHeaderBytes || size > bytes->size()) return std::nullopt;
+  batch.records_ = bytes->substr(0, size).substr(broker::kBatchHeaderBytes);
+  bytes->remove_prefix(size);
   return batch;
 }
 
 absl::Status RecordBatch::Read(int64_t from, const std::function<bool(Record)>& visit) const {
-  constexpr int kCodecMask = 0x07, kLogAppendTime = 0x08, kControl = 0x20;
-  if ((attributes_ & kControl) != 0 || end_offset_ <= from) return absl::OkStatus();
   const auto undecodable = [this] {
-    return absl::DataLossError(absl::StrCat("the batch at offset ", base_offset_, " cannot be decoded"));
+    return absl::DataLossError(absl::StrCat("the batch at offset ", header_.base_offset, " cannot be decoded"));
   };
-  const std::unique_ptr<Decompressor> source = Decompressor::Create(attributes_ & kCodecMask, records_);
-  if (source == nullptr) return undecodable();
-  RecordInput in(source.get());
-  for (int32_t i = 0; i < count_; ++i) {
-    const int64_t length = std::clamp<int64_t>(in.Varint(), 0, kMaxBatchBytes);
-    const int64_t end = in.position() + length;
-    in.Consume(1);  // attributes
+  if (!header_.Fault().empty()) return undecodable();
+  if ((header_.attributes & broker::BatchHeader::kControl) != 0 || end_offset() <= from) return absl::OkStatus();
+  RecordStream stream(header_.codec(), records_);
+  for (int32_t i = 0; i < header_.record_count; ++i) {
     Record record;
-    record.time_ms = WrappingSum(base_time_, in.Varint());
-    if ((attributes_ & kLogAppendTime) != 0) record.time_ms = max_time_;
-    record.offset = WrappingSum(base_offset_, in.Varint());
-    const bool wanted = record.offset >= from;
-    if (wanted) {
-      record.key = in.Field(kKeptValueBytes);
-      record.value = in.Field(kKeptValueBytes);
-      for (int64_t left = std::min(in.Varint(), kKeptHeaders); in.ok() && left > 0; --left) {
-        std::string name = in.Field(kKeptHeaderBytes).value_or(Excerpt()).bytes;
-        record.headers.push_back({std::move(name), in.Field(kKeptHeaderBytes)});
-      }
-    }
-    in.Consume(end - in.position());
-    if (!in.ok()) return undecodable();
-    if (wanted && !visit(std::move(record))) break;
+    if (!stream.Next(header_, from, &record)) return undecodable();
+    if (record.offset >= from && !visit(std::move(record))) break;
   }
   return absl::OkStatus();
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "broker/model/record_batch.h"
 
 namespace synod::console::topics {
 
@@ -36,14 +37,12 @@ class RecordBatch {
   // Removes the first batch from `bytes`. Nullopt if that is not a whole batch.
   static std::optional<RecordBatch> Take(std::string_view* bytes);
 
-  int64_t end_offset() const { return end_offset_; }
+  int64_t end_offset() const { return header_.Fault().empty() ? header_.next_offset() : 0; }
   // Calls `visit` for the records from offset `from` on, until it returns false. DataLoss: the batch cannot be decoded.
   absl::Status Read(int64_t from, const std::function<bool(Record)>& visit) const;
 
  private:
-  int64_t base_offset_ = 0, end_offset_ = 0, base_time_ = 0, max_time_ = 0;
-  int32_t count_ = 0;
-  int16_t attributes_ = 0;
+  broker::BatchHeader header_;
   std::string_view records_;
 };
 
