@@ -35,10 +35,9 @@ synod_binary(synod-broker server)
 target_link_libraries(synod-broker PRIVATE synod_allocator)
 
 # ---- tools: the Kafka side of `synod` and of the console. Only the main.cc of these two programs includes them. ----
-synod_library(tools_client tools/client PROFILE light DEPS coordinator_auth coordinator_tls coordinator_client
-  LIBS nlohmann_json::nlohmann_json)
+synod_library(tools_client tools/client PROFILE light DEPS protocol cluster model coordinator_auth coordinator_tls coordinator_client)
 synod_library(tools_console tools/console PROFILE light
   DEPS tools_client compression protocol cluster model coordinator_console coordinator_service coordinator_tree coordinator_access
        coordinator_http coordinator_client)
-synod_library(tools_cli tools/cli PROFILE light DEPS tools_client coordinator_cli coordinator_client coordinator_auth coordinator_tls
+synod_library(tools_cli tools/cli PROFILE light DEPS tools_client cluster model coordinator_cli coordinator_client coordinator_auth coordinator_tls
   LIBS rdkafka)

@@ -16,9 +16,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "broker/model/ids.h"
 #include "broker/tools/cli/log_position.h"
 #include "broker/tools/client/security.h"
-#include "broker/tools/client/topic_partition.h"
 
 namespace synod::cli {
 
@@ -36,7 +36,7 @@ using KafkaEvent = Owned<rd_kafka_event_t, rd_kafka_event_destroy>;
 using KafkaMessage = Owned<rd_kafka_message_t, rd_kafka_message_destroy>;
 using PartitionList = Owned<rd_kafka_topic_partition_list_t, rd_kafka_topic_partition_list_destroy>;
 
-using kafka::TopicPartition;
+using broker::TopicPartition;
 std::string ToString(const TopicPartition& partition);  // orders/2
 using Offsets = std::map<TopicPartition, int64_t>;
 

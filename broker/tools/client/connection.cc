@@ -1,36 +1,13 @@
 #include "broker/tools/client/connection.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/tools/client/call.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/client/stream_loop.h"
 
 namespace synod::kafka {
-namespace {
-
-constexpr uint16_t kSaslHandshakeKey = 17;
-constexpr uint16_t kApiVersionsKey = 18;
-constexpr uint16_t kSaslAuthenticateKey = 36;
-
-std::string BigEndian(size_t value, size_t width) {
-  std::string bytes(width, '\0');
-  for (size_t i = width; i-- > 0; value >>= 8) bytes[i] = static_cast<char>(value);
-  return bytes;
-}
-
-size_t FromBigEndian(std::string_view bytes) {
-  size_t value = 0;
-  for (const char byte : bytes) value = value << 8 | static_cast<uint8_t>(byte);
-  return value;
-}
-
-std::string WithLength(std::string_view bytes, size_t width) { return BigEndian(bytes.size(), width).append(bytes); }
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<KafkaConnection>> KafkaConnection::Open(const std::string& address,
                                                                        const KafkaSecurity& security,
@@ -44,7 +21,7 @@ absl::StatusOr<std::unique_ptr<KafkaConnection>> KafkaConnection::Open(const std
 std::string KafkaConnection::TlsProblem(const std::string& address, const client::TlsContext& tls) {
   KafkaConnection connection(absl::Seconds(3), -1);
   if (!connection.Connect(address, tls).ok()) return "";
-  const std::string problem(connection.Call(kApiVersionsKey, 0, "").status().message());
+  const std::string problem(Call(connection, broker::protocol::ApiVersionsRequest(), 0).status().message());
   return problem.starts_with(client::kTlsMismatch) ? problem : "";
 }
 
@@ -64,64 +41,37 @@ absl::Status KafkaConnection::Authenticate(const std::string& host, const KafkaS
   const auto failed = [&security](const std::string& why) {
     return absl::UnauthenticatedError(absl::StrCat("SASL ", security.mechanism_name, " failed: ", why));
   };
-  const auto succeeded = [](const std::string& response) { return response.starts_with(std::string(2, '\0')); };
-  SYNOD_ASSIGN_OR_RETURN(const std::string offer, Call(kSaslHandshakeKey, 1, WithLength(security.mechanism_name, 2)));
-  if (!succeeded(offer)) return failed("the listener does not offer the mechanism");
+  SYNOD_ASSIGN_OR_RETURN(const auto offer,
+                         Call(*this, broker::protocol::SaslHandshakeRequest{security.mechanism_name}, 1));
+  if (offer.error_code != 0) return failed("the listener does not offer the mechanism");
   const std::unique_ptr<auth::Exchange> exchange = security.mechanism->Begin(host);
   for (std::string challenge;;) {
     const auth::Step step = exchange->Next(challenge);
     if (step.state == auth::Step::State::kFailed) return failed(step.reason);
     const bool last = step.state == auth::Step::State::kSucceeded;
     if (last && step.reply.empty()) return absl::OkStatus();
-    SYNOD_ASSIGN_OR_RETURN(const std::string response, Call(kSaslAuthenticateKey, 0, WithLength(step.reply, 4)));
-    if (!succeeded(response) || response.size() < 8) return failed("the broker refused the credentials");
+    SYNOD_ASSIGN_OR_RETURN(auto response, Call(*this, broker::protocol::SaslAuthenticateRequest{step.reply}, 0));
+    if (response.error_code != 0) return failed("the broker refused the credentials");
     if (last) return absl::OkStatus();
-    // The error code, a nullable message, and the length of the bytes.
-    const size_t message = FromBigEndian(response.substr(2, 2));
-    const size_t start = 8 + (message == 0xffff ? 0 : message);
-    if (start > response.size()) return failed("the broker's response is malformed");
-    challenge = response.substr(start);
+    challenge = std::move(response.auth_bytes);
   }
 }
 
-absl::StatusOr<std::string> KafkaConnection::Call(uint16_t api_key, uint16_t version, std::string_view body,
-                                                  size_t max_bytes) {
-  std::string request = BigEndian(api_key, 2) + BigEndian(version, 2) + BigEndian(1, 4) + WithLength("synod", 2);
-  request.append(body);
+absl::StatusOr<std::string> KafkaConnection::Exchange(std::string_view request, size_t max_bytes) {
+  const auto limit = [this] { return client::WaitLimit{client::MonotonicNow() + timeout_, cancel_}; };
   std::string response;
-  if (Send(WithLength(request, 4)) && Receive(4, &response)) {
-    const size_t size = FromBigEndian(response);
+  const auto receive = [&](size_t size) {
+    return client::ReceiveAll(socket_->get(), size, &response, limit(), timeout_);
+  };
+  if (client::SendAll(socket_->get(), request, limit(), timeout_) && receive(broker::protocol::kFrameSizeBytes)) {
+    const size_t size = static_cast<uint32_t>(broker::protocol::FrameSize(response));
     if (size > max_bytes)
       return absl::ResourceExhaustedError(
           absl::StrCat("the response has ", size, " bytes, and the limit is ", max_bytes));
-    if (size >= 4 && Receive(4, &response) && Receive(size - 4, &response)) return response;
+    if (size >= 4 && receive(size)) return response;
   }
   const std::string failure = relay_ == nullptr ? "" : relay_->failure();
   return absl::UnavailableError(failure.empty() ? "no valid response" : failure);
-}
-
-bool KafkaConnection::Await(short events) const {
-  return client::AwaitSocket(socket_->get(), events, {client::MonotonicNow() + timeout_, cancel_});
-}
-
-bool KafkaConnection::Send(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const ssize_t sent =
-        Await(POLLOUT) ? send(socket_->get(), bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT) : -1;
-    if (sent < 0) return false;
-    bytes.remove_prefix(static_cast<size_t>(sent));
-  }
-  return true;
-}
-
-bool KafkaConnection::Receive(size_t size, std::string* bytes) {
-  bytes->resize(size);
-  for (size_t have = 0; have < size;) {
-    const ssize_t got = Await(POLLIN) ? recv(socket_->get(), bytes->data() + have, size - have, MSG_DONTWAIT) : -1;
-    if (got <= 0) return false;
-    have += static_cast<size_t>(got);
-  }
-  return true;
 }
 
 }  // namespace synod::kafka

@@ -26,18 +26,14 @@ class KafkaConnection {
   // Why TLS with the broker fails; empty if it works, or fails for a reason that has nothing to do with certificates.
   static std::string TlsProblem(const std::string& address, const client::TlsContext& tls);
 
-  // `body` is what follows the client id. Returns what follows the correlation id. After an error the connection is
-  // unusable: Unavailable, or ResourceExhausted for a response of more than `max_bytes`.
-  absl::StatusOr<std::string> Call(uint16_t api_key, uint16_t version, std::string_view body,
-                                   size_t max_bytes = 64 << 20);
+  // Sends a whole frame, and returns the response without its size; call.h encodes and decodes them. After an error
+  // the connection is unusable: Unavailable, or ResourceExhausted for a response of more than `max_bytes`.
+  absl::StatusOr<std::string> Exchange(std::string_view request, size_t max_bytes);
 
  private:
   KafkaConnection(absl::Duration timeout, int cancel) : timeout_(timeout), cancel_(cancel) {}
   absl::Status Connect(const std::string& address, const client::TlsContext& tls);
   absl::Status Authenticate(const std::string& host, const KafkaSecurity& security);
-  bool Await(short events) const;
-  bool Send(std::string_view bytes);
-  bool Receive(size_t size, std::string* bytes);
 
   const absl::Duration timeout_;
   const int cancel_;

@@ -7,14 +7,14 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "broker/model/ids.h"
 #include "broker/tools/client/connection.h"
-#include "broker/tools/client/topic_partition.h"
 
 namespace synod::kafka {
 
 struct LogDirUsage {
-  std::map<TopicPartition, int64_t> sizes;  // of each replica, in bytes
-  int64_t free_bytes = -1;                  // -1: unknown
+  std::map<broker::TopicPartition, int64_t> sizes;  // of each replica, in bytes
+  int64_t free_bytes = -1;                          // -1: unknown
 };
 
 // FailedPrecondition: the broker refused.

@@ -4,77 +4,47 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/tools/client/fields.h"
+#include "broker/model/error_code.h"
+#include "broker/protocol/wire.h"
+#include "broker/tools/client/call.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::console::topics {
 namespace {
 
-using kafka::FieldReader;
-using kafka::FieldWriter;
-
-// All versions are flexible ones; broker/protocol/messages.txt lists their fields.
-struct Api {
-  uint16_t key, version;
-};
-constexpr Api kFetchApi{1, 12};
-constexpr Api kListOffsetsApi{2, 6};
-constexpr Api kMetadataApi{3, 10};
-constexpr Api kOffsetFetchApi{9, 8};
-constexpr Api kDescribeGroupsApi{15, 5};
-constexpr Api kListGroupsApi{16, 4};
-constexpr Api kDescribeConfigsApi{32, 4};
+namespace protocol = broker::protocol;
 
 constexpr size_t kMaxResponseBytes = 20 << 20;
-constexpr int64_t kFetchBytes = 1 << 20;
-constexpr int64_t kMinPartitionFetchBytes = 32 << 10;
+constexpr int32_t kFetchBytes = 1 << 20;
+constexpr int32_t kMinPartitionFetchBytes = 32 << 10;
 
 absl::Status BrokerError(int16_t code) {
-  constexpr int16_t kOffsetOutOfRange = 1, kTopicAuthorizationFailed = 29;
+  using broker::ErrorCode;
   if (code == 0) return absl::OkStatus();
-  if (code == kOffsetOutOfRange) return absl::OutOfRangeError("the offset is out of range");
-  if (code == kTopicAuthorizationFailed) return absl::PermissionDeniedError("a Kafka ACL denies the request");
+  if (code == broker::Code(ErrorCode::kOffsetOutOfRange)) return absl::OutOfRangeError("the offset is out of range");
+  if (code == broker::Code(ErrorCode::kTopicAuthorizationFailed))
+    return absl::PermissionDeniedError("a Kafka ACL denies the request");
   return absl::AbortedError(absl::StrCat("the broker answered with error code ", code));
 }
 
-// `body` lacks the final tagged fields. `read` starts after the throttle time, which all these responses begin with.
-absl::Status Exchange(KafkaConnection& connection, Api api, const FieldWriter& body,
-                      const std::function<void(FieldReader&)>& read) {
-  const std::string request = '\0' + body.bytes() + '\0';
-  SYNOD_ASSIGN_OR_RETURN(const std::string response, connection.Call(api.key, api.version, request, kMaxResponseBytes));
-  FieldReader in(response);
-  in.SkipTags();
-  in.Int32();
-  read(in);
-  return in.ok() ? absl::OkStatus() : absl::UnavailableError("the broker's response is malformed");
-}
+}  // namespace
 
-std::vector<int32_t> ReadIds(FieldReader& in) {
-  std::vector<int32_t> ids;
-  for (uint64_t left = in.Length(); in.ok() && left > 0; --left) ids.push_back(in.Int32());
-  return ids;
-}
-
-// The consumer protocol's assignment, which has the old encoding. Clients write it, so it may be anything. One with
-// more than `limit` partitions counts as empty.
 std::vector<TopicPartition> ReadAssignment(std::string_view bytes, size_t limit) {
   constexpr size_t kMaxTopicName = 249;
   std::vector<TopicPartition> partitions;
-  FieldReader in(bytes);
-  in.Int16();  // version
-  for (int32_t topics = in.Int32(); in.ok() && topics > 0; --topics) {
-    const std::string topic(in.Bytes(in.Integer(2)));
-    for (int32_t left = in.Int32(); in.ok() && left > 0; --left) {
+  protocol::Reader in(bytes, /*flexible=*/false);
+  in.I16();  // version
+  for (int32_t topics = in.I32(); in.ok() && topics > 0; --topics) {
+    const std::string topic(in.String());
+    for (int32_t left = in.I32(); in.ok() && left > 0; --left) {
       if (topic.size() > kMaxTopicName || partitions.size() == limit) return {};
-      partitions.push_back({topic, in.Int32()});
+      partitions.push_back({topic, in.I32()});
     }
   }
   if (!in.ok()) return {};
   std::sort(partitions.begin(), partitions.end());
   return partitions;
 }
-
-}  // namespace
 
 const Partition* Metadata::Find(const TopicPartition& partition) const {
   const auto topic = topics.find(partition.topic);
@@ -90,197 +60,120 @@ std::string Metadata::LeaderAddress(const TopicPartition& partition) const {
 }
 
 absl::StatusOr<Metadata> GetMetadata(KafkaConnection& connection) {
-  FieldWriter out;
-  out.Null().Integer(0, 3);  // all topics; no automatic creation and no authorized operations
+  protocol::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  SYNOD_ASSIGN_OR_RETURN(auto response, kafka::Call(connection, request, 10, kMaxResponseBytes));
   Metadata metadata;
-  SYNOD_RETURN_IF_ERROR(Exchange(connection, kMetadataApi, out, [&](FieldReader& in) {
-    in.ForEach([&] {
-      Broker& broker = metadata.brokers[in.Int32()];
-      const std::string host(in.String());
-      const bool ipv6 = host.find(':') != std::string::npos && !host.starts_with('[');
-      broker.address = absl::StrCat(ipv6 ? "[" + host + "]" : host, ":", in.Int32());
-      broker.rack = in.NullableString();
-    });
-    in.String();  // cluster id
-    metadata.controller = in.Int32();
-    in.ForEach([&] {
-      in.Int16();
-      Topic& topic = metadata.topics[std::string(in.String())];
-      topic.id = in.Bytes(16);
-      in.Bytes(1);  // is internal
-      in.ForEach([&] {
-        in.Int16();
-        Partition& partition = topic.partitions[in.Int32()];
-        partition.leader = in.Int32();
-        in.Int32();  // leader epoch
-        partition.replicas = ReadIds(in);
-        partition.in_sync = ReadIds(in);
-        ReadIds(in);  // offline replicas
-      });
-      in.Int32();  // authorized operations
-    });
-  }));
+  metadata.controller = response.controller_id;
+  for (const auto& node : response.brokers) {
+    const bool ipv6 = node.host.find(':') != std::string::npos && !node.host.starts_with('[');
+    metadata.brokers[node.node_id] = {absl::StrCat(ipv6 ? "[" + node.host + "]" : node.host, ":", node.port),
+                                      node.rack};
+  }
+  for (auto& listed : response.topics) {
+    Topic& topic = metadata.topics[listed.name.value_or("")];
+    topic.id.assign(listed.topic_id.bytes.begin(), listed.topic_id.bytes.end());
+    for (auto& p : listed.partitions)
+      topic.partitions[p.partition_index] = {p.leader_id, std::move(p.replica_nodes), std::move(p.isr_nodes)};
+  }
   return metadata;
 }
 
 absl::StatusOr<Offsets> ListOffsets(KafkaConnection& connection, const std::vector<TopicPartition>& partitions,
                                     int64_t time) {
-  std::map<std::string_view, std::vector<int32_t>> by_topic;
-  for (const TopicPartition& partition : partitions) by_topic[partition.topic].push_back(partition.partition);
-  FieldWriter out;
-  out.Integer(-1, 4).Integer(0, 1).Length(by_topic.size());  // a consumer that reads uncommitted records
-  for (const auto& [topic, ids] : by_topic) {
-    out.String(topic).Length(ids.size());
-    for (const int32_t id : ids) out.Integer(id, 4).Integer(-1, 4).Integer(time, 8).NoTags();
-    out.NoTags();
+  protocol::ListOffsetsRequest request;
+  for (const auto& [topic, id] : partitions) {
+    if (request.topics.empty() || request.topics.back().name != topic) request.topics.push_back({topic, {}});
+    request.topics.back().partitions.push_back({.partition_index = id, .timestamp = time});
   }
+  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 6, kMaxResponseBytes));
   Offsets offsets;
-  SYNOD_RETURN_IF_ERROR(Exchange(connection, kListOffsetsApi, out, [&](FieldReader& in) {
-    in.ForEach([&] {
-      const std::string topic(in.String());
-      in.ForEach([&] {
-        const int32_t id = in.Int32();
-        const int16_t error = in.Int16();
-        in.Bytes(8);  // timestamp
-        const int64_t offset = in.Integer(8);
-        in.Int32();  // leader epoch
-        if (error == 0) offsets[{topic, id}] = offset;
-      });
-    });
-  }));
+  for (const auto& topic : response.topics) {
+    for (const auto& p : topic.partitions) {
+      if (p.error_code == 0) offsets[{topic.name, p.partition_index}] = p.offset;
+    }
+  }
   return offsets;
 }
 
 absl::StatusOr<Settings> DescribeTopicSettings(KafkaConnection& connection, const std::string& topic) {
-  constexpr int64_t kTopicResource = 2, kDefaultSource = 5;
-  FieldWriter out;
-  out.Length(1).Integer(kTopicResource, 1).String(topic).Null().NoTags().Integer(0, 2);  // no synonyms or documentation
+  constexpr int8_t kTopicResource = 2, kDefaultSource = 5;
+  protocol::DescribeConfigsRequest request;
+  request.resources.push_back({kTopicResource, topic, std::nullopt});
+  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 4, kMaxResponseBytes));
   Settings settings;
-  SYNOD_RETURN_IF_ERROR(Exchange(connection, kDescribeConfigsApi, out, [&](FieldReader& in) {
-    in.ForEach([&] {
-      in.Int16();   // with an error there are no settings
-      in.String();  // message
-      in.Bytes(1);  // resource type
-      in.String();  // resource name
-      in.ForEach([&] {
-        Setting& setting = settings[std::string(in.String())];
-        setting.value = in.NullableString();
-        in.Bytes(1);  // read-only
-        setting.is_default = in.Integer(1) == kDefaultSource;
-        in.Bytes(1);  // sensitive
-        in.Length();  // synonyms: none
-        in.Bytes(1);  // type
-        in.String();  // documentation
-      });
-    });
-  }));
+  for (const auto& result : response.results) {  // with an error there are no settings
+    for (const auto& config : result.configs)
+      settings[config.name] = {config.value, config.config_source == kDefaultSource};
+  }
   return settings;
 }
 
 absl::StatusOr<GroupStates> ListGroups(KafkaConnection& connection) {
+  SYNOD_ASSIGN_OR_RETURN(const auto response,
+                         kafka::Call(connection, protocol::ListGroupsRequest(), 4, kMaxResponseBytes));
+  SYNOD_RETURN_IF_ERROR(BrokerError(response.error_code));
   GroupStates groups;
-  int16_t error = 0;
-  SYNOD_RETURN_IF_ERROR(Exchange(connection, kListGroupsApi, FieldWriter().Length(0), [&](FieldReader& in) {
-    error = in.Int16();
-    in.ForEach([&] {
-      std::string& state = groups[std::string(in.String())];
-      in.String();  // protocol type
-      state = in.String();
-    });
-  }));
-  SYNOD_RETURN_IF_ERROR(BrokerError(error));
+  for (const auto& group : response.groups) groups[group.group_id] = group.group_state;
   return groups;
 }
 
 absl::Status DescribeGroups(KafkaConnection& connection, std::span<const std::string> groups,
                             const std::function<void(const std::string&, GroupDescription)>& visit) {
-  FieldWriter out;
-  out.Length(groups.size());
-  for (const std::string& group : groups) out.String(group);
-  out.Integer(0, 1);  // no authorized operations
-  return Exchange(connection, kDescribeGroupsApi, out, [&](FieldReader& in) {
-    size_t assignable = 100'000;  // partitions, of all members together
-    in.ForEach([&] {
-      const int16_t error = in.Int16();
-      const std::string name(in.String());
-      GroupDescription group;
-      group.state = in.String();
-      const bool consumers = in.String() == "consumer";
-      group.assignor = in.String();
-      in.ForEach([&] {
-        Member& member = group.members.emplace_back();
-        member.id = in.String();
-        in.String();  // instance id
-        member.client_id = in.String();
-        member.host = in.String();
-        if (member.host.starts_with('/')) member.host.erase(0, 1);
-        in.String();  // subscription
-        const std::string_view assignment = in.String();
-        if (consumers) member.partitions = ReadAssignment(assignment, assignable);
-        assignable -= member.partitions.size();
-      });
-      in.Int32();  // authorized operations
-      if (in.ok() && error == 0) visit(name, std::move(group));
-    });
-  });
+  protocol::DescribeGroupsRequest request;
+  request.groups.assign(groups.begin(), groups.end());
+  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 5, kMaxResponseBytes));
+  size_t assignable = 100'000;  // partitions, of all members together
+  for (const auto& described : response.groups) {
+    if (described.error_code != 0) continue;
+    GroupDescription group{described.group_state, described.protocol_data, {}};
+    for (const auto& m : described.members) {
+      Member member{m.member_id, m.client_id, m.client_host.substr(m.client_host.starts_with('/') ? 1 : 0), {}};
+      if (described.protocol_type == "consumer") member.partitions = ReadAssignment(m.member_assignment, assignable);
+      assignable -= member.partitions.size();
+      group.members.push_back(std::move(member));
+    }
+    visit(described.group_id, std::move(group));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status FetchCommitted(KafkaConnection& connection, std::span<const std::string> groups,
                             const std::function<void(const std::string&, Offsets)>& visit) {
-  FieldWriter out;
-  out.Length(groups.size());
-  for (const std::string& group : groups) out.String(group).Null().NoTags();
-  out.Integer(0, 1);  // need not be stable
-  return Exchange(connection, kOffsetFetchApi, out, [&](FieldReader& in) {
-    in.ForEach([&] {
-      const std::string name(in.String());
-      Offsets offsets;
-      in.ForEach([&] {
-        const std::string topic(in.String());
-        in.ForEach([&] {
-          const int32_t id = in.Int32();
-          const int64_t offset = in.Integer(8);
-          in.Int32();   // leader epoch
-          in.String();  // metadata
-          if (in.Int16() == 0 && offset >= 0) offsets[{topic, id}] = offset;
-        });
-      });
-      if (in.Int16() == 0 && in.ok()) visit(name, std::move(offsets));
-    });
-  });
+  protocol::OffsetFetchRequest request;
+  for (const std::string& group : groups) request.groups.emplace_back().group_id = group;
+  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 8, kMaxResponseBytes));
+  for (const auto& group : response.groups) {
+    Offsets offsets;
+    for (const auto& topic : group.topics) {
+      for (const auto& p : topic.partitions) {
+        if (p.error_code == 0 && p.committed_offset >= 0) offsets[{topic.name, p.partition_index}] = p.committed_offset;
+      }
+    }
+    if (group.error_code == 0) visit(group.group_id, std::move(offsets));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Fetch(KafkaConnection& connection, const std::string& topic, const std::map<int32_t, int64_t>& offsets,
                    const std::function<void(const FetchedPartition&)>& visit) {
-  const int64_t share = std::max(kMinPartitionFetchBytes, kFetchBytes / std::max<int64_t>(std::ssize(offsets), 1));
-  FieldWriter out;
-  // A consumer that waits up to 100 ms for one byte, reads uncommitted records, and has no fetch session.
-  out.Integer(-1, 4).Integer(100, 4).Integer(1, 4).Integer(kFetchBytes, 4).Integer(0, 1).Integer(0, 4).Integer(-1, 4);
-  out.Length(1).String(topic).Length(offsets.size());
+  const int32_t share =
+      std::max(kMinPartitionFetchBytes, kFetchBytes / std::max(static_cast<int32_t>(offsets.size()), 1));
+  protocol::FetchRequest request;
+  request.max_wait_ms = 100;
+  request.min_bytes = 1;
+  request.max_bytes = kFetchBytes;
+  request.topics.push_back({topic, {}, {}});
   for (const auto& [id, offset] : offsets)
-    out.Integer(id, 4).Integer(-1, 4).Integer(offset, 8).Integer(-1, 4).Integer(-1, 8).Integer(share, 4).NoTags();
-  out.NoTags().Length(0).String("");  // no forgotten topics and no rack
-  int16_t error = 0;
-  SYNOD_RETURN_IF_ERROR(Exchange(connection, kFetchApi, out, [&](FieldReader& in) {
-    error = in.Int16();
-    in.Int32();  // session id
-    in.ForEach([&] {
-      in.String();
-      in.ForEach([&] {
-        FetchedPartition fetched;
-        fetched.partition = in.Int32();
-        fetched.status = BrokerError(in.Int16());
-        fetched.end_offset = in.Integer(8);
-        in.Bytes(8);  // last stable offset
-        fetched.start_offset = in.Integer(8);
-        in.ForEach([&] { in.Bytes(16); });  // aborted transactions
-        in.Int32();                         // preferred replica
-        fetched.batches = in.String();
-        if (in.ok()) visit(fetched);
-      });
-    });
-  }));
-  return BrokerError(error);
+    request.topics[0].partitions.push_back({.partition = id, .fetch_offset = offset, .partition_max_bytes = share});
+  std::string frame;
+  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 12, kMaxResponseBytes, &frame));
+  for (const auto& fetched : response.responses) {
+    for (const auto& p : fetched.partitions)
+      visit(
+          {p.partition_index, BrokerError(p.error_code), p.log_start_offset, p.high_watermark, p.records.value_or("")});
+  }
+  return BrokerError(response.error_code);
 }
 
 }  // namespace synod::console::topics

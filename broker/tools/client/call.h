@@ -1,0 +1,27 @@
+// One request of broker/protocol and its response. A header of its own, because messages.h is large.
+#pragma once
+
+#include <string>
+
+#include "broker/protocol/headers.h"
+#include "broker/tools/client/connection.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::kafka {
+
+// Errors are those of KafkaConnection::Exchange. The records of a fetch response point into `*frame`.
+template <typename Request>
+absl::StatusOr<typename Request::Response> Call(KafkaConnection& connection, const Request& request, int16_t version,
+                                                size_t max_bytes = 64 << 20, std::string* frame = nullptr) {
+  // The console decodes inside a coordinator. This is enough for the metadata of 500,000 partitions.
+  constexpr size_t kMaxArrayBytes = 64 << 20;
+  std::string bytes;
+  if (frame == nullptr) frame = &bytes;
+  broker::protocol::AppendRequest(request, version, /*correlation_id=*/1, "synod", &bytes);
+  SYNOD_ASSIGN_OR_RETURN(*frame, connection.Exchange(bytes, max_bytes));
+  auto response = broker::protocol::DecodeResponse<typename Request::Response>(*frame, version, kMaxArrayBytes);
+  if (!response.ok()) return absl::UnavailableError("the broker's response is malformed");
+  return response;
+}
+
+}  // namespace synod::kafka
