@@ -149,4 +149,16 @@ absl::StatusOr<RecoveryStatus> DecodeRecoveryStatus(std::string_view data) {
   return status;
 }
 
+absl::StatusOr<std::string> AddBrokersToLeaveOut(std::string_view data, const std::vector<int32_t>& brokers) {
+  const absl::StatusOr<RecoveryStatus> status = DecodeRecoveryStatus(data);
+  if (!status.ok()) return status.status();
+  std::vector<BrokerId> without = status->without;
+  for (const int32_t broker : brokers) {
+    if (!Contains(without, BrokerId(broker))) without.emplace_back(broker);
+  }
+  JsonReader::Value json = JsonReader(data).root();
+  json["without"] = Numbers(without);
+  return json.dump(-1, ' ', false, JsonReader::Value::error_handler_t::replace);
+}
+
 }  // namespace synod::broker::cluster

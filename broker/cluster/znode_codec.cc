@@ -95,9 +95,11 @@ absl::Status ReadIdList(const Parsed& list, std::vector<BrokerId>* out) {
   for (const Parsed& item : list) {
     int32_t id = 0;
     if (!ToInt32(item, &id) || id < 0) return Wrong("a broker id is not a non-negative integer");
-    if (std::find(out->begin(), out->end(), BrokerId(id)) != out->end()) return Wrong("a broker id appears twice");
     out->push_back(BrokerId(id));
   }
+  std::vector<BrokerId> sorted = *out;  // not a search for each id: the list may be huge
+  std::sort(sorted.begin(), sorted.end());
+  if (std::adjacent_find(sorted.begin(), sorted.end()) != sorted.end()) return Wrong("a broker id appears twice");
   return absl::OkStatus();
 }
 
@@ -117,10 +119,23 @@ bool ParseEndpoint(const std::string& text, Endpoint* out) {
   return !out->listener.empty();
 }
 
-std::string EndpointText(const Endpoint& endpoint) {
-  const bool colons = absl::StrContains(endpoint.host, ':');
-  return absl::StrCat(endpoint.listener, "://", colons ? "[" : "", endpoint.host, colons ? "]" : "", ":",
-                      endpoint.port);
+// `named_by_protocol`: the name of a listener that the map lacks is its protocol, instead of PLAINTEXT.
+absl::Status ReadLocation(const Parsed& json, bool named_by_protocol, BrokerInfo* broker) {
+  const Parsed* endpoints = Member(json, "endpoints");
+  if (endpoints == nullptr || !endpoints->is_array() || endpoints->empty())
+    return Wrong("\"endpoints\" is missing or empty");
+  for (const Parsed& item : *endpoints) {
+    const std::string* text = item.get_ptr<const std::string*>();
+    Endpoint endpoint;
+    if (text == nullptr || !ParseEndpoint(*text, &endpoint)) return Wrong("an endpoint is not LISTENER://host:port");
+    if (named_by_protocol) endpoint.protocol = endpoint.listener;
+    const Parsed* protocols = Member(json, "listener_security_protocol_map");
+    const Parsed* protocol = protocols == nullptr ? nullptr : Member(*protocols, endpoint.listener.c_str());
+    if (protocol != nullptr && protocol->is_string()) endpoint.protocol = protocol->get<std::string>();
+    broker->endpoints.push_back(std::move(endpoint));
+  }
+  if (Member(json, "rack") != nullptr) SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &broker->rack));
+  return absl::OkStatus();
 }
 
 // {"0":[1,2]}: the brokers of each partition that has some; `member` is adding_replicas or removing_replicas.
@@ -137,6 +152,27 @@ absl::Status ReadMoves(const Parsed& topic, const char* member, std::vector<Brok
     SYNOD_RETURN_IF_ERROR(ReadIdList(move.value(), &((*partitions)[index].*field)));
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<TopicInfo> ReadAssignment(const Parsed& json, const TopicId& id) {
+  TopicInfo topic;
+  topic.id = id;
+  const Parsed* partitions = Member(json, "partitions");
+  if (partitions == nullptr || !partitions->is_object() || partitions->empty())
+    return Wrong("\"partitions\" is missing or invalid");
+  topic.partitions.resize(partitions->size());
+  for (auto partition = partitions->begin(); partition != partitions->end(); ++partition) {
+    int64_t index = -1;
+    if (!ParseDecimal(partition.key(), &index) || index < 0 || index >= static_cast<int64_t>(partitions->size()) ||
+        !topic.partitions[index].replicas.empty()) {
+      return Wrong("partitions are not numbered from 0");
+    }
+    SYNOD_RETURN_IF_ERROR(ReadIdList(partition.value(), &topic.partitions[index].replicas));
+    if (topic.partitions[index].replicas.empty()) return Wrong("a partition has no replicas");
+  }
+  SYNOD_RETURN_IF_ERROR(ReadMoves(json, "adding_replicas", &PartitionInfo::adding, &topic.partitions));
+  SYNOD_RETURN_IF_ERROR(ReadMoves(json, "removing_replicas", &PartitionInfo::removing, &topic.partitions));
+  return topic;
 }
 
 Json PartitionList(const std::set<TopicPartition>& partitions) {
@@ -180,7 +216,7 @@ std::string EncodeBroker(const BrokerInfo& broker, int64_t timestamp_ms) {
   Json endpoints = Json::array();
   Json protocols = Json::object();
   for (const Endpoint& endpoint : broker.endpoints) {
-    endpoints.push_back(EndpointText(endpoint));
+    endpoints.push_back(absl::StrCat(endpoint.listener, "://", AddressOf(endpoint)));
     protocols[endpoint.listener] = endpoint.protocol;
   }
   // As in Kafka, `host` and `port` are for old tools, which speak only PLAINTEXT.
@@ -208,24 +244,24 @@ absl::StatusOr<BrokerInfo> DecodeBroker(std::string_view data, BrokerId id, int6
   broker.id = id;
   broker.registration.czxid = czxid;
   SYNOD_RETURN_IF_ERROR(ReadText(json, "log_dir_id", &broker.registration.log_dir_id));
-  const Parsed* endpoints = Member(json, "endpoints");
-  if (endpoints == nullptr || !endpoints->is_array() || endpoints->empty())
-    return Wrong("\"endpoints\" is missing or empty");
-  for (const Parsed& item : *endpoints) {
-    const std::string* text = item.get_ptr<const std::string*>();
-    Endpoint endpoint;
-    if (text == nullptr || !ParseEndpoint(*text, &endpoint)) return Wrong("an endpoint is not LISTENER://host:port");
-    const Parsed* protocols = Member(json, "listener_security_protocol_map");
-    const Parsed* protocol = protocols == nullptr ? nullptr : Member(*protocols, endpoint.listener.c_str());
-    if (protocol != nullptr && protocol->is_string()) endpoint.protocol = protocol->get<std::string>();
-    broker.endpoints.push_back(std::move(endpoint));
-  }
-  if (Member(json, "rack") != nullptr) SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &broker.rack));
+  SYNOD_RETURN_IF_ERROR(ReadLocation(json, /*named_by_protocol=*/false, &broker));
   if (const Parsed* identity = Member(json, "ensemble_identity"); identity != nullptr && identity->is_string())
     broker.ensemble_identity = identity->get<std::string>();
   const Parsed* leaving = Member(json, "leaving");
   broker.leaving = leaving != nullptr && *leaving == true;
   return broker;
+}
+
+absl::StatusOr<BrokerInfo> DecodeBrokerLocation(std::string_view data) {
+  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
+  BrokerInfo broker;
+  SYNOD_RETURN_IF_ERROR(ReadLocation(json, /*named_by_protocol=*/true, &broker));
+  return broker;
+}
+
+std::string AddressOf(const Endpoint& endpoint) {
+  const bool colons = absl::StrContains(endpoint.host, ':');
+  return absl::StrCat(colons ? "[" : "", endpoint.host, colons ? "]" : "", ":", endpoint.port);
 }
 
 std::string EncodeTopic(const TopicInfo& topic) {
@@ -251,26 +287,23 @@ std::string EncodeTopic(const TopicInfo& topic) {
 
 absl::StatusOr<TopicInfo> DecodeTopic(std::string_view data) {
   SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
-  TopicInfo topic;
-  std::string id;
-  SYNOD_RETURN_IF_ERROR(ReadText(json, "topic_id", &id));
-  if (!TopicId::Parse(id, &topic.id)) return Wrong("\"topic_id\" is not a valid topic id");
-  const Parsed* partitions = Member(json, "partitions");
-  if (partitions == nullptr || !partitions->is_object() || partitions->empty())
-    return Wrong("\"partitions\" is missing or invalid");
-  topic.partitions.resize(partitions->size());
-  for (auto partition = partitions->begin(); partition != partitions->end(); ++partition) {
-    int64_t index = -1;
-    if (!ParseDecimal(partition.key(), &index) || index < 0 || index >= static_cast<int64_t>(partitions->size()) ||
-        !topic.partitions[index].replicas.empty()) {
-      return Wrong("partitions are not numbered from 0");
-    }
-    SYNOD_RETURN_IF_ERROR(ReadIdList(partition.value(), &topic.partitions[index].replicas));
-    if (topic.partitions[index].replicas.empty()) return Wrong("a partition has no replicas");
-  }
-  SYNOD_RETURN_IF_ERROR(ReadMoves(json, "adding_replicas", &PartitionInfo::adding, &topic.partitions));
-  SYNOD_RETURN_IF_ERROR(ReadMoves(json, "removing_replicas", &PartitionInfo::removing, &topic.partitions));
-  return topic;
+  std::string text;
+  TopicId id;
+  SYNOD_RETURN_IF_ERROR(ReadText(json, "topic_id", &text));
+  if (!TopicId::Parse(text, &id)) return Wrong("\"topic_id\" is not a valid topic id");
+  return ReadAssignment(json, id);
+}
+
+absl::StatusOr<TopicInfo> DecodeAssignment(std::string_view data) {
+  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
+  return ReadAssignment(json, TopicId());
+}
+
+std::string ReplaceAssignment(std::string_view data, const TopicInfo& topic) {
+  Parsed json = ParseObject(data).value_or(Parsed::object());
+  Parsed encoded = *ParseObject(EncodeTopic(topic));
+  for (const char* name : {"partitions", "adding_replicas", "removing_replicas"}) json[name] = std::move(encoded[name]);
+  return json.dump(-1, ' ', false, Parsed::error_handler_t::replace);
 }
 
 // Written without a JSON tree, as ParseCompactState reads it: a controller encodes thousands at once.
@@ -442,6 +475,16 @@ absl::StatusOr<std::map<std::string, std::string>> DecodeConfig(std::string_view
     if (text == nullptr) return Wrong(absl::StrCat("the value of \"", item.key(), "\" is not a string"));
     config[item.key()] = *text;
   }
+  return config;
+}
+
+std::map<std::string, std::string> SalvageConfig(std::string_view data) {
+  const Parsed json = ParseObject(data).value_or(Parsed::object());
+  const Parsed* values = Member(json, "config");
+  std::map<std::string, std::string> config;
+  if (values == nullptr || !values->is_object()) return config;
+  for (auto item = values->begin(); item != values->end(); ++item)
+    config[item.key()] = item->is_string() ? item->get<std::string>() : "";
   return config;
 }
 

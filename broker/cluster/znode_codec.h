@@ -21,10 +21,17 @@ absl::StatusOr<std::string> DecodeClusterId(std::string_view data);
 // /brokers/ids/N. The id and the czxid are not in the text: the reader has them from path and stat.
 std::string EncodeBroker(const BrokerInfo& broker, int64_t timestamp_ms);
 absl::StatusOr<BrokerInfo> DecodeBroker(std::string_view data, BrokerId id, int64_t czxid);
+// Only endpoints and rack, for tools: Apache Kafka's brokers register without a log directory id.
+absl::StatusOr<BrokerInfo> DecodeBrokerLocation(std::string_view data);
+// "host:9092", "[::1]:9092"
+std::string AddressOf(const Endpoint& endpoint);
 
 // /brokers/topics/T: id and assignment; partition states, version and deletion mark are elsewhere.
 std::string EncodeTopic(const TopicInfo& topic);
 absl::StatusOr<TopicInfo> DecodeTopic(std::string_view data);
+// For tools: the first ignores the id, and the second keeps all other members of `data`, also unknown ones.
+absl::StatusOr<TopicInfo> DecodeAssignment(std::string_view data);
+std::string ReplaceAssignment(std::string_view data, const TopicInfo& topic);
 
 // /brokers/topics/T/partitions/P/state; `version` is that of the znode.
 std::string EncodePartitionState(const PartitionState& state);
@@ -57,6 +64,8 @@ absl::StatusOr<QuarantineReport> DecodeQuarantineReport(std::string_view data);
 // /config/topics/T, /config/brokers/N
 std::string EncodeConfig(const std::map<std::string, std::string>& config);
 absl::StatusOr<std::map<std::string, std::string>> DecodeConfig(std::string_view data);
+// For tools that rewrite a config: a value that is not a string becomes empty, so that the other settings are kept.
+std::map<std::string, std::string> SalvageConfig(std::string_view data);
 
 // /admin/preferred_replica_election
 std::string EncodeElections(const ClusterImage::Elections& elections);

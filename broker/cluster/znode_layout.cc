@@ -81,18 +81,20 @@ std::string DeleteTopicPath(std::string_view topic) { return absl::StrCat(Sv(kDe
 
 std::string GroupSlotPath(int32_t slot) { return absl::StrCat(Sv(kGroupSlotsPath), "/", slot); }
 
-std::string KnownBrokerPath(BrokerId id) { return absl::StrCat("/synod/known_brokers/", id.value()); }
+std::string KnownBrokerPath(BrokerId id) { return absl::StrCat(Sv(kKnownBrokersPath), "/", id.value()); }
 
-std::string TombstonePath(const TopicId& id) { return absl::StrCat("/synod/deleted_topics/", id.ToString()); }
+std::string TombstonePath(const TopicId& id) { return absl::StrCat(Sv(kTombstonesPath), "/", id.ToString()); }
 
 std::string RecoveryReportPath(BrokerId broker, std::string_view topic) {
   return absl::StrCat("/synod/reports/", broker.value(), "/", Sv(topic));
 }
 
-std::string RecoveryStatusPath(std::string_view topic) { return absl::StrCat("/synod/recovery/", Sv(topic)); }
+std::string RecoveryStatusPath(std::string_view topic) {
+  return absl::StrCat(Sv(kRecoveryStatusesPath), "/", Sv(topic));
+}
 
 std::string QuarantineReportPath(BrokerId broker, const TopicId& id) {
-  return absl::StrCat("/synod/quarantine/", broker.value(), "/", id.ToString());
+  return absl::StrCat(Sv(kQuarantinePath), "/", broker.value(), "/", id.ToString());
 }
 
 std::string GroupPath(std::string_view group) { return absl::StrCat(Sv(kGroupsPath), "/", EscapeName(group)); }

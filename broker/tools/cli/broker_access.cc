@@ -5,27 +5,27 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/kafka_security.h"
 
 namespace synod::cli {
 namespace {
 
-constexpr char kRegistrations[] = "/brokers/ids";
-
 // Adds all the brokers' listeners to *offered, for messages.
 client::Result<std::vector<std::string>> AddressesIn(client::BlockingClient& client, client::ReadStrength strength,
                                                      const ListenerChoice& choice, std::set<std::string>* offered) {
   std::vector<std::string> addresses;
-  auto ids = client.GetChildren(kRegistrations, false, strength);
+  const std::string parent(broker::cluster::kBrokerIdsPath);
+  auto ids = client.GetChildren(parent, false, strength);
   if (!ids.ok() && ids.error().code == client::ErrorCode::kNoNode) return addresses;
   if (!ids.ok()) return ids.error();
   for (const std::string& id : ids->names) {
-    auto registration = client.Get(absl::StrCat(kRegistrations, "/", id), strength);
+    auto registration = client.Get(absl::StrCat(parent, "/", id), strength);
     if (!registration.ok()) continue;  // it went meanwhile
     const std::string json = registration->data.value_or("");
     if (auto address = ClientAddress(json, choice)) addresses.push_back(*std::move(address));
-    for (const kafka::RegisteredListener& listener : kafka::ListenersOf(json))
-      offered->insert(absl::StrCat(listener.name, " (", listener.protocol, ")"));
+    for (const broker::cluster::Endpoint& listener : kafka::ListenersOf(json))
+      offered->insert(absl::StrCat(listener.listener, " (", listener.protocol, ")"));
   }
   return addresses;
 }
@@ -44,7 +44,7 @@ std::string Registered(Environment& env, const ListenerChoice& choice, int* code
   if (!addresses.ok() || addresses->empty())
     addresses = AddressesIn(*client, client::ReadStrength::kLinearizable, choice, &offered);
   if (!addresses.ok()) {
-    *code = env.Fail(addresses.error(), kRegistrations);
+    *code = env.Fail(addresses.error(), std::string(broker::cluster::kBrokerIdsPath));
     env.Notice(
         "the broker addresses are read from the ensemble; use --brokers HOST:PORT to connect to the brokers directly");
     return "";

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/cluster_acl.h"
 #include "broker/tools/cli/commands.h"
 #include "coordinator/base/znode_path.h"
@@ -117,11 +118,12 @@ class AclConversion {
 // The running brokers that create znodes with another ACL than `target`. Their registrations show it.
 client::Result<std::vector<std::string>> BrokersWithOtherAcl(client::BlockingClient& client, const ClusterAcl& target) {
   std::vector<std::string> brokers;
-  const auto ids = client.GetChildren("/brokers/ids", false, client::ReadStrength::kLinearizable);
+  const auto ids =
+      client.GetChildren(std::string(broker::cluster::kBrokerIdsPath), false, client::ReadStrength::kLinearizable);
   if (!ids.ok() && ids.error().code == client::ErrorCode::kNoNode) return brokers;
   if (!ids.ok()) return ids.error();
   for (const std::string& id : ids->names) {
-    const std::string path = "/brokers/ids/" + id;
+    const std::string path = ChildPath(broker::cluster::kBrokerIdsPath, id);
     const auto node = client.GetAcl(path);
     if (!node.ok() && node.error().code != client::ErrorCode::kNoNode) return node.error();
     if (!node.ok()) continue;
@@ -135,8 +137,9 @@ client::Result<std::vector<std::string>> BrokersWithOtherAcl(client::BlockingCli
 int ConvertCluster(Environment& env, bool secure) {
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
-  const auto id = client->Exists("/cluster/id", client::ReadStrength::kLinearizable);
-  if (!id.ok()) return env.Fail(id.error(), "/cluster/id");
+  const std::string id_path(broker::cluster::kClusterIdPath);
+  const auto id = client->Exists(id_path, client::ReadStrength::kLinearizable);
+  if (!id.ok()) return env.Fail(id.error(), id_path);
   if (!id->stat.has_value())
     return env.Refuse("there is no /cluster/id; set --servers to the brokers' zookeeper.connect, including the chroot");
   const client::Result<ClusterAcl> target = secure ? ClusterAcl::Read(*client) : ClusterAcl();
@@ -147,7 +150,7 @@ int ConvertCluster(Environment& env, bool secure) {
         "set that key and restart them again");
   }
   const auto others = BrokersWithOtherAcl(*client, *target);
-  if (!others.ok()) return env.Fail(others.error(), "/brokers/ids");
+  if (!others.ok()) return env.Fail(others.error(), std::string(broker::cluster::kBrokerIdsPath));
   if (!others->empty()) {
     return env.Refuse(absl::StrCat("nothing was changed; first restart these brokers with zookeeper.set.acl=",
                                    secure ? "true" : "false", ": ", absl::StrJoin(*others, ", ")));

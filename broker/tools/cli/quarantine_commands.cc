@@ -8,10 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/cluster_acl.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/quarantined_topics.h"
@@ -23,7 +22,7 @@
 namespace synod::cli {
 namespace {
 
-constexpr char kQuarantineReports[] = "/synod/quarantine";
+namespace cluster = broker::cluster;
 
 struct QuarantineOptions {
   std::string name;
@@ -46,25 +45,27 @@ int ReadQuarantine(Environment& env, client::BlockingClient& client, std::vector
   WalkOptions options;
   options.strength = client::ReadStrength::kLinearizable;
   options.with_data = true;
+  const std::string root(cluster::kQuarantinePath);
   std::string unreadable;
-  const client::Error error = Walk(client, kQuarantineReports, options, [&](WalkedNode& node) {
-    const std::vector<std::string> parts = absl::StrSplit(node.path, '/');
-    int32_t broker = 0;
-    const bool is_report = parts.size() == 5 && absl::SimpleAtoi(parts[3], &broker);
-    if (node.denied || (is_report && !AddQuarantineReport(broker, node.data.value_or(""), &by_id[parts[4]])))
+  const client::Error error = Walk(client, root, options, [&](WalkedNode& node) {
+    const cluster::ImagePath path = cluster::ParseImagePath(node.path);
+    broker::TopicId id;
+    const bool is_report =
+        path.kind == cluster::ImagePath::Kind::kQuarantineReport && broker::TopicId::Parse(path.name, &id);
+    if (is_report) by_id[path.name].id = id;
+    if (node.denied || (is_report && !AddQuarantineReport(path.number, node.data.value_or(""), &by_id[path.name])))
       unreadable = node.path;
     return unreadable.empty() ? WalkStep::kGoOn : WalkStep::kStop;
   });
-  if (!error.ok() && error.code != client::ErrorCode::kNoNode) return env.Fail(error, kQuarantineReports);
+  if (!error.ok() && error.code != client::ErrorCode::kNoNode) return env.Fail(error, root);
   if (!unreadable.empty())
     return env.Refuse(
         unreadable +
         " is not a readable quarantine report; check --auth, or delete the znode so that its broker writes it again");
   for (auto& [id, topic] : by_id) {
-    const std::string path = absl::StrCat("/synod/deleted_topics/", id);
+    const std::string path = cluster::TombstonePath(topic.id);
     const auto tombstone = ReadIfThere(client, path);
     if (!tombstone.ok()) return env.Fail(tombstone.error(), path);
-    topic.id = id;
     if (!tombstone->has_value()) topics->push_back(std::move(topic));
   }
   return kExitOk;
@@ -80,13 +81,13 @@ int ListQuarantine(Environment& env) {
     const std::string brokers = absl::StrJoin(topic.Brokers(), ",");
     if (env.settings.json) {
       const JsonValue json = {{"topic", topic.name},
-                              {"id", topic.id},
+                              {"id", topic.id.ToString()},
                               {"partitions", topic.partitions.size()},
                               {"brokers", topic.Brokers()},
                               {"bytes", topic.Bytes()}};
       env.io.out << JsonText(json) << "\n";
     }
-    rows.push_back({topic.name, topic.id, absl::StrCat(topic.partitions.size()), brokers,
+    rows.push_back({topic.name, topic.id.ToString(), absl::StrCat(topic.partitions.size()), brokers,
                     HumanBytes(static_cast<uint64_t>(topic.Bytes()))});
   }
   if (!env.settings.json && !topics.empty()) env.io.out << AlignedTable(rows);
@@ -100,8 +101,9 @@ int FindQuarantined(Environment& env, client::BlockingClient& client, const Quar
                     QuarantinedTopic* topic, std::optional<std::string>* registered) {
   std::vector<QuarantinedTopic> topics;
   if (const int code = ReadQuarantine(env, client, &topics); code != kExitOk) return code;
-  std::erase_if(topics,
-                [&o](const QuarantinedTopic& t) { return t.name != o.name || (!o.id.empty() && t.id != o.id); });
+  std::erase_if(topics, [&o](const QuarantinedTopic& t) {
+    return t.name != o.name || (!o.id.empty() && t.id.ToString() != o.id);
+  });
   if (topics.empty()) {
     return env.Refuse(absl::StrCat("no topic ", o.name, o.id.empty() ? "" : " with ID ", o.id,
                                    " is in quarantine; `synod topic quarantine` lists the quarantined topics"));
@@ -111,7 +113,7 @@ int FindQuarantined(Environment& env, client::BlockingClient& client, const Quar
                                    " are in quarantine; choose one with --id, from `synod topic quarantine`"));
   }
   *topic = std::move(topics.front());
-  const std::string path = absl::StrCat("/brokers/topics/", topic->name);
+  const std::string path = cluster::TopicPath(topic->name);
   const auto node = ReadIfThere(client, path);
   if (!node.ok()) return env.Fail(node.error(), path);
   *registered = *node;
@@ -133,7 +135,7 @@ int CommitForTopic(Environment& env, client::BlockingClient& client, const Quara
     const client::Error error = outcome.ok() ? outcome->error : outcome.error();
     if (!error.ok()) return env.Fail(error, "the topic " + topic.name);
   }
-  const JsonValue json = {{"topic", topic.name}, {"id", topic.id}, {json_name, true}};
+  const JsonValue json = {{"topic", topic.name}, {"id", topic.id.ToString()}, {json_name, true}};
   env.io.out << (env.settings.json ? JsonText(json) : text) << std::endl;
   return kExitOk;
 }
@@ -165,8 +167,10 @@ int CheckAllReported(Environment& env, client::BlockingClient& client, const Qua
   }
   std::set<std::string> silent;
   std::set<std::string> running;
-  if (const int code = ReadChildNames(env, client, "/synod/known_brokers", &silent); code != kExitOk) return code;
-  if (const int code = ReadChildNames(env, client, "/brokers/ids", &running); code != kExitOk) return code;
+  if (const int code = ReadChildNames(env, client, std::string(cluster::kKnownBrokersPath), &silent); code != kExitOk)
+    return code;
+  if (const int code = ReadChildNames(env, client, std::string(cluster::kBrokerIdsPath), &running); code != kExitOk)
+    return code;
   for (const std::string& broker : running) silent.erase(broker);
   for (const int32_t broker : topic.Brokers()) silent.erase(absl::StrCat(broker));
   if (silent.empty()) return kExitOk;
@@ -188,7 +192,7 @@ int AdoptTopic(Environment& env, const QuarantineOptions& o) {
                                        : "; delete it before you adopt the quarantined topic"));
   }
   if (const int code = o.partial ? kExitOk : CheckAllReported(env, *client, topic); code != kExitOk) return code;
-  const std::string config_path = absl::StrCat("/config/topics/", topic.name);
+  const std::string config_path = cluster::TopicConfigPath(topic.name);
   const auto config = ReadIfThere(*client, config_path);
   if (!config.ok()) return env.Fail(config.error(), config_path);
   const std::string question = absl::StrCat("Adopt ", o.name, " (", Holdings(topic),
@@ -205,14 +209,13 @@ int PurgeTopic(Environment& env, const QuarantineOptions& o) {
   std::optional<std::string> registered;
   if (const int code = FindQuarantined(env, *client, o, &topic, &registered); code != kExitOk) return code;
   if (registered.has_value()) {
-    const std::string id = RegisteredTopicId(*registered);
+    const broker::TopicId id = RegisteredTopicId(*registered);
     if (id.empty())
-      return env.Refuse(
-          absl::StrCat("/brokers/topics/", o.name, " has no topic ID; repair or delete that znode first"));
+      return env.Refuse(cluster::TopicPath(o.name) + " has no topic ID; repair or delete that znode first");
     if (id == topic.id) {
       return env.Refuse(absl::StrCat("topic ", o.name,
-                                     " is in use; to delete its quarantined replicas, remove quarantine/", id,
-                                     " from the log directory while the broker is stopped"));
+                                     " is in use; to delete its quarantined replicas, remove quarantine/",
+                                     id.ToString(), " from the log directory while the broker is stopped"));
     }
   }
   const std::string question =

@@ -2,16 +2,17 @@
 
 #include <algorithm>
 #include <initializer_list>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
 
 namespace synod::cli {
 namespace {
 
-using ZnodeJson = nlohmann::json;
+namespace cluster = broker::cluster;
 
 // Reports name the epoch of the last batch. Clients may have seen later epochs, in which nothing was written, and they
 // ignore a leader whose epoch is lower.
@@ -20,28 +21,12 @@ constexpr int64_t kMaxReportedPartition = 1'000'000;
 // Well below the 5,000 operations and 1 MB that every ensemble accepts by default.
 constexpr size_t kAdoptionMultiOps = 1000;
 
-ZnodeJson ParseZnode(const std::string& text) { return ZnodeJson::parse(text, nullptr, /*allow_exceptions=*/false); }
-
-std::string ZnodeText(const ZnodeJson& json) { return json.dump(-1, ' ', false, ZnodeJson::error_handler_t::replace); }
-
-std::string StringMember(const ZnodeJson& object, const char* name) {
-  const auto member = object.find(name);
-  return member != object.end() && member->is_string() ? member->get<std::string>() : "";
-}
-
-bool IsReportedPartition(const ZnodeJson& item) {
-  if (!item.is_array() || item.size() < 4) return false;
-  for (size_t i = 0; i < 4; ++i) {
-    if (!item[i].is_number_integer()) return false;
-  }
-  return item[0].get<int64_t>() >= 0 && item[0].get<int64_t>() < kMaxReportedPartition;
-}
-
-std::vector<client::Operation> CreateIfMissing(std::initializer_list<const char*> paths) {
+std::vector<client::Operation> CreateIfMissing(std::initializer_list<std::string_view> paths) {
   client::CreateOptions keep;
   keep.on_existing = client::OnExisting::kKeep;
   std::vector<client::Operation> operations;
-  for (const char* path : paths) operations.push_back(client::Operation::Create(path, "", keep));
+  for (const std::string_view path : paths)
+    operations.push_back(client::Operation::Create(std::string(path), "", keep));
   return operations;
 }
 
@@ -54,27 +39,26 @@ std::pair<int32_t, int64_t> Recency(const QuarantinedReplica& replica) {
 std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas) {
   std::pair<int32_t, int64_t> best = Recency(replicas.front());
   for (const QuarantinedReplica& replica : replicas) best = std::max(best, Recency(replica));
-  ZnodeJson state = {
-      {"version", 1}, {"leader", -1}, {"leader_epoch", best.first + kAdoptionEpochGap}, {"controller_epoch", 0}};
+  cluster::PartitionState state;
+  state.leader_epoch = broker::LeaderEpoch(static_cast<int32_t>(best.first + kAdoptionEpochGap));
   // Any other broker keeps its log in quarantine (K12).
-  state["recovery_epoch"] = best.first + kAdoptionEpochGap;
+  state.recovered.epoch = state.leader_epoch;
   for (const QuarantinedReplica& replica : replicas) {
-    state["recovered"].push_back(replica.broker);
+    const broker::BrokerId id(replica.broker);
+    state.recovered.brokers.push_back(id);
     if (Recency(replica) != best) continue;
-    state["isr"].push_back(replica.broker);
-    state["registrations"][absl::StrCat(replica.broker)] = {{"czxid", 0}, {"log_dir_id", replica.log_dir_id}};
+    state.isr.push_back(id);
+    state.registrations[id].log_dir_id = replica.log_dir_id;
   }
-  return ZnodeText(state);
+  return cluster::EncodePartitionState(state);
 }
 
 std::string ConfigWithoutRetention(const std::string& config) {
-  const ZnodeJson old = ParseZnode(config);
-  const auto found = old.find("config");
-  ZnodeJson values = found != old.end() && found->is_object() ? *found : ZnodeJson::object();
-  if (!values.contains("cleanup.policy")) values["cleanup.policy"] = "delete";  // the brokers' default may be compact
+  std::map<std::string, std::string> values = cluster::SalvageConfig(config);
+  values.emplace("cleanup.policy", "delete");  // the brokers' default may be compact
   values["retention.ms"] = "-1";
   values["retention.bytes"] = "-1";
-  return ZnodeText({{"version", 1}, {"config", std::move(values)}});
+  return cluster::EncodeConfig(values);
 }
 
 }  // namespace
@@ -109,33 +93,29 @@ std::string QuarantinedTopic::UnreadableReplica() const {
 }
 
 bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedTopic* topic) {
-  const ZnodeJson json = ParseZnode(report);
-  const std::string name = StringMember(json, "topic");
-  const auto partitions = json.find("partitions");
-  if (name.empty() || partitions == json.end() || !partitions->is_array() || partitions->empty() ||
-      !std::all_of(partitions->begin(), partitions->end(), IsReportedPartition)) {
+  const auto decoded = cluster::DecodeQuarantineReport(report);
+  if (!decoded.ok() || decoded->topic.empty() || decoded->partitions.empty() ||
+      decoded->partitions.begin()->first < 0 || decoded->partitions.rbegin()->first >= kMaxReportedPartition) {
     return false;
   }
-  topic->name = name;
-  for (const ZnodeJson& item : *partitions) {
-    topic->partitions[item[0].get<int32_t>()].push_back({broker, StringMember(json, "log_dir_id"),
-                                                         item[1].get<int32_t>(), item[2].get<int64_t>(),
-                                                         item[3].get<int64_t>()});
-  }
+  topic->name = decoded->topic;
+  for (const auto& [index, log] : decoded->partitions)
+    topic->partitions[index].push_back(
+        {broker, decoded->log_dir_id, log.last_epoch.value(), log.end_offset, log.bytes});
   return true;
 }
 
-std::string AdoptionPlaceholder(const QuarantinedTopic& topic) { return ZnodeText({{"adopting", topic.id}}); }
+std::string AdoptionPlaceholder(const QuarantinedTopic& topic) {
+  return absl::StrCat(R"({"adopting":")", topic.id.ToString(), R"("})");
+}
 
 std::vector<std::vector<client::Operation>> AdoptionOf(const QuarantinedTopic& topic, const std::string& config,
                                                        bool resume) {
-  const std::string path = absl::StrCat("/brokers/topics/", topic.name);
-  ZnodeJson assignment = {{"version", 3},
-                          {"topic_id", topic.id},
-                          {"adding_replicas", ZnodeJson::object()},
-                          {"removing_replicas", ZnodeJson::object()}};
+  const std::string path = cluster::TopicPath(topic.name);
+  cluster::TopicInfo assignment;
+  assignment.id = topic.id;
   std::vector<std::vector<client::Operation>> multis;
-  multis.push_back(CreateIfMissing({"/brokers", "/brokers/topics", "/config", "/config/topics"}));
+  multis.push_back(CreateIfMissing({"/brokers", cluster::kTopicsPath, "/config", "/config/topics"}));
   // Version 0 is the placeholder: a second adoption at the same time cannot overwrite states that are in use.
   multis.back().push_back(resume ? client::Operation::Check(path, 0)
                                  : client::Operation::Create(path, AdoptionPlaceholder(topic)));
@@ -143,33 +123,31 @@ std::vector<std::vector<client::Operation>> AdoptionOf(const QuarantinedTopic& t
   for (int32_t index = 0; index <= topic.partitions.rbegin()->first; ++index) {
     // A partition that nobody reports shares the brokers of the next one, and the controller starts it empty.
     const auto& [reported, replicas] = *topic.partitions.lower_bound(index);
-    ZnodeJson& brokers = assignment["partitions"][absl::StrCat(index)];
+    std::vector<broker::BrokerId>& brokers = assignment.partitions.emplace_back().replicas;
     // Rotated, so that the preferred leaders are spread.
     for (size_t i = 0; i < replicas.size(); ++i)
-      brokers.push_back(replicas[(static_cast<size_t>(index) + i) % replicas.size()].broker);
+      brokers.emplace_back(replicas[(static_cast<size_t>(index) + i) % replicas.size()].broker);
     if (reported != index) continue;
     if (multis.back().size() >= kAdoptionMultiOps) multis.emplace_back().push_back(client::Operation::Check(path, 0));
-    const std::string partition = absl::StrCat(path, "/partitions/", index);
-    multis.back().push_back(client::Operation::Put(partition, ""));
-    multis.back().push_back(client::Operation::Put(partition + "/state", AdoptedState(replicas)));
+    multis.back().push_back(client::Operation::Put(cluster::PartitionPath({topic.name, index}), ""));
+    multis.back().push_back(
+        client::Operation::Put(cluster::PartitionStatePath({topic.name, index}), AdoptedState(replicas)));
   }
   if (multis.size() > 1) multis.emplace_back();  // the assignment of a large topic needs the room
-  multis.back().push_back(
-      client::Operation::Put(absl::StrCat("/config/topics/", topic.name), ConfigWithoutRetention(config)));
-  multis.back().push_back(client::Operation::Set(path, ZnodeText(assignment), 0));
+  multis.back().push_back(client::Operation::Put(cluster::TopicConfigPath(topic.name), ConfigWithoutRetention(config)));
+  multis.back().push_back(client::Operation::Set(path, cluster::EncodeTopic(assignment), 0));
   return multis;
 }
 
 std::vector<client::Operation> PurgeOf(const QuarantinedTopic& topic, int64_t now_ms) {
-  std::vector<client::Operation> operations = CreateIfMissing({"/synod/deleted_topics"});
+  std::vector<client::Operation> operations = CreateIfMissing({cluster::kTombstonesPath});
   operations.push_back(
-      client::Operation::Put(absl::StrCat("/synod/deleted_topics/", topic.id),
-                             ZnodeText({{"version", 1}, {"topic", topic.name}, {"deleted_ms", now_ms}})));
+      client::Operation::Put(cluster::TombstonePath(topic.id), cluster::EncodeTombstone({topic.name, now_ms})));
   return operations;
 }
 
-std::string RegisteredTopicId(const std::string& assignment) {
-  return StringMember(ParseZnode(assignment), "topic_id");
+broker::TopicId RegisteredTopicId(const std::string& assignment) {
+  return cluster::DecodeTopic(assignment).value_or(cluster::TopicInfo()).id;
 }
 
 }  // namespace synod::cli

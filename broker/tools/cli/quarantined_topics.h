@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/model/ids.h"
 #include "coordinator/client/types.h"
 
 namespace synod::cli {
@@ -22,7 +23,7 @@ struct QuarantinedReplica {
 // What all brokers report of one topic id.
 struct QuarantinedTopic {
   std::string name;
-  std::string id;
+  broker::TopicId id;
   std::map<int32_t, std::vector<QuarantinedReplica>> partitions;  // never empty
 
   std::vector<int32_t> Brokers() const;
@@ -47,7 +48,7 @@ std::string AdoptionPlaceholder(const QuarantinedTopic& topic);
 // One multi that writes the tombstone of the topic id.
 std::vector<client::Operation> PurgeOf(const QuarantinedTopic& topic, int64_t now_ms);
 
-// The topic id in the content of /brokers/topics/T; empty: it has none.
-std::string RegisteredTopicId(const std::string& assignment);
+// The topic id in the content of /brokers/topics/T; empty: the brokers cannot read that.
+broker::TopicId RegisteredTopicId(const std::string& assignment);
 
 }  // namespace synod::cli

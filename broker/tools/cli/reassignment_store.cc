@@ -2,24 +2,25 @@
 
 #include <algorithm>
 #include <iterator>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/broker_access.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
 
-using ZnodeJson = nlohmann::json;
+namespace cluster = broker::cluster;
 
 constexpr char kMovesRecordPath[] = "/synod/reassignment";
 constexpr char kMovesLockPath[] = "/synod/reassignment_lock";
-constexpr char kElectionRequestPath[] = "/admin/preferred_replica_election";
 constexpr size_t kStatesPerRead = 500;
 constexpr size_t kConfigsPerRead = 20;
 
@@ -34,67 +35,36 @@ absl::Status UnreadableZnode(const std::string& path) {
   return absl::FailedPreconditionError(absl::StrCat(path, " has an unknown format; repair or delete that znode"));
 }
 
-ZnodeJson ParseZnode(const client::Data& data) {
-  return ZnodeJson::parse(data.value_or(""), nullptr, /*allow_exceptions=*/false);
-}
-
-std::string EncodeZnode(const ZnodeJson& json) {
-  return json.dump(-1, ' ', false, ZnodeJson::error_handler_t::replace);
-}
-
 // Null if `json` is not an object or lacks the member.
-const ZnodeJson& ZnodeMember(const ZnodeJson& json, const std::string& name) {
-  static const auto* const kNull = new ZnodeJson();
+const JsonValue& ZnodeMember(const JsonValue& json, const std::string& name) {
+  static const auto* const kNull = new JsonValue();
   const auto found = json.find(name);
   return found == json.end() ? *kNull : *found;
 }
 
-int32_t ZnodeNumber(const ZnodeJson& json) { return json.is_number_integer() ? json.get<int32_t>() : -1; }
-std::string ZnodeString(const ZnodeJson& json) { return json.is_string() ? json.get<std::string>() : ""; }
-
-std::vector<int32_t> ZnodeNumbers(const ZnodeJson& json) {
-  std::vector<int32_t> numbers;
-  if (json.is_array()) std::transform(json.begin(), json.end(), std::back_inserter(numbers), ZnodeNumber);
-  return numbers;
-}
+int32_t ZnodeNumber(const JsonValue& json) { return json.is_number_integer() ? json.get<int32_t>() : -1; }
+std::string ZnodeString(const JsonValue& json) { return json.is_string() ? json.get<std::string>() : ""; }
 
 bool AddTopicLayout(const client::ListEntry& entry, ClusterLayout* layout) {
-  const ZnodeJson json = ParseZnode(entry.data);
-  const ZnodeJson& lists = ZnodeMember(json, "partitions");
-  if (!lists.is_object() || lists.empty()) return false;
+  const auto topic = cluster::DecodeAssignment(entry.data.value_or(""));
+  if (!topic.ok()) return false;
   std::map<TopicPartition, PartitionReplicas> partitions;
-  for (int32_t index = 0; index < static_cast<int32_t>(lists.size()); ++index) {
-    const std::string key = absl::StrCat(index);
-    const PartitionReplicas partition = {ZnodeNumbers(ZnodeMember(lists, key)),
-                                         ZnodeNumbers(ZnodeMember(ZnodeMember(json, "adding_replicas"), key)),
-                                         ZnodeNumbers(ZnodeMember(ZnodeMember(json, "removing_replicas"), key))};
-    const std::set<int32_t> distinct(partition.replicas.begin(), partition.replicas.end());
+  int32_t index = 0;
+  for (const cluster::PartitionInfo& stored : topic->partitions) {
+    const PartitionReplicas partition = {Numbers(stored.replicas), Numbers(stored.adding), Numbers(stored.removing)};
     if (partition.Target().empty() || partition.Original().empty()) return false;
-    if (distinct.size() != partition.replicas.size() || *distinct.begin() < 0) return false;
-    partitions[{entry.name, index}] = partition;
+    partitions[{entry.name, index++}] = partition;
   }
   layout->partitions.merge(partitions);
   layout->topics[entry.name] = {entry.data.value_or(""), entry.stat->mzxid};
   return true;
 }
 
-// Keeps the members that it does not know.
-void SetTopicReplicas(int32_t index, const PartitionReplicas& partition, ZnodeJson* topic) {
-  const std::string key = absl::StrCat(index);
-  for (const auto& [name, brokers] :
-       {std::pair("partitions", &partition.replicas), std::pair("adding_replicas", &partition.adding),
-        std::pair("removing_replicas", &partition.removing)}) {
-    ZnodeJson& lists = (*topic)[name];
-    if (!lists.is_object()) lists = ZnodeJson::object();
-    lists.erase(key);
-    if (!brokers->empty()) lists[key] = *brokers;
-  }
-}
-
-std::string TopicZnodePath(const std::string& topic) { return "/brokers/topics/" + topic; }
-
-std::string StateZnodePath(const TopicPartition& partition) {
-  return absl::StrCat(TopicZnodePath(partition.topic), "/partitions/", partition.partition, "/state");
+cluster::PartitionInfo StoredReplicas(const PartitionReplicas& partition) {
+  const auto ids = [](const std::vector<int32_t>& list) {
+    return std::vector<broker::BrokerId>(list.begin(), list.end());
+  };
+  return {ids(partition.replicas), ids(partition.adding), ids(partition.removing), std::nullopt};
 }
 
 // `mzxid` 0: it is still missing.
@@ -111,20 +81,6 @@ client::Operation EnsureZnode(const std::string& path) {
   return client::Operation::Create(path, "", options);
 }
 
-ZnodeJson PartitionJson(const TopicPartition& partition) {
-  return {{"topic", partition.topic}, {"partition", partition.partition}};
-}
-
-// Like the brokers, treats what it cannot parse as no settings.
-DynamicConfig ParseDynamicConfig(const client::Data& data) {
-  const ZnodeJson json = ParseZnode(data);
-  const ZnodeJson& values = ZnodeMember(json, "config");
-  DynamicConfig config;
-  if (!values.is_object()) return config;
-  for (auto value = values.begin(); value != values.end(); ++value) config[value.key()] = ZnodeString(*value);
-  return config;
-}
-
 struct MovesRecord {
   std::set<TopicPartition> partitions;
   std::map<std::string, ThrottleEdits> edits;  // by the path of the config znode
@@ -133,32 +89,33 @@ struct MovesRecord {
 absl::StatusOr<MovesRecord> ParseMovesRecord(const client::ReadResult& znode) {
   MovesRecord record;
   if (!znode.stat.has_value()) return record;
-  const ZnodeJson json = ParseZnode(znode.data);
+  const JsonValue json = JsonValue::parse(znode.data.value_or(""), nullptr, /*allow_exceptions=*/false);
   if (ZnodeNumber(ZnodeMember(json, "version")) != 1) return UnreadableZnode(kMovesRecordPath);
-  for (const ZnodeJson& move : ZnodeMember(json, "partitions"))
+  for (const JsonValue& move : ZnodeMember(json, "partitions"))
     record.partitions.insert({ZnodeString(ZnodeMember(move, "topic")), ZnodeNumber(ZnodeMember(move, "partition"))});
-  for (const ZnodeJson& throttle : ZnodeMember(json, "throttles")) {
+  for (const JsonValue& throttle : ZnodeMember(json, "throttles")) {
     const std::string path = ZnodeString(ZnodeMember(throttle, "path"));
     if (!path.starts_with("/config/")) return UnreadableZnode(kMovesRecordPath);
     ThrottleEdit& edit = record.edits[path][ZnodeString(ZnodeMember(throttle, "key"))];
     edit.written = ZnodeString(ZnodeMember(throttle, "written"));
-    if (const ZnodeJson& before = ZnodeMember(throttle, "before"); before.is_string())
+    if (const JsonValue& before = ZnodeMember(throttle, "before"); before.is_string())
       edit.before = ZnodeString(before);
   }
   return record;
 }
 
 std::string MovesRecordText(const MovesRecord& record) {
-  ZnodeJson json = {{"version", 1}, {"partitions", ZnodeJson::array()}, {"throttles", ZnodeJson::array()}};
-  for (const TopicPartition& partition : record.partitions) json["partitions"].push_back(PartitionJson(partition));
+  JsonValue json = {{"version", 1}, {"partitions", JsonValue::array()}, {"throttles", JsonValue::array()}};
+  for (const auto& [topic, index] : record.partitions)
+    json["partitions"].push_back({{"topic", topic}, {"partition", index}});
   for (const auto& [path, edits] : record.edits) {
     for (const auto& [key, edit] : edits) {
-      ZnodeJson throttle = {{"path", path}, {"key", key}, {"written", edit.written}};
+      JsonValue throttle = {{"path", path}, {"key", key}, {"written", edit.written}};
       if (edit.before.has_value()) throttle["before"] = *edit.before;
       json["throttles"].push_back(std::move(throttle));
     }
   }
-  return EncodeZnode(json);
+  return JsonText(json);
 }
 
 }  // namespace
@@ -237,18 +194,18 @@ absl::Status ReassignmentStore::Commit(std::vector<client::Compare> compares, st
 
 absl::StatusOr<ClusterLayout> ReassignmentStore::ReadLayout() {
   ClusterLayout layout;
-  SYNOD_ASSIGN_OR_RETURN(const auto brokers, ReadChildren("/brokers/ids"));
+  SYNOD_ASSIGN_OR_RETURN(const auto brokers, ReadChildren(std::string(cluster::kBrokerIdsPath)));
   for (const client::ListEntry& broker : brokers) {
     int32_t id = 0;
-    const ZnodeJson json = ParseZnode(broker.data);
-    if (!absl::SimpleAtoi(broker.name, &id) || !ZnodeMember(json, "endpoints").is_array()) continue;
-    layout.racks[id] = ZnodeString(ZnodeMember(json, "rack"));
+    const auto location = cluster::DecodeBrokerLocation(broker.data.value_or(""));
+    if (!absl::SimpleAtoi(broker.name, &id) || !location.ok()) continue;
+    layout.racks[id] = location->rack;
     layout.addresses[id] = ClientAddress(broker.data.value_or(""), listener_).value_or("");
   }
   // Before the topics: a recovery that ends in between has then written its replica lists.
-  SYNOD_ASSIGN_OR_RETURN(const auto recoveries, ReadChildren("/synod/recovery"));
+  SYNOD_ASSIGN_OR_RETURN(const auto recoveries, ReadChildren(std::string(cluster::kRecoveryStatusesPath)));
   for (const client::ListEntry& topic : recoveries) layout.recovering_topics.insert(topic.name);
-  SYNOD_ASSIGN_OR_RETURN(const auto topics, ReadChildren("/brokers/topics"));
+  SYNOD_ASSIGN_OR_RETURN(const auto topics, ReadChildren(std::string(cluster::kTopicsPath)));
   for (const client::ListEntry& topic : topics) {
     if (!AddTopicLayout(topic, &layout)) layout.unreadable_topics.insert(topic.name);
   }
@@ -257,30 +214,31 @@ absl::StatusOr<ClusterLayout> ReassignmentStore::ReadLayout() {
 
 absl::StatusOr<Leaderships> ReassignmentStore::ReadLeaderships(const std::set<TopicPartition>& partitions) {
   std::vector<std::string> paths;
-  std::transform(partitions.begin(), partitions.end(), std::back_inserter(paths), StateZnodePath);
+  std::transform(partitions.begin(), partitions.end(), std::back_inserter(paths), cluster::PartitionStatePath);
   SYNOD_ASSIGN_OR_RETURN(const auto znodes, ReadZnodes(paths, kStatesPerRead));
   Leaderships states;
   auto znode = znodes.begin();
   for (const TopicPartition& partition : partitions) {
-    const ZnodeJson json = ParseZnode(znode->data);
-    states[partition] = {ZnodeNumber(ZnodeMember(json, "leader")), ZnodeNumbers(ZnodeMember(json, "isr")),
-                         MzxidOf(*znode)};
+    const auto state = cluster::DecodePartitionState(znode->data.value_or(""), 0).value_or(cluster::PartitionState());
+    states[partition] = {state.leader.value(), Numbers(state.isr), MzxidOf(*znode)};
     ++znode;
   }
   return states;
 }
 
 absl::StatusOr<BrokerRoles> ReassignmentStore::ReadRoles(int32_t broker) {
-  const std::vector<std::string> paths = {absl::StrCat("/synod/known_brokers/", broker), "/controller"};
+  const broker::BrokerId id(broker);
+  const std::vector<std::string> paths = {cluster::KnownBrokerPath(id), std::string(cluster::kControllerPath)};
   SYNOD_ASSIGN_OR_RETURN(const auto znodes, ReadZnodes(paths, kConfigsPerRead));
-  SYNOD_ASSIGN_OR_RETURN(const auto slots, ReadChildren("/synod/group_slots"));
-  SYNOD_ASSIGN_OR_RETURN(const auto reports, ReadChildren(absl::StrCat("/synod/quarantine/", broker)));
-  const auto names_broker = [broker](const client::Data& data, const char* member) {
-    const ZnodeJson json = ParseZnode(data);
-    return ZnodeNumber(ZnodeMember(json, member)) == broker;
-  };
-  BrokerRoles roles = {znodes[0].stat.has_value(), names_broker(znodes[1].data, "brokerid"), 0, reports.size()};
-  for (const client::ListEntry& slot : slots) roles.group_slots += names_broker(slot.data, "broker") ? 1 : 0;
+  SYNOD_ASSIGN_OR_RETURN(const auto slots, ReadChildren(std::string(cluster::kGroupSlotsPath)));
+  SYNOD_ASSIGN_OR_RETURN(const auto reports,
+                         ReadChildren(absl::StrCat(std::string(cluster::kQuarantinePath), "/", broker)));
+  const auto controller = cluster::DecodeController(znodes[1].data.value_or(""));
+  BrokerRoles roles = {znodes[0].stat.has_value(), controller.ok() && *controller == id, 0, reports.size()};
+  for (const client::ListEntry& entry : slots) {
+    const auto slot = cluster::DecodeGroupSlot(entry.data.value_or(""), 0);
+    if (slot.ok() && slot->broker == id) ++roles.group_slots;
+  }
   return roles;
 }
 
@@ -291,18 +249,18 @@ absl::StatusOr<std::set<TopicPartition>> ReassignmentStore::ReadOwnedPartitions(
 }
 
 absl::Status ReassignmentStore::SetOwnedMoves(const OwnedMoves& moves) {
-  const std::vector<std::string> fixed_paths = {kMovesRecordPath, "/config/brokers/<default>"};
+  const std::vector<std::string> fixed_paths = {kMovesRecordPath, cluster::BrokerConfigPath("<default>")};
   SYNOD_ASSIGN_OR_RETURN(const auto fixed, ReadZnodes(fixed_paths, kConfigsPerRead));
   SYNOD_ASSIGN_OR_RETURN(MovesRecord before, ParseMovesRecord(fixed[0]));
   if (!fixed[0].stat.has_value() && moves.partitions.empty()) return absl::OkStatus();
-  const DynamicConfig defaults = ParseDynamicConfig(fixed[1].data);
+  const DynamicConfig defaults = cluster::SalvageConfig(fixed[1].data.value_or(""));
 
   std::vector<client::Compare> compares = {ZnodeUnchanged(kMovesRecordPath, MzxidOf(fixed[0]))};
   std::map<std::string, const ThrottledReplicaLists*> wanted;  // null for a broker
-  for (const int32_t id : moves.brokers) wanted[absl::StrCat("/config/brokers/", id)] = nullptr;
+  for (const int32_t id : moves.brokers) wanted[cluster::BrokerConfigPath(absl::StrCat(id))] = nullptr;
   for (const auto& [topic, lists] : moves.topics) {
-    wanted["/config/topics/" + topic] = &lists;
-    compares.push_back(client::Compare::Exists(TopicZnodePath(topic)));  // a deleted topic must leave no config
+    wanted[cluster::TopicConfigPath(topic)] = &lists;
+    compares.push_back(client::Compare::Exists(cluster::TopicPath(topic)));  // a deleted topic must leave no config
   }
   for (const auto& entry : wanted) before.edits.try_emplace(entry.first);
   std::vector<std::string> paths;
@@ -314,7 +272,7 @@ absl::Status ReassignmentStore::SetOwnedMoves(const OwnedMoves& moves) {
   std::vector<client::Operation> operations;
   for (size_t i = 0; i < paths.size(); ++i) {
     const std::string& path = paths[i];
-    const DynamicConfig present = ParseDynamicConfig(znodes[i].data);
+    const DynamicConfig present = cluster::SalvageConfig(znodes[i].data.value_or(""));
     DynamicConfig config = present;
     UndoThrottles(before.edits[path], &config);
     if (const auto want = wanted.find(path); want != wanted.end()) {
@@ -327,7 +285,7 @@ absl::Status ReassignmentStore::SetOwnedMoves(const OwnedMoves& moves) {
       operations.push_back(EnsureZnode("/config"));
       operations.push_back(EnsureZnode(path.substr(0, path.rfind('/'))));
     }
-    operations.push_back(client::Operation::Put(path, EncodeZnode({{"version", 1}, {"config", config}})));
+    operations.push_back(client::Operation::Put(path, cluster::EncodeConfig(config)));
   }
   operations.push_back(moves.partitions.empty() ? client::Operation::Delete(kMovesRecordPath)
                                                 : client::Operation::Put(kMovesRecordPath, MovesRecordText(after)));
@@ -338,28 +296,30 @@ absl::Status ReassignmentStore::Reassign(const ClusterLayout& layout, const Lead
                                          const Assignment& targets) {
   for (auto target = targets.begin(); target != targets.end();) {
     const std::string& topic = target->first.topic;
-    const std::string path = TopicZnodePath(topic);
+    const std::string path = cluster::TopicPath(topic);
     const ClusterLayout::TopicZnode& znode = layout.topics.at(topic);
-    ZnodeJson json = ParseZnode(znode.data);
+    SYNOD_ASSIGN_OR_RETURN(cluster::TopicInfo assignment, cluster::DecodeAssignment(znode.data));
     std::vector<client::Compare> compares = {ZnodeUnchanged(path, znode.mzxid)};
     for (; target != targets.end() && target->first.topic == topic; ++target) {
       const auto& [name, replicas] = *target;
       const PartitionReplicas& partition = layout.partitions.at(name);
-      if (partition.moving()) compares.push_back(ZnodeUnchanged(StateZnodePath(name), states.at(name).mzxid));
-      SetTopicReplicas(name.partition, partition.ReassignedTo(replicas), &json);
+      if (partition.moving())
+        compares.push_back(ZnodeUnchanged(cluster::PartitionStatePath(name), states.at(name).mzxid));
+      assignment.partitions[name.partition] = StoredReplicas(partition.ReassignedTo(replicas));
     }
-    SYNOD_RETURN_IF_ERROR(Commit(std::move(compares), {client::Operation::Set(path, EncodeZnode(json))}, path));
+    const std::string data = cluster::ReplaceAssignment(znode.data, assignment);
+    SYNOD_RETURN_IF_ERROR(Commit(std::move(compares), {client::Operation::Set(path, data)}, path));
   }
   return absl::OkStatus();
 }
 
 absl::Status ReassignmentStore::RequestPreferredLeaders(const std::vector<TopicPartition>& partitions) {
-  ZnodeJson json = {{"version", 1}, {"partitions", ZnodeJson::array()}};
-  for (const TopicPartition& partition : partitions) json["partitions"].push_back(PartitionJson(partition));
+  cluster::ClusterImage::Elections elections;
+  elections.preferred.insert(partitions.begin(), partitions.end());
+  const std::string path(cluster::kPreferredElectionPath);
   const absl::Status status =
-      Commit({client::Compare::Missing(kElectionRequestPath)},
-             {EnsureZnode("/admin"), client::Operation::Create(kElectionRequestPath, EncodeZnode(json))},
-             kElectionRequestPath);
+      Commit({client::Compare::Missing(path)},
+             {EnsureZnode("/admin"), client::Operation::Create(path, cluster::EncodeElections(elections))}, path);
   return absl::IsAborted(status) ? absl::OkStatus() : status;
 }
 

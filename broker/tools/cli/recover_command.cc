@@ -1,5 +1,4 @@
 // topic recover: shows which brokers the partitions wait for after a restore, and gives up on some of them (K12).
-#include <algorithm>
 #include <memory>
 #include <ostream>
 #include <set>
@@ -9,6 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/recovery_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/commands.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/cli/format.h"
@@ -18,7 +19,8 @@
 namespace synod::cli {
 namespace {
 
-constexpr char kRecoveryStatuses[] = "/synod/recovery";
+namespace cluster = broker::cluster;
+
 constexpr int kRecoverAttempts = 20;  // the controller writes the same znode
 
 struct RecoverOptions {
@@ -27,23 +29,11 @@ struct RecoverOptions {
   bool force = false;
 };
 
-// The content of /synod/recovery/TOPIC (docs/internals/formats/replica_journal.md); null if it is something else.
-JsonValue ParseRecoveryStatus(const std::string& data) {
-  JsonValue status = JsonValue::parse(data, nullptr, /*allow_exceptions=*/false);
-  const auto is_wait = [](const JsonValue& wait) {
-    return wait.is_array() && wait.size() >= 3 && wait[0].is_number_integer() && wait[1].is_string() &&
-           wait[2].is_array();
-  };
-  const bool valid = status.is_object() && status["without"].is_array() && status["waiting"].is_array() &&
-                     std::all_of(status["waiting"].begin(), status["waiting"].end(), is_wait);
-  return valid ? status : JsonValue();
-}
-
 struct RecoveryWait {
   std::string topic;
   int32_t broker = 0;
   std::string reason;
-  JsonValue partitions;
+  std::vector<int32_t> partitions;
 };
 
 // Returns the exit code.
@@ -52,19 +42,20 @@ int ReadRecoveryWaits(Environment& env, client::BlockingClient& client, const st
   WalkOptions options;
   options.strength = client::ReadStrength::kLinearizable;
   options.with_data = true;
+  const std::string root(cluster::kRecoveryStatusesPath);
   std::string unreadable;
-  const client::Error error = Walk(client, kRecoveryStatuses, options, [&](WalkedNode& node) {
+  const client::Error error = Walk(client, root, options, [&](WalkedNode& node) {
     if (node.denied) unreadable = node.path;
-    if (node.path == kRecoveryStatuses) return WalkStep::kGoOn;
-    const std::string topic = node.path.substr(sizeof(kRecoveryStatuses));
+    if (node.path == root) return WalkStep::kGoOn;
+    const std::string topic = node.path.substr(root.size() + 1);
     if (!only.empty() && topic != only) return WalkStep::kSkipChildren;
-    JsonValue status = ParseRecoveryStatus(node.data.value_or(""));
-    if (status.is_null()) unreadable = node.path;
-    for (const JsonValue& wait : status["waiting"])
-      waits->push_back({topic, wait[0].get<int32_t>(), wait[1].get<std::string>(), wait[2]});
+    const auto status = cluster::DecodeRecoveryStatus(node.data.value_or(""));
+    if (!status.ok()) unreadable = node.path;
+    for (const auto& [cause, partitions] : status.value_or(cluster::RecoveryStatus()).waiting)
+      waits->push_back({topic, cause.first.value(), cause.second, partitions});
     return WalkStep::kSkipChildren;
   });
-  if (!error.ok() && error.code != client::ErrorCode::kNoNode) return env.Fail(error, kRecoveryStatuses);
+  if (!error.ok() && error.code != client::ErrorCode::kNoNode) return env.Fail(error, root);
   return unreadable.empty() ? kExitOk : env.Refuse(unreadable + " is not a readable recovery status; check --auth");
 }
 
@@ -84,17 +75,15 @@ void PrintRecoveryWaits(Environment& env, const std::vector<RecoveryWait>& waits
 
 client::Error AddBrokersToLeaveOut(client::BlockingClient& client, const std::string& topic,
                                    const std::vector<int32_t>& brokers) {
-  const std::string path = absl::StrCat(kRecoveryStatuses, "/", topic);
+  const std::string path = cluster::RecoveryStatusPath(topic);
   client::Error error;
   for (int attempt = 0; attempt < kRecoverAttempts; ++attempt) {
     const auto node = client.Get(path, client::ReadStrength::kLinearizable);
     if (!node.ok()) return node.error().code == client::ErrorCode::kNoNode ? client::Error() : node.error();
-    JsonValue status = ParseRecoveryStatus(node->data.value_or(""));
-    JsonValue& without = status["without"];
-    for (const int32_t broker : brokers) {
-      if (std::find(without.begin(), without.end(), JsonValue(broker)) == without.end()) without.push_back(broker);
-    }
-    const auto outcome = client.Multi({client::Operation::Set(path, JsonText(status), node->stat.version)});
+    const auto status = cluster::AddBrokersToLeaveOut(node->data.value_or(""), brokers);
+    if (!status.ok())
+      return {client::ErrorCode::kMalformed, client::Effect::kNotDone, std::string(status.status().message())};
+    const auto outcome = client.Multi({client::Operation::Set(path, *status, node->stat.version)});
     error = outcome.ok() ? outcome->error : outcome.error();
     if (error.code != client::ErrorCode::kBadVersion && error.code != client::ErrorCode::kNoNode) break;
   }

@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "broker/cluster/throttle_settings.h"
 
 namespace synod::cli {
 namespace {
@@ -31,8 +31,9 @@ void EditThrottle(const std::string& key, const std::string& value, DynamicConfi
 
 ThrottleEdits ThrottleReplicas(const ThrottledReplicaLists& replicas, DynamicConfig* topic) {
   ThrottleEdits edits;
-  for (const auto& [key, wanted] : {std::pair("leader.replication.throttled.replicas", &replicas.leaders),
-                                    std::pair("follower.replication.throttled.replicas", &replicas.followers)}) {
+  for (const auto& [key, wanted] :
+       {std::pair(std::string(broker::cluster::kLeaderThrottledReplicas), &replicas.leaders),
+        std::pair(std::string(broker::cluster::kFollowerThrottledReplicas), &replicas.followers)}) {
     std::set<std::string> entries = ThrottleListEntries(ConfigValue(*topic, key));
     if (entries.contains("*")) continue;
     const size_t before = entries.size();
@@ -44,10 +45,10 @@ ThrottleEdits ThrottleReplicas(const ThrottledReplicaLists& replicas, DynamicCon
 
 ThrottleEdits ThrottleBroker(int64_t rate, const DynamicConfig& defaults, DynamicConfig* broker) {
   ThrottleEdits edits;
-  for (const char* key : {"leader.replication.throttled.rate", "follower.replication.throttled.rate"}) {
+  for (const std::string& key :
+       {std::string(broker::cluster::kLeaderThrottledRate), std::string(broker::cluster::kFollowerThrottledRate)}) {
     const std::string present = ConfigValue(*broker, key).value_or(ConfigValue(defaults, key).value_or(""));
-    int64_t limit = 0;
-    if (absl::SimpleAtoi(present, &limit) && limit >= 0 && limit <= rate) continue;
+    if (const auto limit = broker::cluster::ParseThrottleRate(present); limit && *limit <= rate) continue;
     EditThrottle(key, absl::StrCat(rate), broker, &edits);
   }
   return edits;

@@ -4,35 +4,24 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/cluster_acl.h"
-#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/subtree.h"
 #include "coordinator/client/broker_znodes.h"
 
 namespace synod::cli {
 namespace {
 
-constexpr std::string_view kEntitiesRoot = "/config/";
+namespace cluster = broker::cluster;
+
 constexpr int kEntityConflictsMax = 100;
 
 // nullopt: it is not Kafka's JSON. A znode without data is only a parent.
 std::optional<EntitySettings> DecodeEntity(const client::Data& data) {
   if (data.value_or("").empty()) return EntitySettings();
-  const JsonValue json = JsonValue::parse(*data, nullptr, /*allow_exceptions=*/false);
-  const auto config = json.find("config");
-  if (config == json.end() || !config->is_object()) return std::nullopt;
-  EntitySettings settings;
-  for (auto item = config->begin(); item != config->end(); ++item) {
-    if (!item->is_string()) return std::nullopt;
-    settings[item.key()] = item->get<std::string>();
-  }
-  return settings;
-}
-
-std::string EncodeEntity(const EntitySettings& settings) {
-  JsonValue config = JsonValue::object();
-  for (const auto& [key, value] : settings) config[key] = value;
-  return JsonText({{"version", 1}, {"config", std::move(config)}});
+  const auto settings = cluster::DecodeConfig(*data);
+  return settings.ok() ? std::optional(*settings) : std::nullopt;
 }
 
 client::Error CreateUserZnode(client::BlockingClient& client, const std::string& path, std::string data) {
@@ -69,7 +58,7 @@ int CreateChrootIfMissing(Environment& env, client::BlockingClient& client) {
 }
 
 void NoticeIfNoCluster(Environment& env, client::BlockingClient& client) {
-  const auto id = client.Get("/cluster/id");
+  const auto id = client.Get(std::string(cluster::kClusterIdPath));
   if (!id.ok() && id.error().code == client::ErrorCode::kNoNode)
     env.Notice("no broker has used " + env.settings.servers + " yet; it must equal the brokers' zookeeper.connect");
 }
@@ -82,13 +71,13 @@ int ReadEntities(Environment& env, const std::string& user_node, std::map<std::s
   WalkOptions options;
   options.strength = client::ReadStrength::kLinearizable;
   options.with_data = true;
-  std::vector<std::string> roots = {"/config/users", "/config/clients"};
-  if (!user_node.empty()) roots = {"/config/users/" + user_node};
+  std::vector<std::string> roots = {cluster::ClientConfigPath("users"), cluster::ClientConfigPath("clients")};
+  if (!user_node.empty()) roots = {cluster::ClientConfigPath("users/" + user_node)};
   for (const std::string& root : roots) {
     std::string denied;
     const client::Error error = Walk(*client, root, options, [&](WalkedNode& node) {
       if (node.denied) denied = node.path;
-      const std::string path = node.path.substr(kEntitiesRoot.size());
+      const std::string path = node.path.substr(cluster::ClientConfigPath("").size());
       if (!auth::KafkaEntity::Parse(path)) return WalkStep::kGoOn;
       const std::optional<EntitySettings> settings = DecodeEntity(node.data);
       if (!settings) env.Notice(node.path + " is left out: it does not hold Kafka's JSON");
@@ -103,7 +92,7 @@ int ReadEntities(Environment& env, const std::string& user_node, std::map<std::s
 }
 
 void NoticeIfReadableByAll(Environment& env, const auth::KafkaEntity& entity) {
-  const auto node = env.Session()->GetAcl(std::string(kEntitiesRoot) + entity.Path());
+  const auto node = env.Session()->GetAcl(cluster::ClientConfigPath(entity.Path()));
   if (!node.ok() || client::OwnersOf(node->acl) == node->acl) return;
   env.Notice(
       "every client of the ensemble can read the salted keys and guess the password offline, until the brokers' "
@@ -114,7 +103,7 @@ int EditEntity(Environment& env, const auth::KafkaEntity& entity, absl::Function
   using Code = client::ErrorCode;
   client::BlockingClient* const client = env.Session();
   if (client == nullptr) return kExitUsage;
-  const std::string path = std::string(kEntitiesRoot) + entity.Path();
+  const std::string path = cluster::ClientConfigPath(entity.Path());
   for (int conflicts = 0;; ++conflicts) {
     const auto node = client->Get(path, client::ReadStrength::kLinearizable);
     if (!node.ok() && node.error().code != Code::kNoNode) return env.Fail(node.error(), path);
@@ -127,12 +116,12 @@ int EditEntity(Environment& env, const auth::KafkaEntity& entity, absl::Function
     if (node.ok()) {
       const auto written = after.empty() && node->stat.num_children == 0
                                ? client->Delete(path, node->stat.version)
-                               : client->Set(path, EncodeEntity(after), node->stat.version);
+                               : client->Set(path, cluster::EncodeConfig(after), node->stat.version);
       if (!written.ok()) error = written.error();
     } else {
       if (const int code = CreateChrootIfMissing(env, *client); code != kExitOk) return code;
       if (const int code = CreateAncestors(env, client, path); code != kExitOk) return code;
-      error = CreateUserZnode(*client, path, EncodeEntity(after));
+      error = CreateUserZnode(*client, path, cluster::EncodeConfig(after));
     }
     if (error.ok()) break;
     const bool conflict = error.code == Code::kBadVersion || error.code == Code::kNodeExists ||

@@ -5,16 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "broker/cluster/cluster_image.h"
+
 namespace synod::kafka {
 
-struct RegisteredListener {
-  std::string name;
-  std::string protocol;
-  std::string address;
-};
-
 // Empty if the registration is malformed.
-std::vector<RegisteredListener> ListenersOf(const std::string& registration);
+std::vector<broker::cluster::Endpoint> ListenersOf(const std::string& registration);
 
 struct ListenerChoice {
   std::string protocol = "PLAINTEXT";

@@ -1,11 +1,11 @@
 #include "broker/tools/console/registry.h"
 
-#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/tools/client/registration.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
@@ -29,16 +29,9 @@ absl::Status NeedsKafkaConfig(const std::string& why) {
 
 Topic ParseAssignment(const std::string& text) {
   Topic topic;
-  const auto json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object() || !json.contains("partitions") || !json["partitions"].is_object()) return topic;
-  for (const auto& entry : json["partitions"].items()) {
-    int32_t id = 0;
-    if (!absl::SimpleAtoi(entry.key(), &id)) continue;
-    Partition& partition = topic.partitions[id];
-    for (const nlohmann::json& replica : entry.value()) {
-      if (replica.is_number_integer()) partition.replicas.push_back(replica.get<int32_t>());
-    }
-  }
+  const auto stored = broker::cluster::DecodeAssignment(text);
+  for (size_t i = 0; stored.ok() && i < stored->partitions.size(); ++i)
+    topic.partitions[static_cast<int32_t>(i)].replicas = broker::Numbers(stored->partitions[i].replicas);
   return topic;
 }
 
@@ -47,9 +40,9 @@ Topic ParseAssignment(const std::string& text) {
 Registry::Registry(service::Service* service, http::LoopCaller loop, std::string chroot)
     : service_(service), loop_(std::move(loop)), chroot_(chroot == "/" ? "" : std::move(chroot)) {}
 
-absl::Status Registry::ForEachChild(const std::string& path,
+absl::Status Registry::ForEachChild(std::string_view path,
                                     const std::function<void(const service::ListEntry&)>& visit) const {
-  service::List list{.path = chroot_ + path, .with_data = true};
+  service::List list{.path = chroot_ + std::string(path), .with_data = true};
   const auto denied = [&list] { return NeedsKafkaConfig("an ACL hides " + list.path + " from the console"); };
   for (size_t bytes = 0; bytes < kMaxRegistryBytes;) {
     const auto reply = loop_.CallAsync<service::Reply>([service = service_, list](const auto& done) {
@@ -77,7 +70,7 @@ absl::Status Registry::ForEachChild(const std::string& path,
 absl::StatusOr<std::vector<std::string>> Registry::PlaintextAddresses() const {
   std::vector<std::string> addresses;
   bool secured = false;
-  SYNOD_RETURN_IF_ERROR(ForEachChild("/brokers/ids", [&](const service::ListEntry& entry) {
+  SYNOD_RETURN_IF_ERROR(ForEachChild(broker::cluster::kBrokerIdsPath, [&](const service::ListEntry& entry) {
     const std::string registration = entry.data.value_or("");
     const std::optional<std::string> address = kafka::ClientAddress(registration);
     if (address && addresses.size() < kMaxBootstrapAddresses) addresses.push_back(*address);
@@ -94,7 +87,7 @@ absl::StatusOr<Metadata> Registry::Assignments() const {
   const auto too_large = [&] {
     return partitions > kMaxRegisteredPartitions || brokers.size() > kMaxRegisteredBrokers;
   };
-  const absl::Status status = ForEachChild("/brokers/topics", [&](const service::ListEntry& entry) {
+  const absl::Status status = ForEachChild(broker::cluster::kTopicsPath, [&](const service::ListEntry& entry) {
     if (too_large()) return;
     const Topic& topic = metadata.topics[entry.name] = ParseAssignment(entry.data.value_or(""));
     partitions += topic.partitions.size();

@@ -28,7 +28,7 @@ class Registry {
   absl::StatusOr<Metadata> Assignments() const;
 
  private:
-  absl::Status ForEachChild(const std::string& path, const std::function<void(const service::ListEntry&)>& visit) const;
+  absl::Status ForEachChild(std::string_view path, const std::function<void(const service::ListEntry&)>& visit) const;
 
   service::Service* const service_;
   const http::LoopCaller loop_;
