@@ -3,7 +3,7 @@
 # a test, and what is like them.
 option(SYNOD_FUZZ "This tree is for the fuzzers; needs clang" OFF)
 
-set(sources key_store.cc zookeeper_login.cc zookeeper_files.cc sasl_message.cc
+set(sources key_store.cc zookeeper_login.cc zookeeper_files.cc zookeeper_peer.cc sasl_message.cc console_batch.cc
   connection.cc kafka.cc kafka_frames.cc kafka_sasl.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
   coordinator_file.cc backup_file.cc record_batch.cc partition_log.cc broker_file.cc grpc_session.cc server_message.cc configuration.cc)
 # Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
@@ -16,16 +16,18 @@ set(wanted coordinator/raft/transport/frame.cc coordinator/raft/transport/messag
   coordinator/server/config/config_listeners.cc coordinator/server/config/config_access.cc coordinator/server/config/config_authentication.cc broker/server/config_admin.cc broker/server/config_auth_file.cc
   broker/frontdoor/sasl_session.cc broker/server/ensemble_security.cc
   broker/frontdoor/frame_reader.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
-  broker/server/config_authorizer.cc broker/server/log_directory.cc tests/sim/ensemble_wire.cc)
+  broker/server/config_authorizer.cc broker/server/log_directory.cc tests/sim/ensemble_wire.cc
+  broker/tools/console/record_batch.cc broker/tools/console/requests.cc)
 if(SYNOD_FUZZ)
   list(TRANSFORM wanted PREPEND ${CMAKE_SOURCE_DIR}/)
   list(APPEND sources ${wanted})
   set(libraries broker_coordination)
 else()
-  set(libraries coordinator_server broker_server sim)
+  set(libraries coordinator_server broker_server broker_tools_console sim)
 endif()
 synod_test_library(fuzz_targets SOURCES ${sources} DEPS ${libraries} coordinator_auth coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc
-  coordinator_client coordinator_roster coordinator_storage coordinator_backup coordinator_zkdata sim_disk broker_protocol broker_log broker_cluster)
+  coordinator_client coordinator_roster coordinator_storage coordinator_backup coordinator_zkdata sim_disk broker_protocol broker_log broker_cluster
+  coordinator_zkobserver broker_tools_client)
 
 if(SYNOD_FUZZ)
   # Everything below the parsers is watched too: that is where a value that they let through does its harm. -w: g++ is whom the warnings

@@ -2,6 +2,7 @@
 """Writes the kept inputs of the fuzzers, corpus/TARGET/NAME: well-formed requests in the manner of the protocol sheet's section 26, and the
 cases that its other sections tell apart; and Kafka's messages. The fuzzers start from these; what they find stays in build/fuzz/corpus. The
 inputs in formats of our own are made by our encoders instead (corpus_test.cc)."""
+import gzip
 import os
 import struct
 import sys
@@ -121,6 +122,31 @@ def kafka_messages():
             yield "kafka_response", name, head + number(1) + b"\0" * (not old and api.key != 18) + kafka(api, api.messages["Response"], version)
 
 
+def zookeeper_peers():
+    """The first byte is explained in zookeeper_peer.cc."""
+    def packet(kind, zxid, data=None): return number(kind) + long(zxid) + (NULL if data is None else frame(data)) + NULL
+    def txn(zxid, kind=-10, body=number(4000)): return long(zxid) + number(0) + long(zxid) + long(0) + number(kind) + body
+    def proposal(zxid): return packet(2, zxid, txn(zxid)) + packet(4, zxid)
+    one, two = 1 << 32, 2 << 32
+    greeting, servers = packet(17, two, number(0x10000)), "server.1=0.0.0.0:2888:3888:participant;2181\nversion=0"
+    tree = number(0) * 2 + text("") + NULL + long(-1) + bytes(60) + text("/") + text("BenWasHere")
+    attached = packet(10, two, servers.encode()) + packet(12, -1) + packet(8, two + 1, txn(two + 1)) + packet(7, 0) + packet(5, two + 1)
+    reconfig = packet(19, two + 2, long(1) + txn(two + 2, 16, text("/zookeeper/config") + text(servers) + NULL))
+    yield "vote", b"\0" + frame(number(2) + long(1) + long(one) + long(1) + long(1))
+    yield "snap", b"\1" + greeting + packet(15, one + 5) + tree + proposal(one + 6) + attached
+    yield "diff", b"\2" + greeting + packet(13, 0) + proposal(one + 2) + attached + reconfig
+    yield "trunc", b"\2" + greeting + packet(14, one)
+
+
+def console_batches():
+    """Besides those of record_batch.cc: a value that spans two pieces of the decompressor, and an assignment."""
+    def varint(value): return bytes([value * 2 & 127 | 128, value >> 6 & 127 | 128, value >> 13])
+    record = b"\0\0\0\1" + varint(70_000) + bytes(70_000) + b"\0"
+    records = gzip.compress(varint(len(record)) + record, mtime=0)
+    yield "long_value", long(0) + frame(struct.pack(">ibIhiqqqhii", 0, 2, 0, 1, 0, 0, 0, -1, -1, -1, 1) + records)
+    yield "assignment", b"\0\0" + number(1) + b"\0\1t" + number(2) + number(1) + number(0) + NULL
+
+
 def write(target, name, content):
     folder = os.path.join(os.path.dirname(os.path.abspath(__file__)), "corpus", target)
     os.makedirs(folder, exist_ok=True)
@@ -137,3 +163,7 @@ for name, stream in conversations():
     write("connection", name, stream)
 for target, name, message in kafka_messages():
     write(target, name, message)
+for name, stream in zookeeper_peers():
+    write("zookeeper_peer", name, stream)
+for name, content in console_batches():
+    write("console_batch", name, content)

@@ -63,13 +63,15 @@ std::vector<Seed> CoordinatorFileSeeds();
 void RunBackupFile(const Target& target, std::string_view input);
 std::vector<Seed> BackupFileSeeds();
 
-// ---- ZooKeeper's files ----
+// ---- ZooKeeper's files and servers ----
 
 // A snapshot, and a transaction log (grammar: zookeeper_files.cc).
 void RunZooKeeperSnapshot(const Target& target, std::string_view input);
 std::vector<Seed> ZooKeeperSnapshotSeeds();
 void RunZooKeeperLog(const Target& target, std::string_view input);
 std::vector<Seed> ZooKeeperLogSeeds();
+// A vote, or the packets of a leader (grammar: zookeeper_peer.cc).
+void RunZooKeeperPeer(const Target& target, std::string_view input);
 
 // ---- Kafka's clients ----
 
@@ -85,6 +87,8 @@ std::vector<Seed> KafkaSaslSeeds();
 // A batch of a producer.
 void RunRecordBatch(const Target& target, std::string_view input);
 std::vector<Seed> RecordBatchSeeds();
+// Batches and a consumer's assignment, as the console reads them.
+void RunConsoleBatch(const Target& target, std::string_view input);
 // Messages of PLAIN, SCRAM or OAUTHBEARER, one a line; also a credential, a key set or a token response.
 void RunSaslMessage(const Target& target, std::string_view input);
 std::vector<Seed> SaslMessageSeeds();

@@ -6,6 +6,21 @@
 
 namespace synod::zkobserver {
 
+Vote AskVote(Stream& stream, int64_t id) {
+  constexpr int32_t kObserving = 3;
+  const std::string notification = Int(kObserving) + Long(-1) + Long(-1) + Long(0) + Long(0) + Int(1);
+  // Length, state, leader, zxid, election round, epoch.
+  char answer[4 + 4 + 4 * 8];
+  if (!stream.Write(Long(id) + Int(static_cast<int32_t>(notification.size())) + notification).ok() ||
+      !stream.Read(answer, sizeof answer).ok()) {
+    return {Vote::State::kClosed};
+  }
+  const int32_t state = IntAt(answer + 4);
+  if (state < 0 || state > kObserving) return {Vote::State::kClosed};
+  return {static_cast<Vote::State>(static_cast<int>(Vote::State::kLooking) + state), LongAt(answer + 8),
+          LongAt(answer + 32)};
+}
+
 VotePoll::VotePoll(const std::vector<SourceServer>& servers, uint16_t SourceServer::*port, bool ask,
                    const tls::Context* tls)
     : votes_(servers.size()) {
@@ -49,19 +64,7 @@ Vote VotePoll::Poll(const std::string& host, uint16_t port, bool ask, const tls:
   // The id must be above the server's, or it hangs up and calls back. It is new each time, because a server first
   // repeats its last message to an id that it knows.
   const auto id = static_cast<int64_t>(SystemRandom() >> 3 | uint64_t{1} << 62);
-  constexpr int32_t kObserving = 3;
-  const std::string notification = Int(kObserving) + Long(-1) + Long(-1) + Long(0) + Long(0) + Int(1);
-  // Length, state, leader, zxid, election round, epoch.
-  char answer[4 + 4 + 4 * 8];
-  if (!socket.StartTls(tls).ok() ||
-      !socket.Write(Long(id) + Int(static_cast<int32_t>(notification.size())) + notification).ok() ||
-      !socket.Read(answer, sizeof answer).ok()) {
-    return {Vote::State::kClosed};
-  }
-  const int32_t state = IntAt(answer + 4);
-  if (state < 0 || state > kObserving) return {Vote::State::kClosed};
-  return {static_cast<Vote::State>(static_cast<int>(Vote::State::kLooking) + state), LongAt(answer + 8),
-          LongAt(answer + 32)};
+  return socket.StartTls(tls).ok() ? AskVote(socket, id) : Vote{Vote::State::kClosed};
 }
 
 }  // namespace synod::zkobserver

@@ -32,6 +32,9 @@ struct Vote {
   bool answered() const { return state >= State::kLooking; }
 };
 
+// Asks one server, as the observer `id`. kClosed: it gave no valid answer.
+Vote AskVote(Stream& stream, int64_t id);
+
 // Asks all servers at once, and listens for their answers until it is destroyed.
 class VotePoll {
  public:
