@@ -16,6 +16,8 @@ import tempfile
 import time
 
 from tests import ROOT, module_command
+from tests.harness.java import JAVA
+from tests.harness.report import EnsembleError
 from tests.harness.servers import Process, four_letters, grants_session, mode_of, read_log, write_config, write_myid
 from tests.support.supervise import ensure_supervised
 
@@ -25,10 +27,6 @@ CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
 SERVE_SECONDS = 60
 # All words are asked for by one client or another; TTL nodes are off in ZooKeeper unless asked for.
 COMMON = {"4lw.commands.whitelist": "*", "extendedTypesEnabled": "true"}
-
-
-class EnsembleError(Exception):
-    pass
 
 
 class Ensemble:
@@ -75,7 +73,7 @@ class Ensemble:
             return
         directory = self._directory(server)
         read_only = self.settings.get("readonlymode.enabled", "false")
-        command = ["/usr/bin/java", "-Xmx256m", "-XX:+UseSerialGC", f"-Dreadonlymode.enabled={read_only}", "-cp", "/usr/share/java/zookeeper.jar",
+        command = [*JAVA, "-Xmx256m", f"-Dreadonlymode.enabled={read_only}", "-cp", "/usr/share/java/zookeeper.jar",
                    "org.apache.zookeeper.server.quorum.QuorumPeerMain", os.path.join(directory, "zoo.cfg")]
         child = Process(f"server {server}", directory).launch(command, start_new_session=True).process
         with open(os.path.join(directory, "pid"), "w", encoding="utf-8") as file:

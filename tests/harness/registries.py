@@ -7,8 +7,7 @@ import re
 import shutil
 import subprocess
 
-from tests.harness.ensemble import EnsembleError
-from tests.harness.report import Unavailable
+from tests.harness.report import EnsembleError, Unavailable
 
 # What Maven and npm say when it is the network that fails, and not our program.
 UNREACHABLE = re.compile(r"Could not transfer artifact|Unknown host|UnknownHostException|Connection refused|Connection timed out|Connect timed out"

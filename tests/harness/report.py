@@ -1,4 +1,5 @@
 """Named tests of a script: a line for each, and the counts on the last line, as scripts/run_tests.py reads them."""
+import resource
 import threading
 import time
 import traceback
@@ -6,6 +7,10 @@ import traceback
 
 class Unavailable(Exception):
     """This machine lacks something that a test needs. The test is skipped, which fails scripts/test.sh."""
+
+
+class EnsembleError(Exception):
+    """Servers or clients could not be set up."""
 
 
 class Report:
@@ -75,12 +80,15 @@ def raises(error, function, *args, **kwargs):
 
 
 def eventually(true, what, seconds=15.0):
-    """Waits for a condition; its last value is returned."""
-    deadline = time.monotonic() + seconds
+    """Waits for a condition; its last value is returned. A condition that runs programs is asked less and less often."""
+    deadline, pause = time.monotonic() + seconds, 0.02
     while True:
+        children = resource.getrusage(resource.RUSAGE_CHILDREN)
         value = true()
         if value:
             return value
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {seconds:.0f} s: {what}")
-        time.sleep(0.02)
+        if resource.getrusage(resource.RUSAGE_CHILDREN) != children:
+            pause = min(2 * pause, 0.5)
+        time.sleep(pause)

@@ -1,4 +1,4 @@
-"""Fetches and builds the clients that Debian does not have, so that the tests themselves need no network.
+"""Fetches and builds the clients that Debian does not have and the Java probes, so that the tests need no network and no compiler.
 
     python3 -m tests.interop.fetch_clients
 
@@ -7,10 +7,8 @@ They go to tests/interop in $SYNOD_BUILD_DIR (default: build/release). The exit 
 import functools
 import sys
 
-from tests import CLIENTS, ROOT
-from tests.harness.ensemble import EnsembleError
-from tests.harness.registries import java_class_path
-from tests.harness.report import Unavailable
+from tests.harness import java
+from tests.harness.report import EnsembleError, Unavailable
 from tests.interop.kafka import drivers
 from tests.migration import zookeepers
 
@@ -19,11 +17,12 @@ def main():
     if len(sys.argv) != 1:
         sys.exit(__doc__)
     clients = {
-        "Curator": functools.partial(java_class_path, ROOT / "tests/interop/curator", CLIENTS / "curator"),
+        "Curator": java.curator_class_path,
         "ZooKeeper's server": functools.partial(zookeepers.class_path, zookeepers.LATEST),
         "kafkajs": drivers.kafkajs_modules,
         **{f"Kafka's Java client {version}": functools.partial(drivers.java, version) for version in drivers.JAVA_VERSIONS},
         **{f"Kafka's tools {version}": functools.partial(drivers.tools, version) for version in drivers.JAVA_VERSIONS},
+        **{name: functools.partial(java.probe, name) for name in java.PROBES},
     }
     code = 0
     for name, fetch in clients.items():

@@ -15,8 +15,8 @@ import uuid
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
-from tests import BIN, CLIENTS, ROOT
-from tests.harness.registries import java_class_path
+from tests import BIN
+from tests.harness.java import probe
 from tests.migration.cutover import Hook, freeze
 from tests.migration.proxy import Proxy
 from tests.migration.trees import assert_same, connect, connected, fill, picture
@@ -35,7 +35,6 @@ from tests.migration.zookeepers import (
     main,
 )
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 SYNOD_SETTINGS = {**SUPER_SETTINGS, "maxSessionTimeout": 60000, "awaitMigration": "true"}
 # Frozen followers must outlast the slowest run of a test.
 ZOOKEEPER_SETTINGS = {"syncLimit": 60, "tickTime": os.environ.get("ZOOKEEPER_TICK_MS", "1000")}
@@ -132,8 +131,7 @@ class Writer:
 
 class JavaClients:
     def __init__(self, move):
-        class_path = java_class_path(os.path.join(ROOT, "tests", "interop", "curator"), os.path.join(CLIENTS, "curator"))
-        self.process = subprocess.Popen([*JAVA, "-cp", class_path, os.path.join(HERE, "CutoverClients.java"), move.hosts],
+        self.process = subprocess.Popen([*JAVA, *probe("CutoverClients"), move.hosts],
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         move.stack.callback(self.process.kill)
 

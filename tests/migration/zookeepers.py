@@ -4,6 +4,7 @@ import signal
 
 from tests import CLIENTS, ROOT
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, Site, check, equal, eventually, main, run
+from tests.harness.java import JAVA
 from tests.harness.registries import java_class_path
 from tests.harness.servers import Process, four_letters, mode_of, write_config, write_myid
 
@@ -11,7 +12,6 @@ __all__ = ["DEADLINE_SECONDS", "DEBIAN", "JAVA", "LATEST", "SUPER", "SUPER_SETTI
            "ZooKeeperEnsemble", "check", "class_path", "equal", "eventually", "four_letters", "main", "run"]
 
 DEBIAN, LATEST = "3.8", "3.9.5"
-JAVA = ["/usr/bin/java", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
 # The super user's digest credentials, and the keys that enable it and TTL znodes in ZooKeeper and in Synod.
 SUPER = "super:test"
 SUPER_SETTINGS = {"DigestAuthenticationProvider.superDigest": "super:D/InIHSb7yEEbrWz8b9l71RjZJU=", "extendedTypesEnabled": "true"}

@@ -13,6 +13,7 @@ import sys
 import threading
 
 from tests import BIN
+from tests.harness.java import KEYTOOL
 from tests.security.cli_support import TIMEOUT, fails, identity, logs, read, start_tls_ensemble, write
 from tests.security.harness import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
 from tests.security.pki import STORE_PASSWORD, Authority
@@ -154,7 +155,7 @@ def certs_creates_what_servers_and_java_accept(site):
     server.configure([server], {**pasted, "secureClientPort": server.port, "secureClientPortAddress": None}).start().wait_ready()
     client = os.path.join(root, "users/alice/zookeeper-client.properties")
     check("x509:CN=alice" in site.synod(*TIMEOUT, "--client-config", client, "whoami").stdout, "the generated file works")
-    listing = subprocess.run(["keytool", "-J-XX:TieredStopAtLevel=1", "-list", "-keystore", "truststore.p12", "-storepass", password],
+    listing = subprocess.run([*KEYTOOL, "-list", "-keystore", "truststore.p12", "-storepass", password],
                              cwd=root, capture_output=True, text=True, check=False)
     check("trustedCertEntry" in listing.stdout, f"Java trusts the CA: {listing}")
     subprocess.run(["openssl", "verify", "-x509_strict", "-purpose", "sslserver", "-verify_ip", "::1", "-CAfile", "ca.pem",

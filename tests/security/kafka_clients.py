@@ -8,13 +8,9 @@ import unittest.mock
 
 import kafka
 
-from tests import CLIENTS, ROOT
-from tests.harness.registries import java_class_path
+from tests.harness.java import JAVA, kafka_class_path, probe
 from tests.security.harness import DEADLINE_SECONDS, check, eventually
 from tests.security.kafka_site import OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, password_entry, password_of
-
-JAVA_VERSIONS = ("3.9.1", "4.4.0")
-JVM_OPTIONS = ("-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC", "-Xmx256m")
 
 
 class Refused(Exception):
@@ -42,18 +38,11 @@ class Credentials:
 class Java:
     """One JVM for any number of calls. Use it in a `with` statement."""
 
-    def __init__(self, version, directory, realm=None):
+    def __init__(self, version, realm=None):
         self.name = f"java-{version}"
-        jars = java_class_path(os.path.join(ROOT, "tests", "interop", "kafka", "java"), os.path.join(CLIENTS, "kafka", self.name),
-                               f"-Dkafka.version={version}")
-        classes = os.path.join(directory, "probe")
-        if not os.path.exists(classes):
-            source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "KafkaProbe.java")
-            subprocess.run(["javac", *(f"-J{option}" for option in JVM_OPTIONS), "-proc:none", "-cp", jars, "-d", classes, source],
-                           check=True)
         kerberos = [f"-Djava.security.krb5.conf={realm.config}"] if realm else []
-        self.process = subprocess.Popen(["java", *JVM_OPTIONS, *kerberos, "-cp", f"{classes}:{jars}", "KafkaProbe"], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen([*JAVA, "-Xmx256m", *kerberos, *probe("KafkaProbe", kafka_class_path(version))],
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def __enter__(self):
         return self

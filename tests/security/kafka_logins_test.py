@@ -4,9 +4,10 @@ import os
 import sys
 import unittest.mock
 
+from tests.harness.java import KAFKA_VERSIONS
 from tests.security import kafka_site as brokers
 from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.security.kafka_clients import JAVA_VERSIONS, Credentials, Java, KafkaPython, Kcat, refusal
+from tests.security.kafka_clients import Credentials, Java, KafkaPython, Kcat, refusal
 from tests.security.kerberos_realm import Realm
 from tests.security.pki import Authority
 
@@ -80,7 +81,7 @@ def try_mechanisms(scene, client):
 def every_client_with_every_credential(site):
     with Realm(site.path) as realm, contextlib.ExitStack() as stack:
         scene = Scene(site, realm)
-        javas = [stack.enter_context(Java(version, site.path, realm)) for version in JAVA_VERSIONS]
+        javas = [stack.enter_context(Java(version, realm)) for version in KAFKA_VERSIONS]
         for client in (Kcat(), KafkaPython(), *javas):
             try_certificates(scene, client)
             try_mechanisms(scene, client)

@@ -10,6 +10,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import pkcs12
 
+from tests.harness.java import KEYTOOL
+
 STORE_PASSWORD = "store-password-7f3a"
 LOOPBACK = ("localhost", "127.0.0.1")
 PEM = serialization.Encoding.PEM
@@ -29,7 +31,7 @@ def _write(path, content):
 
 
 def _keytool(*words):
-    subprocess.run(["keytool", "-J-XX:TieredStopAtLevel=1", "-noprompt", *words], check=True, capture_output=True)
+    subprocess.run([*KEYTOOL, "-noprompt", *words], check=True, capture_output=True)
 
 
 class Certificate:

@@ -5,6 +5,7 @@ import subprocess
 import sys
 
 from tests import BIN, ROOT
+from tests.harness.java import JVM_OPTIONS
 from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
 
 CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
@@ -12,7 +13,7 @@ CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
 JARS = ":".join(f"/usr/share/java/{name}.jar"
                 for name in ("zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"))
 ENVIRONMENT = {**os.environ, "SYNOD_BIN_DIR": BIN, "PATH": f"{BIN}:/usr/share/zookeeper/bin:{os.environ['PATH']}", "no_proxy": "*",
-               "CLIENT_JVMFLAGS": f"-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp {JARS}"}
+               "CLIENT_JVMFLAGS": " ".join([*JVM_OPTIONS, "-cp", JARS])}
 
 
 def shell(script, *words, succeeds=True):

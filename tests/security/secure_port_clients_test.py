@@ -6,12 +6,11 @@ import sys
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
-from tests import CLIENTS, ROOT
+from tests.harness.java import JAVA, JVM_OPTIONS, probe
 from tests.security.harness import DEADLINE_SECONDS, check, equal, main
 from tests.security.pki import STORE_PASSWORD, Authority
 from tests.security.tls_clients import Grpc, logs, replace
 
-JVM = ["-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC"]
 LIMITED = ["timeout", str(2 * DEADLINE_SECONDS)]  # so that a read from a client that hangs ends
 SUBJECT = "CN=alice,OU=Payments\\, EU,O=Example"
 
@@ -72,8 +71,7 @@ def grpc_with_pem_stores(site):
 
 def curator_with_jks_stores(site):
     setup = Setup(site, "JKS")
-    with open(os.path.join(CLIENTS, "curator", "classpath"), encoding="utf-8") as file:
-        command = [*LIMITED, "java", *JVM, "-cp", file.read().strip(), os.path.join(ROOT, "tests", "security", "CuratorOverTls.java")]
+    command = [*LIMITED, *JAVA, *probe("CuratorOverTls")]
     with subprocess.Popen([*command, f"localhost:{setup.server.port}", setup.trust_store, STORE_PASSWORD], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, text=True, bufsize=1) as java:
         java.stdin.write(f"{setup.alice.pkcs12()}\nadmitted\n")
@@ -94,7 +92,7 @@ def zkcli_with_pkcs12_stores(site):
     # Debian's zookeeper.jar does not list all parts of Netty that TLS needs.
     jars = ":".join(f"/usr/share/java/{name}.jar"
                     for name in ("zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"))
-    flags = " ".join([*JVM, "-cp", jars, *(f"-Dzookeeper.{key}={value}" for key, value in properties.items())])
+    flags = " ".join([*JVM_OPTIONS, "-cp", jars, *(f"-Dzookeeper.{key}={value}" for key, value in properties.items())])
     with subprocess.Popen([*LIMITED, "/usr/share/zookeeper/bin/zkCli.sh", "-server", address], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, bufsize=1,
                           env={**os.environ, "CLIENT_JVMFLAGS": flags}) as shell:

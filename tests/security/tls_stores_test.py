@@ -4,6 +4,7 @@ import signal
 import subprocess
 import sys
 
+from tests.harness.java import JAVA, probe
 from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.security.peer_support import (
     PROBE,
@@ -40,9 +41,8 @@ def a4_stores_are_recognized_by_content(site):
     ca, members = Authority(site.path), [site.coordinator(number) for number in (1, 2)]
     one, own = members[0], issue_for(ca, members[0], use_rsa=True, subject=SUBJECT)
     peer = ca.client_context(issue_for(ca, members[1]))
-    java_subject = subprocess.run(
-        ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", os.path.join(os.path.dirname(__file__), "MakeStores.java"), own.pkcs12(),
-         STORE_PASSWORD, site.path], check=True, capture_output=True, text=True).stdout
+    java_subject = subprocess.run([*JAVA, *probe("MakeStores"), own.pkcs12(), STORE_PASSWORD, site.path],
+                                  check=True, capture_output=True, text=True).stdout
 
     def path(name, content=None):
         return os.path.join(site.path, name) if content is None else put(os.path.join(site.path, name), content)

@@ -9,7 +9,8 @@ import subprocess
 import sys
 import termios
 
-from tests import BIN, CLIENTS
+from tests import BIN
+from tests.harness.java import JAVA, KAFKA_VERSIONS, kafka_class_path, probe
 from tests.security.cli_support import fails, identity, start_tls_ensemble, write
 from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.security.pki import Authority
@@ -176,14 +177,8 @@ def the_admin_client_manages_users(site):
                 "few iterations": "UnacceptableCredentialException", "twice": "DuplicateResourceException", "users": f"[{user}]",
                 "iterations": "[8192]", "all": "[1001, 1002, 1003, 1004]", "of user": "[1001, 1002]", "only users": "[1001, 1003]",
                 "default client": "[]"}
-    quick = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-    for version in ("3.9.1", "4.4.0"):
-        with open(os.path.join(CLIENTS, "kafka", f"java-{version}", "classpath"), encoding="utf-8") as file:
-            class_path = f"{site.path}:{file.read().strip()}"
-        if not os.path.exists(os.path.join(site.path, "UsersProbe.class")):
-            source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "UsersProbe.java")
-            subprocess.run(["javac", *(f"-J{flag}" for flag in quick), "-cp", class_path, "-d", site.path, source], check=True)
-        output = subprocess.run(["java", *quick, "-cp", class_path, "UsersProbe", broker.address, password], check=True, text=True,
+    for version in KAFKA_VERSIONS:
+        output = subprocess.run([*JAVA, *probe("UsersProbe", kafka_class_path(version)), broker.address, password], check=True, text=True,
                                 stdout=subprocess.PIPE, timeout=4 * DEADLINE_SECONDS).stdout
         results = dict(line.split("=", 1) for line in output.splitlines())
         check("num.partitions" in results.pop("configs"), "the broker's settings were read")

@@ -14,6 +14,7 @@ from kazoo.exceptions import NoAuthError
 from kazoo.security import ACL, CREATOR_ALL_ACL, Id, make_digest_acl_credential
 from puresasl.client import SASLClient
 
+from tests.harness.java import JAVA
 from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.security.pki import Authority
 from tests.security.tls_clients import logs, stores
@@ -21,7 +22,6 @@ from tests.security.zookeeper_sasl import (
     AUTH_FAILED,
     DIGEST_MODULE,
     EXISTS,
-    JVM,
     PROVIDER,
     SASL,
     SASL_REQUIRED,
@@ -93,7 +93,7 @@ def replies_of_zookeeper(site, settings):
     os.makedirs(directory)
     with open(os.path.join(directory, "zoo.cfg"), "w", encoding="utf-8") as file:
         file.write(f"dataDir={directory}\nclientPort={port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\npreAllocSize=64\n")
-    command = ["java", *JVM, *properties, "-cp", "/usr/share/java/zookeeper.jar", "org.apache.zookeeper.server.ZooKeeperServerMain"]
+    command = [*JAVA, *properties, "-cp", "/usr/share/java/zookeeper.jar", "org.apache.zookeeper.server.ZooKeeperServerMain"]
     with subprocess.Popen([*command, file.name], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
         try:
             eventually(lambda: serves(port), "ZooKeeper serves", DEADLINE_SECONDS)

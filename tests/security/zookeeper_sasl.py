@@ -9,11 +9,9 @@ import subprocess
 from kazoo.client import KazooClient
 from kazoo.exceptions import AuthFailedError, ConnectionClosedError
 
-from tests import CLIENTS
+from tests.harness.java import JAVA, JVM_OPTIONS, probe
 from tests.security.harness import DEADLINE_SECONDS, check, eventually
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-JVM = ["-XX:TieredStopAtLevel=1", "-Xshare:auto", "-XX:+UseSerialGC"]
 PROVIDER = {"authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"}
 DIGEST_MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required"
 SASL, WHO_AM_I, EXISTS = 102, 107, 3
@@ -74,16 +72,14 @@ def raises(kind, call, *arguments, **options):
 def zkcli(host, flags, *command):
     """What zkCli.sh prints for one command."""
     done = subprocess.run(["/usr/share/zookeeper/bin/zkCli.sh", "-server", host, *command], stdin=subprocess.DEVNULL, text=True,
-                          env={**os.environ, "CLIENT_JVMFLAGS": " ".join([*JVM, *flags])}, capture_output=True,
+                          env={**os.environ, "CLIENT_JVMFLAGS": " ".join([*JVM_OPTIONS, *flags])}, capture_output=True,
                           timeout=2 * DEADLINE_SECONDS, check=False)
     return done.stdout + done.stderr
 
 
 def curator(host, flags, *sections):
     """Logs in with each section of the JAAS file; see SaslProbe.java. Returns the outcome by section."""
-    with open(os.path.join(CLIENTS, "curator", "classpath"), encoding="utf-8") as file:
-        classpath = file.read().strip()
-    done = subprocess.run(["java", *JVM, *flags, "-cp", classpath, os.path.join(HERE, "SaslProbe.java"), host, *sections],
+    done = subprocess.run([*JAVA, *flags, *probe("SaslProbe"), host, *sections],
                           stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=4 * DEADLINE_SECONDS, check=False)
     check(done.returncode == 0, f"SaslProbe failed:\n{done.stdout}{done.stderr}")
     return dict(line.split(" ", 1) for line in done.stdout.splitlines())

@@ -5,6 +5,7 @@ Both sides are given the same configuration file, but for directories and ports.
 import os
 import time
 
+from tests.harness.java import JAVA
 from tests.harness.servers import Process, mode_of, write_myid
 
 START_SECONDS = 60
@@ -118,7 +119,7 @@ def zookeeper(directory, base):
     classes = ":".join(f"/usr/share/java/{name}.jar" for name in JAVA_CLASSES)
 
     def command(home, config, number):
-        return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", *(JAVA_PROPERTIES if number < 4 else ()),
+        return [*JAVA, "-Xmx256m", *(JAVA_PROPERTIES if number < 4 else ()),
                 f"-Djava.io.tmpdir={home}",
                 "-Djava.net.preferIPv4Stack=true", "-cp", classes, "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
     return Side("zookeeper", directory, base, command)

@@ -8,9 +8,8 @@ import os
 import subprocess
 import sys
 
-from tests import CLIENTS, ROOT
 from tests.harness.ensemble import Ensemble, EnsembleError, Scratch, arguments
-from tests.harness.registries import java_class_path
+from tests.harness.java import JAVA, curator_class_path
 from tests.harness.report import Unavailable
 
 
@@ -23,9 +22,9 @@ def main():
     ensemble = Ensemble(given.against, os.path.join(scratch.path, "servers"), given.base_port, settings=settings)
     code = 1
     try:
-        classpath = java_class_path(ROOT / "tests/interop/curator", CLIENTS / "curator")
+        classpath = curator_class_path()
         ensemble.up()
-        code = subprocess.run(["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classpath, "synod.interop.Main",
+        code = subprocess.run([*JAVA, "-Xmx256m", "-cp", classpath, "synod.interop.Main",
                                " ".join(ensemble.control()), str(given.base_port), given.against, given.only],
                               stdin=subprocess.DEVNULL, timeout=300, check=False).returncode
     except Unavailable as reason:

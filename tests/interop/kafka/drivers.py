@@ -21,13 +21,14 @@ import subprocess
 
 from tests import CLIENTS, module_command
 from tests.harness.ensemble import EnsembleError
+from tests.harness.java import JAVA, KAFKA_VERSIONS, kafka_class_path
 from tests.harness.registries import go_program, java_class_path, node_modules
 from tests.harness.report import Unavailable
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 BUILD = CLIENTS / "kafka"
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
-JAVA_VERSIONS = ["3.9.1", "4.4.0"]
+JAVA_VERSIONS = list(KAFKA_VERSIONS)
 # Name: (package of go/, versions that replace those of its go.mod). sarama before 1.45.1 leaves a batch's max_timestamp at -1.
 GO_CLIENTS = {"sarama-1.45.0": ("sarama", ["github.com/IBM/sarama@v1.45.0"]), "sarama": ("sarama", []), "franz-go": ("franz", [])}
 PATIENCE = 60
@@ -119,8 +120,7 @@ class Kcat:
 
 def java(version):
     """How the Java client of a version from Maven Central is run."""
-    class_path = java_class_path(os.path.join(HERE, "java"), os.path.join(BUILD, f"java-{version}"), f"-Dkafka.version={version}")
-    return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", class_path, "synod.interop.Driver"]
+    return [*JAVA, "-Xmx256m", "-cp", kafka_class_path(version), "synod.interop.Driver"]
 
 
 def tools(version):
@@ -128,7 +128,7 @@ def tools(version):
     artifact = "kafka_2.13" if version.startswith("3.") else "kafka-tools"
     class_path = java_class_path(os.path.join(HERE, "tools"), os.path.join(BUILD, f"tools-{version}"), f"-Dkafka.version={version}",
                                  f"-Dkafka.tools={artifact}")
-    return ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", class_path, "synod.interop.Tool"]
+    return [*JAVA, "-Xmx256m", "-cp", class_path, "synod.interop.Tool"]
 
 
 def kafkajs_modules():

@@ -11,9 +11,8 @@ import threading
 from kazoo.exceptions import BadArgumentsError, BadVersionError, NoAuthError
 from kazoo.security import make_digest_acl, make_digest_acl_credential
 
-from tests import CLIENTS, ROOT
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
-from tests.harness.registries import java_class_path
+from tests.harness.java import JAVA, curator_class_path
 from tests.harness.report import raises
 from tests.interop.zkcli.shell import Shell
 from tests.operations.membership import expect_states, lines_of, mode, session, start_new, voters
@@ -97,8 +96,7 @@ def zkcli_adds_removes_and_replaces(site):
 def curator_follows_the_new_list(site):
     one, = site.start_ensemble(1)
     new = start_new(site, [2, 3, 4], [one])
-    command = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
-               java_class_path(ROOT / "tests/interop/curator", CLIENTS / "curator"), "synod.interop.Membership", one.address, TOKEN]
+    command = [*JAVA, "-Xmx128m", "-cp", curator_class_path(), "synod.interop.Membership", one.address, TOKEN]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1) as curator:
         watchdog = threading.Timer(3 * DEADLINE_SECONDS, curator.kill)
         watchdog.start()

@@ -5,6 +5,8 @@ import select
 import subprocess
 import time
 
+from tests.harness.java import JVM_OPTIONS
+
 SHELL = "/usr/share/zookeeper/bin/zkCli.sh"
 # Said once at its start, or of the program itself.
 NOISE = re.compile(r"^(SLF4J:|Connecting to |Welcome to ZooKeeper|JLine support|\s*$)")
@@ -16,7 +18,7 @@ class Shell:
 
     def __init__(self, hosts, *options):
         self.process = subprocess.Popen([SHELL, *options, "-server", hosts], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        stderr=subprocess.STDOUT, env={**os.environ, "CLIENT_JVMFLAGS": "-XX:TieredStopAtLevel=1 -Xshare:auto"})
+                                        stderr=subprocess.STDOUT, env={**os.environ, "CLIENT_JVMFLAGS": " ".join(JVM_OPTIONS)})
         self.buffer, self.marks, self.events = b"", 0, []
         self.run("")
 
