@@ -13,13 +13,15 @@ from clang.cindex import CursorKind as Kind
 from tests.compatibility.harness import HERE, attempt, check
 
 # Each header comes after those that it includes: its declarations are checked before a later header is included.
-PUBLIC_HEADERS = [f"coordinator/client/{name}.h" for name in ("types", "client", "blocking", "follow")] + [
+PUBLIC_HEADERS = ["coordinator/base/secret.h", "coordinator/tls/settings.h"] + [
+    f"coordinator/client/{name}.h" for name in ("types", "tls_options", "client", "blocking", "follow")] + [
     f"coordinator/recipes/{name}.h" for name in (
         "session", "holder", "lock", "read_write_lock", "semaphore", "leader_latch", "barrier", "counter", "queue", "persistent_ephemeral",
         "node_cache", "tree_cache", "group_membership")] + [
     "coordinator/client/stream_loop.h", "coordinator/client/ensemble_client.h"]
-# Internal headers with one public name. Client::HeldUntil() is a time of this clock.
-ONLY = {"coordinator/client/stream_loop.h": "MonotonicNow"}
+# Internal headers with a few public names. Client::HeldUntil() is a time of MonotonicNow; the others make up ClientOptions::tls.
+ONLY = {"coordinator/client/stream_loop.h": {"MonotonicNow"}, "coordinator/base/secret.h": {"Secret"},
+        "coordinator/tls/settings.h": {"Store", "ClientAuth", "Settings"}}
 
 PRELUDE = """#include <cstddef>
 #include <string>
@@ -127,7 +129,7 @@ def _namespace(cursor, scope, header):
             continue
         if child.kind == Kind.NAMESPACE:
             yield from _namespace(child, f"{scope}::{child.spelling}".lstrip(":"), header)
-        elif ONLY.get(header, child.spelling) == child.spelling:
+        elif header not in ONLY or child.spelling in ONLY[header]:
             yield from ((scope, condition) for condition in _declaration(child, scope))
 
 
@@ -155,6 +157,17 @@ def record(headers, includes):
     check(failing.keys() <= candidates, "entries do not hold for the release itself:\n" + "\n".join(
         f"{entry}\n  {error}" for entry, error in failing.items() if entry not in candidates))
     return [entry for entry in entries if entry not in failing]
+
+
+def merged(lists):
+    """One list for all releases, so that the headers are compiled once. The first list decides the order of the headers."""
+    sections = {}
+    for entries in lists:
+        for entry in entries:
+            if entry.startswith("#include"):
+                section = sections.setdefault(entry, {})
+            section[entry] = None
+    return [entry for section in sections.values() for entry in section]
 
 
 def missing(entries, includes):

@@ -77,7 +77,7 @@ def _documented(page, column):
     """The keys in one column of the tables that have a default for each key."""
     keys, wanted = set(), False
     for line in page.read_text().splitlines():
-        wanted = line.startswith("|") and (wanted or "| default |" in line)
+        wanted = line.startswith("|") and (wanted or "| default |" in line.lower())
         if wanted:
             keys.update(re.findall(r"`(\w[\w.]+)`", line.strip("| ").split("|")[column] if not line.endswith("| |") else ""))
     return {key.replace("server.N", "server.1") for key in keys if not key.startswith("_")}
@@ -87,8 +87,8 @@ def record(checkout, scratch):
     entries = [f"{name} {number} {line}" for name, files in zip(WARNINGS, (key_samples.COORDINATOR, key_samples.BROKER), strict=True)
                for number, file in enumerate(files, 1) for line in file.split()]
     docs = checkout / "docs"
-    documented = (_documented(docs / "configuration.md", 0) | _documented(docs / "broker_configuration.md", 0)
-                  | _documented(docs / "topics.md", -1))
+    # Up to release 0.2 the brokers' keys are in broker_configuration.md.
+    documented = _documented(docs / "topics.md", -1).union(*(_documented(page, 0) for page in docs.glob("*configuration.md")))
     sampled = {entry.split()[2].split("=")[0] for entry in entries}
     equal(documented - sampled - key_samples.WITHOUT_EFFECT, set(), "documented keys that key_samples.py lacks")
     equal(missing(entries, scratch), set(), "samples of key_samples.py that the release warns about")

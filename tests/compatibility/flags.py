@@ -1,4 +1,5 @@
 """Lists the commands, options and environment variables of the programs and scripts, from their help."""
+import functools
 import itertools
 import re
 
@@ -31,6 +32,7 @@ def observe_cli(executable, words=()):
     return found.union(*(observe_cli(executable, (*words, command)) for command in commands))
 
 
+@functools.cache
 def observe_programs():
     found = observe_cli(program("synod"))
     for name in ("synod-coordinator", "synod-broker"):

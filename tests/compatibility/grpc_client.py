@@ -3,6 +3,7 @@
 Messages go in and out as dictionaries in protobuf's JSON mapping: bytes are base64, 64-bit integers are strings.
 """
 import base64
+import functools
 import queue
 
 import grpc
@@ -29,15 +30,20 @@ def succeeded(reply):
     return reply
 
 
+@functools.cache
+def _messages(release):
+    pool = descriptor_pool.DescriptorPool()
+    for file in descriptor_pb2.FileDescriptorSet.FromString((release / "proto.desc").read_bytes()).file:
+        pool.Add(file)
+    return pool, message_factory.MessageFactory(pool)
+
+
 class Server:
     """A connection to one coordinator."""
 
     def __init__(self, release, address, credentials=()):
         self.credentials = list(credentials)
-        self._pool = descriptor_pool.DescriptorPool()
-        for file in descriptor_pb2.FileDescriptorSet.FromString((release / "proto.desc").read_bytes()).file:
-            self._pool.Add(file)
-        self._factory = message_factory.MessageFactory(self._pool)
+        self._pool, self._factory = _messages(release)
         self._channel = grpc.insecure_channel(address, [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1),
                                                         ("grpc.initial_reconnect_backoff_ms", 100), ("grpc.max_reconnect_backoff_ms", 100)])
 
@@ -56,7 +62,7 @@ class Server:
             lambda data: json_format.MessageToDict(reply.FromString(data), preserving_proto_field_name=True))
 
     def ensemble(self, name):
-        """Status, Snapshot or Digest; waits until the server listens."""
+        """Status, Members, Snapshot or Digest; waits until the server listens."""
         return self.method("unary_unary", "Ensemble", name)({}, timeout=TIMEOUT, wait_for_ready=True)
 
     def do(self, **operation):

@@ -5,27 +5,32 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-ROOT = HERE.parent.parent
-
+from tests import ROOT
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, four_letters
 from tests.harness.report import Report, check, equal, eventually, raises
 
-__all__ = ["Report", "Scratch", "check", "equal", "eventually", "four_letters", "raises"]
+__all__ = ["ROOT", "Report", "Scratch", "check", "equal", "eventually", "four_letters", "raises"]
 
+HERE = Path(__file__).resolve().parent
 # Upper bound of every wait. It only ends a test that hangs.
 TIMEOUT = 60
 
 
-def releases():
-    """One directory per release, named after its commit."""
-    found = sorted(path for path in (HERE / "releases").iterdir() if path.is_dir())
+def number(release):
+    """(0, 2) for release 0.2."""
+    return tuple(map(int, (release / "number").read_text().split(".")))
+
+
+def releases(since=(0, 1)):
+    """One directory per release, named after its commit; the oldest comes first."""
+    found = sorted((path for path in (HERE / "releases").iterdir() if path.is_dir() and number(path) >= since), key=number)
     check(found, f"{HERE / 'releases'} holds no release; restore it from git")
     return found
 
 
 def program(name):
+    """Reads SYNOD_BIN_DIR each time, because recording and upgrading change it."""
     return str(Path(os.environ.get("SYNOD_BIN_DIR", ROOT / "build" / "release" / "bin")).resolve() / name)
 
 
@@ -51,6 +56,11 @@ def http_get(port, path):
         return error.code, error.read().decode()
 
 
+def fails(mention, function, *arguments):
+    error = raises(AssertionError, function, *arguments)
+    check(mention in str(error), f"the check failed without mentioning {mention!r}: {error}")
+
+
 def same(got, want, what):
     """Like equal(), for large nested values: names the first place that differs."""
     if isinstance(got, dict) and isinstance(want, dict):
@@ -66,7 +76,7 @@ def same(got, want, what):
 
 
 class Cluster(Brokers):
-    """Adds the ports and paths of scripts/cluster.sh that Brokers does not name."""
+    """Adds the ports and paths of scripts/cluster.sh that Brokers does not name, and steps for all its processes."""
 
     def grpc_host(self, server):
         return f"127.0.0.1:{self.base_port + 100 + server}"
@@ -79,6 +89,27 @@ class Cluster(Brokers):
 
     def server_data(self, server):
         return Path(self.data) / f"server-{server}" / "data"
+
+    def server_config(self, server):
+        return self.server_data(server).parent / "zoo.cfg"
+
+    def start_servers(self):
+        for server in self.ids():
+            self.start(server)
+        for server in self.ids():
+            self.wait(server)
+
+    def start_brokers(self):
+        for broker in self.broker_ids():
+            self.start_broker(broker)
+        for broker in self.broker_ids():
+            self.wait_broker(broker)
+
+    def crash_servers(self):
+        """All at the same moment, so that none of them is elected. A graceful shutdown could take a snapshot and leave no log to replay."""
+        for signal in ("STOP", "KILL"):
+            for server in self.ids():
+                self.kill(server, signal)
 
     def total(self, broker, name):
         """The sum of all samples of a broker's metric, which must exist."""

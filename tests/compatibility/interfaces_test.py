@@ -1,13 +1,15 @@
-"""Fails when something that a release offered to programs is gone: a flag, key, route, metric, proto field or client declaration.
+"""Fails when something that a release offered to programs is gone: a flag, key, route, metric, field or client declaration.
 
     interfaces_test.py GENERATED_PROTO_DIRECTORY
 """
+import functools
+import logging
 import re
 import shutil
 import sys
 from pathlib import Path
 
-from tests.compatibility import client_api, config_keys, flags, proto_api, stored_lists, web_api
+from tests.compatibility import client_api, config_keys, console_api, flags, proto_api, stored_lists, web_api
 from tests.compatibility.harness import HERE, ROOT, Report, Scratch, check, equal, program, raises, releases, run
 
 
@@ -33,9 +35,16 @@ def check_keys(release, directory):
     stored_lists.require_none_missing(release, "keys", config_keys.missing(stored_lists.read(release, "keys"), directory))
 
 
+@functools.cache
+def failing_declarations(generated):
+    entries = client_api.merged(stored_lists.read(release, "client") for release in reversed(releases()))
+    return client_api.missing(entries, [ROOT, generated])
+
+
 def check_client(release, generated):
-    failing = client_api.missing(stored_lists.read(release, "client"), [ROOT, generated])
-    stored_lists.require_none_missing(release, "client", [f"{entry}\n    {error}" for entry, error in failing.items()])
+    failing = failing_declarations(generated)
+    stored_lists.require_none_missing(release, "client", [f"{entry}\n    {failing[entry]}" for entry in stored_lists.read(release, "client")
+                                                          if entry in failing])
 
 
 # ---- Each check fails when something is removed, and passes when something is added. ----
@@ -48,11 +57,11 @@ def edit(path, *replacements):
     path.write_text(text)
 
 
-def notices(directory, kind, entries, observe):
+def notices(directory, real, kind, entries, observe):
     """A release that had `entries` besides the real ones fails, and the error names exactly those."""
     release = directory / "invented"
     release.mkdir(exist_ok=True)
-    stored = stored_lists.read(releases()[0], kind) + entries
+    stored = stored_lists.read(real, kind) + entries
     stored_lists.write(release, kind, stored)
     equal(str(raises(AssertionError, require, release, kind, observe(stored))).splitlines()[1:], sorted(entries), "missing entries")
 
@@ -101,11 +110,21 @@ def notices_client(directory):
     edit(header, ("void Removed();", ""), ("Narrowed(long", "Narrowed(int"), ("long Result()", "int Result()"),
          ("int value = 0", "int value"), ("Constant() const", "Constant()"), ("long retyped;", "int retyped;"), (", kRemoved", ""),
          ("bool first; bool second;", "bool second; bool first;"))
-    failing = client_api.missing(entries, [directory])
+    # As if a later release had recorded only the header.
+    failing = client_api.missing(client_api.merged([entries[:1], entries]), [directory])
     changed = ("Removed()", "Narrowed", "Result", "Defaulted", "Constant", "retyped", "kRemoved", "offsetof(Options, first) <")
     equal(sorted(word for entry in failing for word in changed if word in entry), sorted(changed))
     header.unlink()
     equal(list(client_api.missing(entries, [directory])), ['#include "sample.h"'], "entries broken by a moved header")
+
+
+def check_api(report, directory, cluster):
+    chosen = releases(console_api.SINCE)
+    observed = console_api.observe(cluster, {entry for release in chosen for entry in stored_lists.read(release, "api")})
+    for release in chosen:
+        report.run(f"{release.name}: api", require, release, "api", observed)
+    gone = ["GET /gone 200", "GET /znode parameter gone", "GET /znode 200 stat.gone", "GET /znode 200 stat.version string"]
+    report.run("removed api entries are noticed", notices, directory, chosen[-1], "api", gone, lambda _: observed)
 
 
 def check_running(report, directory):
@@ -122,12 +141,14 @@ def check_running(report, directory):
         for kind, (observe, gone) in observers.items():
             for release in releases():
                 report.run(f"{release.name}: {kind}", require, release, kind, observe(stored_lists.read(release, kind)))
-            report.run(f"removed {kind} are noticed", notices, directory, kind, gone, observe)
+            report.run(f"removed {kind} are noticed", notices, directory, releases()[-1], kind, gone, observe)
+        check_api(report, directory, cluster)
 
 
 def main():
     if len(sys.argv) != 2:
         sys.exit(__doc__)
+    logging.getLogger("kazoo").setLevel(logging.ERROR)  # its sessions are expired on purpose
     report, scratch = Report(), Scratch("interfaces")
     directory = Path(scratch.path)
     for release in releases():

@@ -52,8 +52,8 @@ def decode(data):
 
 
 class Kafka:
-    def __init__(self, cluster):
-        self.cluster = cluster
+    def __init__(self, cluster, bootstrap=1):
+        self.cluster, self.bootstrap = cluster, bootstrap
 
     def send(self, broker, request):
         protocol = KafkaProtocol(client_id="compatibility", api_version=(2, 1))
@@ -82,27 +82,30 @@ class Kafka:
         return self._routed(leader, request, lambda response: response.topics[0][1][0][1:], LEADER_MOVED)
 
     def to_coordinator(self, group, request, result=lambda response: (response.error_code, response)):
-        return self._routed(lambda: self.send(1, GroupCoordinatorRequest[0](group)).coordinator_id, request, result, COORDINATOR_MOVED)
+        def coordinator():
+            return self.send(self.bootstrap, GroupCoordinatorRequest[0](group)).coordinator_id
+        return self._routed(coordinator, request, result, COORDINATOR_MOVED)
 
     def partitions(self, topic):
-        listed = self.send(1, MetadataRequest[4]([topic], False)).topics[0][3]
+        listed = self.send(self.bootstrap, MetadataRequest[4]([topic], False)).topics[0][3]
         return {number: {"leader": leader, "replicas": replicas, "isr": isr} for _, number, leader, replicas, isr in listed}
 
     def topics(self):
-        return sorted(topic[1] for topic in self.send(1, MetadataRequest[4](None, False)).topics)
+        return sorted(topic[1] for topic in self.send(self.bootstrap, MetadataRequest[4](None, False)).topics)
 
     def create_topic(self, topic, replicas, settings):
         """`replicas` has a list of brokers per partition."""
         request = CreateTopicsRequest[1]([(topic, -1, -1, list(enumerate(replicas)), list(settings.items()))], TIMEOUT * 1000, False)
-        equal(self.send(1, request).topic_errors[0][1:], (0, None), f"result of creating {topic}")
+        equal(self.send(self.bootstrap, request).topic_errors[0][1:], (0, None), f"result of creating {topic}")
 
     def settings(self, topic):
-        error, _, _, _, entries = self.send(1, DescribeConfigsRequest[0]([(2, topic, None)])).resources[0]
+        error, _, _, _, entries = self.send(self.bootstrap, DescribeConfigsRequest[0]([(2, topic, None)])).resources[0]
         equal(error, 0, f"error code of describing {topic}")
         return {name: value for name, value, *_ in entries}
 
     def new_producer(self):
-        return self._routed(lambda: 1, InitProducerIdRequest(None, 0), lambda r: (r.error_code, r.producer_id), COORDINATOR_MOVED)[0]
+        return self._routed(lambda: self.bootstrap, InitProducerIdRequest(None, 0), lambda r: (r.error_code, r.producer_id),
+                            COORDINATOR_MOVED)[0]
 
     def produce(self, topic, partition, data):
         """Writes a batch with acks=all; returns (its offset, the broker's timestamp or -1)."""

@@ -90,9 +90,8 @@ def roll(report, release, directory, given):
             if release.name == VERSION_1_RELEASE and member in (f"server-{first}", f"server-{leader}"):
                 report.run("the mixed ensemble refuses a membership change", check_change_refused, cluster)
                 report.run("every server of the mixed ensemble refuses a large multi", check_large_multi_refused, release, cluster)
-        if release.name == VERSION_1_RELEASE:
-            report.run("the upgrade alone does not raise the state-machine version", check_version, release, cluster, 1)
-            report.run("a coordinator can still be rolled back", roll_back, cluster, last, old, new, clients)
+        report.run("the upgrade alone does not raise the state-machine version", check_version, release, cluster, 1)
+        report.run("a coordinator can still be rolled back", roll_back, cluster, last, old, new, clients)
         report.run("a large multi raises the version and is applied", check_large_multi_raises_version, release, cluster)
         report.run("the membership can be changed", check_change_works, cluster)
         wait_for_progress(clients)

@@ -1,27 +1,18 @@
 """Makes a release's stored cluster with that release's programs, and unpacks it again."""
 import json
 import lzma
-import tarfile
 import time
-from pathlib import Path
 
 from kazoo.client import KazooClient
 
-from tests.compatibility import stored_topics, stored_znodes
-from tests.compatibility.harness import TIMEOUT, Cluster, check, eventually, program, run
+from tests.compatibility import stored_files, stored_topics, stored_znodes
+from tests.compatibility.harness import TIMEOUT, Cluster, check, eventually
 from tests.compatibility.kafka_client import Kafka
-from tests.compatibility.stored_znodes import IN_LOG, IN_SNAPSHOT, OWNER, SESSION_MS, SUPER, connect
+from tests.compatibility.stored_znodes import IN_LOG, IN_SNAPSHOT, OWNER, SESSION_MS, SUPER, connect, synod
 
 BASE_PORT = 12400
 SETTINGS = {"preAllocSize": 1024, "diskReserveMb": 1, "maxSessionTimeout": SESSION_MS,
             "DigestAuthenticationProvider.superDigest": stored_znodes.digest(SUPER)}
-ARCHIVED = ("cluster", "*/zoo.cfg", "*/server.properties", "*/data")
-PLACEHOLDER = "@CLUSTER@"
-
-
-def _relocate(directory, old, new):
-    for path in [*directory.glob("*/zoo.cfg"), *directory.glob("*/server.properties")]:
-        path.write_text(path.read_text().replace(old, new))
 
 
 def _write_half(release, cluster, root, client, expected):
@@ -33,15 +24,12 @@ def _write_half(release, cluster, root, client, expected):
 
 
 def _fill(release, cluster, clients):
-    expected = {"base_port": BASE_PORT, "next_sequential": {}, "grpc_sessions": [], "zookeeper_sessions": [], "servers": {}}
+    expected = {"next_sequential": {}, "grpc_sessions": [], "zookeeper_sessions": [], "servers": {}}
     with connect(release, cluster, 1) as first:
         start = int(first.do(sync={"path": "/"})["zxid"])
         _write_half(release, cluster, IN_SNAPSHOT, clients[0], expected)
         expected.update(stored_topics.write(Kafka(cluster)))
-        for server in cluster.ids():
-            with connect(release, cluster, server) as connection:
-                connection.do(sync={"path": "/"})
-                connection.ensemble("Snapshot")
+        stored_znodes.take_snapshots(release, cluster, cluster.ids())
         _write_half(release, cluster, IN_LOG, clients[1], expected)
         first.do(set_data={"path": IN_SNAPSHOT + "/a/b/c", "version": 0})
         first.do(delete={"path": IN_SNAPSHOT + "/by-multi", "version": 0})
@@ -51,7 +39,7 @@ def _fill(release, cluster, clients):
         cluster.kill_broker(3, "KILL")
         sessions = len(expected["grpc_sessions"]) + len(expected["zookeeper_sessions"])
         eventually(lambda: int(first.ensemble("Status")["sessions"]) == sessions, "the brokers' sessions have ended", TIMEOUT)
-        export = run(program("synod"), "--servers", cluster.hosts(), "--auth", f"digest:{SUPER}", "export", IN_SNAPSHOT)
+        export = synod(cluster, "export", IN_SNAPSHOT)
         lines = [line for line in export.splitlines(True) if line.startswith("{")]  # without the summary on standard error
         (release / "export.jsonl.xz").write_bytes(lzma.compress("".join(lines).encode()))
         end = int(first.do(sync={"path": "/"})["zxid"])
@@ -66,18 +54,9 @@ def _fill(release, cluster, clients):
             status = connection.ensemble("Status")
         check(0 < int(status["snapshot_index"]) < int(status["last_index"]), f"server {server} lacks a snapshot or a log after it")
         expected["servers"][server] = {name: status[name] for name in ("ensemble_id", "storage_id", "snapshot_index", "last_index")}
-    # A graceful shutdown could take a snapshot and leave no log to replay.
-    for server in cluster.ids():
-        cluster.kill(server, "STOP")
-    for server in cluster.ids():
-        cluster.kill(server, "KILL")
+    cluster.crash_servers()
     expected["written_at"] = time.time()
     return expected
-
-
-def _anonymous(member):
-    member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
-    return member
 
 
 def record(release, directory):
@@ -91,18 +70,11 @@ def record(release, directory):
         for client in clients:
             client.stop()
         cluster.down()
-    _relocate(directory, cluster.data, PLACEHOLDER)
-    with tarfile.open(release / "cluster.tar.xz", "w:xz") as archive:
-        for path in sorted(path for pattern in ARCHIVED for path in directory.glob(pattern)):
-            archive.add(path, str(path.relative_to(directory)), filter=_anonymous)
+    stored_files.pack(directory, release / "cluster.tar.xz")
     (release / "expected.json.xz").write_bytes(lzma.compress(json.dumps(expected, indent=1, sort_keys=True).encode()))
 
 
 def unpack(release, directory):
     """Returns (the cluster, not started; what its clients recorded)."""
-    directory = Path(directory).resolve()
-    with tarfile.open(release / "cluster.tar.xz") as archive:
-        archive.extractall(directory)
-    _relocate(directory, PLACEHOLDER, str(directory))
     expected = json.loads(lzma.decompress((release / "expected.json.xz").read_bytes()))
-    return Cluster(directory, expected["base_port"]), expected
+    return stored_files.unpack(release / "cluster.tar.xz", directory), expected

@@ -1,9 +1,10 @@
-"""Opens the stored cluster of every release with the current programs and compares all content.
+"""Opens the stored cluster and the stored cases of every release with the current programs and compares all content.
 
     stored_data_test.py WALL_CLOCK_LIBRARY      the library built from tests/support/wall_clock.cc
 
 The servers' wall clock is set relative to the time of writing, so the result does not depend on the date of the run.
 """
+import contextlib
 import copy
 import os
 import shutil
@@ -13,26 +14,16 @@ import time
 from pathlib import Path
 from unittest import mock
 
-from tests.compatibility import stored_cluster, stored_topics, stored_znodes
-from tests.compatibility.harness import Report, Scratch, check, equal, raises, releases
+from tests.compatibility import stored_cases, stored_cluster, stored_topics, stored_znodes
+from tests.compatibility.harness import Report, Scratch, check, equal, fails, releases
 from tests.compatibility.kafka_client import Kafka, batch
 
 HOUR = 3600
 YEAR = 365 * 24 * HOUR
 
 
-def start_servers(cluster):
-    for server in cluster.ids():
-        cluster.start(server)
-    for server in cluster.ids():
-        cluster.wait(server)
-
-
 def start_brokers(cluster, expected):
-    for broker in cluster.broker_ids():
-        cluster.start_broker(broker)
-    for broker in cluster.broker_ids():
-        cluster.wait_broker(broker)
+    cluster.start_brokers()
     equal(Kafka(cluster).topics(), sorted(expected["topics"]), "topics")
     for topic in expected["topics"]:
         Kafka(cluster).wait_in_sync(topic)
@@ -43,7 +34,7 @@ def compare(test, release, cluster, expected):
     for server in cluster.ids():
         test(f"server {server} passes --verify", stored_znodes.check_verify, cluster, server)
         test(f"server {server} loads its own disk", stored_znodes.check_alone, release, cluster, server, expected["servers"][str(server)])
-    if not test("the ensemble starts", start_servers, cluster):
+    if not test("the ensemble starts", cluster.start_servers):
         return False
     for server in cluster.ids():
         test(f"server {server} has every znode", stored_znodes.check_tree, release, cluster, server, expected)
@@ -62,11 +53,6 @@ def compare(test, release, cluster, expected):
     test("the export imports", stored_znodes.check_import, release, cluster, expected)
     test("closed sessions lose their ephemerals", stored_znodes.check_closing, release, cluster, expected)
     return True
-
-
-def fails(mention, function, *arguments):
-    error = raises(AssertionError, function, *arguments)
-    check(mention in str(error), f"the check failed without mentioning {mention!r}: {error}")
 
 
 def flip_byte(path, position):
@@ -106,7 +92,7 @@ def damaged(test, release, cluster, expected, _):
     shutil.rmtree(Path(cluster.broker_data(1)) / "compacted-0")
     # B10: broker 2 is its stored leader. Only broker 3 still has the records.
     shutil.rmtree(Path(cluster.broker_data(2)) / "compacted-0")
-    if not test("the ensemble starts", start_servers, cluster):
+    if not test("the ensemble starts", cluster.start_servers):
         return
     wrong = copy.deepcopy(expected)
     wrong["znodes"]["/in-log/a"]["stat"]["version"] += 1
@@ -127,23 +113,39 @@ def damaged(test, release, cluster, expected, _):
     test("a replica fetched again is noticed", fails, "fetched", stored_topics.check_nothing_fetched, kafka, expected)
 
 
+@contextlib.contextmanager
+def wall_clock(cluster, now):
+    """Programs that are started within read `now` as the time. Shuts the cluster down at the end."""
+    clock = Path(cluster.data) / "clock"
+    clock.write_bytes(struct.pack("q", int((now - time.time()) * 1e9)))
+    try:
+        with mock.patch.dict(os.environ, LD_PRELOAD=os.path.abspath(sys.argv[1]), SYNOD_WALL_CLOCK=str(clock)):
+            yield
+    finally:
+        cluster.down()
+
+
 def main():
     if len(sys.argv) != 2:
         sys.exit(__doc__)
     report, scratch = Report(), Scratch("stored-data")
-    for release in releases():
-        for scenario, age in ((an_hour_later, HOUR), (twenty_years_later, 20 * YEAR), (damaged, HOUR)):
-            def test(name, *arguments, prefix=f"{release.name} {scenario.__name__}"):
-                return report.run(f"{prefix}: {name}", *arguments)
 
+    def named(prefix):
+        return lambda name, *arguments: report.run(f"{prefix}: {name}", *arguments)
+
+    # The last two test the current programs' use of the clock and the checks themselves, so one release is enough.
+    oldest = releases()[:1]
+    for scenario, age, chosen in ((an_hour_later, HOUR, releases()), (twenty_years_later, 20 * YEAR, oldest), (damaged, HOUR, oldest)):
+        for release in chosen:
             cluster, expected = stored_cluster.unpack(release, Path(scratch.path) / release.name / scenario.__name__)
-            now, clock = expected["written_at"] + age, Path(cluster.data) / "clock"
-            clock.write_bytes(struct.pack("q", int((now - time.time()) * 1e9)))
-            try:
-                with mock.patch.dict(os.environ, LD_PRELOAD=os.path.abspath(sys.argv[1]), SYNOD_WALL_CLOCK=str(clock)):
-                    scenario(test, release, cluster, expected, now)
-            finally:
-                cluster.down()
+            now = expected["written_at"] + age
+            with wall_clock(cluster, now):
+                scenario(named(f"{release.name} {scenario.__name__}"), release, cluster, expected, now)
+    for name, case in stored_cases.CASES.items():
+        for release in releases(case.SINCE):
+            cluster, expected = stored_cases.unpack(release, name, Path(scratch.path) / release.name / name)
+            with wall_clock(cluster, expected["written_at"] + HOUR):
+                case.compare(named(f"{release.name} {name}"), release, cluster, expected)
     scratch.end(report.failed)
     return report.end()
 

@@ -1,5 +1,6 @@
 """The brokers' part of a stored cluster: what the release writes, and the checks of what a later release reads."""
 import base64
+import struct
 from pathlib import Path
 
 from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, SyncGroupRequest
@@ -68,15 +69,23 @@ def write_compacted(writer):
     eventually(lambda: all(map(compacted, REPLICATED[0])), "every replica is compacted", TIMEOUT)
 
 
+def assignment(topic, partition):
+    """In the consumer protocol, version 0."""
+    return struct.pack(f">hih{len(topic)}siii", 0, 1, len(topic), topic.encode(), 1, partition, 0)
+
+
+def join_group(kafka, group, assigned):
+    """Makes a stable group of one member, who stays for half an hour without a heartbeat. Returns (generation, member id)."""
+    subscription = b"\x00\x00\x00\x00\x00\x01\x00\x06codecs\x00\x00\x00\x00"
+    joined, = kafka.to_coordinator(group, JoinGroupRequest[2](group, 1_800_000, 60_000, "", "consumer", [("range", subscription)]))
+    kafka.to_coordinator(group, SyncGroupRequest[1](group, joined.generation_id, joined.member_id, [(joined.member_id, assigned)]))
+    return joined.generation_id, joined.member_id
+
+
 def write_groups(kafka):
     kafka.commit(OFFSETS_GROUP, "codecs", 0, 7, "metadata ü")
     kafka.commit(OFFSETS_GROUP, "idempotent", 2, 3)
-    subscription = b"\x00\x00\x00\x00\x00\x01\x00\x06codecs\x00\x00\x00\x00"
-    assignment = b"\x00\x00\x00\x00\x00\x01\x00\x06codecs\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x00"
-    joined, = kafka.to_coordinator(MEMBER_GROUP, JoinGroupRequest[2](MEMBER_GROUP, 1_800_000, 60_000, "", "consumer",
-                                                                     [("range", subscription)]))
-    generation, member = joined.generation_id, joined.member_id
-    kafka.to_coordinator(MEMBER_GROUP, SyncGroupRequest[1](MEMBER_GROUP, generation, member, [(member, assignment)]))
+    generation, member = join_group(kafka, MEMBER_GROUP, assignment("codecs", 1))
     kafka.commit(MEMBER_GROUP, "codecs", 1, 11, "", generation, member)
     groups = {group: {"offsets": kafka.offsets(group), "description": kafka.group(group)} for group in (OFFSETS_GROUP, MEMBER_GROUP)}
     return {"groups": groups, "member": [MEMBER_GROUP, generation, member]}

@@ -26,6 +26,22 @@ def connect(release, cluster, server, user=SUPER):
     return Server(release, cluster.grpc_host(server), [digest_credential(user)] if user else [])
 
 
+def synod_command(cluster, *words):
+    return [program("synod"), "--servers", cluster.hosts(), "--auth", f"digest:{SUPER}", "--timeout", f"{TIMEOUT}s", *map(str, words)]
+
+
+def synod(cluster, *words):
+    """The output of a command of the super user, which must succeed."""
+    return run(*synod_command(cluster, *words))
+
+
+def take_snapshots(release, cluster, servers):
+    for server in servers:
+        with connect(release, cluster, server) as connection:
+            connection.do(sync={"path": "/"})
+            connection.ensemble("Snapshot")
+
+
 def acl(*entries):
     return {"entries": [{"scheme": scheme, "id": name, "permissions": permissions} for scheme, name, permissions in entries]}
 
@@ -162,6 +178,6 @@ def check_import(release, cluster, expected):
 
     export = Path(cluster.data) / "export.jsonl"
     export.write_bytes(lzma.decompress((release / "export.jsonl.xz").read_bytes()))
-    run(program("synod"), "--servers", cluster.hosts(), "--auth", f"digest:{SUPER}", "import", export, "--into", "/copy")
+    synod(cluster, "import", export, "--into", "/copy")
     with connect(release, cluster, 1) as connection:
         same(portable(connection.tree("/copy"), "/copy"), portable(expected["znodes"], IN_SNAPSHOT), "imported znodes")

@@ -9,13 +9,14 @@ from tests.compatibility.harness import TIMEOUT, Cluster, eventually, four_lette
 from tests.compatibility.kafka_client import Kafka, batch
 
 BASE_PORT = 12600
-TOPIC = "sample"
+TOPIC, GROUP = "sample", "group"
 
 
 @contextlib.contextmanager
 def loaded_cluster(directory):
     """Some metrics appear with the first request, partition or group."""
-    cluster = Cluster(directory, BASE_PORT, brokers=1, settings={"preAllocSize": 1024, "diskReserveMb": 1})
+    cluster = Cluster(directory, BASE_PORT, brokers=1, settings={"preAllocSize": 1024, "diskReserveMb": 1},
+                      broker_settings={"group.initial.rebalance.delay.ms": 0})
     try:
         cluster.up()
         client = KazooClient(cluster.hosts())
@@ -26,7 +27,7 @@ def loaded_cluster(directory):
         kafka.create_topic(TOPIC, [[1]], {})
         kafka.produce(TOPIC, 0, batch([(1, b"key", b"value", [])]))
         kafka.read(TOPIC, 0)
-        kafka.commit("group", TOPIC, 0, 0)
+        kafka.commit(GROUP, TOPIC, 0, 0)
         yield cluster
     finally:
         cluster.down()
@@ -34,7 +35,10 @@ def loaded_cluster(directory):
 
 def documented_routes(checkout):
     """Everything in the release's documentation that may be a route or a command; the running release decides which are."""
-    names = set(re.findall(r"`(/?[a-z_]+)`", (checkout / "docs" / "operations.md").read_text()))
+    page = checkout / "docs" / "monitoring.md"
+    if not page.exists():  # up to release 0.2
+        page = page.with_name("operations.md")
+    names = set(re.findall(r"`(/[a-z_/]+|[a-z_]+)`", page.read_text()))
     return [entry for name in names for entry in (
         [f"coordinator GET {name}", f"broker GET {name}"] if name.startswith("/") else
         [f"coordinator GET /commands/{name}"] + [f"coordinator word {name}"] * (len(name) == 4))]

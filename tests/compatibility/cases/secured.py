@@ -1,0 +1,112 @@
+"""A broker with SCRAM users, Kafka ACLs and quotas. Its plaintext listener belongs to the super user ANONYMOUS."""
+import json
+from pathlib import Path
+
+from tests.compatibility import stored_ensemble
+from tests.compatibility.harness import check, equal, same
+from tests.compatibility.kafka_client import Kafka, batch
+from tests.compatibility.stored_cluster import BASE_PORT
+from tests.compatibility.stored_znodes import synod
+from tests.security import kafka_acl_site, kafka_wire, sasl_wire
+
+SINCE = (0, 2)
+SERVERS, BROKERS = 1, 1
+PLAIN_PORT, SASL_PORT = BASE_PORT + 6912, BASE_PORT + 6922
+SETTINGS = {}
+BROKER_SETTINGS = {
+    "listeners": f"PLAINTEXT://127.0.0.1:{PLAIN_PORT},SASL_PLAINTEXT://127.0.0.1:{SASL_PORT}",
+    "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512", "connection.failed.authentication.delay.ms": 0,
+    "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS"}
+PASSWORD = "pässword"
+# The second name is escaped in its znode.
+ALICE, BOB = "alice", "bob/ü@example.com"
+TOPICS = ("orders", "logs-app", "logs-secret", "other")
+DENIED = {kafka_acl_site.DENIALS["Topic"]}
+
+
+def _described():
+    """ACLs, quotas and credentials, as the broker lists them in Kafka's protocol."""
+    admin = kafka_wire.Connection(PLAIN_PORT)
+    answers = {"acls": admin.ask("DescribeAcls", 2, **kafka_acl_site.EVERY_ACL)["resources"],
+               "quotas": admin.ask("DescribeClientQuotas", 1, components=[])["entries"],
+               "users": admin.ask("DescribeUserScramCredentials", 0)["results"]}
+    return {name: _unordered(answer) for name, answer in answers.items()}
+
+
+def _unordered(value):
+    if isinstance(value, list):
+        return sorted(map(_unordered, value), key=lambda item: json.dumps(item, sort_keys=True))
+    return {name: _unordered(item) for name, item in value.items()} if isinstance(value, dict) else value
+
+
+def _invented_salt():
+    with sasl_wire.Connection(SASL_PORT, "SCRAM-SHA-256") as connection:
+        return connection.scram_first("nobody")["s"]
+
+
+def write(release, cluster):
+    for topic in TOPICS:
+        Kafka(cluster).create_topic(topic, [[1]], {})
+    password = Path(cluster.data) / "password"
+    password.touch(0o600)
+    password.write_text(PASSWORD)
+    synod(cluster, "user", "add", ALICE, "--password-file", password)
+    synod(cluster, "user", "add", BOB, "--password-file", password, "--mechanism", "SCRAM-SHA-512", "--iterations", 8192)
+    for words in ((ALICE, "--produce", "1K", "--consume", "2M"), (BOB, "--client-id", "batch job", "--consume", "3M"),
+                  ("--default-user", "--produce", "4M"), ("--default-client-id", "--consume", "5M")):
+        synod(cluster, "user", "quota", *words)
+    admin = kafka_wire.Connection(PLAIN_PORT)
+    kafka_acl_site.grant(admin, f"Allow {ALICE} Write Topic orders", f"Allow {ALICE} Read Group billing", "Allow * Write Topic logs-*",
+                         f"Deny {BOB} All Topic logs-secret", f"Allow {BOB} Describe Cluster")
+    kafka_acl_site.grant(admin, f"Allow {ALICE} Write Topic other", host="192.0.2.1")
+    # The broker answers CreateAcls when it has seen that change, and so all earlier ones.
+    described = _described()
+    equal({name: len(found) for name, found in described.items()}, {"acls": 6, "quotas": 4, "users": 2}, "entries")
+    cluster.kill_broker(1, "TERM")
+    cluster.start_brokers()
+    salt = _invented_salt()
+    cluster.kill_broker(1, "TERM")
+    return {"described": described, "invented_salt": salt, **stored_ensemble.freeze(release, cluster)}
+
+
+def _logs_in(connection, user, password, bits):
+    return bool(connection.scram_first(user)) and connection.scram_final(f"sha{bits}", password)
+
+
+def _check_logins(expected):
+    for user, password, bits, accepted in ((ALICE, PASSWORD, 256, True), (ALICE, PASSWORD, 512, True), (BOB, PASSWORD, 512, True),
+                                           (BOB, PASSWORD, 256, False), (ALICE, "wrong", 512, False)):
+        with sasl_wire.Connection(SASL_PORT, f"SCRAM-SHA-{bits}") as connection:
+            equal(_logs_in(connection, user, password, bits), accepted, f"login of {user} with {password} and SHA-{bits}")
+    equal(_invented_salt(), expected["invented_salt"], "the salt of an unknown user")
+
+
+def _produce(user, topic, size=1):
+    """The response to a Produce request of `user`."""
+    api = kafka_wire.APIS["Produce"]
+    request = kafka_acl_site.produce_request(topic, records=batch([(0, None, b"x" * size, [])]))
+    with sasl_wire.Connection(SASL_PORT, "SCRAM-SHA-512") as connection:
+        check(_logs_in(connection, user, PASSWORD, 512), f"{user} cannot log in")
+        answer = connection.call(api.key, 7, kafka_wire.Codec(api, 7).write(api.messages["Request"], request))
+    return kafka_wire.Codec(api, 7, answer).read(api.messages["Response"])
+
+
+def _check_acls(cluster):
+    for topic in TOPICS:
+        Kafka(cluster).high_watermark(topic, 0)  # waits for its leader
+    for user, denied in ((ALICE, {"other"}), (BOB, {"orders", "logs-secret", "other"})):
+        equal({topic: kafka_wire.errors(_produce(user, topic)) for topic in TOPICS},
+              {topic: DENIED if topic in denied else set() for topic in TOPICS}, f"errors of {user}")
+
+
+def _check_quotas():
+    equal({user: _produce(user, "logs-app", 100_000)["throttle_time_ms"] > 0 for user in (ALICE, BOB)}, {ALICE: True, BOB: False},
+          "who is throttled")
+
+
+def compare(test, release, cluster, expected):
+    if stored_ensemble.opens(test, release, cluster, expected) and test("the broker starts", cluster.start_brokers):
+        test("it lists the ACLs, quotas and users", lambda: same(_described(), expected["described"], "described"))
+        test("SCRAM users log in with their password alone", _check_logins, expected)
+        test("ACLs allow and deny", _check_acls, cluster)
+        test("quotas throttle", _check_quotas)

@@ -1,0 +1,144 @@
+"""Lists the operations of /api/v1 from a running cluster: their parameters, their status, and the fields of their answers at any depth."""
+import contextlib
+import itertools
+import json
+import re
+import time
+import urllib.error
+import urllib.request
+
+import yaml
+from kazoo.client import KazooClient
+
+from tests.compatibility import stored_topics
+from tests.compatibility.grpc_client import encoded
+from tests.compatibility.harness import TIMEOUT, equal, http_get
+from tests.compatibility.kafka_client import Kafka, batch
+from tests.compatibility.web_api import GROUP, TOPIC
+
+SINCE = (0, 2)
+PREFIX = "/api/v1"
+# One request for each operation, in the order in which they are sent. {session} owns /console/lock and watches /console.
+REQUESTS = f"""
+GET /openapi.yaml
+GET /console
+GET /overview
+GET /history
+GET /load
+GET /subtrees?path=/
+GET /slow
+GET /sessions
+GET /session?id={{session}}
+GET /znode/watchers?path=/console
+POST /znode?path=/console/written
+PUT /znode?path=/console/written&version=0
+GET /znode?path=/console/written
+GET /znode/data?path=/console/written
+GET /znode/children?path=/console
+GET /znode/count?path=/console
+GET /znode/search?path=/&name=written
+GET /znode/changes?path=/console/written
+GET /znode/watch?path=/console/written
+GET /znode/lock?path=/console/lock
+GET /brokers
+GET /topics
+GET /topic?name={TOPIC}
+GET /topic/records?name={TOPIC}&offset=0
+GET /topic/tail?name={TOPIC}
+GET /groups
+GET /group?name={GROUP}
+DELETE /znode?path=/console/written
+DELETE /session?id={{session}}
+""".strip().splitlines()
+FAILING = "GET /znode?path=/missing"
+# Recording waits until these have a value.
+FILLED = ("GET /history 200 samples[].read_p50_ms number", "GET /history 200 samples[].write_p50_ms number", "GET /load 200 paths[]",
+          "GET /load 200 clients[]")
+# Whether these lists have entries depends on the machine's speed.
+INCIDENTAL = ("GET /slow 200 operations[]", "GET /history 200 elections[]")
+KINDS = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number", float: "number"}
+
+
+def _fields(value, path=""):
+    """`PATH` for each field, and `PATH TYPE` unless it is null."""
+    if path:
+        yield path
+        if value is not None:
+            yield f"{path} {KINDS[type(value)]}"
+    if isinstance(value, dict):
+        for name, item in value.items():
+            yield from _fields(item, f"{path}.{name}".lstrip("."))
+    elif isinstance(value, list):
+        for item in value:
+            yield from _fields(item, f"{path}[]")
+
+
+def _until_change(stream, change):
+    """The first line of a stream, which is a progress mark, and the lines up to the first that has other fields."""
+    first = json.loads(stream.readline())
+    change()
+    lines = itertools.islice(map(json.loads, stream), TIMEOUT)
+    return [first, next((line for line in lines if set(_fields(line)) != set(_fields(first))), first)]
+
+
+def _answer(cluster, request, change):
+    """The entries that one request shows. `change` gives a stream something to send."""
+    method, target = request.split()
+    token = (cluster.server_data(1) / "synod-admin.token").read_bytes().strip()
+    sent = urllib.request.Request(f"http://127.0.0.1:{cluster.admin_port(1)}{PREFIX}{target}", b"data" if method[0] == "P" else None,
+                                  {"Authorization": f"Basic {encoded(token)}"}, method=method)
+    try:
+        answer = urllib.request.urlopen(sent, timeout=TIMEOUT)
+    except urllib.error.HTTPError as error:
+        answer = error
+    with answer:
+        name, kind = f"{method} {target.split('?')[0]} {answer.status}", answer.headers.get_content_type()
+        if answer.status == 204:
+            return {name}
+        values = {"application/json": lambda: [json.load(answer)], "application/x-ndjson": lambda: _until_change(answer, change)}
+        return {name, f"{name} as {kind}", *(f"{name} {field}" for value in values.get(kind, list)() for field in _fields(value))}
+
+
+def _round(cluster):
+    def change():
+        client.set("/console/written", b"changed")
+        Kafka(cluster).produce(TOPIC, 0, batch([(2, b"key", b"\xff", [("header", b"value")])]))
+
+    client = KazooClient(cluster.host(1), timeout=TIMEOUT)
+    client.start(TIMEOUT)
+    with contextlib.closing(client), contextlib.ExitStack() as cleanup:
+        cleanup.callback(client.stop)
+        client.Lock("/console/lock", "holder").acquire()
+        client.get("/console", watch=lambda _: None)
+        session = hex(client.client_id[0])
+        return set().union(*(_answer(cluster, request.format(session=session), change) for request in [FAILING, *REQUESTS]))
+
+
+def _described(cluster):
+    """{operation: its parameters}, from the description that the server gives."""
+    spec = yaml.load(http_get(cluster.admin_port(1), f"{PREFIX}/openapi.yaml")[1], yaml.CSafeLoader)
+
+    def name(parameter):
+        return (spec["components"]["parameters"][parameter["$ref"].rpartition("/")[2]] if "$ref" in parameter else parameter)["name"]
+    return {f"{method.upper()} {path}": [name(parameter) for parameter in operation.get("parameters", [])]
+            for path, methods in spec["paths"].items() for method, operation in methods.items()}
+
+
+def observe(cluster, wanted):
+    """Charts and rates fill over seconds, so the requests are repeated until all of `wanted` has been seen, or the time is up."""
+    stored_topics.join_group(Kafka(cluster), GROUP, stored_topics.assignment(TOPIC, 0))
+    found = {f"{operation} parameter {name}" for operation, names in _described(cluster).items() for name in names}
+    deadline = time.monotonic() + TIMEOUT
+    while True:
+        found |= _round(cluster)
+        if found >= wanted or time.monotonic() > deadline:
+            return found
+        time.sleep(0.5)
+
+
+def record(cluster):
+    equal(set(_described(cluster)) - {request.split("?")[0] for request in REQUESTS}, set(), "operations that REQUESTS lacks")
+    found = observe(cluster, set(FILLED))
+    equal(set(FILLED) - found, set(), "entries that the release does not show")
+    equal({entry for entry in found if re.fullmatch(r"\S+ \S+ [^2]\d\d", entry)}, {"GET /znode 404"}, "requests that failed")
+    return {entry for entry in found if not entry.startswith(INCIDENTAL)}

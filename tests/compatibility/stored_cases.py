@@ -1,0 +1,35 @@
+"""Small stored clusters, each in a state that the main one does not reach: releases/COMMIT/NAME.tar.xz for each module in cases/.
+
+A case has:
+    SINCE                                       the first release that can write it; every later one must have it
+    SERVERS, BROKERS, SETTINGS, BROKER_SETTINGS the cluster to start
+    write(release, cluster)                     brings it into that state and stops it; returns what to expect, as JSON values
+    compare(test, release, cluster, expected)   checks the unpacked cluster with the current programs
+"""
+import json
+import time
+
+from tests.compatibility import stored_cluster, stored_files
+from tests.compatibility.cases import backup, maintenance, membership, migrated, recovering, restored, secured
+from tests.compatibility.harness import Cluster
+
+CASES = {case.__name__.rpartition(".")[2]: case for case in (membership, restored, migrated, backup, secured, maintenance, recovering)}
+
+
+def record(release, name, directory):
+    case = CASES[name]
+    cluster = Cluster(directory, stored_cluster.BASE_PORT, case.SERVERS, case.BROKERS, {**stored_cluster.SETTINGS, **case.SETTINGS},
+                      case.BROKER_SETTINGS)
+    try:
+        cluster.up()
+        expected = {**case.write(release, cluster), "written_at": time.time()}
+    finally:
+        cluster.down()
+    (directory / "expected.json").write_text(json.dumps(expected, indent=1, sort_keys=True))
+    stored_files.pack(directory, release / f"{name}.tar.xz")
+
+
+def unpack(release, name, directory):
+    """Returns (the cluster, not started; what write() returned)."""
+    cluster = stored_files.unpack(release / f"{name}.tar.xz", directory)
+    return cluster, json.loads((directory / "expected.json").read_text())

@@ -1,0 +1,34 @@
+"""Packs the directory of a stopped cluster into an archive, and unpacks it anywhere else."""
+import tarfile
+
+from tests.compatibility.harness import Cluster
+
+ARCHIVED = ("cluster", "*/zoo.cfg", "*/server.properties", "*/data", "backups", "expected.json")
+PLACEHOLDER = "@CLUSTER@"
+
+
+def _relocate(directory, old, new):
+    for path in [*directory.glob("*/zoo.cfg"), *directory.glob("*/server.properties")]:
+        path.write_text(path.read_text().replace(old, new))
+
+
+def _anonymous(member):
+    member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
+    return member
+
+
+def pack(directory, file):
+    _relocate(directory, str(directory), PLACEHOLDER)
+    with tarfile.open(file, "w:xz") as archive:
+        for path in sorted(path for pattern in ARCHIVED for path in directory.glob(pattern)):
+            archive.add(path, str(path.relative_to(directory)), filter=_anonymous)
+
+
+def unpack(file, directory):
+    """Returns the cluster, not started."""
+    directory = directory.resolve()
+    with tarfile.open(file) as archive:
+        archive.extractall(directory)
+    _relocate(directory, PLACEHOLDER, str(directory))
+    servers, base_port, brokers, *_ = [*map(int, (directory / "cluster").read_text().split()), 0]
+    return Cluster(directory, base_port, servers, brokers)
