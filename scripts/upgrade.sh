@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Builds a release and the working tree, then upgrades a loaded cluster of three coordinators and three brokers from one to the other, one
 # process at a time, and checks that nothing acknowledged is lost or duplicated. The last line is `N passed, N failed`.
-#   scripts/upgrade.sh [--from COMMIT] [--old-bin DIR] [--new-bin DIR] [--base-port P]
-# --from: a release in tests/compatibility/releases (default e9708d2). It is built in build/upgrade/COMMIT.
+#   scripts/upgrade.sh [--from RELEASE] [--old-bin DIR] [--new-bin DIR] [--base-port P]
+# --from: the number or the commit of a release in tests/compatibility/releases (default 0.1). It is built in build/upgrade/COMMIT.
 # --old-bin, --new-bin: use the programs in DIR instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -10,10 +10,10 @@ programs=(synod synod-coordinator synod-broker)
 
 fail() { echo "upgrade.sh: $*" >&2; exit 2; }
 
-release=e9708d2 old='' new='' options=()
+from=0.1 old='' new='' options=()
 while (($# > 0)); do
   case "$1" in
-    --from) release=${2:?--from needs a commit}; shift 2 ;;
+    --from) from=${2:?--from needs a release number or a commit}; shift 2 ;;
     --old-bin) old=${2:?--old-bin needs a directory}; shift 2 ;;
     --new-bin) new=${2:?--new-bin needs a directory}; shift 2 ;;
     --base-port) options+=(--base-port "${2:?--base-port needs a number}"); shift 2 ;;
@@ -21,8 +21,13 @@ while (($# > 0)); do
     *) fail "unknown argument $1; see scripts/upgrade.sh --help" ;;
   esac
 done
-[[ -f $root/tests/compatibility/releases/$release/proto.desc ]] ||
-  fail "--from $release is not a recorded release; name a directory of tests/compatibility/releases"
+release='' recorded=''
+for directory in "$root"/tests/compatibility/releases/*; do
+  commit=${directory##*/} number=$(<"$directory/number")
+  recorded+="${recorded:+, }$number ($commit)"
+  if [[ $from == "$number" || $from == "$commit" ]]; then release=$commit; fi
+done
+[[ -n $release ]] || fail "--from $from is not a recorded release; name one of $recorded"
 
 "$root/scripts/packages.sh" build tests
 if [[ -z $old ]]; then
@@ -42,4 +47,4 @@ if [[ -z $new ]]; then
   "$root/scripts/build.sh" release "${programs[@]}"
   new=$root/build/release/bin
 fi
-PYTHONPATH=$root exec /usr/bin/python3 -m tests.compatibility.rolling_upgrade --release "$release" --old "$old" --new "$new" "${options[@]}"
+PYTHONPATH=$root exec /usr/bin/python3 -B -m tests.compatibility.rolling_upgrade --release "$release" --old "$old" --new "$new" "${options[@]}"
