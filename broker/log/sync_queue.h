@@ -24,7 +24,7 @@ namespace synod::broker::log {
 // Loop thread only. Partitions must call Forget before they are destroyed.
 class SyncQueue {
  public:
-  // Rounds that run at once. More let files wait for each other in the disk (docs/benchmarks.md).
+  // Rounds that run at once. More let files wait for each other in the disk.
   static constexpr size_t kRoundsAtOnce = 2;
 
   // `on_fatal` is told of a failed sync, once; nothing is counted as synced after it (D12). The runner is given several

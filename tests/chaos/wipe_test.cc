@@ -66,7 +66,7 @@ TEST_F(Chaos, WipedServerRejoinsAsLearnerAndThenVotes) {  // D10
   FinishAndJudge();
 }
 
-TEST_F(Chaos, WipedFollowerAndTheServerThatMissedAnEntryDoNotElectEachOther) {  // D10; counterexamples.md 22
+TEST_F(Chaos, WipedFollowerAndTheServerThatMissedAnEntryDoNotElectEachOther) {  // D10; counterexample 22
   ASSERT_NO_FATAL_FAILURE(StartCluster(3));
   const int a = Leader();
   ASSERT_NE(a, 0);

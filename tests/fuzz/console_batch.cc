@@ -26,9 +26,9 @@ void CheckConsoleBatch(const console::topics::RecordBatch& batch, std::string_vi
   constexpr size_t kMaxRecords = 1000, kValueBytes = 16 << 10, kHeaderBytes = 1 << 10, kHeaders = 100;
   const broker::BatchHeader header = broker::BatchHeader::Decode(bytes);
   std::string unpacked;
-  const absl::Status whole =
-      broker::log::Decompress(header.codec(), bytes.substr(broker::kBatchHeaderBytes), 1 << 20, &unpacked);
-  broker::RecordReader reader(whole.ok() ? std::string_view(unpacked) : std::string_view());
+  const auto size = broker::log::Codecs(/*zstd_window_log=*/25)
+                        .Decompress(header.codec(), bytes.substr(broker::kBatchHeaderBytes), 1 << 20, &unpacked);
+  broker::RecordReader reader(std::string_view(unpacked).substr(0, size.value_or(0)));
   broker::Record expected;
   size_t count = 0;
   const absl::Status status = batch.Read(INT64_MIN, [&](const console::topics::Record& record) {

@@ -20,7 +20,7 @@ namespace synod::storage {
 // object.
 class SyncPool : public SyncRunner {
  public:
-  // More do not make a round of a hundred files shorter (docs/benchmarks.md). They are started when they are first
+  // More do not make a round of a hundred files shorter. They are started when they are first
   // needed.
   static constexpr size_t kThreads = 16;
 

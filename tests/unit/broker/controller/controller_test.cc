@@ -122,7 +122,7 @@ TEST(Controller, LostAnswerOfTheRaceIsToldApartByReading) {
   EXPECT_EQ(cluster.StateText(kT0), "1/0[1]");
 }
 
-// counterexamples.md, case 11.
+// Counterexample 11.
 TEST(Controller, B3RestartsThatNobodySawEndTheEpoch) {
   SmallCluster cluster;
   cluster.catch_up = absl::ZeroDuration();
@@ -142,7 +142,7 @@ TEST(Controller, B3RestartsThatNobodySawEndTheEpoch) {
       << "2 has to find out first where its log differs";
 }
 
-// counterexamples.md, case 11.
+// Counterexample 11.
 TEST(Controller, B3WipedBrokerIsNotElectedThoughItIsTheOnlyOneInSync) {
   SmallCluster cluster;
   cluster.catch_up = absl::ZeroDuration();
@@ -160,7 +160,7 @@ TEST(Controller, B3WipedBrokerIsNotElectedThoughItIsTheOnlyOneInSync) {
   EXPECT_EQ(cluster.StateText(kT0), "2/2[2]") << "whoever allows it gets it";
 }
 
-// counterexamples.md, case 13.
+// Counterexample 13.
 TEST(Controller, B3StaleImageElectsNobodyWhoLeftTheInSyncSet) {
   SmallCluster cluster;
   cluster.catch_up = absl::ZeroDuration();
