@@ -7,7 +7,7 @@ synod_library(base base PROFILE client LIBS ${ABSL} spdlog::spdlog PkgConfig::IS
 synod_library(access access PROFILE client LIBS OpenSSL::Crypto)
 synod_library(tls tls PROFILE client LIBS OpenSSL::SSL)
 synod_library(client client PROFILE client DEPS tls access proto LIBS gRPC::grpc++)
-synod_library(recipes recipes PROFILE client DEPS client)
+synod_library(recipes recipes PROFILE light DEPS client)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/client.cmake)
 if(NOT SYNOD_BUILD_PROGRAMS)
   return()

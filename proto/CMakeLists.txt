@@ -17,5 +17,10 @@ add_library(synod_proto STATIC ${messages} ${stubs})
 # The stubs are mostly gRPC's templates, so they are compiled as one. The messages cannot be: their files use the same static names.
 set_target_properties(synod_proto PROPERTIES UNITY_BUILD ${SYNOD_BATCHES} UNITY_BUILD_MODE GROUP)
 set_source_files_properties(${stubs} PROPERTIES UNITY_GROUP stubs)
+# Only the client API's messages are on a request's path.
+list(FILTER messages EXCLUDE REGEX "/coordination\\.pb\\.cc$")
+if(PROJECT_IS_TOP_LEVEL)
+  set_source_files_properties(${messages} PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-Og>)
+endif()
 target_include_directories(synod_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(synod_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)

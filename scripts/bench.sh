@@ -34,7 +34,7 @@ case " $* " in
   *" -h "* | *" --help "*) bin=${bin:-.} ;;  # needs no program
 esac
 if [[ -z $bin ]]; then
-  scripts/build.sh release "${programs[@]}" >&2
-  bin=build/release/bin
+  scripts/build.sh lto "${programs[@]}" >&2
+  bin=build/lto/bin
 fi
 exec python3 -B "scripts/bench/$which.py" --bin "$bin" "$@"

@@ -1,19 +1,20 @@
 #!/usr/bin/env bash
 # Installs what is missing and builds.
-#   scripts/build.sh [release|asan|tsan] [TARGET...]    -> build/KIND/bin
-# asan enables the address and undefined-behaviour sanitizers, tsan the thread sanitizer. Without targets everything is built. The tests are configured, and their
-# packages installed, only once a target needs them.
+#   scripts/build.sh [release|lto|asan|tsan] [TARGET...]    -> build/KIND/bin
+# lto adds link-time optimization, for packages and benchmarks. asan enables the address and undefined-behaviour sanitizers, tsan the
+# thread sanitizer. Without targets everything is built. The tests are configured, and their packages installed, only once a target needs them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
 kind=release
 case "${1:-}" in
-  release | asan | tsan) kind=$1; shift ;;
+  release | lto | asan | tsan) kind=$1; shift ;;
   -h | --help) sed -n '2,5s/^# \{0,1\}//p' "$0"; exit 0 ;;
 esac
+sanitizer='' lto=OFF
 case "$kind" in
-  release) sanitizer= ;;
+  lto) lto=ON ;;
   asan) sanitizer=address ;;
   tsan) sanitizer=thread ;;
 esac
@@ -22,8 +23,8 @@ build=build/$kind
 # Its argument is ON or OFF: with the tests or without. Later changes of CMake files are Ninja's to notice.
 configure() {
   mkdir -p "$build"
-  cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DSYNOD_SANITIZER="$sanitizer" -DSYNOD_BUILD_TESTS="$1" \
-    >"$build/configure.log" 2>&1 || {
+  cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DSYNOD_SANITIZER="$sanitizer" -DSYNOD_LTO="$lto" \
+    -DSYNOD_BUILD_TESTS="$1" >"$build/configure.log" 2>&1 || {
     cat "$build/configure.log" >&2
     exit 1
   }
@@ -39,4 +40,6 @@ elif (($# == 0)) || ! ninja -C "$build" -t query "$@" >/dev/null 2>&1; then
   scripts/packages.sh tests
   configure ON
 fi
+# For the test runner's estimate of a cold run.
+export CCACHE_PREFIX=$root/scripts/testing/time_compiler.sh SYNOD_COMPILE_TIMES=${XDG_CACHE_HOME:-$HOME/.cache}/synod/compile-times/$kind
 exec ninja -C "$build" -j "$(nproc)" "$@"

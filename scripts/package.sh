@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the Debian packages synod and libsynod-dev from the objects of the release build.
+# Builds the Debian packages synod and libsynod-dev from the objects of build/lto.
 #   scripts/package.sh [--built DIR] [--output DIR]
 #     --built DIR    package this CMake build tree as it is, and install and compile nothing; its target `installable` must be built
 #     --output DIR   where the packages go, replacing earlier ones (default: build/packages)
@@ -22,8 +22,8 @@ done
 
 if [[ -z $build ]]; then
   "$root/scripts/packages.sh" build packaging
-  "$root/scripts/build.sh" release installable
-  build=$root/build/release
+  "$root/scripts/build.sh" lto installable
+  build=$root/build/lto
 fi
 [[ -x $build/bin/synod && -f $build/packaging/man/synod.1 ]] ||
   fail "$build is not a finished build tree; build it: cmake --build $build --target installable"

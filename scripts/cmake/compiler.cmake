@@ -41,8 +41,8 @@ if(SYNOD_SANITIZER STREQUAL "address")
   target_compile_options(synod_flags INTERFACE -fsanitize=address,undefined -fno-sanitize-recover=all
     -Wno-maybe-uninitialized)
   target_link_options(synod_flags INTERFACE -fsanitize=address,undefined)
-  # These undefined-behaviour checks add code to every use of a pointer, which g++ is slow to compile. The address sanitizer reports most
-  # of the same faults, and the fuzzers, built with clang, keep the checks.
+  # These undefined-behaviour checks add code to every use of a pointer, which g++ is slow to compile. The product's libraries get the
+  # first two back (targets.cmake), and the fuzzers, built with clang, keep all but vptr.
   target_compile_options(synod_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-fno-sanitize=null,alignment,vptr,pointer-overflow,object-size>)
 elseif(SYNOD_SANITIZER STREQUAL "thread")
   target_compile_options(synod_flags INTERFACE -fsanitize=thread -Wno-maybe-uninitialized -Wno-tsan)
