@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# The static checks, as scripts/test.sh runs them: clang-format on all C++; clang-tidy, ruff, shellcheck and mypy on the files that
-# scripts/lint/exempt.txt does not list; tsc and eslint on the console's pages. The last line is `N passed, N failed`.
+# The static checks, as .ci/run runs them: clang-format on all C++; clang-tidy, ruff, shellcheck and mypy on the files that
+# scripts/lint/exempt.txt does not list; tsc and eslint on the console's pages; each header alone. The last line is `N passed, N failed`.
+# It records in scripts/lint/passed.txt what has passed the slow checks. Commit that file, and CI does not repeat them.
 #   scripts/lint.sh [CHECK...]    install what is missing and run these checks (default: all)
 #   scripts/lint.sh --install     only install
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
-case "${1:-}" in -h | --help) sed -n '2,5s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+case "${1:-}" in -h | --help) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
 
 scripts/packages.sh checks
 # Debian 12 has no ruff.
@@ -29,4 +30,4 @@ fi
 
 # clang-tidy needs the generated headers and the compiler's definitions.
 scripts/build.sh release generated_headers >&2
-exec /usr/bin/python3 -B scripts/lint/main.py --build build/release "$@"
+exec /usr/bin/python3 -B scripts/lint/main.py --record --build build/release "$@"

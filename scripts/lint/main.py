@@ -7,13 +7,14 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+import headers
 import pages
 import sources
-from tidy import Tidy
+import tidy
+from passes import RECORD, Passes
 
 HERE = Path(__file__).resolve().parent
 PROJECT = HERE.parents[1]
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "synod")
 
 Check = Callable[[list[str]], str]  # from paths to findings
 
@@ -38,13 +39,14 @@ def by_program(check: Check) -> Check:
     return check_each
 
 
-def checks(root: Path, build: Path) -> dict[str, tuple[Check, list[str]]]:
+def checks(root: Path, build: Path, passes: Passes) -> dict[str, tuple[Check, list[str]]]:
     found = sources.find(root)
     mypy = tool(root, "/usr/bin/mypy", "--strict", "--follow-imports=silent", f"--cache-dir={build / 'mypy'}")
     return {
         "clang-format": (tool(root, "clang-format-14", f"--style=file:{PROJECT / '.clang-format'}", "--dry-run", "-Werror",
                               "--ferror-limit=1"), found.all_cpp),
-        "clang-tidy": (lambda paths: Tidy(root, build, CACHE / "clang-tidy").check(paths), found.cpp),
+        "clang-tidy": (lambda paths: tidy.check(passes, paths), found.cpp),
+        "headers": (lambda paths: headers.check(passes, paths), headers.lone_headers(found.all_cpp)),
         "ruff": (tool(root, PROJECT / "build/tools/bin/ruff", "check", "--no-cache", f"--config={HERE / 'ruff.toml'}"), found.python),
         "mypy": (by_program(mypy), [path for path in found.python if not path.startswith("tests/")]),
         "shellcheck": (tool(root, "shellcheck"), found.shell),
@@ -57,9 +59,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="scripts/lint.sh")
     parser.add_argument("--build", type=Path, required=True, help="a configured build tree with its generated headers")
     parser.add_argument("--root", type=Path, default=PROJECT, help="the checkout to check")
+    parser.add_argument("--record", action="store_true", help=f"write the units that pass to {RECORD}")
     parser.add_argument("checks", nargs="*", metavar="CHECK")
     arguments = parser.parse_args()
-    known = checks(arguments.root.resolve(), arguments.build.resolve())
+    root, build = arguments.root.resolve(), arguments.build.resolve()
+    passes = Passes(root, build, trust_record=os.environ.get("SYNOD_LINT_CHANGED_ONLY", "1") == "1")
+    known = checks(root, build, passes)
     names = arguments.checks or list(known)
     for name in names:
         if name not in known:
@@ -76,6 +81,8 @@ def main() -> int:
         failed += bool(findings)
         print(f"{'FAIL' if findings else 'ok  '} {name}: {len(paths)} files ({time.monotonic() - started:.1f} s)")
         print(findings, end="", flush=True)
+    if arguments.record:
+        passes.write()
     print(f"{len(names) - failed} passed, {failed} failed")
     return 1 if failed else 0
 
