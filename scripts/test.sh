@@ -1,24 +1,23 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds, and runs the static checks and every test. It prints the time of each phase. The last line is
-# `N passed, N failed, N skipped`; any failure, any skip, or no test at all is a failure.
-#   scripts/test.sh            what CI runs: every test, in release or under sanitizers or both; long searches run a seeded sample
-#   scripts/test.sh --quick    release only, without the tests that have the label `full`
-#   scripts/test.sh --long     every search in full, and every test in release too
+# Installs what is missing (through sudo if needed), builds, and runs the tests. Suites that have passed are not run again until something that
+# they depend on changes. The last line is `N passed, N failed, N skipped`; any failure, any skip, or no test at all is a failure.
+#   scripts/test.sh            the release tree: every suite that needs neither root nor Helm; long searches run a fixed sample
+#   scripts/test.sh --quick    the same without the suites that have the label `full`
+#   scripts/test.sh --ci       what .ci/run does, as root: also the static checks, the sanitized trees, and the suites that need root or Helm
+#   scripts/test.sh --long     as --ci with nothing remembered: every search in full, link-time optimization, and sanitized servers
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
-arguments=(build/release:release build/asan:asan build/tsan:tsan)
-case "${1:-}" in
+mode=${1:-} everything=false trees=(release)
+arguments=(--skip-label static --skip-label helm --skip-label root build/release)
+case "$mode" in
   "") ;;
-  --quick) arguments=(--skip-label full build/release) ;;
-  --long) arguments=(--long build/release "${arguments[@]:1}") ;;
-  *) sed -n '2,6s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+  --quick) arguments=(--skip-label full "${arguments[@]}") trees=() ;;
+  --ci) everything=true arguments=(build/release build/asan:asan build/tsan:tsan) ;;
+  --long) everything=true arguments=(--long build/lto "build/asan:asan,asan_long" "build/tsan:tsan,tsan_long") trees=(lto asan) ;;
+  *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac
-
-if ((EUID != 0)) && [[ ${1:-} != --quick ]]; then
-  echo "test.sh: the tests of the packages, the runbooks and the Helm chart need root. They will be skipped, which fails this run; use sudo, or --quick." >&2
-fi
 
 # phase NAME COMMAND...
 phase() {
@@ -28,10 +27,18 @@ phase() {
   echo "ok   $1 ($((SECONDS - started)) s)"
 }
 
-phase "Debian packages" scripts/packages.sh
-phase "linters" scripts/lint.sh --install
-[[ ${1:-} == --quick ]] || phase "Helm" scripts/helm.sh
-[[ ${1:-} == --quick ]] || phase "clients from Maven and npm" /usr/bin/python3 -B tests/interop/fetch_clients.py build/release/tests/interop
+if $everything; then
+  ((EUID == 0)) || echo "test.sh: $mode needs root for some suites. They will be skipped, which fails this run; use sudo." >&2
+  phase "Debian packages" scripts/packages.sh
+  phase "linters" scripts/lint.sh --install
+  phase "Helm" scripts/helm.sh
+else
+  echo "Left to .ci/run: the static checks, the sanitized trees, and the suites that need root or Helm. The summary names those suites."
+  phase "Debian packages" scripts/packages.sh build packaging tests
+fi
+for tree in "${trees[@]}"; do
+  phase "clients from Maven and npm" env SYNOD_BUILD_DIR="$root/build/$tree" /usr/bin/python3 -B -m tests.interop.fetch_clients
+done
 
 export ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1 UBSAN_OPTIONS=print_stacktrace=1
 export TSAN_OPTIONS="suppressions=$root/tests/support/tsan.supp:second_deadlock_stack=1"

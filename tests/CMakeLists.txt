@@ -17,23 +17,36 @@ synod_test_library(sim_disk SOURCES support/sim_file.cc support/memory_snapshot_
 synod_test_library(broker_test_support SOURCES support/memory_ensemble.cc support/memory_tree.cc support/state_judge.cc
   DEPS sim_disk broker_cluster coordinator_storage_files OPTIMIZED)
 
-# CI runs the tests of every folder with the address sanitizer, where searches get a tenth of their seeds. These run in more trees:
-# with threads of their own, or called from several
-set(tsan_libraries base process storage transport frontdoor_grpc frontdoor_admin http client recipes server broker_coordination broker_server)
-# with searches that CI runs in full, or with limits on memory that a sanitizer would distort
-set(release_libraries consensus tree storage frontdoor_zookeeper broker_log broker_controller broker_group)
-# with tests that take more than 20 s
-set(slow_libraries consensus tree statemachine storage service server cli broker_log broker_handlers)
+# The unit tests of every library run in release, and with the address sanitizer, where searches get a tenth of their seeds. Those of
+# these libraries, which start threads or are called from several, also run with the thread sanitizer; tests/lint checks the list.
+set(tsan_libraries base tls client recipes process storage_files net auth audit http storage transport zkobserver frontdoor_grpc
+  frontdoor_admin broker_log broker_tools_console)
+# The same in `--long` only: their tests run whole programs, so the tree would have to hold nearly everything.
+set(tsan_long_libraries server cli broker_coordination broker_server)
+# These take more than a few seconds, so the runner remembers their passes. The others always run.
+set(slow_libraries consensus tree statemachine storage service server cli client recipes frontdoor_grpc frontdoor_zookeeper broker_log
+  broker_handlers broker_controller broker_coordination broker_server)
 
-# Slow tests that CI does not repeat under a sanitizer (`--long` does). Those of the first list run in release, and the address sanitizer
-# still sees the first of the histories. Those of the second run in release or with the address sanitizer, and are slow for their size,
-# not for their threads.
+# Slow tests that CI does not repeat under a sanitizer (`--long` does). The address sanitizer still sees the first of the histories. Those
+# of the second list are slow for their size, not for their threads.
 set(not_repeated_address "LogCrash.SyncedEntries*" "Histories/EveryCall.*/1" "Histories/EveryCall.*/3" "Histories/EveryCall.*/4"
   "Histories/EveryCall.*/6" "Controller.DeathOfALeaderOfTenThousand*" "Controller.LargeDeletion*" "ClientSessionFlow.ManyRepliesOfLarge*"
   "FaultPlan.FaultsThatAreLeftOut*")
 set(not_repeated_thread "LogCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.APowerCut*" "RocksDbSnapshot.AFlippedBit*"
   "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*")
 list(JOIN not_repeated_${SYNOD_SANITIZER} ":" not_repeated)
+
+# What the tests of a library need besides it.
+set(consensus_options INPUTS tests/scenarios/consensus)
+set(statemachine_options INPUTS tests/scenarios/statemachine)
+set(storage_options DEPS sim_disk)
+set(server_options DEPS coordinator_client PROGRAMS synod-coordinator)
+set(cli_options DEPS broker_tools_cli)
+set(broker_cluster_options INPUTS docs/topics.md)
+set(broker_node_options INPUTS docs/compatibility.md)
+set(broker_protocol_options INPUTS broker/protocol/messages.txt tests/unit/broker/protocol/recorded)
+set(broker_coordination_options DEPS coordinator_server)
+set(broker_server_options DEPS coordinator_server PROGRAMS synod-broker)
 
 # The binary of a library is NAME_test, with broker_ before it for the broker's.
 file(GLOB_RECURSE folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/coordinator/*.cc unit/broker/*.cc)
@@ -46,14 +59,16 @@ foreach(folder ${folders})
     message(FATAL_ERROR "tests/unit/${folder} does not mirror the folder of a library; move its tests to one that does")
   endif()
   string(REGEX REPLACE "^coordinator_" "" name ${library})
-  set(options DEPS ${library} LABELS asan)
-  foreach(kind tsan release)
-    if(name IN_LIST ${kind}_libraries)
-      list(APPEND options LABELS ${kind})
+  set(options DEPS ${library} LABELS asan ${${name}_options})
+  foreach(label tsan tsan_long)
+    if(name IN_LIST ${label}_libraries)
+      list(APPEND options LABELS ${label})
     endif()
   endforeach()
   if(name IN_LIST slow_libraries)
     list(APPEND options COST 30)
+  else()
+    list(APPEND options LABELS always)
   endif()
   if(folder MATCHES "^broker/")
     list(APPEND options DEPS broker_test_support)
@@ -63,34 +78,9 @@ foreach(folder ${folders})
   endif()
   synod_test(${name}_test SOURCES ${sources} ${options})
 endforeach()
-# Fakes that a folder's tests share with the simulator.
-if(TARGET storage_test)
-  target_sources(storage_test PRIVATE support/fault_file_system.cc)
-  target_link_libraries(storage_test PRIVATE sim_disk)
-endif()
-
-# They run whole command lines.
-target_link_libraries(cli_test PRIVATE broker_tools_cli)
-
+target_sources(storage_test PRIVATE support/fault_file_system.cc)
 # It replaces operator new.
-if(TARGET frontdoor_zookeeper_test)
-  target_sources(frontdoor_zookeeper_test PRIVATE support/allocations.cc)
-endif()
-
-# Its tests run the program too, and our client against its ports.
-if(TARGET server_test)
-  add_dependencies(server_test synod-coordinator)
-  target_link_libraries(server_test PRIVATE coordinator_client)
-endif()
-# Against whole servers in the test's process.
-foreach(test broker_coordination_test broker_server_test)
-  if(TARGET ${test})
-    target_link_libraries(${test} PRIVATE coordinator_server)
-  endif()
-endforeach()
-if(TARGET synod-broker AND TARGET broker_server_test)
-  add_dependencies(broker_server_test synod-broker)
-endif()
+target_sources(frontdoor_zookeeper_test PRIVATE support/allocations.cc)
 
 # What tests of several folders share, and its own tests.
 synod_test_library(test_support SOURCES support/linearizability.cc DEPS absl::statusor absl::strings OPTIMIZED)
@@ -99,24 +89,10 @@ add_library(wall_clock SHARED support/wall_clock.cc)
 add_library(peer_routes SHARED support/peer_routes.cc)
 set_target_properties(wall_clock peer_routes PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 add_dependencies(real_cluster wall_clock peer_routes)
-synod_test(support_test SOURCES unit/support/linearizability_test.cc DEPS test_support)
+synod_test(support_test SOURCES unit/support/linearizability_test.cc DEPS test_support LABELS asan always)
 
-# Every header of the product compiles alone. One with a .cc beside it does: that .cc includes it first (tests/lint checks it). For the others a
-# .cc is made.
-file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/coordinator/*.h ${CMAKE_SOURCE_DIR}/broker/*.h)
-set(lone)
-foreach(header ${headers})
-  string(REGEX REPLACE "\\.h$" ".cc" implementation ${header})
-  if(NOT EXISTS ${CMAKE_SOURCE_DIR}/${implementation})
-    set(probe ${CMAKE_CURRENT_BINARY_DIR}/header_check/${header}.cc)
-    file(CONFIGURE OUTPUT ${probe} CONTENT "#include \"${header}\"\n#include \"${header}\"\n")
-    list(APPEND lone ${probe})
-  endif()
-endforeach()
-add_library(header_check OBJECT ${lone})
-target_compile_options(header_check PRIVATE -O0 -g0)
-target_link_libraries(header_check PRIVATE coordinator_server coordinator_client coordinator_cli broker_server synod_flags)
-add_dependencies(release_tests header_check installable)
+# What other projects compile or include.
+set(client_sources coordinator/base coordinator/access coordinator/tls coordinator/client coordinator/recipes proto)
 
 foreach(area lint sim exhaustive integration chaos overload bench interop operations security migration console fuzz compatibility packaging scripts)
   add_subdirectory(${area})

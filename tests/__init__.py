@@ -14,6 +14,21 @@ CLIENTS = BUILD / "tests/interop"
 os.environ["PYTHONPATH"] = str(ROOT)
 
 
+def _refuse_undeclared_input(event, arguments):
+    """The runner would remember a pass although such a file has changed. It follows imports itself."""
+    if event != "open" or isinstance(arguments[0], int):
+        return
+    path = os.path.abspath(os.fsdecode(arguments[0])) + "/"
+    declared = path.startswith(_READABLE) or path.endswith((".py/", ".pyc/"))
+    if path.startswith(f"{ROOT}/") and not declared and os.path.isfile(path[:-1]):
+        raise AssertionError(f"{path[:-1]} is not an input of this suite; add it to the suite's INPUTS in CMake")
+
+
+if "SYNOD_INPUTS" in os.environ:
+    _READABLE = tuple(f"{path}/" for path in (ROOT / "build", BUILD, ROOT / "tests/support", *os.environ["SYNOD_INPUTS"].splitlines()))
+    sys.addaudithook(_refuse_undeclared_input)
+
+
 def module_command(name):
     """The command that runs a module of this package as a program."""
     return [sys.executable, "-B", "-m", name]

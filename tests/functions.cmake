@@ -3,14 +3,15 @@
 synod_define_profile(test OPTIONS ${SYNOD_UNOPTIMIZED} HEADERS ${SYNOD_COMMON_HEADERS} <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>
   LIBS spdlog::spdlog GTest::gmock)
 
-# What scripts/test.sh builds in each tree.
-add_custom_target(release_tests)
-add_custom_target(asan_tests)
-add_custom_target(tsan_tests)
+# What the suites with each label need. scripts/test.sh builds server_tests first, and the rest while those suites run.
+foreach(label release asan tsan asan_long tsan_long server)
+  add_custom_target(${label}_tests)
+endforeach()
 
 # All functions here know the same keywords, so that one can pass its arguments on to another. Repeated lists add up.
 macro(synod_parse_test_arguments)
-  cmake_parse_arguments(ARG "OPTIMIZED;SERVERS;SERIAL" "SHARDS;TIMEOUT;COST" "SOURCES;DEPS;COMMAND;LABELS;ENVIRONMENT;SHARE" ${ARGV})
+  cmake_parse_arguments(ARG "OPTIMIZED;SERVERS;SERIAL" "SHARDS;TIMEOUT;COST"
+    "SOURCES;DEPS;COMMAND;LABELS;ENVIRONMENT;SHARE;PROGRAMS;INPUTS" ${ARGV})
 endmacro()
 
 # The three functions below take SOURCES, DEPS, and OPTIMIZED for code that is itself what takes the time when it runs.
@@ -37,16 +38,18 @@ endfunction()
 function(synod_test_program name)
   add_executable(${name})
   synod_test_sources(${name} PRIVATE ${ARGN})
-  add_dependencies(release_tests ${name})
 endfunction()
 
 # Options of synod_test and synod_script_test:
-#   LABELS       release, asan, tsan: the trees in which CI runs it. `--quick` and `--long` run it in release in any case.
-#                full: `--quick` excludes it.
+#   LABELS       asan, tsan: CI runs it in these trees too; every suite runs in release. asan_long, tsan_long: only `--long` does.
+#                full: `--quick` excludes it. root, helm, static: it needs root or Helm, or is a static check; it is left to CI.
+#                always: in release it is never remembered. disk: a script whose data must be on a disk, not in a tmpfs.
+#   PROGRAMS     the targets that it starts or loads. Its SYNOD_BIN_DIR holds no others.
+#   INPUTS       the files and folders that it reads, relative to the checkout. Reading others fails. The runner remembers a pass until
+#                one of these or of the PROGRAMS changes.
 #   SERVERS      it starts servers and mostly waits for them. It gets a network namespace, and runs beside other suites.
 #   SERIAL       it needs the whole machine.
-#   TIMEOUT      seconds after which it counts as hung. Default 600, or 900 with a sanitizer. A suite that only computes gets 1,200
-#                more, because it gets little processor time while the suites with servers run.
+#   TIMEOUT      seconds after which it counts as hung. Default 600, or 900 with a sanitizer.
 #   COST         roughly its seconds, if they are 20 or more. The longest suites start first.
 #   ENVIRONMENT  NAME=VALUE...
 #   SHARE        NAME=VALUE... that shorten a search for CI. `scripts/test.sh --long` does not set them.
@@ -58,54 +61,91 @@ function(synod_register_test name)
       set(ARG_TIMEOUT 900)
     endif()
   endif()
-  if(NOT ARG_SERVERS AND NOT ARG_SERIAL)
-    math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} + 1200")
-  endif()
   if(NOT ARG_COST)
     set(ARG_COST 0)
   endif()
+  if(SYNOD_SANITIZER)
+    list(REMOVE_ITEM ARG_LABELS always)
+  endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
+  list(APPEND ARG_LABELS release)
+  set(needed_by ${ARG_LABELS})
   if(ARG_SERVERS)
     list(APPEND ARG_LABELS servers)
+    list(APPEND needed_by server)
     # For ctest -j, which has no namespaces.
     set_tests_properties(${name} PROPERTIES RESOURCE_LOCK ports)
   endif()
+  foreach(label ${needed_by})
+    if(ARG_PROGRAMS AND TARGET ${label}_tests)
+      add_dependencies(${label}_tests ${ARG_PROGRAMS})
+    endif()
+  endforeach()
+  list(TRANSFORM ARG_PROGRAMS REPLACE ".+" "$<TARGET_FILE:\\0>")
+  list(TRANSFORM ARG_INPUTS PREPEND ${PROJECT_SOURCE_DIR}/)
+  set(required ${ARG_PROGRAMS} ${ARG_INPUTS})
   list(TRANSFORM ARG_SHARE REPLACE "=" "=set:")
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} COST ${ARG_COST} LABELS "${ARG_LABELS}" RUN_SERIAL ${ARG_SERIAL}
-    ENVIRONMENT "${ARG_ENVIRONMENT}" ENVIRONMENT_MODIFICATION "${ARG_SHARE}")
+    ENVIRONMENT "${ARG_ENVIRONMENT}" ENVIRONMENT_MODIFICATION "${ARG_SHARE}" REQUIRED_FILES "${required}")
 endfunction()
 
-# synod_test(NAME SOURCES ... [DEPS ...] [OPTIMIZED] [SHARDS N] [OPTION...]): a GoogleTest binary. LABELS defaults to asan. With SHARDS
-# it runs as N processes, each with its part of the tests.
+# synod_test(NAME SOURCES ... [DEPS ...] [OPTIMIZED] [SHARDS N] [OPTION...]): a GoogleTest binary. With SHARDS it runs as N processes,
+# each with its part of the tests.
 function(synod_test name)
   synod_parse_test_arguments(${ARGN})
   add_executable(${name})
   synod_test_sources(${name} PRIVATE ${ARGN} DEPS test_places GTest::gtest GTest::gmock GTest::gtest_main rapidcheck Threads::Threads)
-  if(NOT DEFINED ARG_LABELS)
-    set(ARG_LABELS asan)
+  if(ARG_PROGRAMS)
+    add_dependencies(${name} ${ARG_PROGRAMS})
   endif()
   if(ARG_SHARDS)
     foreach(shard RANGE 1 ${ARG_SHARDS})
       math(EXPR index "${shard} - 1")
-      synod_register_test(${name}_${shard} ${ARGN} COMMAND ${name} LABELS ${ARG_LABELS}
+      synod_register_test(${name}_${shard} ${ARGN} COMMAND ${name} PROGRAMS ${name}
         ENVIRONMENT GTEST_TOTAL_SHARDS=${ARG_SHARDS} GTEST_SHARD_INDEX=${index})
     endforeach()
   else()
-    synod_register_test(${name} ${ARGN} COMMAND ${name} LABELS ${ARG_LABELS})
+    synod_register_test(${name} ${ARGN} COMMAND ${name} PROGRAMS ${name})
   endif()
-  list(FILTER ARG_LABELS INCLUDE REGEX "^(release|asan|tsan)$")
-  if(NOT ARG_LABELS)
-    message(FATAL_ERROR "CI would not run ${name}: give it one of the LABELS release, asan and tsan")
-  endif()
-  foreach(kind ${ARG_LABELS})
-    add_dependencies(${kind}_tests ${name})
-  endforeach()
 endfunction()
 
-# synod_script_test(NAME COMMAND ... [OPTION...]): any other command, in release; scripts/run_tests.py says what it must print. A Python script, named
-# relative to the current folder, is run by Debian's interpreter, which has Debian's modules.
+# synod_script_test(NAME COMMAND ... [OPTION...]): any other command; scripts/run_tests.py says what it must print. A Python module, named
+# by its file relative to the current folder, is run by Debian's interpreter, which has Debian's modules. The current folder and the
+# harness are among its INPUTS.
 function(synod_script_test name)
-  list(TRANSFORM ARGN PREPEND "/usr/bin/python3;-B;${CMAKE_CURRENT_SOURCE_DIR}/" REGEX "^[^/].*\\.py$")
-  synod_register_test(${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/support/supervise.py ${ARGN} LABELS script release
-    ENVIRONMENT SYNOD_BUILD_DIR=${PROJECT_BINARY_DIR} SYNOD_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  synod_parse_test_arguments(${ARGN})
+  list(POP_FRONT ARG_COMMAND program)
+  set(inputs ${folder} tests/harness)
+  if(program MATCHES "^([^/].*)\\.py$")
+    list(APPEND inputs ${folder}/${program})
+    string(REPLACE "/" "." module ${folder}/${CMAKE_MATCH_1})
+    set(program /usr/bin/python3 -B -m ${module})
+  endif()
+  set(options)
+  foreach(flag SERVERS SERIAL)
+    if(ARG_${flag})
+      list(APPEND options ${flag})
+    endif()
+  endforeach()
+  foreach(keyword TIMEOUT COST LABELS ENVIRONMENT SHARE PROGRAMS INPUTS)
+    list(APPEND options ${keyword} ${ARG_${keyword}})
+  endforeach()
+  synod_register_test(${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/support/supervise.py ${program} ${ARG_COMMAND} ${options} LABELS script
+    INPUTS ${inputs} ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR} SYNOD_BUILD_DIR=${PROJECT_BINARY_DIR} SYNOD_BIN_DIR=${PROJECT_BINARY_DIR}/bin)
+endfunction()
+
+# synod_script_folder([OPTION...]): each NAME_test.py of the current folder is a suite FOLDER_NAME that starts coordinators and `synod`.
+# The caller's list `with_brokers` names those that start brokers too, and its variable NAME_options has further options of one.
+function(synod_script_folder)
+  get_filename_component(area ${CMAKE_CURRENT_SOURCE_DIR} NAME)
+  file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
+  foreach(script ${scripts})
+    string(REGEX REPLACE "_test\\.py$" "" name ${script})
+    set(programs synod-coordinator synod)
+    if(name IN_LIST with_brokers)
+      list(APPEND programs synod-broker)
+    endif()
+    synod_script_test(${area}_${name} COMMAND ${script} SERVERS LABELS full PROGRAMS ${programs} ${ARGN} ${${name}_options})
+  endforeach()
 endfunction()

@@ -1,7 +1,9 @@
 """Runs one suite: supervised, within its timeout, and on a network of its own if it starts servers."""
-import dataclasses
+import contextlib
 import functools
+import hashlib
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -9,19 +11,14 @@ import threading
 import time
 from pathlib import Path
 
-from testing.results import Tally, count_gtest, count_script
-from testing.suites import Lane, Suite
+from testing.history import Cost
+from testing.results import TAIL, Tally, count_gtest, count_script
+from testing.suites import ROOT, Lane, Suite
 
-ROOT = Path(__file__).resolve().parents[2]
 SUPERVISE = [sys.executable, "-B", str(ROOT / "tests/support/supervise.py")]
 OWN_NETWORK = str(ROOT / "tests/support/own_network.sh")
-
-
-@dataclasses.dataclass(frozen=True)
-class Outcome:
-    tally: Tally
-    seconds: float
-    cpu_seconds: float  # of the suite and every process that it started
+TMPFS = "/dev/shm"
+TMPFS_FREE_BYTES = 8 << 30
 
 
 @functools.cache
@@ -30,46 +27,75 @@ def has_own_networks() -> bool:
     return subprocess.run([OWN_NETWORK, "true"], capture_output=True, check=False).returncode == 0
 
 
-def run(suite: Suite, background: bool) -> Outcome:
-    """A `background` suite yields the processors to others."""
+def run(suite: Suite, yields_until: threading.Event | None = None) -> tuple[Tally, Cost]:
+    """With `yields_until` it runs at low priority, and its timeout starts when that is set."""
     started = time.monotonic()
     script = "script" in suite.labels
-    with tempfile.TemporaryDirectory() as scratch:
+    in_memory = script and "disk" not in suite.labels and _tmpfs_is_usable()
+    with tempfile.TemporaryDirectory(dir=TMPFS if in_memory else None, ignore_cleanup_errors=True) as scratch:
         report = Path(scratch, "report.json")
         command = suite.command + ([] if script else [f"--gtest_output=json:{report}"])
         if suite.lane is not Lane.COMPUTE and has_own_networks():
             command = [OWN_NETWORK, *command]
-        problem, cpu_seconds = run_command(command, suite.directory, suite.environment, suite.log, suite.timeout, background)
+        environment = {**suite.environment, "SYNOD_BIN_DIR": str(_bin_directory(suite)), "SYNOD_INPUTS": "\n".join(map(str, suite.inputs))}
+        if script:
+            os.chmod(scratch, 0o1777)  # some suites start servers as other users
+            # A suite that kills servers would not notice that a sanitizer has ended one.
+            environment |= {name: f"{os.environ.get(name, '')}:log_path={scratch}/sanitizer" for name in ("ASAN_OPTIONS", "UBSAN_OPTIONS")}
+        if in_memory:
+            environment["TMPDIR"] = scratch
+        problem, cpu_seconds = run_command(command, suite.directory, environment, suite.log, suite.timeout, yields_until)
         output = suite.log.read_text(encoding="utf-8", errors="replace")
         tally = count_script(suite.name, output, problem) if script else count_gtest(suite.name, output, problem, report)
+        for path in sorted(Path(scratch).glob("sanitizer.*")):
+            text = path.read_text(errors="replace")[:TAIL]
+            tally.failed.append((suite.name, f"the process {path.suffix[1:]} has a sanitizer report\n{text}"))
     if tally.total() == 0:
         tally.skipped.append((suite.name, "it ran no test"))
-    return Outcome(tally, time.monotonic() - started, cpu_seconds)
+    return tally, Cost(time.monotonic() - started, cpu_seconds)
+
+
+def _tmpfs_is_usable() -> bool:
+    return (os.access(TMPFS, os.W_OK) and not os.statvfs(TMPFS).f_flag & os.ST_NOEXEC
+            and shutil.disk_usage(TMPFS).free >= TMPFS_FREE_BYTES)
+
+
+def _bin_directory(suite: Suite) -> Path:
+    """Links to the suite's programs and no others, so that it cannot depend on a program that is missing from its key."""
+    names = [program.name for program in suite.programs if program.parent.name == "bin"]
+    # Beside bin, because libraries are found as ../lib.
+    directory = suite.tree / f".bin-{hashlib.sha256(repr(names).encode()).hexdigest()[:8]}"
+    directory.mkdir(exist_ok=True)
+    for name in names:
+        with contextlib.suppress(FileExistsError):
+            (directory / name).symlink_to(f"../bin/{name}")
+    return directory
 
 
 def run_command(command: list[str], directory: str, environment: dict[str, str], log: Path, timeout: float,
-                background: bool) -> tuple[str, float]:
+                yields_until: threading.Event | None) -> tuple[str, float]:
     """Returns what was wrong with the way it ended (empty: nothing), and its processor time."""
     log.parent.mkdir(parents=True, exist_ok=True)
-    if background:
+    if yields_until is not None:
         command = [str(ROOT / "tests/support/low_priority.sh"), *command]
     variables = {**os.environ, **environment}
     variables.pop("SYNOD_SUPERVISED", None)  # each command needs a supervisor of its own, even if the runner has one
     with log.open("wb") as output:
         process = subprocess.Popen([*SUPERVISE, *command], cwd=directory, env=variables, stdin=subprocess.DEVNULL, stdout=output,
                                    stderr=subprocess.STDOUT)
-    expired = threading.Event()
+    expired, ended = threading.Event(), threading.Event()
 
-    def expire() -> None:
-        expired.set()
-        process.terminate()
+    def watch() -> None:
+        if yields_until is not None:
+            yields_until.wait()
+        if not ended.wait(timeout):
+            expired.set()
+            process.terminate()
 
-    timer = threading.Timer(timeout, expire)
-    timer.daemon = True
-    timer.start()
+    threading.Thread(target=watch, daemon=True).start()
     _, status, usage = os.wait4(process.pid, 0)
     code = process.returncode = os.waitstatus_to_exitcode(status)
-    timer.cancel()
+    ended.set()
     if code == 0:
         problem = ""
     elif expired.is_set():

@@ -1,18 +1,19 @@
-"""Builds trees and runs their suites in an order that keeps the processors busy, and reports as it goes.
+"""Builds trees and runs their suites in an order that keeps the processors busy.
 
-Suites that start servers mostly wait, so they begin as soon as their tree is built. Beside them, at low priority, the other trees are
+Suites that start servers mostly wait, so they begin as soon as their programs are built. Beside them, at low priority, everything else is
 built and the suites that only compute are run. Suites that need the whole machine come last.
 """
 import dataclasses
 import re
 import threading
 import time
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from pathlib import Path
 
-from testing import execution
-from testing.results import Tally, gist
-from testing.suites import Lane, Suite, discover
+from testing import estimate, execution, history, inputs
+from testing.results import Tally
+from testing.suites import ROOT, Lane, Suite, discover
+from testing.summary import Summary
 
 BUILD_TIMEOUT = 3 * 3600
 
@@ -20,7 +21,7 @@ BUILD_TIMEOUT = 3 * 3600
 @dataclasses.dataclass(frozen=True)
 class Tree:
     path: Path
-    label: str  # only suites with this label run; empty: all
+    labels: list[str]  # only suites with one of these run; empty: all
 
 
 @dataclasses.dataclass(frozen=True)
@@ -28,97 +29,98 @@ class Options:
     jobs: int
     build: bool
     long_run: bool
-    skip_label: str
+    rerun: bool  # remembered passes do not count
+    skip_labels: list[str]
     only: str  # a regular expression for the names of suites
 
 
 class Schedule:
     def __init__(self, options: Options) -> None:
         self._options = options
-        self._lock = threading.Lock()  # guards the output and the two fields below
-        self._total = Tally()
-        self._phases: dict[str, tuple[float, float]] = {}  # first start and last end
-        self._started = time.monotonic()
+        self._summary = Summary()
+        self._suites: dict[str, Suite] = {}  # all that were selected
+        self._builds: list[tuple[Path, str]] = []
+        self._servers_done = threading.Event()
 
-    def run(self, trees: list[Tree]) -> Tally:
+    def run(self, trees: list[Tree]) -> bool:
+        """Whether all has passed."""
+        history.forget_old_passes()
         jobs = self._options.jobs
-        suites: list[Suite] = []
-        with ThreadPoolExecutor(jobs + 1 if jobs > 1 and execution.has_own_networks() else 1) as servers:
+        at_once = jobs + 1 if jobs > 1 and execution.has_own_networks() else 1
+        with ThreadPoolExecutor(at_once) as servers, ThreadPoolExecutor(jobs) as computers:
             waiting: list[Future[None]] = []
-            for tree in trees:
-                if self._options.build and not self._build(tree):
+            for tree, target, lanes in self._steps(trees):
+                if self._options.build and not self._build(tree.path, target):
                     break
-                found = self._select(tree)
-                suites += found
-                waiting += [servers.submit(self._run, suite, False) for suite in _in_lane(found, Lane.SERVERS)]
-
-            def compute(suite: Suite) -> None:
-                # Suites with threads have deadlines of their own, and must not be starved.
-                self._run(suite, "tsan" not in suite.labels and not all(future.done() for future in waiting))
-
-            with ThreadPoolExecutor(jobs) as computers:
-                computing = [computers.submit(compute, suite) for suite in _in_lane(suites, Lane.COMPUTE)]
+                found = self._select(tree, lanes)
+                waiting += [servers.submit(self._run, suite) for suite in _in_lane(found, Lane.SERVERS)]
+            computing = [computers.submit(self._run, suite) for suite in _in_lane(list(self._suites.values()), Lane.COMPUTE)]
+            wait(waiting)
+            self._servers_done.set()
         for future in waiting + computing:
             future.result()
-        for suite in _in_lane(suites, Lane.ALONE):
-            self._run(suite, False)
-        self._print_summary()
-        return self._total
+        for suite in _in_lane(list(self._suites.values()), Lane.ALONE):
+            self._run(suite)
+        return self._summary.finish([] if self._options.long_run else estimate.describe(self._builds, list(self._suites.values()), jobs))
 
-    def _select(self, tree: Tree) -> list[Suite]:
-        suites = [suite for suite in discover(tree.path, self._options.long_run) if not tree.label or tree.label in suite.labels]
-        if not suites:
-            self._record(tree.path.name, Tally(skipped=[(str(tree.path), "the tree has no suite to run")]), "")
-        excluded = [suite.name for suite in suites if self._options.skip_label in suite.labels]
-        if excluded:
-            print(f"excluded by the label {self._options.skip_label}: {' '.join(excluded)}", flush=True)
-        return [suite for suite in suites if suite.name not in excluded and re.search(self._options.only, suite.name)]
+    def _steps(self, trees: list[Tree]) -> list[tuple[Tree, str, set[Lane]]]:
+        """Each target to build, and the lanes whose suites can then run."""
+        steps = []
+        for tree in trees:
+            if not tree.labels:
+                steps += [(tree, "server_tests", {Lane.SERVERS}), (tree, "release_tests", {Lane.COMPUTE, Lane.ALONE})]
+            steps += [(Tree(tree.path, [label]), f"{label}_tests", set(Lane)) for label in tree.labels]
+        return steps
 
-    def _build(self, tree: Tree) -> bool:
-        started, kind, log = time.monotonic(), tree.path.name, tree.path / "logs/build.log"
-        command = ["scripts/build.sh", kind, *([f"{tree.label}_tests"] if tree.label else [])]
-        with self._lock:
-            print(f"== build {kind} (output in {log})", flush=True)
-        problem, cpu_seconds = execution.run_command(command, str(execution.ROOT), {}, log, BUILD_TIMEOUT, background=True)
-        self._extend_phase(f"build {kind}", started)
+    def _select(self, tree: Tree, lanes: set[Lane]) -> list[Suite]:
+        suites = [suite for suite in discover(tree.path, self._options.long_run) if not tree.labels or set(tree.labels) & set(suite.labels)]
+        if not suites and Lane.COMPUTE in lanes:
+            self._summary.add(tree.path.name, Tally(skipped=[(str(tree.path), "the tree has no suite to run")]), "")
+        found = []
+        for suite in suites:
+            if suite.lane not in lanes or suite.name in self._suites or not re.search(self._options.only, suite.name):
+                continue
+            if label := next((label for label in self._options.skip_labels if label in suite.labels), None):
+                self._summary.add_excluded(suite.name, label)
+            else:
+                self._suites[suite.name] = suite
+                found.append(suite)
+        return found
+
+    def _build(self, tree: Path, target: str) -> bool:
+        started, name, log = time.monotonic(), f"build {tree.name} {target}", tree / f"logs/build_{target}.log"
+        self._summary.say(f"== {name} (output in {log})")
+        timed = threading.Event()  # at low priority, but with its timeout from the start
+        timed.set()
+        problem, cpu_seconds = execution.run_command(["scripts/build.sh", tree.name, target], str(ROOT), {}, log, BUILD_TIMEOUT, timed)
+        self._summary.extend_phase(name, started)
         tally = Tally()
         if problem:
             lines = log.read_text(encoding="utf-8", errors="replace").splitlines()
             errors = [line[:300] for line in lines if re.search(r"error[: ]|FAILED", line)][:50]
-            tally.failed.append((f"build {kind}", "\n".join([f"the build {problem}", *errors, *lines[-10:]])))
-        self._record(f"build {kind}", tally, f"({time.monotonic() - started:.1f} s, {cpu_seconds:.1f} s of CPU)")
+            tally.failed.append((name, "\n".join([f"the build {problem}", *errors, *lines[-10:]])))
+        else:
+            self._builds.append((tree, target))
+        self._summary.add(name, tally, f"({time.monotonic() - started:.1f} s, {cpu_seconds:.1f} s of CPU)")
         return not problem
 
-    def _run(self, suite: Suite, background: bool) -> None:
-        started = time.monotonic()
-        outcome = execution.run(suite, background)
-        self._extend_phase(suite.lane.value, started)
-        self._record(suite.name, outcome.tally, f"{outcome.tally} ({outcome.seconds:.1f} s, {outcome.cpu_seconds:.1f} s of CPU)")
-
-    def _extend_phase(self, name: str, started: float) -> None:
-        with self._lock:
-            self._phases[name] = (min(started, self._phases.get(name, (started,))[0]), time.monotonic())
-
-    def _record(self, name: str, tally: Tally, details: str) -> None:
-        with self._lock:
-            self._total.add(tally)
-            print(f"{'FAIL' if tally.failed else 'SKIP' if tally.skipped else 'ok  '} {name}: {details}", flush=True)
-            for test, explanation in tally.failed:
-                print(f"---- FAILED {test}\n{explanation}\n----", flush=True)
-
-    def _print_summary(self) -> None:
-        print(f"== phases (minutes; they overlap)\n{'start':>7} {'length':>7}")
-        for name, (start, end) in sorted(self._phases.items(), key=lambda phase: phase[1]):
-            print(f"{(start - self._started) / 60:7.1f} {(end - start) / 60:7.1f}  {name}")
-        print(f"{'':7} {(time.monotonic() - self._started) / 60:7.1f}  all of these")
-        for name, reason in self._total.skipped:
-            print(f"skipped: {name}: {reason}")
-        first_explanations: dict[str, str] = {}
-        for name, explanation in self._total.failed:
-            first_explanations.setdefault(name, explanation)
-        for name, explanation in first_explanations.items():
-            print("\n  ".join([f"failed: {name}", *gist(explanation)]))
-        print(self._total, flush=True)
+    def _run(self, suite: Suite) -> None:
+        started, key = time.monotonic(), inputs.key(suite)
+        if not self._options.rerun and "always" not in suite.labels and (tests := history.passed_tests(key)):
+            self._summary.add_remembered(suite.name, tests)
+            return
+        # Before it runs, because a run that is interrupted may have been about to fail.
+        history.forget(key)
+        # Suites with threads have deadlines of their own, and must not be starved.
+        yields = suite.lane is Lane.COMPUTE and "tsan" not in suite.labels and not self._servers_done.is_set()
+        tally, cost = execution.run(suite, self._servers_done if yields else None)
+        if not tally.failed and not tally.skipped:
+            if inputs.key(suite) == key:  # nothing was edited meanwhile
+                history.remember(key, tally.passed)
+            if not self._options.long_run:
+                history.record_cost(suite.name, cost)
+        self._summary.extend_phase(suite.lane.value, started)
+        self._summary.add(suite.name, tally, f"{tally} ({cost.seconds:.1f} s, {cost.cpu_seconds:.1f} s of CPU)")
 
 
 def _in_lane(suites: list[Suite], lane: Lane) -> list[Suite]:

@@ -1,26 +1,21 @@
 # Real processes, killed and paused: release only (the servers themselves are what is measured).
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER sources EXCLUDE REGEX "/(tour_test|lock_holder)\\.cc$")
-if(TARGET synod-coordinator)
-  synod_test(chaos_test SOURCES ${sources} DEPS test_support real_cluster coordinator_recipes coordinator_client LABELS release TIMEOUT 900
-    SERVERS COST 200)
-  synod_test_program(lock_holder SOURCES lock_holder.cc DEPS coordinator_recipes)
-  add_dependencies(chaos_test synod-coordinator lock_holder)
+synod_test_program(lock_holder SOURCES lock_holder.cc DEPS coordinator_recipes)
+synod_test(chaos_test SOURCES ${sources} DEPS test_support real_cluster coordinator_recipes coordinator_client TIMEOUT 900 SERVERS COST 200
+  PROGRAMS synod-coordinator synod lock_holder wall_clock peer_routes)
 
-  # A campaign of all workloads and faults at once: scripts/chaos.sh. A short one, in which every kind of fault comes, is a test.
-  # It is the secure one, because the other suites here use plaintext.
-  file(GLOB campaign CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/campaign/*.cc)
-  list(FILTER campaign EXCLUDE REGEX "/(main|[a-z_]*_test)\\.cc$")
-  synod_test_library(chaos_campaign SOURCES ${campaign} workload.cc change_workload.cc
-    DEPS test_support real_cluster coordinator_recipes coordinator_client coordinator_process broker_tools_cli broker_cluster)
-  synod_test(campaign_test SOURCES campaign/judges_test.cc campaign/faults_test.cc DEPS chaos_campaign LABELS release)
-  synod_test_program(synod-chaos SOURCES campaign/main.cc DEPS chaos_campaign)
-  add_dependencies(synod-chaos synod-coordinator synod-broker synod)
-  synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own_mounts.sh $<TARGET_FILE:synod-chaos> --minutes 0.5
-    --brokers --secure --faults all SERIAL)
-  if(TARGET synod)
-    add_dependencies(chaos_test synod)
-    synod_test(tour_test SOURCES tour_test.cc LABELS release SERVERS)
-    add_dependencies(tour_test synod-coordinator synod-broker synod)
-  endif()
-endif()
+# A campaign of all workloads and faults at once: scripts/chaos.sh. A short one, in which every kind of fault comes, is a test.
+# It is the secure one, because the other suites here use plaintext.
+file(GLOB campaign CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/campaign/*.cc)
+list(FILTER campaign EXCLUDE REGEX "/(main|[a-z_]*_test)\\.cc$")
+synod_test_library(chaos_campaign SOURCES ${campaign} workload.cc change_workload.cc
+  DEPS test_support real_cluster coordinator_recipes coordinator_client coordinator_process broker_tools_cli broker_cluster)
+synod_test(campaign_test SOURCES campaign/judges_test.cc campaign/faults_test.cc DEPS chaos_campaign LABELS always)
+synod_test_program(synod-chaos SOURCES campaign/main.cc DEPS chaos_campaign)
+add_dependencies(synod-chaos synod-coordinator synod-broker synod)
+synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own_mounts.sh $<TARGET_FILE:synod-chaos> --minutes 0.5
+  --brokers --secure --faults all SERIAL LABELS disk PROGRAMS synod-chaos synod-coordinator synod-broker synod wall_clock peer_routes)
+
+synod_test(tour_test SOURCES tour_test.cc SERVERS PROGRAMS synod-coordinator synod-broker synod
+  INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md)

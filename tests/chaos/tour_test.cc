@@ -24,7 +24,7 @@ std::string Output(const std::string& command, int* status) {
 TEST(Readme, TourWorksAsPrinted) {
   setenv("SYNOD_BIN_DIR", BinaryDirectory().c_str(), 1);
   int status = 0;
-  const std::string out = Output(SourceDirectory() + "/scripts/tour.sh", &status);
+  const std::string out = Output(SourcePath("scripts/tour.sh"), &status);
   EXPECT_EQ(status, 0) << out;
 }
 
@@ -36,7 +36,7 @@ TEST(Readme, TourFailsWhenSomethingElseIsPrinted) {
   fputs("## A tour\n\n```console\n$ echo a\na\n$ echo b\nnot b\n$ echo c\nc\n$ echo d\nd\n$ echo e\ne\n```\n", file);
   fclose(file);
   int status = 0;
-  const std::string out = Output(SourceDirectory() + "/scripts/tour.sh " + readme, &status);
+  const std::string out = Output(SourcePath("scripts/tour.sh") + " " + readme, &status);
   EXPECT_NE(status, 0) << out;
   EXPECT_NE(out.find("not b"), std::string::npos) << out;
 }

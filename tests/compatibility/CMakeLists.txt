@@ -1,3 +1,6 @@
 # What earlier releases stored and offered must keep working (docs/upgrades.md).
-synod_script_test(compatibility_stored_data COMMAND stored_data_test.py $<TARGET_FILE:wall_clock> SERVERS)
-synod_script_test(compatibility_interfaces COMMAND interfaces_test.py ${PROJECT_BINARY_DIR}/proto SERVERS)
+set(options SERVERS PROGRAMS synod-coordinator synod-broker synod INPUTS proto scripts/cluster.sh)
+synod_script_test(compatibility_stored_data COMMAND stored_data_test.py $<TARGET_FILE:wall_clock> ${options} PROGRAMS wall_clock
+  INPUTS broker/protocol/messages.txt)
+synod_script_test(compatibility_interfaces COMMAND interfaces_test.py ${PROJECT_BINARY_DIR}/proto ${options}
+  INPUTS ${client_sources} scripts docs/configuration.md docs/monitoring.md coordinator/server/console/openapi.yaml)

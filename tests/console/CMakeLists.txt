@@ -1,6 +1,4 @@
-# The console's API, pages and commands against real servers. Each NAME_test.py is a suite.
-file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
-foreach(script ${scripts})
-  string(REGEX REPLACE "_test\\.py$" "" name ${script})
-  synod_script_test(console_${name} COMMAND ${script} SERVERS LABELS full COST 30)
-endforeach()
+# The console's API, pages and commands against real servers.
+set(with_brokers topics browser_topics)
+set(ensemble_options INPUTS coordinator/server/inspect/health.cc docs/migration.md docs/runbooks.md docs/troubleshooting.md)
+synod_script_folder(COST 30 LABELS asan_long INPUTS coordinator/server/console/openapi.yaml)

@@ -1,3 +1,3 @@
 # Small spaces, searched whole. No sanitized run: the same code runs sanitized in the unit tests, and this many cases would take an hour there.
 set(sources small_ensemble.cc corruption_test.cc partition_test.cc ../unit/coordinator/raft/consensus/test_server.cc)
-synod_test(exhaustive_test SOURCES ${sources} DEPS coordinator_node coordinator_storage LABELS release OPTIMIZED COST 60)
+synod_test(exhaustive_test SOURCES ${sources} DEPS coordinator_node coordinator_storage OPTIMIZED COST 60)

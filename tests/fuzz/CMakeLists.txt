@@ -43,4 +43,4 @@ if(SYNOD_FUZZ)
   return()
 endif()
 
-synod_test(fuzz_corpus_test SOURCES corpus_test.cc DEPS fuzz_targets)
+synod_test(fuzz_corpus_test SOURCES corpus_test.cc DEPS fuzz_targets LABELS asan INPUTS tests/fuzz/corpus)

@@ -19,7 +19,7 @@
 namespace synod::fuzz {
 namespace {
 
-const std::filesystem::path kCorpus = std::filesystem::path(SourceDirectory()) / "tests/fuzz/corpus";
+const std::filesystem::path kCorpus = SourcePath("tests/fuzz/corpus");
 
 std::string Content(const std::filesystem::path& path) {
   std::ifstream file(path, std::ios::binary);

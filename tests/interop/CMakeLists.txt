@@ -1,10 +1,10 @@
 # Tests with ZooKeeper's and Kafka's own clients. Each starts its own servers.
 function(synod_interop_test name cost)
-  synod_script_test(${name} COMMAND ${ARGN} SERVERS LABELS full COST ${cost})
+  synod_script_test(${name} COMMAND ${ARGN} SERVERS LABELS full COST ${cost} PROGRAMS synod-coordinator synod INPUTS scripts/cluster.sh)
 endfunction()
 
 # The same scripted sessions against ZooKeeper 3.8.0 and against Synod.
-synod_interop_test(conformance 35 conformance/run.py --synod $<TARGET_FILE:synod-coordinator>)
+synod_interop_test(conformance 35 conformance/run.py --synod $<TARGET_FILE:synod-coordinator> INPUTS docs/compatibility.md)
 
 # ZooKeeper's clients, each against an ensemble of three servers that it starts, kills and ends itself.
 synod_interop_test(kazoo 45 kazoo/kazoo_test.py)
@@ -16,18 +16,17 @@ find_library(ZOOKEEPER_MT zookeeper_mt REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/c_client/*.cc)
 synod_test_program(zookeeper_c_client SOURCES ${sources} DEPS ${ZOOKEEPER_MT} Threads::Threads)
 target_compile_definitions(zookeeper_c_client PRIVATE THREADED)
-synod_interop_test(c_client 20 c_client/c_client_test.py $<TARGET_FILE:zookeeper_c_client>)
+synod_interop_test(c_client 20 c_client/c_client_test.py $<TARGET_FILE:zookeeper_c_client> PROGRAMS zookeeper_c_client)
 
-# Curator, the Java clients and kafkajs are not in Debian. scripts/test.sh puts them into this build folder with fetch_clients.py; the
-# tests of a client that could not be fetched are skipped.
-synod_interop_test(curator 45 curator/curator_test.py --build ${CMAKE_CURRENT_BINARY_DIR}/curator)
-synod_interop_test(reconfig 30 reconfig/reconfig_test.py ${CMAKE_CURRENT_BINARY_DIR}/curator)
+# Curator, the Java clients and kafkajs are not in Debian. scripts/test.sh puts them into this build folder with fetch_clients.py.
+synod_interop_test(curator 45 curator/curator_test.py)
+synod_interop_test(reconfig 30 reconfig/reconfig_test.py)
 
 # Kafka's clients, each test against three coordinators and three brokers.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/kafka/librdkafka/*.cc)
 synod_test_program(kafka_driver SOURCES ${sources} DEPS rdkafka nlohmann_json::nlohmann_json Threads::Threads)
-synod_interop_test(kafka_clients 35 kafka/clients_test.py --build ${CMAKE_CURRENT_BINARY_DIR}/kafka $<TARGET_FILE:kafka_driver>)
-synod_interop_test(kafka_cli 20 kafka/cli_test.py)
+synod_interop_test(kafka_clients 35 kafka/clients_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
+synod_interop_test(kafka_cli 20 kafka/cli_test.py PROGRAMS synod-broker)
 foreach(test faults groups ensemble)
-  synod_interop_test(kafka_${test} 40 kafka/${test}_test.py $<TARGET_FILE:kafka_driver>)
+  synod_interop_test(kafka_${test} 40 kafka/${test}_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
 endforeach()

@@ -1,6 +1,2 @@
-# Moves from real ZooKeeper servers and back. Each NAME_test.py is a suite.
-file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
-foreach(script ${scripts})
-  string(REGEX REPLACE "_test\\.py$" "" name ${script})
-  synod_script_test(migration_${name} COMMAND ${script} SERVERS LABELS full COST 40)
-endforeach()
+# Moves from real ZooKeeper servers and back.
+synod_script_folder(COST 40 LABELS asan_long INPUTS proto tests/interop/curator)

@@ -1,6 +1,7 @@
-# Operators' procedures against real processes: membership changes, backups, restores and the runbooks. Each NAME_test.py is a suite.
-file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
-foreach(script ${scripts})
-  string(REGEX REPLACE "_test\\.py$" "" name ${script})
-  synod_script_test(operations_${name} COMMAND ${script} SERVERS LABELS full COST 40)
-endforeach()
+# Operators' procedures against real processes: membership changes, backups, restores and the runbooks.
+set(with_brokers broker_recovery drain helm helm_tls membership_sessions monitoring runbooks)
+set(monitoring_options INPUTS scripts/packaging/monitoring docs/monitoring.md docs/runbooks.md docs/troubleshooting.md)
+set(runbooks_options LABELS root INPUTS docs/runbooks.md scripts/packaging/config)
+set(helm_options LABELS root helm INPUTS scripts/helm.sh scripts/packaging/helm scripts/packaging/monitoring)
+set(helm_tls_options ${helm_options})
+synod_script_folder(COST 40)

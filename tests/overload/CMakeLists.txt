@@ -2,6 +2,7 @@
 synod_test_library(overload_clients SOURCES clients.cc crowd.cc flood.cc ../bench/measure.cc ../bench/zookeeper/session.cc
   ../bench/zookeeper/tls_filter.cc DEPS coordinator_process OpenSSL::SSL OPTIMIZED)
 synod_test_program(overload_load SOURCES main.cc DEPS overload_clients)
-synod_script_test(overload_processor COMMAND overload_test.py $<TARGET_FILE:overload_load> --part processor SERIAL LABELS full
+set(options LABELS full disk PROGRAMS overload_load synod-coordinator synod INPUTS scripts/cluster.sh)
+synod_script_test(overload_processor COMMAND overload_test.py $<TARGET_FILE:overload_load> --part processor SERIAL ${options}
   SHARE SYNOD_FLOOD_SECONDS=20)
-synod_script_test(overload_space COMMAND overload_test.py $<TARGET_FILE:overload_load> --part space SERVERS LABELS full COST 40)
+synod_script_test(overload_space COMMAND overload_test.py $<TARGET_FILE:overload_load> --part space SERVERS COST 40 ${options})

@@ -4,6 +4,13 @@ if(SYNOD_SANITIZER)
   return()
 endif()
 
-synod_script_test(packaging_install COMMAND install_test.py SERVERS LABELS full)
-synod_script_test(packaging_debian COMMAND debian_test.py SERVERS LABELS full TIMEOUT 900 COST 60)
-synod_script_test(packaging_fetch_content COMMAND fetch_content_test.py SERVERS LABELS full TIMEOUT 900 COST 80)
+set(sources ${client_sources} CMakeLists.txt coordinator/CMakeLists.txt scripts/cmake)
+set(options SERVERS LABELS full disk TIMEOUT 900 PROGRAMS synod-coordinator synod-broker synod
+  INPUTS ${sources} scripts/packaging scripts/package.sh scripts/cluster.sh docs)
+synod_script_test(packaging_install COMMAND install_test.py ${options})
+synod_script_test(packaging_debian COMMAND debian_test.py ${options} COST 60)
+synod_script_test(packaging_dpkg COMMAND dpkg_test.py ${options} COST 60 LABELS root)
+add_dependencies(server_tests installable)
+add_dependencies(release_tests installable)
+synod_script_test(packaging_fetch_content COMMAND fetch_content_test.py SERVERS LABELS full TIMEOUT 900 COST 80
+  PROGRAMS synod-coordinator synod INPUTS ${sources} docs/client.md)

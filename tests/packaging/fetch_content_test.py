@@ -9,15 +9,17 @@ from tests.packaging.harness import GIT, Suite, equal, files_below, run, scratch
 # The same in every run, so that the compiler cache serves the next one.
 WORK = BUILD / "tests/packaging/fetch_content"
 PROJECT = WORK / "example"
+CLIENT_FOLDERS = ("base", "access", "tls", "client", "recipes")
 UNNEEDED = ("RocksDB", "GTest", "benchmark", "rapidcheck", "prometheus-cpp", "nlohmann_json")
 
 
 def commit_working_tree(repository):
-    """A repository of the sources as they are now, committed or not."""
+    """A repository of the client's sources as they are now, committed or not."""
     repository.mkdir(parents=True)
     shutil.copy(ROOT / "CMakeLists.txt", repository)
-    for folder in ("broker", "coordinator", "proto", "scripts"):
+    for folder in ("proto", "scripts/cmake", *(f"coordinator/{name}" for name in CLIENT_FOLDERS)):
         shutil.copytree(ROOT / folder, repository / folder)
+    shutil.copy(ROOT / "coordinator/CMakeLists.txt", repository / "coordinator")
     for words in (["init"], ["add", "."], ["commit", "-m", "sources"]):
         run(*GIT, *words, cwd=repository)
     return run(*GIT, "rev-parse", "HEAD", cwd=repository).strip()
@@ -39,7 +41,7 @@ def the_example_gets_cxx20_and_no_warning_flags():
 def it_builds_the_client_alone():
     run("ninja", "-C", PROJECT / "build", "-j2", env={"CCACHE_BASEDIR": WORK, "CCACHE_NOHASHDIR": 1})
     equal({path.stem for path in (PROJECT / "build").rglob("*.a")},
-          {"libsynod_proto", *(f"libcoordinator_{folder}" for folder in ("base", "access", "tls", "client", "recipes"))})
+          {"libsynod_proto", *(f"libcoordinator_{folder}" for folder in CLIENT_FOLDERS)})
 
 
 def it_installs_nothing():

@@ -8,7 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests import ROOT, module_command
 from tests.harness.report import Report, check, equal, eventually
 
 RUNNER = [sys.executable, "-B", str(ROOT / "scripts/run_tests.py")]
@@ -24,6 +24,8 @@ COUNTS = {
     "suite that ran nothing": ("echo '0 passed, 0 failed'", "0 passed, 0 failed, 1 skipped", "/suite: it ran no test"),
     "silent script": ("true", "0 passed, 1 failed, 0 skipped", "does not say what passed"),
     "bad exit code": (f"{PASSES}; exit 3", "1 passed, 1 failed, 0 skipped", "exited with 3"),
+    "sanitizer report of a server": (f"echo overflow >${{ASAN_OPTIONS##*log_path=}}.7; {PASSES}",
+                                     "1 passed, 1 failed, 0 skipped", "overflow"),
     "crash": (f"{PASSES}; kill -SEGV $$", "1 passed, 1 failed, 0 skipped", "killed by signal 11"),
 }
 
@@ -52,7 +54,7 @@ def is_counted(tree, script, want, words):
 
 
 def summary_says_why_a_test_failed(tree):
-    (tree / "suite.py").write_text(f"import sys\nsys.path.insert(0, {sys.path[0]!r})\nfrom report import Report, equal\nreport = Report()\n"
+    (tree / "suite.py").write_text("import sys\nfrom tests.harness.report import Report, equal\nreport = Report()\n"
                                    "report.run('first', equal, 1, 2)\nreport.run('second', equal, 3, 4)\nsys.exit(report.end())\n")
     register(tree, shlex.join([sys.executable, "-B", "suite.py"]))
     summary = re.sub(r" \(\d+\.\d s\)", "", run(tree)[1].partition("all of these\n")[2])
@@ -68,7 +70,8 @@ def share_is_lifted_in_a_long_run(tree):
 
 def missing_registry_is_a_skip(tree):
     """The real suite, on a machine without Maven."""
-    register(tree, shlex.join(["env", "PATH=/nonexistent", sys.executable, "-B", str(ROOT / "tests/interop/curator/curator_test.py")]))
+    curator = module_command("tests.interop.curator.curator_test")
+    register(tree, shlex.join(["env", "PATH=/nonexistent", f"SYNOD_BUILD_DIR={tree}", *curator]))
     last_line, output = run(tree)
     equal(last_line, "0 passed, 0 failed, 1 skipped", output)
     check("mvn is not installed" in output, output)
@@ -76,7 +79,7 @@ def missing_registry_is_a_skip(tree):
 
 def forbidden_mount_is_a_skip(tree):
     """The real suite, on a machine that allows no mounts."""
-    overload = [sys.executable, "-B", str(ROOT / "tests/overload/overload_test.py"), "unused", "--only", "full_disks"]
+    overload = [*module_command("tests.overload.overload_test"), "unused", "--only", "full_disks"]
     register(tree, shlex.join(["env", "SYNOD_OWN_MOUNTS=no", *overload]))
     last_line, output = run(tree)
     equal(last_line, "0 passed, 0 failed, 1 skipped", output)
@@ -106,7 +109,7 @@ def killed_runner_leaves_nothing(tree, number):
 
 def test_killed_by_hand_leaves_no_server(tree):
     """The real suite with its real servers, started without the runner."""
-    with subprocess.Popen([sys.executable, "-B", ROOT / "tests/interop/kazoo/kazoo_test.py", "--data", tree],
+    with subprocess.Popen([*module_command("tests.interop.kazoo.kazoo_test"), "--data", tree],
                           stdout=subprocess.DEVNULL) as test:
         def servers():
             return re.findall(r"^\d+", "".join(path.read_text() for path in tree.rglob("pid")), re.M)
@@ -128,6 +131,7 @@ def main():
     report = Report()
     for name, test, *arguments in tests:
         with tempfile.TemporaryDirectory() as tree:
+            os.environ["XDG_CACHE_HOME"] = tree
             report.run(name, test, Path(tree), *arguments)
     return report.end()
 

@@ -18,10 +18,9 @@ else()
   set(ensemble_seeds SHARE SYNOD_SIM_SEEDS=400)
   set(broker_seeds SHARE SYNOD_SIM_SEEDS=100)
 endif()
-synod_test(sim_test SOURCES sim_test.cc formation_test.cc lineage_test.cc membership_test.cc mirror_test.cc shrink_test.cc DEPS sim OPTIMIZED LABELS release asan TIMEOUT 1200 COST 60 SHARDS 2
-  ${ensemble_seeds})
-add_dependencies(sim_test synod-sim)
-synod_test(broker_sim_test SOURCES brokers/broker_sim_test.cc DEPS broker_sim OPTIMIZED LABELS release asan TIMEOUT 900 COST 30
+synod_test(sim_test SOURCES sim_test.cc formation_test.cc lineage_test.cc membership_test.cc mirror_test.cc shrink_test.cc DEPS sim OPTIMIZED LABELS asan TIMEOUT 1200 COST 60 SHARDS 2
+  PROGRAMS synod-sim ${ensemble_seeds})
+synod_test(broker_sim_test SOURCES brokers/broker_sim_test.cc DEPS broker_sim OPTIMIZED LABELS asan TIMEOUT 900 COST 30
   ${broker_seeds})
-synod_test(crash_points_test SOURCES crash_points_test.cc DEPS sim OPTIMIZED LABELS release COST 30
+synod_test(crash_points_test SOURCES crash_points_test.cc DEPS sim OPTIMIZED COST 30
   SHARE SYNOD_SEARCH_PERCENT=25)

@@ -207,7 +207,7 @@ TEST(ReadTopicDefaults, ProblemsNameTheKeyOfTheFile) {
 
 // The page for users has a row for every setting, with its default.
 TEST(TopicSettingTable, IsWhatTheDocumentSays) {
-  std::ifstream file(SourceDirectory() + "/docs/topics.md");
+  std::ifstream file(SourcePath("docs/topics.md"));
   std::stringstream text;
   text << file.rdbuf();
   for (const TopicSetting& setting : TopicSettingTable()) {

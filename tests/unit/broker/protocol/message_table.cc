@@ -117,7 +117,7 @@ class BodyWriter {
 }  // namespace
 
 std::vector<TableMessage> ReadMessageTable() {
-  std::ifstream file(SourceDirectory() + "/broker/protocol/messages.txt");
+  std::ifstream file(SourcePath("broker/protocol/messages.txt"));
   SYNOD_CHECK(file.good());
   static const std::regex kApi(R"(api (\w+) key=(\d+) versions=(\d+)-(\d+) flexible=(\w+))");
   std::vector<TableMessage> messages;

@@ -16,8 +16,7 @@ namespace {
 
 TEST(Recorded, RequestsOfAllClientsAreReadToTheLastByte) {
   int clients = 0, requests = 0;
-  for (const auto& file :
-       std::filesystem::directory_iterator(SourceDirectory() + "/tests/unit/broker/protocol/recorded")) {
+  for (const auto& file : std::filesystem::directory_iterator(SourcePath("tests/unit/broker/protocol/recorded"))) {
     ++clients;
     std::ifstream lines(file.path());
     std::string api, hex;

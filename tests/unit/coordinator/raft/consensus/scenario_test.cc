@@ -17,7 +17,7 @@ namespace {
 
 std::vector<std::string> ScenarioFiles() {
   std::vector<std::string> names;
-  for (const auto& file : std::filesystem::directory_iterator(SourceDirectory() + "/tests/scenarios/consensus")) {
+  for (const auto& file : std::filesystem::directory_iterator(SourcePath("tests/scenarios/consensus"))) {
     if (file.path().extension() == ".txt") names.push_back(file.path().stem());
   }
   std::sort(names.begin(), names.end());
@@ -50,7 +50,7 @@ std::string Rerun(const std::string& text, std::string* violation) {
 class ScenarioTest : public testing::TestWithParam<std::string> {};
 
 TEST_P(ScenarioTest, SaysAndDoesWhatTheFileTells) {
-  std::string path = SourceDirectory() + "/tests/scenarios/consensus/" + GetParam() + ".txt";
+  std::string path = SourcePath("tests/scenarios/consensus/") + GetParam() + ".txt";
   std::stringstream expected;
   expected << std::ifstream(path).rdbuf();
   ASSERT_NE(expected.str(), "") << path;

@@ -213,7 +213,7 @@ std::string ReadAll(const std::filesystem::path& path) {
 
 TEST(Scenarios, StateMachine) {
   std::vector<std::filesystem::path> files;
-  for (const auto& entry : std::filesystem::directory_iterator(SourceDirectory() + "/tests/scenarios/statemachine")) {
+  for (const auto& entry : std::filesystem::directory_iterator(SourcePath("tests/scenarios/statemachine"))) {
     if (entry.path().extension() == ".txt") files.push_back(entry.path());
   }
   std::sort(files.begin(), files.end());

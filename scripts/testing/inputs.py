@@ -1,0 +1,105 @@
+"""What the result of a suite depends on, and a key that changes when any of it does."""
+import ast
+import functools
+import hashlib
+import os
+import platform
+import shlex
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+from testing.suites import ROOT, Suite
+
+RUNNER = (ROOT / "scripts/run_tests.py", ROOT / "scripts/testing", ROOT / "tests/support")
+# Programs that need not come from a Debian package.
+TOOLS = ("c++", "cmake", "git", "go", "helm", "java", "javac", "mvn", "node", "npm", "python3")
+VARIABLES = ("SYNOD_", "GTEST_", "RC_PARAMS", "ASAN_", "UBSAN_", "LSAN_", "TSAN_", "LD_", "JAVA_", "JDK_",
+             "NODE_OPTIONS", "LANG", "LC_", "TZ")
+# They hold the commit and the checkout's path, which differ where nothing else does.
+NOT_HASHED = ("build_version.cc.o", "libtest_places.a")
+
+
+def key(suite: Suite) -> str:
+    """The same in every checkout that has the same content."""
+    variables = {name: value for name, value in {**os.environ, **suite.environment}.items()
+                 if name in suite.environment or (name.startswith(VARIABLES) and name != "SYNOD_SUPERVISED")}
+    facts = [_machine(), suite.name, suite.command, suite.labels, sorted(variables.items()),
+             [_link_command(suite.tree, program) for program in suite.programs],
+             [(str(path), _hash(path)) for path in files(suite)]]
+    return hashlib.sha256(repr(facts).replace(str(ROOT), "").encode()).hexdigest()
+
+
+def files(suite: Suite) -> list[Path]:
+    """Its inputs with what they import, and the objects and libraries that its programs are linked from."""
+    found = {path for given in (*suite.inputs, *RUNNER) for path in _expand(given)}
+    pending = [path for path in found if path.suffix == ".py" and path.is_file()]
+    while pending:
+        imported = set(_imports(pending.pop())) - found
+        found |= imported
+        pending += imported
+    for program in suite.programs:
+        words = _link_command(suite.tree, program)
+        found |= {suite.tree / word for word in words if word.endswith((".o", ".a")) and not word.endswith(NOT_HASHED)}
+    if any("libtest_places.a" in word for program in suite.programs for word in _link_command(suite.tree, program)):
+        found.add(ROOT / "tests/support/places.cc")
+    return sorted(found)
+
+
+def _expand(given: Path) -> Iterator[Path]:
+    """In a folder of tests, C++ counts through the programs, and the script of another suite only if it is imported."""
+    if not given.is_dir():
+        yield given
+    ignored = (".cc", ".h", "CMakeLists.txt", "_test.py") if given.is_relative_to(ROOT / "tests") else ()
+    for folder, folders, names in os.walk(given):
+        generated = ("build", "run", ".git", ".cache") if Path(folder) == ROOT else ("__pycache__", "node_modules")
+        folders[:] = [name for name in folders if name not in generated]
+        yield from (Path(folder, name) for name in names if not name.endswith(ignored))
+
+
+def _imports(path: Path) -> Iterator[Path]:
+    for module in _imported_names(path.read_bytes()):
+        parts = module.split(".")
+        for length in range(1, len(parts) + 1):
+            stem = ROOT.joinpath(*parts[:length])
+            yield from (file for file in (stem.with_suffix(".py"), stem / "__init__.py") if file.is_file())
+
+
+@functools.cache
+def _imported_names(source: bytes) -> list[str]:
+    try:
+        nodes = list(ast.walk(ast.parse(source)))
+    except SyntaxError:
+        return []  # the suite will report it
+    return [f"{node.module}.{alias.name}" if isinstance(node, ast.ImportFrom) else alias.name
+            for node in nodes if isinstance(node, ast.Import | ast.ImportFrom) for alias in node.names if alias.name != "*"]
+
+
+@functools.cache
+def _link_command(tree: Path, program: Path) -> list[str]:
+    command = ["ninja", "-C", str(tree), "-t", "commands", "-s", str(program.relative_to(tree))]
+    return shlex.split(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout)
+
+
+def _hash(path: Path) -> str:
+    if not path.is_file():
+        return "absent"
+    status = path.stat()
+    return f"{_hash_content(path, status.st_ctime_ns, status.st_size)} {status.st_mode & 0o100}"
+
+
+@functools.cache
+def _hash_content(path: Path, *_version: int) -> str:
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()
+
+
+@functools.cache
+def _machine() -> str:
+    packages = ""
+    if shutil.which("dpkg-query"):
+        packages = subprocess.run(["dpkg-query", "--show"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    tools = [Path(found).resolve() for found in map(shutil.which, TOOLS) if found]
+    return repr([os.geteuid(), os.getegid(), platform.release(), platform.machine(), len(os.sched_getaffinity(0)), packages,
+                 [(str(tool), _hash(tool)) for tool in tools]])
