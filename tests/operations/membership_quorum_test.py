@@ -15,8 +15,6 @@ def mistyped_address_from_one_to_two(site):
     mistyped = f"server.2=127.0.0.1:{site.base_port + 499}:{site.base_port + 699};{site.base_port + 2}"
     # The change outlasts the session timeout, and a write waits behind it.
     with session([one], admin=True) as caller, session([one], admin=True) as other:
-        # A new ensemble is ready just before it publishes its lines.
-        eventually(lambda: other.get("/zookeeper/config")[0], "the lines are published", DEADLINE_SECONDS)
         events = []
         caller.add_listener(events.append)
         before = other.get("/zookeeper/config", watch=events.append)

@@ -38,6 +38,9 @@ void LeaderTasks::StartOver(absl::Duration now) {
 void LeaderTasks::Restart(absl::Duration now) {
   unsent_expiries_.clear();
   Update(now);
+  // A new leader has taken no client's command yet, so every session that it creates finds the settings in force and
+  // the servers in /zookeeper/config.
+  duties_.RunSettingsOnly(Proposer());
 }
 
 void LeaderTasks::Run(absl::Duration now) {

@@ -198,27 +198,30 @@ TEST(Membership, LeaderPublishesItsServerLines) {
   ServiceConfig config = TestConfig();
   config.settings = {{std::string(statemachine::kMembershipSetting), "server.1=a:1:2:participant;0.0.0.0:2181"}};
   World w(config);
+  // Even a client that was waiting for the first leader finds them.
+  FakeDoor& door = w.Open(/*native=*/false);
+  w.service.Connect(door.id, World::NewSession());
   w.Lead();
-  FakeDoor& door = w.Connect(World::NewSession(), /*native=*/false);
-  w.Submit(door, {Read(1, GetData{"/zookeeper/config", true})});
-  door.Take();
-  w.loop.Advance(absl::Milliseconds(100));
   w.ApplyAll();
-  EXPECT_THAT(door.Take(), ElementsAre("changed /zookeeper/config"));
-  const std::string version = absl::StrCat(absl::Hex(w.machine.last_zxid().value()));
   w.Submit(door, {Read(2, GetData{"/zookeeper/config"})});
   ASSERT_FALSE(door.replies.empty());
   const Reply& reply = door.replies.back();
-  EXPECT_EQ(reply.data, "server.1=a:1:2:participant;0.0.0.0:2181\nversion=" + version);
   ASSERT_TRUE(reply.stat);
+  EXPECT_EQ(reply.data,
+            absl::StrCat("server.1=a:1:2:participant;0.0.0.0:2181\nversion=", absl::Hex(reply.stat->mzxid.value())));
   EXPECT_EQ(reply.stat->version, -1);
   EXPECT_EQ(reply.stat->aversion, -1);
-  EXPECT_EQ(reply.stat->mzxid, w.machine.last_zxid());
   w.loop.Advance(absl::Seconds(1));
   EXPECT_THAT(w.node.submitted, IsEmpty());  // once
   w.Submit(door, {Read(3, Set("/zookeeper/config", "mine"))});
   w.ApplyAll();
   EXPECT_EQ(door.replies.back().error, ToErrorCode(tree::Error::kNoAuth));
+
+  w.Submit(door, {Read(4, GetData{"/zookeeper/config", true})});
+  door.Take();
+  w.ApplyOther(statemachine::SetSettingOp{std::string(statemachine::kMembershipSetting), "server.1=b:1:2"});
+  w.loop.Run();
+  EXPECT_THAT(door.Take(), ElementsAre("changed /zookeeper/config"));
 }
 
 }  // namespace
