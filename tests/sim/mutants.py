@@ -67,8 +67,11 @@ class Builder:
         return [line for line in told.stdout.splitlines() if f"-o bin/{program}" in line][0]
 
     def has(self, program, path):
-        """Whether the folder of the source `path` is a part of `program`."""
-        return f"/lib{os.path.dirname(path).replace('/', '_')}.a" in self.link_command(program)
+        """Whether the library of the source `path` is a part of `program`."""
+        return f"/lib{self.library_of(path)}.a" in self.link_command(program)
+
+    def library_of(self, path):
+        return re.search(r"CMakeFiles/(\w+)\.dir/", self.batch_of(path)["command"].partition(" -o ")[2])[1]
 
     def batch_of(self, path):
         for command in self.commands:
@@ -129,7 +132,7 @@ def hunt_cores(builder, thing, seeds):
 
 def ask_test(builder, thing, mutant):
     """The first test of the mutant's own folder that fails, or None."""
-    name = os.path.dirname(mutant.file).removeprefix("coordinator/").replace("/", "_") + "_test"
+    name = builder.library_of(mutant.file).removeprefix("coordinator_") + "_test"
     try:
         said = subprocess.run([builder.link(thing, name), "--gtest_fail_fast"], capture_output=True, text=True, errors="replace", check=False,
                               timeout=PATIENCE, cwd=builder.build)
