@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import sys
+import traceback
 import urllib.parse
 
 import jsonschema
@@ -14,7 +15,7 @@ import yaml
 from tests import ROOT
 from tests.harness.hosts import TOKEN, Report, Scratch, Site, check, equal, eventually, run
 
-__all__ = ["SPEC", "TOKEN", "WRITE", "Api", "Site", "check", "equal", "eventually", "main", "operations", "run"]
+__all__ = ["SPEC", "TOKEN", "WRITE", "Api", "Site", "alone", "check", "equal", "eventually", "main", "operations", "run"]
 
 SPEC_FILE = os.path.join(ROOT, "coordinator", "server", "console", "openapi.yaml")
 WRITE = {"admin.console.access": "write"}
@@ -113,19 +114,35 @@ class Api:
                 yield response, content[kind]["schema"] if content and kind.endswith("json") else None
 
 
-def main(name, setup, tests):
-    """Runs each `test(state)` in order on one site, where `state = setup(site)`. The first argument selects tests by name."""
-    scratch, report = Scratch(name), Report("".join(sys.argv[1:2]))
-    site = Site(os.path.join(scratch.path, "site"))
+def alone(setup, *tests):
+    """A group for each of these tests."""
+    return [(setup, [test]) for test in tests]
+
+
+def _run_group(report, site, setup, tests):
+    failed = report.failed
     try:
         with contextlib.ExitStack() as site.cleanup:
             state = setup(site)
             for test in tests:
                 report.run(test.__name__, test, state)
+    except Exception:
+        report.add(f"setting up or cleaning up for {tests[0].__name__}", traceback.format_exc())
     finally:
         for host in site.hosts():
             host.stop()
-            if report.failed or not report.passed:
+            if report.failed > failed:
                 print("\n".join(f"    {host.name}: {line}" for line in host.log().splitlines()[-12:]))
+
+
+def main(name, *groups):
+    """A group is (setup, tests). It gets a new site, and each of its tests is called with the result of `setup(site)`.
+
+    The tests of a group must pass in any order. The first argument of the program selects tests by name.
+    """
+    scratch, report = Scratch(name), Report("".join(sys.argv[1:2]))
+    for setup, tests in groups:
+        if chosen := [test for test in tests if report.only in test.__name__]:
+            _run_group(report, Site(os.path.join(scratch.path, chosen[0].__name__)), setup, chosen)
     scratch.end(report.failed > 0)
     return report.end()

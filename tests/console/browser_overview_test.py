@@ -217,8 +217,8 @@ def the_page_notices_a_server_that_hangs_and_its_return(s):
 
 
 if __name__ == "__main__":
-    sys.exit(main("console-browser-overview", State, [checked(test) for test in (
+    sys.exit(main("console-browser-overview", (State, [checked(test) for test in (
         the_overview_shows_the_servers_and_moves, the_load_page_names_the_hot_path_and_its_client, no_page_scrolls_sideways_on_a_phone,
         the_default_level_shows_health_but_no_data, an_administrator_expires_a_session_with_the_keyboard,
         a_follower_shows_the_election_after_the_leader_is_killed, a_killed_leader_leaves_links_to_the_other_servers,
-        every_page_says_that_there_is_no_quorum, the_page_notices_a_server_that_hangs_and_its_return)]))
+        every_page_says_that_there_is_no_quorum, the_page_notices_a_server_that_hangs_and_its_return)])))

@@ -5,7 +5,7 @@ import types
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.structs import OffsetAndMetadata
 
-from tests.console.api import WRITE, check, equal, main
+from tests.console.api import WRITE, alone, check, equal, main
 from tests.console.browser import NARROW, WIDE, Browser, checked
 
 HTML = "<img src=x onerror=alert(1)>"
@@ -16,6 +16,20 @@ FIRST_TIME_MS = 4_000_000_000_000
 def setup(site):
     (server,) = site.start_ensemble(1, WRITE)
     return types.SimpleNamespace(site=site, server=server, browser=site.cleanup.enter_context(Browser()))
+
+
+def with_topics(site):
+    """The topic "orders" is only read. A test that writes has a topic of its own."""
+    state = setup(site)
+    state.brokers = site.start_brokers([1, 2])
+    state.bootstrap = ",".join(broker.address for broker in state.brokers)
+    for topic in ("lagging", "live", "orders"):
+        site.synod("--brokers", state.bootstrap, "topic", "create", topic, "--partitions", 2, "--replication-factor", 2,
+                   "--config", "retention.ms=123456789")
+    state.producer = KafkaProducer(bootstrap_servers=state.bootstrap, acks="all", retries=10)
+    site.cleanup.callback(state.producer.close, 1)
+    produce(state, "orders", [f"order {number}" for number in range(60)], first_time_ms=FIRST_TIME_MS)
+    return state
 
 
 def column(browser, table, index):
@@ -31,10 +45,10 @@ def see_charted_lag(browser, lag):
     browser.wait(lambda: "".join(browser.texts("group", "Lag over time")).replace(" ", "").endswith(f"Lag{lag}"), f"a charted lag of {lag}")
 
 
-def produce(state, values, partition=0, first_time_ms=None, **fields):
+def produce(state, topic, values, partition=0, first_time_ms=None, **fields):
     for number, value in enumerate(values):
         time_ms = first_time_ms and first_time_ms + 1000 * number
-        state.producer.send("orders", value.encode(), partition=partition, timestamp_ms=time_ms, **fields).get(60)
+        state.producer.send(topic, value.encode(), partition=partition, timestamp_ms=time_ms, **fields).get(60)
 
 
 @checked
@@ -48,17 +62,9 @@ def an_ensemble_without_brokers_has_empty_lists(state):
 @checked
 def a_topic_shows_its_partitions_and_settings(state):
     browser = state.browser
-    state.brokers = state.site.start_brokers([1, 2])
-    state.bootstrap = ",".join(broker.address for broker in state.brokers)
-    for topic in ("orders", "other"):
-        state.site.synod("--brokers", state.bootstrap, "topic", "create", topic, "--partitions", 2, "--replication-factor", 2,
-                         "--config", "retention.ms=123456789")
-    state.producer = KafkaProducer(bootstrap_servers=state.bootstrap, acks="all", retries=10)
-    state.site.cleanup.callback(state.producer.close, 1)
-    produce(state, [f"order {number}" for number in range(60)], first_time_ms=FIRST_TIME_MS)
-
+    browser.open(state.server)
     browser.click("link", "Topics")
-    see_column(browser, "Topics", 0, ["orders", "other"])
+    see_column(browser, "Topics", 0, ["lagging", "live", "orders"])
     browser.fill("Filter by name", "ORD")
     see_column(browser, "Topics", 0, ["orders"])
     browser.click("link", "orders")
@@ -90,10 +96,11 @@ def records_are_read_from_the_end_an_offset_or_a_time(state):
 @checked
 def new_records_appear_live_and_stay_text(state):
     browser = state.browser
+    browser.open(state.server, "/ui/topic", name="live", tab="records")
     browser.choose("Start", "Live")
     browser.click("button", "Show")
     browser.see("Live", within=("region", "New records"))
-    produce(state, [HTML], partition=1, key=b"\xff\x00", headers=[(HTML, b"traced")])
+    produce(state, "live", [HTML], partition=1, key=b"\xff\x00", headers=[(HTML, b"traced")])
     see_column(browser, "Records", 4, [HTML])
     equal(column(browser, "Records", 3), ["2 B of binary data"])
     browser.click("button", HTML)
@@ -103,18 +110,21 @@ def new_records_appear_live_and_stay_text(state):
 
 @checked
 def lag_rises_and_falls(state):
-    browser, partition = state.browser, TopicPartition("orders", 0)
-    consumer = KafkaConsumer("orders", bootstrap_servers=state.bootstrap, group_id=GROUP, client_id=HTML, enable_auto_commit=False)
+    browser, partition = state.browser, TopicPartition("lagging", 0)
+    produce(state, "lagging", ["early"] * 60)
+    produce(state, "lagging", ["early"], partition=1)
+    consumer = KafkaConsumer("lagging", bootstrap_servers=state.bootstrap, group_id=GROUP, client_id=HTML, enable_auto_commit=False)
     state.site.cleanup.callback(consumer.close, False)
     browser.wait(lambda: (consumer.poll(100), consumer.assignment())[1], "the consumer to join")
-    consumer.commit({partition: OffsetAndMetadata(60, ""), TopicPartition("orders", 1): OffsetAndMetadata(1, "")})
+    consumer.commit({partition: OffsetAndMetadata(60, ""), TopicPartition("lagging", 1): OffsetAndMetadata(1, "")})
 
+    browser.open(state.server)
     browser.click("link", "Groups")
     browser.click("link", GROUP)
     equal(browser.location(), ("/ui/group", {"name": GROUP}))
     see_column(browser, "Members", 1, [HTML])
     see_column(browser, "Offsets", 5, ["0", "0"])
-    produce(state, ["late"] * 25)
+    produce(state, "lagging", ["late"] * 25)
     see_column(browser, "Offsets", 5, ["25", "0"])
     see_charted_lag(browser, 25)
     consumer.commit({partition: OffsetAndMetadata(85, "")})
@@ -139,7 +149,9 @@ def a_killed_broker_shows_in_the_topic_and_the_overview(state):
 
 
 if __name__ == "__main__":
-    sys.exit(main("console-browser-topics", setup, [
-        an_ensemble_without_brokers_has_empty_lists, a_topic_shows_its_partitions_and_settings,
-        records_are_read_from_the_end_an_offset_or_a_time, new_records_appear_live_and_stay_text, lag_rises_and_falls,
-        a_killed_broker_shows_in_the_topic_and_the_overview]))
+    sys.exit(main(
+        "console-browser-topics",
+        *alone(setup, an_ensemble_without_brokers_has_empty_lists),
+        (with_topics, [a_topic_shows_its_partitions_and_settings, records_are_read_from_the_end_an_offset_or_a_time,
+                       new_records_appear_live_and_stay_text, lag_rises_and_falls]),
+        *alone(with_topics, a_killed_broker_shows_in_the_topic_and_the_overview)))

@@ -8,7 +8,7 @@ import urllib.parse
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
 
-from tests.console.api import WRITE, Api, check, equal, eventually, main
+from tests.console.api import WRITE, Api, alone, check, equal, eventually, main
 from tests.console.browser import NARROW, WIDE, Browser, Keys, checked
 
 CHILDREN = 250
@@ -388,9 +388,9 @@ def the_page_stays_truthful_while_servers_fail(state):
 
 
 if __name__ == "__main__":
-    sys.exit(main("console-browser-tree", setup, [
+    sys.exit(main("console-browser-tree", (setup, [
         browsing_has_a_url_for_every_view, children_are_paged_and_filtered, a_search_stops_and_continues,
         a_znode_is_created_edited_and_deleted_by_keyboard, a_conflicting_edit_keeps_the_draft, an_edit_changes_only_the_edited_bytes,
         null_empty_and_large_data, a_delete_removes_no_more_than_was_confirmed, a_lock_shows_its_holder_and_queue,
-        markup_stays_text_and_fits_a_phone, a_protected_znode_needs_signing_in, a_read_only_console_has_no_write_controls,
-        the_page_stays_truthful_while_servers_fail]))
+        markup_stays_text_and_fits_a_phone, a_protected_znode_needs_signing_in, a_read_only_console_has_no_write_controls]),
+        *alone(setup, the_page_stays_truthful_while_servers_fail)))

@@ -11,7 +11,7 @@ from kazoo.client import KazooClient, KazooState
 from kazoo.security import make_digest_acl
 
 from tests import ROOT
-from tests.console.api import TOKEN, WRITE, Api, check, equal, eventually, main
+from tests.console.api import TOKEN, WRITE, Api, alone, check, equal, eventually, main
 
 SECONDS = 60
 
@@ -35,6 +35,14 @@ class Ensemble:
         self.site.cleanup.callback(client.close)
         self.site.cleanup.callback(client.stop)
         return client
+
+    def create_leases(self):
+        for path in ("/private/lease", "/hot/lease"):
+            self.alice.create(path, ephemeral=True)
+
+    def disconnect(self):
+        self.alice.stop()
+        self.bob.stop()
 
     def healthy(self):
         """Waits until all servers say so, and returns the leader and the followers."""
@@ -105,6 +113,8 @@ def slow_operations_of_all_servers_hide_what_an_acl_hides(ensemble):
     def seen(reply):
         return {(row["server_id"], row["path"], row["session"]) for row in reply["operations"] if row["operation"] == "getData"}
 
+    ensemble.alice.get("/private/plan")
+    ensemble.bob.get("/hot")
     alice, bob = session_of(ensemble.alice), session_of(ensemble.bob)
     await_reply(ensemble.api, "/slow", lambda reply: seen(reply) == {(1, None, alice), (2, "/hot", bob)})
     slow = await_reply(ensemble.admin, "/slow", lambda reply: seen(reply) == {(1, "/private/plan", alice), (2, "/hot", bob)})
@@ -130,8 +140,7 @@ def the_history_adds_up_all_servers(ensemble):
 
 
 def sessions_have_addresses_pages_and_ephemerals(ensemble):
-    ensemble.alice.create("/private/lease", ephemeral=True)
-    ensemble.alice.create("/hot/lease", ephemeral=True)
+    ensemble.create_leases()
     first = await_reply(ensemble.api, "/sessions", lambda reply: reply["sessions"][0]["address"], limit=1)
     second = await_reply(ensemble.api, "/sessions", lambda reply: reply["sessions"][0]["address"], limit=1, after=first["next"])
     equal((first["total"], second["next"]), (2, None))
@@ -157,6 +166,7 @@ def watchers_of_all_servers_are_listed(ensemble):
 
 
 def the_largest_subtrees_respect_acls(ensemble):
+    ensemble.create_leases()
     ensemble.alice.create("/private/big", b"x" * 50000)
     largest = [{"path": "/private", "znodes": 4, "bytes": 50000}]
     await_reply(ensemble.admin, "/subtrees", lambda reply: reply["subtrees"] == largest, by="bytes", limit=1)
@@ -166,6 +176,7 @@ def the_largest_subtrees_respect_acls(ensemble):
 
 
 def an_expiry_reaches_the_client_and_the_audit_log(ensemble):
+    ensemble.create_leases()
     session, states = session_of(ensemble.alice), []
     ensemble.alice.add_listener(states.append)
     ensemble.api.fails(401, "Unauthenticated", "DELETE", "/session", id=session)
@@ -180,11 +191,10 @@ def an_expiry_reaches_the_client_and_the_audit_log(ensemble):
         return [line["result"] for line in lines if (line["operation"], line.get("resource")) == ("expireSession", f"session {session}")]
 
     eventually(lambda: results() == ["invoked", "success", "invoked", "failure"], "both attempts are audited", SECONDS)
-    ensemble.alice.stop()
-    ensemble.bob.stop()
 
 
 def a_frozen_leader_is_reported_and_does_not_believe_itself(ensemble):
+    ensemble.disconnect()
     leader, followers = ensemble.healthy()
     leader.process.send_signal(signal.SIGSTOP)
     try:
@@ -198,6 +208,7 @@ def a_frozen_leader_is_reported_and_does_not_believe_itself(ensemble):
 
 
 def a_killed_leader_leaves_an_election_and_its_past(ensemble):
+    ensemble.disconnect()
     leader, followers = ensemble.healthy()
     api, client = Api(followers[0]), ensemble.connect(leader)
     since_ms = int(time.time()) * 1000
@@ -220,7 +231,9 @@ def a_killed_leader_leaves_an_election_and_its_past(ensemble):
 
 
 def without_a_quorum_it_says_which_servers_to_start(ensemble):
-    other, survivor = [server for server in ensemble.servers if server.running()]
+    ensemble.disconnect()
+    leader, (other, survivor) = ensemble.healthy()
+    leader.stop()
     other.stop()
     overview = await_overview(survivor, "critical", "No quorum: this server reaches 1 of 3 voters, and needs 2.")
     down = [server for server in ensemble.servers if server is not survivor]
@@ -243,7 +256,8 @@ def the_advice_names_existing_pages(_):
 
 
 if __name__ == "__main__":
-    sys.exit(main("console_ensemble", Ensemble, [
+    sys.exit(main("console_ensemble", (lambda site: site, [the_advice_names_existing_pages]), *alone(
+        Ensemble,
         every_server_reports_a_healthy_ensemble,
         a_hot_path_and_its_client_are_found_from_another_server,
         slow_operations_of_all_servers_hide_what_an_acl_hides,
@@ -255,5 +269,4 @@ if __name__ == "__main__":
         a_frozen_leader_is_reported_and_does_not_believe_itself,
         a_killed_leader_leaves_an_election_and_its_past,
         without_a_quorum_it_says_which_servers_to_start,
-        the_advice_names_existing_pages,
-    ]))
+    )))

@@ -7,7 +7,7 @@ import socket
 import sys
 import time
 
-from tests.console.api import SPEC_FILE, TOKEN, WRITE, Api, check, equal, eventually, main, operations, run
+from tests.console.api import SPEC_FILE, TOKEN, WRITE, Api, alone, check, equal, eventually, main, operations, run
 from tests.security.pki import Authority
 
 LEVELS = ["off", "status", "read", "write"]
@@ -179,7 +179,8 @@ def the_configuration_is_checked(site):
 
 
 if __name__ == "__main__":
-    sys.exit(main("console_gateway", lambda site: site, [
+    sys.exit(main("console_gateway", *alone(
+        lambda site: site,
         each_level_enables_exactly_its_operations, bodies_and_queries_arrive_unchanged, other_sites_are_refused,
         pages_are_served_and_cached, the_policy_applies_and_is_audited, streams_work_over_https,
-        slow_clients_hold_up_neither_probes_nor_shutdown, the_configuration_is_checked]))
+        slow_clients_hold_up_neither_probes_nor_shutdown, the_configuration_is_checked)))

@@ -21,7 +21,7 @@ from kazoo.exceptions import KazooException
 from kazoo.protocol.states import KazooState
 
 from tests import BIN
-from tests.console.api import check, equal, eventually, main, run
+from tests.console.api import alone, check, equal, eventually, main, run
 
 DEADLINE_SECONDS = 60
 WIDE = "/" + "表" * 60 + "/end"
@@ -127,17 +127,21 @@ def sessions(site):
     return {row["id"]: row for row in map(json.loads, site.synod("session", "list", "--json").stdout.splitlines())}
 
 
-def top_prints_one_report_without_a_terminal(site):
+def wait_until_the_load_shows(site):
     eventually(lambda: [row["path"] for row in report(site, "--limit", 2)["load"]["paths"]] == ["/read", WIDE], "the busiest paths",
                DEADLINE_SECONDS)
     eventually(lambda: report(site, "--by", "writes")["load"]["paths"][0]["path"] == "/written", "it outweighs the setup", DEADLINE_SECONDS)
+    eventually(lambda: len(report(site, "--limit", 1)["slow"]["operations"]) == 1, "a slow operation", DEADLINE_SECONDS)
+
+
+def top_prints_one_report_without_a_terminal(site):
+    wait_until_the_load_shows(site)
     result = report(site, "--by", "writes", "--limit", 1)
     equal([row["path"] for row in result["load"]["paths"]], ["/written"], "the most written path")
     equal([row["session"] for row in result["load"]["clients"]], [hex(site.busy.client_id[0])], "the busiest client")
     equal([(row["path"], row["znodes"]) for row in result["subtrees"]["subtrees"]], [("/many", 21)], "the largest subtree")
     equal(sorted(server["role"] for server in result["overview"]["servers"]), ["follower", "follower", "leader"], "the roles")
     equal(report(site, "--by", "bytes")["subtrees"]["subtrees"][0]["path"], "/heavy", "the heaviest subtree")
-    eventually(lambda: len(report(site, "--limit", 1)["slow"]["operations"]) == 1, "a slow operation", DEADLINE_SECONDS)
     text = site.synod("top").stdout
     for expected in (result["overview"]["health"]["summary"], WIDE, HOSTILE_SHOWN, USER_SHOWN, "/many", "SLOW OPERATIONS"):
         check(expected in text, f"{expected} is not in:\n{text}")
@@ -147,6 +151,7 @@ def top_prints_one_report_without_a_terminal(site):
 
 
 def top_sorts_and_fits_the_window(site):
+    wait_until_the_load_shows(site)
     with Terminal(site, "top", "--interval", "1h") as terminal:
         terminal.shows(r"PATHS by operations *\n.* /read\n")
         terminal.press(b"w")
@@ -273,6 +278,8 @@ def top_outlives_the_servers(site):
 
 
 if __name__ == "__main__":
-    sys.exit(main("console_terminal", setup, [
-        top_prints_one_report_without_a_terminal, top_sorts_and_fits_the_window, top_restores_the_terminal, both_work_in_the_shell,
-        sessions_are_listed_and_shown, the_list_has_all_pages, an_administrator_expires_a_session, top_outlives_the_servers]))
+    sys.exit(main(
+        "console_terminal",
+        (setup, [top_prints_one_report_without_a_terminal, top_sorts_and_fits_the_window, top_restores_the_terminal,
+                 both_work_in_the_shell]),
+        *alone(setup, sessions_are_listed_and_shown, the_list_has_all_pages, an_administrator_expires_a_session, top_outlives_the_servers)))

@@ -13,7 +13,7 @@ import types
 import kafka
 from kazoo.client import KazooClient
 
-from tests.console.api import TOKEN, Api, Site, check, equal, eventually, main, run
+from tests.console.api import TOKEN, Api, alone, check, equal, eventually, main, run
 
 READ = {"admin.console.access": "read"}
 SECONDS = 60
@@ -24,6 +24,23 @@ def setup(site):
     (server,) = site.start_ensemble(1, {**READ, "admin.console.kafkaChroot": "/kafka", "standaloneEnabled": None,
                                         "maxSessionTimeout": 120_000})
     return types.SimpleNamespace(site=site, server=server, api=Api(server), brokers=[])
+
+
+def with_brokers(site):
+    state = setup(site)
+    settings = {"zookeeper.connect": f"{state.server.address}/kafka", "broker.rack": "north", "log.retention.check.interval.ms": 200,
+                "zookeeper.session.timeout.ms": 120_000}  # a frozen broker stays registered
+    # One after the other: the first broker coordinates all groups until it hands a share to the second.
+    state.brokers = [*site.start_brokers([1], settings), *site.start_brokers([2], settings)]
+    return state
+
+
+def with_orders(site):
+    state = with_brokers(site)
+    create(state, "orders", 2, 2, "retention.ms=-1")
+    produce(state, "orders", [{"value": b"%d" % n, "partition": n % 2, "timestamp_ms": 1000 + n} for n in range(200)])
+    until(state, "/topic", lambda body: all(p["end_offset"] == 100 for p in body["partitions"]), name="orders")
+    return state
 
 
 def synod(state, *words):
@@ -65,6 +82,24 @@ def consumer(state, group, **options):
 
 def commit(client, topic, offsets):
     client.commit({kafka.TopicPartition(topic, partition): kafka.OffsetAndMetadata(offset, "") for partition, offset in offsets.items()})
+
+
+def create_groups(state, count):
+    """The group many-N has a lag of N % 100 in "orders"."""
+    connection = kafka.KafkaClient(**client_options(state))
+    with contextlib.closing(connection):
+        def call(node, request):
+            eventually(lambda: connection.poll(timeout_ms=0) is not None and connection.ready(node), f"connected to {node}", SECONDS)
+            future = connection.send(node, request)
+            connection.poll(future=future)
+            return future.value
+
+        connection.poll(future=connection.cluster.request_update())
+        for n in range(count):
+            node = call(1, kafka.protocol.commit.GroupCoordinatorRequest[0](f"many-{n}")).coordinator_id
+            offsets = [("orders", [(0, 100 - n % 100, "")])]
+            response = call(node, kafka.protocol.commit.OffsetCommitRequest[2](f"many-{n}", -1, "", -1, offsets))
+            equal(response.topics, [("orders", [(0, 0)])])
 
 
 def values(state, topic, **query):
@@ -116,10 +151,6 @@ def test_malformed_broker_znodes_are_refused(state):
 
 
 def test_brokers_are_found_under_the_chroot(state):
-    settings = {"zookeeper.connect": f"{state.server.address}/kafka", "broker.rack": "north", "log.retention.check.interval.ms": 200,
-                "zookeeper.session.timeout.ms": 120_000}  # a frozen broker stays registered
-    state.brokers = state.site.start_brokers((1, 2), settings)
-    create(state, "orders", 2, 2, "retention.ms=-1")
     body = until(state, "/brokers", lambda body: body["health"]["level"] == "ok" and body["partitions"] == 2)
     equal([(b["id"], b["online"], b["address"], b["rack"], b["leads"], b["replicas"]) for b in body["brokers"]],
           [(broker.id, True, broker.address, "north", 1, 2) for broker in state.brokers])
@@ -127,7 +158,6 @@ def test_brokers_are_found_under_the_chroot(state):
 
 
 def test_partitions_sizes_and_settings(state):
-    produce(state, "orders", [{"value": b"%d" % n, "partition": n % 2, "timestamp_ms": 1000 + n} for n in range(200)])
     topic = until(state, "/topic", lambda body: all(p["end_offset"] == 100 and p["size_bytes"] for p in body["partitions"]), name="orders")
     equal([(p["id"], p["start_offset"], sorted(p["in_sync"])) for p in topic["partitions"]], [(0, 0, [1, 2]), (1, 0, [1, 2])])
     check({"name": "retention.ms", "value": "-1", "is_default": False} in topic["settings"], topic["settings"])
@@ -261,12 +291,14 @@ def test_lag_rises_and_falls(state):
 
 
 def test_lag_is_sampled_while_nobody_looks(state):
+    create_groups(state, 1)
+    until(state, "/group", lambda body: body["history"], name="many-0")
     # A request takes a sample itself, so the test cannot poll. It stays away, and for longer if the server is starved.
     for seconds in (3, 10, SECONDS):
         left_ms = time.time() * 1000
         time.sleep(seconds)
         returned_ms = int(time.time() * 1000)
-        history = until(state, "/group", lambda body: True, name=HTML_GROUP)["history"]
+        history = until(state, "/group", lambda body: True, name="many-0")["history"]
         if any(left_ms < sample["time_ms"] < returned_ms for sample in history):
             return
     raise AssertionError(f"no sample between {left_ms} and {returned_ms}: {history}")
@@ -282,24 +314,14 @@ def test_many_partitions(state):
 
 
 def test_many_groups(state):
-    connection = kafka.KafkaClient(**client_options(state))
-    with contextlib.closing(connection):
-        def call(node, request):
-            eventually(lambda: connection.poll(timeout_ms=0) is not None and connection.ready(node), f"connected to {node}", SECONDS)
-            future = connection.send(node, request)
-            connection.poll(future=future)
-            return future.value
-
-        connection.poll(future=connection.cluster.request_update())
-        for n in range(120):
-            node = call(1, kafka.protocol.commit.GroupCoordinatorRequest[0](f"many-{n}")).coordinator_id
-            response = call(node, kafka.protocol.commit.OffsetCommitRequest[2](f"many-{n}", -1, "", -1, [("orders", [(0, 130 - n, "")])]))
-            equal(response.topics, [("orders", [(0, 0)])])
-    expected = {HTML_GROUP: 0, **{f"many-{n}": n for n in range(120)}}
+    create_groups(state, 120)
+    expected = {f"many-{n}": n % 100 for n in range(120)}
     until(state, "/groups", lambda body: {group["name"]: group["lag"] for group in body["groups"]} == expected)
 
 
 def test_a_frozen_broker_gives_partial_answers(state):
+    create_groups(state, 20)
+    until(state, "/groups", lambda body: len(body["groups"]) == 20 and body["complete"])
     frozen = state.brokers[1].process
     frozen.send_signal(signal.SIGSTOP)
     try:
@@ -315,6 +337,7 @@ def test_a_frozen_broker_gives_partial_answers(state):
 
 
 def test_a_killed_broker(state):
+    create(state, "unreplicated", 8)
     partitions = until(state, "/topic", lambda body: all(len(p["in_sync"]) == 2 for p in body["partitions"]), name="orders")["partitions"]
     moving = next(p["id"] for p in partitions if p["leader"] == 2)
     with state.api.stream("/topic/tail", name="orders", partition=moving) as lines:
@@ -324,23 +347,23 @@ def test_a_killed_broker(state):
         kcat(state, "orders", ["new leader"], "-p", str(moving))
         equal(read_tail(lines, 1), (["new leader"], 0))
     check(body["offline"] > 0 and body["health"]["level"] == "critical" and "Start broker 2" in body["health"]["advice"], body)
-    skewed = until(state, "/topic", lambda body: any(p["leader"] is None for p in body["partitions"]), name="skewed")
-    lost = next(p for p in skewed["partitions"] if p["leader"] is None)
+    topic = until(state, "/topic", lambda body: any(p["leader"] is None for p in body["partitions"]), name="unreplicated")
+    lost = next(p for p in topic["partitions"] if p["leader"] is None)
     equal((lost["replicas"], lost["end_offset"], lost["size_bytes"]), ([2], None, None))
-    state.api.fails(503, "Unavailable", "GET", "/topic/records", name="skewed", partition=lost["id"])
+    state.api.fails(503, "Unavailable", "GET", "/topic/records", name="unreplicated", partition=lost["id"])
 
 
 def test_all_brokers_down(state):
-    state.brokers[0].stop()
+    until(state, "/groups", lambda body: body["complete"])
+    for broker in state.brokers:
+        broker.stop()
     body = until(state, "/brokers", lambda body: body["health"]["summary"] == "No broker is online.")
     equal(([(b["id"], b["online"]) for b in body["brokers"]], body["offline"]), ([(1, False), (2, False)], body["partitions"]))
     until(state, "/topic", lambda body: [p["leader"] for p in body["partitions"]] == [None, None], name="orders")
     eventually(lambda: state.api.request("GET", "/groups").status == 503, "the cached list of groups has expired", SECONDS)
 
 
-def test_a_secured_cluster(state):
-    site = Site(os.path.join(state.site.path, "secured"), base_port=23000)
-    state.site.cleanup.callback(lambda: [host.stop() for host in site.hosts()])
+def test_a_secured_cluster(site):
     (server,) = site.start_ensemble(1, {**READ, "standaloneEnabled": None})
     module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
     (broker,) = site.start_brokers((1,), {
@@ -391,4 +414,16 @@ def test_a_secured_cluster(state):
 
 
 if __name__ == "__main__":
-    sys.exit(main("console-topics", setup, [test for name, test in list(globals().items()) if name.startswith("test_")]))
+    sys.exit(main(
+        "console-topics",
+        *alone(setup, test_an_ensemble_without_brokers, test_malformed_broker_znodes_are_refused),
+        # These change nothing.
+        (with_orders, [test_brokers_are_found_under_the_chroot, test_partitions_sizes_and_settings, test_records_by_position,
+                       test_names_are_exact_and_create_nothing]),
+        # These have topics of their own.
+        (with_brokers, [test_skewed_partitions_and_timestamps_out_of_order, test_compacted_and_deleted_records,
+                        test_binary_null_and_long_fields, test_every_codec_of_two_clients, test_tail]),
+        *alone(with_brokers, test_a_batch_that_expands_is_not_held_in_memory, test_many_partitions),
+        *alone(with_orders, test_lag_rises_and_falls, test_lag_is_sampled_while_nobody_looks, test_many_groups,
+               test_a_frozen_broker_gives_partial_answers, test_a_killed_broker, test_all_brokers_down),
+        *alone(lambda site: site, test_a_secured_cluster)))

@@ -16,7 +16,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import CancelledError
 from kazoo.security import make_acl, make_digest_acl
 
-from tests.console.api import WRITE, Api, check, equal, eventually, main
+from tests.console.api import WRITE, Api, alone, check, equal, eventually, main
 
 ALICE, BOB = "alice:secret", "bob:other"
 DATA_MAX = 1048575
@@ -368,9 +368,10 @@ def without_a_quorum_only_local_reads_work(s):
 
 
 if __name__ == "__main__":
-    sys.exit(main("console-znodes", setup, [
+    sys.exit(main("console-znodes", (setup, [
         get_shows_what_zookeeper_clients_see, odd_names_and_binary_data_are_unchanged, writes_check_version_and_czxid,
         acls_quotas_and_audit_apply, a_large_parent_is_listed_searched_and_deleted, a_subtree_of_5000_is_deleted_atomically,
-        a_watch_resumes_on_another_server, a_stalled_reader_is_paused_and_then_told_what_it_lost, kazoo_locks_show_their_real_holders,
-        other_recipes_are_recognized_by_name, curl_gets_sets_lists_and_watches, a_server_stops_with_an_open_stream,
-        without_a_quorum_only_local_reads_work]))
+        a_watch_resumes_on_another_server, kazoo_locks_show_their_real_holders,
+        other_recipes_are_recognized_by_name, curl_gets_sets_lists_and_watches]),
+        *alone(setup, a_stalled_reader_is_paused_and_then_told_what_it_lost, a_server_stops_with_an_open_stream,
+               without_a_quorum_only_local_reads_work)))

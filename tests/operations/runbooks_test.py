@@ -3,6 +3,7 @@ import contextlib
 import json
 import logging
 import os
+import re
 import sys
 
 from kazoo.client import KazooClient
@@ -11,6 +12,9 @@ from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.operations import runbook
 from tests.operations.machines import UID
 from tests.operations.runbook import Fleet
+
+# What a read says while a partition is offline, by how much the brokers know of it.
+OFFLINE = re.compile(r"^synod: .*(has no leader to read from|Not leader for partition|Leader not available)", re.M)
 
 
 def ensemble(site, **options):
@@ -33,12 +37,13 @@ def wait_for_recovery(fleet, name):
     eventually(recovered, f"{name} is recovered", DEADLINE_SECONDS)
 
 
-def check_topic(fleet, name):
-    """After a restore or an adoption, partitions are offline until they are recovered. The first read that succeeds must be complete."""
+def check_topic(fleet, name, recovering=False):
+    """After a restore or an adoption, partitions are offline until they are recovered. Any other error fails the test."""
     def read():
-        output = fleet.admin(f"--timeout 60s consume {name} --until-end", code=None)
-        return None if "synod: " in output else [output]
-    (output,) = eventually(read, f"{name} can be read", DEADLINE_SECONDS)
+        output = fleet.admin(f"--timeout 60s consume {name} --until-end", code=None if recovering else 0)
+        return None if recovering and OFFLINE.search(output) else [output]
+    (output,) = eventually(read, f"{name} is online", DEADLINE_SECONDS)
+    check("synod: " not in output, f"the read of {name} failed: {output}")
     equal(sorted(output.split()), sorted(map(str, range(1, 201))), f"records of {name}")
 
 
@@ -112,12 +117,12 @@ def a_backup_is_restored_under_running_brokers_and_lost_topics_are_adopted(site)
     fleet.wait_for_voters(1, 2, 3)
     equal(fleet.admin("get /kept"), "data")
     wait_for_recovery(fleet, "older")
-    check_topic(fleet, "older")
+    check_topic(fleet, "older", recovering=True)
     for lose_znodes in (lambda: None, lambda: fleet.admin("rm -R --force /brokers/topics/orders")):
         lose_znodes()
         eventually(lambda: quarantine(fleet) == {"orders": [1, 2, 3]}, "all brokers report the topic", DEADLINE_SECONDS)
         fleet.follow("Deleted topic znodes")
-        check_topic(fleet, "orders")
+        check_topic(fleet, "orders", recovering=True)
         eventually(lambda: not quarantine(fleet), "the quarantine is empty", DEADLINE_SECONDS)
 
 
