@@ -81,7 +81,7 @@ TEST(Repository, ScriptsAndProtosPromiseNothing) {
 }
 
 TEST(Repository, EveryHeaderCompilesAlone) {
-  // The others are compiled one by one by the target header_check.
+  // The others are compiled one by one by scripts/lint/headers.py.
   const std::set<std::string> paths = AllPaths();
   EXPECT_EQ(FindingsIn(Code(), [&](const SourceFile& file) { return CheckOwnHeaderFirst(file, paths); }), "");
 }
