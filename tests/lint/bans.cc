@@ -121,7 +121,9 @@ std::vector<Finding> Match(const SourceFile& file, const std::vector<Ban>& bans)
 std::vector<Finding> CheckBans(const SourceFile& file) {
   if (!file.path.starts_with("coordinator/") && !file.path.starts_with("broker/")) return {};
   std::vector<Finding> findings;
-  if (!StartsWithOneOf(file.path, kAdapters) && file.path.substr(0, file.path.rfind('/')) != "coordinator/server") findings = Match(file, WorldBans());
+  // The files directly in server/ assemble the program; its subfolders are listed one by one.
+  const bool assembles = file.path.substr(0, file.path.rfind('/')) == "coordinator/server";
+  if (!assembles && !StartsWithOneOf(file.path, kAdapters)) findings = Match(file, WorldBans());
   if (StartsWithOneOf(file.path, kDeterministic)) {
     static const auto* const kHash =
         new std::vector<Ban>{{Pattern(R"(\bstd::unordered_\w+)"), "a hash table of the standard library",
