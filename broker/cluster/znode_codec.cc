@@ -149,7 +149,9 @@ absl::Status ReadMoves(const Parsed& topic, const char* member, std::vector<Brok
         index >= static_cast<int64_t>(partitions->size())) {
       return Wrong(absl::StrCat("\"", member, "\" lists a partition that the topic does not have"));
     }
-    SYNOD_RETURN_IF_ERROR(ReadIdList(move.value(), &((*partitions)[index].*field)));
+    std::vector<BrokerId>& brokers = (*partitions)[index].*field;
+    if (!brokers.empty()) return Wrong(absl::StrCat("\"", member, "\" lists a partition twice"));
+    SYNOD_RETURN_IF_ERROR(ReadIdList(move.value(), &brokers));
   }
   return absl::OkStatus();
 }

@@ -211,7 +211,8 @@ int PurgeTopic(Environment& env, const QuarantineOptions& o) {
   if (registered.has_value()) {
     const broker::TopicId id = RegisteredTopicId(*registered);
     if (id.empty())
-      return env.Refuse(cluster::TopicPath(o.name) + " has no topic ID; repair or delete that znode first");
+      return env.Refuse(cluster::TopicPath(o.name) +
+                        " has no topic ID or no valid assignment; repair or delete that znode first");
     if (id == topic.id) {
       return env.Refuse(absl::StrCat("topic ", o.name,
                                      " is in use; to delete its quarantined replicas, remove quarantine/",

@@ -36,6 +36,8 @@ TEST(ZnodeCodec, TopicIsKafkasVersion3) {
   EXPECT_EQ(text.substr(0, 76), R"({"version":3,"topic_id":"AQEBAQEBAQEBAQEBAQEBAQ","partitions":{"0":[0,1],"1")");
   EXPECT_NE(text.find(R"("adding_replicas":{"10":[11]},"removing_replicas":{"2":[2]}})"), std::string::npos);
   EXPECT_EQ(*DecodeTopic(text), topic);
+  // Each further spelling of a partition would sort its list again.
+  EXPECT_FALSE(DecodeTopic(text.substr(0, text.size() - 2) + R"(,"02":[3]}})").ok());
 }
 
 TEST(ZnodeCodec, StateIsKafkasWithRegistrations) {
