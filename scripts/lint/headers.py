@@ -22,6 +22,6 @@ def check(passes: Passes, headers: list[str]) -> str:
         passes.add(line)
         return ""
 
-    unchecked = passes.unchecked("headers", repr(COMMAND).encode(), {path: [path] for path in headers})
+    unchecked = passes.unchecked("headers", COMMAND[0], repr(COMMAND).encode(), {path: [path] for path in headers})
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
         return "".join(pool.map(compile_alone, unchecked, unchecked.values()))

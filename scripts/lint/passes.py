@@ -8,6 +8,7 @@ import json
 import os
 import re
 import shlex
+import subprocess
 from pathlib import Path
 
 RECORD = "scripts/lint/passed.txt"
@@ -28,8 +29,9 @@ class Passes:
     def compiler_options(self) -> list[str]:
         return ["-std=c++20", f"-I{self.root}", *(f"-isystem{directory}" for directory in self._directories[1:]), *self._definitions]
 
-    def unchecked(self, check: str, setup: bytes, units: dict[str, list[str]]) -> dict[str, list[str]]:
+    def unchecked(self, check: str, program: str, setup: bytes, units: dict[str, list[str]]) -> dict[str, list[str]]:
         """The units that have no recorded pass, each by the line that `add` takes."""
+        setup += subprocess.run([program, "--version"], stdout=subprocess.PIPE, check=True).stdout.splitlines()[0]
         # Two definitions name the checkout.
         setup += " ".join(word for word in self._definitions if not word.startswith(("-DSYNOD_SOURCE_DIR", "-DSYNOD_BIN_DIR"))).encode()
         lines = {f"{check} {name} {self._hash(setup, paths)}": paths for name, paths in units.items()}

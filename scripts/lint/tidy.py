@@ -29,7 +29,7 @@ def check(passes: Passes, paths: list[str]) -> str:
         is_program = re.search(r"^int main\(", (passes.root / path).read_text(errors="replace"), re.M)
         units.setdefault(path if is_program else os.path.dirname(path) + "/", []).append(path)
     batches: dict[str, Units] = {}
-    for line, unit in passes.unchecked("clang-tidy", PROGRAM.encode() + CONFIGURATION.read_bytes(), units).items():
+    for line, unit in passes.unchecked("clang-tidy", PROGRAM, CONFIGURATION.read_bytes(), units).items():
         name = line.split()[1]
         batches.setdefault(next((tree for tree in TREES if name.endswith("/") and name.startswith(tree)), name), {})[line] = unit
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:

@@ -39,12 +39,20 @@ def files(suite: Suite) -> list[Path]:
         imported = set(_imports(pending.pop())) - found
         found |= imported
         pending += imported
-    for program in suite.programs:
-        words = _link_command(suite.tree, program)
-        found |= {suite.tree / word for word in words if word.endswith((".o", ".a")) and not word.endswith(NOT_HASHED)}
+    found |= {path for program in suite.programs for path in _linked_from(suite.tree, program)}
     if any("libtest_places.a" in word for program in suite.programs for word in _link_command(suite.tree, program)):
         found.add(ROOT / "tests/support/places.cc")
     return sorted(found)
+
+
+def is_linked(suite: Suite) -> bool:
+    """Whether its programs are made of the objects that are in its key. A build of other targets may have replaced those."""
+    return all(program.exists() and path.exists() and path.stat().st_mtime_ns <= program.stat().st_mtime_ns
+               for program in suite.programs for path in _linked_from(suite.tree, program))
+
+
+def _linked_from(tree: Path, program: Path) -> list[Path]:
+    return [tree / word for word in _link_command(tree, program) if word.endswith((".o", ".a")) and not word.endswith(NOT_HASHED)]
 
 
 def _expand(given: Path) -> Iterator[Path]:

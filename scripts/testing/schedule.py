@@ -105,17 +105,17 @@ class Schedule:
         return not problem
 
     def _run(self, suite: Suite) -> None:
-        started, key = time.monotonic(), inputs.key(suite)
+        started, key, linked = time.monotonic(), inputs.key(suite), inputs.is_linked(suite)
         if not self._options.rerun and "always" not in suite.labels and (tests := history.passed_tests(key)):
             self._summary.add_remembered(suite.name, tests)
             return
         # Before it runs, because a run that is interrupted may have been about to fail.
         history.forget(key)
         # Suites with threads have deadlines of their own, and must not be starved.
-        yields = suite.lane is Lane.COMPUTE and "tsan" not in suite.labels and not self._servers_done.is_set()
+        yields = suite.lane is Lane.COMPUTE and not {"tsan", "tsan_long"} & set(suite.labels) and not self._servers_done.is_set()
         tally, cost = execution.run(suite, self._servers_done if yields else None)
         if not tally.failed and not tally.skipped:
-            if inputs.key(suite) == key:  # nothing was edited meanwhile
+            if linked and inputs.key(suite) == key:  # nothing was edited meanwhile
                 history.remember(key, tally.passed)
             if not self._options.long_run:
                 history.record_cost(suite.name, cost)

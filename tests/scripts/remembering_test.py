@@ -60,9 +60,9 @@ class Project:
         (self.path / name).parent.mkdir(parents=True, exist_ok=True)
         (self.path / name).write_text(text)
 
-    def run(self, *options, **variables):
+    def run(self, *options, target="all", **variables):
         """Builds and tests; returns the suites that ran, other than the quick one."""
-        subprocess.run(["ninja", "-C", self.path / "build/release"], capture_output=True, check=True)
+        subprocess.run(["ninja", "-C", self.path / "build/release", target], capture_output=True, check=True)
         environment = {name: value for name, value in os.environ.items() if not name.startswith("SYNOD_")}
         done = subprocess.run([sys.executable, "-B", "scripts/run_tests.py", *options, "build/release"], cwd=self.path, text=True,
                               env={**environment, "XDG_CACHE_HOME": str(self.path.parent / "cache"), **variables},
@@ -101,6 +101,12 @@ def test_a_change_reruns_the_suites_that_depend_on_it(project):
     ]:
         project.write(name, (project.path / name).read_text().replace(old, new))
         assert project.run() == want, name
+
+
+def test_a_program_that_is_older_than_its_objects_leaves_no_pass(project):
+    project.write("broker.c", "int answer(void) { return 2; }\n")
+    assert project.run(target="broker_library") == {"broker"}
+    assert project.run() == {"broker"}
 
 
 def test_another_checkout_has_the_same_passes(project, tmp_path):
