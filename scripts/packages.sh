@@ -79,7 +79,7 @@ if ((EUID != 0)); then
   sudo=(sudo)
 fi
 echo "packages.sh: installing ${missing[*]}" >&2
-export DEBIAN_FRONTEND=noninteractive
 "${sudo[@]}" apt-get -q update >&2
-"${sudo[@]}" apt-get -q install -y --no-install-recommends "${missing[@]}" >&2
+# Through env, because sudo drops the variable; Kerberos' packages would ask questions.
+"${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -q install -y --no-install-recommends "${missing[@]}" >&2
 echo "packages.sh: installed in $SECONDS s" >&2

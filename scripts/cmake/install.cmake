@@ -65,6 +65,12 @@ install(TARGETS synod-coordinator synod-broker synod RUNTIME COMPONENT programs)
 install(PROGRAMS ${generated}/synod-cluster TYPE BIN COMPONENT programs)
 install(CODE "synod_install_services()" COMPONENT programs)
 install(DIRECTORY docs/ TYPE DOC COMPONENT programs FILES_MATCHING PATTERN "*.md" PATTERN "*.png")
+# The README is the manual's index. Installed, it lies beside the pages.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS README.md)
+file(READ README.md index)
+string(REPLACE "](docs/" "](" index "${index}")
+file(WRITE ${generated}/README.md "${index}")
+install(FILES ${generated}/README.md TYPE DOC COMPONENT programs)
 install(DIRECTORY ${templates}/helm ${templates}/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/synod COMPONENT programs)
 
 set(commands synod synod-coordinator synod-broker synod-cluster)

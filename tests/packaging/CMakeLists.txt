@@ -6,7 +6,7 @@ endif()
 
 set(sources ${client_sources} CMakeLists.txt coordinator/CMakeLists.txt scripts/cmake)
 set(options SERVERS LABELS full disk TIMEOUT 900 PROGRAMS synod-coordinator synod-broker synod
-  INPUTS ${sources} scripts/packaging scripts/package.sh scripts/cluster.sh docs)
+  INPUTS ${sources} scripts/packaging scripts/package.sh scripts/cluster.sh README.md docs)
 synod_script_test(packaging_install COMMAND install_test.py ${options})
 synod_script_test(packaging_debian COMMAND debian_test.py ${options} COST 60)
 synod_script_test(packaging_dpkg COMMAND dpkg_test.py ${options} COST 60 LABELS root)
