@@ -21,7 +21,7 @@ def run(words, registry, directory=None):
         raise Unavailable(f"{words[0]} is not installed; scripts/packages.sh installs it")
     try:
         done = subprocess.run(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=PATIENCE,
-                              check=False, cwd=directory)
+                              check=False, cwd=directory, env={"MAVEN_OPTS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC", **os.environ})
         code, said = done.returncode, done.stdout
     except subprocess.TimeoutExpired:
         code, said = 1, f"Connection timed out: no answer in {PATIENCE} s"
