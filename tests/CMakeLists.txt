@@ -9,6 +9,15 @@ add_library(test_places STATIC support/places.cc)
 target_compile_definitions(test_places PRIVATE SYNOD_SOURCE_DIR="${CMAKE_SOURCE_DIR}" SYNOD_BIN_DIR="${CMAKE_BINARY_DIR}/bin")
 target_link_libraries(test_places PUBLIC synod_flags)
 
+# Every program of the thread-sanitized tree gets this object. It is not instrumented itself.
+if(SYNOD_SANITIZER STREQUAL "thread")
+  add_library(tsan_handoffs OBJECT support/tsan_handoffs.cc)
+  foreach(program synod-coordinator synod-broker synod)
+    target_link_libraries(${program} PRIVATE tsan_handoffs)
+  endforeach()
+  synod_test(tsan_test SOURCES unit/support/tsan_test.cc DEPS gRPC::grpc++ absl::synchronization LABELS tsan INPUTS tests/support/tsan.supp)
+endif()
+
 # Disks in memory, that fail as disks do.
 synod_test_library(sim_disk SOURCES support/sim_file.cc support/memory_snapshot_store.cc DEPS coordinator_storage_files coordinator_interfaces
   OPTIMIZED)
