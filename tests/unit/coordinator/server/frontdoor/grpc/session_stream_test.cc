@@ -133,9 +133,6 @@ TEST_F(SessionStreamTest, AMessageThatIsTooLargeEndsItsStreamOnly) {
 }
 
 // The client keeps gRPC's default limit of 4 MiB per message.
-// The thread sanitizer does not see the lock under which replies are handed to gRPC. It remembers every suppressed
-// address in a list, and would need minutes for so many bytes.
-#ifndef __SANITIZE_THREAD__
 TEST_F(SessionStreamTest, ManyLargeRepliesAreSplitAndFlowControlled) {
   Serve();
   ASSERT_TRUE(Create("/big", std::string(1'000'000, 'x')).ok());
@@ -158,7 +155,6 @@ TEST_F(SessionStreamTest, ManyLargeRepliesAreSplitAndFlowControlled) {
     EXPECT_TRUE(client->End().ok());
   }
 }
-#endif
 
 TEST_F(SessionStreamTest, AReplyOverTheClientsLimitFailsAlone) {
   Serve();
@@ -201,8 +197,6 @@ TEST_F(SessionStreamTest, AWriteBeforeAHalfCloseIsAnswered) {
   EXPECT_TRUE(client->End().ok());
 }
 
-// Too many bytes for the thread sanitizer, as above.
-#ifndef __SANITIZE_THREAD__
 TEST_F(SessionStreamTest, LargeListingsThatTakeTurnsAreAllAnsweredAfterAHalfClose) {  // L12
   constexpr int kChildren = 1500;
   constexpr size_t kListings = 30;  // more bytes than a stream may leave unsent
@@ -221,7 +215,6 @@ TEST_F(SessionStreamTest, LargeListingsThatTakeTurnsAreAllAnsweredAfterAHalfClos
   EXPECT_GT(replies.back().ByteSizeLong(), size_t{kChildren} * 500);
   EXPECT_TRUE(client->End().ok());
 }
-#endif
 
 TEST_F(SessionStreamTest, APingBeforeAHalfCloseIsAnswered) {
   Serve();

@@ -327,13 +327,7 @@ TEST(WatchReactorBoundTest, TheServiceWaitsBeyondTheBoundUntilHalfOfItIsWritten)
 }
 
 TEST_F(WatchReactorTest, EventsThatWaitForASlowReaderComeAllAndInOrder) {  // W3
-#ifdef __SANITIZE_THREAD__
-  // gRPC's own threads are not instrumented: TSan takes every copy of theirs for a race, and looks for a long time
-  // before it finds that suppressed.
-  constexpr int kEvents = 60;
-#else
   constexpr int kEvents = 300;
-#endif
   GrpcServerConfig config;
   config.watch_unsent_bytes_max = 200'000;
   Serve(config);
