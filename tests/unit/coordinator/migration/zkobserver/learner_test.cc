@@ -1,14 +1,18 @@
-// Z5: the learner protocol against a scripted leader, and the pauses between snapshots.
+// Z5: the learner protocol against a scripted leader, the threads that speak it, and the pauses between snapshots.
 #include "coordinator/migration/zkobserver/learner.h"
 
 #include <gtest/gtest.h>
 
 #include "coordinator/migration/zkobserver/backoff.h"
+#include "coordinator/migration/zkobserver/votes.h"
+#include "tests/support/eventually.h"
+#include "tests/support/loopback_server.h"
 
 namespace synod::zkobserver {
 namespace {
 
 using enum PacketType;
+using testing::LoopbackServer;
 constexpr int64_t kOne = int64_t{1} << 32, kTwo = int64_t{2} << 32;
 
 std::string Text(const std::string& text) { return Int(static_cast<int32_t>(text.size())) + text; }
@@ -27,7 +31,7 @@ std::string NewLeader(const char* servers = "server.1=0.0.0.0:2888:3888:particip
 }
 std::string UpToDate() { return EncodePacket(kUpToDate, -1); }
 
-class LearnerTest : public testing::Test, public Stream {
+class LearnerTest : public ::testing::Test, public Stream {
  protected:
   absl::Status Read(char* buffer, size_t size) override {
     if (input_.size() < size) return absl::AbortedError("closed");
@@ -125,6 +129,55 @@ TEST_F(LearnerTest, SyncedCarriesThePingAfterTheAnswerAndPingsNameTheSessions) {
   ASSERT_TRUE(Feed(EncodePacket(kPing, kTwo + 1)).ok());
   EXPECT_EQ(std::get<Synced>(events_.at(1)).proposed_zxid, kTwo + 1);
   EXPECT_TRUE(output_.ends_with(EncodePacket(kPing, kTwo + 1, Long(-7) + Int(4000))));
+}
+
+TEST(Observer, ItsThreadDeliversCommitsAndSendsWhatTheCallerAsksFor) {
+  const std::string keeps_alive = EncodePacket(kPing, kTwo + 1, Long(-7) + Int(4000));
+  const LoopbackServer leader([&](int socket) {
+    const auto await = [socket](const std::string& wanted) {
+      for (std::string received; !received.ends_with(wanted);) {
+        const std::string byte = LoopbackServer::Receive(socket, 1);
+        if (byte.empty()) return false;
+        received += byte;
+      }
+      return true;
+    };
+    LoopbackServer::Send(
+        socket, EncodePacket(kLeaderInfo, kTwo, Int(0x10000)) + Diff() + NewLeader("") + UpToDate() + Inform(kTwo + 1));
+    if (!await(Int(1) + "/")) return;  // the path of the sync request
+    LoopbackServer::Send(socket, EncodePacket(kPing, kTwo + 1));
+    if (!await(keeps_alive)) return;
+    LoopbackServer::Send(socket, EncodePacket(kSync, 0));
+    LoopbackServer::Drain(socket);
+  });
+  Observer observer({.servers = {{.host = "127.0.0.1", .quorum_port = leader.port()}},
+                     .last_zxid = kTwo,
+                     .silence_limit = testing::kEventuallyPatience});
+  const auto next = [&] { return observer.Next(testing::kEventuallyPatience).value(); };
+  EXPECT_EQ(std::get<Attached>(next()).epoch, 2);
+  EXPECT_EQ(std::get<Commits>(next()).txns.size(), 1);
+  observer.KeepAlive({{-7, 4000}});
+  const uint64_t request = observer.RequestSync(/*await_ping=*/false);
+  EXPECT_EQ(std::get<Synced>(next()).request, request);
+  EXPECT_EQ(observer.leader_zxid(), kTwo + 1);
+}
+
+TEST(VotePoll, ASilentServerHoldsUpNeitherTheOthersNorTheEnd) {
+  const LoopbackServer silent(LoopbackServer::Drain);
+  const LoopbackServer leading([](int socket) {
+    LoopbackServer::Send(socket, Int(36) + Int(2) + Long(5) + Long(kTwo) + Long(1) + Long(2));
+    LoopbackServer::Drain(socket);
+  });
+  VotePoll poll(
+      {{.host = "127.0.0.1", .election_port = silent.port()}, {.host = "127.0.0.1", .election_port = leading.port()}},
+      /*tls=*/static_cast<const tls::Context*>(nullptr));
+  std::vector<Vote> votes;
+  ASSERT_TRUE(testing::Eventually([&] {
+    votes = poll.Await(absl::ZeroDuration());
+    return votes[0].state == Vote::State::kSilent && votes[1].answered();
+  }));
+  EXPECT_EQ(votes[1].state, Vote::State::kLeading);
+  EXPECT_EQ(votes[1].leader, 5);
 }
 
 TEST(Backoff, SnapshotsGetRarerUntilThereHasBeenNoneForLong) {

@@ -4,12 +4,15 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <fstream>
 #include <iterator>
 #include <thread>
 
 #include "coordinator/runtime/audit/line.h"
+#include "tests/support/on_threads.h"
+#include "tests/support/temporary_file.h"
 
 namespace synod::audit {
 namespace {
@@ -38,6 +41,20 @@ TEST(AuditLog, OnlySyncedLinesUseTheLastSpaceOfTheDataDisk) {
   (*log)->Close();
   EXPECT_FALSE(WriteAndWait(log->get(), {.operation = "late"}).ok());
   std::remove(path.c_str());
+}
+
+TEST(AuditLog, TheLinesOfSeveralThreadsAreAllWritten) {
+  const testing::TemporaryFile file("");
+  const auto log = Log::Open({.path = file.path(), .sync_timeout = absl::Hours(1)});
+  ASSERT_TRUE(log.ok()) << log.status();
+  testing::OnThreads(4, [&](int thread) {
+    (*log)->SetNode("server " + std::to_string(thread));
+    for (int i = 0; i < 49; ++i) (*log)->Write({.operation = "create"});
+    EXPECT_TRUE(WriteAndWait(log->get(), {.operation = "snapshot"}).ok());
+  });
+  EXPECT_EQ((*log)->counters().written, 200u);
+  std::ifstream lines(file.path());
+  EXPECT_EQ(std::count(std::istreambuf_iterator<char>(lines), {}, '\n'), 200);
 }
 
 }  // namespace

@@ -1,6 +1,5 @@
 // TLS streams keep the contract of ByteStream, and handshakes are bounded (A12).
 #include <gtest/gtest.h>
-#include <openssl/x509.h>
 
 #include <asio/error.hpp>
 #include <string>
@@ -10,25 +9,13 @@
 #include "coordinator/base/random.h"
 #include "coordinator/runtime/net/tcp_stream.h"
 #include "coordinator/runtime/net/tls_handshaker.h"
-#include "coordinator/tls/openssl.h"
-#include "coordinator/tls/store.h"
+#include "tests/support/self_signed.h"
 
 namespace synod::net {
 namespace {
 
 std::shared_ptr<tls::Context> SelfSignedContext() {
-  const tls::KeyPtr key(EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519"));
-  const tls::X509Ptr certificate(X509_new());
-  X509_NAME* name = X509_get_subject_name(certificate.get());
-  X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, reinterpret_cast<const unsigned char*>("own.example"), -1, -1,
-                             0);
-  X509_set_issuer_name(certificate.get(), name);
-  X509_gmtime_adj(X509_getm_notBefore(certificate.get()), -3600);
-  X509_gmtime_adj(X509_getm_notAfter(certificate.get()), 3600);
-  X509_set_pubkey(certificate.get(), key.get());
-  X509_sign(certificate.get(), key.get(), nullptr);
-  const Secret pem(tls::EncodePem("CERTIFICATE", tls::ToDer(certificate.get(), i2d_X509)) +
-                   tls::EncodePem("PRIVATE KEY", tls::ToDer(key.get(), i2d_PrivateKey)));
+  const Secret pem(testing::SelfSignedPem());
   return *tls::Context::Load({.key_store = {.pem = pem}, .trust_store = {.pem = pem}}, tls::Role::kServer);
 }
 
