@@ -99,15 +99,6 @@ std::vector<std::string> DepsIn(const std::string& arguments, const std::string&
   return deps;
 }
 
-// The library of the innermost folder around `path`; null if there is none.
-const DependencyTable::value_type* LibraryOf(const DependencyTable& table, std::string path) {
-  for (size_t slash = path.rfind('/'); slash != std::string::npos; slash = path.rfind('/')) {
-    path.resize(slash);
-    if (const auto found = table.find(path); found != table.end()) return &*found;
-  }
-  return nullptr;
-}
-
 bool IsProduct(std::string_view path) { return StartsWithOneOf(path, {"coordinator/", "broker/"}); }
 
 std::optional<std::string> Breach(const DependencyTable& table, const std::string& folder,
@@ -139,6 +130,14 @@ std::optional<std::string> Breach(const DependencyTable& table, const std::strin
 }
 
 }  // namespace
+
+const DependencyTable::value_type* LibraryOf(const DependencyTable& table, std::string path) {
+  for (size_t slash = path.rfind('/'); slash != std::string::npos; slash = path.rfind('/')) {
+    path.resize(slash);
+    if (const auto found = table.find(path); found != table.end()) return &*found;
+  }
+  return nullptr;
+}
 
 DependencyTable ReadDependencyTable(const std::vector<SourceFile>& cmake_files) {
   static const std::regex kCall(R"(\nsynod_(library|binary)\(([\w-]+) ([\w/]+)([^)]*)\))");

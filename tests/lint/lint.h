@@ -53,6 +53,8 @@ struct Library {
 using DependencyTable = std::map<std::string, Library>;  // by folder
 // From the synod_library and synod_binary lines of coordinator/CMakeLists.txt and broker/CMakeLists.txt.
 DependencyTable ReadDependencyTable(const std::vector<SourceFile>& cmake_files);
+// The library of the innermost folder around `path`; null if there is none.
+const DependencyTable::value_type* LibraryOf(const DependencyTable& table, std::string path);
 
 // ---- checks of one file ----
 
@@ -79,6 +81,10 @@ std::vector<Finding> CheckSleeps(const SourceFile& file);
 std::vector<Finding> CheckIncludes(const std::vector<SourceFile>& files);
 // A class's definition and its member definitions in all files of its folder, nested classes such as an Impl included.
 std::vector<Finding> CheckClassSizes(const std::vector<SourceFile>& files, int lines_max);
+// A library that starts a thread has unit tests among `files`, and tests/CMakeLists.txt lists it for the thread
+// sanitizer. Whether those tests start the thread is left to review.
+std::vector<Finding> CheckThreadsAreSanitized(const DependencyTable& table, const std::vector<SourceFile>& files,
+                                              const std::string& tests_cmake_text);
 // Every document is reached from `root_document` by links, and every relative link leads to a file of `all_paths`.
 std::vector<Finding> CheckDocuments(const std::vector<SourceFile>& documents, const std::string& root_document,
                                     const std::set<std::string>& all_paths);

@@ -57,6 +57,13 @@ TEST(Repository, FilesIncludeWhatTheyName) { EXPECT_EQ(ToString(CheckIncludes(Co
 
 TEST(Repository, OnlyAdaptersTouchTheWorld) { EXPECT_EQ(FindingsIn(Code(), CheckBans), ""); }
 
+TEST(Repository, ThreadsRunUnderTheThreadSanitizer) {
+  std::vector<SourceFile> lists = LoadTree(SourceDirectory(), "tests", {"CMakeLists.txt"});
+  std::erase_if(lists, [](const SourceFile& file) { return file.path != "tests/CMakeLists.txt"; });
+  ASSERT_EQ(lists.size(), 1u);
+  EXPECT_EQ(ToString(CheckThreadsAreSanitized(Dependencies(), Code(), lists[0].text)), "");
+}
+
 TEST(Repository, NothingFollowsHashOrder) {
   EXPECT_EQ(FindingsIn(Code(),
                        [](const SourceFile& file) {
