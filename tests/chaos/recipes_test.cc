@@ -177,11 +177,11 @@ TEST_F(RecipeChaos, WithoutAQuorumTheHolderStopsByItsOwnClockAndHoldsAgainWithAH
   ASSERT_TRUE(before.ok());
   const int leader = Leader();
   const int follower = Follower();
-  const absl::Time cut = absl::Now();
   cluster_->KillTogether({leader, follower});
   ASSERT_TRUE(Eventually([&] { return !lock.held(); }));
-  EXPECT_LT(absl::Now() - cut, absl::Milliseconds(1500)) << "held beyond two thirds of the timeout";
   ASSERT_TRUE(Eventually([&] { return losses == 1; }));
+  // Its own clock was the cause, and not an expiry. session_liveness_test.cc checks the moment, on a stepped clock.
+  EXPECT_EQ(session->state(), client::SessionState::kLost);
   ASSERT_TRUE(cluster_->StartServer(leader).ok());
   ASSERT_NO_FATAL_FAILURE(Restart(follower));
   Result<int64_t> after = lock.Acquire(kPatience);

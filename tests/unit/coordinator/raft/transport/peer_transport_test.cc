@@ -73,30 +73,25 @@ TEST_F(PeerTransportTest, DialsThatCrossEndWithOneConnectionOnBothSides) {
 }
 
 TEST_F(PeerTransportTest, AClosedConnectionIsReportedAtOnce) {  // L10
+  options_.limits.keep_alive_interval = absl::Hours(1);         // so missed keep-alives cannot be the cause
   Pair();
-  absl::Duration begin = clock_.Monotonic();
   Stop(2);
   ASSERT_TRUE(RunUntil([&] { return !recorder(1).up.contains(ServerId(2)); }));
-  EXPECT_LT(clock_.Monotonic() - begin, absl::Seconds(1));  // and not when keep-alives were missed, at 3 s
   EXPECT_EQ(recorder(1).events, "U2D2");
   transport(1).Send(ServerId(2), Vote(1));  // dropped
   EXPECT_EQ(transport(1).QueuedBytes(ServerId(2)), 0u);
 }
 
 TEST_F(PeerTransportTest, ARestartedPeerIsBackSoonWhicheverSideItIs) {
+  options_.backoff_min = options_.backoff_max = absl::Hours(1);  // so it cannot have waited to be dialled again
   Pair();
   for (uint32_t id : {1, 2, 1, 2}) {
     uint32_t other = 3 - id;
     Stop(id);
     ASSERT_TRUE(RunUntil([&] { return !recorder(other).up.contains(ServerId(id)); }));
-    absl::Duration begin = clock_.Monotonic();
-    while (clock_.Monotonic() - begin < absl::Milliseconds(300))
-      loop_.RunOneTurn(absl::Milliseconds(10));  // backoff is at its longest
     Start(id);
     Introduce();
-    begin = clock_.Monotonic();
     ASSERT_TRUE(RunUntilUp(1, 2));
-    EXPECT_LT(clock_.Monotonic() - begin, absl::Seconds(1));
     recorder(other).messages.clear();
     ASSERT_TRUE(RunUntil([&] {
       transport(id).Send(ServerId(other), Vote(id));

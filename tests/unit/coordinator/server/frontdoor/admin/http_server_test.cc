@@ -5,10 +5,11 @@
 #include <gtest/gtest.h>
 #include <httplib.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <chrono>
+#include <atomic>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -17,6 +18,24 @@
 
 #include "coordinator/access/schemes.h"
 #include "tests/support/lone_service.h"
+
+namespace {
+
+// The longest timeout that poll was called with.
+std::atomic<int> longest_poll_ms = 0;
+
+}  // namespace
+
+// Takes the place of the C library's function in this test program.
+// NOLINTNEXTLINE(readability-identifier-naming,readability-inconsistent-declaration-parameter-name)
+extern "C" int poll(pollfd* fds, nfds_t count, int timeout_ms) {
+  int longest = longest_poll_ms.load(std::memory_order_relaxed);
+  while (longest < timeout_ms &&
+         !longest_poll_ms.compare_exchange_weak(longest, timeout_ms, std::memory_order_relaxed)) {
+  }
+  const timespec timeout = absl::ToTimespec(absl::Milliseconds(timeout_ms));
+  return ppoll(fds, count, timeout_ms < 0 ? nullptr : &timeout, nullptr);
+}
 
 namespace synod::frontdoor {
 namespace {
@@ -227,8 +246,9 @@ TEST_F(AdminTest, APortOfItsOwnHasTheMetricsOnly) {
 // admin.idleTimeout
 TEST_F(AdminTest, AConnectionThatStopsInItsRequestIsClosed) {
   AdminConfig config;
-  config.idle_timeout = absl::Milliseconds(50);
+  config.idle_timeout = absl::Milliseconds(200);
   Restart(config);
+  longest_poll_ms = 0;
   int fd = socket(AF_INET, SOCK_STREAM, 0);
   sockaddr_in address = {};
   address.sin_family = AF_INET;
@@ -236,11 +256,12 @@ TEST_F(AdminTest, AConnectionThatStopsInItsRequestIsClosed) {
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   ASSERT_EQ(connect(fd, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
   ASSERT_EQ(send(fd, "GET /live", 9, 0), 9);
-  auto start = std::chrono::steady_clock::now();
   char byte;
   while (recv(fd, &byte, 1, 0) > 0) {
   }
-  EXPECT_LT(std::chrono::steady_clock::now() - start, std::chrono::milliseconds(900));
+  // What the server chose to wait for, however late it woke up.
+  EXPECT_GT(longest_poll_ms, 0);
+  EXPECT_LE(longest_poll_ms, 200);
   close(fd);
 }
 
