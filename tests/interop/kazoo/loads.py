@@ -6,6 +6,7 @@ import time
 from tests.interop.kazoo.clients import States, end, new_client
 from kazoo.exceptions import ConnectionLoss, KazooException, LockTimeout, NoNodeError
 from kazoo.recipe.cache import TreeCache
+from kazoo.protocol.states import KazooState
 from kazoo.recipe.watchers import ChildrenWatch, DataWatch
 from kazoo.retry import ForceRetryError, KazooRetry, RetryFailedError
 from tests.interop.kazoo.recipes import Occupancy, settle
@@ -335,6 +336,14 @@ class party(Load):
             equal(sorted(one), ["p0", "p1", "p2"])
 
 
+class RearmedChildrenWatch(ChildrenWatch):
+    """kazoo's own stays without a watch if the connection breaks between the reply to its read and the moment its thread takes that reply."""
+
+    def _session_watcher(self, state):
+        if state == KazooState.CONNECTED:
+            self._client.handler.spawn(self._get_children)
+
+
 class watches(Load):
     """A session never goes back in time, and no change is missed in the end."""
 
@@ -352,7 +361,7 @@ class watches(Load):
     @staticmethod
     def follow(zk, values, names):
         DataWatch(zk, "/killing/value", lambda data, stat: values.append(int(data)))
-        ChildrenWatch(zk, "/killing/names", lambda children: names.append(len(children)))
+        RearmedChildrenWatch(zk, "/killing/names", lambda children: names.append(len(children)))
 
     def write(self, zk):
         while not self.stop.is_set():
@@ -362,8 +371,8 @@ class watches(Load):
             time.sleep(PAUSE)
 
     def check(self):
-        for seen in self.values + self.names:
-            eventually(lambda seen=seen: seen[-1] == self.last, "the last change is seen")
+        for index, seen in enumerate(self.values + self.names):
+            eventually(lambda seen=seen: seen[-1] == self.last, f"a {'data' if index < 2 else 'child'} watch sees the last change")
             equal(seen, sorted(seen), "never back in time")
         check(self.last > 20, f"{self.last} changes")
 
