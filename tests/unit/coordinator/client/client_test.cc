@@ -222,7 +222,7 @@ TEST_F(ClientTest, NoServerMeansATimeoutThatNamesThem) {
     ClientOptions options;
     options.servers = List();
     options.session = session;
-    options.request_timeout = absl::Milliseconds(200);
+    options.request_timeout = absl::Seconds(2);  // the message names only the servers that were tried by then
     auto client = *BlockingClient::Create(std::move(options));
     auto created = client->Create("/a", "x");
     ASSERT_FALSE(created.ok());
