@@ -50,9 +50,18 @@ def run(suite: Suite, yields_until: threading.Event | None = None) -> tuple[Tall
         for path in sorted(Path(scratch).glob("sanitizer.*")):
             text = path.read_text(errors="replace")[:TAIL]
             tally.failed.append((suite.name, f"the process {path.suffix[1:]} has a sanitizer report\n{text}"))
+        if tally.failed and in_memory:
+            _keep(Path(scratch), suite.log.with_suffix(".data"))
     if tally.total() == 0:
         tally.skipped.append((suite.name, "it ran no test"))
     return tally, Cost(time.monotonic() - started, cpu_seconds)
+
+
+def _keep(scratch: Path, destination: Path) -> None:
+    """The servers' logs and data of a failed suite."""
+    shutil.rmtree(destination, ignore_errors=True)
+    with contextlib.suppress(shutil.Error):  # sockets and the like are left out
+        shutil.copytree(scratch, destination, symlinks=True)
 
 
 def _tmpfs_is_usable() -> bool:
