@@ -71,7 +71,8 @@ def share_is_lifted_in_a_long_run(tree):
 def missing_registry_is_a_skip(tree):
     """The real suite, on a machine without Maven."""
     curator = module_command("tests.interop.curator.curator_test")
-    register(tree, shlex.join(["env", "PATH=/nonexistent", f"SYNOD_BUILD_DIR={tree}", *curator]))
+    register(tree, shlex.join(["env", "PATH=/nonexistent", f"SYNOD_BUILD_DIR={tree}", *curator]),
+             f"LABELS script REQUIRED_FILES {ROOT}/tests/interop/curator")
     last_line, output = run(tree)
     equal(last_line, "0 passed, 0 failed, 1 skipped", output)
     check("mvn is not installed" in output, output)
