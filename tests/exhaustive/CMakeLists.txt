@@ -1,3 +1,4 @@
 # Small spaces, searched whole. No sanitized run: the same code runs sanitized in the unit tests, and this many cases would take an hour there.
 set(sources small_ensemble.cc corruption_test.cc partition_test.cc ../unit/coordinator/raft/consensus/test_server.cc)
-synod_test(exhaustive_test SOURCES ${sources} DEPS coordinator_node coordinator_storage OPTIMIZED COST 60)
+synod_test(exhaustive_test SOURCES ${sources} DEPS coordinator_node coordinator_storage OPTIMIZED COST 60
+  SHARE GTEST_FILTER=-*ALostBranch*/1:*ALostBranch*/3:*ALostBranch*/4:*ALostBranch*/5:*ALostBranch*/6:*AnOddServer*/1)

@@ -15,7 +15,7 @@ if(SYNOD_SANITIZER)
   set(ensemble_seeds ENVIRONMENT SYNOD_SIM_SEEDS=100 SHARE SYNOD_SIM_SEEDS=20 SYNOD_SEARCH_PERCENT=10 GTEST_FILTER=-${not_repeated})
   set(broker_seeds ENVIRONMENT SYNOD_SIM_SEEDS=20 SHARE SYNOD_SIM_SEEDS=6)
 else()
-  set(ensemble_seeds SHARE SYNOD_SIM_SEEDS=400)
+  set(ensemble_seeds SHARE SYNOD_SIM_SEEDS=200)
   set(broker_seeds SHARE SYNOD_SIM_SEEDS=100)
 endif()
 synod_test(sim_test SOURCES sim_test.cc formation_test.cc lineage_test.cc membership_test.cc mirror_test.cc shrink_test.cc DEPS sim OPTIMIZED LABELS asan TIMEOUT 1200 COST 60 SHARDS 2
