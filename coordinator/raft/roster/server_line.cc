@@ -79,6 +79,7 @@ absl::Status ParseClientPart(absl::string_view text, absl::string_view what, std
 
 absl::StatusOr<ServerLine> ParseServerLine(absl::string_view value) {
   std::vector<std::string> parts = absl::StrSplit(value, ';');
+  if (parts.empty()) return absl::InvalidArgumentError(kForm);  // a default-constructed view has no part at all
   if (parts.size() > 3)
     return absl::InvalidArgumentError("has too many parts separated by \";\": at most three are allowed");
   std::vector<std::string> addresses = absl::StrSplit(parts[0], '|');

@@ -22,6 +22,10 @@ std::string LineError(const std::string& value) {
   return std::string(line.status().message());
 }
 
+TEST(ServerLineTest, AMissingValueIsRefused) {
+  EXPECT_THAT(std::string(ParseServerLine(absl::string_view()).status().message()), HasSubstr("must be host:peerPort"));
+}
+
 TEST(ServerLineTest, HostAndPortsAreTaken) {
   ServerLine line = ParsedLine("zk1.example.org:2888:3888");
   EXPECT_EQ(line.host, "zk1.example.org");
