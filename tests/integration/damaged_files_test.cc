@@ -342,7 +342,7 @@ class DamagedFiles : public testing::Test {
 TEST_F(DamagedFiles, OneDamagedFileIsMendedOrNamedAndNeverBelieved) {
   const std::vector<std::string> names = FilesBelow("");
   for (const std::string& name : names) TryAll(name);
-  EXPECT_GT(tried_, names.size() * std::min(FlipsOf(kSmall), uint64_t{100}));
+  EXPECT_GT(tried_, names.size() * std::min(FlipsOf(kSmall), kFlipsOfLarge) / 2);  // some files are empty or tiny
 }
 
 TEST_F(DamagedFiles, TheOnlyVoterIsNotAdvisedToGiveItsLogUp) {

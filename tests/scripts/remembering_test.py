@@ -149,7 +149,8 @@ def real_inputs():
 
 @pytest.mark.parametrize(("ending", "want"), [
     ("/libbroker_handlers.a", {"kafka_clients", "kafka_cli", "operations_runbooks", "broker_handlers_test"}),
-    ("/libcoordinator_consensus.a", {"kazoo", "kafka_clients", "kafka_cli", "operations_runbooks", "consensus_test"}),
+    ("/libcoordinator_server.a", {"kazoo", "kafka_clients", "kafka_cli", "operations_runbooks"}),
+    ("/libcoordinator_base.a", {"kazoo", "kafka_clients", "kafka_cli", "operations_runbooks", "consensus_test", "broker_handlers_test"}),
     ("/tests/interop/kazoo/kazoo_test.py", {"kazoo"}),
     ("/docs/runbooks.md", {"operations_runbooks"}),
     ("/build_version.cc.o", set()),
