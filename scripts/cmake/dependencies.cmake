@@ -22,6 +22,9 @@ find_package(nlohmann_json REQUIRED)
 find_package(prometheus-cpp REQUIRED)
 pkg_check_modules(SYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 pkg_check_modules(KERBEROS REQUIRED IMPORTED_TARGET mit-krb5-gssapi mit-krb5)
+# CMake 3.25 treats the -isystem option of these differently in a tree's first configuration, so the second would compile their users again.
+set_target_properties(PkgConfig::KERBEROS PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "$CACHE{KERBEROS_INCLUDE_DIRS}"
+  INTERFACE_COMPILE_OPTIONS "$CACHE{KERBEROS_CFLAGS_OTHER}")
 pkg_check_modules(GSASL REQUIRED IMPORTED_TARGET libgsasl)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85)
 
