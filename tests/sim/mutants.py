@@ -1,7 +1,7 @@
 """Builds and runs the mutants for scripts/mutants.sh.
 
-A spoiled copy of one source file stands in a folder that the compiler searches first. The batch that includes the file is compiled against it,
-and linked before the libraries, so that the linker finds everything of that batch there.
+A changed copy of one source file is compiled alone and linked first, so that its functions replace the originals. It is followed by the file's
+batch, compiled once as position-independent code: that keeps the compiler from inlining the originals into the batch's other files.
 """
 import argparse
 import collections
@@ -13,6 +13,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 
@@ -57,8 +58,9 @@ def read_mutants(path):
 
 
 class Builder:
-    def __init__(self, root):
-        self.root, self.build = root, os.path.join(root, "build", "release")
+    def __init__(self, root, scratch):
+        self.root, self.build, self.scratch = root, os.path.join(root, "build", "release"), scratch
+        self.locks = collections.defaultdict(threading.Lock)  # by batch
         with open(os.path.join(self.build, "compile_commands.json"), encoding="utf-8") as file:
             self.commands = json.load(file)
 
@@ -81,30 +83,35 @@ class Builder:
         raise ValueError(f"{path} is in no batch")
 
     def compile(self, mutant, folder):
-        """The object of the batch that has the mutant in it."""
-        spoiled = os.path.join(folder, mutant.file)
-        os.makedirs(os.path.dirname(spoiled), exist_ok=True)
+        """The objects that put the mutant into a program."""
+        spoiled, command = os.path.join(folder, "mutant.cc"), self.batch_of(mutant.file)
         with open(os.path.join(self.root, mutant.file), encoding="utf-8") as source, open(spoiled, "w", encoding="utf-8") as out:
             out.write(mutant.spoil(source.read()))
-        command, thing = self.batch_of(mutant.file), os.path.join(folder, "mutant.o")
-        words = shlex.split(command["command"])
-        words[words.index("-o") + 1] = thing
-        # What a mutant leaves unused is no matter.
-        subprocess.run([words[0], f"-I{folder}", *words[1:], "-w"], cwd=self.build, check=True)
-        return thing
+        objects = [os.path.join(folder, "mutant.o"), os.path.join(self.scratch, os.path.basename(command["file"]) + ".o")]
+        self.compile_as(command, spoiled, objects[0])
+        with self.locks[objects[1]]:
+            if not os.path.exists(objects[1]):
+                self.compile_as(command, command["file"], objects[1], "-fPIC")
+        return objects
 
-    def link(self, thing, program):
+    def compile_as(self, command, source, output, *options):
+        words = shlex.split(command["command"])
+        words[words.index("-o") + 1], words[words.index("-c") + 1] = output, source
+        # -w: a mutant may leave something unused.
+        subprocess.run([*words, *options, "-w"], cwd=self.build, check=True)
+
+    def link(self, objects, program):
         """`program` with the mutant: its own objects come first, then the mutant's, then the libraries."""
-        path = os.path.join(os.path.dirname(thing), program)
-        command = re.sub(r"(\S+\.dir/\S+\.o)", lambda found: f"{found.group(1)} {thing}", self.link_command(program), count=1)
+        path = os.path.join(os.path.dirname(objects[0]), program)
+        command = re.sub(r"(\S+\.dir/\S+\.o)", lambda found: " ".join([found.group(1), *objects]), self.link_command(program), count=1)
         subprocess.run(command.replace(f"-o bin/{program}", f"-Wl,--allow-multiple-definition -o {path}"), shell=True, cwd=self.build, check=True)
         return path
 
 
-def hunt(builder, thing, mutant, seeds):
+def hunt(builder, objects, mutant, seeds):
     """The seed that found it and what it said, or (None, ""). Raises ValueError if that seed fails without the mutant too."""
     kind = ["--brokers"] if mutant.file.startswith(OF_BROKERS) else []
-    words = [builder.link(thing, "synod-sim"), *kind, "--seeds", str(seeds), "--until-failure"]
+    words = [builder.link(objects, "synod-sim"), *kind, "--seeds", str(seeds), "--until-failure"]
     try:
         said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=PATIENCE)
     except subprocess.TimeoutExpired:
@@ -118,9 +125,9 @@ def hunt(builder, thing, mutant, seeds):
     return int(seed), why
 
 
-def hunt_cores(builder, thing, seeds):
+def hunt_cores(builder, objects, seeds):
     """The same by the random ensembles of consensus cores, which are small: a hundred seeds of them take as long as one of all."""
-    words = [builder.link(thing, "consensus_test"), "--gtest_filter=RandomEnsemble.*"]
+    words = [builder.link(objects, "consensus_test"), "--gtest_filter=RandomEnsemble.*"]
     try:
         said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=PATIENCE, cwd=builder.build,
                               env={**os.environ, "SYNOD_SEEDS": str(seeds)})
@@ -130,11 +137,11 @@ def hunt_cores(builder, thing, seeds):
     return (int(found.group(1)), "among consensus cores alone") if found else (None, "")
 
 
-def ask_test(builder, thing, mutant):
+def ask_test(builder, objects, mutant):
     """The first test of the mutant's own folder that fails, or None."""
     name = builder.library_of(mutant.file).removeprefix("coordinator_") + "_test"
     try:
-        said = subprocess.run([builder.link(thing, name), "--gtest_fail_fast"], capture_output=True, text=True, errors="replace", check=False,
+        said = subprocess.run([builder.link(objects, name), "--gtest_fail_fast"], capture_output=True, text=True, errors="replace", check=False,
                               timeout=PATIENCE, cwd=builder.build)
     except subprocess.TimeoutExpired:
         return f"{name}, which hangs"
@@ -148,20 +155,20 @@ def ask_test(builder, thing, mutant):
 def judge(builder, mutant, seeds):
     """("ok", "test" or "FAIL", what found it or why nothing did)."""
     began, seed, why = time.monotonic(), None, ""
-    with tempfile.TemporaryDirectory(prefix="mutant-", dir=builder.build) as folder:
+    with tempfile.TemporaryDirectory(prefix="mutant-", dir=builder.scratch) as folder:
         try:
-            thing = builder.compile(mutant, folder)
+            objects = builder.compile(mutant, folder)
             of_cores = not mutant.alone and mutant.file.startswith("coordinator/raft/consensus/")
             # The cheapest search first.
             if of_cores:
-                seed, why = hunt_cores(builder, thing, 5 * seeds)
+                seed, why = hunt_cores(builder, objects, 5 * seeds)
             if seed is None and not mutant.alone and builder.has("synod-sim", mutant.file):
-                seed, why = hunt(builder, thing, mutant, seeds)
+                seed, why = hunt(builder, objects, mutant, seeds)
             if seed is None and of_cores:
-                seed, why = hunt_cores(builder, thing, 20 * seeds)
+                seed, why = hunt_cores(builder, objects, 20 * seeds)
             if seed is not None:
                 return "ok", f"seed {seed}, {time.monotonic() - began:.0f} s: {why[:100]}"
-            test = ask_test(builder, thing, mutant)
+            test = ask_test(builder, objects, mutant)
         except (ValueError, subprocess.CalledProcessError) as e:
             return "FAIL", str(e)
     if test is None:
@@ -179,8 +186,9 @@ def main():
                if not given.words or any(word in mutant.name for word in given.words)]
     if not mutants:
         parser.error("no mutant has one of these words in its name")
-    builder, count = Builder(given.root), collections.Counter()
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+    count = collections.Counter()
+    with tempfile.TemporaryDirectory(prefix="mutants-") as scratch, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        builder = Builder(given.root, scratch)
         for mutant, (verdict, how) in zip(mutants, pool.map(lambda mutant: judge(builder, mutant, given.seeds), mutants)):
             count[verdict] += 1
             print(f"{verdict:4} {mutant.name} ({mutant.breaks}): {how}", flush=True)
