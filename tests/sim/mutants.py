@@ -91,7 +91,7 @@ class Builder:
         self.compile_as(command, spoiled, objects[0])
         with self.locks[objects[1]]:
             if not os.path.exists(objects[1]):
-                self.compile_as(command, command["file"], objects[1], "-fPIC")
+                self.compile_as(command, command["file"], objects[1], "-fPIC", "-fsemantic-interposition")
         return objects
 
     def compile_as(self, command, source, output, *options):
