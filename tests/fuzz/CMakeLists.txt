@@ -7,19 +7,17 @@ set(sources key_store.cc zookeeper_login.cc zookeeper_files.cc zookeeper_peer.cc
   connection.cc kafka.cc kafka_frames.cc kafka_sasl.cc request.cc targets.cc peer_message.cc snapshot.cc commands.cc coordinator_log.cc
   coordinator_file.cc backup_file.cc record_batch.cc partition_log.cc broker_file.cc grpc_session.cc server_message.cc configuration.cc)
 # Of some folders one file is wanted. The fuzzers' tree compiles just that; every other tree has built the whole library anyway.
-set(wanted coordinator/raft/transport/frame.cc coordinator/raft/transport/message_codec.cc coordinator/server/config/server_list.cc
-  coordinator/server/config/config.cc coordinator/server/config/config_completion.cc coordinator/server/config/config_keys.cc
-  coordinator/server/config/config_peer_tls.cc coordinator/server/config/config_console.cc coordinator/runtime/program/access_report.cc
-  coordinator/server/config/ineffective_keys.cc broker/server/config.cc broker/server/config_completion.cc
-  broker/server/config_keys.cc broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/config_security.cc
-  coordinator/runtime/program/config_file.cc coordinator/runtime/program/config_values.cc coordinator/runtime/program/key_table.cc
-  coordinator/server/config/config_listeners.cc coordinator/server/config/config_access.cc coordinator/server/config/config_authentication.cc broker/server/config_admin.cc broker/server/config_auth_file.cc
-  broker/frontdoor/sasl_session.cc broker/server/ensemble_security.cc
-  broker/frontdoor/frame_reader.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
-  broker/server/config_authorizer.cc broker/server/log_directory.cc tests/sim/ensemble_wire.cc
-  broker/tools/console/record_batch.cc broker/tools/console/requests.cc)
+set(wanted coordinator/raft/transport/frame.cc coordinator/raft/transport/message_codec.cc coordinator/server/config/config*.cc
+  coordinator/server/config/ineffective_keys.cc coordinator/server/config/server_list.cc coordinator/runtime/program/access_report.cc
+  coordinator/runtime/program/config_*.cc coordinator/runtime/program/key_table.cc broker/server/config*.cc broker/server/ensemble_security.cc
+  broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/log_directory.cc broker/frontdoor/frame_reader.cc
+  broker/frontdoor/sasl_session.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
+  broker/replication/quarantine.cc broker/replication/replica_directory.cc broker/tools/console/record_batch.cc broker/tools/console/requests.cc
+  tests/sim/ensemble_wire.cc)
 if(SYNOD_FUZZ)
   list(TRANSFORM wanted PREPEND ${CMAKE_SOURCE_DIR}/)
+  file(GLOB wanted CONFIGURE_DEPENDS ${wanted})
+  list(FILTER wanted EXCLUDE REGEX "/config_check.cc$")
   list(APPEND sources ${wanted})
   set(libraries broker_coordination)
 else()
