@@ -13,11 +13,11 @@ set(wanted coordinator/raft/transport/frame.cc coordinator/raft/transport/messag
   broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/log_directory.cc broker/frontdoor/frame_reader.cc
   broker/frontdoor/sasl_session.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
   broker/replication/quarantine.cc broker/replication/replica_directory.cc broker/tools/console/record_batch.cc broker/tools/console/requests.cc
-  tests/sim/ensemble_wire.cc)
+  broker/replication/replica_journal.cc tests/sim/ensemble_wire.cc)
 if(SYNOD_FUZZ)
   list(TRANSFORM wanted PREPEND ${CMAKE_SOURCE_DIR}/)
   file(GLOB wanted CONFIGURE_DEPENDS ${wanted})
-  list(FILTER wanted EXCLUDE REGEX "/config_check.cc$")
+  list(FILTER wanted EXCLUDE REGEX "/config_check.cc$")  # it parses nothing, and needs the listeners
   list(APPEND sources ${wanted})
   set(libraries broker_coordination)
 else()
