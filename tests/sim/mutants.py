@@ -1,7 +1,8 @@
 """Builds and runs the mutants for scripts/mutants.sh.
 
 A changed copy of one source file is compiled alone and linked first, so that its functions replace the originals. It is followed by the file's
-batch, compiled once as position-independent code: that keeps the compiler from inlining the originals into the batch's other files.
+batch, compiled once with interposable functions: otherwise the batch's other files would inline or call the originals, and the mutant would
+have no effect.
 """
 import argparse
 import collections

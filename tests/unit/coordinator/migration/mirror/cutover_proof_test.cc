@@ -50,5 +50,14 @@ TEST(CutoverProof, OnlyVotersCountTowardsTheMajorityOfDirectories) {
   EXPECT_FALSE(CheckMajority(FourServers(), {1, 4}).ok());
 }
 
+TEST(CutoverProof, TheDirectoriesOfHalfTheVotersAreTooFew) {
+  EXPECT_EQ(CheckMajority(FourServers(), {1}).message(),
+            "the last commits can be missing from 1 of 3 voters; give the directories of at least 2");
+  SourceServers four_voters = FourServers();
+  four_voters.back().voter = true;
+  EXPECT_FALSE(CheckMajority(four_voters, {1, 2}).ok());
+  EXPECT_TRUE(CheckMajority(four_voters, {1, 2, 4}).ok());
+}
+
 }  // namespace
 }  // namespace synod::mirror

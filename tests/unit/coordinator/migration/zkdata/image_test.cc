@@ -140,6 +140,18 @@ TEST(ZooKeeperImage, ReplayOverAVeryFuzzySnapshotGivesTheExactTree) {
   EXPECT_GT(misfits, 400u) << "the snapshots are hardly fuzzy";
 }
 
+// Z1. A replay to the end hides this, because the last create sets the cversion again.
+TEST(ZooKeeperImage, AReplayedCreateNeverLowersTheParentsCversion) {
+  Image image;
+  image.Put("/", {.acl = image.Intern({}), .pzxid = 9, .stored_cversion = 5});
+  Txn txn{.zxid = 7};
+  txn.parts.push_back({.path = "/third", .number = 3});
+  EXPECT_FALSE(image.Apply(txn, nullptr));
+  EXPECT_TRUE(image.nodes().contains("/third"));
+  EXPECT_EQ(image.nodes().at("/").stored_cversion, 5);
+  EXPECT_EQ(image.nodes().at("/").pzxid, 9);
+}
+
 TEST(ZooKeeperImage, DifferenceSeesEveryFieldAndBothSides) {
   const Image base = NewTree();
   for (int field = 0; field < 11; ++field) {

@@ -10,6 +10,7 @@
 #include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/server/backup/archive_writer.h"
 #include "coordinator/server/backup/digest_check.h"
+#include "coordinator/server/backup/frame_file.h"
 #include "coordinator/state/statemachine/state_machine.h"
 
 namespace synod::backup {
@@ -135,6 +136,25 @@ TEST_F(BackupFormats, EveryCutAndEveryDamagedByteOfABackupIsRefusedByName) {
     Put(path, Flipped(good, at));
     ASSERT_THAT(ReadBackup(&fs_, path, nullptr).status().ToString(), HasSubstr(path + " is damaged")) << at;
   }
+}
+
+TEST_F(BackupFormats, AWrongHashAndTrailingBytesAreRefusedThoughEveryChecksumIsRight) {
+  const std::string path = directory_ + "/b";
+  NextEntry();
+  WriteBackup(path);
+  const std::string good = Get(path);
+  FrameReader reader = *FrameReader::Open(&fs_, path, "SYNODBAK", "a backup");
+  std::string forged;
+  while (!reader.at_end()) {
+    uint32_t checksum = reader.checksum();
+    forged = good.substr(0, reader.offset());
+    const Frame frame = *reader.Next();
+    AppendFrame(frame.kind, Flipped(std::string(frame.payload), 0), &checksum, &forged);
+  }
+  Put(path, forged);
+  EXPECT_THAT(ReadBackup(&fs_, path, nullptr).status().ToString(), HasSubstr("SHA-256 does not match"));
+  Put(path, good + "x");
+  EXPECT_THAT(ReadBackup(&fs_, path, nullptr).status().ToString(), HasSubstr("bytes after its end"));
 }
 
 TEST_F(BackupFormats, AWrongDigestIsRefusedAndChangesNothing) {
