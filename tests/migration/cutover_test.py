@@ -181,6 +181,10 @@ class Terminal:
         action(servers)
         os.write(self.keyboard, b"\n")
 
+    def says(self, text):
+        line = self.tool.stdout.readline()
+        check(text in line, f"expected {text!r}: {line}")
+
     def exits(self, code):
         output = self.tool.communicate(timeout=DEADLINE_SECONDS)[0]
         equal(self.tool.returncode, code, output)
@@ -261,8 +265,14 @@ def refuses_without_a_proof_and_finishes_from_files(site):
         never = threading.Event()
         equal(refused("--hook-timeout 2s", "--hook-timeout", "2s", cut_clients=lambda _: never.wait())[-1], "restore-clients")
 
-        # A client that the cut has missed: its write stays a proposal, or is committed by followers that thaw too early.
+        # Synod has every commit, but the freeze hits it too. A short session makes the tool give up early.
         leader = zk.leader()
+        writer.pause()
+        with connected(leader.address, timeout=4):
+            equal(refused("so ZooKeeper was not stopped", freeze_followers=then(freeze, lambda _: move.synod[0].stop()),
+                          thaw_followers=then(steps["thaw-followers"], lambda _: move.synod[0].start().wait_ready()))[3:], UNDONE)
+
+        # A client that the cut has missed: its write stays a proposal, or is committed by followers that thaw too early.
         with connected(leader.address, timeout=40) as missed:
             freeze_and_write = then(freeze, lambda _: propose(leader, missed))
             # The writer is noticed before the freeze, unless the machine makes it pause.
@@ -333,11 +343,17 @@ def guides_an_operator_at_a_terminal(site):
             propose(leader, missed)
             time.sleep(int(ZOOKEEPER_SETTINGS["tickTime"]) / 1000)
 
+        def lose_synod_for_a_while(_):
+            move.synod[0].stop()
+            terminal.says("do not stop it")
+            move.synod[0].start()
+            terminal.says("Synod commits again")
+
         terminal.asked("Have the commands", everyone)
         terminal.asked("Step 1 of 3", everyone, steps["cut-clients"])
         terminal.asked("Step 2 of 3", followers)
         terminal.asked("That is not done yet; not frozen", followers, freeze)
-        terminal.asked("Step 3 of 3", everyone, then(propose_after_the_proof, steps["stop-servers"]))
+        terminal.asked("Step 3 of 3", everyone, then(lose_synod_for_a_while, propose_after_the_proof, steps["stop-servers"]))
         terminal.exits(0)
         eventually(lambda: client.connected, "the client has reconnected", DEADLINE_SECONDS)
         equal(client.exists("/mine").ephemeralOwner, client.client_id[0])

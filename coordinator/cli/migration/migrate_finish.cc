@@ -26,6 +26,8 @@ constexpr absl::Duration kSourceSettleLimit = absl::Seconds(3);
 // A follower must be silent for at least this long before the sync request is sent, and stay so.
 constexpr absl::Duration kFollowerSilence = absl::Milliseconds(250);
 constexpr absl::Duration kOpenProposalLimit = absl::Seconds(1);
+// Synod's last commit before the stop may take this long even if sessions are shorter: it covers an election.
+constexpr absl::Duration kMinCommitLimit = absl::Seconds(3);
 constexpr absl::Duration kKeepAliveInterval = absl::Milliseconds(250);
 // Each check leaves up to two connections in a frozen server's listen queue. With 50, it would seem unreachable.
 constexpr int kMaxStepPrompts = 10;
@@ -63,8 +65,18 @@ class Cutover {
   void Pump(absl::Duration time) {
     if (!mirror_status_.ok()) return absl::SleepFor(time);
     mirror_status_ = mirror_.Step(time);
+    if (begun_ == CutoverStep::kStopServers && steps_.by_hand()) ReportSynodsAvailability();
     if (!begun_ || kept_alive_zxid_ == mirror_.image().zxid() || Now() < next_keep_alive_) return;
     KeepSessionsAlive();
+  }
+
+  // An operator can take any time between the proof and the stop.
+  void ReportSynodsAvailability() {
+    const absl::Status error = mirror_.progress().target_error;
+    if (std::exchange(synod_available_, error.ok()) == error.ok()) return;
+    say_(error.ok() ? "Synod commits again"
+                    : absl::StrCat("Synod no longer commits (", error.message(),
+                                   "). If ZooKeeper still runs, do not stop it: press Ctrl-C to go back"));
   }
 
   void KeepSessionsAlive() {
@@ -119,6 +131,8 @@ class Cutover {
     const auto shortest = std::min_element(sessions.begin(), sessions.end(),
                                            [](const auto& a, const auto& b) { return a.second < b.second; });
     if (shortest != sessions.end()) {
+      // After a refusal, the clients need the rest of their timeout to return to ZooKeeper.
+      commit_limit_ = std::min(commit_limit_, std::max(absl::Milliseconds(shortest->second) / 3, kMinCommitLimit));
       say_(absl::StrCat("The shortest session timeout is ", absl::FormatDuration(absl::Milliseconds(shortest->second)),
                         "; a client that is cut off for longer can give its session up"));
     }
@@ -190,12 +204,29 @@ class Cutover {
     return absl::AbortedError("ZooKeeper's leader has not answered the sync request within --timeout");
   }
 
-  absl::Status Flush() {
-    for (const absl::Duration deadline = Now() + env_.settings.timeout; mirror_status_.ok() && !mirror_.stored();) {
-      if (Now() >= deadline) return absl::UnavailableError("Synod has not committed the last changes within --timeout");
+  absl::Status Flush() { return FlushWithin(env_.settings.timeout); }
+
+  absl::Status FlushWithin(absl::Duration limit) {
+    for (const absl::Duration deadline = Now() + limit; mirror_status_.ok() && !mirror_.stored();) {
+      if (Now() >= deadline) {
+        const absl::Status error = mirror_.progress().target_error;
+        return absl::UnavailableError(absl::StrCat("Synod has not committed the last changes within ",
+                                                   absl::FormatDuration(absl::Trunc(limit, absl::Milliseconds(1))),
+                                                   " (", error.ok() ? "no response" : error.message(), ")"));
+      }
       mirror_status_ = mirror_.StepSending(kCutoverSlice);
     }
     return mirror_status_;
+  }
+
+  // Even if Synod has everything, it must commit one more batch: the steps so far may have hit its servers too.
+  absl::Status ProveSynodCommits() {
+    mirror_.SetFinishing(true);
+    absl::Status status = FlushWithin(commit_limit_);
+    if (!absl::IsUnavailable(status)) return status;
+    return absl::UnavailableError(
+        absl::StrCat(status.message(), ", so ZooKeeper was not stopped. Check `synod ensemble status`, and that ",
+                     "cutting the clients off and freezing the followers leave Synod's servers and ports alone"));
   }
 
   // Lets the writes in flight commit, which they could not once the followers are frozen.
@@ -233,7 +264,7 @@ class Cutover {
     last_commit_ = mirror_.image().zxid();
     if (mirror_.progress().digest_differs)
       return absl::DataLossError("ZooKeeper's last digest is not the mirror's; write a znode and try again");
-    SYNOD_RETURN_IF_ERROR(Flush());
+    SYNOD_RETURN_IF_ERROR(ProveSynodCommits());
     SYNOD_RETURN_IF_ERROR(CheckStillFinal());
     SYNOD_RETURN_IF_ERROR(CheckNothingProposed());
     say_(absl::StrCat("Synod has ZooKeeper's last commit, zxid ", zkdata::ZxidText(*last_commit_)));
@@ -320,6 +351,8 @@ class Cutover {
 
   absl::Status mirror_status_;
   bool finishing_ = false;
+  bool synod_available_ = true;  // as the operator was last told
+  absl::Duration commit_limit_ = env_.settings.timeout;
   std::optional<CutoverStep> begun_;  // the latest step that may have had an effect
   int64_t kept_alive_zxid_ = -1;
   absl::Duration next_keep_alive_;
