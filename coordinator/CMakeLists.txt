@@ -45,7 +45,7 @@ synod_library(statemachine state/statemachine DEPS roster access tree sessions i
 # ---- migration: ZooKeeper's files and peer protocol ----
 synod_library(zkdata migration/zkdata DEPS storage_files access LIBS snappy z)
 synod_library(zkobserver migration/zkobserver PROFILE light DEPS zkdata roster tls)
-synod_library(migration migration/convert DEPS zkdata statemachine tree sessions interfaces access)
+synod_library(migration migration/convert DEPS zkdata statemachine tree sessions interfaces roster access)
 synod_library(mirror migration/mirror PROFILE light DEPS zkobserver zkdata migration access proto)
 
 # ---- server: sessions, listeners and synod-coordinator ----

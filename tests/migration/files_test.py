@@ -138,6 +138,35 @@ def one_more_write_corrects_zookeepers_wrong_digest(site):
         equal((client.get("/")[0], sorted(client.get_children("/"))), (b"root", ["child", "one-more", "zookeeper"]))
 
 
+def the_rehearsal_names_what_would_stop_an_application(site):
+    target, jaas = site.coordinator(1), Path(site.path, "jaas.conf")
+    jaas.write_text('Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_ann="secret"; };', encoding="utf-8")
+    ignored = {"requireClientAuthScheme": "sasl", "zookeeper.sessionRequireClientSASLAuth": "true", "jute.maxbuffer": 2000,
+               "enforce.auth.enabled": "yes", "enforce.auth.schemes": "sasl"}
+    with (ZooKeeperEnsemble(f"{site.path}/zookeeper", DEBIAN, (1,), ignored) as zookeeper,
+          connected(zookeeper.start().connect_string()) as client):
+        client.create("/team")
+        client.create("/zookeeper/quota/team/zookeeper_limits", b"count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=2", makepath=True)
+        client.create("/zookeeper/quota/team/zookeeper_stats", b"count=0,bytes=0")
+        for _ in range(3):
+            client.create("/team/job-", sequence=True)
+        client.set("/team", bytes(1500))
+        client.exists("/" + "x" * 4000)
+    source, own = zookeeper.servers[0], {**SETTINGS, "clientPort": target.port, "java.security.auth.login.config": jaas}
+    target.configure([], {**own, **ignored})
+    says(import_files(target, source, options=["--dry-run"]), "above their hard quota: 1 (/team with 4 of 2 znodes)",
+         "without SASL: 2 (requireClientAuthScheme, zookeeper.sessionRequireClientSASLAuth)", "1 (jute.maxbuffer)",
+         "1 (enforce.auth.enabled)", "configuration: clientPortAddress is not set")
+    target.configure([], {**own, "requireClientAuthScheme": "sasl"})
+    says(run("synod-coordinator", "--check-config", target.config).stdout, "ZooKeeper ignores this key")
+
+    target.configure([], {**own, "enforceQuota": "false"})
+    report = import_files(target, source)
+    check("warning" not in report, report)
+    with connected(target.start().wait_ready().address) as client:
+        equal(client.create("/team/job-", bytes(4000), sequence=True), "/team/job-0000000003", "a write after following the advice")
+
+
 def voter_directory(site, name, epoch, *creations):
     """The files of a young 3.4 voter: a log that creates children of the root, each given as (zxid, path, time)."""
     def text(value):
@@ -177,5 +206,5 @@ def the_directory_that_an_election_would_choose_is_imported(site):
 
 if __name__ == "__main__":
     sys.exit(main("migration-files", [an_ensemble_of_3_8_moves_with_its_sessions, a_standalone_3_9_moves_and_mistakes_are_refused,
-                                      one_more_write_corrects_zookeepers_wrong_digest,
+                                      one_more_write_corrects_zookeepers_wrong_digest, the_rehearsal_names_what_would_stop_an_application,
                                       the_directory_that_an_election_would_choose_is_imported]))

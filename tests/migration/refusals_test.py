@@ -26,21 +26,26 @@ def checks_first(site, zookeeper, client):
     says(site.synod("migrate", "--status", code=1), "admin")
 
     client.create("/large", bytes(20000), acl=[make_acl("world", "anyone", all=True), make_acl("sasl", "ann", all=True)])
+    client.create("/zookeeper/quota/large/zookeeper_limits", b"count=-1,bytes=-1=;byteHardLimit=9;countHardLimit=-1", makepath=True)
     site.synod("create", "/mine")
     with trees.connected(source, timeout=5):
         zxid = zookeeper.leader().srvr()["Zxid"]
         report = json.loads(migrate(site, "--check", "--json", "--from-zookeeper", source, code=1).stdout)
         equal(zookeeper.leader().srvr()["Zxid"], zxid, "ZooKeeper's zxid after --check")
-    check("not empty" in report["target_error"], report)
-    for problem, blocking in (("bytes of data", True), ("sasl", False), ("timeout above", False), ("^local sessions", False)):
+    check("not empty" in report["target_error"] and not report["keys_checked"], report)
+    for problem, blocking in (("bytes of data", True), ("sasl", False), ("timeout above", False), ("^local sessions", False),
+                              ("above their hard quota", False), ("in Synod's server lines", False), ("lower maxClientCnxns", False)):
         check(any(re.search(problem, f["problem"]) and f["blocking"] == blocking for f in report["findings"]), f"{problem}: {report}")
     says(migrate(site, "--from-zookeeper", source, code=1), "not empty")
     site.synod("delete", "/mine")
-    says(migrate(site, "--from-zookeeper", source, code=1), "/large")
+    says(migrate(site, "--from-zookeeper", source, code=1), "bytes of data: 1 (/large)")
     equal(mirror_status(site)["phase"], "none", "the phase after a refused start")
     client.delete("/large")
+    client.delete("/zookeeper/quota/large", recursive=True)
     says(migrate(site, "--check", "--from-zookeeper", zookeeper.quorum_string()), "could not be asked for local sessions")
-    says(migrate(site, "--check", "--from-zookeeper", zookeeper.servers[0].config), "zoo.cfg enables local sessions")
+    with_file = migrate(site, "--check", "--from-zookeeper", zookeeper.servers[0].config)
+    for text in ("zoo.cfg enables local sessions", "without SASL: 1 (requireClientAuthScheme)", "set maxClientCnxns=0"):
+        says(with_file, text)
 
 
 def continues_an_interrupted_update(site, zookeeper, client):
@@ -65,7 +70,7 @@ def continues_an_interrupted_update(site, zookeeper, client):
 def refuses_what_it_cannot_mirror(site):
     site.start_ensemble(1, {**SUPER_SETTINGS, "jute.maxbuffer": 10000, "maxSessionTimeout": 20000})
     settings = {**NO_DIFF_FROM_LOGS, "extendedTypesEnabled": None}  # which allows no id above 254
-    local = {"localSessionsEnabled": "true", "localSessionsUpgradingEnabled": "true",
+    local = {"localSessionsEnabled": "true", "localSessionsUpgradingEnabled": "true", "requireClientAuthScheme": "sasl",
              "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"}
     path = os.path.join(site.path, "zookeeper")
     with (ZooKeeperEnsemble(path, ids=(1, 300), settings={**settings, **local}) as zookeeper,

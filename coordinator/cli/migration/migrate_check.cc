@@ -1,6 +1,7 @@
 #include "coordinator/cli/migration/migrate_check.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <ostream>
 #include <set>
@@ -16,10 +17,13 @@
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
 #include "coordinator/client/stream_loop.h"
+#include "coordinator/migration/convert/ignored_keys.h"
 #include "coordinator/migration/mirror/history.h"
 
 namespace synod::cli {
 namespace {
+
+constexpr int64_t kZooKeeperConnectionLimit = 60;
 
 // ZooKeeper 3.6 and later report it, if `mntr` is allowed. 3.4 has no local sessions.
 std::optional<uint64_t> LocalSessionsAt(const std::string& address, absl::Duration timeout) {
@@ -30,34 +34,6 @@ std::optional<uint64_t> LocalSessionsAt(const std::string& address, absl::Durati
     if (absl::ConsumePrefix(&line, "zk_local_sessions\t") && absl::SimpleAtoi(line, &count)) return count;
   }
   return std::nullopt;
-}
-
-absl::StatusOr<zkdata::Image> ReadSourceOnce(zkobserver::ObserverOptions options, absl::Duration timeout,
-                                             const Interrupts& interrupts) {
-  zkobserver::Observer observer(std::move(options));
-  const absl::Duration deadline = client::MonotonicNow() + timeout;
-  while (!interrupts.interrupted()) {
-    std::optional<zkobserver::Event> event = observer.Next(absl::Milliseconds(100));
-    if (!event) continue;
-    if (auto* attached = std::get_if<zkobserver::Attached>(&*event); attached != nullptr && attached->image)
-      return *std::move(attached->image);
-    if (const auto* detached = std::get_if<zkobserver::Detached>(&*event)) {
-      if (detached->fatal) return detached->why;
-      // Only a failed attempt ends the wait: a snapshot may take longer than the timeout.
-      if (client::MonotonicNow() >= deadline) return mirror::CannotAttach(detached->why);
-    }
-  }
-  return absl::CancelledError("interrupted");
-}
-
-}  // namespace
-
-migration::TargetLimits LimitsOf(const v1::DescribeMirrorReply& target) {
-  return {.min_session_timeout_ms = target.min_session_timeout_ms(),
-          .max_session_timeout_ms = target.max_session_timeout_ms(),
-          .max_data_bytes = target.max_data_bytes(),
-          .ttl_enabled = target.ttl_enabled(),
-          .acl_schemes = {target.acl_schemes().begin(), target.acl_schemes().end()}};
 }
 
 std::vector<migration::Finding> FindLocalSessions(const MigrateSource& source, absl::Duration timeout) {
@@ -91,13 +67,90 @@ std::vector<migration::Finding> FindLocalSessions(const MigrateSource& source, a
   return {std::move(found)};
 }
 
-int RunMigrateCheck(Environment& env, const MigrateSource& source, zkobserver::ObserverOptions observer,
-                    const v1::DescribeMirrorReply& target, const Interrupts& interrupts) {
-  const absl::StatusOr<zkdata::Image> image = ReadSourceOnce(std::move(observer), env.settings.timeout, interrupts);
-  if (!image.ok()) return interrupts.interrupted() ? env.Interrupted() : env.Fail(image.status());
-  std::vector<migration::Finding> findings = migration::Examine(*image, LimitsOf(target));
+// A maxClientCnxns of 0 or less means no limit.
+std::optional<int64_t> ParseConnectionLimit(absl::string_view text) {
+  int64_t limit = 0;
+  if (!absl::SimpleAtoi(text, &limit)) return std::nullopt;
+  return limit > 0 ? limit : INT64_MAX;
+}
+
+// Both ZooKeeper and Synod report it, if `conf` is allowed.
+std::optional<int64_t> ConnectionLimitAt(const std::string& address, absl::Duration timeout) {
+  const std::string answer = AskFourLetters(address, "conf", timeout).value_or("");
+  for (absl::string_view line : absl::StrSplit(answer, '\n')) {
+    if (absl::ConsumePrefix(&line, "maxClientCnxns=")) return ParseConnectionLimit(line);
+  }
+  return std::nullopt;
+}
+
+std::vector<migration::Finding> FindLowerConnectionLimits(Environment& env, const MigrateSource& source) {
+  if (env.tls() != nullptr) return {};  // four-letter commands are sent in plaintext
+  const absl::Duration timeout = std::min(env.settings.timeout, absl::Seconds(2));
+  std::optional<int64_t> theirs;
+  if (!source.keys.empty()) {
+    const auto key = source.keys.find("maxClientCnxns");
+    theirs = key == source.keys.end() ? kZooKeeperConnectionLimit : ParseConnectionLimit(key->second);
+  }
+  for (const std::string& address : source.client_addresses) {
+    if (!theirs) theirs = ConnectionLimitAt(address, timeout);
+  }
+  if (!theirs) return {};
+  migration::Finding found;
+  for (const std::string& address : env.Addresses()) {
+    const int64_t ours = ConnectionLimitAt(address, timeout).value_or(INT64_MAX);
+    if (ours < *theirs) found.examples.push_back(absl::StrCat(ours, " on ", Printable(address)));
+  }
+  if (found.examples.empty()) return {};
+  found.count = found.examples.size();
+  found.problem = "Synod servers with a lower maxClientCnxns than ZooKeeper's";
+  found.advice = absl::StrCat("They refuse further connections from a host or proxy; set maxClientCnxns=",
+                              *theirs == INT64_MAX ? 0 : *theirs, " on every Synod server");
+  return {std::move(found)};
+}
+
+absl::StatusOr<zkdata::Image> ReadSourceOnce(zkobserver::ObserverOptions options, absl::Duration timeout,
+                                             const Interrupts& interrupts) {
+  zkobserver::Observer observer(std::move(options));
+  const absl::Duration deadline = client::MonotonicNow() + timeout;
+  while (!interrupts.interrupted()) {
+    std::optional<zkobserver::Event> event = observer.Next(absl::Milliseconds(100));
+    if (!event) continue;
+    if (auto* attached = std::get_if<zkobserver::Attached>(&*event); attached != nullptr && attached->image)
+      return *std::move(attached->image);
+    if (const auto* detached = std::get_if<zkobserver::Detached>(&*event)) {
+      if (detached->fatal) return detached->why;
+      // Only a failed attempt ends the wait: a snapshot may take longer than the timeout.
+      if (client::MonotonicNow() >= deadline) return mirror::CannotAttach(detached->why);
+    }
+  }
+  return absl::CancelledError("interrupted");
+}
+
+}  // namespace
+
+migration::TargetLimits LimitsOf(const v1::DescribeMirrorReply& target) {
+  return {.min_session_timeout_ms = target.min_session_timeout_ms(),
+          .max_session_timeout_ms = target.max_session_timeout_ms(),
+          .max_data_bytes = target.max_data_bytes(),
+          .ttl_enabled = target.ttl_enabled(),
+          .acl_schemes = {target.acl_schemes().begin(), target.acl_schemes().end()}};
+}
+
+std::vector<migration::Finding> ExamineServers(Environment& env, const MigrateSource& source) {
+  std::vector<migration::Finding> findings = migration::ExamineKeys(source.keys);
   for (migration::Finding& finding : FindLocalSessions(source, env.settings.timeout))
     findings.push_back(std::move(finding));
+  for (migration::Finding& finding : FindLowerConnectionLimits(env, source)) findings.push_back(std::move(finding));
+  return findings;
+}
+
+int RunMigrateCheck(Environment& env, const MigrateSource& source, zkobserver::ObserverOptions observer,
+                    const v1::DescribeMirrorReply& target, const migration::TargetLimits& limits,
+                    const Interrupts& interrupts) {
+  const absl::StatusOr<zkdata::Image> image = ReadSourceOnce(std::move(observer), env.settings.timeout, interrupts);
+  if (!image.ok()) return interrupts.interrupted() ? env.Interrupted() : env.Fail(image.status());
+  std::vector<migration::Finding> findings = migration::Examine(*image, limits);
+  for (migration::Finding& finding : ExamineServers(env, source)) findings.push_back(std::move(finding));
   const absl::Status usable = mirror::CheckTarget(target);
   const bool ready = usable.ok() && !migration::AnyBlocking(findings);
 
@@ -115,6 +168,7 @@ int RunMigrateCheck(Environment& env, const MigrateSource& source, zkobserver::O
                             {"znodes", image->nodes().size()},
                             {"sessions", image->sessions().size()},
                             {"target_error", usable.ok() ? JsonValue() : JsonValue(std::string(usable.message()))},
+                            {"keys_checked", !source.keys.empty()},
                             {"findings", std::move(list)}})
                << std::endl;
   } else {
@@ -122,6 +176,8 @@ int RunMigrateCheck(Environment& env, const MigrateSource& source, zkobserver::O
                << Grouped(image->sessions().size()) << " sessions at zxid " << zkdata::ZxidText(image->zxid()) << ".\n";
     if (!usable.ok()) env.io.out << "error: " << Printable(std::string(usable.message())) << "\n";
     for (const migration::Finding& finding : findings) env.io.out << migration::FindingText(finding) << "\n";
+    if (source.keys.empty())
+      env.io.out << "ZooKeeper's keys were not checked; for that, give its zoo.cfg as --from-zookeeper.\n";
     env.io.out << (!ready             ? "The migration cannot start until the errors are resolved."
                    : findings.empty() ? "The migration can start; no problems were found."
                                       : "The migration can start; read the warnings first.")

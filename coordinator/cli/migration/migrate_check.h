@@ -13,11 +13,12 @@
 namespace synod::cli {
 
 migration::TargetLimits LimitsOf(const v1::DescribeMirrorReply& target);
-// Asks the source's client ports. Empty if it has no local sessions.
-std::vector<migration::Finding> FindLocalSessions(const MigrateSource& source, absl::Duration timeout);
+// The findings that no snapshot shows: local sessions, connection limits and keys. Asks the client ports of both sides.
+std::vector<migration::Finding> ExamineServers(Environment& env, const MigrateSource& source);
 
 // Reads one snapshot of the source as an observer, and prints the findings. Returns the exit code.
 int RunMigrateCheck(Environment& env, const MigrateSource& source, zkobserver::ObserverOptions observer,
-                    const v1::DescribeMirrorReply& target, const Interrupts& interrupts);
+                    const v1::DescribeMirrorReply& target, const migration::TargetLimits& limits,
+                    const Interrupts& interrupts);
 
 }  // namespace synod::cli

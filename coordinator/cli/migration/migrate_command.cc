@@ -129,13 +129,23 @@ int RunMigrate(Environment& env, MigrateOptions options) {
   mirroring.observer.servers = source->servers;
   mirroring.observer.id = options.observer_id;
   mirroring.observer.tls = source->tls;
-  if (options.check) return RunMigrateCheck(env, *source, std::move(mirroring.observer), *described, interrupts);
+  // Synod's settings come with its state, which a mirror that takes over reads anyway.
+  if (options.check || (described->state().phase() == v1::MirrorState::PHASE_NONE && described->empty())) {
+    if (const absl::Status read = target.ReadImage().status(); !read.ok()) return fail(read);
+  }
+  const MigrateRun::Limits limits = [&] {
+    migration::TargetLimits known = LimitsOf(*described);
+    known.ensemble = target.settings();
+    return known;
+  };
+  if (options.check)
+    return RunMigrateCheck(env, *source, std::move(mirroring.observer), *described, limits(), interrupts);
 
   mirroring.source = source->text;
   mirroring.replace = options.replace;
   mirroring.attach_timeout = env.settings.timeout;
-  MigrateRun run(&env, std::move(mirroring), &target, LimitsOf(*described), *report_every, &interrupts);
-  run.Report(FindLocalSessions(*source, env.settings.timeout));
+  MigrateRun run(&env, std::move(mirroring), &target, limits, *report_every, &interrupts);
+  run.Report(ExamineServers(env, *source));
   absl::Status status = run.mirror().Start();
   if (status.ok() && options.finish) return RunFinish(env, run, options.cutover);
   while (status.ok()) status = run.Step(absl::Milliseconds(100));

@@ -50,8 +50,8 @@ std::string MirrorProgressLine(const mirror::MirrorProgress& progress) {
 
 }  // namespace
 
-MigrateRun::MigrateRun(Environment* env, mirror::MirrorOptions options, mirror::Target* target,
-                       migration::TargetLimits limits, absl::Duration report_every, Interrupts* interrupts)
+MigrateRun::MigrateRun(Environment* env, mirror::MirrorOptions options, mirror::Target* target, Limits limits,
+                       absl::Duration report_every, Interrupts* interrupts)
     : env_(*env),
       interrupts_(*interrupts),
       limits_(std::move(limits)),
@@ -63,7 +63,7 @@ mirror::MirrorOptions MigrateRun::WithHooks(mirror::MirrorOptions options) {
     if (show_) Say(sentence);
   };
   options.admit = [this](const zkdata::Image& image) {
-    const std::vector<migration::Finding> findings = migration::Examine(image, limits_);
+    const std::vector<migration::Finding> findings = migration::Examine(image, limits_());
     Report(findings);
     if (!migration::AnyBlocking(findings)) return absl::OkStatus();
     return absl::FailedPreconditionError(

@@ -1,6 +1,7 @@
 // A running mirror with its output: a progress line on a terminal, otherwise periodic lines or JSON.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,8 +20,10 @@ namespace synod::cli {
 // One thread. The methods that return a status return Cancelled after Ctrl-C.
 class MigrateRun {
  public:
+  using Limits = std::function<migration::TargetLimits()>;
+
   // It sets `notice` and `admit` of the options.
-  MigrateRun(Environment* env, mirror::MirrorOptions options, mirror::Target* target, migration::TargetLimits limits,
+  MigrateRun(Environment* env, mirror::MirrorOptions options, mirror::Target* target, Limits limits,
              absl::Duration report_every, Interrupts* interrupts);
   ~MigrateRun() { Wipe(); }
   MigrateRun(const MigrateRun&) = delete;
@@ -52,7 +55,7 @@ class MigrateRun {
 
   Environment& env_;
   Interrupts& interrupts_;
-  const migration::TargetLimits limits_;
+  const Limits limits_;
   const absl::Duration report_every_;
   const SystemClock clock_{};
   std::set<std::string> reported_;

@@ -119,6 +119,7 @@ absl::StatusOr<MigrateSource> SourceFromKeys(const SourceKeys& keys, const std::
   };
   const auto enabled = [&](const char* key) { return absl::EqualsIgnoreCase(lookup(key).value_or(""), "true"); };
   MigrateSource source;
+  source.keys = keys;
   source.local_sessions = enabled("localSessionsEnabled");
   SYNOD_RETURN_IF_ERROR(AddServerLines(keys, "localhost", &source));
   if (const std::optional<std::string> dynamic = lookup("dynamicConfigFile"); dynamic && source.servers.empty()) {

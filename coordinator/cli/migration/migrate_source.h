@@ -1,6 +1,7 @@
 // Finds the quorum ports of the ZooKeeper ensemble that `synod migrate --from-zookeeper` names.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,6 +20,7 @@ struct MigrateSource {
   std::vector<std::string> client_addresses;  // those that are known
   std::shared_ptr<const tls::Context> tls;    // null: plaintext
   std::optional<bool> local_sessions;         // localSessionsEnabled, if a zoo.cfg was read
+  std::map<std::string, std::string> keys;    // of the zoo.cfg; empty if none was read
   std::string chroot;                         // of a connect string; it has no effect
   std::string text;                           // resolves to the same servers without asking a client port
 };

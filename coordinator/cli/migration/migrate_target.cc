@@ -144,7 +144,14 @@ absl::StatusOr<v1::MirrorState> MigrateTarget::Finish(v1::FinishMirrorRequest re
 
 absl::StatusOr<zkdata::Image> MigrateTarget::ReadImage() {
   SYNOD_ASSIGN_OR_RETURN(const std::unique_ptr<statemachine::StateMachine> machine, backups_.Load({}));
-  return migration::ToImage(*machine);
+  zkdata::Image image = migration::ToImage(*machine);
+  const auto config = image.nodes().find("/zookeeper/config");
+  settings_ =
+      migration::EnsembleSettings{.enforce_quota = machine->settings().enforce_quota,
+                                  .skip_acl = machine->settings().skip_acl,
+                                  .server_lines = config == image.nodes().end() ? "" : config->second.data.value_or(""),
+                                  .client_addresses = addresses_};
+  return image;
 }
 
 void MigrateTarget::StartApply(v1::MirrorBatch batch) {

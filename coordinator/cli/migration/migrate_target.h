@@ -11,6 +11,7 @@
 #include "coordinator/cli/ensemble/backup_client.h"
 #include "coordinator/cli/environment.h"
 #include "coordinator/client/stream_loop.h"
+#include "coordinator/migration/convert/findings.h"
 #include "coordinator/migration/mirror/target.h"
 
 namespace synod::cli {
@@ -31,6 +32,8 @@ class MigrateTarget final : public mirror::Target {
 
   // FailedPrecondition: the addresses belong to several ensembles, among which the batches would be scattered.
   absl::Status CheckOneEnsemble();
+  // As of the last ReadImage; nullopt before the first.
+  const std::optional<migration::EnsembleSettings>& settings() const { return settings_; }
 
  private:
   void AddCredentials(google::protobuf::RepeatedPtrField<v1::OperatorCredential>* out) const;
@@ -50,6 +53,7 @@ class MigrateTarget final : public mirror::Target {
   size_t server_ = 0;
   size_t denials_ = 0;  // since the last success
   bool releases_checked_ = false;
+  std::optional<migration::EnsembleSettings> settings_;
   std::future<client::CallOutcome> call_;
   BackupClient backups_;
   client::StreamLoop loop_;

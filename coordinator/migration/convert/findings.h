@@ -2,12 +2,21 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "coordinator/migration/zkdata/image.h"
 
 namespace synod::migration {
+
+// The settings of the Synod ensemble that decide what its clients meet.
+struct EnsembleSettings {
+  bool enforce_quota = true;
+  bool skip_acl = false;
+  std::string server_lines = {};                   // as in /zookeeper/config
+  std::vector<std::string> client_addresses = {};  // any that are known besides those of the lines
+};
 
 // The settings of the Synod servers that decide what they can take over.
 struct TargetLimits {
@@ -16,6 +25,7 @@ struct TargetLimits {
   uint32_t max_data_bytes = UINT32_MAX;
   bool ttl_enabled = true;
   std::vector<std::string> acl_schemes;  // that clients can authenticate with; world, ip and digest are implied
+  std::optional<EnsembleSettings> ensemble = {};  // without them, the findings that depend on them are left out
 };
 
 struct Finding {

@@ -10,10 +10,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "coordinator/access/external_schemes.h"
+#include "coordinator/base/host_port.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/migration/convert/convert.h"
 #include "coordinator/migration/convert/findings.h"
+#include "coordinator/migration/convert/ignored_keys.h"
 #include "coordinator/raft/consensus/quorum.h"
 #include "coordinator/server/audit_log.h"
 #include "coordinator/server/offline/founding.h"
@@ -45,6 +47,15 @@ migration::TargetLimits MigrationLimitsOf(const ServerConfig& config) {
   if (config.sasl.mechanism.server != nullptr) limits.acl_schemes.emplace_back(access::kSaslScheme);
   const std::optional<tls::Settings>& tls = config.listener_security.client;
   if (tls && tls->client_auth != tls::ClientAuth::kNone) limits.acl_schemes.emplace_back(access::kX509Scheme);
+  migration::EnsembleSettings ensemble = {.enforce_quota = config.enforce_quota.value_or(true),
+                                          .skip_acl = config.skip_acl.value_or(false),
+                                          .server_lines = config.membership};
+  ensemble.client_addresses.push_back(HostPort(config.client_address, config.client_port));
+  // Servers on different hosts nearly always share the clientPort.
+  for (const auto& [id, line] : config.servers)
+    ensemble.client_addresses.push_back(
+        HostPort(line.host, line.client_port != 0 ? line.client_port : config.client_port));
+  limits.ensemble = std::move(ensemble);
   return limits;
 }
 
@@ -67,6 +78,11 @@ class ImportRun {
     PrintChoice();
     const std::vector<migration::Finding> findings = migration::Examine(image(), MigrationLimitsOf(config_));
     for (const migration::Finding& finding : findings) PrintImportLine(migration::FindingText(finding));
+    for (const migration::Finding& finding : migration::ExamineKeys({config_.given.begin(), config_.given.end()}))
+      PrintImportLine(migration::FindingText(finding));
+    if (dry_run_) {
+      for (const std::string& warning : config_.warnings) PrintImportLine("warning: configuration: ", warning);
+    }
     if (!migration::AnyBlocking(findings)) return absl::OkStatus();
     return absl::FailedPreconditionError("Synod cannot hold this data; correct the errors above");
   }

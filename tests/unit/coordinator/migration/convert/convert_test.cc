@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "coordinator/migration/convert/findings.h"
+#include "coordinator/migration/convert/ignored_keys.h"
 #include "coordinator/state/statemachine/restore.h"
 
 namespace synod::migration {
@@ -17,6 +18,7 @@ namespace {
 using Kind = zkdata::Lifetime::Kind;
 using testing::ElementsAre;
 using testing::HasSubstr;
+using testing::IsEmpty;
 
 constexpr int64_t kEpochStart = int64_t{3} << 32, kNowMs = 1'700'000'000'000, kSession = -0x37ffffffffff0000;
 
@@ -94,6 +96,104 @@ TEST(ConvertTest, ARestoredStateGivesTheStatThatClientsRead) {
   }
 }
 
+std::vector<std::string> Lines(const std::vector<Finding>& findings) {
+  std::vector<std::string> lines;
+  lines.reserve(findings.size());
+  for (const Finding& finding : findings) lines.push_back(FindingText(finding));
+  return lines;
+}
+
+std::vector<std::string> LinesFor(const zkdata::Image& image, const EnsembleSettings& ensemble) {
+  TargetLimits limits;
+  limits.ensemble = ensemble;
+  return Lines(Examine(image, limits));
+}
+
+void AddData(zkdata::Image* image, const std::string& path, const std::string& data,
+             const access::Acl& acl = {{31, "world", "anyone"}}) {
+  AddNode(image, path, 0, {}, acl);
+  zkdata::Node node = image->nodes().at(path);
+  node.data = data;
+  image->Put(path, std::move(node));
+}
+
+TEST(FindingsTest, HardQuotasAreNamedWithTheCountedUsageIfSynodEnforcesThem) {
+  zkdata::Image image;
+  for (const char* path : {"/full", "/full/a", "/full/a/b", "/full-2", "/fuller", "/big", "/roomy", "/soft"})
+    AddData(&image, path, "1234");
+  const auto quota = [&](const std::string& path, const char* limits) {
+    AddData(&image, "/zookeeper/quota" + path + "/zookeeper_limits", limits);
+  };
+  quota("/full", "count=-1,bytes=-1=;byteHardLimit=-1;countHardLimit=3");
+  quota("/big", "count=-1,bytes=-1=;byteHardLimit=3;countHardLimit=9");
+  quota("/roomy", "count=-1,bytes=-1=;byteHardLimit=5;countHardLimit=2");
+  quota("/soft", "count=0,bytes=0");
+  for (const char* exempt : {"", "/zookeeper"}) quota(exempt, "count=-1,bytes=-1=;countHardLimit=0");
+  AddData(&image, "/zookeeper_limits", "count=-1,bytes=-1=;countHardLimit=0");
+  EXPECT_THAT(LinesFor(image, {}),
+              ElementsAre(HasSubstr("above their hard quota: 2 (/big with 4 of 3 bytes, /full with 3 of 3 znodes)"),
+                          HasSubstr("below their hard quota: 1 (/roomy)")));
+  EXPECT_THAT(LinesFor(image, {.enforce_quota = false}), IsEmpty());
+}
+
+TEST(FindingsTest, AddressesThatWouldStrandCuratorAreNamedInBothDirections) {
+  const std::string theirs =
+      "server.1=zk1:2888:3888:participant;0.0.0.0:2181\nserver.2=zk2:2888:3888:participant;Front2:2181\nversion=0";
+  const std::string plain = "server.1=zk1:2889:3889:participant";
+  const auto between = [](const std::string& zookeeper, const EnsembleSettings& synod) {
+    zkdata::Image image;
+    AddData(&image, "/zookeeper/config", zookeeper, {{1, "world", "anyone"}});
+    return LinesFor(image, synod);
+  };
+  const auto stranded = HasSubstr("that are not Synod's: 2 (front2:2181, zk1:2181). Curator");
+  const auto no_way_back = HasSubstr("that are not in ZooKeeper's: 1 (zk1:2182). Curator");
+  EXPECT_THAT(between(theirs, {.server_lines = plain}), ElementsAre(stranded));
+  EXPECT_THAT(between(theirs, {.server_lines = plain + ";2182"}), ElementsAre(no_way_back, stranded));
+  EXPECT_THAT(between(plain, {.server_lines = plain + ";[::]:2182"}), ElementsAre(no_way_back));
+  EXPECT_THAT(between(theirs, {.server_lines = plain + ";2181", .client_addresses = {"front2:2181"}}), IsEmpty());
+  EXPECT_THAT(between(plain, {.server_lines = plain}), IsEmpty());
+}
+
+TEST(FindingsTest, AclsThatWorkDifferentlyAreNamedUnlessSynodSkipsThem) {
+  zkdata::Image image;
+  const access::AclEntry ann = {31, "digest", "ann:x"}, bob = {31, "digest", "bob:x"};
+  AddNode(&image, "/");
+  AddNode(&image, "/closed", 0, {}, {ann, {4, "digest", "bob:x"}});
+  for (const char* path : {"/closed/one", "/closed/two"}) AddNode(&image, path, 0, {}, {bob});
+  AddNode(&image, "/shared", 0, {}, {ann, {1, "digest", "bob:x"}});
+  AddNode(&image, "/shared/one", 0, {}, {bob});
+  AddNode(&image, "/zookeeper/config", 0, {}, {ann});
+  EXPECT_THAT(LinesFor(image, {}), ElementsAre(HasSubstr("ACL is not migrated: 1 (/zookeeper/config)"),
+                                               HasSubstr("may not read: 1 (/closed)")));
+  EXPECT_THAT(LinesFor(image, {.skip_acl = true}), IsEmpty());
+}
+
+TEST(FindingsTest, KeysThatOnlySynodObeysAreNamedByTheirEffect) {
+  EXPECT_THAT(
+      Lines(ExamineKeys({{"requireClientAuthScheme", "sasl"},
+                         {"zookeeper.sessionRequireClientSASLAuth", "true"},
+                         {"enforce.auth.enabled", "yes"},
+                         {"skipACL", "true"},
+                         {"readonlymode.enabled", "true"},
+                         {"jute.maxbuffer", "0xffff"},
+                         {"connectionMaxTokens", "5"},
+                         {"zookeeper.maxCnxns", "5"}})),
+      ElementsAre(HasSubstr("without SASL: 2 (requireClientAuthScheme, zookeeper.sessionRequireClientSASLAuth)"),
+                  HasSubstr("limit allows: 1 (jute.maxbuffer)"),
+                  HasSubstr("unauthenticated clients: 1 (enforce.auth.enabled)"),
+                  HasSubstr("without a quorum: 1 (readonlymode.enabled)"), HasSubstr("checking ACLs: 1 (skipACL)"),
+                  HasSubstr("effect in Synod: 2 (connectionMaxTokens, zookeeper.maxCnxns)")));
+  EXPECT_THAT(Lines(ExamineKeys({{"requireClientAuthScheme", "sasl"},
+                                 {"sessionRequireClientSASLAuth", "true"},
+                                 {"enforce.auth.enabled", "true"},
+                                 {"skipACL", "yes"},
+                                 {"readonlymode.enabled", "false"},
+                                 {"jute.maxbuffer", "0x9fffff"},
+                                 {"maxCnxns", "5"},
+                                 {"zookeeper.maxCnxns", "5"}})),
+              IsEmpty());
+}
+
 TEST(FindingsTest, EachProblemIsCountedAndErrorsComeFirst) {
   zkdata::Image image = Sample();
   EXPECT_TRUE(Examine(image, {}).empty());
@@ -105,9 +205,7 @@ TEST(FindingsTest, EachProblemIsCountedAndErrorsComeFirst) {
   AddNode(&image, "/more-than-17-bytes");
   AddNode(&image, "/\x1b");
   const std::vector<Finding> findings = Examine(image, {1000, 20'000, 17, false, {"x509"}});
-  std::vector<std::string> lines;
-  lines.reserve(findings.size());
-  for (const Finding& finding : findings) lines.push_back(FindingText(finding));
+  const std::vector<std::string> lines = Lines(findings);
   const char* const expected[] = {"1 (/\\x1b)",
                                   "error: znodes with an ACL of more than 256 entries",
                                   "error: znodes with an empty ACL: 1 (/empty)",
