@@ -48,4 +48,12 @@ bool Replaces(const ConnectionOrigin& fresh, const ConnectionOrigin& old) {
   return fresh.dialled_by_higher || !old.dialled_by_higher;
 }
 
+bool KeepsOut(const ConnectionOrigin& old, bool old_is_silent, const Handshake& fresh,
+              const consensus::Configuration& configuration) {
+  if (fresh.incarnation == old.incarnation) return false;
+  const bool old_is_member = configuration.IsMember(old.peer);
+  if (old_is_member != configuration.IsMember(fresh.hello.identity)) return old_is_member;
+  return !old_is_silent;
+}
+
 }  // namespace synod::transport

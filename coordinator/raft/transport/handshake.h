@@ -30,4 +30,10 @@ struct ConnectionOrigin {
 };
 bool Replaces(const ConnectionOrigin& fresh, const ConnectionOrigin& old);
 
+// Whether the process behind an open connection keeps out another one that claims its server id (D10). A member of
+// `configuration` wins against a storage that is none. Otherwise the first wins, unless it has fallen silent: it has
+// then probably restarted without closing the connection.
+bool KeepsOut(const ConnectionOrigin& old, bool old_is_silent, const Handshake& fresh,
+              const consensus::Configuration& configuration);
+
 }  // namespace synod::transport

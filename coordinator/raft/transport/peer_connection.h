@@ -68,6 +68,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void FailLater(absl::Status why);
   // The remote address, for the log.
   std::string PeerName() const { return stream_->PeerName(); }
+  // Whether nothing has come for a third of the time after which the peer is given up: it has missed keep-alives.
+  bool silent() const { return silent_intervals_ >= limits_.silent_intervals_max / 3; }
   bool open() const { return open_; }
   // Whether encoding more makes sense: open and not about to fail.
   bool accepting() const { return open_ && !failing_; }

@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/raft/transport/dialer.h"
@@ -143,6 +145,21 @@ bool PeerTransport::Admits(const PeerHello& peer) const {
   return hello_.ensemble != EnsembleId(0) || peer.configuration.Find(hello_.identity.server) != nullptr;
 }
 
+absl::Status PeerTransport::CheckTwin(const Handshake& handshake) const {
+  const consensus::Identity& fresh = handshake.hello.identity;
+  const auto found = peers_.find(fresh.server);
+  if (found == peers_.end() || found->second.live == nullptr) return absl::OkStatus();
+  const Peer& peer = found->second;
+  if (!KeepsOut(peer.origin, peer.live->silent(), handshake, hello_.configuration)) return absl::OkStatus();
+  const auto describe = [](const PeerHello& hello) {
+    return absl::StrFormat("%s (storage %016x)", Printable(hello.address.substr(0, 100)),
+                           hello.identity.storage.value());
+  };
+  return absl::PermissionDeniedError(absl::StrCat("two servers have the id ", ServerNumber(fresh.server),
+                                                  "; check their myid files. Refused: ", describe(handshake.hello),
+                                                  ". Connected: ", describe(peer.hello)));
+}
+
 void PeerTransport::SayHello(Session* session) {
   EncodeLineage(hello_, session->connection->lane(Lane::kUrgent));
   EncodeHandshake({hello_, session->peer, incarnation_}, session->connection->lane(Lane::kUrgent));
@@ -192,6 +209,7 @@ void PeerTransport::OnHello(Session* session, const Frame& frame) {
     return Refuse(connection, session->peer, proof);
   absl::Status check = CheckHandshake(view, *handshake);
   if (!check.ok()) return Refuse(connection, view.sender_known ? sender : session->peer, check);
+  if (const absl::Status twin = CheckTwin(*handshake); !twin.ok()) return Refuse(connection, ServerId(0), twin);
   session->handshake = *std::move(handshake);
   session->peer = sender;
   if (session->dialled) return Established(session);
@@ -216,7 +234,8 @@ void PeerTransport::Refuse(PeerConnection* connection, ServerId peer, const absl
 void PeerTransport::Established(Session* session) {
   ConnectionPtr connection = session->connection;
   ServerId id = session->peer;
-  if (!Admits(session->handshake.hello)) return CloseQuietly(connection);  // taken off the list since its hello
+  if (!Admits(session->handshake.hello)) return CloseQuietly(connection);    // taken off the list since its hello
+  if (!CheckTwin(session->handshake).ok()) return CloseQuietly(connection);  // the twin was faster
   Peer& peer = peers_[id];
   ConnectionOrigin origin{session->handshake.hello.identity, session->handshake.incarnation,
                           session->dialled == (hello_.identity.server > id)};

@@ -108,6 +108,8 @@ class PeerTransport : public interfaces::Transport, private PeerConnection::Owne
 
   // Whether the server may connect.
   bool Admits(const interfaces::PeerHello& peer) const;
+  // PermissionDenied if another process with the same server id is connected and stays (D10).
+  absl::Status CheckTwin(const Handshake& handshake) const;
   // A7. The second is for the frames that name no sender: whoever passes it could also say hello as that server.
   absl::Status CheckCertificate(const Session& session, ServerId claimed) const;
   bool IsSomeServer(const Session& session) const;

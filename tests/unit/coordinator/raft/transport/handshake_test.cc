@@ -67,6 +67,23 @@ TEST(Replaces, ASecondOneFromTheSameDiallerReplacesTheFirst) {
   EXPECT_TRUE(Replaces(by_higher, by_higher));
 }
 
+TEST(KeepsOut, AMemberWinsAndOtherwiseTheFirstUnlessItIsSilent) {  // D10
+  consensus::Configuration configuration;
+  configuration.members.push_back({{ServerId(2), StorageId(22)}, consensus::MemberRole::kVoter, "h"});
+  const auto keeps_out = [&](uint64_t old_storage, bool silent, uint64_t fresh_storage, uint64_t incarnation = 8) {
+    Handshake fresh = From(2, fresh_storage, 5, 1);
+    fresh.incarnation = incarnation;
+    return KeepsOut({{ServerId(2), StorageId(old_storage)}, 7, false}, silent, fresh, configuration);
+  };
+  for (const bool silent : {false, true}) {
+    EXPECT_TRUE(keeps_out(22, silent, 23));
+    EXPECT_FALSE(keeps_out(23, silent, 22));
+    EXPECT_EQ(keeps_out(22, silent, 22), !silent) << "a copy of the data directory";
+    EXPECT_EQ(keeps_out(23, silent, 24), !silent);
+    EXPECT_FALSE(keeps_out(22, silent, 22, 7)) << "the same process";
+  }
+}
+
 TEST(Replaces, ARestartedOrWipedPeersConnectionReplacesAny) {
   ConnectionOrigin old{{ServerId(2), StorageId(2)}, 7, true};
   EXPECT_TRUE(Replaces({{ServerId(2), StorageId(2)}, 8, false}, old));

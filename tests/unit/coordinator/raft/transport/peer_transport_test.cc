@@ -101,9 +101,17 @@ TEST_F(PeerTransportTest, ARestartedPeerIsBackSoonWhicheverSideItIs) {
 }
 
 TEST_F(PeerTransportTest, APeerThatRestartedBehindADeadConnectionReplacesItAndCountsAsDownFirst) {
+  options_.limits.keep_alive_interval = absl::Milliseconds(20);
+  options_.limits.silent_intervals_max = 90;
   Alone();
   RawPeer first(this);
   first.Meet();
+  RawPeer twin(this);
+  twin.Hello({MakeHello(2, 5), ServerId(1), 100});
+  const auto refusal = twin.Read();
+  ASSERT_EQ(refusal->first, FrameKind::kRefused) << "D10: the first may still be alive";
+  EXPECT_NE(refusal->second.find("two servers have the id 2"), std::string::npos) << refusal->second;
+  for (int i = 0; i <= 30; ++i) ASSERT_EQ(first.Read()->first, FrameKind::kKeepAlive);
   RawPeer second(this);
   second.Hello({MakeHello(2, 5), ServerId(1), 100});  // another incarnation
   ASSERT_EQ(second.Read()->first, FrameKind::kHello);
