@@ -224,5 +224,51 @@ TEST_F(SimulatedMembership, AVoterThatWasAwayFollowsAnUnknownLeaderAndNoFileUndo
   EXPECT_EQ(servers_[3]->state_machine()->Setting("membership"), LinesOf(VoterSeeds({3, 4, 5})));
 }
 
+TEST_F(SimulatedMembership, AServerIsReadyOnlyWhenTheSettingsAreInForce) {  // L9
+  Start({1, 2, 3}, {1, 2, 3});
+  ASSERT_TRUE(Until([&] {
+    for (const auto& [id, server] : servers_) {
+      if (Ready(id) && !server->state_machine()->Setting("membership")) return true;
+    }
+    return Ready(1) && Ready(2) && Ready(3);
+  }));
+  for (const auto& [id, server] : servers_)
+    EXPECT_EQ(server->state_machine()->Setting("membership"), LinesOf(VoterSeeds({1, 2, 3}))) << id;
+}
+
+TEST_F(SimulatedMembership, AStoppingLeaderHandsOverToAServerThatStillRuns) {  // R12
+  options_.sync_delay_max = absl::Microseconds(200);
+  Form({1, 2, 3, 4, 5});
+  Pass(absl::Seconds(1));
+  const uint32_t leader = Leader(), stopped = leader == 1 ? 2 : 1;
+  servers_[stopped]->Kill();
+  servers_[leader]->node()->PrepareStop([] {});  // before it has noticed
+  ASSERT_EQ(servers_[leader]->node()->Status().core.transfer_target, ServerId(stopped));
+  ASSERT_TRUE(Until([&] { return Leader() != 0 && Leader() != leader; }, absl::Milliseconds(100)));
+  EXPECT_EQ(servers_[Leader()]->node()->TransferLeadership(ServerId(stopped)), consensus::ProposeResult::kInvalid);
+}
+
+TEST_F(SimulatedMembership, ALeaderWhoseDiskHangsReleasesItsClientsWithoutTouchingTheDisk) {  // L8
+  options_.sync_delay_max = absl::Microseconds(200);
+  Form({1, 2, 3});
+  Pass(absl::Seconds(1));
+  const uint32_t hung = Leader();
+  const Term term = servers_[hung]->node()->term();
+  servers_[hung]->HangSync(absl::Seconds(5));
+  ASSERT_TRUE(Writes(hung));
+  const uint64_t syncs = servers_[hung]->syncs();
+  const absl::Duration began = world_.now();
+  EXPECT_FALSE(Writes(hung));
+  EXPECT_LT(world_.now() - began, absl::Milliseconds(500));
+  EXPECT_THAT(At(hung).Status().refusal, HasSubstr("log sync hangs"));
+  Pass(absl::Seconds(2));
+  EXPECT_FALSE(Ready(hung));
+  EXPECT_EQ(servers_[hung]->syncs(), syncs);
+  EXPECT_EQ(servers_[hung]->node()->term(), term);
+  EXPECT_TRUE(Writes(hung % 3 + 1));
+  ASSERT_TRUE(Until([&] { return Ready(hung); }));
+  EXPECT_TRUE(Writes(hung));
+}
+
 }  // namespace
 }  // namespace synod::sim

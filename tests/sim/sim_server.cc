@@ -48,10 +48,10 @@ std::string MomentName(Moment moment) {
 class SimServer::Syncs final : public storage::SyncRunner {
  public:
   // `times`: how much longer than usual it takes.
-  Syncs(Executor* loop, Random random, absl::Duration max, const uint32_t* times)
-      : loop_(loop), random_(random), max_(max), times_(times) {}
+  Syncs(Executor* loop, Random random, absl::Duration max, const uint32_t* times, absl::Duration* hang)
+      : loop_(loop), random_(random), max_(max), times_(times), hang_(hang) {}
   void Run(absl::AnyInvocable<absl::Status()> work, absl::AnyInvocable<void(absl::Status)> done) override {
-    const absl::Duration before = Delay(), after = Delay();
+    const absl::Duration before = Delay() + std::exchange(*hang_, absl::ZeroDuration()), after = Delay();
     loop_->PostAfter(before, [this, after, work = std::move(work), done = std::move(done)]() mutable {
       loop_->PostAfter(after, [status = work(), done = std::move(done)]() mutable { done(status); });
     });
@@ -69,6 +69,7 @@ class SimServer::Syncs final : public storage::SyncRunner {
   Random random_;
   const absl::Duration max_;
   const uint32_t* const times_;
+  absl::Duration* const hang_;
 };
 
 ServerOptions::ServerOptions() {
@@ -198,7 +199,8 @@ void SimServer::Build() {
   disks_.snapshots()->full_for_next_install = random_.OneIn(3);
   parts.clock = std::make_unique<SimClock>(world_, absl::Seconds(1000 * ServerNumber(id_)), &pace_);
   parts.clock->wall_jump_ms = wall_jump_ms_;
-  parts.syncs = std::make_unique<Syncs>(parts.loop.get(), random_.Fork(), options_.sync_delay_max, &slow_syncs_);
+  parts.syncs = std::make_unique<Syncs>(parts.loop.get(), random_.Fork(), options_.sync_delay_max, &slow_syncs_,
+                                        &next_sync_hangs_);
   statemachine::StateMachineOptions state_machine;
   state_machine.watch_window_bytes = options_.watch_window_bytes;
   state_machine.ephemerals_per_command = options_.ephemerals_per_command;

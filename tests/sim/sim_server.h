@@ -89,6 +89,8 @@ class SimServer {
   void SetPaused(bool paused) { pace_.paused = paused; }
   // Every task takes `task_cost`, every sync `syncs` times as long.
   void SetSlow(absl::Duration task_cost, uint32_t syncs);
+  // The next sync of the log takes this much longer.
+  void HangSync(absl::Duration time) { next_sync_hangs_ = time; }
   void SetWell() { SetSlow(options_.task_cost, 1); }
   // As an operator would (S11), and checks the answer. REQUIRES up, and a session that some server has applied.
   void ExpireSession(SessionId session);
@@ -167,6 +169,7 @@ class SimServer {
   ServerDisks disks_;
   Pace pace_;
   uint32_t slow_syncs_ = 1;
+  absl::Duration next_sync_hangs_;
   bool vanished_ = false;
   bool sync_fails_ = false;    // is to fail, or did, since the last start
   bool lost_segment_ = false;  // of its log, since it last opened its disks

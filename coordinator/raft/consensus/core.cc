@@ -62,6 +62,11 @@ void Core::LogSynced(LogIndex through, uint64_t cut_counter) {
 
 uint64_t Core::cut_counter() const { return log_.cut_counter(); }
 
+void Core::SetDiskStalled(bool stalled) {
+  disk_stalled_ = stalled;
+  if (!stalled) left_behind_ = false;
+}
+
 void Core::PeerConnected(const Identity& peer) {
   connected_[peer.server] = peer;
   if (auto* leader = std::get_if<Leader>(&state_)) {
@@ -77,8 +82,11 @@ void Core::PeerDisconnected(ServerId peer) {
   for (auto it = guests_.begin(); it != guests_.end();) it = it->server == peer ? guests_.erase(it) : std::next(it);
   if (auto* leader = std::get_if<Leader>(&state_)) {
     for (auto& [identity, progress] : leader->peers) {
-      if (identity.server == peer) progress.ConnectionLost();
+      if (identity.server != peer) continue;
+      progress.ConnectionLost();
+      progress.disconnected = true;
     }
+    if (leader->transfer && leader->transfer->target.server == peer) leader->transfer.reset();
     TrackPeers();
     return;
   }

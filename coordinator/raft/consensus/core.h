@@ -88,12 +88,19 @@ class Core {
   // The own log sync has hung for an election timeout: a leader hands leadership over, or steps down if nobody can take
   // it (L8).
   void OwnDiskStalled();
+  // Whether the own log sync hangs. Saving a term or a vote would then block the driver, so the core ignores the
+  // messages that ask for it, as if they were lost, and does not campaign (L8).
+  void SetDiskStalled(bool stalled);
+  // Whether the sync still hangs, and the core has had to ignore the leader of a newer term.
+  bool left_behind() const { return left_behind_; }
 
   // Asks for a read index (L9); the answer with the same id comes in Output.reads. Works on leader and follower.
   uint64_t RequestRead();
+  // Leader: while held, no read round begins, so that reads see the commands with which its term opens (L9).
+  void HoldReads(bool held);
 
-  // Leader: hands leadership to `target` (0: the most up-to-date voter). Given up after one election timeout (R12),
-  // proposals then go on.
+  // Leader: hands leadership to `target` (0: the most up-to-date voter that is connected). Given up when the target
+  // disconnects, or after one election timeout (R12); proposals then go on.
   ProposeResult TransferLeadership(ServerId target);
 
   // The peer's authenticated connection is up, or down. Down of the leader's clears "heard from the leader" at once
@@ -172,6 +179,7 @@ class Core {
     LogIndex term_start;  // index of the own term's first entry
     std::map<Identity, Progress> peers;
     ReadRounds reads;
+    bool reads_held = false;
     std::optional<Transfer> transfer;
   };
 
@@ -188,6 +196,7 @@ class Core {
   bool WellFormed(const Message& message) const;
   bool EntriesWellFormed(const Message& message) const;
   bool FromParticipant(const Identity& identity) const;
+  bool IgnoredWhileDiskStalls(const Message& message);
   bool StepTerm(const Message& message);
   void Dispatch(Message message);
   Message Reply(MessageType type, const Message& to) const;
@@ -274,6 +283,8 @@ class Core {
   bool configuration_changed_ = false;
   bool leader_work_ = false;  // a leader has something to look at before the next Output
   bool own_record_damaged_ = false;
+  bool disk_stalled_ = false;
+  bool left_behind_ = false;
   uint64_t hand_out_blocked_until_ = 0;  // tick before which a failed read is not repeated
   RoleChange role_told_;
 };

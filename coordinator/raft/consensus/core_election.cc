@@ -13,7 +13,11 @@ namespace synod::consensus {
 // ours and name us. If we refused, a server just added, whose leader died before telling it, could not make up the
 // majority with those who know. Thesis 4.2.2.)
 // M4: a server that is losing its vote may be the only one that holds that entry, and then no other can be elected.
-bool Core::MayCampaign() const { return (SelfIsVoter() || LosingVote()) && log_.Whole(); }
+// L8: a server whose disk hangs could not save its own vote, and its pre-votes would hold the others back.
+bool Core::MayCampaign() const {
+  if (disk_stalled_) return false;
+  return (SelfIsVoter() || LosingVote()) && log_.Whole();
+}
 
 // Whether a leader was heard within the minimum election timeout; a leader hears itself while a majority answers it.
 bool Core::HearsLeader() const {

@@ -93,7 +93,7 @@ const Identity* Core::BestTransferTarget() const {
   const Identity* best = nullptr;
   LogIndex best_match;
   for (const auto& [identity, peer] : leader.peers) {
-    bool able = membership_.current().IsVoter(identity) && Reachable(identity) && peer.heard &&
+    bool able = membership_.current().IsVoter(identity) && Reachable(identity) && peer.heard && !peer.disconnected &&
                 now_ - peer.last_heard < config_.election_ticks_min;
     if (!able || (best != nullptr && peer.match <= best_match)) continue;
     best = &identity;
@@ -157,8 +157,14 @@ void Core::OwnDiskStalled() {
   }
 }
 
+void Core::HoldReads(bool held) {
+  auto* leader = std::get_if<Leader>(&state_);
+  if (leader != nullptr && std::exchange(leader->reads_held, held) != held) leader_work_ = true;
+}
+
 void Core::StartReadRound() {
   Leader& leader = std::get<Leader>(state_);
+  if (leader.reads_held) return;
   // Before an own entry is committed the commit index may be behind what an older leader answered (thesis 6.4).
   if (!leader.reads.WantsRound() || !OwnTermCommitted()) return;
   leader.reads.Start(NewReadId(), log_.commit());

@@ -143,6 +143,7 @@ void Core::HandleAppendReply(const Message& message) {
   Progress& peer = at->second;
   peer.last_heard = now_;
   peer.heard = true;
+  peer.disconnected = false;
   peer.echoed_round = std::max(peer.echoed_round, message.read_round);
   leader_work_ = true;
   bool advanced = false;

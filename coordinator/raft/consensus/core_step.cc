@@ -21,7 +21,15 @@ void Core::Step(Message message) {
   if (std::holds_alternative<Candidate>(state_)) ReportIfNotVoter(message);
   // Votes and acknowledgements, and the terms they carry, count from those who take part only (D10, R16).
   if (IsReply(message.type) && !FromParticipant(message.from)) return;
+  if (disk_stalled_ && IgnoredWhileDiskStalls(message)) return;
   if (StepTerm(message)) Dispatch(std::move(message));
+}
+
+// L8: whether the message would lead to a new term or vote. Any message may be lost, so ignoring it is safe.
+bool Core::IgnoredWhileDiskStalls(const Message& message) {
+  if (message.type == MessageType::kAppend && message.term > term_ && !std::exchange(left_behind_, true))
+    StepDown(SteppedDown::Reason::kDiskStalled);
+  return message.term > term_ || message.type == MessageType::kVote;
 }
 
 bool Core::WellFormed(const Message& message) const {

@@ -27,6 +27,7 @@ class Progress {
   uint64_t last_heard;        // tick of the newest message from it in this term
   uint64_t last_sent;         // tick of the newest append to it
   bool heard = false;         // anything at all in this term
+  bool disconnected = false;  // its connection has closed since its last message
   bool heartbeat_due = true;  // a new peer hears at once who leads
   LogIndex sent_commit;       // the commit index it was told last
   uint64_t sent_round = 0;    // the newest read round it was sent, and the newest it echoed (L9)

@@ -108,7 +108,7 @@ std::string NameReason(const consensus::SteppedDown& event) {
     case Reason::kRemoved:
       return "this server was removed from the ensemble";
     case Reason::kDiskStalled:
-      return "the log sync is stalled and no other voter took over";
+      return "the log sync is stalled";
     case Reason::kLogDamaged:
       return "an entry of this server's log is damaged";
     case Reason::kSnapshotInstalled:

@@ -152,6 +152,8 @@ void Node::OnTick() {
     member_.OnListened(config_.tick);  // not the clock: a process that was stopped has not listened
     return TryForm();
   }
+  const bool disk_stalled = writer_.CheckStalled(now);
+  core_->SetDiskStalled(disk_stalled);
   int ticks = 0;
   for (; last_tick_ + config_.tick <= now && ticks < kTicksAtOnce; ++ticks) {
     core_->Tick();
@@ -160,7 +162,7 @@ void Node::OnTick() {
   if (ticks == kTicksAtOnce) last_tick_ = now;
 
   // L8: a leader whose disk hangs hands over, and so does one that came to lead while it hung.
-  if (writer_.CheckStalled(now)) core_->OwnDiskStalled();
+  if (disk_stalled) core_->OwnDiskStalled();
   if (!Durable(writer_.MaybeWriteMark(now, core_->commit()))) return;
   repairs_.Tick(Now(), *core_);
   sender_.Tick(now);
@@ -168,6 +170,9 @@ void Node::OnTick() {
   if (!receiver_.finishing() && scheduler_.IsDue())
     scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), [](const auto&) {});
   const bool may_stop = !leading() || now >= stop_deadline_;
+  // The first choice may have disconnected, or there may have been none.
+  if ((stop_done_ || digests_.diverged()) && !may_stop) core_->TransferLeadership(ServerId(0));
+  if (digests_.writes_stopped()) core_->HoldReads(false);  // the settings cannot be logged
   if (stop_done_ && may_stop) deps_.loop->Post(std::exchange(stop_done_, nullptr));
   if (digests_.diverged() && may_stop)
     return Fatal(absl::DataLossError("this server's state differs from the majority's"));
@@ -254,6 +259,7 @@ void Node::OnRoleChange(const consensus::RoleChange& change) {
   const bool was_leader = std::exchange(was_leader_, is_leader);
   proposer_.OnRoleChange(was_leader, is_leader);
   if (is_leader) {
+    core_->HoldReads(true);  // until Apply
     roster_.IntroduceAll(*core_);
   } else if (was_leader) {
     scheduler_.ForgetWaitingPeers();
@@ -266,6 +272,7 @@ void Node::OnRoleChange(const consensus::RoleChange& change) {
 
 void Node::OnSynced(const absl::StatusOr<interfaces::SyncDone>& done) {
   if (fatal_ || !Durable(done.status())) return;
+  core_->SetDiskStalled(false);
   core_->LogSynced(done->through, done->cut_counter);
   writer_.MaybeSync();
   Drain();
@@ -286,6 +293,10 @@ void Node::Apply(const consensus::Entry& entry) {
   if (leading() && !proposer_.own_term_applied() && entry.term == core_->term()) {
     proposer_.OnOwnTermApplied(entry.term);
     MaybeResubmit();
+    // L9: the service has just queued the settings that differ, ahead of all else. Every read must see them.
+    core_->HoldReads(proposer_.queued_bytes() > 0);
+  } else if (entry.type == consensus::EntryType::kCommands && entry.term == core_->term()) {
+    core_->HoldReads(false);
   }
   OnDigestChange(digests_.OnApplied(entry.index, core_->configuration()));
 }
@@ -341,6 +352,8 @@ void Node::SendService(ServerId to, std::string bytes) {
 
 consensus::ProposeResult Node::TransferLeadership(ServerId target) {
   if (!core_) return consensus::ProposeResult::kNotLeader;
+  if (leading() && target != ServerId(0) && !peers_.connected().contains(target))
+    return consensus::ProposeResult::kInvalid;
   consensus::ProposeResult result = core_->TransferLeadership(target);
   ScheduleDrain();
   return result;
@@ -387,6 +400,8 @@ NodeStatus Node::Status() const {
     status.refusal = "this server is not in the ensemble's roster; connect to another server";
   } else if (core_ && !core_->configuration().IsMember(config_.core.self)) {
     status.refusal = "this server is catching up and is not a member of the ensemble yet; connect to another server";
+  } else if (core_ && core_->left_behind()) {
+    status.refusal = "this server cannot follow the new leader while its log sync hangs; check its disk";
   }
   if (!core_) return status;
   status.core = core_->Status();

@@ -160,6 +160,7 @@ class Node final : public interfaces::TransportListener {
   // To the service of another server; to itself it is delivered through OnServiceMessage too.
   void SendService(ServerId to, std::string bytes);
 
+  // 0: the most up-to-date voter. kInvalid: the target is not a connected voter.
   consensus::ProposeResult TransferLeadership(ServerId target);
   // Writes a snapshot now; `done` when durable, with the number of records written.
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done);

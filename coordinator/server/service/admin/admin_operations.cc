@@ -27,7 +27,7 @@ void AdminOperations::TransferLeadership(ServerId target, TransferDone done) {
     case consensus::ProposeResult::kChangePending:
     case consensus::ProposeResult::kTermNotStarted:
     case consensus::ProposeResult::kInvalid:
-      return done(absl::FailedPreconditionError("the target is not a voter that can become the leader"));
+      return done(absl::FailedPreconditionError("the target is not a connected voter that can become the leader"));
   }
 }
 

@@ -132,6 +132,48 @@ TEST(CoreLeader, ATransferIsGivenUpAfterAnElectionTimeout) {
   EXPECT_EQ(lone.core().Propose(EntryType::kCommands, Payload("a")), ProposeResult::kAccepted);
 }
 
+// R12
+TEST(CoreLeader, HandsOverOnlyToAConnectedServer) {
+  LoneCore lone;
+  lone.Start();
+  lone.LeadEstablished();
+  lone.Acknowledge(k3, 1);
+  lone.core().PeerDisconnected(ServerId(2));
+  ASSERT_EQ(lone.core().TransferLeadership(ServerId(0)), ProposeResult::kAccepted);
+  EXPECT_EQ(lone.core().Status().transfer_target, ServerId(3));
+
+  lone.core().PeerDisconnected(ServerId(3));
+  EXPECT_EQ(lone.core().TransferLeadership(ServerId(0)), ProposeResult::kInvalid);
+  EXPECT_EQ(lone.core().Propose(EntryType::kCommands, Payload("a")), ProposeResult::kAccepted);
+  lone.Acknowledge(k2, 1);
+  ASSERT_EQ(lone.core().TransferLeadership(ServerId(0)), ProposeResult::kAccepted);
+  EXPECT_EQ(lone.core().Status().transfer_target, ServerId(2));
+}
+
+// L8
+TEST(CoreLeader, SavesNoTermOrVoteWhileItsDiskIsStalled) {
+  LoneCore lone;
+  lone.Start();
+  lone.LeadEstablished();
+  const Term term = lone.core().term();
+  const LogEnd end{term, LogIndex(1)};
+  lone.core().SetDiskStalled(true);
+  lone.Step({.type = MessageType::kVote, .from = k2, .term = term + 1, .log_end = end, .transfer = true});
+  EXPECT_TRUE(lone.hard_states.empty());
+  EXPECT_FALSE(lone.core().left_behind()) << "the election may fail";
+  lone.Append(k2, term.value() + 1, end, {});
+  EXPECT_TRUE(lone.hard_states.empty());
+  EXPECT_TRUE(lone.core().left_behind());
+  lone.Tick(100);
+  EXPECT_EQ(lone.core().role(), Role::kFollower);
+  EXPECT_TRUE(lone.said.messages.empty());
+
+  lone.core().SetDiskStalled(false);
+  EXPECT_FALSE(lone.core().left_behind());
+  lone.Append(k2, term.value() + 1, end, {});
+  EXPECT_EQ(lone.core().leader(), ServerId(2));
+}
+
 // L8
 TEST(CoreLeader, AStalledDiskHandsOverOrLeadsNoMore) {
   LoneCore heard;
