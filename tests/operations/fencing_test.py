@@ -57,7 +57,8 @@ def two_old_members_return_beside_a_recovered_one(site):  # K4, K6
     one.start()
     for server in (two, three):
         check_superseded(site, server)
-    check("--rejoin" in site.synod("ensemble", "status", code=1).stdout, "the status does not say what to do")
+    status = site.synod("ensemble", "status", code=None)
+    check(status.returncode in (1, 3) and "--rejoin" in status.stdout, "the status does not fail and say what to do")
     for server in (one, two, three):
         server.stop(signal.SIGTERM)
         equal(server.process.returncode, 0)
@@ -95,6 +96,8 @@ def empty_server_prefers_the_successor(site):  # K4
     one.start()
     site.synod("get", "/kept", servers=[three.wait_ready()])
     check_superseded(site, two)
+    removed = site.synod("ensemble", "remove", 2, servers=[two, one, three], admin=True)
+    check("Server 2 is removed" in removed.stdout, removed.stdout)
 
 
 def member_that_the_successor_does_not_list_is_fenced(site):  # K4

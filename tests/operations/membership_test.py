@@ -1,6 +1,8 @@
 """The commands of `synod ensemble` that change the membership (M1, M4, M5, A13)."""
 import json
 import os
+import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -121,6 +123,34 @@ def an_interrupted_command_resumes_and_several_can_run_at_once(site):
     expect_states(site, voters(1, 2, 3, 4, 5, 6))
 
 
+def the_advice_after_a_mistyped_replacement_restores_the_ensemble(site):
+    servers = site.start_ensemble()
+    failed = change(site, "replace", 3, 4, address(site.coordinator(4)), "--wait", "300ms", code=1)
+    says(failed, "Server 3 was removed")
+    for command in re.findall("`synod ensemble ([^`]*)`", failed.stderr.split("To undo")[1]):
+        change(site, *shlex.split(command))
+    expect_states(site, voters(1, 2, 3))
+    with session(servers) as client:
+        equal(lines_of(client.get("/zookeeper/config")[0]), [server.line() for server in servers])
+
+
+def a_second_server_with_the_id_of_a_voter_is_refused_by_name(site):
+    """D10."""
+    one, two, three = servers = site.start_ensemble()
+    storages = sorted(member["storage_id"] for member in json.loads(change(site, "members", "--json").stdout)["members"])
+    twin = site.coordinator(4)
+    twin.id = 3
+    twin.lose_disk()
+    twin.configure([one, two, twin]).start()
+    for server in (one, two, twin):
+        server.wait_until(lambda server=server: "two servers have the id 3" in server.log(), "names the mistake")
+        check(f"Refused: 127.0.0.1:{twin.peer_port} " in server.log(), server.log())
+    one.stop()
+    site.synod("create", "/later", servers=[two, three])
+    equal(sorted(member["storage_id"] for member in json.loads(change(site, "members", "--json", servers=servers).stdout)["members"]),
+          storages)
+
+
 def a_client_of_a_removed_server_moves_and_learns_the_new_list(site):
     """M4, M5. Whether the old or the new server notifies it depends on timing; one of them must."""
     servers = site.start_ensemble()
@@ -147,4 +177,5 @@ if __name__ == "__main__":
     sys.exit(main("membership", [
         every_command_works_and_can_be_run_again, mistakes_are_explained, a_server_that_cannot_grow_says_what_to_add,
         an_interrupted_command_resumes_and_several_can_run_at_once, a_client_of_a_removed_server_moves_and_learns_the_new_list,
+        the_advice_after_a_mistyped_replacement_restores_the_ensemble, a_second_server_with_the_id_of_a_voter_is_refused_by_name,
         servers_of_two_ensembles_are_refused]))

@@ -49,8 +49,10 @@ class MembershipCommand {
     if (committed) status = AwaitRoles();
     progress_.reset();
     if (committed && status.ok()) return Report();
-    if (interrupts_.interrupted())
-      return env_.Interrupted("a change that was sent continues; run the command again to wait for it");
+    if (interrupts_.interrupted()) {
+      return env_.Interrupted(absl::StrCat("a change that was sent continues; run the command again to wait for it",
+                                           behind_.empty() ? "" : ". " + HowToUndo()));
+    }
     if (committed || !outcome_unknown_ || !IsUnanswered(status)) return env_.Fail(status);
     env_.Fail(absl::UnavailableError(
         absl::StrCat(status.message(), ". The change may have been made; run the command again")));
@@ -113,6 +115,7 @@ class MembershipCommand {
       SYNOD_RETURN_IF_ERROR(Send(server, request));
       return absl::AbortedError("the ensemble is starting");
     }
+    earlier_lines_.insert(current.begin(), current.end());
     roster_ = current;
     version_ = membership.version();
     SYNOD_RETURN_IF_ERROR(change_.edit(&roster_));
@@ -151,6 +154,7 @@ class MembershipCommand {
       const std::vector<v1::MemberInfo> behind = Look();
       const bool current = view_.membership().version() >= version_;
       if (!change_.wait_for_roles || (current && behind.empty())) return absl::OkStatus();
+      behind_ = behind;
       ShowProgress(behind);
       const absl::Duration now = client::MonotonicNow();
       for (const v1::MemberInfo& member : behind) {
@@ -163,11 +167,31 @@ class MembershipCommand {
             "the change is committed, but ",
             behind.empty() ? "no server confirms it"
                            : absl::StrCat("server ", behind[0].server_id(), " is still ", behind[0].state()),
-            " after ", absl::FormatDuration(change_.patience),
-            " without progress; check its address and its log, or undo the change with `synod ensemble remove`"));
+            " after ", absl::FormatDuration(change_.patience), " without progress",
+            behind.empty()
+                ? "; see `synod ensemble members`"
+                : "; check its log, and correct a wrong address with `synod ensemble set-address`. " + HowToUndo()));
       }
       if (!Pause()) return absl::CancelledError("interrupted");
     }
+  }
+
+  // A replaced server comes back first, so that the ensemble does not get smaller still.
+  std::string HowToUndo() const {
+    std::string text;
+    std::vector<std::string> commands;
+    for (const uint32_t id : change_.subjects) {
+      if (roster_.contains(id)) continue;
+      absl::StrAppend(&text, "Server ", id, " was removed and no longer votes. ");
+      const auto line = earlier_lines_.find(id);
+      commands.push_back(line == earlier_lines_.end()
+                             ? absl::StrCat("add ", id, " ADDRESS")
+                             : absl::StrCat("add '", roster::MembershipLine(id, line->second), "'"));
+    }
+    commands.push_back(change_.undo_verb);
+    for (const v1::MemberInfo& member : behind_) absl::StrAppend(&commands.back(), " ", member.server_id());
+    return absl::StrCat(text, "To undo the change, run `synod ensemble ",
+                        absl::StrJoin(commands, "` and then `synod ensemble "), "`");
   }
 
   // Refreshes view_, and returns the subjects that are listed but not yet in their role.
@@ -272,7 +296,9 @@ class MembershipCommand {
   const MembershipChange& change_;
   client::EnsembleClient& ensemble_;
   Interrupts interrupts_;
-  roster::Roster roster_;  // the wanted one; the committed one once Commit has succeeded
+  roster::Roster roster_;               // the wanted one; the committed one once Commit has succeeded
+  roster::Roster earlier_lines_;        // of every server, as first seen
+  std::vector<v1::MemberInfo> behind_;  // the subjects that AwaitRoles waits for
   int64_t version_ = 0;
   bool changed_ = false;
   bool outcome_unknown_ = false;  // a request was sent and not answered
@@ -303,7 +329,12 @@ int ChangeMembership(Environment& env, const MembershipChange& change) {
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
   client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials, env.tls());
-  if (const absl::Status one = CheckOneEnsemble(addresses, ensemble.StatusOfAll()); !one.ok()) return env.Fail(one);
+  std::vector<absl::StatusOr<v1::StatusReply>> statuses = ensemble.StatusOfAll();
+  // A superseded server serves no clients, so it counts as one that is down.
+  for (absl::StatusOr<v1::StatusReply>& status : statuses) {
+    if (status.ok() && status->role() == "superseded") status = absl::UnavailableError("superseded");
+  }
+  if (const absl::Status one = CheckOneEnsemble(addresses, statuses); !one.ok()) return env.Fail(one);
   return MembershipCommand(env, change, ensemble).Execute();
 }
 

@@ -16,8 +16,9 @@ namespace synod::cli {
 struct MembershipChange {
   // Called again with the new roster if another change comes first.
   std::function<absl::Status(roster::Roster*)> edit;
-  std::vector<uint32_t> subjects;  // the servers to report on
-  bool wait_for_roles = false;     // until each listed subject has caught up and has its role
+  std::vector<uint32_t> subjects;    // the servers to report on
+  bool wait_for_roles = false;       // until each listed subject has caught up and has its role
+  std::string undo_verb = "remove";  // undoes the change for a subject that does not get its role
   // The longest wait for another change, or for a subject that makes no progress.
   absl::Duration patience = absl::Minutes(10);
 };

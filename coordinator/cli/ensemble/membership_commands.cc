@@ -71,6 +71,7 @@ absl::Status ParseRemoveVerb(const MembershipWords& given, MembershipChange* cha
 
 template <bool kObserver>
 absl::Status ParseRoleVerb(const MembershipWords& given, MembershipChange* change) {
+  change->undo_verb = kObserver ? "promote" : "demote";
   const auto set = [](uint32_t id, roster::Roster* roster) { return SetServerRole(id, kObserver, roster); };
   return ForEachServerId(given, set, change);
 }
