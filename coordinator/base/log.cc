@@ -27,7 +27,7 @@
 namespace synod {
 namespace {
 
-constexpr char kTime[] = "%Y-%m-%dT%H:%M:%S.%e";
+constexpr char kTime[] = "%Y-%m-%dT%H:%M:%S.%e%z";
 
 std::atomic<LogFormat> line_format = LogFormat::kText;
 
