@@ -150,13 +150,15 @@ absl::Status Doors::OpenGrpc(const ServerConfig& config) {
   door.streams_per_address_max = config.max_connections_per_address;
   SYNOD_ASSIGN_OR_RETURN(grpc_, frontdoor::GrpcServer::Start(door, deps_.loop, deps_.service, deps_.grpc_process));
   grpc_relays_ = std::make_unique<GrpcRelays>(deps_.loop, grpc_.get());
+  connections_ = std::make_unique<ClientConnections>(zookeeper_.get(), grpc_connections_.get(), deps_.service);
+  context_.connections = connections_.get();
   return absl::OkStatus();
 }
 
 void Doors::TakeGrpcConnection(int socket, std::string_view read, bool from_client_port) {
   // The client port still counts a connection while it hands it over.
   const size_t others = zookeeper_->open_connections() - (from_client_port ? 1 : 0);
-  absl::Status admitted = grpc_connections_->Admit(socket, others);
+  absl::Status admitted = grpc_connections_->Admit(socket, others, /*secure=*/false, deps_.clock->WallMillis());
   if (admitted.ok() && !HasDescriptorsFor(others)) admitted = NoDescriptors();
   if (admitted.ok()) return grpc_->TakeConnection(socket, read);
   close(socket);
@@ -165,7 +167,7 @@ void Doors::TakeGrpcConnection(int socket, std::string_view read, bool from_clie
 
 void Doors::TakeSecureGrpcConnection(net::SecuredStream client, int socket) {
   const size_t others = zookeeper_->open_connections();
-  absl::Status admitted = grpc_connections_->Admit(socket, others);
+  absl::Status admitted = grpc_connections_->Admit(socket, others, /*secure=*/true, deps_.clock->WallMillis());
   if (admitted.ok() && !HasDescriptorsFor(others + GrpcRelays::kExtraDescriptors)) admitted = NoDescriptors();
   if (admitted.ok()) admitted = grpc_relays_->Add(std::move(client));
   if (!admitted.ok() && !absl::IsUnavailable(admitted)) SLOG_WARN_LIMITED("{}", std::string(admitted.message()));
@@ -203,11 +205,7 @@ absl::Status Doors::OpenZooKeeper(const ServerConfig& config) {
   facts_.secure_client_port = zookeeper_->secure_port();
   facts_.secure_client_address = config.listener_security.secure_address;
   facts_.policy = config.policy;
-  context_ = {.facts = &facts_,
-              .service = deps_.service,
-              .connections = zookeeper_.get(),
-              .clock = deps_.clock,
-              .process = deps_.command_process};
+  context_ = {.facts = &facts_, .service = deps_.service, .clock = deps_.clock, .process = deps_.command_process};
   return absl::OkStatus();
 }
 

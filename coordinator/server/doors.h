@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/runtime/process/loop.h"
+#include "coordinator/server/client_connections.h"
 #include "coordinator/server/config/config.h"
 #include "coordinator/server/console.h"
 #include "coordinator/server/frontdoor/admin/http_server.h"
@@ -87,6 +88,7 @@ class Doors {
   std::unique_ptr<GrpcListener> grpc_listener_;
   std::unique_ptr<GrpcRelays> grpc_relays_;
   std::unique_ptr<frontdoor::zookeeper::Door> zookeeper_;
+  std::unique_ptr<ClientConnections> connections_;
   std::unique_ptr<Console> console_;  // null without the admin server
   std::unique_ptr<http::Server> admin_;
   std::unique_ptr<http::Server> metrics_;

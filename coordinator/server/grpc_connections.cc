@@ -25,12 +25,12 @@ uint64_t InodeOfSocket(int socket) {
   return S_ISSOCK(facts.stx_mode) ? facts.stx_ino : 0;
 }
 
-// In the form that gRPC's streams report it. Empty: not connected.
-std::string RemoteAddressOf(int socket) {
+// The address is in the form that gRPC's streams report it. Empty: not connected.
+GrpcConnections::Client RemoteEndOf(int socket) {
   asio::ip::tcp::endpoint peer;
   auto size = static_cast<socklen_t>(peer.capacity());
-  if (getpeername(socket, peer.data(), &size) != 0) return "";
-  return access::IpIdentity(peer.address().to_string()).value_or(access::Identity()).id;
+  if (getpeername(socket, peer.data(), &size) != 0) return {};
+  return {access::IpIdentity(peer.address().to_string()).value_or(access::Identity()).id, peer.port()};
 }
 
 // Keep-alive frees the connections of a host that has vanished after about 90 s.
@@ -71,9 +71,10 @@ bool GrpcConnections::AddressHasRoom(const std::string& address, size_t others) 
   return count() < limit;
 }
 
-absl::Status GrpcConnections::Admit(int socket, size_t others) {
+absl::Status GrpcConnections::Admit(int socket, size_t others, bool secure, int64_t wall_ms) {
   ForgetIfClosed(socket);  // an earlier connection may have had this descriptor
-  const std::string address = RemoteAddressOf(socket);
+  const Client remote = RemoteEndOf(socket);
+  const std::string& address = remote.address;
   if (address.empty()) return absl::UnavailableError("the client has closed the connection");
   auto refusal = [&](const std::string& why) {
     return absl::ResourceExhaustedError(absl::StrCat("refused a gRPC connection from ", address, ": ", why));
@@ -88,9 +89,19 @@ absl::Status GrpcConnections::Admit(int socket, size_t others) {
         " or more channels without a stream; ", "reuse or close its channels, or raise maxClientCnxns"));
   }
   SetGrpcSocketOptions(socket);
-  entries_[socket] = {InodeOfSocket(socket), address};
+  entries_[socket] = {InodeOfSocket(socket), {address, remote.port, secure, wall_ms}};
   by_address_[address].insert(socket);
   return absl::OkStatus();
+}
+
+std::vector<GrpcConnections::Client> GrpcConnections::List() {
+  for (auto entry = entries_.begin(); entry != entries_.end();) ForgetIfClosed((entry++)->first);
+  std::vector<Client> clients;
+  clients.reserve(entries_.size());
+  for (const auto& [socket, entry] : entries_) clients.push_back(entry.client);
+  std::stable_sort(clients.begin(), clients.end(),
+                   [](const Client& a, const Client& b) { return a.established_wall_ms < b.established_wall_ms; });
+  return clients;
 }
 
 void GrpcConnections::ForgetIfClosed(int socket) {
@@ -98,7 +109,7 @@ void GrpcConnections::ForgetIfClosed(int socket) {
   if (entry == entries_.end()) return;
   const uint64_t inode = InodeOfSocket(socket);
   if (inode != 0 && inode == entry->second.inode) return;
-  const auto same_address = by_address_.find(entry->second.address);
+  const auto same_address = by_address_.find(entry->second.client.address);
   same_address->second.erase(socket);
   if (same_address->second.empty()) by_address_.erase(same_address);
   entries_.erase(entry);

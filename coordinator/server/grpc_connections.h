@@ -1,4 +1,4 @@
-// Limits on the connections that are handed to gRPC, from clientPort and from grpcPort.
+// The connections that are handed to gRPC, from clientPort and from grpcPort, and their limits.
 #pragma once
 
 #include <cstddef>
@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 
@@ -34,12 +35,21 @@ class GrpcConnections {
   bool FewerThan(size_t limit, size_t others);
   // Counts a connected socket and sets its TCP options; the caller keeps owning it. ResourceExhausted, with a text for
   // the log: a limit is reached. Unavailable: the client is already gone.
-  absl::Status Admit(int socket, size_t others);
+  absl::Status Admit(int socket, size_t others, bool secure = false, int64_t wall_ms = 0);
+
+  struct Client {
+    std::string address;
+    uint16_t port = 0;
+    bool secure = false;  // it uses TLS
+    int64_t established_wall_ms = 0;
+  };
+  // Those that are still open, oldest first.
+  std::vector<Client> List();
 
  private:
   struct Entry {
     uint64_t inode = 0;
-    std::string address;
+    Client client;
   };
 
   bool AddressHasRoom(const std::string& address, size_t others);

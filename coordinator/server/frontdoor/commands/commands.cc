@@ -52,6 +52,7 @@ Json ConnectionList(const CommandContext& context, bool brief, bool secure) {
                  {"outstanding_requests", connection.outstanding},
                  {"packets_received", connection.received},
                  {"packets_sent", connection.sent}};
+    if (connection.grpc) item["protocol"] = "grpc";
     if (!brief && connection.session != SessionId(0)) {
       int64_t count = static_cast<int64_t>(connection.latency_count);
       item.update({{"session_id", connection.session.value()},

@@ -10,11 +10,12 @@
 
 namespace synod::frontdoor::commands {
 
-// One ZooKeeper connection; the fields of `cons` (specs: ZooKeeper protocol, 19.2).
+// One client connection; the fields of `cons` (specs: ZooKeeper protocol, 19.2). One of gRPC has no counters.
 struct ConnectionFacts {
   std::string address;  // without port; IPv6 without brackets
   uint16_t port = 0;
-  bool secure = false;        // it uses TLS
+  bool secure = false;  // it uses TLS
+  bool grpc = false;
   bool wants_input = false;   // interest in reading
   bool wants_output = false;  // bytes wait to be written
   uint64_t outstanding = 0;   // requests taken and not answered

@@ -115,6 +115,7 @@ std::vector<ExpirySet<ConnectionFacts>> ConnectionsByExpiry(const CommandContext
   const int64_t now_ms = absl::ToInt64Milliseconds(context.clock->Monotonic());
   const int64_t started_wall_ms = context.clock->WallMillis() - now_ms;
   for (ConnectionFacts& connection : ConnectionsOf(context)) {
+    if (connection.grpc) continue;  // a channel outlives its sessions, and does not expire
     int64_t heard_ms = connection.established_wall_ms - started_wall_ms;
     int64_t patience_ms = context.facts->sessionless_timeout_ms;
     if (connection.session != SessionId(0)) {
