@@ -94,6 +94,19 @@ def records_are_read_from_the_end_an_offset_or_a_time(state):
 
 
 @checked
+def a_time_means_the_same_when_it_is_pasted_into_synod(state):
+    browser = state.browser
+    for zone, shown in (("Asia/Seoul", "2096-10-02 16:07:38+09:00"), ("Pacific/Marquesas", "2096-10-01 21:37:38-09:30"),
+                        ("UTC", "2096-10-02 07:07:38 UTC")):
+        browser.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": zone})
+        browser.open(state.server, "/ui/topic", name="orders", tab="records", time=FIRST_TIME_MS + 58_000)
+        browser.wait(lambda shown=shown: column(browser, "Records", 2)[:1] == [shown], f"the time {shown}")
+        browser.see(f"Time ({zone})")
+        read = state.site.synod("--brokers", state.bootstrap, "consume", "orders", "--from", shown, "--until-end").stdout
+        equal(read, "order 58\norder 59\n", f"the records from {shown}")
+
+
+@checked
 def new_records_appear_live_and_stay_text(state):
     browser = state.browser
     browser.open(state.server, "/ui/topic", name="live", tab="records")
@@ -153,5 +166,6 @@ if __name__ == "__main__":
         "console-browser-topics",
         *alone(setup, an_ensemble_without_brokers_has_empty_lists),
         (with_topics, [a_topic_shows_its_partitions_and_settings, records_are_read_from_the_end_an_offset_or_a_time,
-                       new_records_appear_live_and_stay_text, lag_rises_and_falls]),
+                       a_time_means_the_same_when_it_is_pasted_into_synod, new_records_appear_live_and_stay_text,
+                       lag_rises_and_falls]),
         *alone(with_topics, a_killed_broker_shows_in_the_topic_and_the_overview)))

@@ -106,7 +106,8 @@ function StartForm({ partitions }: { partitions: number }): JSX.Element {
       {start === "offset" && <label>Offset <input required name="offset" type="number" min={0} defaultValue={offset} /></label>}
       {start === "time" && (
         <label>
-          Time <input required name="time" type="datetime-local" step={1} defaultValue={format.dateTime(numberOf(time) ?? Date.now()).replace(" ", "T")} />
+          Time ({format.zoneName()}){" "}
+          <input required name="time" type="datetime-local" step={1} defaultValue={format.localDateTime(numberOf(time) ?? Date.now()).replace(" ", "T")} />
         </label>
       )}
       <button type="submit" class="primary">Show</button>

@@ -27,10 +27,24 @@ export const duration = formatter((ms) => {
   return ms < 172_800_000 ? `${whole.format(ms / 3_600_000)} h` : `${whole.format(ms / 86_400_000)} days`;
 });
 
-/** In the browser's time zone: "14:05:09". */
-export const time = formatter((ms) => new Date(ms).toLocaleTimeString("en-GB"));
-/** "2025-03-01 14:05:09" */
-export const dateTime = formatter((ms) => new Date(ms).toLocaleString("sv-SE"));
+/** The browser's time zone at that time, as `synod` reads it: "+09:00" or " UTC". */
+function zone(ms: number): string {
+  const minutes = -Math.round(new Date(ms).getTimezoneOffset());
+  if (minutes === 0) return " UTC";
+  const digits = (value: number): string => String(Math.floor(value)).padStart(2, "0");
+  return `${minutes < 0 ? "-" : "+"}${digits(Math.abs(minutes) / 60)}:${digits(Math.abs(minutes) % 60)}`;
+}
+
+/** "Asia/Seoul" */
+export const zoneName = (): string => new Intl.DateTimeFormat().resolvedOptions().timeZone;
+/** "14:05:09", for where the zone is named nearby. */
+export const clock = formatter((ms) => new Date(ms).toLocaleTimeString("en-GB"));
+/** "2025-03-01 14:05:09", likewise. */
+export const localDateTime = formatter((ms) => new Date(ms).toLocaleString("sv-SE"));
+/** "14:05:09+09:00" */
+export const time = formatter((ms) => clock(ms) + zone(ms));
+/** "2025-03-01 14:05:09+09:00" */
+export const dateTime = formatter((ms) => localDateTime(ms) + zone(ms));
 
 export function plural(value: number, noun: string): string {
   return `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
