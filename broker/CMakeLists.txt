@@ -25,7 +25,7 @@ synod_library(handlers handlers DEPS protocol group controller replication log c
 synod_library(users users DEPS handlers protocol cluster access model coordinator_auth)
 synod_library(frontdoor frontdoor
   DEPS handlers protocol access model coordinator_audit coordinator_tls coordinator_auth coordinator_net coordinator_process)
-synod_library(node node DEPS users handlers group controller replication log cluster access model coordinator_audit coordinator_storage_files)
+synod_library(node node DEPS users handlers protocol group controller replication log cluster access model coordinator_audit coordinator_storage_files)
 synod_library(server server
   DEPS node frontdoor users handlers peers coordination controller group replication cluster access log protocol model coordinator_client
        coordinator_runtime coordinator_http coordinator_audit coordinator_auth coordinator_net coordinator_storage_files coordinator_process

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -11,11 +12,15 @@
 #include "broker/access/acl_table.h"
 #include "broker/handlers/live_leader.h"
 #include "broker/node/node.h"
+#include "broker/protocol/consumer_assignment.h"
 
 namespace synod::broker::node {
 namespace {
 
-constexpr int64_t kLatest = -1;  // as a timestamp in ListOffsets
+// As timestamps in ListOffsets.
+constexpr int64_t kLatest = -1;
+constexpr int64_t kEarliest = -2;
+constexpr size_t kAssignedPartitionsMax = 100'000;  // of one member
 constexpr absl::Duration kOthersTellWithin = absl::Seconds(1);
 
 // Figures that wait for what others tell.
@@ -23,12 +28,13 @@ struct Waiting {
   Figures figures;
   absl::AnyInvocable<void(Figures)> done;
   size_t open = 1;
-  std::map<TopicPartition, int64_t> ends = {};
+  std::map<TopicPartition, int64_t> starts = {}, ends = {};
 
-  void Note(const protocol::ListOffsetsResponse& response) {
+  void Note(int64_t timestamp, const protocol::ListOffsetsResponse& response) {
+    std::map<TopicPartition, int64_t>& offsets = timestamp == kLatest ? ends : starts;
     for (const auto& topic : response.topics) {
       for (const auto& partition : topic.partitions) {
-        if (partition.error_code == 0) ends[{topic.name, partition.partition_index}] = partition.offset;
+        if (partition.error_code == 0) offsets[{topic.name, partition.partition_index}] = partition.offset;
       }
     }
   }
@@ -38,10 +44,27 @@ struct Waiting {
     for (GroupOffset& offset : figures.group_offsets) {
       const auto end = ends.find(offset.partition);
       if (end != ends.end()) offset.end_offset = end->second;
+      const auto start = starts.find(offset.partition);
+      if (start != starts.end()) offset.start_offset = start->second;
     }
     done(std::move(figures));
   }
 };
+
+// The partitions that have a commit or a member, with the commit. An assignment can name partitions that do not exist.
+std::map<TopicPartition, std::optional<int64_t>> PositionsOf(const group::LiveGroup& live,
+                                                             const cluster::ClusterImage& image) {
+  std::map<TopicPartition, std::optional<int64_t>> positions;
+  for (const group::Offsets::Line& line : live.offsets().All()) positions[line.partition] = line.value->offset;
+  if (live.group().protocol_type() != "consumer") return positions;
+  for (const auto& [id, member] : live.group().members().by_id()) {
+    for (const TopicPartition& partition :
+         protocol::ReadConsumerAssignment(member.facts.assignment, kAssignedPartitionsMax)) {
+      if (image.partition(partition) != nullptr) positions.try_emplace(partition);
+    }
+  }
+  return positions;
+}
 
 }  // namespace
 
@@ -140,12 +163,14 @@ void Node::CountGroups(Figures* figures) const {
     const group::GroupState state = group->group().state();
     if (state == group::GroupState::kPreparingRebalance || state == group::GroupState::kCompletingRebalance)
       ++figures->groups.rebalancing;
-    for (const group::Offsets::Line& line : group->offsets().All()) {
-      // A follower knows the high watermark too, as of its last fetch.
-      const replication::Partition* const partition = replicas_.Find(line.partition.topic, line.partition.partition);
-      figures->group_offsets.push_back(
-          {group->name(), line.partition, line.value->offset,
-           partition == nullptr ? std::nullopt : std::optional<int64_t>(partition->high_watermark())});
+    for (const auto& [name, committed] : PositionsOf(*group, *parts_.image)) {
+      figures->group_offsets.push_back({group->name(), name, committed, std::nullopt});
+      const replication::Partition* const partition = replicas_.Find(name.topic, name.partition);
+      if (partition == nullptr) continue;
+      GroupOffset& offset = figures->group_offsets.back();
+      offset.end_offset = partition->high_watermark();
+      offset.start_offset = partition->log()->start_offset();
+      offset.led = partition->leadership() != nullptr;
     }
   }
 }
@@ -154,7 +179,7 @@ void Node::AskEndOffsets(Figures figures, absl::AnyInvocable<void(Figures)> done
   std::map<BrokerId, protocol::ListOffsetsRequest> requests;
   std::set<TopicPartition> seen;
   for (const GroupOffset& offset : figures.group_offsets) {
-    if (offset.end_offset.has_value() || !seen.insert(offset.partition).second) continue;
+    if (offset.led || !seen.insert(offset.partition).second) continue;
     const cluster::PartitionInfo* const info = parts_.image->partition(offset.partition);
     if (info == nullptr || !info->state.has_value()) continue;
     const cluster::BrokerInfo* const leader = handlers::LiveLeader(*parts_.image, *info->state);
@@ -162,18 +187,21 @@ void Node::AskEndOffsets(Figures figures, absl::AnyInvocable<void(Figures)> done
     auto& topics = requests[leader->id].topics;
     if (topics.empty() || topics.back().name != offset.partition.topic)
       topics.emplace_back().name = offset.partition.topic;
-    auto& asked = topics.back().partitions.emplace_back();
-    asked.partition_index = offset.partition.partition;
-    asked.timestamp = kLatest;
+    topics.back().partitions.emplace_back().partition_index = offset.partition.partition;
   }
   const auto waiting = std::make_shared<Waiting>(Waiting{std::move(figures), std::move(done)});
-  for (const auto& [leader, request] : requests) {
-    ++waiting->open;
-    parts_.fetches->ListOffsets(leader, request, kOthersTellWithin,
-                                [waiting](replication::FetchSource::Offsets answer) {
-                                  if (answer.ok()) waiting->Note(**answer);
-                                  waiting->Close();
-                                });
+  for (auto& [leader, request] : requests) {
+    for (const int64_t timestamp : {kEarliest, kLatest}) {
+      for (auto& topic : request.topics) {
+        for (auto& asked : topic.partitions) asked.timestamp = timestamp;
+      }
+      ++waiting->open;
+      parts_.fetches->ListOffsets(leader, request, kOthersTellWithin,
+                                  [waiting, timestamp](replication::FetchSource::Offsets answer) {
+                                    if (answer.ok()) waiting->Note(timestamp, **answer);
+                                    waiting->Close();
+                                  });
+    }
   }
   waiting->Close();
 }

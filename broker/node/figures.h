@@ -42,12 +42,16 @@ struct RequestCounts {
   LatencyStats latency;  // from the frame to the answer; of Fetch with the time that it was asked to wait
 };
 
-// One committed offset of a group that this broker coordinates.
+// A partition that a group which this broker coordinates has committed, or has assigned to a member.
 struct GroupOffset {
   std::string group;
   TopicPartition partition;
-  int64_t committed_offset = 0;
-  std::optional<int64_t> end_offset;  // high watermark; nullopt: another broker leads it (Node::AskEndOffsets)
+  std::optional<int64_t> committed_offset;
+  // The high watermark and the start of the log; nullopt: unknown. A follower's own may be old, so Node::AskEndOffsets
+  // asks the leader unless `led`.
+  std::optional<int64_t> end_offset;
+  std::optional<int64_t> start_offset = std::nullopt;
+  bool led = false;
 };
 
 struct GroupCounts {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/model/group_lag.h"
 #include "broker/server/admin_pages.h"
 #include "coordinator/runtime/http/prometheus_text.h"
 
@@ -131,11 +132,24 @@ void Groups(const node::Figures& f, PrometheusText* out) {
     return all;
   };
   out->Gauge("synod_group_committed_offset", "Committed offset of each consumer group that this broker coordinates");
-  for (const node::GroupOffset& offset : f.group_offsets) out->Add(offset.committed_offset, labels(offset));
+  for (const node::GroupOffset& offset : f.group_offsets) {
+    if (offset.committed_offset) out->Add(*offset.committed_offset, labels(offset));
+  }
   out->Gauge("synod_group_lag", "High watermark minus committed offset; absent if the high watermark is unknown");
   for (const node::GroupOffset& offset : f.group_offsets) {
-    if (offset.end_offset) out->Add(std::max<int64_t>(*offset.end_offset - offset.committed_offset, 0), labels(offset));
+    if (offset.committed_offset && offset.end_offset)
+      out->Add(std::max<int64_t>(*offset.end_offset - *offset.committed_offset, 0), labels(offset));
   }
+  const auto add_lag = [&](int64_t PartitionLag::*part) {
+    for (const node::GroupOffset& offset : f.group_offsets) {
+      if (offset.start_offset && offset.end_offset)
+        out->Add(LagOf(offset.committed_offset, *offset.start_offset, *offset.end_offset).*part, labels(offset));
+    }
+  };
+  out->Gauge("synod_group_unread", "Offsets that a group can still read, also in assigned partitions without a commit");
+  add_lag(&PartitionLag::unread);
+  out->Gauge("synod_group_deleted_unread", "Offsets between a group's commit and the start of the log");
+  add_lag(&PartitionLag::deleted);
 }
 
 void Quotas(const node::Figures& f, PrometheusText* out) {

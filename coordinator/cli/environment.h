@@ -26,6 +26,7 @@ class App;
 
 namespace synod::cli {
 
+class BrokerMonitor;
 class Environment;
 
 // What a parsed verb does; it returns the exit code.
@@ -114,6 +115,8 @@ class Environment {
   Settings settings;
   Streams io;
   AddVerbs add_broker_verbs = nullptr;
+  // Set by add_broker_verbs. With `contact`, each broker must also answer a request. Null after a message.
+  std::unique_ptr<BrokerMonitor> (*monitor_brokers)(Environment& env, bool contact) = nullptr;
   bool shell = false;
   std::optional<std::string> shell_servers;  // those of a shell's session
   SignalMark command_start;

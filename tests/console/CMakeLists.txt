@@ -1,4 +1,6 @@
 # The console's API, pages and commands against real servers.
-set(with_brokers topics browser_topics)
-set(ensemble_options INPUTS coordinator/server/inspect/health.cc docs/migration.md docs/runbooks.md docs/troubleshooting.md)
+set(with_brokers health topics browser_topics)
+set(ensemble_options INPUTS coordinator/server/inspect/health.cc broker/tools/client/cluster_health.cc
+  docs/migration.md docs/runbooks.md docs/troubleshooting.md)
+set(health_options INPUTS tests/security/pki.py)
 synod_script_folder(COST 30 LABELS asan_long INPUTS coordinator/server/console/openapi.yaml)

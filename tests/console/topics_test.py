@@ -273,20 +273,21 @@ def test_lag_rises_and_falls(state):
         client.subscribe(["orders"])
         eventually(lambda: client.poll(100) is not None and client.assignment(), "the consumer has joined", SECONDS)
         commit(client, "orders", {0: 90})
-        group = until(state, "/group", lambda body: body["lag"] == 10, name=HTML_GROUP)
+        group = until(state, "/group", lambda body: body["lag"] == 110, name=HTML_GROUP)
         (member,) = group["members"]
         equal((group["state"], group["assignor"], member["client_id"], member["host"]), ("Stable", "range", "<b>reader</b>", "127.0.0.1"))
         equal(member["partitions"], [{"topic": "orders", "partition": n} for n in (0, 1)])
         equal([(o["committed"], o["end_offset"], o["lag"], o["member_id"]) for o in group["offsets"]],
-              [(90, 100, 10, member["id"]), (None, 100, None, member["id"])])
+              [(90, 100, 10, member["id"]), (None, 100, 100, member["id"])])
         kcat(state, "orders", numbers(30), "-p", "0")
-        until(state, "/group", lambda body: body["history"][-1]["lag"] == 40, name=HTML_GROUP)
+        until(state, "/group", lambda body: body["history"][-1]["lag"] == 140, name=HTML_GROUP)
         commit(client, "orders", {0: 130, 1: 100})
-        summary = {"name": HTML_GROUP, "state": "Stable", "members": 1, "topics": ["orders"], "lag": 0}
+        summary = {"name": HTML_GROUP, "state": "Stable", "members": 1, "topics": ["orders"], "lag": 0,
+                   "lag_details": dict.fromkeys(group["lag_details"], 0)}
         until(state, "/groups", lambda body: body == {"groups": [summary], "complete": True})
     history = until(state, "/group", lambda body: body["history"][-1]["lag"] == 0, name=HTML_GROUP)["history"]
-    # A sample may also fall between two of kcat's batches.
-    equal([lag for lag in dict.fromkeys(sample["lag"] for sample in history) if not 10 < lag < 40], [10, 40, 0])
+    # A sample may also fall before the first commit, or between two of kcat's batches.
+    equal([lag for lag in dict.fromkeys(sample["lag"] for sample in history) if lag != 200 and not 110 < lag < 140], [110, 140, 0])
     state.api.fails(404, "NotFound", "GET", "/group", name=HTML_GROUP + "\0")
 
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "broker/log/compression/compression.h"
+#include "broker/protocol/consumer_assignment.h"
 #include "broker/tools/console/record_batch.h"
-#include "broker/tools/console/requests.h"
 #include "coordinator/base/check.h"
 #include "tests/fuzz/targets.h"
 #include "tests/support/zookeeper_records.h"
@@ -57,7 +57,7 @@ void CheckConsoleBatch(const console::topics::RecordBatch& batch, std::string_vi
 
 void RunConsoleBatch(const Target&, std::string_view input) {
   const testing::ExactBytes bytes(input);
-  const auto assigned = console::topics::ReadAssignment(bytes.view(), 10);
+  const auto assigned = broker::protocol::ReadConsumerAssignment(bytes.view(), 10);
   SYNOD_CHECK(assigned.size() <= 10 && std::is_sorted(assigned.begin(), assigned.end()));
   std::string_view rest = bytes.view();
   for (std::string_view before = rest; const auto batch = console::topics::RecordBatch::Take(&rest); before = rest)

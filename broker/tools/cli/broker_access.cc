@@ -30,6 +30,11 @@ client::Result<std::vector<std::string>> AddressesIn(client::BlockingClient& cli
   return addresses;
 }
 
+bool HadBrokers(client::BlockingClient& client) {
+  const auto known = client.Exists(std::string(broker::cluster::kKnownBrokersPath), client::ReadStrength::kLocal);
+  return known.ok() && known->stat.has_value() && known->stat->num_children > 0;
+}
+
 // Empty after a message, with the exit code in *code.
 std::string Registered(Environment& env, const ListenerChoice& choice, int* code) {
   client::BlockingClient* client = env.Reader();
@@ -54,6 +59,8 @@ std::string Registered(Environment& env, const ListenerChoice& choice, int* code
         env.Refuse(absl::StrCat("no broker has a ", choice.protocol, " listener", choice.name.empty() ? "" : " named ",
                                 choice.name, "; they have ", absl::StrJoin(offered, ", "),
                                 ". Use --command-config with a file that sets security.protocol"));
+  } else if (addresses->empty() && HadBrokers(*client)) {
+    *code = env.Refuse("no broker is registered now; start the brokers that `synod broker list` shows");
   } else if (addresses->empty()) {
     *code = env.Refuse(absl::StrCat(
         "no broker is registered ", env.Chroot().empty() ? "in the ensemble" : "under " + env.Chroot(),

@@ -1,42 +1,112 @@
 // broker list.
+#include <map>
 #include <memory>
+#include <optional>
 #include <ostream>
+#include <set>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/reassignment_commands.h"
+#include "broker/tools/cli/stored_cluster.h"
+#include "broker/tools/client/cluster_health.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
 
-int ListBrokers(Environment& env) {
-  const BrokerAccess access = ConnectToBrokers(env);
+struct BrokerRow {
+  std::optional<std::string> address;  // nullopt: it is not running
+  BrokerLoad load;
+};
+
+void PrintBrokers(Environment& env, const std::map<int32_t, BrokerRow>& brokers, int32_t controller, bool all) {
+  std::vector<std::vector<std::string>> rows = {
+      {"ID", "ADDRESS", "CONTROLLER", "LEADS", "FOLLOWS", "NOT IN SYNC", "STATE"}};
+  for (const auto& [id, broker] : brokers) {
+    const BrokerLoad& load = broker.load;
+    const char* const absent = load.leads + load.follows > 0 ? "down" : "stopped";
+    const char* const state = broker.address.has_value() ? "up" : absent;
+    if (env.settings.json && (all || broker.address.has_value())) {
+      const JsonValue json = {{"id", id},
+                              {"address", broker.address.has_value() ? JsonValue(*broker.address) : JsonValue()},
+                              {"controller", id == controller},
+                              {"leads", load.leads},
+                              {"follows", load.follows},
+                              {"not_in_sync", load.not_in_sync},
+                              {"state", state}};
+      env.io.out << JsonText(json) << "\n";
+    }
+    rows.push_back({absl::StrCat(id), broker.address.value_or("-"), id == controller ? "yes" : "",
+                    absl::StrCat(load.leads), absl::StrCat(load.follows), absl::StrCat(load.not_in_sync), state});
+  }
+  if (!env.settings.json) env.io.out << AlignedTable(rows);
+  env.io.out.flush();
+}
+
+// While no broker runs, only the ensemble knows them.
+int ListAbsentBrokers(Environment& env, const kafka::ClusterHealth& health, bool all) {
+  std::map<int32_t, BrokerRow> brokers;
+  for (const int32_t id : health.known) brokers[id] = {};
+  for (const auto& [id, duties] : health.duties)
+    brokers[id].load = {0, static_cast<int>(duties.replicas), static_cast<int>(duties.replicas)};
+  PrintBrokers(env, brokers, -1, all);
+  const kafka::HealthVerdict verdict = health.Assess();
+  return env.Refuse(verdict.summary + (verdict.advice.empty() ? "" : " ") + verdict.advice);
+}
+
+int ListLiveBrokers(Environment& env, KafkaOptions options, const std::set<int32_t>& known, bool all) {
+  const BrokerAccess access = ConnectToBrokers(env, RD_KAFKA_CONSUMER, std::move(options));
   if (access.client == nullptr) return access.code;
   auto cluster = access.client->Cluster();
   if (!cluster.ok()) return FailBrokers(env, cluster.status());
-  auto loads = CountLoads(cluster->topics);
-  std::vector<std::vector<std::string>> rows = {{"ID", "ADDRESS", "CONTROLLER", "LEADS", "FOLLOWS", "NOT IN SYNC"}};
+  std::map<int32_t, BrokerRow> brokers;
+  kafka::ClusterHealth health;
+  health.known = known;
+  health.has_controller = cluster->controller >= 0;
+  for (const int32_t id : known) brokers[id] = {};
   for (const KafkaBroker& broker : cluster->brokers) {
-    const bool controller = broker.id == cluster->controller;
-    const BrokerLoad& load = loads[broker.id];
-    if (env.settings.json) {
-      const JsonValue json = {{"id", broker.id},     {"address", broker.address}, {"controller", controller},
-                              {"leads", load.leads}, {"follows", load.follows},   {"not_in_sync", load.not_in_sync}};
-      env.io.out << JsonText(json) << "\n";
-    }
-    rows.push_back({absl::StrCat(broker.id), broker.address, controller ? "yes" : "", absl::StrCat(load.leads),
-                    absl::StrCat(load.follows), absl::StrCat(load.not_in_sync)});
+    brokers[broker.id].address = broker.address;
+    health.online.insert(broker.id);
   }
-  if (!env.settings.json) {
-    env.io.out << AlignedTable(rows) << "Cluster " << env.Shown(cluster->id) << ". "
-               << HealthText(CountReplicas(cluster->topics)) << "\n";
+  for (const auto& [id, load] : CountLoads(cluster->topics)) brokers[id].load = load;
+  for (const KafkaTopic& topic : cluster->topics) {
+    for (const KafkaPartition& p : topic.partitions) health.AddPartition(topic.name, p.leader, p.replicas, p.in_sync);
   }
+  PrintBrokers(env, brokers, cluster->controller, all);
+  if (env.settings.json) return kExitOk;
+  env.io.out << "Cluster " << env.Shown(cluster->id) << ". " << HealthText(CountReplicas(cluster->topics)) << "\n";
+  if (const kafka::HealthVerdict verdict = health.Assess(); !verdict.advice.empty())
+    env.io.out << env.Shown(verdict.summary + " " + verdict.advice) << "\n";
   env.io.out.flush();
   return kExitOk;
+}
+
+int ListBrokers(Environment& env, bool all) {
+  KafkaOptions options;
+  int code = kExitOk;
+  options.security = BrokerSecurity(env, &code);
+  if (options.security == nullptr) return code;
+  if (!env.settings.brokers.empty() || !options.security->bootstrap_servers.empty())
+    return ListLiveBrokers(env, std::move(options), {}, all);
+  client::BlockingClient* const client = env.Reader();
+  if (client == nullptr) return kExitUsage;
+  // A local read needs no quorum. Only "no broker runs" must be true now.
+  absl::StatusOr<StoredCluster> stored = StoredClusterReader(client, client::ReadStrength::kLocal).ReadBrokers();
+  if (stored.ok() && stored->exists && stored->health.online.empty()) {
+    stored = StoredClusterReader(client, client::ReadStrength::kLinearizable).ReadAll();
+    if (stored.ok() && stored->health.online.empty()) return ListAbsentBrokers(env, stored->health, all);
+  }
+  if (absl::IsUnavailable(stored.status())) {
+    code = env.Fail(stored.status());
+    env.Notice("the brokers are looked up in the ensemble; use --brokers HOST:PORT to ask them directly");
+    return code;
+  }
+  return ListLiveBrokers(env, std::move(options), stored.ok() ? stored->health.known : std::set<int32_t>(), all);
 }
 
 }  // namespace
@@ -47,8 +117,11 @@ void AddBroker(CLI::App& app, Environment& env, Run& run) {
   group->footer(
       "Examples:\n  synod broker list\n  synod --brokers 10.0.0.5:9092 broker list\n  synod --json broker list\n"
       "  synod broker drain 3 --throttle 20M");
-  group->add_subcommand("list", "List the live brokers and how many partitions each leads and follows")
-      ->callback([&env, &run] { run = [&env] { return ListBrokers(env); }; });
+  auto all = std::make_shared<bool>(false);
+  CLI::App* list =
+      group->add_subcommand("list", "List the brokers, their states, and how many partitions each leads and follows");
+  list->add_flag("--all", *all, "With --json, also list the brokers that are not running, as the table always does");
+  list->callback([all, &env, &run] { run = [all, &env] { return ListBrokers(env, *all); }; });
   AddDrain(*group, env, run);
 }
 

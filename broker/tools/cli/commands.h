@@ -1,7 +1,9 @@
 // The verbs of `synod` for brokers, topics, groups and Kafka users. coordinator/cli/commands.h describes their form.
 #pragma once
 
+#include "broker/tools/cli/stored_cluster.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/ensemble/broker_health.h"
 
 namespace synod::cli {
 
@@ -19,7 +21,8 @@ void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run);
 
 // All of them, in the order of the help text.
 inline void AddBrokerVerbs(CLI::App& app, Environment& env, Run& run) {
-  for (auto add : {&AddTopic, &AddGroup, &AddBroker, &AddUser, &AddProduce, &AddConsume, &AddCluster})
+  env.monitor_brokers = &MonitorBrokers;
+  for (auto add : {&AddTopic, &AddGroup, &AddBroker, &AddUser, &AddProduce, &AddConsume, &AddCluster, &AddHealth})
     add(app, env, run);
 }
 

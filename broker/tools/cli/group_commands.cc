@@ -1,11 +1,13 @@
 // group list, describe, delete; reset-offsets is in group_reset.cc.
-#include <algorithm>
+#include <map>
 #include <memory>
+#include <optional>
 #include <ostream>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/model/group_lag.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/group_reset.h"
@@ -46,41 +48,61 @@ int ListGroups(Environment& env) {
 
 // A partition that the group has committed, or that a member reads.
 struct PartitionRow {
-  TopicPartition partition;
-  std::optional<int64_t> committed, end, lag;
+  std::optional<int64_t> committed, start, end;
+  std::optional<broker::PartitionLag> lag;
   const GroupMember* member = nullptr;
+
+  std::optional<int64_t> unread() const { return lag.has_value() ? std::optional(lag->unread) : std::nullopt; }
+};
+struct GroupProgress {
+  std::map<TopicPartition, PartitionRow> rows;
+  broker::GroupLag lag;
 };
 
-std::vector<PartitionRow> RowsOf(const GroupDescription& group, const Offsets& committed,
-                                 const std::map<TopicPartition, LogRange>& logs) {
-  std::map<TopicPartition, PartitionRow> rows;
-  for (const auto& [partition, offset] : committed) rows[partition].committed = offset;
+absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, const GroupDescription& group, const Offsets& committed) {
+  GroupProgress progress;
+  for (const auto& [partition, offset] : committed) progress.rows[partition].committed = offset;
   for (const GroupMember& member : group.members) {
-    for (const TopicPartition& partition : member.partitions) rows[partition].member = &member;
+    for (const TopicPartition& partition : member.partitions) progress.rows[partition].member = &member;
   }
-  std::vector<PartitionRow> out;
-  for (auto& [partition, row] : rows) {
-    row.partition = partition;
-    if (const auto log = logs.find(partition); log != logs.end()) {
+  std::vector<TopicPartition> partitions;
+  std::set<std::string> topics;
+  for (const auto& [partition, row] : progress.rows) {
+    partitions.push_back(partition);
+    topics.insert(partition.topic);
+  }
+  const auto logs = client.Logs(partitions);
+  if (!logs.ok()) return logs.status();
+  std::set<std::string> deleted;
+  for (const std::string& name : topics) {
+    const absl::StatusOr<KafkaTopic> topic = client.Topic(name);
+    if (absl::IsUnavailable(topic.status())) return topic.status();
+    if (absl::IsNotFound(topic.status())) deleted.insert(name);
+    for (const KafkaPartition& p : topic.value_or(KafkaTopic()).partitions)
+      progress.lag.unassigned += progress.rows.contains({name, p.id}) ? 0 : 1;
+  }
+  for (auto& [partition, row] : progress.rows) {
+    if (const auto log = logs->find(partition); log != logs->end()) {
+      row.start = log->second.first;
       row.end = log->second.end;
-      // Committed beyond the end: the topic was deleted and created again.
-      if (row.committed.has_value()) row.lag = std::max<int64_t>(*row.end - *row.committed, 0);
+      row.lag = broker::LagOf(row.committed, log->second.first, log->second.end);
     }
-    out.push_back(std::move(row));
+    if (!deleted.contains(partition.topic)) progress.lag.Add(row.lag, row.committed.has_value());
   }
-  return out;
+  return progress;
 }
 
-std::string DescriptionJson(const std::string& name, const GroupDescription& group,
-                            const std::vector<PartitionRow>& rows) {
+std::string DescriptionJson(const std::string& name, const GroupDescription& group, const GroupProgress& progress) {
   JsonValue partitions = JsonValue::array();
-  for (const PartitionRow& row : rows) {
-    partitions.push_back({{"topic", row.partition.topic},
-                          {"partition", row.partition.partition},
+  for (const auto& [partition, row] : progress.rows) {
+    partitions.push_back({{"topic", partition.topic},
+                          {"partition", partition.partition},
                           {"committed", NumberOrNull(row.committed)},
                           {"end_offset", NumberOrNull(row.end)},
-                          {"lag", NumberOrNull(row.lag)},
-                          {"member", row.member == nullptr ? JsonValue() : JsonValue(row.member->id)}});
+                          {"lag", NumberOrNull(row.unread())},
+                          {"member", row.member == nullptr ? JsonValue() : JsonValue(row.member->id)},
+                          {"start_offset", NumberOrNull(row.start)},
+                          {"deleted_unread", row.lag.has_value() ? JsonValue(row.lag->deleted) : JsonValue()}});
   }
   JsonValue members = JsonValue::array();
   for (const GroupMember& member : group.members) {
@@ -95,24 +117,49 @@ std::string DescriptionJson(const std::string& name, const GroupDescription& gro
                    {"type", group.type},
                    {"coordinator", group.coordinator},
                    {"partitions", partitions},
-                   {"members", members}});
+                   {"members", members},
+                   {"lag", NumberOrNull(progress.lag.total())},
+                   {"lag_details",
+                    {{"known", progress.lag.unread},
+                     {"deleted_unread", progress.lag.deleted},
+                     {"unknown_partitions", progress.lag.unknown},
+                     {"uncommitted_partitions", progress.lag.uncommitted},
+                     {"unassigned_partitions", progress.lag.unassigned}}}});
+}
+
+std::string CountedAs(int64_t count, const char* singular, const char* plural) {
+  return absl::StrCat(Grouped(static_cast<uint64_t>(count)), " ", count == 1 ? singular : plural);
+}
+
+// What the total does not say.
+std::string LagNotes(const broker::GroupLag& lag) {
+  std::string notes;
+  const auto note = [&notes](int64_t count, const char* singular, const char* plural, const char* rest) {
+    if (count > 0) absl::StrAppend(&notes, CountedAs(count, singular, plural), rest, "\n");
+  };
+  note(lag.deleted, "record was", "records were", " deleted before the group read that far.");
+  note(lag.unknown, "partition has", "partitions have",
+       " an unknown lag, because no leader told the offsets; see `synod health`.");
+  note(lag.uncommitted, "partition has", "partitions have", " no commit yet; the lag there is the whole log.");
+  note(lag.unassigned, "partition of these topics has", "partitions of these topics have",
+       " neither a commit nor a member; the lag there is not counted.");
+  return notes;
 }
 
 void PrintDescription(Environment& env, const std::string& name, const GroupDescription& group,
-                      const std::vector<PartitionRow>& rows) {
+                      const GroupProgress& progress) {
+  const auto& rows = progress.rows;
   std::vector<std::vector<std::string>> table = {{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER"}};
-  int64_t lag = 0;
-  for (const PartitionRow& row : rows) {
-    lag += row.lag.value_or(0);
-    table.push_back({row.partition.topic, absl::StrCat(row.partition.partition), Number(row.committed), Number(row.end),
-                     Number(row.lag), row.member == nullptr ? "-" : row.member->id});
+  for (const auto& [partition, row] : rows) {
+    table.push_back({partition.topic, absl::StrCat(partition.partition), Number(row.committed), Number(row.end),
+                     Number(row.unread()), row.member == nullptr ? "-" : row.member->id});
   }
   if (!rows.empty()) env.io.out << AlignedTable(table) << "\n";
   table = {{"MEMBER", "CLIENT", "HOST", "PARTITIONS"}};
   for (const GroupMember& member : group.members)
     table.push_back({member.id, member.client_id, member.host, absl::StrCat(member.partitions.size())});
   if (!group.members.empty()) env.io.out << AlignedTable(table) << "\n";
-  env.io.out << env.Shown(name) << ": " << group.state << ", " << group.members.size()
+  env.io.out << LagNotes(progress.lag) << env.Shown(name) << ": " << group.state << ", " << group.members.size()
              << (group.members.size() == 1 ? " member" : " members");
   if (!group.assignor.empty()) env.io.out << " (" << env.Shown(group.assignor) << ")";
   env.io.out << ", ";
@@ -121,7 +168,10 @@ void PrintDescription(Environment& env, const std::string& name, const GroupDesc
   } else if (rows.empty()) {
     env.io.out << "nothing committed yet";
   } else {
-    env.io.out << Grouped(static_cast<uint64_t>(lag)) << " records behind";
+    env.io.out << (progress.lag.unknown > 0 ? "at least " : "") << CountedAs(progress.lag.unread, "record", "records")
+               << " behind";
+    if (progress.lag.unassigned > 0)
+      env.io.out << " in " << CountedAs(progress.lag.partitions, "partition", "partitions");
   }
   env.io.out << "; coordinated by broker " << group.coordinator << "." << std::endl;
 }
@@ -134,17 +184,12 @@ int Describe(Environment& env, const std::string& name) {
   auto committed = CommittedOffsets(*access.client, name);
   if (!committed.ok()) return FailBrokers(env, committed.status());
   if (group->state == kNobody && committed->empty()) return NoSuchGroup(env, name);
-  std::set<TopicPartition> partitions;
-  for (const auto& [partition, offset] : *committed) partitions.insert(partition);
-  for (const GroupMember& member : group->members)
-    partitions.insert(member.partitions.begin(), member.partitions.end());
-  auto logs = access.client->Logs({partitions.begin(), partitions.end()});
-  if (!logs.ok()) return FailBrokers(env, logs.status());
-  const auto rows = RowsOf(*group, *committed, *logs);
+  const auto progress = ProgressOf(*access.client, *group, *committed);
+  if (!progress.ok()) return FailBrokers(env, progress.status());
   if (env.settings.json) {
-    env.io.out << DescriptionJson(name, *group, rows) << std::endl;
+    env.io.out << DescriptionJson(name, *group, *progress) << std::endl;
   } else {
-    PrintDescription(env, name, *group, rows);
+    PrintDescription(env, name, *group, *progress);
   }
   return kExitOk;
 }

@@ -18,6 +18,11 @@ absl::StatusOr<std::unique_ptr<KafkaConnection>> KafkaConnection::Open(const std
   return connection;
 }
 
+absl::Status KafkaConnection::Probe(const std::string& address, const KafkaSecurity& security, absl::Duration timeout) {
+  SYNOD_ASSIGN_OR_RETURN(const auto connection, Open(address, security, timeout));
+  return Call(*connection, broker::protocol::ApiVersionsRequest(), 0).status();
+}
+
 std::string KafkaConnection::TlsProblem(const std::string& address, const client::TlsContext& tls) {
   KafkaConnection connection(absl::Seconds(3), -1);
   if (!connection.Connect(address, tls).ok()) return "";

@@ -23,6 +23,8 @@ class KafkaConnection {
   static absl::StatusOr<std::unique_ptr<KafkaConnection>> Open(const std::string& address,
                                                                const KafkaSecurity& security, absl::Duration timeout,
                                                                int cancel = -1);
+  // Whether the broker answers a request on a new connection. Errors as for Open.
+  static absl::Status Probe(const std::string& address, const KafkaSecurity& security, absl::Duration timeout);
   // Why TLS with the broker fails; empty if it works, or fails for a reason that has nothing to do with certificates.
   static std::string TlsProblem(const std::string& address, const client::TlsContext& tls);
 

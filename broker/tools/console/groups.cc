@@ -1,7 +1,9 @@
 #include "broker/tools/console/groups.h"
 
 #include <algorithm>
+#include <iterator>
 #include <list>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -21,38 +23,44 @@ constexpr int64_t kHistoryMs = std::chrono::milliseconds(kHistoryTime).count();
 constexpr int64_t kMinSampleGapMs = 1500;
 constexpr std::chrono::seconds kFullSampleInterval{10};
 
-// Partitions that no longer exist do not count.
-std::optional<int64_t> TotalLag(const Metadata& metadata, const Offsets& committed, const Offsets& ends) {
-  std::optional<int64_t> total;
-  for (const auto& [partition, offset] : committed) {
+void AddAssigned(const GroupDescription& group, std::set<TopicPartition>* partitions) {
+  for (const Member& member : group.members) partitions->insert(member.partitions.begin(), member.partitions.end());
+}
+
+// `partitions` have a commit or a member. Those that no longer exist do not count.
+broker::GroupLag TotalLag(const Metadata& metadata, const std::set<TopicPartition>& partitions,
+                          const Offsets& committed, const LogBounds& logs) {
+  broker::GroupLag total;
+  std::string_view topic;
+  for (const TopicPartition& partition : partitions) {
     if (metadata.Find(partition) == nullptr) continue;
-    const auto end = ends.find(partition);
-    if (end == ends.end()) return std::nullopt;
-    total = total.value_or(0) + Lag(offset, end->second);
+    if (std::exchange(topic, partition.topic) != partition.topic)
+      total.unassigned += std::ssize(metadata.topics.at(partition.topic).partitions);
+    --total.unassigned;
+    total.Add(logs.LagOf(partition, committed), committed.contains(partition));
   }
   return total;
 }
 
 // Keeps no group's offsets. It returns what it has before the caller stops waiting.
 absl::StatusOr<GroupSummaryMap> Summarize(KafkaConnection& coordinator, const std::vector<std::string>& names,
-                                          const Metadata& metadata, const Offsets& ends, Time deadline) {
+                                          const Metadata& metadata, const LogBounds& logs, Time deadline) {
   GroupSummaryMap groups;
-  const auto add_topic = [](GroupSummary& group, const std::string& topic) {
-    if (group.topics.size() < kMaxSummaryTopics) group.topics.insert(topic);
-  };
   for (size_t first = 0; first < names.size() && Now() < deadline; first += kGroupsPerRequest) {
     const auto batch = std::span(names).subspan(first, std::min(kGroupsPerRequest, names.size() - first));
+    std::map<std::string, std::set<TopicPartition>> assigned;
     SYNOD_RETURN_IF_ERROR(DescribeGroups(coordinator, batch, [&](const auto& name, const GroupDescription& found) {
-      GroupSummary& group = groups[name];
-      group.members = found.members.size();
-      for (const Member& member : found.members) {
-        for (const TopicPartition& partition : member.partitions) add_topic(group, partition.topic);
-      }
+      groups[name].members = found.members.size();
+      AddAssigned(found, &assigned[name]);
     }));
     SYNOD_RETURN_IF_ERROR(FetchCommitted(coordinator, batch, [&](const auto& name, const Offsets& committed) {
       GroupSummary& group = groups[name];
-      group.lag = TotalLag(metadata, committed, ends);
-      for (const auto& [partition, offset] : committed) add_topic(group, partition.topic);
+      std::set<TopicPartition> partitions = std::move(assigned[name]);
+      for (const auto& [partition, offset] : committed) partitions.insert(partition);
+      group.lag = TotalLag(metadata, partitions, committed, logs);
+      for (const TopicPartition& partition : partitions) {
+        if (group.topics.size() < kMaxSummaryTopics) group.topics.insert(partition.topic);
+      }
     }));
   }
   return groups;
@@ -74,6 +82,24 @@ absl::StatusOr<GroupDetails> DescribeOne(KafkaConnection& coordinator, const std
 }
 
 }  // namespace
+
+std::optional<broker::PartitionLag> LogBounds::LagOf(const TopicPartition& partition, const Offsets& committed) const {
+  const auto first = start.find(partition), last = end.find(partition), commit = committed.find(partition);
+  if (first == start.end() || last == end.end()) return std::nullopt;
+  return broker::LagOf(commit == committed.end() ? std::nullopt : std::optional(commit->second), first->second,
+                       last->second);
+}
+
+LogBounds Groups::BoundsOf(const Metadata& metadata, const std::vector<TopicPartition>& partitions) {
+  LogBounds logs;
+  logs.start = cluster_.OffsetsAt(metadata, partitions, kEarliest);
+  // A leader that was silent is not waited for again.
+  std::vector<TopicPartition> told;
+  told.reserve(logs.start.size());
+  for (const auto& [partition, offset] : logs.start) told.push_back(partition);
+  logs.end = cluster_.OffsetsAt(metadata, told, kLatest);
+  return logs;
+}
 
 Shared<Groups::Listing> Groups::List(const Metadata& metadata, std::chrono::milliseconds max_age) {
   if (metadata.has_brokers && metadata.brokers.empty())
@@ -115,19 +141,19 @@ absl::StatusOr<GroupSummaries> Groups::LoadSummaries() {
   for (const auto& [name, topic] : metadata->topics) {
     for (const auto& [id, partition] : topic.partitions) partitions.push_back({name, id});
   }
-  const auto ends = std::make_shared<const Offsets>(cluster_.OffsetsAt(*metadata, partitions, kLatest));
+  const auto logs = std::make_shared<const LogBounds>(BoundsOf(*metadata, partitions));
   const Time deadline = Now() + kBrokerWait * 3 / 4;
   std::list<Pending<GroupSummaryMap>> asked;
   for (auto& entry : by_address) {
     asked.push_back(cluster_.links().Submit<GroupSummaryMap>(
-        entry.first, [names = std::move(entry.second), metadata, ends, deadline](KafkaConnection& coordinator) {
-          return Summarize(coordinator, names, *metadata, *ends, deadline);
+        entry.first, [names = std::move(entry.second), metadata, logs, deadline](KafkaConnection& coordinator) {
+          return Summarize(coordinator, names, *metadata, *logs, deadline);
         }));
   }
   size_t described = 0;
   for (Pending<GroupSummaryMap>& pending : asked) {
     for (auto& [name, group] : pending.Take().value_or(GroupSummaryMap())) {
-      AddSample(name, group.lag);
+      AddSample(name, group.lag.total());
       group.state = all.groups[name].state;
       all.groups[name] = std::move(group);
       ++described;
@@ -168,11 +194,10 @@ absl::StatusOr<GroupDetails> Groups::LoadDetails(const std::string& name) {
   details->coordinator = coordinator;
   std::set<TopicPartition> partitions;
   for (const auto& [partition, offset] : details->committed) partitions.insert(partition);
-  for (const Member& member : details->description.members)
-    partitions.insert(member.partitions.begin(), member.partitions.end());
-  details->end = cluster_.OffsetsAt(*metadata, {partitions.begin(), partitions.end()}, kLatest);
-  details->lag = TotalLag(*metadata, details->committed, details->end);
-  AddSample(name, details->lag);
+  AddAssigned(details->description, &partitions);
+  details->logs = BoundsOf(*metadata, {partitions.begin(), partitions.end()});
+  details->lag = TotalLag(*metadata, partitions, details->committed, details->logs);
+  AddSample(name, details->lag.total());
   return details;
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/model/group_lag.h"
 #include "broker/tools/console/cluster.h"
 
 namespace synod::console::topics {
@@ -18,7 +19,7 @@ struct GroupSummary {
   std::string state;
   size_t members = 0;
   std::set<std::string> topics;
-  std::optional<int64_t> lag;  // nullopt: nothing is committed, or an offset is unknown
+  broker::GroupLag lag;
 };
 using GroupSummaryMap = std::map<std::string, GroupSummary>;
 struct GroupSummaries {
@@ -26,11 +27,20 @@ struct GroupSummaries {
   bool complete = true;  // every broker has listed and described its groups
 };
 
+// Where the logs begin and end. A partition whose leader did not tell is missing.
+struct LogBounds {
+  Offsets start, end;
+
+  // nullopt: unknown.
+  std::optional<broker::PartitionLag> LagOf(const TopicPartition& partition, const Offsets& committed) const;
+};
+
 struct GroupDetails {
   GroupDescription description;
   int32_t coordinator = -1;
-  Offsets committed, end;
-  std::optional<int64_t> lag;
+  Offsets committed;
+  LogBounds logs;
+  broker::GroupLag lag;
 };
 
 struct LagSample {
@@ -60,6 +70,7 @@ class Groups {
   Shared<GroupDetails> Details(const std::string& name);
   absl::StatusOr<GroupDetails> LoadDetails(const std::string& name);
   absl::StatusOr<int32_t> CoordinatorOf(const Metadata& metadata, const std::string& name);
+  LogBounds BoundsOf(const Metadata& metadata, const std::vector<TopicPartition>& partitions);
   void AddSample(const std::string& name, std::optional<int64_t> lag);
 
   Cluster& cluster_;
@@ -72,8 +83,5 @@ class Groups {
   std::map<std::string, Time> viewed_;
   std::map<std::string, std::vector<LagSample>> history_;
 };
-
-// The lag of one partition. A commit can be ahead of an end offset that was read just before it.
-inline int64_t Lag(int64_t committed, int64_t end) { return end > committed ? end - committed : 0; }
 
 }  // namespace synod::console::topics

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/model/error_code.h"
-#include "broker/protocol/wire.h"
+#include "broker/protocol/consumer_assignment.h"
 #include "broker/tools/client/call.h"
 #include "coordinator/base/status_macros.h"
 
@@ -28,23 +28,6 @@ absl::Status BrokerError(int16_t code) {
 }
 
 }  // namespace
-
-std::vector<TopicPartition> ReadAssignment(std::string_view bytes, size_t limit) {
-  constexpr size_t kMaxTopicName = 249;
-  std::vector<TopicPartition> partitions;
-  protocol::Reader in(bytes, /*flexible=*/false);
-  in.I16();  // version
-  for (int32_t topics = in.I32(); in.ok() && topics > 0; --topics) {
-    const std::string topic(in.String());
-    for (int32_t left = in.I32(); in.ok() && left > 0; --left) {
-      if (topic.size() > kMaxTopicName || partitions.size() == limit) return {};
-      partitions.push_back({topic, in.I32()});
-    }
-  }
-  if (!in.ok()) return {};
-  std::sort(partitions.begin(), partitions.end());
-  return partitions;
-}
 
 const Partition* Metadata::Find(const TopicPartition& partition) const {
   const auto topic = topics.find(partition.topic);
@@ -129,7 +112,8 @@ absl::Status DescribeGroups(KafkaConnection& connection, std::span<const std::st
     GroupDescription group{described.group_state, described.protocol_data, {}};
     for (const auto& m : described.members) {
       Member member{m.member_id, m.client_id, m.client_host.substr(m.client_host.starts_with('/') ? 1 : 0), {}};
-      if (described.protocol_type == "consumer") member.partitions = ReadAssignment(m.member_assignment, assignable);
+      if (described.protocol_type == "consumer")
+        member.partitions = protocol::ReadConsumerAssignment(m.member_assignment, assignable);
       assignable -= member.partitions.size();
       group.members.push_back(std::move(member));
     }

@@ -72,9 +72,6 @@ struct GroupDescription {
   std::string state, assignor;
   std::vector<Member> members;
 };
-// The consumer protocol's assignment, sorted. Clients write it, so it may be anything. One that is malformed or has
-// more than `limit` partitions counts as empty.
-std::vector<TopicPartition> ReadAssignment(std::string_view bytes, size_t limit);
 // These two call `visit` for each group that has no error.
 absl::Status DescribeGroups(KafkaConnection& connection, std::span<const std::string> groups,
                             const std::function<void(const std::string&, GroupDescription)>& visit);

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
+#include "broker/tools/client/cluster_health.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/utf8.h"
 
@@ -35,43 +35,16 @@ struct PartitionCounts {
   }
 };
 
-Json HealthJson(const char* level, const std::string& summary, const std::string& advice) {
-  return {{"level", level}, {"summary", summary}, {"advice", advice}};
+Json HealthJson(const kafka::HealthVerdict& verdict) {
+  return {{"level", verdict.level}, {"summary", verdict.summary}, {"advice", verdict.advice}};
 }
 
-std::string PartitionsAre(size_t count) {
-  return absl::StrCat(count, count == 1 ? " partition is" : " partitions are");
-}
-
-std::string BrokerNames(const std::set<int32_t>& ids) {
-  return absl::StrCat(ids.size() == 1 ? "broker " : "brokers ", absl::StrJoin(ids, ", "));
-}
-
-Json BrokerHealth(const Metadata& metadata, const PartitionCounts& counts, const std::set<int32_t>& offline,
-                  const std::set<int32_t>& unreachable) {
-  if (!metadata.has_brokers) return HealthJson("ok", "No broker has registered with this ensemble.", "");
-  const std::string start = offline.empty() ? "Check the brokers' logs, disks and network."
-                                            : "Start " + BrokerNames(offline) + ", and check the log for the cause.";
-  const std::string because =
-      offline.empty() ? "."
-                      : ", and " + BrokerNames(offline) + (offline.size() == 1 ? " is offline." : " are offline.");
-  if (metadata.brokers.empty()) return HealthJson("critical", "No broker is online.", start);
-  if (counts.offline > 0)
-    return HealthJson("critical", PartitionsAre(counts.offline) + " without a leader" + because, start);
-  if (counts.under_replicated > 0) {
-    return HealthJson(
-        "warning", PartitionsAre(counts.under_replicated) + " under-replicated" + because,
-        offline.empty() ? "Wait for the replicas to catch up. If they do not, check the brokers' logs." : start);
-  }
-  if (!offline.empty()) return HealthJson("warning", "All partitions have a leader" + because, start);
-  if (!unreachable.empty()) {
-    return HealthJson("warning", "The console gets no response from " + BrokerNames(unreachable) + ".",
-                      "Check the process, and that this server can reach its advertised address.");
-  }
-  const size_t online = metadata.brokers.size();
-  return HealthJson(
-      "ok", absl::StrCat(online, online == 1 ? " broker is" : " brokers are", " online, and all replicas are in sync."),
-      "");
+Json LagDetailsJson(const broker::GroupLag& lag) {
+  return {{"known", lag.unread},
+          {"deleted_unread", lag.deleted},
+          {"unknown_partitions", lag.unknown},
+          {"uncommitted_partitions", lag.uncommitted},
+          {"unassigned_partitions", lag.unassigned}};
 }
 
 Json BrokersJson(Json health, Json brokers, int32_t controller, const PartitionCounts& counts) {
@@ -105,32 +78,31 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
   const Shared<Metadata> loaded = cluster.GetMetadata();
   if (absl::IsUnavailable(loaded.status())) {
     const Json health =
-        HealthJson("critical", absl::StrCat("The state of the brokers is unknown: ", loaded.status().message(), "."),
-                   "Check that the brokers are running, and that this server can reach their addresses.");
+        HealthJson({"critical", absl::StrCat("The state of the brokers is unknown: ", loaded.status().message(), "."),
+                    "Check that the brokers are running, and that this server can reach their addresses."});
     return BrokersJson(health, Json::array(), -1, {});
   }
   if (!loaded.ok()) return loaded.status();
   const Metadata& metadata = **loaded;
-  struct Duties {
-    size_t leads = 0, replicas = 0;
-  };
-  std::map<int32_t, Duties> duties;
+  kafka::ClusterHealth health;
+  health.has_controller = metadata.controller >= 0;
+  for (const auto& [id, broker] : metadata.brokers) {
+    health.online.insert(id);
+    health.duties[id] = {};
+  }
   PartitionCounts counts;
-  for (const auto& [id, broker] : metadata.brokers) duties[id] = {};
   for (const auto& [name, topic] : metadata.topics) {
     for (const auto& [id, partition] : topic.partitions) {
       counts.Add(partition);
-      if (partition.leader >= 0) ++duties[partition.leader].leads;
-      for (const int32_t replica : partition.replicas) ++duties[replica].replicas;
+      health.AddPartition(name, partition.leader, partition.replicas, partition.in_sync);
     }
   }
   const std::shared_ptr<const Sizes> sizes = cluster.GetSizes(metadata);
+  for (const int32_t id : sizes->unreachable) health.unreachable[id] = "";
   Json brokers = Json::array();
-  std::set<int32_t> offline;
-  for (const auto& [id, duty] : duties) {
+  for (const auto& [id, duty] : health.duties) {
     const auto broker = metadata.brokers.find(id);
     const bool online = broker != metadata.brokers.end();
-    if (!online) offline.insert(id);
     std::optional<int64_t> size;
     if (const auto replicas = sizes->replicas.find(id); online && replicas != sizes->replicas.end()) {
       size = 0;
@@ -144,8 +116,14 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
                        {"replicas", duty.replicas},
                        {"size_bytes", OrNull(size)}});
   }
-  return BrokersJson(BrokerHealth(metadata, counts, offline, sizes->unreachable), std::move(brokers),
-                     metadata.controller, counts);
+  kafka::HealthVerdict verdict = health.Assess();
+  if (!metadata.has_brokers) {
+    verdict = {"ok", "No broker has registered with this ensemble.", ""};
+  } else if (health.duties.empty()) {
+    // Their ids are not known here.
+    verdict = {"critical", "No broker is online.", "Start the brokers that `synod broker list` shows."};
+  }
+  return BrokersJson(HealthJson(verdict), std::move(brokers), metadata.controller, counts);
 }
 
 absl::StatusOr<Json> TopicsView(Cluster& cluster) {
@@ -202,7 +180,8 @@ absl::StatusOr<Json> GroupsView(Groups& groups) {
                     {"state", group.state},
                     {"members", group.members},
                     {"topics", group.topics},
-                    {"lag", OrNull(group.lag)}});
+                    {"lag", OrNull(group.lag.total())},
+                    {"lag_details", LagDetailsJson(group.lag)}});
   }
   return Json{{"groups", std::move(list)}, {"complete", all->complete}};
 }
@@ -224,13 +203,14 @@ absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
                        {"partitions", std::move(assigned)}});
   }
   for (const auto& [partition, owner] : owners) {
-    const std::optional<int64_t> committed = OffsetOf(group->committed, partition),
-                                 end = OffsetOf(group->end, partition);
+    const std::optional<broker::PartitionLag> lag = group->logs.LagOf(partition, group->committed);
     offsets.push_back({{"topic", partition.topic},
                        {"partition", partition.partition},
-                       {"committed", OrNull(committed)},
-                       {"end_offset", OrNull(end)},
-                       {"lag", committed && end ? Json(Lag(*committed, *end)) : Json()},
+                       {"committed", OrNull(OffsetOf(group->committed, partition))},
+                       {"start_offset", OrNull(OffsetOf(group->logs.start, partition))},
+                       {"end_offset", OrNull(OffsetOf(group->logs.end, partition))},
+                       {"lag", lag ? Json(lag->unread) : Json()},
+                       {"deleted_unread", lag ? Json(lag->deleted) : Json()},
                        {"member_id", owner == nullptr ? Json() : Json(owner->id)}});
   }
   for (const LagSample& sample : groups.History(name))
@@ -239,7 +219,8 @@ absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
               {"state", group->description.state},
               {"assignor", group->description.assignor},
               {"coordinator_id", NullIfNegative(group->coordinator)},
-              {"lag", OrNull(group->lag)},
+              {"lag", OrNull(group->lag.total())},
+              {"lag_details", LagDetailsJson(group->lag)},
               {"members", std::move(members)},
               {"offsets", std::move(offsets)},
               {"history", std::move(history)}};

@@ -13,6 +13,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/ensemble/inspection_client.h"
 #include "coordinator/cli/ensemble/membership_change.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
@@ -29,7 +30,62 @@ std::string Why(const absl::StatusOr<T>& answer) {
   return message.empty() ? absl::StatusCodeToString(answer.status().code()) : message;
 }
 
-std::string StatusJson(const std::string& address, const absl::StatusOr<v1::StatusReply>& answer) {
+// A restore or recovery has replaced its ensemble. It serves no clients, so nobody sees its data.
+bool IsSuperseded(const absl::StatusOr<v1::StatusReply>& answer) {
+  return answer.ok() && answer->role() == "superseded";
+}
+
+// What the servers that answered know about the rest of their ensemble.
+struct OtherMembers {
+  size_t count = 0;
+  size_t ready = 0;
+  std::optional<uint32_t> leader;
+  std::optional<std::vector<uint32_t>> down;  // of all members; nullopt: unknown
+  std::string notes;
+};
+
+// The list may name only some of the members, so the servers are asked for their view of all.
+OtherMembers AskForOtherMembers(Environment& env, const std::vector<std::string>& addresses,
+                                const std::vector<client::Credential>& credentials,
+                                const std::vector<absl::StatusOr<v1::StatusReply>>& answers) {
+  std::vector<std::string> asked;
+  std::set<uint32_t> answered;
+  for (size_t i = 0; i < answers.size(); ++i) {
+    if (!answers[i].ok()) continue;
+    answered.insert(answers[i]->server_id());
+    if (!IsSuperseded(answers[i])) asked.insert(answers[i]->ready() ? asked.begin() : asked.end(), addresses[i]);
+  }
+  OtherMembers others;
+  if (asked.empty() || !CheckOneEnsemble(addresses, answers).ok()) return others;
+  const Interrupts interrupts;
+  const absl::StatusOr<v1::OverviewReply> overview =
+      InspectionClient(env, std::move(asked), credentials, &interrupts).Overview();
+  if (!overview.ok()) {
+    others.notes = absl::StrCat("Members that are not in --servers are not shown: ", Printable(Why(overview)), "\n");
+    return others;
+  }
+  if (overview->has_leader_id()) others.leader = overview->leader_id();
+  others.down.emplace();
+  for (const v1::ServerOverview& server : overview->servers()) {
+    const bool down = server.role() == "unreachable";
+    if (down) others.down->push_back(server.id());
+    if (answered.contains(server.id())) continue;
+    // An older release sends no report, but has a role only while it follows the leader.
+    const bool ready = server.has_report() ? server.report().ready() : !down && overview->quorum();
+    ++others.count;
+    others.ready += ready ? 1 : 0;
+    std::string state = absl::StrCat(server.role(), ready ? ", ready" : ", not ready");
+    if (!server.report().problem().empty()) absl::StrAppend(&state, ": ", server.report().problem());
+    absl::StrAppend(&others.notes, "Server ", server.id(), " (peer address ", Printable(server.address()),
+                    "), as the others see it: ", down ? "down or unreachable" : Printable(state), "\n");
+  }
+  if (const v1::EnsembleHealth& health = overview->health(); health.level() != "ok")
+    absl::StrAppend(&others.notes, Printable(health.summary()), " ", Printable(health.advice()), "\n");
+  return others;
+}
+
+std::string StatusJson(const std::string& address, const absl::StatusOr<v1::StatusReply>& answer,
+                       const OtherMembers& others) {
   if (!answer.ok()) return JsonText({{"server", address}, {"reachable", false}, {"error", Why(answer)}});
   const v1::StatusReply& s = *answer;
   return JsonText({{"server", address},
@@ -67,7 +123,8 @@ std::string StatusJson(const std::string& address, const absl::StatusOr<v1::Stat
                    {"pending_servers", s.pending_servers()},
                    {"membership_changing", s.membership_changing()},
                    {"cpu_us", s.cpu_us()},
-                   {"grpc_address", s.grpc_address()}});
+                   {"grpc_address", s.grpc_address()},
+                   {"members_down", others.down.has_value() ? JsonValue(*others.down) : JsonValue()}});
 }
 
 // The first refusal of the credentials, if any. Such a server must not be reported as unreachable.
@@ -86,6 +143,8 @@ int Status(Environment& env) {
   client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials, env.tls());
   const auto answers = ensemble.StatusOfAll();
   if (const absl::Status refused = CheckAuthenticated(answers); !refused.ok()) return env.Fail(refused);
+  const OtherMembers others = AskForOtherMembers(env, addresses, credentials, answers);
+  if (env.interrupted()) return env.Interrupted();
   Rows rows = {{"ID", "SERVER", "ROLE", "TERM", "READY", "APPLIED", "ZXID", "ZNODES", "SESSIONS", "WATCHES", "MEMORY",
                 "UPTIME"}};
   std::vector<std::string> json;
@@ -98,7 +157,7 @@ int Status(Environment& env) {
   std::string notes;  // below the table
   std::string membership;
   for (size_t i = 0; i < answers.size(); ++i) {
-    json.push_back(StatusJson(addresses[i], answers[i]));
+    json.push_back(StatusJson(addresses[i], answers[i], others));
     if (!answers[i].ok()) {
       rows.push_back({"-", addresses[i], "unreachable"});
       notes += addresses[i] + " is unreachable: " + Why(answers[i]) + "\n";
@@ -125,6 +184,12 @@ int Status(Environment& env) {
                     absl::StrCat(s.watches()), HumanBytes(s.resident_bytes()),
                     absl::FormatDuration(absl::Seconds(s.uptime_ms() / 1000))});
   }
+  // An address that did not answer is probably one of the other members.
+  const auto answered =
+      static_cast<size_t>(std::count_if(answers.begin(), answers.end(), [](const auto& a) { return a.ok(); }));
+  const size_t total = std::max(addresses.size(), answered + others.count);
+  if (others.leader.has_value()) leaders = {*others.leader};
+  notes += others.notes;
   if (lineages.size() == 1) notes += "Lineage: ensembleId=" + Printable(*lineages.begin()) + "\n";
   env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows) + notes) << std::flush;
   if (const absl::Status one = CheckOneEnsemble(addresses, answers); !one.ok()) return env.Fail(one);
@@ -135,15 +200,20 @@ int Status(Environment& env) {
     env.io.out << (migrating == ready ? "The ensemble is closed to clients until the migration has finished"
                                       : "The ensemble serves");
     if (leaders.size() == 1) env.io.out << "; server " << *leaders.begin() << " leads";
-    env.io.out << "; " << ready << " of " << addresses.size() << " servers ready." << std::endl;
+    env.io.out << "; " << ready + others.ready << " of " << total << " servers ready." << std::endl;
     return kExitOk;
   }
   env.io.out.flush();
-  if (refusing > 0) {
-    env.io.err << "synod: none of " << addresses.size() << " servers is ready, for the reasons above" << std::endl;
+  if (others.ready > 0) {
+    env.io.err << "synod: no server in --servers is ready, but the ensemble serves; add its other members to the list"
+               << std::endl;
     return kExitUnavailable;
   }
-  env.io.err << "synod: no quorum: none of " << addresses.size() << " servers is ready; start the servers that are down"
+  if (refusing > 0) {
+    env.io.err << "synod: none of " << total << " servers is ready, for the reasons above" << std::endl;
+    return kExitUnavailable;
+  }
+  env.io.err << "synod: no quorum: none of " << total << " servers is ready; start the servers that are down"
              << std::endl;
   return kExitUnavailable;
 }
@@ -249,6 +319,16 @@ int Transfer(Environment& env, std::optional<uint32_t> target) {
   return env.Fail(absl::UnavailableError("none of the listed servers is the leader; see `synod ensemble status`"));
 }
 
+// By index of the address.
+std::vector<bool> FindSuperseded(Environment& env, const std::vector<std::string>& addresses,
+                                 const std::vector<client::Credential>& credentials) {
+  client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials, env.tls());
+  const auto answers = ensemble.StatusOfAll();
+  std::vector<bool> superseded(answers.size());
+  std::transform(answers.begin(), answers.end(), superseded.begin(), IsSuperseded);
+  return superseded;
+}
+
 int Snapshot(Environment& env) {
   const auto addresses = env.Addresses();
   std::vector<client::Credential> credentials;
@@ -256,9 +336,17 @@ int Snapshot(Environment& env) {
   client::EnsembleClient ensemble(addresses, std::max(env.settings.timeout, absl::Seconds(60)), credentials, env.tls());
   Rows rows = {{"SERVER", "INDEX", "RECORDS", "MILLISECONDS"}};
   std::vector<std::string> json;
+  const std::vector<bool> superseded = FindSuperseded(env, addresses, credentials);
   size_t done = 0;
   size_t rejected = 0;
+  size_t skipped = 0;
   for (size_t i = 0; i < addresses.size(); ++i) {
+    if (superseded[i]) {
+      ++skipped;
+      rows.push_back({addresses[i], "skipped: superseded"});
+      json.push_back(JsonText({{"server", addresses[i]}, {"error", "superseded"}}));
+      continue;
+    }
     auto answer = ensemble.Snapshot(i);
     // A server's token is valid on that server only, so the others are still asked.
     if (absl::IsUnauthenticated(answer.status()) || absl::IsPermissionDenied(answer.status())) {
@@ -279,7 +367,7 @@ int Snapshot(Environment& env) {
   }
   env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows)) << std::flush;
   if (rejected > 0) return env.Refuse("some servers reject the credentials; a server's token is valid only there");
-  return done == addresses.size() ? kExitOk : kExitUnavailable;
+  return done > 0 && done + skipped == addresses.size() ? kExitOk : kExitUnavailable;
 }
 
 int Digest(Environment& env) {
@@ -287,14 +375,16 @@ int Digest(Environment& env) {
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
   client::EnsembleClient ensemble(addresses, env.settings.timeout, credentials, env.tls());
+  const std::vector<bool> superseded = FindSuperseded(env, addresses, credentials);
   // Servers that still apply are asked again: digests compare at one index only.
   std::vector<absl::StatusOr<v1::DigestReply>> answers;
   std::map<uint64_t, std::set<std::string>> by_index;
   for (int attempt = 0; attempt < 5; ++attempt) {
     answers = ensemble.DigestOfAll();
     by_index.clear();
-    for (const auto& a : answers) {
-      if (a.ok()) by_index[a->applied_index()].insert(a->digest());
+    for (size_t i = 0; i < answers.size(); ++i) {
+      if (superseded[i]) answers[i] = absl::FailedPreconditionError("superseded");
+      if (answers[i].ok()) by_index[answers[i]->applied_index()].insert(answers[i]->digest());
     }
     if (by_index.size() <= 1) break;
   }
@@ -310,7 +400,7 @@ int Digest(Environment& env) {
                                {"zxid", d.zxid()},
                                {"digest", d.digest()}}));
     } else {
-      rows.push_back({addresses[i], "-", "-", "unreachable: " + Why(answers[i])});
+      rows.push_back({addresses[i], "-", "-", (superseded[i] ? "" : "unreachable: ") + Why(answers[i])});
       json.push_back(JsonText({{"server", addresses[i]}, {"error", Why(answers[i])}}));
     }
   }
@@ -341,6 +431,7 @@ absl::Status CheckOneEnsemble(const std::vector<std::string>& addresses,
                               const std::vector<absl::StatusOr<v1::StatusReply>>& answers) {
   std::map<std::string, std::vector<std::string>> servers_by_ensemble;
   for (size_t i = 0; i < answers.size(); ++i) {
+    if (IsSuperseded(answers[i])) continue;
     // All zeros: the server has not joined an ensemble yet.
     if (!answers[i].ok() || answers[i]->ensemble_id().find_first_not_of('0') == std::string::npos) continue;
     servers_by_ensemble[answers[i]->ensemble_id()].push_back(addresses[i]);
@@ -363,7 +454,8 @@ void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
       run = [command, &env] { return command(env); };
     });
   };
-  add("status", "Print the role, term, zxid and load of each server in --servers", &Status);
+  add("status", "Print the role, term, zxid and load of each server in --servers, and the state of the other members",
+      &Status);
   add("members", "List the members of the ensemble", &Members);
   AddMembershipVerbs(*group, env, run);
   auto target = std::make_shared<std::optional<uint32_t>>();

@@ -28,7 +28,7 @@ struct TopOptions {
 // In the order of v1::LoadOrder.
 constexpr std::string_view kTopSortKeys = "orwbt";
 
-int PrintTopOnce(Environment& env, InspectionClient& client, TopReport report) {
+int PrintTopOnce(Environment& env, InspectionClient& client, BrokerMonitor& monitor, TopReport report) {
   report.overview = client.AwaitOverview();
   if (!report.overview.ok())
     return absl::IsCancelled(report.overview.status()) ? env.Interrupted() : env.Fail(report.overview.status());
@@ -37,10 +37,11 @@ int PrintTopOnce(Environment& env, InspectionClient& client, TopReport report) {
   report.slow = client.Slow();
   report.subtrees = client.Subtrees(report.subtrees_by, static_cast<uint32_t>(report.limit));
   report.subtrees_time_ms = absl::ToUnixMillis(absl::Now());
+  report.brokers = monitor.Read(report.overview->quorum(), [&env] { return env.interrupted(); });
   absl::Status status = report.load.status();
   status.Update(report.slow.status());
   status.Update(report.subtrees.status());
-  if (absl::IsCancelled(status)) return env.Interrupted();
+  if (absl::IsCancelled(status) || absl::IsCancelled(report.brokers.status())) return env.Interrupted();
   env.io.out << (env.settings.json ? TopJson(report) + "\n" : DashboardText(TopDashboard(report))) << std::flush;
   return status.ok() ? kExitOk : env.Fail(status);
 }
@@ -82,6 +83,8 @@ int RunTop(Environment& env, const TopOptions& options) {
   Interrupts interrupts;
   const std::unique_ptr<InspectionClient> client = InspectionClient::Create(env, &interrupts);
   if (client == nullptr) return kExitUsage;
+  const std::unique_ptr<BrokerMonitor> monitor = env.monitor_brokers(env, /*contact=*/false);
+  if (monitor == nullptr) return kExitUsage;
   if (!env.Chroot().empty()) env.Notice("top shows the whole tree, not only " + env.Chroot());
   const bool live = !options.once && !env.settings.json && env.io.in_is_terminal && env.io.out_is_terminal &&
                     FullScreen::IsAvailable();
@@ -90,9 +93,9 @@ int RunTop(Environment& env, const TopOptions& options) {
   report.subtrees_by = options.by == v1::LOAD_ORDER_BYTES ? v1::SUBTREE_ORDER_BYTES : v1::SUBTREE_ORDER_ZNODES;
   report.limit = live ? 50 : 10;
   if (options.limit > 0) report.limit = static_cast<size_t>(options.limit);
-  if (!live) return PrintTopOnce(env, *client, std::move(report));
+  if (!live) return PrintTopOnce(env, *client, *monitor, std::move(report));
   env.io.out.flush();
-  TopPoller poller(client.get(), std::move(report), *interval, &interrupts);
+  TopPoller poller(client.get(), monitor.get(), std::move(report), *interval, &interrupts);
   if (const absl::Status shown = ShowTop(poller, interrupts); !shown.ok()) return env.Fail(shown);
   return interrupts.signal() == SIGTERM ? 128 + SIGTERM : kExitOk;
 }
@@ -101,7 +104,7 @@ int RunTop(Environment& env, const TopOptions& options) {
 
 void AddTop(CLI::App& app, Environment& env, Run& run) {
   auto options = std::make_shared<TopOptions>();
-  CLI::App* verb = app.add_subcommand("top", "Show the ensemble's health, and which paths and clients cause its load");
+  CLI::App* verb = app.add_subcommand("top", "Show the cluster's health, and which paths and clients cause the load");
   verb->add_flag("--once", options->once, "Print one report, as with --json or without a terminal");
   verb->add_option("--by", options->by, "Sort by operations (default), reads, writes, bytes or watches")
       ->transform(OneOf<v1::LoadOrder>(LoadOrderNames()));

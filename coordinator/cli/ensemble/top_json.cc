@@ -1,4 +1,4 @@
-// The JSON of `synod top`. Its parts have the fields of the console's API.
+// The JSON of `synod top` and `synod health`. Its parts have the fields of the console's API.
 #include <string>
 #include <utility>
 #include <vector>
@@ -92,14 +92,44 @@ JsonValue TopSlowJson(const v1::SlowReply& reply, size_t limit) {
   return {{"operations", std::move(operations)}, {"missing_servers", TopArray(reply.missing_servers())}};
 }
 
+JsonValue TopBrokersJson(const BrokerReports& reports) {
+  if (!reports.ok()) return nullptr;
+  JsonValue clusters = JsonValue::array();
+  for (const BrokerReport& report : *reports) {
+    clusters.push_back({{"chroot", report.chroot},
+                        {"health", {{"level", report.level}, {"summary", report.summary}, {"advice", report.advice}}},
+                        {"online", report.online},
+                        {"down", report.down},
+                        {"stopped", report.stopped},
+                        {"unreachable", report.unreachable},
+                        {"partitions", report.partitions},
+                        {"without_leader", report.without_leader},
+                        {"under_replicated", report.under_replicated}});
+  }
+  return clusters;
+}
+
+JsonValue TopBrokersError(const BrokerReports& reports) {
+  return TopOptional(!reports.ok(), std::string(reports.status().message()));
+}
+
 }  // namespace
+
+std::string HealthJson(const std::string& level, const v1::OverviewReply& overview, const BrokerReports& brokers) {
+  return JsonText({{"level", level},
+                   {"overview", TopOverviewJson(overview)},
+                   {"brokers", TopBrokersJson(brokers)},
+                   {"brokers_error", TopBrokersError(brokers)}});
+}
 
 std::string TopJson(const TopReport& report) {
   return JsonText({{"time_ms", report.time_ms},
                    {"overview", TopOverviewJson(*report.overview)},
                    {"load", report.load.ok() ? TopLoadJson(*report.load) : JsonValue()},
                    {"subtrees", report.subtrees.ok() ? TopSubtreesJson(*report.subtrees) : JsonValue()},
-                   {"slow", report.slow.ok() ? TopSlowJson(*report.slow, report.limit) : JsonValue()}});
+                   {"slow", report.slow.ok() ? TopSlowJson(*report.slow, report.limit) : JsonValue()},
+                   {"brokers", TopBrokersJson(report.brokers)},
+                   {"brokers_error", TopBrokersError(report.brokers)}});
 }
 
 }  // namespace synod::cli

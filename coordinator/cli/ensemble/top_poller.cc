@@ -10,11 +10,17 @@ namespace {
 
 constexpr absl::Duration kSubtreesInterval = absl::Minutes(1);
 constexpr absl::Duration kSubtreesRetryDelay = absl::Seconds(10);
+// Each partition takes one read, which is itself a part of the load that is shown.
+constexpr absl::Duration kPausePerPartition = absl::Milliseconds(10);
+constexpr absl::Duration kBrokersPauseMin = absl::Seconds(2);
+constexpr absl::Duration kBrokersPauseMax = absl::Minutes(1);
 
 }  // namespace
 
-TopPoller::TopPoller(InspectionClient* client, TopReport report, absl::Duration interval, Interrupts* interrupts)
+TopPoller::TopPoller(InspectionClient* client, BrokerMonitor* monitor, TopReport report, absl::Duration interval,
+                     Interrupts* interrupts)
     : client_(*client),
+      monitor_(*monitor),
       interval_(interval),
       limit_(static_cast<uint32_t>(report.limit)),
       interrupts_(*interrupts),
@@ -22,7 +28,8 @@ TopPoller::TopPoller(InspectionClient* client, TopReport report, absl::Duration 
       by_(report_.by),
       subtrees_by_(report_.subtrees_by),
       load_thread_([this] { PollLoad(); }),
-      subtrees_thread_([this] { PollSubtrees(); }) {}
+      subtrees_thread_([this] { PollSubtrees(); }),
+      brokers_thread_([this] { PollBrokers(); }) {}
 
 TopPoller::~TopPoller() {
   {
@@ -33,6 +40,7 @@ TopPoller::~TopPoller() {
   wake_.notify_all();
   load_thread_.join();
   subtrees_thread_.join();
+  brokers_thread_.join();
 }
 
 std::optional<TopReport> TopPoller::TakeReport() {
@@ -95,6 +103,29 @@ void TopPoller::PollSubtrees() {
     changed_ = true;
     interrupts_.Wake();
     wake_.wait_for(lock, absl::ToChronoMilliseconds(pause), [&] { return stopping_ || subtrees_by_ != by; });
+  }
+}
+
+void TopPoller::PollBrokers() {
+  std::unique_lock lock(mutex_);
+  while (true) {
+    wake_.wait(lock, [this] { return stopping_ || report_.overview.ok(); });
+    if (stopping_) return;
+    const bool quorum = report_.overview->quorum();
+    lock.unlock();
+    BrokerReports brokers = monitor_.Read(quorum, [this] {
+      const std::lock_guard guard(mutex_);
+      return stopping_;
+    });
+    absl::Duration pause;
+    for (const BrokerReport& report : brokers.value_or(std::vector<BrokerReport>()))
+      pause += kPausePerPartition * static_cast<int64_t>(report.partitions);
+    pause = std::max(interval_, std::clamp(pause, kBrokersPauseMin, kBrokersPauseMax));
+    lock.lock();
+    report_.brokers = std::move(brokers);
+    changed_ = true;
+    interrupts_.Wake();
+    wake_.wait_for(lock, absl::ToChronoMilliseconds(pause), [this] { return stopping_; });
   }
 }
 

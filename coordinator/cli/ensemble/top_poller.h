@@ -12,11 +12,13 @@
 namespace synod::cli {
 
 // The calls run on threads of their own, so that neither a hung server nor a long scan delays the keyboard. Subtrees
-// are scanned once a minute, everything else is read every `interval`.
+// are scanned once a minute, brokers are read less often the more partitions they have, and everything else every
+// `interval`.
 class TopPoller {
  public:
   // `report` has the limit and the orders. `interrupts` is woken whenever it changes.
-  TopPoller(InspectionClient* client, TopReport report, absl::Duration interval, Interrupts* interrupts);
+  TopPoller(InspectionClient* client, BrokerMonitor* monitor, TopReport report, absl::Duration interval,
+            Interrupts* interrupts);
   // Cancels the client.
   ~TopPoller();
   TopPoller(const TopPoller&) = delete;
@@ -31,8 +33,10 @@ class TopPoller {
  private:
   void PollLoad();
   void PollSubtrees();
+  void PollBrokers();
 
   InspectionClient& client_;
+  BrokerMonitor& monitor_;
   const absl::Duration interval_;
   const uint32_t limit_;
   Interrupts& interrupts_;
@@ -45,6 +49,7 @@ class TopPoller {
   v1::SubtreeOrder subtrees_by_;
   std::thread load_thread_;
   std::thread subtrees_thread_;
+  std::thread brokers_thread_;
 };
 
 }  // namespace synod::cli

@@ -117,7 +117,7 @@ Dashboard::Table TopSubtrees(const TopReport& report) {
   std::string title = report.subtrees_by == v1::SUBTREE_ORDER_BYTES ? "SUBTREES by bytes" : "SUBTREES by znodes";
   Dashboard::Table table{{{"ZNODES", true}, {"BYTES", true}}};
   if (report.subtrees.ok()) {
-    absl::StrAppend(&title, " at ", TopClock(report.subtrees_time_ms),
+    absl::StrAppend(&title, " at ", TopClock(report.subtrees_time_ms), " UTC",
                     report.subtrees->complete() ? "" : " (incomplete scan)");
     for (const v1::SubtreeSize& subtree : report.subtrees->subtrees())
       table.rows.push_back({Grouped(subtree.znodes()), HumanBytes(subtree.bytes()), subtree.path()});
@@ -171,9 +171,8 @@ Dashboard TopDashboard(const TopReport& report) {
   }
   const v1::OverviewReply& overview = *report.overview;
   const v1::EnsembleHealth& health = overview.health();
-  const Tone bad = health.level() == "warning" ? Tone::kWarning : Tone::kCritical;
-  dashboard.sentences.push_back({health.summary(), health.level() == "ok" ? Tone::kGood : bad});
-  if (!health.advice().empty()) dashboard.sentences.push_back({health.advice()});
+  AddHealthSentences(health.level(), health.summary(), health.advice(), &dashboard);
+  if (!absl::IsUnknown(report.brokers.status())) AddBrokerSentences(report.brokers, &dashboard);
   dashboard.sentences.push_back(
       {absl::StrCat(TopClock(report.time_ms), " UTC: ", TopCount(overview.znodes(), "znode"), ", ",
                     TopCount(overview.sessions(), "session"), ", ", TopCount(overview.connections(), "connection"),

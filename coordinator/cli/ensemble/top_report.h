@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "coordinator/cli/ensemble/broker_health.h"
 #include "coordinator/cli/ensemble/dashboard.h"
 #include "synod/v1/inspection.pb.h"
 
@@ -23,6 +24,7 @@ struct TopReport {
   absl::StatusOr<v1::LoadReply> load;
   absl::StatusOr<v1::SubtreesReply> subtrees;
   absl::StatusOr<v1::SlowReply> slow;
+  BrokerReports brokers;
 };
 
 // The values of --by, in the order of their numbers.
@@ -31,5 +33,7 @@ std::vector<std::pair<std::string, v1::LoadOrder>> LoadOrderNames();
 Dashboard TopDashboard(const TopReport& report);
 // One line. A part that could not be read is null. REQUIRES: report.overview.ok().
 std::string TopJson(const TopReport& report);
+// The line of `synod health --json`.
+std::string HealthJson(const std::string& level, const v1::OverviewReply& overview, const BrokerReports& brokers);
 
 }  // namespace synod::cli

@@ -705,22 +705,33 @@ components:
         complete: {type: boolean, description: "False if a broker did not answer, so that groups or their members may be missing"}
     GroupSummary:
       type: object
-      required: [name, state, members, topics, lag]
+      required: [name, state, members, topics, lag, lag_details]
       properties:
         name: {type: string}
         state: {type: string}
         members: {type: integer}
         topics: {type: array, items: {type: string}}
-        lag: {type: [integer, "null"]}
+        lag: {type: [integer, "null"], description: As in Group}
+        lag_details: {$ref: "#/components/schemas/LagDetails"}
+    LagDetails:
+      type: object
+      required: [known, deleted_unread, unknown_partitions, uncommitted_partitions, unassigned_partitions]
+      properties:
+        known: {type: integer, description: The lag in the partitions whose offsets are known}
+        deleted_unread: {type: integer, description: Offsets after the commits that were deleted; they are not part of the lag}
+        unknown_partitions: {type: integer, description: Their leaders did not tell their offsets}
+        uncommitted_partitions: {type: integer, description: "Assigned, but without a commit; their whole logs count"}
+        unassigned_partitions: {type: integer, description: "Of the group's topics, with neither a commit nor a member; they do not count"}
     Group:
       type: object
-      required: [name, state, assignor, coordinator_id, lag, members, offsets, history]
+      required: [name, state, assignor, coordinator_id, lag, lag_details, members, offsets, history]
       properties:
         name: {type: string}
         state: {type: string}
         assignor: {type: string}
         coordinator_id: {type: [integer, "null"]}
-        lag: {type: [integer, "null"]}
+        lag: {type: [integer, "null"], description: "The sum over the partitions with a commit or a member; null if there is none, or one is unknown"}
+        lag_details: {$ref: "#/components/schemas/LagDetails"}
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         offsets: {type: array, items: {$ref: "#/components/schemas/GroupOffset"}}
         history: {type: array, items: {$ref: "#/components/schemas/LagSample"}}
@@ -740,13 +751,15 @@ components:
         partition: {type: integer}
     GroupOffset:
       type: object
-      required: [topic, partition, committed, end_offset, lag, member_id]
+      required: [topic, partition, committed, start_offset, end_offset, lag, deleted_unread, member_id]
       properties:
         topic: {type: string}
         partition: {type: integer}
         committed: {type: [integer, "null"]}
+        start_offset: {type: [integer, "null"]}
         end_offset: {type: [integer, "null"]}
-        lag: {type: [integer, "null"]}
+        lag: {type: [integer, "null"], description: "Offsets that can still be read: from the commit, or from start_offset if that is later or there is no commit"}
+        deleted_unread: {type: [integer, "null"], description: Offsets between the commit and start_offset}
         member_id: {type: [string, "null"]}
     LagSample:
       type: object

@@ -28,12 +28,37 @@ function TopicList({ topics }: { topics: string[] }): JSX.Element {
   );
 }
 
+function totalLag(lag: number | null, details: Schemas["LagDetails"]): string {
+  return details.unknown_partitions > 0 ? `at least ${format.count(details.known)}` : format.count(lag);
+}
+
+/** What the total does not say. */
+function lagNotes(details: Schemas["LagDetails"]): string[] {
+  const notes: [number, string, string][] = [
+    [details.deleted_unread, "record", "deleted before the group read that far"],
+    [details.unknown_partitions, "partition", "with an unknown lag, because no leader told the offsets"],
+    [details.uncommitted_partitions, "partition", "without a commit, where the lag is the whole log"],
+    [details.unassigned_partitions, "partition", "with neither a commit nor a member, where the lag is not counted"],
+  ];
+  return notes.filter(([count]) => count > 0).map(([count, noun, rest]) => `${format.plural(count, noun)} ${rest}.`);
+}
+
+function SummaryLag({ lag, lag_details }: Schemas["GroupSummary"]): JSX.Element {
+  return (
+    <span title={lagNotes(lag_details).join(" ")}>
+      {lag_details.deleted_unread > 0 && <><Badge tone="warning">{format.count(lag_details.deleted_unread)} deleted unread</Badge>{" "}</>}
+      {lag_details.unassigned_partitions > 0 && <><Badge tone="neutral">some partitions</Badge>{" "}</>}
+      {totalLag(lag, lag_details)}
+    </span>
+  );
+}
+
 const GROUP_COLUMNS: Column<Schemas["GroupSummary"]>[] = [
   { title: "Group", cell: ({ name }) => <GroupLink name={name} /> },
   { title: "State", cell: ({ state }) => <span class="nowrap"><State state={state} /></span> },
   { title: "Topics", optional: true, cell: ({ topics }) => <TopicList topics={topics} /> },
   { title: "Members", numeric: true, optional: true, cell: ({ members }) => format.count(members) },
-  { title: "Lag", numeric: true, cell: ({ lag }) => format.count(lag) },
+  { title: "Lag", numeric: true, cell: (group) => <SummaryLag {...group} /> },
 ];
 
 export function GroupsPage(): JSX.Element {
@@ -75,6 +100,7 @@ const OFFSET_COLUMNS: Column<Schemas["GroupOffset"]>[] = [
   },
   { title: "End offset", numeric: true, optional: true, cell: ({ end_offset }) => format.count(end_offset) },
   { title: "Lag", numeric: true, cell: ({ lag }) => format.count(lag) },
+  { title: "Deleted unread", numeric: true, optional: true, cell: ({ deleted_unread }) => format.count(deleted_unread) },
 ];
 
 export function GroupPage(): JSX.Element {
@@ -86,10 +112,10 @@ export function GroupPage(): JSX.Element {
         {polled.data && <State state={polled.data.state} />}
       </PageHeader>
       <Loaded of={polled}>
-        {({ lag, members, assignor, coordinator_id, history, offsets }) => (
+        {({ lag, lag_details, members, assignor, coordinator_id, history, offsets }) => (
           <>
             <Stats items={[
-              ["Lag in records", format.count(lag)],
+              ["Lag in records", totalLag(lag, lag_details)],
               ["Members", format.count(members.length)],
               ["Assignor", <Text key="assignor" value={assignor || "–"} />],
               ["Group coordinator", coordinator_id === null ? "–" : `broker ${String(coordinator_id)}`],
@@ -99,6 +125,7 @@ export function GroupPage(): JSX.Element {
                 series={[{ label: "Lag", color: 1, values: history.map((sample) => sample.lag) }]} />
             </Card>
             <Card title="Offsets">
+              {lagNotes(lag_details).map((note) => <p key={note} class="stale-note">{note}</p>)}
               <PagedTable label="Offsets" columns={OFFSET_COLUMNS} rows={offsets} rowKey={({ topic, partition }) => [topic, partition].join()}
                 empty="The group has committed no offsets." />
             </Card>

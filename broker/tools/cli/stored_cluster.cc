@@ -1,0 +1,237 @@
+#include "broker/tools/cli/stored_cluster.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <iterator>
+#include <optional>
+#include <set>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/broker_access.h"
+#include "broker/tools/client/connection.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/cli/format.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr size_t kReadsPerRequest = 1000;
+constexpr absl::Duration kContactTimeout = absl::Seconds(3);
+
+absl::Status HiddenZnode(const std::string& path) {
+  return absl::PermissionDeniedError(
+      absl::StrCat("an ACL hides ", path, "; authenticate with --auth or --auth-file as a user who may read it"));
+}
+
+std::vector<int32_t> IdVector(const std::set<int32_t>& ids) { return {ids.begin(), ids.end()}; }
+
+class StoredClusterMonitor final : public BrokerMonitor {
+ public:
+  // `security` null: the brokers are not contacted.
+  StoredClusterMonitor(const Environment& env, client::BlockingClient* client,
+                       std::shared_ptr<const KafkaSecurity> security)
+      : client_(client),
+        chroot_(env.Chroot()),
+        listener_(env.settings.broker_listener),
+        timeout_(std::min(env.settings.timeout, kContactTimeout)),
+        security_(std::move(security)) {}
+
+  BrokerReports Read(bool quorum, const std::function<bool()>& cancelled) override {
+    StoredClusterReader reader(client_, quorum ? client::ReadStrength::kLinearizable : client::ReadStrength::kLocal,
+                               cancelled);
+    std::vector<BrokerReport> reports;
+    const auto add = [&](const std::string& root) -> absl::Status {
+      SYNOD_ASSIGN_OR_RETURN(StoredCluster cluster, reader.ReadAll(root));
+      if (!cluster.exists) return absl::OkStatus();
+      if (security_ != nullptr) Contact(cancelled, &cluster);
+      reports.push_back(ReportOf(root, cluster.health));
+      return absl::OkStatus();
+    };
+    SYNOD_RETURN_IF_ERROR(add(""));
+    if (!reports.empty() || !chroot_.empty()) return reports;
+    if (!roots_.has_value()) {
+      SYNOD_ASSIGN_OR_RETURN(roots_, reader.FindRoots());
+    }
+    for (const std::string& root : *roots_) SYNOD_RETURN_IF_ERROR(add(root));
+    return reports;
+  }
+
+ private:
+  // A broker that hangs stays registered until its session expires.
+  void Contact(const std::function<bool()>& cancelled, StoredCluster* cluster) const {
+    for (const auto& [id, registration] : cluster->registrations) {
+      const std::optional<std::string> address = ClientAddress(registration, {security_->protocol, listener_});
+      if (!address.has_value() || cancelled()) continue;
+      const absl::Status status = kafka::KafkaConnection::Probe(*address, *security_, timeout_);
+      if (!status.ok()) cluster->health.unreachable[id] = absl::StrCat(*address, ": ", status.message());
+    }
+  }
+
+  BrokerReport ReportOf(const std::string& root, const kafka::ClusterHealth& health) const {
+    kafka::HealthVerdict verdict = health.Assess();
+    BrokerReport report;
+    report.chroot = chroot_.empty() && root.empty() ? "/" : chroot_ + root;
+    report.chosen = root.empty();
+    report.level = std::move(verdict.level);
+    report.summary = std::move(verdict.summary);
+    report.advice = std::move(verdict.advice);
+    report.online = IdVector(health.online);
+    report.down = IdVector(health.Down());
+    report.stopped = IdVector(health.Stopped());
+    for (const auto& [id, reason] : health.unreachable) report.unreachable.push_back(id);
+    report.partitions = health.partitions;
+    report.without_leader = health.without_leader;
+    report.under_replicated = health.under_replicated;
+    return report;
+  }
+
+  client::BlockingClient* const client_;
+  const std::string chroot_;
+  const std::string listener_;
+  const absl::Duration timeout_;
+  const std::shared_ptr<const KafkaSecurity> security_;
+  std::optional<std::vector<std::string>> roots_;  // searched once, so that `top` adds little to the load that it shows
+};
+
+}  // namespace
+
+// A znode that does not exist is NotFound.
+template <typename T, typename Send>
+absl::StatusOr<T> StoredClusterReader::Await(const std::string& path, Send send) {
+  const auto promise = std::make_shared<std::promise<client::Result<T>>>();
+  std::future<client::Result<T>> future = promise->get_future();
+  send([promise](client::Result<T> result) { promise->set_value(std::move(result)); });
+  while (future.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
+    if (cancelled_ && cancelled_()) return absl::CancelledError("interrupted");
+  }
+  client::Result<T> result = future.get();
+  if (result.ok()) return std::move(*result);
+  if (result.error().code == client::ErrorCode::kNoNode) return absl::NotFoundError(path);
+  if (result.error().code == client::ErrorCode::kNoAuth) return HiddenZnode(path);
+  const bool refused = ExitCodeOf(result.error()) == kExitRefused;
+  return absl::Status(refused ? absl::StatusCode::kPermissionDenied : absl::StatusCode::kUnavailable,
+                      ErrorText(result.error(), path));
+}
+
+absl::StatusOr<std::vector<client::ListEntry>> StoredClusterReader::Children(const std::string& path, bool with_data) {
+  std::vector<client::ListEntry> entries;
+  client::ListOptions options;
+  options.with_data = with_data;
+  while (true) {
+    absl::StatusOr<client::Listing> page =
+        Await<client::Listing>(path, [&](auto done) { client_.List(path, options, strength_, std::move(done)); });
+    if (absl::IsNotFound(page.status())) return entries;
+    if (!page.ok()) return page.status();
+    for (client::ListEntry& entry : page->entries) {
+      if (entry.denied) return HiddenZnode(absl::StrCat(path, "/", entry.name));
+      entries.push_back(std::move(entry));
+    }
+    if (!page->more || page->entries.empty()) return entries;
+    options.after = entries.back().name;
+  }
+}
+
+absl::StatusOr<std::vector<client::ReadResult>> StoredClusterReader::ReadEach(
+    const std::vector<client::ReadOperation>& operations) {
+  std::vector<client::ReadResult> results;
+  for (auto next = operations.begin(); next != operations.end();) {
+    const auto end = next + std::min<std::ptrdiff_t>(kReadsPerRequest, operations.end() - next);
+    std::vector<client::ReadOperation> part(next, end);
+    absl::StatusOr<client::ReadResults> read = Await<client::ReadResults>(
+        next->path, [&](auto done) { client_.MultiRead(std::move(part), strength_, std::move(done)); });
+    if (!read.ok()) return read.status();
+    std::move(read->results.begin(), read->results.end(), std::back_inserter(results));
+    next = end;
+  }
+  if (results.size() != operations.size()) return absl::UnavailableError("the server left some reads unanswered");
+  return results;
+}
+
+absl::StatusOr<StoredCluster> StoredClusterReader::ReadBrokers(const std::string& root) {
+  const std::string ids_path = root + std::string(broker::cluster::kBrokerIdsPath);
+  StoredCluster cluster;
+  const absl::StatusOr<client::NodeStat> ids = Await<client::NodeStat>(
+      ids_path, [&](auto done) { client_.Exists(ids_path, strength_, nullptr, std::move(done)); });
+  if (!ids.ok()) return ids.status();
+  cluster.exists = ids->stat.has_value();
+  if (!cluster.exists) return cluster;
+  SYNOD_ASSIGN_OR_RETURN(const auto online, Children(ids_path, /*with_data=*/true));
+  SYNOD_ASSIGN_OR_RETURN(const auto known,
+                         Children(root + std::string(broker::cluster::kKnownBrokersPath), /*with_data=*/false));
+  int32_t id = 0;
+  for (const client::ListEntry& entry : online) {
+    if (!absl::SimpleAtoi(entry.name, &id)) continue;
+    cluster.health.online.insert(id);
+    cluster.registrations[id] = entry.data.value_or("");
+  }
+  for (const client::ListEntry& entry : known) {
+    if (absl::SimpleAtoi(entry.name, &id)) cluster.health.known.insert(id);
+  }
+  return cluster;
+}
+
+absl::StatusOr<StoredCluster> StoredClusterReader::ReadAll(const std::string& root) {
+  namespace layout = broker::cluster;
+  SYNOD_ASSIGN_OR_RETURN(StoredCluster cluster, ReadBrokers(root));
+  if (!cluster.exists) return cluster;
+  SYNOD_ASSIGN_OR_RETURN(const auto marks,
+                         Children(root + std::string(layout::kDeleteTopicsPath), /*with_data=*/false));
+  SYNOD_ASSIGN_OR_RETURN(const auto topics, Children(root + std::string(layout::kTopicsPath), /*with_data=*/true));
+  std::set<std::string> deleting;
+  for (const client::ListEntry& mark : marks) deleting.insert(mark.name);
+  std::vector<std::pair<const std::string*, layout::PartitionInfo>> partitions;
+  std::vector<client::ReadOperation> reads;
+  for (const client::ListEntry& topic : topics) {
+    // The brokers ignore a malformed assignment too.
+    auto stored = layout::DecodeAssignment(topic.data.value_or(""));
+    for (size_t i = 0; stored.ok() && !deleting.contains(topic.name) && i < stored->partitions.size(); ++i) {
+      partitions.emplace_back(&topic.name, std::move(stored->partitions[i]));
+      reads.push_back(
+          client::ReadOperation::Get(root + layout::PartitionStatePath({topic.name, static_cast<int32_t>(i)})));
+    }
+  }
+  reads.push_back(client::ReadOperation::Exists(root + std::string(layout::kControllerPath)));
+  SYNOD_ASSIGN_OR_RETURN(const auto results, ReadEach(reads));
+  cluster.health.has_controller = results.back().stat.has_value() || results.back().error == client::ErrorCode::kNoAuth;
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    if (results[i].error == client::ErrorCode::kNoAuth) return HiddenZnode(reads[i].path);
+    const auto& [topic, info] = partitions[i];
+    const layout::PartitionState state =
+        layout::DecodePartitionState(results[i].data.value_or(""), 0).value_or(layout::PartitionState());
+    cluster.health.AddPartition(*topic, state.leader.value(), broker::Numbers(info.replicas),
+                                broker::Numbers(state.isr), broker::Numbers(info.adding));
+  }
+  return cluster;
+}
+
+absl::StatusOr<std::vector<std::string>> StoredClusterReader::FindRoots() {
+  const absl::StatusOr<client::Listing> page =
+      Await<client::Listing>("/", [&](auto done) { client_.List("/", {}, strength_, std::move(done)); });
+  if (absl::IsPermissionDenied(page.status())) return std::vector<std::string>();
+  if (!page.ok()) return page.status();
+  std::vector<client::ReadOperation> reads;
+  reads.reserve(page->entries.size());
+  for (const client::ListEntry& entry : page->entries)
+    reads.push_back(client::ReadOperation::Exists("/" + entry.name + std::string(broker::cluster::kBrokerIdsPath)));
+  SYNOD_ASSIGN_OR_RETURN(const auto results, ReadEach(reads));
+  std::vector<std::string> roots;
+  for (size_t i = 0; i < results.size(); ++i) {
+    if (results[i].stat.has_value() || results[i].error == client::ErrorCode::kNoAuth)
+      roots.push_back("/" + page->entries[i].name);
+  }
+  return roots;
+}
+
+std::unique_ptr<BrokerMonitor> MonitorBrokers(Environment& env, bool contact) {
+  int code = kExitOk;
+  std::shared_ptr<const KafkaSecurity> security = contact ? BrokerSecurity(env, &code) : nullptr;
+  client::BlockingClient* const client = code == kExitOk ? env.Reader() : nullptr;
+  if (client == nullptr) return nullptr;
+  return std::make_unique<StoredClusterMonitor>(env, client, std::move(security));
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,54 @@
+// The state of the brokers and partitions, read from their znodes. That works while no broker runs, and needs no Kafka
+// credentials.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/tools/client/cluster_health.h"
+#include "coordinator/cli/ensemble/broker_health.h"
+#include "coordinator/cli/environment.h"
+
+namespace synod::cli {
+
+struct StoredCluster {
+  bool exists = false;                           // a broker has registered at some time
+  std::map<int32_t, std::string> registrations;  // of the brokers that are online
+  kafka::ClusterHealth health;
+};
+
+// Every call blocks. Errors: Unavailable, PermissionDenied, and Cancelled once `cancelled` has returned true.
+class StoredClusterReader {
+ public:
+  StoredClusterReader(client::BlockingClient* client, client::ReadStrength strength,
+                      std::function<bool()> cancelled = nullptr)
+      : client_(client->async()), strength_(strength), cancelled_(std::move(cancelled)) {}
+
+  // `root` is "", or a path below the client's chroot. The first leaves out the partitions.
+  absl::StatusOr<StoredCluster> ReadBrokers(const std::string& root = "");
+  absl::StatusOr<StoredCluster> ReadAll(const std::string& root = "");
+  // Those of the first 1,000 top-level znodes that are the chroot of a cluster; none if the root may not be listed.
+  absl::StatusOr<std::vector<std::string>> FindRoots();
+
+ private:
+  template <typename T, typename Send>
+  absl::StatusOr<T> Await(const std::string& path, Send send);
+  // Empty if the znode does not exist.
+  absl::StatusOr<std::vector<client::ListEntry>> Children(const std::string& path, bool with_data);
+  absl::StatusOr<std::vector<client::ReadResult>> ReadEach(const std::vector<client::ReadOperation>& operations);
+
+  client::Client& client_;
+  const client::ReadStrength strength_;
+  const std::function<bool()> cancelled_;
+};
+
+// For Environment::monitor_brokers.
+std::unique_ptr<BrokerMonitor> MonitorBrokers(Environment& env, bool contact);
+
+}  // namespace synod::cli

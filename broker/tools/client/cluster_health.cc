@@ -1,0 +1,133 @@
+#include "broker/tools/client/cluster_health.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace synod::kafka {
+namespace {
+
+constexpr char kSeeOffline[] = " See docs/troubleshooting.md#partitions-are-offline-or-under-replicated.";
+
+bool ListsBroker(const std::vector<int32_t>& ids, int32_t id) {
+  return std::find(ids.begin(), ids.end(), id) != ids.end();
+}
+
+std::string PartitionsAre(size_t count) {
+  return absl::StrCat(count, count == 1 ? " partition is" : " partitions are");
+}
+
+std::string BrokersAre(const std::set<int32_t>& ids) { return BrokerNames(ids) + (ids.size() == 1 ? " is" : " are"); }
+
+std::string StartAdvice(const std::set<int32_t>& ids) {
+  return absl::StrCat("Start ", BrokerNames(ids), ", and check the log for the cause.");
+}
+
+std::string DrainAdvice(const std::set<int32_t>& ids) {
+  return absl::StrCat(StartAdvice(ids), " If ", ids.size() == 1 ? "it" : "they",
+                      " will not return, run `synod broker drain ", absl::StrJoin(ids, " "), "`.");
+}
+
+// A drain cannot move a partition that has no leader, so it is not advised here.
+std::string LeaderAdvice(const ClusterHealth& cluster) {
+  if (!cluster.awaited.empty()) return StartAdvice(cluster.awaited) + kSeeOffline;
+  if (!cluster.has_controller) return "No broker is the controller. If this lasts, check the ensemble and the logs.";
+  return absl::StrCat("If this lasts, `synod topic describe ", cluster.stranded_topic,
+                      "` shows the replicas. If the last one in sync has lost its records, see "
+                      "docs/troubleshooting.md#replacing-a-broker; after a restore, run `synod topic recover`.");
+}
+
+HealthVerdict HealthyVerdict(const ClusterHealth& cluster) {
+  const size_t online = cluster.online.size();
+  HealthVerdict verdict{
+      "ok", absl::StrCat(online, online == 1 ? " broker is" : " brokers are", " online, and all replicas are in sync."),
+      ""};
+  const std::set<int32_t> stopped = cluster.Stopped();
+  if (stopped.empty()) return verdict;
+  absl::StrAppend(&verdict.summary, " B", BrokersAre(stopped).substr(1), " offline, without replicas.");
+  verdict.advice = absl::StrCat("Start broker ", *stopped.begin(),
+                                ", or retire its id with `synod rm /synod/known_brokers/", *stopped.begin(), "`.");
+  return verdict;
+}
+
+}  // namespace
+
+std::string BrokerNames(const std::set<int32_t>& ids) {
+  return absl::StrCat(ids.size() == 1 ? "broker " : "brokers ", absl::StrJoin(ids, ", "));
+}
+
+void ClusterHealth::AddPartition(const std::string& topic, int32_t leader, const std::vector<int32_t>& replicas,
+                                 const std::vector<int32_t>& in_sync, const std::vector<int32_t>& adding) {
+  ++partitions;
+  for (const int32_t id : replicas) ++duties[id].replicas;
+  if (online.contains(leader)) {
+    ++duties[leader].leads;
+    const auto lags = [&](int32_t id) {
+      return !ListsBroker(adding, id) && (!ListsBroker(in_sync, id) || !online.contains(id));
+    };
+    under_replicated += std::any_of(replicas.begin(), replicas.end(), lags) ? 1 : 0;
+    return;
+  }
+  ++without_leader;
+  bool stranded = true;
+  // A partition that never had a leader takes any replica.
+  for (const int32_t id : in_sync.empty() ? replicas : in_sync) {
+    if (online.contains(id)) continue;
+    awaited.insert(id);
+    stranded = false;
+  }
+  if (stranded && stranded_topic.empty()) stranded_topic = topic;
+}
+
+std::set<int32_t> ClusterHealth::Down() const {
+  std::set<int32_t> ids;
+  for (const auto& [id, duty] : duties) {
+    if (!online.contains(id)) ids.insert(id);
+  }
+  return ids;
+}
+
+std::set<int32_t> ClusterHealth::Stopped() const {
+  std::set<int32_t> ids;
+  for (const int32_t id : known) {
+    if (!online.contains(id) && !duties.contains(id)) ids.insert(id);
+  }
+  return ids;
+}
+
+HealthVerdict ClusterHealth::Assess() const {
+  const std::set<int32_t> down = Down();
+  if (online.empty()) {
+    const std::set<int32_t> wanted = down.empty() ? known : down;
+    // All brokers were retired.
+    if (wanted.empty()) return {"ok", "No broker is online, and none is expected.", ""};
+    return {"critical", "No broker is online.", StartAdvice(wanted)};
+  }
+  const std::string because = down.empty() ? "." : absl::StrCat(", and ", BrokersAre(down), " offline.");
+  if (without_leader > 0)
+    return {"critical", absl::StrCat(PartitionsAre(without_leader), " without a leader", because), LeaderAdvice(*this)};
+  if (under_replicated > 0 && !down.empty())
+    return {"warning", absl::StrCat(PartitionsAre(under_replicated), " under-replicated", because), DrainAdvice(down)};
+  if (!down.empty()) return {"warning", "All partitions have a leader" + because, StartAdvice(down)};
+  if (!unreachable.empty()) {
+    std::set<int32_t> ids;
+    for (const auto& [id, reason] : unreachable) ids.insert(id);
+    const std::string& reason = unreachable.begin()->second;
+    return {
+        "warning",
+        absl::StrCat("There is no response from ", BrokerNames(ids), reason.empty() ? "" : " (" + reason + ")", "."),
+        "Check the process, and that its advertised address can be reached from here."};
+  }
+  if (under_replicated > 0) {
+    return {"warning", PartitionsAre(under_replicated) + " under-replicated.",
+            "Wait for the replicas to catch up. If they do not, check the brokers' logs."};
+  }
+  if (!has_controller) {
+    return {"warning", "No broker is the controller, so a leader that fails is not replaced.",
+            "If this lasts, check the ensemble and the brokers' logs."};
+  }
+  return HealthyVerdict(*this);
+}
+
+}  // namespace synod::kafka

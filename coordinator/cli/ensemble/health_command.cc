@@ -1,0 +1,67 @@
+// health.
+#include <algorithm>
+#include <memory>
+#include <ostream>
+
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/ensemble/broker_health.h"
+#include "coordinator/cli/ensemble/inspection_client.h"
+#include "coordinator/cli/ensemble/top_report.h"
+
+namespace synod::cli {
+namespace {
+
+int CheckHealth(Environment& env) {
+  const Interrupts interrupts;
+  const std::unique_ptr<InspectionClient> client = InspectionClient::Create(env, &interrupts);
+  if (client == nullptr) return kExitUsage;
+  const std::unique_ptr<BrokerMonitor> monitor = env.monitor_brokers(env, /*contact=*/true);
+  if (monitor == nullptr) return kExitUsage;
+  const absl::StatusOr<v1::OverviewReply> overview = client->AwaitOverview();
+  if (interrupts.interrupted()) return env.Interrupted();
+  if (!overview.ok()) {
+    // Also after a refusal, whose usual exit code means a warning here.
+    (void)env.Fail(overview.status());
+    return kExitUnavailable;
+  }
+  const BrokerReports brokers = monitor->Read(overview->quorum(), [&] { return interrupts.interrupted(); });
+  if (interrupts.interrupted()) return env.Interrupted();
+
+  const v1::EnsembleHealth& ensemble = overview->health();
+  int rank = std::max(HealthRank(ensemble.level()), brokers.ok() ? 0 : HealthRank("unknown"));
+  for (const BrokerReport& report : brokers.value_or(std::vector<BrokerReport>()))
+    rank = std::max(rank, HealthRank(report.level));
+  constexpr const char* kLevels[] = {"ok", "warning", "critical"};
+  constexpr int kCodes[] = {kExitOk, kExitRefused, kExitUnavailable};
+  if (env.settings.json) {
+    env.io.out << HealthJson(kLevels[rank], *overview, brokers) << std::endl;
+    return kCodes[rank];
+  }
+  Dashboard dashboard;
+  AddHealthSentences(ensemble.level(), ensemble.summary(), ensemble.advice(), &dashboard);
+  AddBrokerSentences(brokers, &dashboard);
+  if (brokers.ok() && brokers->empty()) {
+    dashboard.sentences.push_back(
+        {"No brokers were found " + (env.Chroot().empty() ? "in this ensemble" : "under " + env.Chroot()) + "."});
+  }
+  env.io.out << "Health: " << kLevels[rank] << "\n" << DashboardText(dashboard) << std::flush;
+  return kCodes[rank];
+}
+
+}  // namespace
+
+void AddHealth(CLI::App& app, Environment& env, Run& run) {
+  CLI::App* verb =
+      app.add_subcommand("health", "Check the ensemble, the brokers and the partitions, and say what to do");
+  verb->footer(
+      "The address of any one server is enough. Brokers are looked up in the ensemble, and those with a listener for\n"
+      "the security.protocol of --command-config (default PLAINTEXT) must respond.\n"
+      "Exit codes: 0 ok; 1 warning: something is down or behind; 3 critical: something does not serve, or the state\n"
+      "could not be read.\n"
+      "Examples:\n"
+      "  synod health\n"
+      "  synod --servers zk1:2181/kafka --json health");
+  verb->callback([&env, &run] { run = [&env] { return CheckHealth(env); }; });
+}
+
+}  // namespace synod::cli
