@@ -126,6 +126,9 @@ def a_majority_in_an_election_is_not_replaced(site):
     site.synod("create", "/kept")
     eventually(lambda: len({server.status()["zxid"] for server in servers}) == 1, "all have the write", DEADLINE_SECONDS)
     backup = take_backup(site)
+    # A paused server keeps its connections, so no election gives the others a newer log before all have stopped.
+    for server in servers:
+        server.process.send_signal(signal.SIGSTOP)
     for server in servers:
         server.stop()
     for server in servers[1:]:
