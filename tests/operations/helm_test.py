@@ -23,7 +23,7 @@ def the_chart_renders_consistent_and_restricted_objects(_):
     check("\nsnapCount=10000000\n" in manifests["ConfigMap", "synod"]["data"]["zoo.cfg"], "a large number is not written in full")
     templates = {name: manifest["spec"].get("jobTemplate", manifest)["spec"]["template"] for (kind, name), manifest in manifests.items()
                  if kind in ("StatefulSet", "Job", "CronJob")}
-    equal(len(templates), 4, "kinds of pod")
+    equal(len(templates), 5, "kinds of pod")
     for template in templates.values():
         check(template["spec"]["securityContext"]["runAsNonRoot"], "a pod may run as root")
         check(template["spec"]["containers"][0]["securityContext"]["readOnlyRootFilesystem"], "a root file system is writable")
@@ -79,6 +79,25 @@ def replicas_grow_and_shrink_the_ensemble_without_restarts(site):
     eventually(lambda: "raise it with helm upgrade" in extra.log(), "the extra pod waits", DEADLINE_SECONDS)
 
 
+def a_change_of_the_coordinators_that_fails_half_way_is_rolled_back_or_repeated(site):
+    release = Release(site)
+    release.upgrade({})
+    ensemble = release.wait_for_voters(3)
+    for refused in (["StatefulSet"], ["StatefulSet", "ConfigMap"]):
+        release.upgrade({"coordinator.replicas": 2}, refused=refused)
+        release.wait_for_voters(2)
+        release.upgrade({"coordinator.replicas": 3})
+        equal(release.wait_for_voters(3), ensemble)
+    release.upgrade({"coordinator.replicas": 5}, refused=["StatefulSet"])
+    release.upgrade({"coordinator.replicas": 3})
+    release.wait_for_voters(3)
+
+    # The ConfigMap has the lower count, but the server is a member.
+    (release.path / "ConfigMap/synod/coordinator-replicas").write_text("2")
+    release.upgrade({"coordinator.replicas": 2})
+    equal(release.wait_for_voters(2), ensemble)
+
+
 def the_first_pod_of_a_grown_ensemble_loses_its_volume_and_never_forms_another(site):
     release = Release(site)
     release.upgrade({"coordinator.replicas": 1})
@@ -116,11 +135,20 @@ def brokers_start_with_the_ensemble_and_are_drained_before_their_pods_are_delete
         pod.wait("startup").wait().wait("liveness")
     release.synod("topic", "create", "orders", "--partitions", 3)
     release.synod("produce", "orders", stdin="".join(f"{number}\n" for number in range(100)))
+    release.upgrade({"broker.replicas": 5}, refused=["StatefulSet"])
+    release.upgrade({"broker.replicas": 3})  # brokers 4 and 5 never existed
+    release.upgrade({"broker.replicas": 2}, refused=["StatefulSet"])
+    release.synod("topic", "create", "late", "--partitions", 3)  # also on broker 3, which the ConfigMap no longer counts
     equal(release.upgrade({"broker.replicas": 2}), [], "restarted pods")
+    equal(release.synod("ls", "/synod/known_brokers").split(), ["1", "2"])
     # Two replicas do not fit on one broker, so the hook fails, and before it has removed a coordinator.
     release.upgrade({"broker.replicas": 1, REPLICATION_FACTOR: 1, "coordinator.replicas": 1}, hook_code=1)
+    release.upgrade({})  # the rollback
     release.wait_for_voters(3)
-    eventually(lambda: json.loads(release.synod("--json", "topic", "list"))["not_in_sync"] == 0, "all are in sync", DEADLINE_SECONDS)
+    release.synod("exists", "/helm-shrink", code=1)
+    equal(release.synod("ls", "/synod/known_brokers").split(), ["1", "2"])
+    eventually(lambda: all(json.loads(line)["not_in_sync"] == 0 for line in release.synod("--json", "topic", "list").splitlines()),
+               "all are in sync", DEADLINE_SECONDS)
     equal(sorted(map(int, release.synod("consume", "orders", "--until-end").split())), list(range(100)))
 
 
@@ -163,6 +191,7 @@ if __name__ == "__main__":
         the_chart_renders_consistent_and_restricted_objects,
         bad_values_are_refused_by_name,
         replicas_grow_and_shrink_the_ensemble_without_restarts,
+        a_change_of_the_coordinators_that_fails_half_way_is_rolled_back_or_repeated,
         the_first_pod_of_a_grown_ensemble_loses_its_volume_and_never_forms_another,
         brokers_start_with_the_ensemble_and_are_drained_before_their_pods_are_deleted,
         lost_volumes_are_recovered_from_a_survivor_and_from_a_backup,

@@ -139,21 +139,29 @@ class Release:
         self.site.coordinators[name] = self.pods[name]  # the site stops it, and prints its log after a failure
         return self.pods[name]
 
-    def upgrade(self, values, hook_code=0):
-        """`helm upgrade --install --reuse-values`. Returns the names of the pods that it restarted."""
+    def upgrade(self, values, hook_code=0, refused=()):
+        """`helm upgrade --install --reuse-values`, or a rollback. Returns the names of the pods that it restarted.
+
+        Kubernetes refuses the objects of the kinds in `refused`, which ends the upgrade half-way.
+        """
         manifests = render({**self.values, **values})
         self.job(manifests["Job", "synod-shrink"]["spec"], hook_code)  # Argo CD runs it before the first installation too
         if hook_code:
             return []
-        if self.manifests:
+        installed = bool(self.manifests)
+        if installed:
             del manifests["Secret", "synod-admin"]  # `lookup` keeps it
+        manifests.update({key: manifest for key, manifest in self.manifests.items() if key[0] in refused})
         self.values, self.manifests = {**self.values, **values}, manifests
         for (kind, name), manifest in manifests.items():
             for key, text in manifest.get("data", {}).items():
                 (self.path / kind / name).mkdir(parents=True, exist_ok=True)
                 (self.path / "new").write_bytes(base64.b64decode(text) if kind == "Secret" else text.encode())
                 (self.path / "new").replace(self.path / kind / name / key)
-        return [name for role in ("coordinator", "broker") for name in self._reconcile(role)]
+        restarted = [name for role in ("coordinator", "broker") for name in self._reconcile(role)]
+        if installed and not refused:
+            self.job(manifests["Job", "synod-retire"]["spec"])
+        return restarted
 
     def write_secret(self, name, files):
         """Replaces the files of a Secret as the kubelet does, by turning one symbolic link to a new directory."""

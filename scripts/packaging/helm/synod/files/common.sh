@@ -17,18 +17,28 @@ pod_host() { echo "$CLUSTER_NAME-$1-$(($2 - 1)).$CLUSTER_NAME-$1-headless.$SERVI
 
 own_id() { echo $((${POD_NAME##*-} + 1)); }
 
-# Every coordinator, and the Service, which also reaches those that are added later.
+coordinator_address() { echo "$(pod_host coordinator "$1"):2888:3888;2181"; }
+
+# connect_string [COUNT]: every coordinator, and the Service, which also reaches those that are added later.
+# shellcheck disable=SC2120  # COUNT is optional
 connect_string() {
   local id
-  for id in $(seq "$(replicas coordinator)"); do printf '%s:2181,' "$(pod_host coordinator "$id")"; done
+  for id in $(seq "${1:-$(replicas coordinator)}"); do printf '%s:2181,' "$(pod_host coordinator "$id")"; done
   echo "$CLUSTER_NAME-coordinator.$SERVICE_DOMAIN:2181"
+}
+
+# counted coordinator|broker: whether the count includes this pod.
+counted() {
+  local count
+  count=$(replicas "$1")
+  (($(own_id) <= count))
 }
 
 # A pod that `kubectl scale` added stays out: Helm would later delete it without removing or draining its server.
 wait_until_counted() {
-  (($(own_id) > $(replicas "$1"))) || return 0
+  if counted "$1"; then return 0; fi
   log "$POD_NAME waits because $1.replicas is $(replicas "$1"); raise it with helm upgrade"
   trap 'exit 0' TERM
-  while (($(own_id) > $(replicas "$1"))); do sleep 1; done
+  until counted "$1"; do sleep 1; done
   trap - TERM
 }

@@ -10,8 +10,6 @@ volume=/var/lib/synod data=/var/lib/synod/coordinator config=/run/synod/zoo.cfg
 servers=$data/servers.cfg joined=$data/joined
 id=$(own_id) ensemble_id=${ENSEMBLE_ID:-}
 
-address() { echo "$(pod_host coordinator "$1"):2888:3888;2181"; }
-
 # Lists the members of a running ensemble if there is one, and all replicas otherwise.
 write_first_server_list() {
   local member lineage other
@@ -25,7 +23,7 @@ print(*next(((server["server"], server["lineage_id"]) for server in servers), ()
     # The member may just have lost its quorum. With the id, any list is safe.
     if synod --servers "$member" --timeout 2s get /zookeeper/config | grep '^server\.' >"$servers"; then return; fi
   fi
-  for other in $(seq "$(replicas coordinator)"); do echo "server.$other=$(address "$other")"; done >"$servers"
+  for other in $(seq "$(replicas coordinator)"); do echo "server.$other=$(coordinator_address "$other")"; done >"$servers"
 }
 
 write_tls_config() {
@@ -69,10 +67,19 @@ run_requested_command() {
 }
 
 # It runs beside the server, because a server gets its vote only after it has caught up (M3).
+# A count that falls and rises again while the pod runs is a shrink that was rolled back, after its hook had removed the server.
 join() {
-  until synod ensemble add "$id" "$(address "$id")"; do sleep 1; done
-  touch "$joined"
-  log "server $id is a member"
+  local member=false
+  while true; do
+    if ! counted coordinator; then
+      member=false
+    elif ! $member && synod ensemble add "$id" "$(coordinator_address "$id")"; then
+      member=true
+      touch "$joined"
+      log "server $id is a member"
+    fi
+    sleep 1
+  done
 }
 
 wait_until_counted coordinator
@@ -83,7 +90,7 @@ echo "$id" >"$data/myid"
 install -m 0600 "$SYNOD_AUTH_FILE" "$data/synod-admin.token"
 # A member keeps its list, and the server updates it (M6).
 [[ -f $joined ]] || write_first_server_list
-grep -q "^server\.$id=" "$servers" || printf '\nserver.%s=%s\n' "$id" "$(address "$id")" >>"$servers"
+grep -q "^server\.$id=" "$servers" || printf '\nserver.%s=%s\n' "$id" "$(coordinator_address "$id")" >>"$servers"
 write_config >"$config"
 run_requested_command
 join &

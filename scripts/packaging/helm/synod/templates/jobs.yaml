@@ -1,34 +1,39 @@
+{{- $before := dict "name" "shrink" "events" "pre-upgrade,pre-rollback" "script" "before-upgrade.sh" }}
+{{- $after := dict "name" "retire" "events" "post-upgrade,post-rollback" "script" "after-upgrade.sh" }}
+{{- range $job := list $before $after }}
+---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ include "synod.name" . }}-shrink
-  labels: {{- include "synod.labels" (list . "shrink") | nindent 4 }}
+  name: {{ include "synod.name" $ }}-{{ $job.name }}
+  labels: {{- include "synod.labels" (list $ $job.name) | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
+    helm.sh/hook: {{ $job.events }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 0
   template:
     metadata:
-      labels: {{- include "synod.selector" (list . "shrink") | nindent 8 }}
+      labels: {{- include "synod.selector" (list $ $job.name) | nindent 8 }}
     spec:
-      {{- include "synod.pod" (list . .Values.jobs) | nindent 6 }}
+      {{- include "synod.pod" (list $ $.Values.jobs) | nindent 6 }}
       restartPolicy: Never
       containers:
-        - name: shrink
+        - name: {{ $job.name }}
           command:
             - bash
             - -c
-            - {{ .Files.Get "files/before-upgrade.sh" | toJson }}
-            - before-upgrade.sh
-            - "{{ int .Values.coordinator.replicas }}"
-            - "{{ int .Values.broker.replicas }}"
-          {{- include "synod.container" (list . .Values.jobs) | nindent 10 }}
-          resources: {{- toYaml .Values.jobs.resources | nindent 12 }}
+            - {{ $.Files.Get (print "files/" $job.script) | toJson }}
+            - {{ $job.script }}
+            - "{{ int $.Values.coordinator.replicas }}"
+            - "{{ int $.Values.broker.replicas }}"
+          {{- include "synod.container" (list $ $.Values.jobs) | nindent 10 }}
+          resources: {{- toYaml $.Values.jobs.resources | nindent 12 }}
       volumes:
-        {{- include "synod.volumes" (list . .Values.jobs true) | nindent 8 }}
+        {{- include "synod.volumes" (list $ $.Values.jobs true) | nindent 8 }}
         - name: data
           emptyDir: {}
+{{- end }}
 {{- if .Values.backup.enabled }}
 ---
 apiVersion: batch/v1
