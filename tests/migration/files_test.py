@@ -1,4 +1,5 @@
 """`synod-coordinator --import-zookeeper` on the files of real ZooKeeper servers that were killed under write load."""
+import os
 import re
 import shutil
 import struct
@@ -6,6 +7,7 @@ import sys
 import time
 import zlib
 from pathlib import Path
+from unittest import mock
 
 from tests.migration.importing import FUZZY, SETTINGS, Source, fingerprint, handshake, import_files, says
 from tests.migration.trees import connect, connected
@@ -161,7 +163,8 @@ def the_rehearsal_names_what_would_stop_an_application(site):
     says(run("synod-coordinator", "--check-config", target.config).stdout, "ZooKeeper ignores this key")
 
     target.configure([], {**own, "enforceQuota": "false"})
-    report = import_files(target, source)
+    with mock.patch.dict(os.environ, SERVER_JVMFLAGS="-Dzookeeper.superUser=ann"):  # ZooKeeper obeys this spelling in a flag
+        report = import_files(target, source)
     check("warning" not in report, report)
     with connected(target.start().wait_ready().address) as client:
         equal(client.create("/team/job-", bytes(4000), sequence=True), "/team/job-0000000003", "a write after following the advice")

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,6 +18,8 @@
 #include "coordinator/migration/convert/findings.h"
 #include "coordinator/migration/convert/ignored_keys.h"
 #include "coordinator/raft/consensus/quorum.h"
+#include "coordinator/runtime/process/properties.h"
+#include "coordinator/runtime/program/config_file.h"
 #include "coordinator/server/audit_log.h"
 #include "coordinator/server/offline/founding.h"
 #include "coordinator/server/offline/import_source.h"
@@ -59,6 +62,15 @@ migration::TargetLimits MigrationLimitsOf(const ServerConfig& config) {
   return limits;
 }
 
+// The file's own lines count: the configuration may also have keys from JVM flags, which ZooKeeper obeys.
+absl::StatusOr<std::vector<migration::Finding>> ExamineConfigFile(const std::string& path) {
+  SYNOD_ASSIGN_OR_RETURN(const std::string text, runtime::ReadConfigFile(path));
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<process::Property> lines, process::ParseProperties(text));
+  std::map<std::string, std::string> keys;
+  for (const process::Property& line : lines) keys[line.key] = line.value;
+  return migration::ExamineKeys(keys);
+}
+
 // Used once. No file changes before Found.
 class ImportRun {
  public:
@@ -66,7 +78,7 @@ class ImportRun {
       : sources_(std::move(sources)), config_(std::move(config)), dry_run_(dry_run) {}
 
   // Reads the sources, prints what it finds, and makes every check.
-  absl::Status Prepare() {
+  absl::Status Prepare(const std::string& config_file) {
     SYNOD_RETURN_IF_ERROR(CheckImportPaths(sources_, config_));
     SYNOD_RETURN_IF_ERROR(CheckEmptyDataDirectory(config_, kImportOption));
     SYNOD_RETURN_IF_ERROR(CheckFounding(config_, {}));
@@ -78,8 +90,8 @@ class ImportRun {
     PrintChoice();
     const std::vector<migration::Finding> findings = migration::Examine(image(), MigrationLimitsOf(config_));
     for (const migration::Finding& finding : findings) PrintImportLine(migration::FindingText(finding));
-    for (const migration::Finding& finding : migration::ExamineKeys({config_.given.begin(), config_.given.end()}))
-      PrintImportLine(migration::FindingText(finding));
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<migration::Finding> of_keys, ExamineConfigFile(config_file));
+    for (const migration::Finding& finding : of_keys) PrintImportLine(migration::FindingText(finding));
     if (dry_run_) {
       for (const std::string& warning : config_.warnings) PrintImportLine("warning: configuration: ", warning);
     }
@@ -191,7 +203,7 @@ absl::StatusOr<int> RunImport(const runtime::Arguments& arguments) {
   if (!config.ok()) return runtime::Fail(config.status());
   const bool dry_run = arguments.Has("--dry-run");
   ImportRun run(std::move(sources), *std::move(config), dry_run);
-  if (const absl::Status prepared = run.Prepare(); !prepared.ok())
+  if (const absl::Status prepared = run.Prepare(config_file); !prepared.ok())
     return runtime::Fail({prepared.code(), absl::StrCat(prepared.message(), ". Nothing was changed.")});
   if (dry_run) {
     PrintImportLine("This was a dry run. Nothing was changed.");
