@@ -115,12 +115,24 @@ class Pass {
  private:
   using Visit = std::function<absl::Status(const BatchScanner&)>;
 
-  absl::Status ForEachBatch(const Segment& segment, const Visit& visit) {
+  static int64_t EndOf(const CompactionGroup& group, size_t i) {
+    return i + 1 < group.segments.size() ? group.segments[i + 1].base_offset : group.to;
+  }
+
+  absl::Status ForEachBatch(const CompactionGroup& group, size_t i, const Visit& visit) {
+    const Segment& segment = group.segments[i];
     SYNOD_ASSIGN_OR_RETURN(
         std::unique_ptr<storage::File> file,
         plan_.file_system->Open(absl::StrCat(plan_.path, "/", segment.LogName()), storage::OpenMode::kRead));
     BatchScanner scanner(file.get(), 0, segment.bytes, BatchScanner::Depth::kWhole);
-    while (scanner.Next()) SYNOD_RETURN_IF_ERROR(visit(scanner));
+    for (int64_t next = segment.base_offset; scanner.Next(); next = scanner.header().next_offset()) {
+      // No checksum covers the base offset, and a wrong one would make an old record pass for the newest.
+      if (scanner.header().base_offset < next || scanner.header().last_offset() >= EndOf(group, i)) {
+        return absl::DataLossError(
+            absl::StrCat(segment.LogName(), ": the batch after offset ", next, " has a corrupt base offset"));
+      }
+      SYNOD_RETURN_IF_ERROR(visit(scanner));
+    }
     return scanner.status();
   }
 
@@ -128,10 +140,10 @@ class Pass {
   absl::Status FindLatest() {
     for (const CompactionGroup& group : plan_.groups) {
       for (size_t i = 0; i < group.segments.size() && !full_; ++i) {
-        const int64_t end = i + 1 < group.segments.size() ? group.segments[i + 1].base_offset : group.to;
+        const int64_t end = EndOf(group, i);
         if (end <= plan_.cleaned_offset) continue;
         SYNOD_RETURN_IF_ERROR(
-            ForEachBatch(group.segments[i], [this](const BatchScanner& scanner) { return NoteKeys(scanner); }));
+            ForEachBatch(group, i, [this](const BatchScanner& scanner) { return NoteKeys(scanner); }));
         if (!full_) known_to_ = end;
       }
     }
@@ -165,13 +177,16 @@ class Pass {
   absl::Status Rewrite(CompactionGroup* group) {
     SYNOD_ASSIGN_OR_RETURN(MergedFile merged, MergedFile::Create(plan_, *group));
     group->changed = group->segments.size() > 1;
-    for (const Segment& segment : group->segments) {
-      SYNOD_RETURN_IF_ERROR(ForEachBatch(segment, [&](const BatchScanner& scanner) {
+    for (size_t i = 0; i < group->segments.size(); ++i) {
+      const Segment& segment = group->segments[i];
+      SYNOD_RETURN_IF_ERROR(ForEachBatch(*group, i, [&](const BatchScanner& scanner) {
         std::string rebuilt;
         const bool ends_log = group->keeps_last_batch && segment.base_offset == group->segments.back().base_offset &&
                               scanner.next_position() == segment.bytes;
-        const Fate fate = Clean(scanner, ends_log, &rebuilt);
-        switch (fate == Fate::kGoes && ends_log ? Fate::kStays : fate) {
+        Fate fate = Clean(scanner, ends_log, &rebuilt);
+        if (fate == Fate::kGoes && ends_log) fate = Fate::kStays;
+        if (fate != Fate::kStays) group->purged_offset = std::max(group->purged_offset, purged_in_batch_);
+        switch (fate) {
           case Fate::kStays:
             return merged.Add(scanner.batch());
           case Fate::kGoes:
@@ -195,6 +210,7 @@ class Pass {
   Fate Clean(const BatchScanner& scanner, bool ends_log, std::string* rebuilt) {
     const BatchHeader& batch = scanner.header();
     std::string_view records;
+    purged_in_batch_ = 0;
     // What cannot be read is the clients' affair, as before.
     if (!UnpackRecords(scanner.batch(), &unpacked_, &records).ok()) return Fate::kStays;
     const bool has_horizon = (batch.attributes & BatchHeader::kDeleteHorizon) != 0;
@@ -211,7 +227,8 @@ class Pass {
     if (!reader.ok()) return Fate::kStays;
     if (kept.empty()) return Fate::kGoes;
     // No pass could remove a last batch that holds only its tombstone.
-    if (tombstones && batch.last_offset() < known_to_ && !(ends_log && kept.size() == 1)) {
+    const bool expired = has_horizon && batch.base_timestamp <= plan_.now_ms;
+    if (tombstones && !expired && batch.last_offset() < known_to_ && !(ends_log && kept.size() == 1)) {
       plan_.tombstones_expire_ms = std::max(plan_.tombstones_expire_ms, has_horizon ? batch.base_timestamp : Horizon());
     }
     if (static_cast<int32_t>(kept.size()) == count && (!tombstones || has_horizon || batch.last_offset() >= known_to_))
@@ -220,13 +237,19 @@ class Pass {
     return Fate::kRebuilt;
   }
 
-  bool Keep(const BatchHeader& batch, const Record& record, bool has_horizon) const {
+  bool Keep(const BatchHeader& batch, const Record& record, bool has_horizon) {
     const int64_t offset = batch.base_offset + record.offset_delta;
     if (!record.key || offset >= known_to_) return true;
     auto latest = latest_.find(HashKey(*record.key, secret_));
     if (latest != latest_.end() && latest->second > offset) return false;
     // A tombstone stays until everybody has had the time to read it.
-    return record.value || !has_horizon || batch.base_timestamp > plan_.now_ms;
+    if (record.value || !has_horizon || batch.base_timestamp > plan_.now_ms) return true;
+    if (offset >= plan_.keep_tombstones_from) {
+      plan_.last_held_tombstone = offset;
+      return true;
+    }
+    purged_in_batch_ = offset + 1;
+    return false;
   }
 
   // When a tombstone that this pass sees for the first time expires. The setting may be as large as INT64_MAX.
@@ -251,7 +274,8 @@ class Pass {
   KeyHash secret_;
   absl::flat_hash_map<KeyHash, int64_t> latest_;
   std::vector<std::pair<KeyHash, int64_t>> noted_;  // of one batch
-  int64_t known_to_;  // the keys of all records below are in latest_, or had been cleaned before
+  int64_t known_to_;             // the keys of all records below are in latest_, or had been cleaned before
+  int64_t purged_in_batch_ = 0;  // after the last expired tombstone that Clean left out
   bool full_ = false;
   std::string unpacked_;
 };

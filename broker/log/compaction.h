@@ -25,7 +25,8 @@ struct CompactionGroup {
   // What Run made, in the file CleanedName(from, to) + kCleanedSuffix, synced.
   Segment merged;
   SegmentIndex index;
-  bool changed = false;  // else there is no file: the segment stays as it is
+  int64_t purged_offset = 0;  // after the last expired tombstone that it lacks
+  bool changed = false;       // else there is no file: the segment stays as it is
 
   int64_t from() const { return segments.front().base_offset; }
 };
@@ -41,9 +42,11 @@ struct CompactionPlan {
   int64_t cleaned_offset = 0;           // below it every key stands once; Run raises it
   int64_t now_ms = 0;
   int64_t delete_retention_ms = 0;
+  int64_t keep_tombstones_from = 0;  // at most cleaned_offset, so that their values are gone from the disk first
   int64_t index_interval_bytes = 4096;
   size_t max_keys = kMaxKeys;
-  int64_t tombstones_expire_ms = -1;   // set by Run: when the last tombstone that it kept expires; -1: it kept none
+  int64_t tombstones_expire_ms = -1;   // set by Run: when the last unexpired tombstone expires; -1: none is left
+  int64_t last_held_tombstone = -1;    // set by Run: the offset of the last expired one that it had to keep
   bool directory_sync_failed = false;  // set by Run: its error is fatal (D12)
 
   // Any thread; touches nothing but files of its own. DataLoss: a batch is damaged.

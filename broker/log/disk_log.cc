@@ -22,6 +22,7 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
     : own_files_(std::move(own)),
       settings_(settings),
       directory_(files, std::move(path), recovered),
+      purged_(&directory_, recovered.purged_offset, recovered.state.cleaned_offset),
       segments_(&directory_, &settings_, std::move(recovered.state)),
       syncer_(&directory_, &segments_, recovered.synced_offset, recovered.checkpoint_offset) {}
 
@@ -73,6 +74,8 @@ absl::StatusOr<Appended> DiskLog::AppendAsLeader(std::string_view batch, LeaderE
     if (settings_.log_append_time) result.append_time_ms = verdict.duplicate->max_timestamp;
     return result;
   }
+  // After an unclean election of a replica that was still copying: its new records have not been compacted.
+  if (purged_.value() > state().end_offset) SYNOD_RETURN_IF_ERROR(purged_.Store(state().end_offset));
   SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
   const std::array<char, kBatchHeaderBytes> stamped = settings_.log_append_time
                                                           ? StampedHeader(batch, state().end_offset, epoch, now_ms)

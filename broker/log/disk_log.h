@@ -15,6 +15,7 @@
 #include "broker/log/loop_reads.h"
 #include "broker/log/partition_directory.h"
 #include "broker/log/partition_log.h"
+#include "broker/log/purged_offset.h"
 #include "broker/log/recovery.h"
 #include "broker/log/segment_list.h"
 #include "broker/log/time_lookup.h"
@@ -77,6 +78,9 @@ class DiskLog final : public PartitionLog {
   std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) override {
     return compactor_.Begin(high_watermark, now_ms);
   }
+  void KeepTombstonesFrom(int64_t offset) override { compactor_.KeepTombstonesFrom(offset); }
+  int64_t purged_offset() const override { return purged_.value(); }
+  absl::Status SetPurgedOffset(int64_t offset) override { return purged_.Store(offset); }
   absl::Status CloseCleanly() override { return syncer_.Close(); }
   absl::Status Delete() override;
 
@@ -94,6 +98,7 @@ class DiskLog final : public PartitionLog {
   const std::unique_ptr<LogFiles> own_files_;
   TopicSettings settings_;
   PartitionDirectory directory_;
+  PurgedOffset purged_;
   SegmentList segments_;
   LogSyncer syncer_;
   MissingBytes missing_;
@@ -101,7 +106,7 @@ class DiskLog final : public PartitionLog {
   TimeLookup times_{&segments_, &missing_};
   LogTruncator truncator_{&directory_, &segments_, &syncer_};
   LogRetention retention_{&directory_, &settings_, &segments_, &truncator_};
-  LogCompactor compactor_{&directory_, &settings_, &segments_, &syncer_, &retention_};
+  LogCompactor compactor_{&directory_, &settings_, &segments_, &syncer_, &retention_, &purged_};
 };
 
 }  // namespace synod::broker::log

@@ -39,7 +39,9 @@ size_t LogCompactor::CountCompactable(int64_t high_watermark, int64_t now_ms) {
 std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t high_watermark, int64_t now_ms) {
   if (!settings_.compact || now_ms < retry_after_ms_) return std::nullopt;
   const size_t n = CountCompactable(high_watermark, now_ms);
-  const bool expired = tombstones_expire_ms_ >= 0 && tombstones_expire_ms_ <= now_ms;
+  const int64_t keep_tombstones_from = std::min(keep_tombstones_from_, segments_.state().cleaned_offset);
+  const bool expired = (tombstones_expire_ms_ >= 0 && tombstones_expire_ms_ <= now_ms) ||
+                       (last_held_tombstone_ >= 0 && last_held_tombstone_ < keep_tombstones_from);
   if (n == 0 || (segments_.EndOf(n - 1) <= segments_.state().cleaned_offset && !expired)) return std::nullopt;
   auto plan = std::make_shared<CompactionPlan>();
   double dirty = 0;
@@ -70,6 +72,7 @@ std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t high_waterma
   plan->cleaned_offset = segments_.state().cleaned_offset;
   plan->now_ms = now_ms;
   plan->delete_retention_ms = settings_.delete_retention_ms;
+  plan->keep_tombstones_from = keep_tombstones_from;
   plan->index_interval_bytes = settings_.index_interval_bytes;
   return PartitionLog::Compaction{[plan] { return plan->Run(); },
                                   [this, plan](const absl::Status& status) { return Finish(*plan, status); }};
@@ -77,7 +80,11 @@ std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t high_waterma
 
 absl::Status LogCompactor::Finish(const CompactionPlan& plan, const absl::Status& ran) {
   if (plan.directory_sync_failed) return ran;
-  const absl::Status status = ran.ok() ? CheckCanInstall() : ran;
+  absl::Status status = ran.ok() ? CheckCanInstall() : ran;
+  if (status.ok()) {
+    status = RaisePurgedOffset(plan);
+    if (!status.ok() && !IsShortage(status)) return status;
+  }
   if (status.ok()) return AsFatal(Install(plan));
   // The log is unchanged. A later pass may succeed once there is space or the replica is repaired.
   for (const CompactionGroup& group : plan.groups) {
@@ -101,18 +108,34 @@ absl::Status LogCompactor::CheckCanInstall() {
   return absl::ResourceExhaustedError("the disk has no room for a checkpoint");
 }
 
+// Stored even if it does not rise: without the file, the next start would assume the cleaned offset.
+absl::Status LogCompactor::RaisePurgedOffset(const CompactionPlan& plan) {
+  int64_t offset = purged_.value();
+  for (const CompactionGroup& group : plan.groups) {
+    if (FindUnchanged(group).has_value()) offset = std::max(offset, group.purged_offset);
+  }
+  return purged_.Store(offset);
+}
+
 absl::Status LogCompactor::Install(const CompactionPlan& plan) {
   std::vector<const CompactionGroup*> swapped;
   int64_t cleaned = plan.cleaned_offset;
   for (const CompactionGroup& group : plan.groups) {
+    const std::optional<size_t> first = FindUnchanged(group);
+    // Records that were fetched again after a truncation have not been compacted.
+    if (!first && group.to > segments_.state().start_offset) cleaned = std::min(cleaned, group.from());
     if (!group.changed) continue;
-    SYNOD_ASSIGN_OR_RETURN(const bool done, Swap(group));
-    if (done) swapped.push_back(&group);
-    if (!done && group.to > segments_.state().start_offset) cleaned = std::min(cleaned, group.from());
+    if (!first) {
+      SYNOD_RETURN_IF_ERROR(directory_.file_system()->Remove(PathOf(group, kCleanedSuffix)));
+      continue;
+    }
+    SYNOD_RETURN_IF_ERROR(directory_.file_system()->Rename(PathOf(group, kCleanedSuffix), PathOf(group, kSwapSuffix)));
+    segments_.ReplaceWithCompacted(*first, group);
+    swapped.push_back(&group);
   }
+  last_held_tombstone_ = plan.last_held_tombstone;
   segments_.RaiseCleanedOffset(cleaned);
-  // A tombstone that had expired before this pass is in a batch that must stay, and must not trigger further passes.
-  tombstones_expire_ms_ = plan.tombstones_expire_ms >= plan.now_ms ? plan.tombstones_expire_ms : -1;
+  tombstones_expire_ms_ = plan.tombstones_expire_ms;
   syncer_.OnChanged();
   if (swapped.empty()) return absl::OkStatus();
   // The checkpoint must have the new sizes before the .swap names, which tell recovery about the swap, are renamed.
@@ -128,7 +151,7 @@ absl::Status LogCompactor::Install(const CompactionPlan& plan) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<bool> LogCompactor::Swap(const CompactionGroup& group) {
+std::optional<size_t> LogCompactor::FindUnchanged(const CompactionGroup& group) const {
   const std::vector<Segment>& all = segments_.state().segments;
   const auto found = std::find_if(all.begin(), all.end(), [&group](const Segment& segment) {
     return segment.file_id == group.segments[0].file_id;
@@ -140,13 +163,7 @@ absl::StatusOr<bool> LogCompactor::Swap(const CompactionGroup& group) {
       (end < all.size() || (group.keeps_last_batch && syncer_.checkpoint_offset() == group.to)) &&
       std::equal(group.segments.begin(), group.segments.end(), found,
                  [](const Segment& a, const Segment& b) { return a.file_id == b.file_id && a.bytes == b.bytes; });
-  if (!unchanged) {
-    SYNOD_RETURN_IF_ERROR(directory_.file_system()->Remove(PathOf(group, kCleanedSuffix)));
-    return false;
-  }
-  SYNOD_RETURN_IF_ERROR(directory_.file_system()->Rename(PathOf(group, kCleanedSuffix), PathOf(group, kSwapSuffix)));
-  segments_.ReplaceWithCompacted(first, group);
-  return true;
+  return unchanged ? std::optional(first) : std::nullopt;
 }
 
 std::string LogCompactor::PathOf(const CompactionGroup& group, std::string_view suffix) const {

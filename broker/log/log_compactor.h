@@ -14,6 +14,7 @@
 #include "broker/log/log_syncer.h"
 #include "broker/log/partition_directory.h"
 #include "broker/log/partition_log.h"
+#include "broker/log/purged_offset.h"
 #include "broker/log/segment_list.h"
 #include "broker/model/topic_settings.h"
 
@@ -22,16 +23,23 @@ namespace synod::broker::log {
 // Loop thread only. Invariants:
 // - Only synced, committed and undamaged segments are compacted.
 // - A result replaces its source segments only if they have not changed since it was planned.
+// - The purged offset on the disk covers a tombstone before the tombstone is removed.
 class LogCompactor {
  public:
   // All must outlive it.
   LogCompactor(const PartitionDirectory* directory, const TopicSettings* settings, SegmentList* segments,
-               LogSyncer* syncer, LogRetention* retention)
-      : directory_(*directory), settings_(*settings), segments_(*segments), syncer_(*syncer), retention_(*retention) {}
+               LogSyncer* syncer, LogRetention* retention, PurgedOffset* purged)
+      : directory_(*directory),
+        settings_(*settings),
+        segments_(*segments),
+        syncer_(*syncer),
+        retention_(*retention),
+        purged_(*purged) {}
   LogCompactor(const LogCompactor&) = delete;
 
   // See PartitionLog::BeginCompaction.
   std::optional<PartitionLog::Compaction> Begin(int64_t high_watermark, int64_t now_ms);
+  void KeepTombstonesFrom(int64_t offset) { keep_tombstones_from_ = offset; }
 
  private:
   // How many segments, from the first one, may be compacted.
@@ -40,8 +48,9 @@ class LogCompactor {
   // Checks that there are space and descriptors for Install, which cannot stop halfway.
   absl::Status CheckCanInstall();
   absl::Status Install(const CompactionPlan& plan);
-  // Replaces the group's segments by its result, named FROM-TO.swap. Returns false if they have changed.
-  absl::StatusOr<bool> Swap(const CompactionGroup& group);
+  absl::Status RaisePurgedOffset(const CompactionPlan& plan);
+  // The index of the group's first segment; nullopt if its segments have changed since the pass was planned.
+  std::optional<size_t> FindUnchanged(const CompactionGroup& group) const;
   std::string PathOf(const CompactionGroup& group, std::string_view suffix) const;
 
   const PartitionDirectory& directory_;
@@ -49,7 +58,10 @@ class LogCompactor {
   SegmentList& segments_;
   LogSyncer& syncer_;
   LogRetention& retention_;
-  int64_t retry_after_ms_ = 0;  // set when a pass fails
+  PurgedOffset& purged_;
+  int64_t keep_tombstones_from_ = INT64_MAX;
+  int64_t last_held_tombstone_ = -1;  // a pass is due once this offset may be removed; -1: none
+  int64_t retry_after_ms_ = 0;        // set when a pass fails
   // From then on a pass is due even without new records, to remove tombstones; -1: never. Not kept across restarts.
   int64_t tombstones_expire_ms_ = -1;
 };

@@ -7,6 +7,7 @@
 #include "absl/strings/strip.h"
 #include "broker/log/disk_log.h"
 #include "broker/log/log_files.h"
+#include "broker/log/purged_offset.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/absl_view.h"
@@ -74,11 +75,16 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(std::unique_ptr<LogFiles> 
                                                       const TopicId& topic_id, const TopicSettings& settings,
                                                       bool clean, int64_t now_ms) {
   SYNOD_RETURN_IF_ERROR(PrepareDirectory(files, path, topic_id));
+  const absl::StatusOr<std::string> purged = ReadSmallFile(files->loop_file_system(), path, kPurgedOffsetName);
+  if (!purged.ok() && !absl::IsDataLoss(purged.status())) return purged.status();
   absl::StatusOr<Recovered> recovered = Recover(files, path, topic_id, settings, clean, now_ms);
   if (absl::IsResourceExhausted(recovered.status()) && files->space()->ReleaseBallast()) {
     recovered = Recover(files, path, topic_id, settings, clean, now_ms);
   }
   SYNOD_RETURN_IF_ERROR(recovered.status());
+  recovered->purged_offset = DecodePurgedOffset(purged.value_or(""));
+  if (!recovered->purged_offset.has_value() && (!purged.ok() || !purged->empty()))
+    SLOG_WARN("{}: {} is corrupt; using the offset up to which the log was compacted", path, kPurgedOffsetName);
   auto log = std::make_unique<DiskLog>(std::move(own), files, std::move(path), settings, *std::move(recovered));
   SYNOD_RETURN_IF_ERROR(log->RestoreProducers());
   return log;

@@ -159,6 +159,13 @@ class PartitionLog {
     absl::AnyInvocable<absl::Status(absl::Status)> finish;
   };
   virtual std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) = 0;
+  // Compaction removes no tombstone at or above `offset` from now on: a follower has yet to fetch it (B19).
+  virtual void KeepTombstonesFrom(int64_t offset) = 0;
+  // Below this offset the log may lack expired tombstones, and has none of the values that they deleted. While a
+  // follower copies a compacted log, it can be above end_offset().
+  virtual int64_t purged_offset() const = 0;
+  // For a follower, before it appends what it fetched. Durable when it returns.
+  virtual absl::Status SetPurgedOffset(int64_t offset) = 0;
   // Writes what makes the next Open quick; after it only the destructor.
   virtual absl::Status CloseCleanly() = 0;
   // The directory goes (its topic was deleted); after it only the destructor.

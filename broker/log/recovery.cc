@@ -310,6 +310,7 @@ class Recovery {
   absl::Status CutTo(int64_t end) {
     LogState& state = out_.state;
     state.end_offset = end;
+    state.cleaned_offset = std::min(state.cleaned_offset, end);
     state.epochs.CutFrom(end);
     state.producers.CutFrom(end);
     cut_ = true;

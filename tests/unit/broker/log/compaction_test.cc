@@ -168,6 +168,74 @@ TEST_F(CompactionTest, ExpiredTombstonesAreRemovedWithoutNewWrites) {
   }
 }
 
+TEST_F(CompactionTest, B19AnExpiredTombstoneWaitsForFollowersAndItsRemovalIsRemembered) {
+  harness_->settings.delete_retention_ms = 1000;
+  harness_->Open();
+  Put("gone", "v");
+  Put("gone", std::nullopt);
+  for (int i = 0; i < 100; ++i) Put("other", "v");
+  harness_->log->KeepTombstonesFrom(1);
+  ASSERT_TRUE(Compact());
+  harness_->now += 1000;
+  ASSERT_TRUE(Compact());
+  EXPECT_FALSE(Compact());
+  EXPECT_TRUE(Latest().contains("gone"));
+  EXPECT_EQ(harness_->log->purged_offset(), 0);
+  harness_->log->KeepTombstonesFrom(2);
+  ASSERT_TRUE(Compact());
+  EXPECT_FALSE(Latest().contains("gone"));
+  harness_->Crash();
+  harness_->Open();
+  EXPECT_EQ(harness_->log->purged_offset(), 2);
+}
+
+TEST_F(CompactionTest, B19ALogWithoutAValidPurgedOffsetMayLackAnyTombstoneThatWasCompacted) {
+  harness_->Open();
+  for (int i = 0; i < 100; ++i) Put("key", "v");
+  ASSERT_TRUE(Compact());
+  const std::string file = harness_->path + "/purged-offset";
+  harness_->Crash();
+  harness_->disk.FlipBit(file, 12, 1);
+  harness_->Open();
+  const int64_t assumed = harness_->log->purged_offset();
+  EXPECT_GT(assumed, 50);
+  harness_->Crash();
+  ASSERT_TRUE(harness_->disk.Remove(file).ok());
+  harness_->Open();
+  EXPECT_EQ(harness_->log->purged_offset(), assumed);
+}
+
+TEST_F(CompactionTest, B19RecordsThatReplacedThoseOfARunningPassAreCompactedByTheNext) {
+  harness_->settings.delete_retention_ms = 0;
+  harness_->Open();
+  for (int i = 0; i < 100; ++i) Put(absl::StrCat("key", i), "v");
+  harness_->log->WantCheckpoint();
+  harness_->Sync();
+  auto compaction = harness_->log->BeginCompaction(100, harness_->now);
+  ASSERT_TRUE(compaction.has_value());
+  const absl::Status ran = compaction->run();
+  ASSERT_TRUE(harness_->log->StartAnewAt(0).ok());
+  Put("gone", "v");
+  Put("gone", std::nullopt);
+  for (int i = 0; i < 200; ++i) Put("other", "v");
+  ASSERT_TRUE(compaction->finish(ran).ok());
+  ASSERT_TRUE(Compact());
+  ASSERT_TRUE(Compact());
+  EXPECT_FALSE(Latest().contains("gone"));
+}
+
+TEST_F(CompactionTest, ACorruptBaseOffsetRemovesNoRecord) {
+  harness_->Open();
+  Put("key", "old");
+  Put("key", "new");
+  for (int i = 0; i < 100; ++i) Put("other", "v");
+  const std::string segment = "/logs/t-0/00000000000000000000.log";
+  harness_->disk.FlipBit(segment, 7, 3);
+  const std::string corrupt = harness_->disk.Contents(segment);
+  ASSERT_TRUE(Compact());
+  EXPECT_EQ(harness_->disk.Contents(segment), corrupt);
+}
+
 TEST_F(CompactionTest, OnlyCommittedAndOldEnoughSegmentsAreTouched) {
   harness_->settings.min_compaction_lag_ms = 500;
   harness_->Open();
@@ -274,8 +342,10 @@ TEST_F(CompactionTest, MemoryForKeysIsBoundedAndTheNextPassGoesOn) {
   plan.max_keys = 30;
   CompactionGroup group;
   group.segments.push_back({});
-  group.segments[0].bytes = harness_->disk.Contents("/logs/t-0/00000000000000000000.log").size();
-  group.to = 20;
+  const std::string first = harness_->disk.Contents("/logs/t-0/00000000000000000000.log");
+  group.segments[0].bytes = first.size();
+  for (std::string_view rest = first; !rest.empty(); rest.remove_prefix(BatchHeader::Decode(rest).size_bytes()))
+    ++group.to;
   plan.groups.push_back(group);
   ASSERT_TRUE(plan.Run().ok());
   EXPECT_LE(plan.cleaned_offset, 30);
