@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/acl_image.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -38,12 +39,6 @@ int32_t VersionOf(const ZnodeChange& change) { return change.data.has_value() ? 
 
 }  // namespace
 
-bool ImageDelta::empty() const {
-  return brokers.empty() && topics.empty() && partitions.empty() && topic_configs.empty() && group_slots.empty() &&
-         !broker_configs && !controller && !admin && !quarantine && recoveries.empty() && !acls &&
-         client_configs.empty();
-}
-
 // A partition's state is where its topic has a partition of that number. States without one (the topic's own znode
 // comes later in a batch, or could not be read) wait in `homeless`.
 struct ClusterImage::Parts {
@@ -52,7 +47,8 @@ struct ClusterImage::Parts {
   std::string cluster_id;
   std::string expected_cluster_id;
   std::map<BrokerId, BrokerInfo> brokers;
-  std::map<BrokerId, std::string> known_brokers;
+  std::map<BrokerId, KnownBroker> known_brokers;
+  EnabledFeatures features;
   std::map<TopicId, Tombstone> tombstones;
   QuarantineReports reports;
   std::map<std::string, TopicId> vanished;  // topics that left the image and have no tombstone
@@ -157,6 +153,7 @@ void ClusterImage::Parts::TakeTopic(const ZnodeChange& change, const std::string
     if (known != nullptr && i < known->partitions.size()) {
       now.state = known->partitions[i].state;
       if (now == known->partitions[i]) continue;
+      if (now.Unassigns(known->partitions[i])) delta->unassigned.insert(partition);
     } else if (const auto found = homeless.find(partition); found != homeless.end()) {
       now.state = std::move(found->second);
       homeless.erase(found);
@@ -315,6 +312,11 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       break;
     case Kind::kKnownBroker:
       SetOrErase(&known_brokers, BrokerId(path.number), ValueOf(change, DecodeKnownBroker(change.data.value_or(""))));
+      delta->features = true;
+      break;
+    case Kind::kFeatures:
+      features = {ValueOf(change, DecodeFeatures(change.data.value_or(""))).value_or(Features()), VersionOf(change)};
+      delta->features = true;
       break;
     case Kind::kTombstone:
       TakeTombstone(change, path.name, delta);
@@ -399,12 +401,12 @@ const std::string& ClusterImage::cluster_id() const { return parts_->cluster_id;
 void ClusterImage::ExpectClusterId(std::string id) { parts_->expected_cluster_id = std::move(id); }
 const std::string& ClusterImage::expected_cluster_id() const { return parts_->expected_cluster_id; }
 bool ClusterImage::cluster_id_lost() const { return zxid() > 0 && cluster_id() != expected_cluster_id(); }
-const std::map<BrokerId, std::string>& ClusterImage::known_brokers() const { return parts_->known_brokers; }
+const std::map<BrokerId, KnownBroker>& ClusterImage::known_brokers() const { return parts_->known_brokers; }
+const EnabledFeatures& ClusterImage::features() const { return parts_->features; }
 const std::map<BrokerId, BrokerInfo>& ClusterImage::brokers() const { return parts_->brokers; }
 const BrokerInfo* ClusterImage::broker(BrokerId id) const { return Find(parts_->brokers, id); }
 const std::map<std::string, TopicInfo>& ClusterImage::topics() const { return parts_->topics; }
 const TopicInfo* ClusterImage::topic(const std::string& name) const { return Find(parts_->topics, name); }
-
 bool ClusterImage::unreadable(const std::string& topic) const { return parts_->unreadable.count(topic) > 0; }
 
 const TopicInfo* ClusterImage::topic(const TopicId& id, std::string* name) const {

@@ -3,7 +3,9 @@
 // and a few of our own (docs/internals/formats/cluster_znodes.md).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -30,6 +32,8 @@ struct Endpoint {
   bool operator==(const Endpoint&) const = default;
 };
 
+using Features = std::set<std::string, std::less<>>;  // features.h
+
 // /brokers/ids/N
 struct BrokerInfo {
   BrokerId id;
@@ -38,7 +42,21 @@ struct BrokerInfo {
   std::string rack;                    // empty: none
   bool leaving = false;                // asks the controller to take its leaderships (controlled shutdown)
   std::string ensemble_identity = {};  // as which it is known to the ensemble; empty: it has not authenticated (A16)
+  Features features = {};              // that it supports
   bool operator==(const BrokerInfo&) const = default;
+};
+
+// /synod/known_brokers/N: the broker as it last registered.
+struct KnownBroker {
+  std::string rack;  // empty: none
+  Features features = {};
+  bool operator==(const KnownBroker&) const = default;
+};
+
+// /synod/features
+struct EnabledFeatures {
+  Features enabled;
+  int32_t version = -1;  // data version; -1: no such znode
 };
 
 // /brokers/topics/T/partitions/P/state
@@ -62,6 +80,11 @@ struct PartitionInfo {
   std::vector<BrokerId> adding;         // of `replicas`: still to join the in-sync set (reassignment)
   std::vector<BrokerId> removing;       // of `replicas`: to go when all others are in it
   std::optional<PartitionState> state;  // nullopt: created, and the controller has not come to it yet
+  // Whether it lacks a replica of `before` that no reassignment was removing.
+  bool Unassigns(const PartitionInfo& before) const {
+    return std::any_of(before.replicas.begin(), before.replicas.end(),
+                       [&](BrokerId id) { return !Contains(replicas, id) && !Contains(before.removing, id); });
+  }
   bool operator==(const PartitionInfo&) const = default;
 };
 
@@ -129,6 +152,7 @@ struct ImageDelta {
   std::set<BrokerId> brokers;           // came, went, or changed
   std::set<std::string> topics;         // came, went, another id, assignment or deletion mark
   std::set<TopicPartition> partitions;  // another state or assignment; of a topic that went: all of them
+  std::set<TopicPartition> unassigned;  // of those: a replica was taken out other than by finishing its move
   std::set<std::string> topic_configs;  // of topics
   std::set<int32_t> group_slots;
   std::set<std::string> recoveries;  // topics with another recovery report or status
@@ -137,8 +161,13 @@ struct ImageDelta {
   bool admin = false;       // something was asked of the controller below /admin
   bool quarantine = false;  // a tombstone or a quarantine report
   bool acls = false;
+  bool features = false;                 // those that are enabled, or a known broker
   std::set<std::string> client_configs;  // keys of ClusterImage::client_configs
-  bool empty() const;
+  bool empty() const {
+    return brokers.empty() && topics.empty() && partitions.empty() && topic_configs.empty() && group_slots.empty() &&
+           !broker_configs && !controller && !admin && !quarantine && recoveries.empty() && !acls &&
+           client_configs.empty() && !features;
+  }
 };
 
 // Loop thread only. Pure: the same changes give the same image. A znode whose content does not parse is left out, as if
@@ -163,8 +192,9 @@ class ClusterImage {
   // /cluster/id is missing or names another cluster, so the image proves nothing about this broker's data (B9).
   bool cluster_id_lost() const;
   const std::map<BrokerId, BrokerInfo>& brokers() const;
-  // The racks of all brokers that have ever registered, running or not (/synod/known_brokers).
-  const std::map<BrokerId, std::string>& known_brokers() const;
+  // All brokers that have ever registered, running or not.
+  const std::map<BrokerId, KnownBroker>& known_brokers() const;
+  const EnabledFeatures& features() const;
   const BrokerInfo* broker(BrokerId id) const;  // null: not registered now
   const std::map<std::string, TopicInfo>& topics() const;
   const TopicInfo* topic(const std::string& name) const;

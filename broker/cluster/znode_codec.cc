@@ -145,6 +145,7 @@ std::string EncodeBroker(const BrokerInfo& broker, int64_t timestamp_ms) {
                {"features", Json::object()},
                {"log_dir_id", broker.registration.log_dir_id}};
   if (!broker.ensemble_identity.empty()) json["ensemble_identity"] = broker.ensemble_identity;
+  if (!broker.features.empty()) json["supported_features"] = broker.features;
   if (broker.leaving) json["leaving"] = true;
   return Text(json);
 }
@@ -158,6 +159,7 @@ absl::StatusOr<BrokerInfo> DecodeBroker(std::string_view data, BrokerId id, int6
   SYNOD_RETURN_IF_ERROR(ReadLocation(json, /*named_by_protocol=*/false, &broker));
   if (const Parsed* identity = Member(json, "ensemble_identity"); identity != nullptr && identity->is_string())
     broker.ensemble_identity = identity->get<std::string>();
+  broker.features = ReadNames(json, "supported_features");
   const Parsed* leaving = Member(json, "leaving");
   broker.leaving = leaving != nullptr && *leaving == true;
   return broker;
@@ -318,13 +320,18 @@ absl::StatusOr<GroupSlot> DecodeGroupSlot(std::string_view data, int32_t version
   return slot;
 }
 
-std::string EncodeKnownBroker(const std::string& rack) { return Text({{"version", 1}, {"rack", rack}}); }
+std::string EncodeKnownBroker(const KnownBroker& broker) {
+  Json json = {{"version", 1}, {"rack", broker.rack}};
+  if (!broker.features.empty()) json["supported_features"] = broker.features;
+  return Text(json);
+}
 
-absl::StatusOr<std::string> DecodeKnownBroker(std::string_view data) {
+absl::StatusOr<KnownBroker> DecodeKnownBroker(std::string_view data) {
   SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
-  std::string rack;
-  SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &rack));
-  return rack;
+  KnownBroker broker;
+  SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &broker.rack));
+  broker.features = ReadNames(json, "supported_features");
+  return broker;
 }
 
 std::string EncodeTombstone(const Tombstone& tombstone) {

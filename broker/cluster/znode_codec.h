@@ -49,9 +49,9 @@ absl::StatusOr<int64_t> DecodeNumber(std::string_view data);
 std::string EncodeGroupSlot(const GroupSlot& slot);
 absl::StatusOr<GroupSlot> DecodeGroupSlot(std::string_view data, int32_t version);
 
-// /synod/known_brokers/N: its rack, empty if it has none.
-std::string EncodeKnownBroker(const std::string& rack);
-absl::StatusOr<std::string> DecodeKnownBroker(std::string_view data);
+// /synod/known_brokers/N
+std::string EncodeKnownBroker(const KnownBroker& broker);
+absl::StatusOr<KnownBroker> DecodeKnownBroker(std::string_view data);
 
 // /synod/deleted_topics/TOPIC_ID
 std::string EncodeTombstone(const Tombstone& tombstone);

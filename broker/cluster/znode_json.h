@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +33,16 @@ bool ParseDecimal(std::string_view text, int64_t* out);
 absl::Status ReadBrokerId(const Parsed& object, const char* name, BrokerId* out);
 absl::Status ReadText(const Parsed& object, const char* name, std::string* out);
 absl::Status ReadIdList(const Parsed& list, std::vector<BrokerId>* out);
+// The strings of an array; empty if the member is missing or no array.
+inline std::set<std::string, std::less<>> ReadNames(const Parsed& object, const char* name) {
+  std::set<std::string, std::less<>> names;
+  const Parsed* list = Member(object, name);
+  if (list == nullptr || !list->is_array()) return names;
+  for (const Parsed& item : *list) {
+    if (item.is_string()) names.insert(item.get<std::string>());
+  }
+  return names;
+}
 
 template <typename Number>
 absl::Status ReadNumber(const Parsed& object, const char* name, Number* out) {

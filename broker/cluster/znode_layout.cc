@@ -148,6 +148,7 @@ ImagePath ParseImagePath(std::string_view path) {
   if (path == kControllerEpochPath) return {Kind::kControllerEpoch, {}, -1};
   if (path == kClusterIdPath) return {Kind::kClusterId, {}, -1};
   if (path == kPreferredElectionPath) return {Kind::kPreferredElection, {}, -1};
+  if (path == kFeaturesPath) return {Kind::kFeatures, {}, -1};
   if (path == kEpochFloorPath) return {Kind::kEpochFloor, {}, -1};
   if (!parts.empty() && (parts[0] == kLiteralAclsPath.substr(1) || parts[0] == kExtendedAclsPath.substr(1)))
     return {Kind::kAcl, {}, -1};

@@ -21,6 +21,7 @@ inline constexpr std::string_view kPreferredElectionPath = "/admin/preferred_rep
 inline constexpr std::string_view kDeleteTopicsPath = "/admin/delete_topics";
 inline constexpr std::string_view kGroupSlotsPath = "/synod/group_slots";
 inline constexpr std::string_view kKnownBrokersPath = "/synod/known_brokers";
+inline constexpr std::string_view kFeaturesPath = "/synod/features";
 inline constexpr std::string_view kTombstonesPath = "/synod/deleted_topics";
 inline constexpr std::string_view kRecoveryStatusesPath = "/synod/recovery";
 inline constexpr std::string_view kQuarantinePath = "/synod/quarantine";
@@ -78,6 +79,7 @@ struct ImagePath {
     kPreferredElection,
     kGroupSlot,  // number
     kEpochFloor,
+    kFeatures,
     kKnownBroker,      // number
     kTombstone,        // name: the topic id
     kRecoveryReport,   // number: the broker; name

@@ -90,7 +90,8 @@ std::vector<Replicas> AssignReplicas(const std::map<BrokerId, cluster::BrokerInf
 }
 
 std::map<BrokerId, std::string> OfflineBrokers(const cluster::ClusterImage& image) {
-  std::map<BrokerId, std::string> offline = image.known_brokers();
+  std::map<BrokerId, std::string> offline;
+  for (const auto& [id, known] : image.known_brokers()) offline[id] = known.rack;
   for (const auto& [name, topic] : image.topics()) {
     for (const cluster::PartitionInfo& partition : topic.partitions) {
       for (const BrokerId id : partition.replicas) offline.try_emplace(id);

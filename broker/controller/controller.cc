@@ -3,6 +3,7 @@
 #include <functional>
 #include <utility>
 
+#include "broker/controller/feature_gate.h"
 #include "broker/controller/group_slots.h"
 #include "broker/controller/leader_balance.h"
 #include "broker/controller/mandate.h"
@@ -27,6 +28,7 @@ struct Controller::Term {
         reassignments(&mandate, parts.image, events),
         elections(&mandate, parts.image, &states),
         slots(&mandate, parts.image),
+        features(&mandate, parts.image),
         balance(&mandate, parts.image, &index, &states, parts.options) {}
 
   void OnImage(const cluster::ImageDelta& delta) {
@@ -36,6 +38,7 @@ struct Controller::Term {
     deletion.OnImage();
     reassignments.OnImage(delta);
     elections.OnImage();
+    features.OnImage(delta);
     slots.OnImage(!delta.brokers.empty() || !delta.group_slots.empty());
   }
 
@@ -47,6 +50,7 @@ struct Controller::Term {
   Reassignments reassignments;
   RequestedElections elections;
   GroupSlots slots;
+  FeatureGate features;
   LeaderBalance balance;
 };
 

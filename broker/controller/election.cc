@@ -147,10 +147,11 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
     next.leader = candidates.ChooseUnclean();
     next.isr = {next.leader};
   } else {
-    if (now.leader == kNoBroker) return std::nullopt;
+    if (now.leader == kNoBroker && !rules.new_epoch) return std::nullopt;
     return next;
   }
-  if (next.leader == now.leader && candidates.Unchanged(now.leader) && SameMembers(next.isr, now.isr)) {
+  if (!rules.new_epoch && next.leader == now.leader && candidates.Unchanged(now.leader) &&
+      SameMembers(next.isr, now.isr)) {
     return std::nullopt;
   }
   next.registrations.clear();
@@ -166,14 +167,20 @@ std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, 
   after.adding.clear();
   after.removing.clear();
   after.replicas.clear();
+  const bool shrinks = partition.removing.size() > partition.adding.size();
+  bool one_in_sync = false;
   for (const BrokerId id : partition.replicas) {
     if (Contains(partition.removing, id)) continue;
     const auto broker = brokers.find(id);
-    if (broker == brokers.end() || !InSyncNow(partition, broker->second)) return std::nullopt;
+    const bool in_sync = broker != brokers.end() && InSyncNow(partition, broker->second);
+    if (!in_sync && (shrinks || Contains(partition.adding, id))) return std::nullopt;
+    one_in_sync = one_in_sync || in_sync;
     after.replicas.push_back(id);
   }
-  if (after.replicas.empty()) return std::nullopt;
-  if (std::optional<PartitionState> next = NextState(after, brokers, {})) after.state = std::move(next);
+  if (!one_in_sync) return std::nullopt;
+  ElectionRules rules;
+  rules.new_epoch = !partition.removing.empty();
+  if (std::optional<PartitionState> next = NextState(after, brokers, rules)) after.state = std::move(next);
   return after;
 }
 

@@ -22,6 +22,7 @@ using Brokers = std::map<BrokerId, cluster::BrokerInfo>;
 struct ElectionRules {
   bool preferred = false;  // the first replica shall lead if it is in sync
   bool unclean = false;    // if nobody in the in-sync set can lead, another replica may: acknowledged records are lost
+  bool new_epoch = false;  // even if nothing else changes: a replica that was unassigned waits for it (B21)
 };
 
 // How a new partition begins: with those of its replicas that are registered. nullopt: none is; it waits for one. A
@@ -37,7 +38,7 @@ std::optional<cluster::PartitionState> NextState(const cluster::PartitionInfo& p
                                                  const ElectionRules& rules);
 
 // The partition after its reassignment, with the state that goes with it; nullopt: none is under way, or not all its
-// new replicas are in sync yet.
+// new replicas are in sync yet. As in Kafka, a replica that stays is waited for only if the replication factor falls.
 std::optional<cluster::PartitionInfo> FinishReassignment(const cluster::PartitionInfo& partition,
                                                          const Brokers& brokers);
 

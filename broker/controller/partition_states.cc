@@ -47,7 +47,16 @@ PartitionStates::PartitionStates(Mandate* mandate, const cluster::ClusterImage* 
 }
 
 void PartitionStates::OnImage(const cluster::ImageDelta& delta) {
-  for (const TopicPartition& partition : delta.partitions) Examine(partition, false);
+  for (const TopicPartition& name : delta.partitions) {
+    const PartitionInfo* partition = image_->partition(name);
+    const bool has_state = partition != nullptr && partition->state.has_value();
+    if (has_state && delta.unassigned.contains(name)) {
+      unassigned_in_[name] = partition->state->leader_epoch;
+    } else if (!has_state || !NeedsNewEpoch(name, *partition->state)) {
+      unassigned_in_.erase(name);
+    }
+    Examine(name, false);
+  }
   for (const BrokerId broker : delta.brokers) {
     for (const TopicPartition& name : index_->Of(broker)) {
       const PartitionInfo* partition = image_->partition(name);
@@ -92,6 +101,11 @@ bool PartitionStates::Held(const TopicPartition& partition) const {
          (info->state.has_value() ? info->state->version : -1) == hold->second.version;
 }
 
+bool PartitionStates::NeedsNewEpoch(const TopicPartition& name, const PartitionState& state) const {
+  const auto found = unassigned_in_.find(name);
+  return found != unassigned_in_.end() && found->second == state.leader_epoch;
+}
+
 std::optional<PartitionState> PartitionStates::Next(const TopicPartition& name, bool preferred) const {
   const PartitionInfo* partition = image_->partition(name);
   if (partition == nullptr || image_->topic(name.topic)->deleting || !image_->trusted(name)) return std::nullopt;
@@ -99,6 +113,7 @@ std::optional<PartitionState> PartitionStates::Next(const TopicPartition& name, 
   const cluster::ClusterImage::Elections& asked = image_->elections();
   ElectionRules rules;
   rules.preferred = preferred || asked.preferred.count(name) != 0;
+  rules.new_epoch = NeedsNewEpoch(name, *partition->state);
   std::optional<PartitionState> next = NextState(*partition, image_->brokers(), rules);
   if ((next.has_value() ? *next : *partition->state).leader != kNoBroker) return next;
   rules.unclean = asked.unclean.count(name) != 0 || config_.Settings(name.topic).unclean_leader_election;

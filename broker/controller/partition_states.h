@@ -52,6 +52,7 @@ class PartitionStates {
   };
   void Examine(const TopicPartition& partition, bool urgent);
   bool Held(const TopicPartition& partition) const;
+  bool NeedsNewEpoch(const TopicPartition& name, const cluster::PartitionState& state) const;
   std::optional<cluster::PartitionState> Next(const TopicPartition& name, bool preferred) const;
   void PumpSoon(absl::Duration delay);
   void Pump();
@@ -70,7 +71,8 @@ class PartitionStates {
   absl::btree_set<TopicPartition> queue_;
   absl::btree_set<TopicPartition> preferred_;
   absl::btree_map<TopicPartition, Hold> holds_;
-  absl::btree_map<TopicPartition, BrokerId> unclean_logged_;  // new leaders, until their write is done
+  absl::btree_map<TopicPartition, BrokerId> unclean_logged_;    // new leaders, until their write is done
+  absl::btree_map<TopicPartition, LeaderEpoch> unassigned_in_;  // the epoch in which it lost a replica (B21)
   size_t batch_size_;
   size_t in_flight_ = 0;
   bool pump_due_ = false;

@@ -1,5 +1,5 @@
 // Ends reassignments. An admin request names the replicas to come and to go (adding_replicas, removing_replicas of the
-// topic); they catch up by themselves. Once all that shall stay are in sync, one transaction takes the others out of
+// topic); they catch up by themselves. Once the new ones are in sync, one transaction takes the others out of
 // assignment and in-sync set, and moves the leader if it was one of them. A cancelled reassignment needs nothing here:
 // the topic has its old replicas again, and PartitionStates sees to the rest.
 #pragma once

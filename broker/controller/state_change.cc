@@ -37,6 +37,7 @@ std::vector<LogEvent> DescribeStateChange(const TopicPartition& name, const clus
   const cluster::PartitionState& old = *partition.state;
   const std::string detail = absl::StrCat("leader ", LeaderName(old.leader), " -> ", result);
   if (IsUncleanElection(partition, next)) return {{subject, "leader changed (unclean election)", detail, true}};
+  if (old.leader == kNoBroker && next.leader == kNoBroker) return {};
   if (old.leader == kNoBroker) return {{subject, "leader changed (an in-sync replica is available)", detail}};
   const std::string cause = CauseOfRemoval(old.leader, partition, brokers, "preferred leader election");
   if (next.leader == kNoBroker) {

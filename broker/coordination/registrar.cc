@@ -108,8 +108,8 @@ void Registrar::Create(std::optional<int32_t> stale_version) {
   create.ephemeral = true;
   create.make_parents = true;
   writes.push_back(std::move(create));
-  writes.push_back(
-      Write::Put(cluster::KnownBrokerPath(options_.broker.id), cluster::EncodeKnownBroker(options_.broker.rack)));
+  writes.push_back(Write::Put(cluster::KnownBrokerPath(options_.broker.id),
+                              cluster::EncodeKnownBroker({options_.broker.rack, options_.broker.features})));
   writes.back().make_parents = true;
   store_->Commit(std::move(writes),
                  IfCurrent<cluster::WriteOutcome>([this](const cluster::WriteOutcome& outcome) { Created(outcome); }));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/controller/election.h"
 #include "broker/handlers/gathering.h"
 #include "broker/handlers/topic_change.h"
 #include "broker/handlers/topic_plan.h"
@@ -32,11 +33,30 @@ bool IsMoving(const cluster::PartitionInfo& partition) {
   return !partition.adding.empty() || !partition.removing.empty();
 }
 
+// Cancelling or replacing a move drops its new replicas at once, and they may have the only copy of the latest records.
+EntryResult CheckCopyStays(const cluster::ClusterImage& image, const cluster::PartitionInfo& before,
+                           const Replicas& after) {
+  if (!before.state.has_value() || before.state->unused) return {};
+  const Replicas dropped = Less(before.state->isr, Less(before.state->isr, Less(before.replicas, after)));
+  const Replicas kept = Less(before.state->isr, Less(before.state->isr, after));
+  const auto any_running = [&](const Replicas& ids) {
+    return std::any_of(ids.begin(), ids.end(), [&](BrokerId id) {
+      return image.broker(id) != nullptr && controller::InSyncNow(before, *image.broker(id));
+    });
+  };
+  if (dropped.empty() || (!kept.empty() && (any_running(kept) || !any_running(dropped)))) return {};
+  return {ErrorCode::kInvalidReplicaAssignment,
+          absl::StrCat("the latest records may be only on the new replicas ", ToString(dropped), ", because none of ",
+                       ToString(after), " is in sync; start one of those, or choose replicas that include one of ",
+                       ToString(dropped))};
+}
+
 using TopicRequest = AlterPartitionReassignmentsRequest::Topics;
 
 // Each partition for itself: one that is refused does not hold up the others.
-void Edit(const cluster::ClusterImage& image, const TopicRequest& request, cluster::TopicInfo* topic,
+void Edit(const AdminParts& parts, const TopicRequest& request, cluster::TopicInfo* topic,
           std::vector<EntryResult>* outcomes) {
+  const bool unclean = parts.config->Settings(request.name).unclean_leader_election;
   std::set<int32_t> seen;
   for (size_t i = 0; i < request.partitions.size(); ++i) {
     const int32_t index = request.partitions[i].partition_index;
@@ -46,11 +66,14 @@ void Edit(const cluster::ClusterImage& image, const TopicRequest& request, clust
                  absl::StrCat("topic '", request.name, "' has no partition ", index)};
     } else if (!seen.insert(index).second) {
       outcome = {ErrorCode::kInvalidRequest, "the partition appears more than once in the request"};
-    } else if (const auto& replicas = request.partitions[i].replicas) {
-      const Replicas target(replicas->begin(), replicas->end());
-      outcome = BeginReassignment(image, target, &topic->partitions[static_cast<size_t>(index)]);
     } else {
-      outcome = CancelReassignment(&topic->partitions[static_cast<size_t>(index)]);
+      cluster::PartitionInfo& partition = topic->partitions[static_cast<size_t>(index)];
+      cluster::PartitionInfo next = partition;
+      const auto& target = request.partitions[i].replicas;
+      outcome = target ? BeginReassignment(*parts.image, Replicas(target->begin(), target->end()), &next)
+                       : CancelReassignment(&next);
+      if (outcome.ok() && !unclean) outcome = CheckCopyStays(*parts.image, partition, next.replicas);
+      if (outcome.ok()) partition = std::move(next);
     }
   }
 }
@@ -100,8 +123,8 @@ void Reassignments::Alter(const RequestInfo& /*info*/, const AlterPartitionReass
         }
         answer->Close();
       });
-      const auto edit = [image = parts_.image, topic, outcomes](cluster::TopicInfo* info) -> EntryResult {
-        Edit(*image, topic, info, outcomes.get());
+      const auto edit = [parts = parts_, topic, outcomes](cluster::TopicInfo* info) -> EntryResult {
+        Edit(parts, topic, info, outcomes.get());
         return {};
       };
       ChangeTopic(parts_, topic.name, edit, std::move(done));

@@ -1,6 +1,7 @@
 #include "broker/handlers/topic_change.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -23,6 +24,7 @@ struct Change : std::enable_shared_from_this<Change> {
   int32_t version = -1;
   int32_t floor_version = -1;
   std::string sent;
+  std::map<int32_t, int32_t> state_versions;  // of the partitions that lose a replica
 
   void Try() {
     const cluster::TopicInfo* const there = parts.image->topic(name);
@@ -41,6 +43,17 @@ struct Change : std::enable_shared_from_this<Change> {
     if (floor_version != -1) {
       writes.push_back(cluster::Write::Check(std::string(cluster::kEpochFloorPath), floor_version));
     }
+    // The edit has relied on their in-sync sets. Where a check does not fit, a race loses no record: a
+    // replica that is dropped stays in sync until another has all that it has.
+    state_versions.clear();
+    for (size_t i = 0; i < there->partitions.size() && writes.size() < cluster::Store::kMaxWrites; ++i) {
+      const cluster::PartitionInfo& before = there->partitions[i];
+      const auto stays = [&](BrokerId id) { return Contains(topic.partitions[i].replicas, id); };
+      if (!before.state.has_value() || std::all_of(before.replicas.begin(), before.replicas.end(), stays)) continue;
+      state_versions[static_cast<int32_t>(i)] = before.state->version;
+      writes.push_back(
+          cluster::Write::Check(cluster::PartitionStatePath({name, static_cast<int32_t>(i)}), before.state->version));
+    }
     parts.store->Commit(std::move(writes),
                         [self = shared_from_this()](const cluster::WriteOutcome& written) { self->Finish(written); });
   }
@@ -50,7 +63,7 @@ struct Change : std::enable_shared_from_this<Change> {
     // Done, or somebody else was faster: either way the image is about to move on.
     const cluster::WriteResult result = written.result;
     parts.waits->EndWhen(
-        "", [self = shared_from_this()] { return self->MovedOn(); },
+        "", [self = shared_from_this(), result] { return self->MovedOn(result != cluster::WriteResult::kDone); },
         [self = shared_from_this(), result](EntryResult outcome) {
           const bool is_done =
               result == cluster::WriteResult::kDone || (result == cluster::WriteResult::kMayBeDone && self->IsAsSent());
@@ -58,9 +71,14 @@ struct Change : std::enable_shared_from_this<Change> {
         });
   }
 
-  bool MovedOn() const {
+  bool MovedOn(bool with_states) const {
     const cluster::TopicInfo* const topic = parts.image->topic(name);
-    return topic == nullptr || topic->version != version || parts.image->epoch_floor_version() != floor_version;
+    if (topic == nullptr || topic->version != version || parts.image->epoch_floor_version() != floor_version)
+      return true;
+    return with_states && std::any_of(state_versions.begin(), state_versions.end(), [&](const auto& entry) {
+             const cluster::PartitionInfo* const partition = parts.image->partition({name, entry.first});
+             return partition == nullptr || !partition->state.has_value() || partition->state->version != entry.second;
+           });
   }
   bool IsAsSent() const {
     const cluster::TopicInfo* const topic = parts.image->topic(name);

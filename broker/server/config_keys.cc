@@ -4,8 +4,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/topic_config.h"
 #include "broker/server/ineffective_keys.h"
+#include "coordinator/runtime/program/config_file.h"
 
 namespace synod::broker::server {
 namespace {
@@ -29,6 +33,19 @@ runtime::Setter IdleLimit(absl::Duration* out) {
   });
 }
 
+runtime::Setter FeatureNames(std::vector<std::string>* out) {
+  return [=](const Property& property, runtime::Dialect /*dialect*/) {
+    const cluster::Features known = cluster::SupportedFeatures();
+    const std::vector<std::string> names = absl::StrSplit(property.value, absl::ByAnyChar(", "), absl::SkipEmpty());
+    for (const std::string& name : names) {
+      if (!known.contains(name))
+        return runtime::InvalidProperty(property, "must list features out of " + absl::StrJoin(known, ", "));
+    }
+    *out = names;
+    return absl::OkStatus();
+  };
+}
+
 void AddTopics(BrokerOptions* o, Setters* setters) {
   setters->merge(Setters{
       {"num.partitions", Integer(&o->num_partitions, 1, kInt32Max)},
@@ -47,6 +64,7 @@ void AddTopics(BrokerOptions* o, Setters* setters) {
 void AddReplication(BrokerOptions* o, Setters* setters) {
   setters->merge(Setters{
       {"synod.log.sync", Boolean(&o->sync_before_ack)},
+      {"synod.features.hold.back", FeatureNames(&o->features_held_back)},
       {"replica.lag.time.max.ms", Millis(&o->replica_lag_time_max, 1, kInt64Max / 1000000)},
       {"replica.fetch.wait.max.ms", Millis(&o->replica_fetch_wait_max, 1)},
       {"replica.fetch.max.bytes", Integer(&o->replica_fetch_max_bytes, 0, kInt32Max)},

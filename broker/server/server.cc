@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/guarded_store.h"
 #include "broker/coordination/cluster_identity.h"
 #include "broker/coordination/ensemble.h"
@@ -322,6 +323,7 @@ absl::Status Server::Impl::Register() {
   how.broker.endpoints = endpoints;
   how.broker.rack = options.rack;
   how.broker.ensemble_identity = ensemble_access.identity;
+  how.broker.features = cluster::SupportedFeatures(options.features_held_back);
   how.stranger_wait = kStrangerWait;
   coordination::RegistrarCallbacks callbacks;
   callbacks.registered = [this](const Registration& registration) { OnRegistered(registration); };

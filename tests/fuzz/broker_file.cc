@@ -196,7 +196,7 @@ std::vector<Seed> ZnodeSeeds() {
        {"producer_ids", cluster::EncodeProducerIdBlock({BrokerId(1), 0, 999})},
        {"details", group::EncodeDetails({5, 3, "metadata"})},
        {"generation", group::EncodeGeneration(ExampleGeneration())},
-       {"known_broker", cluster::EncodeKnownBroker("rack")},
+       {"known_broker", cluster::EncodeKnownBroker({"rack"})},
        {"tombstone", cluster::EncodeTombstone({"t", 1})},
        {"quarantine_report", cluster::EncodeQuarantineReport({"t", "dir", {{0, {broker::LeaderEpoch(3), 10, 100}}}})}});
 }

@@ -1,6 +1,7 @@
 // Rules B2 to B5 and B8, as far as the controller keeps them.
 #include "broker/controller/controller.h"
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "gmock/gmock.h"
@@ -333,12 +334,12 @@ TEST(Controller, CancelledReassignmentLeavesTheOldReplicas) {
   cluster.Start({1, 2, 3});
   cluster.CreateTopic("t", {{1, 2}});
   cluster.RunFor(absl::Seconds(1));
-  cluster.Kill(2);  // the move can't end without it
+  cluster.Kill(2);
   cluster.RunFor(absl::Seconds(1));
   cluster.ChangeTopic("t", [](cluster::TopicInfo* topic) {
-    topic->partitions[0].replicas = Ids({3, 2, 1});
-    topic->partitions[0].adding = Ids({3});
-    topic->partitions[0].removing = Ids({1});
+    topic->partitions[0].replicas = Ids({3, 4, 1, 2});  // the move can't end without broker 4
+    topic->partitions[0].adding = Ids({3, 4});
+    topic->partitions[0].removing = Ids({1, 2});
   });
   cluster.RunFor(absl::Seconds(1));
   ASSERT_THAT(cluster.State(kT0)->isr, ElementsAre(BrokerId(3), BrokerId(1)));
@@ -349,6 +350,43 @@ TEST(Controller, CancelledReassignmentLeavesTheOldReplicas) {
   cluster.RunFor(absl::Seconds(1));
   EXPECT_EQ(cluster.State(kT0)->leader, BrokerId(1));
   EXPECT_THAT(cluster.State(kT0)->isr, ElementsAre(BrokerId(1)));
+}
+
+TEST(Controller, B21CancellingAMoveBeginsOneEpochEvenIfItsNewReplicaIsNotInSync) {
+  SmallCluster cluster;
+  cluster.Start({1, 2, 3});
+  cluster.CreateTopic("t", {{1, 2}});
+  cluster.RunFor(absl::Seconds(1));
+  cluster.catch_up = absl::ZeroDuration();
+  cluster.ChangeTopic("t", [](cluster::TopicInfo* topic) {
+    topic->partitions[0] = {Ids({1, 2, 3}), Ids({3}), {}, {}};
+  });
+  cluster.RunFor(absl::Seconds(1));
+  ASSERT_EQ(cluster.StateText(kT0), "1/0[1,2]");
+  cluster.ChangeTopic("t", [](cluster::TopicInfo* topic) { topic->partitions[0] = {Ids({1, 2}), {}, {}, {}}; });
+  cluster.RunFor(absl::Seconds(5));
+  EXPECT_EQ(cluster.StateText(kT0), "1/1[1,2]");
+}
+
+TEST(Controller, B20AFeatureIsEnabledOnceEveryKnownBrokerAndEveryReplicaSupportsIt) {
+  SmallCluster cluster;
+  const auto know = [&cluster](int id, const cluster::Features& features) {
+    cluster::Write write =
+        cluster::Write::Put(cluster::KnownBrokerPath(BrokerId(id)), cluster::EncodeKnownBroker({"", features}));
+    write.make_parents = true;
+    cluster.ensemble.Commit({write});
+    cluster.RunFor(absl::Seconds(1));
+    return cluster::IsInForce(cluster.broker(1).image, cluster::kPurgedOffsetFeature);
+  };
+  cluster.Start({1});
+  cluster.CreateTopic("t", {{1, 2}});
+  cluster.RunFor(absl::Seconds(1));
+  EXPECT_FALSE(know(1, cluster::SupportedFeatures())) << "broker 2 is stopped, and of release 0.1";
+  EXPECT_FALSE(know(2, {}));
+  EXPECT_FALSE(cluster.ensemble.Get("/synod/features").has_value());
+  EXPECT_TRUE(know(2, cluster::SupportedFeatures()));
+  EXPECT_EQ(cluster.ensemble.Get("/synod/features")->data, R"({"version":1,"enabled":["purged.offset"]})");
+  EXPECT_FALSE(know(2, {})) << "rolled back";
 }
 
 TEST(Controller, DeletedTopicIsGoneAndItsNameBeginsAboveItsEpochs) {

@@ -217,6 +217,26 @@ TEST_F(ElectionTest, B3PartitionThatOneReplicaBeganAndNeverUsedBeginsAnewWithout
   EXPECT_EQ(Next()->leader, kNoBroker);
 }
 
+TEST_F(ElectionTest, ReassignmentWaitsForAReplicaThatStaysOnlyIfTheReplicationFactorFalls) {
+  partition_.replicas = {kK, kM, kN};
+  partition_.adding = {kK};
+  partition_.removing = {kN};
+  KeepInSync({kN, kK});
+  brokers_.erase(kM);
+  const auto after = FinishReassignment(partition_, brokers_);
+  ASSERT_TRUE(after.has_value());
+  EXPECT_THAT(after->replicas, ElementsAre(kK, kM));
+  EXPECT_EQ(after->state->leader, kK);
+  partition_.adding.clear();
+  EXPECT_EQ(FinishReassignment(partition_, brokers_), std::nullopt);
+}
+
+TEST_F(ElectionTest, B21RemovingAReplicaThatIsNotInSyncBeginsAnEpoch) {
+  partition_.removing = {kK};
+  KeepInSync({kN, kM});
+  EXPECT_EQ(FinishReassignment(partition_, brokers_)->state->leader_epoch, LeaderEpoch(6));
+}
+
 TEST_F(ElectionTest, ReassignmentEndsWhenAllThatStayAreInSync) {
   partition_.replicas = {kK, kM, kN};  // the new ones, then who goes
   partition_.adding = {kK};

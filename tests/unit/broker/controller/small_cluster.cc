@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/controller/election.h"
@@ -66,6 +67,7 @@ void SmallCluster::Register(int id) {
   info.registration.log_dir_id = self.log_dir_id;
   info.endpoints = {{"PLAINTEXT", "host", 9092}};
   info.leaving = self.leaving;
+  info.features = cluster::SupportedFeatures();
   const std::string path = cluster::BrokerPath(BrokerId(id));
   std::vector<Write> writes = {Write::DeleteTree(path), Write::Create(path, cluster::EncodeBroker(info, 0))};
   writes.back().ephemeral = true;

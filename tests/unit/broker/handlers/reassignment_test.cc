@@ -65,6 +65,31 @@ TEST_F(ReassignmentTest, AMoveCanBeChangedAndCancelled) {
   EXPECT_TRUE(List().empty());
 }
 
+TEST_F(ReassignmentTest, B21AMoveIsNeitherCancelledNorReplacedWhileOnlyItsNewReplicaIsInSync) {
+  ASSERT_EQ(Move(0, {{3, 1}}), ErrorCode::kNone);
+  const auto set_in_sync = [this](const std::vector<int32_t>& ids) {
+    cluster::PartitionState state = *partition(0).state;
+    state.leader = BrokerId(3);
+    state.isr = Ids(ids);
+    state.registrations.clear();
+    for (const BrokerId id : state.isr) state.registrations[id] = broker().image.broker(id)->registration;
+    Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state));
+  };
+  set_in_sync({3, 1});
+  Settle();
+  set_in_sync({3});  // the broker's image does not have this yet
+  EXPECT_EQ(Move(0, std::nullopt), ErrorCode::kInvalidReplicaAssignment);
+  EXPECT_EQ(Move(0, {{2}}), ErrorCode::kInvalidReplicaAssignment);
+  EXPECT_EQ(Move(0, {{3, 2}}), ErrorCode::kNone) << "the new replica stays";
+  set_in_sync({3, 1});
+  Register(1);
+  Settle();
+  EXPECT_EQ(Move(0, std::nullopt), ErrorCode::kInvalidReplicaAssignment) << "broker 1 has restarted";
+  set_in_sync({3, 1});
+  Settle();
+  EXPECT_EQ(Move(0, std::nullopt), ErrorCode::kNone);
+}
+
 TEST_F(ReassignmentTest, Errors) {
   EXPECT_EQ(Move(0, {{1}}, "none"), ErrorCode::kUnknownTopicOrPartition);
   EXPECT_EQ(Move(2, {{1}}), ErrorCode::kUnknownTopicOrPartition);

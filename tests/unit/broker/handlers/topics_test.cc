@@ -48,7 +48,7 @@ class TopicsTest : public AdminTest {
 };
 
 TEST_F(TopicsTest, OfflineBrokerGetsReplicasOnlyIfTheRunningOnesAreTooFew) {
-  Put(cluster::KnownBrokerPath(BrokerId(3)), cluster::EncodeKnownBroker("rack3"));
+  Put(cluster::KnownBrokerPath(BrokerId(3)), cluster::EncodeKnownBroker({"rack3"}));
   Unregister(3);
   Settle();
   MustCreate("two", 4, 2);

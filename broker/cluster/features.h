@@ -1,0 +1,30 @@
+// The cluster's feature gate (B20): behaviour that is safe only if every broker takes part.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "broker/cluster/cluster_image.h"
+
+namespace synod::broker::cluster {
+
+// A follower that may have missed a removed tombstone copies the log again (B19).
+inline constexpr std::string_view kPurgedOffsetFeature = "purged.offset";
+
+// What a broker of this release lists when it registers, without those that its operator holds back.
+Features SupportedFeatures(const std::vector<std::string>& held_back = {});
+
+// Enabled, and no broker was rolled back to a release or configuration without it.
+bool IsInForce(const ClusterImage& image, std::string_view feature);
+
+// What this release could enable now: features that are not enabled, and that every broker supports that is registered,
+// is known, or has a replica.
+Features FeaturesToEnable(const ClusterImage& image);
+
+// /synod/features
+std::string EncodeFeatures(const Features& enabled);
+absl::StatusOr<Features> DecodeFeatures(std::string_view data);
+
+}  // namespace synod::broker::cluster
