@@ -98,6 +98,17 @@ int64_t Leadership::low_watermark(int64_t own_start) const {
   return low;
 }
 
+int64_t Leadership::SlowestFollower(bool with_offline) const {
+  int64_t slowest = INT64_MAX;
+  for (BrokerId id : assignment_.replicas) {
+    if (id == self_ || (!with_offline && !assignment_.registered.contains(id))) continue;
+    auto follower = followers_.find(id);
+    slowest =
+        std::min(slowest, follower == followers_.end() ? 0 : std::max<int64_t>(follower->second.synced_offset, 0));
+  }
+  return slowest;
+}
+
 // ---- the high watermark ----
 
 bool Leadership::RegisteredNow(BrokerId id, int64_t czxid) const {

@@ -76,6 +76,9 @@ class Leadership {
   // The smallest log start of all replicas that are registered, `own_start` among them; -1 while one of them has not
   // said.
   int64_t low_watermark(int64_t own_start) const;
+  // The lowest offset that a follower has yet to fetch; 0 while one has not said. Replicas that are not registered
+  // count only `with_offline`.
+  int64_t SlowestFollower(bool with_offline) const;
 
   // ---- changes of the in-sync set ----
   // Whether BeginChange would give something.

@@ -208,6 +208,16 @@ void Partition::Retain() {
   Sync([this] { OnSynced(); });
 }
 
+std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool followers_recopy) {
+  if (!log_->settings().compact) return std::nullopt;
+  if (leadership_.has_value()) {
+    log_->KeepTombstonesFrom(leadership_->SlowestFollower(/*with_offline=*/!followers_recopy));
+  } else {
+    log_->KeepTombstonesFrom(followers_recopy ? INT64_MAX : leader_purged_offset_);
+  }
+  return log_->BeginCompaction(high_watermark_, surroundings_->clock->WallMillis());
+}
+
 // ---- who waits ----
 
 void Partition::Settle() {

@@ -156,6 +156,8 @@ class Partition {
   void Sync(absl::AnyInvocable<void()> done) { surroundings_->syncs->Sync(log_.get(), std::move(done)); }
   // Removes what is past retention, and makes the next start quick if the log has grown.
   void Retain();
+  // `followers_recopy`: every follower copies the log again if it may have missed a tombstone (B19, B20).
+  std::optional<log::PartitionLog::Compaction> BeginCompaction(bool followers_recopy);
   void Watch(PartitionObserver* observer);
   void Unwatch(PartitionObserver* observer);
 
@@ -179,7 +181,9 @@ class Partition {
   bool ProveOldRecords();
   Taken TakeRecords(std::string_view records);
   Taken TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start);
-  Taken StartAnewAt(int64_t offset);
+  // Keeps B19 before anything of the answer is appended. kNothing: its records may follow this log.
+  Taken TakePurgedOffset(int64_t leader_purged, int64_t leader_start);
+  Taken StartAnewAt(int64_t offset, const char* cause = "it does not overlap the leader's");
   // The first damaged record, while the in-sync set still counts on the rest: nullopt otherwise.
   std::optional<int64_t> Disowned() const;
   // Nobody counts on this replica: the damaged part goes, and what stands behind it.
@@ -194,7 +198,8 @@ class Partition {
   bool listed_in_sync_ = false;  // following: the state counts on this replica
   std::optional<Leadership> leadership_;
   int64_t high_watermark_;
-  int64_t unproven_end_;  // what is below and above the high watermark was not read since the start
+  int64_t leader_purged_offset_ = 0;  // as last fetched
+  int64_t unproven_end_;              // what is below and above the high watermark was not read since the start
   Waits waits_;
   Waits deletion_waits_;
   uint64_t next_wait_ = 0;

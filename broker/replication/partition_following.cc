@@ -54,7 +54,8 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
     return TakeDivergence(LeaderEpoch(answer.diverging_epoch->epoch), answer.diverging_epoch->end_offset,
                           answer.log_start_offset);
   }
-  Taken taken = Taken::kNothing;
+  Taken taken = TakePurgedOffset(answer.purged_offset, answer.log_start_offset);
+  if (taken != Taken::kNothing) return taken;
   if (answer.records.has_value() && !answer.records->empty()) {
     taken = TakeRecords(*answer.records);
     // With kNoRoom it goes on: following the leader's start is what frees space.
@@ -70,8 +71,25 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   return taken;
 }
 
-Partition::Taken Partition::StartAnewAt(int64_t offset) {
-  LogInfo("deleting the whole log (it does not overlap the leader's)",
+Partition::Taken Partition::TakePurgedOffset(int64_t leader_purged, int64_t leader_start) {
+  leader_purged_offset_ = leader_purged;
+  const int64_t end = log_->end_offset();
+  const int64_t own = log_->purged_offset();
+  if (leader_purged == own || std::max(leader_purged, own) <= end) return Taken::kNothing;
+  // This log may have a value whose tombstone the leader has removed. If it is emptied, the next answer goes on below.
+  if (leader_purged > own && end > log_->start_offset()) {
+    // The leader first takes it out of the in-sync set, since it lacks committed records.
+    if (listed_in_sync_) return Taken::kRefused;
+    return StartAnewAt(leader_start, "the leader has removed tombstones that it may lack");
+  }
+  // What follows is compacted only as far as the leader's log is.
+  if (absl::Status status = log_->SetPurgedOffset(std::max(leader_purged, end)); !status.ok())
+    return FatalUnlessShortage(std::move(status)), Taken::kNoRoom;
+  return Taken::kNothing;
+}
+
+Partition::Taken Partition::StartAnewAt(int64_t offset, const char* cause) {
+  LogInfo(absl::StrCat("deleting the whole log (", cause, ")"),
           absl::StrCat("offsets ", log_->start_offset(), " to ", log_->end_offset(),
                        "; resuming at the leader's start offset ", offset));
   if (absl::Status status = log_->StartAnewAt(offset); !status.ok())

@@ -68,7 +68,8 @@ Replicas::Replicas(Parts parts)
                    },
                .on_fatal = parts_.on_fatal,
                .log_files = &log_files_,
-               .open_postponed = [this] { RetryPostponed(); }}) {}
+               .open_postponed = [this] { RetryPostponed(); },
+               .image = parts_.image}) {}
 
 Replicas::~Replicas() {
   closed_ = true;
@@ -237,6 +238,10 @@ void Replicas::Update(const TopicPartition& name) {
   if (hosted != nullptr && (!wanted || topic->id != hosted->topic_id())) {
     // An image that is older than this replica says nothing of it.
     if (!ImageIsComplete()) return hosted->Rest(), StopFetching(hosted);
+    // The leader of this epoch may still count on what this replica has reported, and add it to the in-sync set (B21).
+    const bool reported = info != nullptr && topic->id == hosted->topic_id() && parts_.image->trusted(name) &&
+                          info->state.has_value() && info->state->leader_epoch == hosted->epoch();
+    if (reported) return hosted->Rest(), StopFetching(hosted);
     Drop(name);
     hosted = nullptr;
   }
@@ -266,6 +271,11 @@ void Replicas::Update(const TopicPartition& name) {
 void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info) {
   const LeaderEpoch epoch = partition->epoch();
   const std::optional<cluster::PartitionState>& state = info.state;
+  // An unassigned member of the in-sync set reports nothing in a new epoch, or it could not erase its log in it (B21).
+  const auto about_to_be_removed = [&] {
+    return epoch != state->leader_epoch && !Contains(info.replicas, parts_.options->id) &&
+           Contains(info.replicas, state->leader);
+  };
   if (!state.has_value() || state->leader == kNoBroker || registration_.czxid == 0) {
     partition->Rest();
   } else if (state->leader_epoch < partition->log()->last_epoch()) {
@@ -283,7 +293,7 @@ void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info)
     const bool mine = elected != state->registrations.end() && elected->second == registration_;
     if (mine) StopFetching(partition);
     mine ? Lead(partition, info) : partition->Rest();
-  } else if (LeaderIsRegistered(*parts_.image, *state)) {
+  } else if (LeaderIsRegistered(*parts_.image, *state) && !about_to_be_removed()) {
     partition->Follow(*state);
   } else {
     partition->Rest();

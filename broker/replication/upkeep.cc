@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/cluster/features.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/log.h"
 
@@ -58,11 +59,11 @@ void Upkeep::CheckDisk() {
 
 void Upkeep::Compact() {
   if (running_.has_value()) return;
-  const int64_t now_ms = parts_.clock->WallMillis();
+  const bool followers_recopy = cluster::IsInForce(*parts_.image, cluster::kPurgedOffsetFeature);
   std::optional<log::PartitionLog::Compaction> compaction;
   parts_.for_each([&](const std::shared_ptr<Partition>& partition) {
     if (compaction.has_value()) return;
-    compaction = partition->log()->BeginCompaction(partition->high_watermark(), now_ms);
+    compaction = partition->BeginCompaction(followers_recopy);
     if (compaction.has_value()) running_ = Running{partition, std::move(compaction->finish)};
   });
   if (!compaction.has_value()) return;

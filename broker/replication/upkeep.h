@@ -9,6 +9,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
+#include "broker/cluster/cluster_image.h"
 #include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
 #include "broker/model/options.h"
@@ -35,6 +36,7 @@ class Upkeep {
     std::function<void(absl::Status)> on_fatal;
     log::LogFiles* log_files = nullptr;
     std::function<void()> open_postponed;  // opens the replicas that met a shortage
+    const cluster::ClusterImage* image = nullptr;
   };
   explicit Upkeep(Parts parts) : parts_(std::move(parts)) {}
   Upkeep(const Upkeep&) = delete;

@@ -423,6 +423,10 @@ void FetchSession::Describe(const Entry& entry, Answer* answer) const {
   answer->high_watermark = entry.partition->high_watermark();
   answer->last_stable_offset = answer->high_watermark;  // there are no transactions
   answer->log_start_offset = entry.partition->log()->start_offset();
+  if (reader_.kind == Reader::Kind::kFollower) {
+    const log::PartitionLog& log = *entry.partition->log();
+    answer->purged_offset = std::min(log.purged_offset(), log.end_offset());
+  }
   if (read_committed_) answer->aborted_transactions.emplace();
 }
 

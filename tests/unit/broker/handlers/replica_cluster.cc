@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/controller/election.h"
@@ -75,7 +76,10 @@ ReplicaCluster::ReplicaCluster(uint64_t seed, int32_t brokers, BrokerOptions com
     : ensemble(&loop, &clock, seed), options(std::move(common)), random_(seed) {
   options.log_dir = "/data";
   controller_ = ensemble.NewClient();
-  controller_->Follow(&truth_, [this](const cluster::ImageDelta&) { Control(); });
+  controller_->Follow(&truth_, [this](const cluster::ImageDelta& delta) {
+    unassigned_.insert(delta.unassigned.begin(), delta.unassigned.end());
+    Control();
+  });
   for (int32_t id = 1; id <= brokers; ++id) Start(id);
   Run(absl::Milliseconds(20));
 }
@@ -128,6 +132,7 @@ void ReplicaCluster::Start(int32_t number) {
                         [broker](const cluster::ImageDelta& delta) { broker->replicas->OnImage(delta); });
   cluster::BrokerInfo info{
       .id = id, .registration = {0, absl::StrCat("disk", number)}, .endpoints = {{"PLAINTEXT", "h", 1}}};
+  info.features = cluster::SupportedFeatures(options.features_held_back);
   cluster::Write write = cluster::Write::Put(cluster::BrokerPath(id), cluster::EncodeBroker(info, 0));
   write.ephemeral = true;
   write.make_parents = true;
@@ -192,7 +197,8 @@ void ReplicaCluster::Elect(const TopicPartition& name, const cluster::PartitionI
   const auto alive = [&](BrokerId id) { return truth_.broker(id) != nullptr; };
   cluster::PartitionState next;
   if (real_elections_ && info.state.has_value()) {
-    if (const auto state = controller::NextState(info, truth_.brokers(), {.unclean = unclean_})) write(*state);
+    const controller::ElectionRules rules{.unclean = unclean_, .new_epoch = unassigned_.erase(name) > 0};
+    if (const auto state = controller::NextState(info, truth_.brokers(), rules)) write(*state);
     return;
   }
   if (!info.state.has_value()) {
@@ -274,13 +280,19 @@ std::optional<cluster::PartitionState> ReplicaCluster::State(const std::string& 
 
 std::shared_ptr<ReplicaCluster::Sent> ReplicaCluster::Send(const std::string& value, int16_t acks, int32_t broker,
                                                            const std::string& topic) {
+  return SendKeyed("k", value, acks, broker, topic);
+}
+
+std::shared_ptr<ReplicaCluster::Sent> ReplicaCluster::SendKeyed(const std::string& key,
+                                                                std::optional<std::string_view> value, int16_t acks,
+                                                                int32_t broker, const std::string& topic) {
   auto sent = std::make_shared<Sent>();
-  sent->value = value;
+  sent->value = value.value_or("");
   const std::optional<cluster::PartitionState> state = State(topic);
   const BrokerId target = broker >= 0 ? BrokerId(broker) : state.has_value() ? state->leader : kNoBroker;
   auto process = processes_.find(target);
   if (process == processes_.end()) return sent;
-  const std::string batch = BatchBuilder().Add("k", value, clock.WallMillis()).Build();
+  const std::string batch = BatchBuilder().Add(key, value, clock.WallMillis()).Build();
   protocol::ProduceRequest request;
   request.acks = acks;
   request.timeout_ms = 30000;
@@ -314,7 +326,8 @@ std::map<int64_t, std::string> ReplicaCluster::Log(int32_t id, const std::string
     EXPECT_TRUE(log::UnpackRecords(rest.substr(0, header.size_bytes()), &buffer, &unpacked).ok());
     RecordReader records(unpacked);
     for (Record record; records.Next(&record);) {
-      values[header.base_offset + record.offset_delta] = std::string(*record.value);
+      values[header.base_offset + record.offset_delta] =
+          record.value ? std::string(*record.value) : "deleted " + std::string(*record.key);
     }
     rest.remove_prefix(header.size_bytes());
   }

@@ -131,7 +131,10 @@ class ReplicaCluster {
   // To the broker that leads, or to `broker`.
   std::shared_ptr<Sent> Send(const std::string& value, int16_t acks = -1, int32_t broker = -1,
                              const std::string& topic = "t");
-  // What the broker's own log holds, by offset.
+  // As Send; no `value` is a tombstone.
+  std::shared_ptr<Sent> SendKeyed(const std::string& key, std::optional<std::string_view> value, int16_t acks = -1,
+                                  int32_t broker = -1, const std::string& topic = "t");
+  // What the broker's own log holds, by offset. A tombstone is "deleted KEY".
   std::map<int64_t, std::string> Log(int32_t id, const std::string& topic = "t", int32_t partition = 0);
   // What a consumer may see there.
   replication::Partition* Replica(int32_t id, const std::string& topic = "t", int32_t partition = 0);
@@ -163,6 +166,7 @@ class ReplicaCluster {
   std::vector<std::weak_ptr<Call>> calls_;
   cluster::ClusterImage truth_;
   std::unique_ptr<sim::MemoryEnsemble::Client> controller_;
+  std::set<TopicPartition> unassigned_;  // lost a replica, and get a new epoch
   bool controller_away_ = false;
   bool real_elections_ = false;
   bool unclean_ = false;
