@@ -46,7 +46,26 @@ absl::Status ReassignmentRun::Step() {
   SYNOD_RETURN_IF_ERROR(StartMoves());
   if (!plan_status_.ok() || !waiting_.empty() || !running_.empty()) return absl::OkStatus();
   SYNOD_RETURN_IF_ERROR(ElectLeaders());
-  done_ = elections_left_ == size_t{0};
+  SYNOD_RETURN_IF_ERROR(FindUnassignedCopies());
+  done_ = elections_left_ == size_t{0} && unassigned_copies_.empty();
+  return absl::OkStatus();
+}
+
+// A broker that is no longer assigned stays in the in-sync set until an assigned one has all its records.
+absl::Status ReassignmentRun::FindUnassignedCopies() {
+  if (options_.cancel || options_.goal.leaving.empty()) return absl::OkStatus();
+  std::set<TopicPartition> covered;
+  for (const auto& entry : layout_.partitions) {
+    if (options_.goal.Covers(entry.first.topic)) covered.insert(entry.first);
+  }
+  SYNOD_ASSIGN_OR_RETURN(const Leaderships states, store_->ReadLeaderships(covered));
+  const size_t before = std::exchange(unassigned_copies_, {}).size();
+  for (const auto& [name, state] : states) {
+    for (const int32_t id : state.in_sync) {
+      if (options_.goal.leaving.contains(id)) unassigned_copies_[name] = id;
+    }
+  }
+  progress_ = progress_ || unassigned_copies_.size() < before;
   return absl::OkStatus();
 }
 
@@ -265,7 +284,7 @@ std::string ReassignmentRun::Blocker(const TopicPartition& name, const std::vect
     return absl::StrCat("it has no leader to copy from; start one of its in-sync brokers (", IdList(state.in_sync),
                         ")");
   }
-  for (const int32_t id : target) {
+  for (const int32_t id : next.Awaited()) {
     if (!IsLive(id)) return absl::StrCat("broker ", id, " is down; start it, or drain it too");
   }
   return "";
@@ -275,7 +294,8 @@ std::string ReassignmentRun::WhySlow(const RunningMove& running) const {
   const TopicPartition& name = running.move.partition;
   if (std::string blocker = Blocker(name, running.move.to); !blocker.empty()) return blocker;
   const PartitionLeadership& state = states_.at(name);
-  const std::vector<int32_t> lagging = BrokersWithout(running.move.to, state.in_sync);
+  const std::vector<int32_t> lagging =
+      BrokersWithout(layout_.partitions.at(name).ReassignedTo(running.move.to).Awaited(), state.in_sync);
   if (lagging.empty()) return "all replicas are in sync, but the controller has not completed the move; see its log";
   for (const int32_t id : {state.leader, lagging.front()}) {
     const auto usage = usage_.find(id);
@@ -300,6 +320,12 @@ std::vector<std::string> ReassignmentRun::Obstacles() const {
     if (waiting_.contains(name)) why = Blocker(name, waiting_.at(name));
     if (why.empty() && running_.contains(name)) why = WhySlow(running_.at(name));
     if (!why.empty()) obstacles.push_back(absl::StrCat(ToString(name), ": ", why));
+  }
+  for (const auto& [name, id] : unassigned_copies_) {
+    if (!layout_.partitions.contains(name)) continue;
+    obstacles.push_back(absl::StrCat(ToString(name), ": broker ", id, " is no longer assigned, but may have the only ",
+                                     "copy of the latest records; keep it running, and start one of the replicas (",
+                                     IdList(layout_.partitions.at(name).replicas), ")"));
   }
   if (obstacles.empty() && elections_left_.value_or(0) > 0) {
     obstacles.push_back(absl::StrCat("the controller has not elected the preferred leaders of ", *elections_left_,

@@ -76,6 +76,7 @@ class ReassignmentRun {
   absl::Status StartMoves();
   absl::Status Own(const Assignment& starting);
   absl::Status ElectLeaders();
+  absl::Status FindUnassignedCopies();
 
   bool IsLive(int32_t broker) const { return layout_.racks.contains(broker); }
   int64_t SizeOn(int32_t broker, const TopicPartition& name) const;
@@ -103,6 +104,7 @@ class ReassignmentRun {
   std::optional<OwnedMoves> recorded_;
   std::set<TopicPartition> moved_;
   std::optional<size_t> elections_left_;
+  std::map<TopicPartition, int32_t> unassigned_copies_;  // a leaving broker that is still in sync
   MoveTotals finished_;
   bool progress_ = false;
   bool done_ = false;

@@ -27,6 +27,8 @@ struct PartitionReplicas {
   bool moving() const { return !adding.empty() || !removing.empty(); }
   std::vector<int32_t> Original() const { return BrokersWithout(replicas, adding); }
   std::vector<int32_t> Target() const { return BrokersWithout(replicas, removing); }
+  // Those that must be in sync before the controller completes the move.
+  std::vector<int32_t> Awaited() const { return removing.size() > adding.size() ? Target() : adding; }
   // After a reassignment to `target` was requested, which replaces one in progress. The original replicas cancel it.
   PartitionReplicas ReassignedTo(const std::vector<int32_t>& target) const;
 };
