@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "tests/sim/brokers/table.h"
 
 namespace synod::sim {
 
@@ -40,6 +41,12 @@ void Administrator::Ask(const Request& request, int16_t version,
 void Administrator::Create(const std::string& topic, int32_t partitions, int16_t replicas) {
   CreateTopicsRequest request;
   request.topics = {{topic, partitions, replicas}};
+  if (topic == kTableTopic) {
+    request.topics[0].configs = {{"cleanup.policy", "compact"},
+                                 {"delete.retention.ms", "100"},
+                                 {"segment.ms", "200"},
+                                 {"min.cleanable.dirty.ratio", "0.01"}};
+  }
   request.timeout_ms = 2000;
   Ask(request, 5, [=, this](const CreateTopicsResponse* answer) {
     const auto error =

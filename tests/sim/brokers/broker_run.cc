@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "tests/sim/brokers/administrator.h"
@@ -40,7 +41,8 @@ broker::BrokerOptions Options(Random* random) {
   options.replica_fetch_max_bytes = static_cast<int32_t>(random->Between(1000, 100000));
   options.group_initial_rebalance_delay = absl::Milliseconds(100);
   options.group_session_timeout_min = absl::Seconds(1);
-  options.retention_check_interval = absl::Seconds(2);
+  options.retention_check_interval = absl::Milliseconds(random->Between(200, 1000));
+  if (random->OneIn(4)) options.features_held_back = {std::string(broker::cluster::kPurgedOffsetFeature)};
   options.high_watermark_checkpoint_interval = absl::Seconds(1);
   return options;
 }
@@ -81,12 +83,13 @@ class Cluster {
     for (int32_t i = 0; i < 3; ++i) steady_.push_back({"alpha", i});
     for (int32_t i = 0; i < 2; ++i) steady_.push_back({"beta", i});
     admin_ = std::make_unique<Administrator>(&world_, &network_, NextClient(), brokers,
-                                             std::vector<std::string>{"alpha", "beta"}, "gone");
+                                             std::vector<std::string>{"alpha", "beta", "table"}, "gone");
     for (const TopicPartition& partition : steady_) {
       AddProducer(partition, Promise::kExactlyOnce);
       AddProducer(partition, random_.OneIn(2) ? Promise::kExactlyOnce : Promise::kAtLeastOnce);
       if (random_.OneIn(2)) AddProducer(partition, Promise::kMayBeLost);
     }
+    AddProducer({"table", 0}, Promise::kAtLeastOnce);
     AddProducer({"gone", 0}, Promise::kExactlyOnce);
     AddProducer({"gone", 1}, Promise::kAtLeastOnce);
     for (int i = 0; i < kMembers; ++i) {
@@ -101,7 +104,8 @@ class Cluster {
     for (const auto& broker : brokers_) broker->Start();
     admin_->Create("alpha", 3, 3);
     admin_->Create("beta", 2, 2);
-    StepUntil(kBeginPhase, [this] { return judge_.topics_born() == 2 && judge_.Unsettled().empty(); });
+    admin_->Create("table", 1, 3);
+    StepUntil(kBeginPhase, [this] { return judge_.topics_born() == 3 && judge_.Unsettled().empty(); });
     if (failure_.empty() && !judge_.Unsettled().empty()) Fail("it does not begin: " + judge_.Unsettled());
     for (const auto& producer : producers_) producer->Start();
     for (const auto& member : members_) member->Start();
@@ -202,7 +206,7 @@ class Cluster {
     // The topic was deleted after the backup, and only some of its replicas were erased.
     restores_->GiveUpOnLostLogs("gone", [](int32_t) { return true; });
     // The last leader's log is empty, and another replica has records that were never committed.
-    for (const char* const topic : {"alpha", "beta"})
+    for (const char* const topic : {"alpha", "beta", "table"})
       restores_->GiveUpOnLostLogs(topic, [&](int32_t index) { return truth_.acknowledged_end({topic, index}) == 0; });
   }
 
@@ -297,6 +301,7 @@ class Cluster {
     }
     for (const auto& broker : brokers_) {
       add("followers diverged", broker->counts().diverged);
+      add("fetches below a purged offset", broker->counts().below_purged);
       add("in-sync shrinks", broker->counts().shrinks);
       add("in-sync expands", broker->counts().expands);
     }

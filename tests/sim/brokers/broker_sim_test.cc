@@ -38,6 +38,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "controllers killed",
                                  "elections",
                                  "followers diverged",
+                                 "fetches below a purged offset",
                                  "batches re-sent",
                                  "group slots moved",
                                  "members fenced",

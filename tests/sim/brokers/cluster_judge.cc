@@ -95,12 +95,24 @@ void ClusterJudge::SeeTopic(const std::string& name, const ZnodeChange& change) 
     ids_.insert(info.id);
     ++topics_born_;
   }
+  for (size_t i = 0; i < topic.replicas.size(); ++i)
+    JudgeAssignment({name, static_cast<int32_t>(i)}, topic.replicas[i], info.partitions[i].replicas);
   topic.replicas.clear();
   topic.moving = false;
   for (const broker::cluster::PartitionInfo& partition : info.partitions) {
     topic.replicas.push_back(partition.replicas);
     topic.moving = topic.moving || !partition.adding.empty() || !partition.removing.empty();
   }
+}
+
+// Every member of the in-sync set has all acknowledged records, so one of them must stay assigned (B21).
+void ClusterJudge::JudgeAssignment(const TopicPartition& partition, const std::vector<BrokerId>& before,
+                                   const std::vector<BrokerId>& after) {
+  const auto state = states_.states().find(partition);
+  if (state == states_.states().end() || AcknowledgedEnd(partition) == 0) return;
+  const auto in_sync = [&](BrokerId id) { return Contains(state->second.isr, id); };
+  if (std::any_of(before.begin(), before.end(), in_sync) && std::none_of(after.begin(), after.end(), in_sync))
+    Violated(absl::StrCat(partition.ToString(), ": acknowledged records are on none of ", ToString(after), " (B21)"));
 }
 
 // "/consumers/G/offsets/T/P": what a group has read never becomes unread, whoever thinks to coordinate it (B8).
@@ -238,6 +250,16 @@ void ClusterJudge::JudgePartition(const TopicPartition& partition, const StateJu
                                  leader->log()->end_offset()));
   const std::optional<std::string> bytes = broker(state.leader).Bytes(partition, end);
   if (!bytes.has_value()) return Violated(partition.ToString() + ": its leader cannot read it");
+  if (partition.topic == kTableTopic) {
+    const Table table = TableOf(*bytes);
+    for (const BrokerId id : state.isr) {
+      const std::string key = FirstDifference(table, TableOf(broker(id).Bytes(partition, end).value_or("")));
+      if (key.empty()) continue;
+      return Violated(absl::StrCat(partition.ToString(), ": broker ", id.value(), " and the leader ",
+                                   state.leader.value(), " disagree about ", key, " (B19)"));
+    }
+    return records_->JudgeTable(partition, table);
+  }
   for (const BrokerId id : state.isr) {
     if (broker(id).Bytes(partition, end) != bytes)
       return Violated(absl::StrCat(partition.ToString(), ": broker ", id.value(), " has other bytes than the leader ",

@@ -58,6 +58,8 @@ class ClusterJudge {
   };
   void See(const std::vector<broker::cluster::ZnodeChange>& changes);
   void SeeTopic(const std::string& name, const broker::cluster::ZnodeChange& change);
+  void JudgeAssignment(const TopicPartition& partition, const std::vector<broker::BrokerId>& before,
+                       const std::vector<broker::BrokerId>& after);
   void SeeOffset(const broker::cluster::ZnodeChange& change);
   int64_t AcknowledgedEnd(const TopicPartition& partition) const;
   bool IsHeld(const TopicPartition& partition, const StateJudge::PartitionState& state, int without) const;

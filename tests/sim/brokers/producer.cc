@@ -48,8 +48,13 @@ void SimProducer::MakeBatch() {
   batch.number = truth_->sent(stream_);
   batch.count = static_cast<int>(client_.random().Between(1, 3));
   broker::BatchBuilder builder;
-  for (int i = 0; i < batch.count; ++i)
-    builder.Add("key", truth_->NextValue(stream_, client_.random().Below(400)), 1'700'000'000'000);
+  const bool table = options_.partition.topic == kTableTopic;
+  for (int64_t number = batch.number; number < batch.number + batch.count; ++number) {
+    const std::string value = truth_->NextValue(stream_, client_.random().Below(table ? 40 : 400));
+    builder.Add(table ? TableKey(number) : "key",
+                table && IsTableTombstone(number) ? std::nullopt : std::optional<std::string_view>(value),
+                1'700'000'000'000);
+  }
   // Compressed batches are validated on another thread, and plain ones must not overtake them (B15).
   broker::BatchHeader header = builder.header();
   if (batch.index % 3 == 1) header.attributes = static_cast<int16_t>(broker::Codec::kSnappy);

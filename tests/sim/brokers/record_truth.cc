@@ -106,6 +106,26 @@ void RecordTruth::JudgeStream(size_t index, const std::vector<std::vector<int64_
   }
 }
 
+void RecordTruth::JudgeTable(const TopicPartition& partition, const Table& table) {
+  const auto stream =
+      std::find_if(streams_.begin(), streams_.end(), [&](const Stream& each) { return each.partition == partition; });
+  std::map<std::string, int64_t> last;  // the number of each key's last record
+  for (size_t n = 0; n < stream->records.size(); ++n) last[TableKey(static_cast<int64_t>(n))] = static_cast<int64_t>(n);
+  for (const auto& [key, number] : last) {
+    const Record& record = stream->records[static_cast<size_t>(number)];
+    if (!record.acknowledged) continue;
+    const auto row = table.find(key);
+    // A retry may put an older record after it.
+    const bool replaced = row != table.end() && row->second.offset > record.offset;
+    const bool right =
+        row == table.end() ? IsTableTombstone(number) : NameOf(row->second.value).number == static_cast<size_t>(number);
+    if (right || replaced) continue;
+    return Violated(absl::StrCat(partition.ToString(), ": ", key,
+                                 IsTableTombstone(number) ? " was deleted" : " was set", " at offset ", record.offset,
+                                 ", which its table does not show (B19)"));
+  }
+}
+
 void RecordTruth::JudgeNewLife(const TopicPartition& partition, const RecordLog& log, absl::Duration born) {
   for (const auto& [offset, value] : log) {
     const Name name = NameOf(value);

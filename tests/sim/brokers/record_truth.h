@@ -9,6 +9,7 @@
 
 #include "absl/time/time.h"
 #include "broker/model/ids.h"
+#include "tests/sim/brokers/table.h"
 
 namespace synod::sim {
 
@@ -43,6 +44,8 @@ class RecordTruth {
 
   // Whether the log of a partition, up to its high watermark, keeps every promise.
   void JudgeLog(const TopicPartition& partition, const RecordLog& log);
+  // The same for the compacted topic: no key is back after its deletion, and none is lost.
+  void JudgeTable(const TopicPartition& partition, const Table& table);
   // Of a topic that was deleted and created again at `born`: nothing in it was acknowledged before.
   void JudgeNewLife(const TopicPartition& partition, const RecordLog& log, absl::Duration born);
   // What happened first that must not; empty: nothing.

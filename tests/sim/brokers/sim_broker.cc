@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/features.h"
 #include "broker/log/log_state.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
@@ -67,8 +68,11 @@ class SimBroker::Fetches final : public broker::replication::FetchSource {
  private:
   void Count(const broker::protocol::FetchResponse& answer) {
     for (const auto& topic : answer.responses) {
-      for (const auto& partition : topic.partitions)
+      for (const auto& partition : topic.partitions) {
         self_->counts_.diverged += partition.diverging_epoch.has_value() ? 1 : 0;
+        const Partition* const replica = self_->node()->replicas()->Find(topic.topic_id, partition.partition_index);
+        if (replica != nullptr && replica->log()->end_offset() < partition.purged_offset) ++self_->counts_.below_purged;
+      }
     }
   }
   SimBroker* const self_;
@@ -144,6 +148,7 @@ void SimBroker::Register() {
   options.broker.id = BrokerId(id_);
   options.broker.registration.log_dir_id = log_dir_id_;
   options.broker.endpoints = {{"PLAINTEXT", absl::StrCat("b", id_), 9092}};
+  options.broker.features = broker::cluster::SupportedFeatures(options_.features_held_back);
   broker::coordination::RegistrarCallbacks callbacks;
   callbacks.registered = [this](const broker::Registration& registration) {
     process_->node->OnRegistered(registration);

@@ -26,8 +26,9 @@ namespace synod::sim {
 class SimBroker {
  public:
   struct Counts {
-    uint64_t diverged = 0;  // followers told to cut what the leader does not have
-    uint64_t shrinks = 0;   // of in-sync sets
+    uint64_t diverged = 0;      // followers told to cut what the leader does not have
+    uint64_t below_purged = 0;  // answers that told a follower of tombstones removed ahead of it
+    uint64_t shrinks = 0;       // of in-sync sets
     uint64_t expands = 0;
   };
   // `common`: the options of all brokers but for id and directory. All must outlive it.

@@ -1,0 +1,28 @@
+// The compacted topic of the simulation: what its one producer writes, and what a replica's log amounts to.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace synod::sim {
+
+inline constexpr std::string_view kTableTopic = "table";
+
+// Of every three records, one overwrites one of a few keys, one has a key of its own, and one deletes such a key.
+std::string TableKey(int64_t number);
+bool IsTableTombstone(int64_t number);
+
+struct TableRow {
+  std::string value;
+  int64_t offset = 0;
+};
+using Table = std::map<std::string, TableRow>;
+
+// Applies whole batches in their order.
+Table TableOf(std::string_view batches);
+// A key that has different values, or is in one table only; empty if there is none.
+std::string FirstDifference(const Table& a, const Table& b);
+
+}  // namespace synod::sim
