@@ -184,9 +184,15 @@ TEST(ShellWords, DataThatStartsWithAHashMayFollowOptions) {
 TEST(ShellHistory, LinesWithPasswordsAreRecognized) {
   for (const char* line :
        {"addauth digest a:b", " auth digest 'a:b", "--json addauth digest a:b", "ls --auth=digest:a:b",
-        "setAcl /a digest-password:a:b:r", "import --zookeeper-auth digest:a:b"})
+        "setAcl /a digest-password:a:b:r", "import --zookeeper-auth digest:a:b", "get /a --user a:b", "--user='a:b' ls",
+        "ls -u a:b", "ls -ua:b", "ls --user a --password b", "ls --auth-file a:b", "topic list -X pass=b",
+        "user add a b", "user add a:b", "--json user add a b", "user passwd a b --iterations 4096",
+        "user add a --new-user-password=b", "acl user create a -p b"})
     EXPECT_TRUE(MayHoldPassword(line)) << line;
-  for (const char* line : {"get /auth", "setAcl /a auth::r"}) EXPECT_FALSE(MayHoldPassword(line)) << line;
+  for (const char* line :
+       {"get /auth", "setAcl /a auth::r", "certs tls --user a --host ::1", "user add a --password-file f --json",
+        "user add a --mechanism=SCRAM-SHA-256", "user add", "user add a --iterations"})
+    EXPECT_FALSE(MayHoldPassword(line)) << line;
 }
 
 // ---- Ctrl-C and failed reads ----
