@@ -162,42 +162,18 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
   AddZkCliVerbs(app, env, run);
 }
 
-std::vector<std::string> VerbNames() {
-  return {"create", "get", "set", "delete", "rm", "ls", "tree", "stat", "exists", "count", "watch", "multi", "txn",
-          "acl", "auth", "whoami", "quota", "ephemerals", "export", "import", "lock", "elect", "ensemble", "bench",
-          "topic", "group", "broker", "user", "produce", "consume", "backup", "migrate", "top", "session", "help",
-          "quit",
-          // Of security.
-          "certs", "cluster",
-          // Of zkCli.sh.
-          "deleteall", "getAcl", "setAcl", "addauth", "getAllChildrenNumber", "getEphemerals", "listquota", "setquota",
-          "config", "delquota", "sync", "addWatch", "removewatches", "close"};
-}
-
-std::vector<std::string> SubVerbNames(const std::string& verb) {
-  if (verb == "ensemble")
-    return {"status",  "members",     "add",      "remove",   "promote", "demote",
-            "replace", "set-address", "transfer", "snapshot", "digest"};
-  if (verb == "session") return {"list", "show", "expire"};
-  if (verb == "cluster") return {"secure", "unsecure"};
-  if (verb == "acl") return {"get", "set"};
-  if (verb == "quota") return {"get", "set", "rm"};
-  if (verb == "topic")
-    return {"create", "list", "describe", "delete", "alter", "rebalance", "quarantine", "adopt", "purge", "acl"};
-  if (verb == "group") return {"list", "describe", "reset-offsets", "delete"};
-  if (verb == "user") return {"add", "passwd", "delete", "list", "describe", "quota"};
-  if (verb == "broker") return {"list", "drain"};
-  return {};
+void DefineShellLine(CLI::App& app, Environment& env, Run& run) {
+  app.fallthrough();
+  AddGlobalOptions(app, env.settings, /*shell=*/true);
+  AddAllVerbs(app, env, run);
+  app.require_subcommand(1);
 }
 
 int RunVerb(Environment& env, std::vector<std::string> words) {
   CLI::App app("", "");
   Run run;
   const Settings kept = env.settings;
-  app.fallthrough();
-  AddGlobalOptions(app, env.settings, /*shell=*/true);
-  AddAllVerbs(app, env, run);
-  app.require_subcommand(1);
+  DefineShellLine(app, env, run);
   int code = Parse(app, words, env);
   if (code < 0) code = run ? run() : kExitUsage;
   env.settings = kept;  // an option given with one command holds for it alone

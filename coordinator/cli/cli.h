@@ -18,9 +18,7 @@ int RunCommandLine(std::vector<std::string> arguments, const std::string& defaul
 // Runs one line's words as a verb in `env`. Used by the shell.
 int RunVerb(Environment& env, std::vector<std::string> words);
 
-// The names of the verbs, for help and completion.
-std::vector<std::string> VerbNames();
-// What may stand behind "acl", "ensemble", "topic" and the like; empty for others.
-std::vector<std::string> SubVerbNames(const std::string& verb);
+// Defines the commands and global options of a line of the shell.
+void DefineShellLine(CLI::App& app, Environment& env, Run& run);
 
 }  // namespace synod::cli

@@ -11,6 +11,7 @@
 #include <iostream>
 
 #include "coordinator/cli/cli.h"
+#include "coordinator/cli/completion.h"
 #include "coordinator/cli/credential_arguments.h"
 #include "coordinator/cli/event_wait.h"
 #include "coordinator/cli/format.h"
@@ -34,8 +35,10 @@ constexpr char kHelp[] =
     "top [--by ORDER] [--once]           session list            session show|expire ID\n"
     "migrate --from-zookeeper SOURCE [--check]   migrate --status\n"
     "topic create|list|describe|delete|alter|quarantine|adopt|purge|rebalance|recover\n"
-    "group list|describe|reset-offsets|delete   broker list|drain\n"
-    "produce TOPIC VALUE ... [-k KEY]    consume TOPIC [--from beginning|end|OFFSET|-N] [--group GROUP] [--until-end]\n"
+    "group list|describe|reset-offsets|delete   broker list|drain   health\n"
+    "user add|passwd|delete|list|describe|quota   topic acl add|remove|list\n"
+    "produce TOPIC VALUE ... [-k KEY]    consume TOPIC [--from beginning|end|OFFSET|-N|TIME] [--group GROUP] "
+    "[--until-end]\n"
     "certs DIRECTORY [--host NAME] [--user NAME]   cluster secure|unsecure\n"
     "help                                COMMAND --help          quit\n"
     "As in zkCli.sh: deleteall, getAcl, setAcl, addauth, sync, getAllChildrenNumber, getEphemerals, listquota,\n"
@@ -68,22 +71,17 @@ int OnIdle() {
   return 0;
 }
 
-char** Complete(const char* text, int start, int) {
+// Readline knows nothing of the shell's quoting: `text` is what follows the last blank, and is only ever extended.
+char** Complete(const char* text, int, int end) {
   rl_attempted_completion_over = 1;
-  const auto found = Completions(*completing, std::string(rl_line_buffer, static_cast<size_t>(start)), text);
-  if (found.empty()) return nullptr;
-  rl_completion_append_character = found.size() == 1 && found[0].back() == '/' ? '\0' : ' ';
-  std::string common = found[0];
-  for (const std::string& name : found) {
-    size_t same = 0;
-    while (same < common.size() && same < name.size() && common[same] == name[same]) ++same;
-    common.resize(same);
-  }
+  rl_completion_append_character = '\0';
+  const LineCompletion found = CompleteLine(*completing, std::string(rl_line_buffer, static_cast<size_t>(end)));
+  if (found.choices.empty()) return nullptr;
   // Readline's form: the common part, the choices, null; all of malloc.
-  char** out = static_cast<char**>(calloc(found.size() + 2, sizeof(char*)));
-  out[0] = strdup(common.c_str());
-  if (found.size() == 1) return out;
-  for (size_t i = 0; i < found.size(); ++i) out[i + 1] = strdup(found[i].c_str());
+  char** out = static_cast<char**>(calloc(found.choices.size() + 2, sizeof(char*)));
+  out[0] = strdup((text + found.common).c_str());
+  if (found.choices.size() == 1) return out;
+  for (size_t i = 0; i < found.choices.size(); ++i) out[i + 1] = strdup((text + found.choices[i]).c_str());
   return out;
 }
 
@@ -180,54 +178,7 @@ int RunInteractive(Environment& env) {
   return first_failed;
 }
 
-// Whether the word behind these names a topic.
-bool TopicFollows(const std::vector<std::string>& before) {
-  if (before.size() == 1) return before[0] == "produce" || before[0] == "consume";
-  return before.size() == 2 && before[0] == "topic" && before[1] != "create" && before[1] != "list";
-}
-
-// Names of children that begin with `word`.
-std::vector<std::string> ChildrenWith(Environment& env, const std::string& parent, const std::string& word) {
-  std::vector<std::string> out;
-  client::BlockingClient* client = env.Reader();
-  if (client == nullptr) return out;
-  auto children = client->GetChildren(parent, false, client::ReadStrength::kSession);
-  if (!children.ok()) return out;
-  for (const std::string& name : children->names) {
-    if (name.compare(0, word.size(), word) == 0) out.push_back(name);
-  }
-  return out;
-}
-
 }  // namespace
-
-std::vector<std::string> Completions(Environment& env, const std::string& start, const std::string& word) {
-  std::vector<std::string> out;
-  const auto before = SplitWords(start);
-  if (before.ok() && before->empty()) {
-    for (const std::string& verb : VerbNames()) {
-      if (verb.compare(0, word.size(), word) == 0) out.push_back(verb);
-    }
-    return out;
-  }
-  if (before.ok() && before->size() == 1) {
-    const auto names = SubVerbNames((*before)[0]);
-    for (const std::string& name : names) {
-      if (name.compare(0, word.size(), word) == 0) out.push_back(name);
-    }
-    if (!names.empty()) return out;
-  }
-  if (before.ok() && TopicFollows(*before)) return ChildrenWith(env, "/brokers/topics", word);
-  const size_t slash = word.rfind('/');
-  if (word.empty() || word[0] != '/' || slash == std::string::npos) return out;
-  for (const std::string& name : ChildrenWith(env, slash == 0 ? "/" : word.substr(0, slash), word.substr(slash + 1)))
-    out.push_back(word.substr(0, slash + 1) + name);
-  if (out.size() != 1) return out;
-  client::BlockingClient* client = env.Reader();
-  auto only = client->Exists(out[0], client::ReadStrength::kSession);
-  if (only.ok() && only->stat.has_value() && only->stat->num_children > 0) out[0] += "/";
-  return out;
-}
 
 int RunShell(Environment& env, bool interactive) {
   env.shell = true;

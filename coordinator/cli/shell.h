@@ -10,8 +10,4 @@ namespace synod::cli {
 // the first command that failed.
 int RunShell(Environment& env, bool interactive);
 
-// What may follow `start` (the line up to the cursor; `word` is its last word): verbs, or the paths that begin with
-// `word`.
-std::vector<std::string> Completions(Environment& env, const std::string& start, const std::string& word);
-
 }  // namespace synod::cli

@@ -4,6 +4,8 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/record_text.h"
@@ -17,8 +19,9 @@ struct ConsumeOptions {
   std::string from = "beginning";
   std::vector<int32_t> partitions;
   int64_t count = 0;  // 0: no end
-  std::optional<std::string> key_separator;
+  std::optional<std::string> key_separator, format;
   bool until_end = false;
+  bool escapes = false;
 };
 
 client::Data ToData(const void* bytes, size_t size) {
@@ -84,8 +87,13 @@ class Reader {
       return std::nullopt;
     }
     const Record record = ToRecord(message);
-    env_.io.out << (env_.settings.json ? RecordJson(record) : env_.Shown(RecordText(record, o_.key_separator), "\n\t"))
-                << "\n";
+    if (env_.settings.json) {
+      env_.io.out << RecordJson(record) << "\n";
+    } else if (o_.format.has_value()) {
+      env_.io.out << env_.Shown(*FormatRecord(record, *o_.format), "\n\t");
+    } else {
+      env_.io.out << env_.Shown(RecordText(record, o_.key_separator), "\n\t") << "\n";
+    }
     const TopicPartition partition{record.topic, record.partition};
     read_[partition] = record.offset + 1;
     at_end_.erase(partition);
@@ -131,6 +139,27 @@ class Reader {
   bool told_ = false;
 };
 
+// Says where reading starts instead, if `offset` is not in the logs of some partitions.
+void TellOffsetOutsideLogs(Environment& env, int64_t offset, const std::map<TopicPartition, LogRange>& logs) {
+  std::vector<int32_t> past_end, deleted;
+  for (const auto& [partition, log] : logs) {
+    if (offset > log.end) past_end.push_back(partition.partition);
+    if (offset < log.first) deleted.push_back(partition.partition);
+  }
+  const auto list = [](const std::vector<int32_t>& ids) {
+    if (ids.size() > 10) return absl::StrCat(ids.size(), " partitions");
+    return absl::StrCat(ids.size() == 1 ? "partition " : "partitions ", absl::StrJoin(ids, ", "));
+  };
+  // A number this large is more likely a Unix time.
+  const std::string advice = offset < 1'000'000'000 ? "" : absl::StrCat("; if it is a time, use --from @", offset);
+  if (!past_end.empty())
+    env.Notice(absl::StrCat("offset ", offset, " is past the end of ", list(past_end), ", so reading starts at the end",
+                            advice));
+  if (!deleted.empty())
+    env.Notice(absl::StrCat("offset ", offset, " was deleted from ", list(deleted),
+                            ", so reading starts at the oldest record"));
+}
+
 // All partitions, or those named, from where the group is or else from `from`.
 int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const KafkaTopic& topic, LogPosition from) {
   std::vector<TopicPartition> partitions;
@@ -152,6 +181,7 @@ int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const
   const auto asked = o.group.empty() ? RD_KAFKA_RESP_ERR_NO_ERROR
                                      : rd_kafka_committed(client.handle(), committed.get(), client.timeout_ms());
   if (asked != RD_KAFKA_RESP_ERR_NO_ERROR) return FailBrokers(env, KafkaStatus(asked, "group " + o.group));
+  std::map<TopicPartition, LogRange> without_commit;
   for (const TopicPartition& partition : partitions) {
     const auto log = logs->find(partition);
     if (log == logs->end())
@@ -159,7 +189,9 @@ int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const
     const auto* const present =
         rd_kafka_topic_partition_list_find(committed.get(), partition.topic.c_str(), partition.partition);
     start[partition] = present->offset >= 0 ? present->offset : *Resolve(from, log->second);
+    if (present->offset < 0) without_commit.insert(*log);
   }
+  if (from.kind == LogPosition::Kind::kOffset) TellOffsetOutsideLogs(env, from.value, without_commit);
   const auto error = rd_kafka_assign(client.handle(), ToList(start).get());
   return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
 }
@@ -181,8 +213,16 @@ void Leave(Environment& env, const ConsumeOptions& o, KafkaClient& client) {
   rd_kafka_consumer_close(client.handle());
 }
 
-int Consume(Environment& env, const ConsumeOptions& o) {
-  auto from = ParseLogPosition(o.from);
+int Consume(Environment& env, ConsumeOptions o) {
+  if (o.format.has_value()) {
+    if (env.settings.json) return env.UsageError("--format cannot be combined with --json; use one of them");
+    const absl::Status valid = FormatRecord({}, *o.format).status();
+    if (!valid.ok()) return env.UsageError(absl::StrCat("--format ", *o.format, ": ", valid.message()));
+  }
+  std::string notice;
+  if (o.key_separator.has_value()) o.key_separator = KeySeparator(*o.key_separator, o.escapes, &notice);
+  if (!notice.empty()) env.Notice(notice);
+  auto from = ParseLogPosition(o.from, absl::Now());
   if (!from.ok()) return env.UsageError("--from: " + std::string(from.status().message()));
   const bool from_end = from->kind == LogPosition::Kind::kEnd;
   const bool member = !o.group.empty() && o.partitions.empty();
@@ -233,15 +273,25 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
   verb->add_flag("-e,--until-end", o->until_end, "Exit at the end of all partitions");
   verb->add_option("-g,--group", o->group,
                    "Join this consumer group; --from applies only to partitions without a committed offset");
-  verb->add_option("-K,--key-separator", o->key_separator, "Print the key and this separator before each value");
+  CLI::Option* separator =
+      verb->add_option("-K,--key-separator", o->key_separator, "Print the key and this separator before each value");
+  verb->add_flag("--escapes", o->escapes, R"(Interpret \t, \n, \r, \0, \\ and \xNN in --key-separator)");
+  verb->add_option("-f,--format", o->format, R"(Print each record in this format, such as '%k\t%s\n')")
+      ->excludes(separator);
   verb->footer(
       "Runs until Ctrl-C, and then exits with 0. With --json, each record is an object with its topic, partition, "
       "offset,\n"
       "timestamp, key, value and headers.\n"
+      "A time is 2026-12-19T08:30 (UTC unless it names a zone), a Unix time such as @1797669000000, or -1h for an hour "
+      "ago.\n"
+      "The fields of --format are %s (value), %k (key), %t (topic), %p (partition), %o (offset), %T (timestamp in "
+      "ms),\n"
+      "%h (headers), and %S and %K (lengths of value and key). It takes escapes, and adds no newline of its own.\n"
       "Examples:\n"
       "  synod consume orders\n"
       "  synod consume orders --from end\n"
       "  synod consume orders --from=-10 --until-end\n"
+      "  synod consume orders --from=-15m --format '%p:%o %k %s\\n'\n"
       "  synod consume orders --group billing\n"
       "  synod --json consume orders -p 2 --from 2026-12-19T08:30 | jq .value");
   verb->callback([o, &env, &run] { run = [o, &env] { return Consume(env, *o); }; });

@@ -3,6 +3,7 @@
 #include <istream>
 #include <memory>
 #include <ostream>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -24,6 +25,9 @@ struct ProduceOptions {
   int32_t partition = RD_KAFKA_PARTITION_UA;  // chosen by the key
   bool null = false;
   bool raw = false;
+  bool escapes = false;
+  std::string compression = "none";
+  std::vector<std::pair<std::string, client::Data>> headers;
 };
 
 // Counts what the brokers answer, and remembers how bad it was.
@@ -39,6 +43,14 @@ class Outcomes {
     unanswered_ = unanswered_ || absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
     unknown_ = unknown_ || rd_kafka_message_status(&message) == RD_KAFKA_MSG_STATUS_POSSIBLY_PERSISTED;
   }
+  // Once: a misspelled name must not go unnoticed.
+  void TellTopicCreated(Environment& env, const std::string& topic) {
+    if (std::exchange(told_created_, true)) return;
+    production_.TopicCreated();
+    env.Notice(absl::StrCat("created the topic ", topic,
+                            " with the brokers' defaults, because it did not exist; see `synod topic describe ", topic,
+                            "`"));
+  }
   const Production& production() const { return production_; }
   int Code() const {
     if (production_.failed() == 0) return kExitOk;
@@ -47,7 +59,7 @@ class Outcomes {
 
  private:
   Production production_;
-  bool unanswered_ = false, unknown_ = false;
+  bool unanswered_ = false, unknown_ = false, told_created_ = false;
 };
 
 // Hands one record to librdkafka, which sends it. Waits while its queue is full.
@@ -57,11 +69,19 @@ absl::Status Send(KafkaClient& client, const ProduceOptions& o, const client::Da
   char* const value_bytes = value.has_value() ? const_cast<char*>(value->c_str()) : nullptr;
   const size_t key_size = key.has_value() ? key->size() : 0;
   const size_t value_size = value.has_value() ? value->size() : 0;
+  Owned<rd_kafka_headers_t, rd_kafka_headers_destroy> headers(
+      o.headers.empty() ? nullptr : rd_kafka_headers_new(o.headers.size()));
+  for (const auto& [name, data] : o.headers) {
+    rd_kafka_header_add(headers.get(), name.data(), static_cast<ssize_t>(name.size()),
+                        data.has_value() ? data->data() : nullptr,
+                        data.has_value() ? static_cast<ssize_t>(data->size()) : 0);
+  }
   for (;;) {
     const auto error =
         rd_kafka_producev(client.handle(), RD_KAFKA_V_TOPIC(o.topic.c_str()), RD_KAFKA_V_PARTITION(o.partition),
                           RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_KEY(key_bytes, key_size),
-                          RD_KAFKA_V_VALUE(value_bytes, value_size), RD_KAFKA_V_END);
+                          RD_KAFKA_V_VALUE(value_bytes, value_size), RD_KAFKA_V_HEADERS(headers.get()), RD_KAFKA_V_END);
+    if (error == RD_KAFKA_RESP_ERR_NO_ERROR) (void)headers.release();  // the record owns them now
     if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) return KafkaStatus(error, o.topic);
     rd_kafka_poll(client.handle(), 100);
   }
@@ -99,11 +119,9 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
 
 // The largest batch that the topic takes. librdkafka does not part one that was refused: small records would fail for
 // no fault of theirs.
-absl::StatusOr<int64_t> BatchLimit(KafkaClient& client, const std::string& topic) {
+int64_t BatchLimit(KafkaClient& client, const std::string& topic, bool exists) {
   int64_t limit = 1'000'000;  // librdkafka's own, below the brokers' default
-  const absl::Status found = client.Topic(topic).status();
-  if (absl::IsUnavailable(found) || absl::IsUnauthenticated(found)) return found;
-  if (!found.ok()) return limit;  // writing to it may create it
+  if (!exists) return limit;  // writing to it may create it
   auto settings = SettingsOf(client, topic);
   if (!settings.ok()) return limit;
   for (const TopicSetting& setting : *settings) {
@@ -114,28 +132,10 @@ absl::StatusOr<int64_t> BatchLimit(KafkaClient& client, const std::string& topic
   return limit;
 }
 
-int Produce(Environment& env, const ProduceOptions& o) {
-  if (env.shell && o.values.empty() && !o.null)
-    return env.UsageError("in the shell, produce needs its records as arguments");
-  if (o.null && (!o.key.has_value() || !o.values.empty()))
-    return env.UsageError("--null requires --key and no VALUE: it produces a tombstone for the key");
-  if (o.key_separator.has_value() && (o.key_separator->empty() || o.key.has_value() || !o.values.empty()))
-    return env.UsageError(
-        "--key-separator splits lines of standard input; it must not be empty and cannot be combined with --key or "
-        "VALUE");
-  KafkaOptions options;
-  {
-    const BrokerAccess asking = ConnectToBrokers(env);
-    if (asking.client == nullptr) return asking.code;
-    auto limit = BatchLimit(*asking.client, o.topic);
-    if (!limit.ok()) return FailBrokers(env, limit.status());
-    options.brokers = asking.client->brokers();
-    options.security = asking.client->security();
-    options.properties["batch.size"] = absl::StrCat(*limit);
-  }
-  Outcomes outcomes;
+// Changes `options` to those of an idempotent producer.
+void SetProducerProperties(const Environment& env, const ProduceOptions& o, KafkaOptions* options) {
   const int64_t patience = absl::ToInt64Milliseconds(env.settings.timeout);
-  options.properties.merge(std::map<std::string, std::string>{
+  options->properties.merge(std::map<std::string, std::string>{
       {"enable.idempotence", "true"},  // acks=all with it: each record once, in order
       {"message.timeout.ms", absl::StrCat(patience)},
       // A topic that is not there is said to be so, and not to be slow. librdkafka takes an hour at most.
@@ -144,8 +144,39 @@ int Produce(Environment& env, const ProduceOptions& o) {
       {"message.max.bytes", "1000000000"},
       // A key goes where Java's clients put it.
       {"partitioner", "murmur2_random"},
+      {"compression.codec", o.compression},
   });
-  options.on_delivered = [&outcomes](const rd_kafka_message_t& message) { outcomes.Take(message); };
+}
+
+int Produce(Environment& env, ProduceOptions o) {
+  if (env.shell && o.values.empty() && !o.null)
+    return env.UsageError("in the shell, produce needs its records as arguments");
+  if (o.null && (!o.key.has_value() || !o.values.empty()))
+    return env.UsageError("--null requires --key and no VALUE: it produces a tombstone for the key");
+  if (o.key_separator.has_value() && (o.key_separator->empty() || o.key.has_value() || !o.values.empty()))
+    return env.UsageError(
+        "--key-separator splits lines of standard input; it must not be empty and cannot be combined with --key or "
+        "VALUE");
+  std::string notice;
+  if (o.key_separator.has_value()) o.key_separator = KeySeparator(*o.key_separator, o.escapes, &notice);
+  if (!notice.empty()) env.Notice(notice);
+  // Unlike a producer, this client does not create a topic by asking for it.
+  BrokerAccess asking = ConnectToBrokers(env);
+  if (asking.client == nullptr) return asking.code;
+  const absl::Status found = asking.client->Topic(o.topic).status();
+  if (absl::IsUnavailable(found) || absl::IsUnauthenticated(found)) return FailBrokers(env, found);
+  const bool missing = absl::IsNotFound(found);
+  KafkaOptions options;
+  options.brokers = asking.client->brokers();
+  options.security = asking.client->security();
+  options.properties["batch.size"] = absl::StrCat(BatchLimit(*asking.client, o.topic, found.ok()));
+  if (!missing) asking.client.reset();
+  Outcomes outcomes;
+  SetProducerProperties(env, o, &options);
+  options.on_delivered = [&](const rd_kafka_message_t& message) {
+    outcomes.Take(message);
+    if (missing && message.err == RD_KAFKA_RESP_ERR_NO_ERROR) outcomes.TellTopicCreated(env, o.topic);
+  };
   const BrokerAccess access = ConnectToBrokers(env, RD_KAFKA_PRODUCER, std::move(options));
   if (access.client == nullptr) return access.code;
   if (env.interrupted()) return env.Interrupted();
@@ -161,6 +192,9 @@ int Produce(Environment& env, const ProduceOptions& o) {
   while (rd_kafka_flush(access.client->handle(), 1000) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
   }
   const Production& production = outcomes.production();
+  // Records that were refused, such as for a partition that does not exist, create the topic too.
+  if (missing && outcomes.Code() == kExitRefused && asking.client->Topic(o.topic).ok())
+    outcomes.TellTopicCreated(env, o.topic);
   if (env.settings.json) {
     env.io.out << production.Json(o.topic) << std::endl;
   } else if (production.written() > 0 || (production.failed() == 0 && stopped.ok())) {
@@ -186,6 +220,21 @@ void AddProduce(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("-k,--key", o->key, "Key of all the records, which puts them in one partition, in order");
   verb->add_option("-K,--key-separator", o->key_separator,
                    "Split each input line into key and value at this separator");
+  verb->add_flag("--escapes", o->escapes, R"(Interpret \t, \n, \r, \0, \\ and \xNN in --key-separator)");
+  verb->add_option_function<std::vector<std::string>>(
+          "-H,--header",
+          [o](const std::vector<std::string>& texts) {
+            for (const std::string& text : texts) o->headers.push_back(*ParseRecordHeader(text));
+          },
+          "Add the header NAME=VALUE to all the records, or NAME with a null value; repeatable")
+      ->allow_extra_args(false)
+      ->check([](const std::string& text) { return std::string(ParseRecordHeader(text).status().message()); });
+  verb->add_option("-z,--compression", o->compression,
+                   "Compress batches with none (default), gzip, snappy, lz4 or zstd")
+      ->check([](const std::string& text) {
+        const bool known = text == "none" || text == "gzip" || text == "snappy" || text == "lz4" || text == "zstd";
+        return known ? "" : "\"" + text + "\" is not one of none, gzip, snappy, lz4, zstd";
+      });
   verb->add_option("-p,--partition", o->partition, "Produce to this partition instead of choosing it by key")
       ->check(CLI::Range(0, 1'000'000));
   verb->add_flag("--null", o->null, "Produce a tombstone (null value), which deletes --key from a compacted topic");
@@ -198,7 +247,7 @@ void AddProduce(CLI::App& app, Environment& env, Run& run) {
       "Examples:\n"
       "  synod produce orders 'two apples'\n"
       "  synod produce orders -K : < orders.txt\n"
-      "  tail -F app.log | synod produce logs\n"
+      "  tail -F app.log | synod produce logs --compression zstd --header host=web1\n"
       "  synod produce profiles --key bob --null");
   verb->callback([o, &env, &run] { run = [o, &env] { return Produce(env, *o); }; });
 }

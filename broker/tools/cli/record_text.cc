@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/cli/json_output.h"
@@ -12,6 +14,38 @@ namespace {
 
 std::string Records(int64_t count) {
   return Grouped(static_cast<uint64_t>(count)) + (count == 1 ? " record" : " records");
+}
+
+// nullopt: there is no such field.
+std::optional<std::string> RecordField(const Record& record, char letter) {
+  const auto length = [](const client::Data& data) { return data.has_value() ? absl::StrCat(data->size()) : "-1"; };
+  switch (letter) {
+    case 's':
+    case 'v':
+      return record.value.value_or("");
+    case 'S':
+    case 'V':
+      return length(record.value);
+    case 'k':
+      return record.key.value_or("");
+    case 'K':
+      return length(record.key);
+    case 't':
+      return record.topic;
+    case 'p':
+      return absl::StrCat(record.partition);
+    case 'o':
+      return absl::StrCat(record.offset);
+    case 'T':
+    case 'd':
+      return absl::StrCat(record.timestamp_ms);
+    case 'h':
+      return absl::StrJoin(record.headers, ",", [](std::string* out, const auto& header) {
+        absl::StrAppend(out, header.first, "=", header.second.value_or("NULL"));
+      });
+    default:
+      return std::nullopt;
+  }
 }
 
 }  // namespace
@@ -28,6 +62,70 @@ std::string RecordJson(const Record& record) {
   for (const auto& [name, value] : record.headers)
     json["headers"].push_back({{"name", name}, {"value", DataJson(value)}});
   return JsonText(json);
+}
+
+std::string WithEscapesReplaced(std::string_view text) {
+  constexpr std::string_view kLetters = "tnr0\\";
+  constexpr std::string_view kBytes("\t\n\r\0\\", 5);
+  const auto is_hex = [](char c) { return absl::ascii_isxdigit(static_cast<unsigned char>(c)); };
+  std::string out;
+  while (!text.empty()) {
+    size_t length = 1;
+    if (text.size() >= 2 && text[0] == '\\' && kLetters.find(text[1]) != std::string_view::npos) {
+      out += kBytes[kLetters.find(text[1])];
+      length = 2;
+    } else if (text.size() >= 4 && text.starts_with("\\x") && is_hex(text[2]) && is_hex(text[3])) {
+      out += absl::HexStringToBytes({text.data() + 2, 2});
+      length = 4;
+    } else {
+      out += text[0];
+    }
+    text.remove_prefix(length);
+  }
+  return out;
+}
+
+std::string KeySeparator(const std::string& typed, bool escapes, std::string* notice) {
+  std::string replaced = WithEscapesReplaced(typed);
+  if (escapes || replaced == typed) return replaced;
+  *notice =
+      absl::StrCat("the key separator \"", typed, "\" is taken literally; add --escapes to interpret its backslash");
+  return typed;
+}
+
+absl::StatusOr<std::string> FormatRecord(const Record& record, std::string_view format) {
+  const auto invalid = [](const std::string& what) {
+    return absl::InvalidArgumentError(what +
+                                      "; use %s (value), %k (key), %t (topic), %p (partition), %o (offset), %T "
+                                      "(timestamp), %h (headers), %S or %K (lengths), or --json instead");
+  };
+  std::string out;
+  bool has_field = false;
+  for (size_t at = format.find('%'); at != std::string_view::npos; at = format.find('%')) {
+    out += WithEscapesReplaced(format.substr(0, at));
+    const std::string name(format.substr(at, 2));
+    format.remove_prefix(at + name.size());
+    if (name == "%%") {
+      out += '%';
+      continue;
+    }
+    const std::optional<std::string> field = RecordField(record, name.back());
+    if (!field.has_value()) return invalid("unknown field " + name);
+    // rpk's %v{hex}.
+    if (format.starts_with('{')) return invalid(name + R"({...} is not supported (write \x7b for a brace))");
+    out += *field;
+    has_field = true;
+  }
+  if (!has_field) return invalid("it has no field");
+  return out + WithEscapesReplaced(format);
+}
+
+absl::StatusOr<std::pair<std::string, client::Data>> ParseRecordHeader(const std::string& text) {
+  const size_t equals = text.find('=');
+  if (equals == 0 || (equals == std::string::npos && text.find(':') != std::string::npos))
+    return absl::InvalidArgumentError(absl::StrCat("\"", text, "\" must be NAME=VALUE, or NAME for a null value"));
+  return std::pair(text.substr(0, equals),
+                   equals == std::string::npos ? client::Data() : client::Data(text.substr(equals + 1)));
 }
 
 std::optional<std::pair<std::string, std::string>> SplitKey(std::string_view line, const std::string& separator) {
@@ -83,7 +181,9 @@ std::string Production::Json(const std::string& topic) const {
                           {"first_offset", NullIfNegative(part.first)},
                           {"last_offset", NullIfNegative(part.last)}});
   }
-  return JsonText({{"topic", topic}, {"records", written()}, {"failed", failed()}, {"partitions", partitions}});
+  JsonValue json = {{"topic", topic}, {"records", written()}, {"failed", failed()}, {"partitions", partitions}};
+  if (topic_created_) json["topic_created"] = true;
+  return JsonText(json);
 }
 
 }  // namespace synod::cli

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "coordinator/client/types.h"
 
 namespace synod::cli {
@@ -25,6 +26,18 @@ struct Record {
 std::string RecordText(const Record& record, const std::optional<std::string>& key_separator);
 std::string RecordJson(const Record& record);
 
+// Replaces \t, \n, \r, \0, \\ and \xNN. Any other backslash is kept.
+std::string WithEscapesReplaced(std::string_view text);
+// The separator that --key-separator and --escapes mean. If its escapes are not replaced, *notice says how to.
+std::string KeySeparator(const std::string& typed, bool escapes, std::string* notice);
+
+// The record in a format of kcat or rpk, such as "%k:%s\n". InvalidArgument, whatever the record: the format has an
+// unknown field, or none.
+absl::StatusOr<std::string> FormatRecord(const Record& record, std::string_view format);
+
+// NAME=VALUE, or NAME for a null value. InvalidArgument: there is no name, or it is written NAME:VALUE.
+absl::StatusOr<std::pair<std::string, client::Data>> ParseRecordHeader(const std::string& text);
+
 // Key and value of a line, parted at the first separator. nullopt: there is none.
 std::optional<std::pair<std::string, std::string>> SplitKey(std::string_view line, const std::string& separator);
 
@@ -34,6 +47,7 @@ class Production {
   // Offset -1: written, but the answer with its place was lost.
   void Written(int32_t partition, int64_t offset);
   void Failed(const std::string& reason) { ++failures_[reason]; }
+  void TopicCreated() { topic_created_ = true; }
 
   int64_t written() const;
   int64_t failed() const;
@@ -49,6 +63,7 @@ class Production {
   };
   std::map<int32_t, Part> parts_;
   std::map<std::string, int64_t> failures_;
+  bool topic_created_ = false;
 };
 
 }  // namespace synod::cli

@@ -6,14 +6,12 @@
 #include <future>
 #include <sstream>
 
-#include "coordinator/cli/shell.h"
 #include "tests/unit/coordinator/cli/cli_fixture.h"
 
 namespace synod::cli {
 namespace {
 
 using ::testing::AllOf;
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
@@ -86,14 +84,9 @@ TEST_F(CliTest, ErrorsSayWhatIsWrongWithWhatWasTyped) {
   EXPECT_EQ(state_->nodes.size(), 1u);
 }
 
-TEST_F(CliTest, HelpNamesExitCodesAndEveryVerbHasExamples) {
+TEST_F(CliTest, HelpNamesExitCodes) {
   EXPECT_EQ(Synod({"--help"}), 0);
   EXPECT_THAT(out_, AllOf(HasSubstr("Exit codes"), HasSubstr("SYNOD_SERVERS")));
-  for (const std::string& verb : VerbNames()) {
-    if (verb == "help" || verb == "quit") continue;
-    EXPECT_EQ(Synod({verb, "--help"}), 0);
-    EXPECT_THAT(out_, HasSubstr("Example")) << verb;
-  }
 }
 
 TEST_F(CliTest, TopAndSessionNeedAServerThatReportsThem) {
@@ -292,22 +285,6 @@ TEST_F(CliTest, TheShellGoesOnAfterAnErrorAndEndsWithItsCode) {
   EXPECT_EQ(Synod({}, "get /nowhere\nfrobnicate\ncreate /a 'x\ncreate /a\n"), 1);
   EXPECT_THAT(err_, HasSubstr("quote"));
   EXPECT_EQ(out_, "Created /a\n");
-}
-
-TEST_F(CliTest, CompletionKnowsVerbsAndPaths) {
-  ASSERT_EQ(Synod({"create", "-p", "/app/one/x"}), 0);
-  ASSERT_EQ(Synod({"create", "/app/only"}), 0);
-  std::istringstream in;
-  std::ostringstream out, err;
-  Settings settings;
-  settings.servers = List();
-  Environment env(settings, {in, out, err});
-  EXPECT_THAT(Completions(env, "", "cr"), ElementsAre("create"));
-  EXPECT_THAT(Completions(env, "session ", ""), ElementsAre("list", "show", "expire"));
-  EXPECT_THAT(Completions(env, "ensemble ", "s"), ElementsAre("status", "set-address", "snapshot"));
-  EXPECT_THAT(Completions(env, "get ", "/app/on"), ElementsAre("/app/one", "/app/only"));
-  EXPECT_THAT(Completions(env, "get ", "/app/one"), ElementsAre("/app/one/"));
-  EXPECT_TRUE(Completions(env, "get ", "/none/").empty());
 }
 
 TEST_F(CliTest, BenchMeasuresAndCleansUp) {

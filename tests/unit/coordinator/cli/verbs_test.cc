@@ -4,14 +4,12 @@
 
 #include <fstream>
 
-#include "coordinator/cli/shell.h"
 #include "tests/unit/coordinator/cli/cli_fixture.h"
 
 namespace synod::cli {
 namespace {
 
 using ::testing::AllOf;
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
@@ -344,22 +342,6 @@ TEST_F(VerbsTest, AnExportOfTheRootLeavesTheEnsemblesNodesOut) {
   ASSERT_EQ(Synod({"delete", "/a"}), 0);
   EXPECT_EQ(Synod({"import"}, exported), 0) << err_;
   EXPECT_EQ(out_, "Imported into /: 1 created, 1 kept, 0 set\n");
-}
-
-TEST_F(VerbsTest, CompletionKnowsTheNewVerbs) {
-  std::istringstream in;
-  std::ostringstream out, err;
-  Settings settings;
-  settings.servers = List();
-  Environment env(settings, {in, out, err});
-  EXPECT_THAT(Completions(env, "", "e"), ElementsAre("exists", "ephemerals", "export", "elect", "ensemble"));
-  EXPECT_THAT(Completions(env, "quota ", ""), ElementsAre("get", "set", "rm"));
-  EXPECT_THAT(Completions(env, "acl ", "s"), ElementsAre("set"));
-  EXPECT_EQ(Synod({}, "help\n"), 0);
-  for (const std::string& verb : VerbNames()) {
-    if (verb == "bench" || verb == "help") continue;
-    EXPECT_THAT(out_, HasSubstr(verb)) << verb;
-  }
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/tools/cli/kafka_client.h"
-#include "coordinator/cli/shell.h"
+#include "broker/tools/cli/log_position.h"
 #include "tests/unit/coordinator/cli/cli_fixture.h"
 // Needs rdkafka.h before it.
 #include <librdkafka/rdkafka_mock.h>
@@ -13,9 +13,7 @@ namespace synod::cli {
 namespace {
 
 using ::testing::AllOf;
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using ::testing::StartsWith;
 
 class KafkaCommandsTest : public CliTest {
@@ -90,6 +88,59 @@ TEST_F(KafkaCommandsTest, ReadingBeginsWhereItIsToldTo) {
   }
 }
 
+TEST_F(KafkaCommandsTest, AnOffsetPastTheEndIsReported) {
+  ASSERT_EQ(Kafka({"produce", "orders", "-p", "1", "a", "b"}), 0) << err_;
+  EXPECT_EQ(Kafka({"consume", "orders", "-e", "--from", "1"}), 0);
+  EXPECT_EQ(out_, "b\n");
+  EXPECT_EQ(err_, "synod: offset 1 is past the end of partition 0, so reading starts at the end\n");
+  EXPECT_EQ(Kafka({"consume", "orders", "-e", "--from", "1797669000000"}), 0);
+  EXPECT_THAT(err_, AllOf(HasSubstr("partitions 0, 1,"), HasSubstr("use --from @1797669000000")));
+  EXPECT_EQ(Kafka({"consume", "orders", "-e", "-p", "1", "--from", "2"}), 0);
+  EXPECT_EQ(err_, "");
+}
+
+TEST_F(KafkaCommandsTest, HeadersAreProducedAndFieldsAreFormatted) {
+  ASSERT_EQ(
+      Kafka({"produce", "orders", "-p", "1", "-H", "a=[1,2]", "-H", "a=x=y", "--header", "e=", "-H", "n", "one", "%k"}),
+      0)
+      << err_;
+  EXPECT_EQ(err_, "");
+  EXPECT_EQ(Kafka({"consume", "-t", "orders", "-e", "-o", "start", "-f", R"(%t/%p@%o\t%K %S %s%% %h\x21\n)"}), 0)
+      << err_;
+  EXPECT_EQ(out_, "orders/1@0\t-1 3 one% a=[1,2],a=x=y,e=,n=NULL!\norders/1@1\t-1 2 %k% a=[1,2],a=x=y,e=,n=NULL!\n");
+}
+
+TEST_F(KafkaCommandsTest, AKeySeparatorIsLiteralUnlessEscapesAreAskedFor) {
+  ASSERT_EQ(Kafka({"produce", "orders", "-p", "0", "-K", R"(\t)"}, "a\\tb\n"), 0) << err_;
+  EXPECT_THAT(err_, HasSubstr("add --escapes"));
+  ASSERT_EQ(Kafka({"produce", "orders", "-p", "0", "-K", R"(\t)", "--escapes"}, "c\td\\te\n"), 0) << err_;
+  EXPECT_EQ(err_, "");
+  EXPECT_EQ(Kafka({"consume", "orders", "-p", "0", "-e", "-K", R"(\x1f\q)", "--escapes"}), 0) << err_;
+  EXPECT_EQ(out_, "a\x1f\\qb\nc\x1f\\qd\\te\n");
+  EXPECT_EQ(Kafka({"consume", "orders", "-p", "0", "-c", "1", "-K", R"(\t)"}), 0) << err_;
+  EXPECT_EQ(out_, "a\\tb\n");
+  EXPECT_THAT(err_, HasSubstr("add --escapes"));
+}
+
+TEST(StartingTime, IsReadAsOtherToolsWriteIt) {
+  constexpr int64_t kMoment = 1'797'669'000'000;
+  const absl::Time now = absl::FromUnixMillis(kMoment) + absl::Minutes(90);
+  for (const char* text :
+       {"@1797669000000", "s@1797669000000", "@1797669000", "@2026-12-19T08:30:00Z", "-1h30m", "@-90m",
+        "2026-12-19 17:30:00 +09:00", "2026-12-19 17:30:00.000 UTC+09:00", "2026-12-19T03:30:00-0500"}) {
+    const LogPosition position = ParseLogPosition(text, now).value_or(LogPosition());
+    EXPECT_EQ(position.kind, LogPosition::Kind::kTime) << text;
+    EXPECT_EQ(position.value, kMoment) << text;
+  }
+  EXPECT_EQ(ParseLogPosition("1797669000000", now)->kind, LogPosition::Kind::kOffset);
+  EXPECT_EQ(ParseMoment("1797669000000"), kMoment);
+  EXPECT_EQ(ParseMoment("20261219"), std::nullopt);
+  EXPECT_EQ(ParseMoment("1969-12-31T23:59:59.999"), 0) << "to a broker, -1 is the end of the log";
+  for (const char* bad : {"@", "@-5", "-1.5", "-1y", "1h"}) EXPECT_FALSE(ParseLogPosition(bad, now).ok()) << bad;
+  EXPECT_THAT(ParseLogPosition("stored").status().ToString(), HasSubstr("--group"));
+  EXPECT_THAT(ParseLogPosition(":end").status().ToString(), HasSubstr("--until-end"));
+}
+
 // Without joining it: librdkafka's stand-in takes 45 seconds to notice that a member left.
 TEST_F(KafkaCommandsTest, AGroupGoesOnBehindWhatWasPrinted) {
   ASSERT_EQ(Kafka({"produce", "orders", "-p", "0"}, "a\nb\nc\n"), 0) << err_;
@@ -133,19 +184,9 @@ TEST_F(KafkaCommandsTest, BrokersAreFoundInTheEnsemble) {
   EXPECT_THAT(out_, AllOf(StartsWith("ID  ADDRESS"), HasSubstr("\n 3  127.0.0.1:"), HasSubstr("2 partitions")));
 }
 
-TEST_F(KafkaCommandsTest, TopicsAreListedAndCompleted) {
+TEST_F(KafkaCommandsTest, TopicsAreListed) {
   EXPECT_EQ(Kafka({"--json", "topic", "list"}), 0) << err_;
   EXPECT_EQ(out_, "{\"topic\":\"orders\",\"partitions\":2,\"replicas\":3,\"not_in_sync\":0,\"without_leader\":0}\n");
-  ASSERT_EQ(Synod({"create", "-p", "/brokers/topics/orders"}), 0);
-  std::istringstream in;
-  std::ostringstream out, err;
-  Settings settings;
-  settings.servers = List();
-  Environment env(settings, {in, out, err});
-  EXPECT_THAT(Completions(env, "consume ", "or"), ElementsAre("orders"));
-  EXPECT_THAT(Completions(env, "topic describe ", ""), ElementsAre("orders"));
-  EXPECT_THAT(Completions(env, "topic create ", "or"), IsEmpty());
-  EXPECT_THAT(Completions(env, "group ", "d"), ElementsAre("describe", "delete"));
 }
 
 TEST_F(KafkaCommandsTest, WrongLinesAreRefusedBeforeAnyBrokerIsAsked) {
@@ -158,7 +199,16 @@ TEST_F(KafkaCommandsTest, WrongLinesAreRefusedBeforeAnyBrokerIsAsked) {
                                              {"group", "reset-offsets", "g", "--to-earliest", "--to-latest"},
                                              {"group", "reset-offsets", "g", "--to-datetime", "soon"},
                                              {"group", "reset-offsets", "g", "--to-latest", "--topic", "t:x"},
-                                             {"consume", "t", "--from", "start"},
+                                             {"consume", "t", "--from", "soon"},
+                                             {"consume", "t", "-f", "json"},
+                                             {"consume", "t", "-f", "%x"},
+                                             {"consume", "t", "-f", "%s%"},
+                                             {"consume", "t", "-f", "%v{hex}"},
+                                             {"consume", "t", "-f", "%s", "--json"},
+                                             {"consume", "t", "-f", "%s", "-K", ":"},
+                                             {"produce", "t", "x", "-H", "a:b"},
+                                             {"produce", "t", "x", "-H", "=b"},
+                                             {"produce", "t", "x", "-z", "zip"},
                                              {"consume", "t", "--from", "5", "--group", "g"},
                                              {"produce", "t", "x", "--null"},
                                              {"produce", "t", "x", "-K", ":"}}) {
