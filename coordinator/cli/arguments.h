@@ -20,7 +20,7 @@ struct ProtectedArguments {
 };
 
 // Call once per parser, after all verbs were added. InvalidArgument, naming the word: an unknown command or option, an
-// empty option value, or an argument too many.
+// empty option value, or an argument too many. Options of other tools are translated (other_tools.h).
 absl::StatusOr<ProtectedArguments> ProtectArguments(CLI::App& app, const std::vector<std::string>& words);
 
 // "see `synod topic create --help`".

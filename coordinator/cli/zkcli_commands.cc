@@ -1,6 +1,6 @@
-#include "coordinator/cli/zkcli_commands.h"
-
+// The verbs of ZooKeeper's zkCli.sh that Synod spells differently.
 #include <memory>
+#include <optional>
 #include <ostream>
 #include <utility>
 #include <vector>
@@ -227,16 +227,6 @@ void AddZkCliVerbs(CLI::App& app, Environment& env, Run& run) {
       return kExitOk;
     };
   });
-}
-
-std::optional<std::string> ZkCliVerbHint(const std::string& verb) {
-  if (verb == "connect") return "start another shell with `synod --servers HOST:PORT`";
-  if (verb == "history" || verb == "redo") return "use the arrow keys or Ctrl-R in the shell";
-  if (verb == "printwatches") return "events are always printed; `removewatches PATH` stops them";
-  if (verb == "reconfig") return "use `ensemble add`, `remove`, `promote`, `demote`, `replace` or `set-address`";
-  if (verb == "rmr") return "use `deleteall PATH`";
-  if (verb == "version") return "use `synod --version`";
-  return std::nullopt;
 }
 
 }  // namespace synod::cli

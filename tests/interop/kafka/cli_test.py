@@ -20,6 +20,7 @@ from tests import BIN
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
+from tests.interop.kafka import cli_habits
 
 SYNOD = os.path.join(BIN, "synod")
 REFUSED, UNAVAILABLE = 1, 3
@@ -295,7 +296,7 @@ def records_flow_without_a_quorum(cluster, tool):
 TESTS = [brokers_are_listed, topics_are_created_changed_and_deleted, records_go_both_ways_and_to_kcat, large_records_count_by_the_topics_limit,
          a_group_is_described_and_moved, lag_is_measured_wherever_the_leader_is, ctrl_c_ends_both_ends_with_all_said,
          groups_of_other_protocol_types_are_shown, the_shell_on_a_terminal_writes_only_what_was_entered,
-         all_goes_on_without_one_broker, records_flow_without_a_quorum]
+         *cli_habits.TESTS, all_goes_on_without_one_broker, records_flow_without_a_quorum]
 
 
 def main():
