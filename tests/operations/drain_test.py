@@ -2,6 +2,7 @@
 import collections
 import contextlib
 import functools
+import glob
 import itertools
 import json
 import os
@@ -206,6 +207,28 @@ def dead_broker_is_drained_within_its_rack(site, cluster):
     check("no leader to copy from; start one of its in-sync brokers (3)" in stalled, stalled)
 
 
+@with_cluster({1: None, 2: None}, 1)
+def drain_waits_for_the_only_copy_but_not_for_a_stopped_replica_that_stays(site, cluster):
+    site.synod("topic", "create", "single", "-p", 1, "-r", 1)
+    site.synod("produce", "single", "record")
+    single = cluster.topic("single")
+    holder = single["partitions"]["0"][0]
+    other = 3 - holder
+    cluster.add_broker(3)
+    site.broker(other).stop(signal.SIGTERM)
+    # What an older release leaves when it cancels a move whose original replica is down.
+    cluster.zk.set("/brokers/topics/single", json.dumps({**single, "partitions": {"0": [other]}}).encode())
+    stalled = site.synod("broker", "drain", holder, "--stall-timeout", "5s", code=1).stderr
+    check(f"single-0: broker {holder} is no longer assigned, but may have the only copy" in stalled, stalled)
+    equal(sorted(cluster.topic()["partitions"]["0"]), [other, 3], "the replicas of orders")
+
+    site.broker(other).start().wait_ready()
+    check("can be stopped" in site.synod("broker", "drain", holder).stdout, "the broker is released")
+    eventually(lambda: not glob.glob(f"{site.broker(holder).data}/[os]*-0"), "its replicas are erased",
+               DEADLINE_SECONDS)
+    check(glob.glob(f"{site.broker(other).data}/single-0"), "the assigned broker has the replica")
+
+
 def drain_does_not_release_a_broker_whose_records_a_backup_lacks(site):
     server = site.start_ensemble(1)[0]
     site.start_brokers([1])
@@ -237,4 +260,5 @@ def drain_does_not_release_a_broker_whose_records_a_backup_lacks(site):
 
 if __name__ == "__main__":
     sys.exit(main("drain", [drain_is_throttled_and_resumes_after_an_interrupt, rebalance_stalls_is_cancelled_and_fills_a_new_broker,
-                            dead_broker_is_drained_within_its_rack, drain_does_not_release_a_broker_whose_records_a_backup_lacks]))
+                            dead_broker_is_drained_within_its_rack, drain_waits_for_the_only_copy_but_not_for_a_stopped_replica_that_stays,
+                            drain_does_not_release_a_broker_whose_records_a_backup_lacks]))
