@@ -1,7 +1,9 @@
 """A2, A3: what `--check-config` reports on both servers."""
 
+import os
 import sys
 from pathlib import Path
+from unittest import mock
 
 from tests.security import kafka_site
 from tests.security.coordinator_clients import digest_id
@@ -95,6 +97,52 @@ def a_migration_and_an_expiring_certificate_show_their_next_step(site):
     says(sections, "listener: peer port", "all data: anybody", "restart each with sslQuorum=true")
 
 
+def protections_in_jvm_flags_are_obeyed_or_refused(site):
+    server, settings = site.coordinator(1), secured(site)
+    in_file = report(server.configure(LINES, settings))
+    file_only = {key: settings.pop(key) for key in ("secureClientPort", "sslQuorum")}
+    with mock.patch.dict(os.environ, SERVER_JVMFLAGS=" ".join(f"-Dzookeeper.{key}={value}" for key, value in settings.items())):
+        equal(report(server.configure(LINES, file_only)), in_file)
+        says(report(server.configure(LINES, {**file_only, "audit.enable": "false"})), "audit log", "off")
+
+    tls = {"secureClientPort": 2281, "ssl.keyStore.location": settings["ssl.keyStore.location"], "ssl.keyStore.password": STORE_PASSWORD}
+    for variable, flag, keys, kind, text in (
+        ("JVMFLAGS", "zookeeper.4lw.commands.whitelist=ruok", {}, "four-letter commands", "may connect: ruok srvr"),
+        ("JVMFLAGS", "zookeeper.authProvider.1=com.example.Ldap", {}, "error", "in SERVER_JVMFLAGS or JVMFLAGS: Java classes"),
+        ("JVMFLAGS", "zookeeper.DigestAuthenticationProvider.enabled=false", {}, "error", "cannot be disabled"),
+        ("JVMFLAGS", "zookeeper.admin.needClientAuth=true", {}, "error", "requires HTTPS"),
+        ("JVMFLAGS", "zookeeper.sslQuorum=true", {}, "error", "only from the file"),
+        ("JVMFLAGS", "javax.net.ssl.trustStore=/ca.jks", tls, "error", "set ssl.trustStore.location"),
+        ("JVMFLAGS", "com.sun.net.ssl.checkRevocation=true", tls, "error", "set ssl.crl"),
+        ("JVMFLAGS", "javax.net.ssl.trustStore=/ca.jks", {}, "warning", "-Djavax.net.ssl.trustStore in"),
+        ("JVMFLAGS", "jute.maxbuffer=4096", {}, "warning", "-Djute.maxbuffer in SERVER_JVMFLAGS or JVMFLAGS has no effect"),
+        ("JVMFLAGS", "zookeeper.enforce.auth.schemes=ip", {}, "warning", "-Dzookeeper.enforce.auth.schemes in"),
+        ("KAFKA_OPTS", "zookeeper.sessionRequireClientSASLAuth=true", {}, "error", "set sessionRequireClientSASLAuth in this file"),
+        ("JAVA_TOOL_OPTIONS", "zookeeper.snapCount=5", {}, "warning", "-Dzookeeper.snapCount in JAVA_TOOL_OPTIONS"),
+    ):
+        with mock.patch.dict(os.environ, {variable: f"-Xmx1g -D{flag}"}):
+            says(report(server.configure(LINES, keys), code=int(kind == "error")), kind, text)
+
+    script = '# JVMFLAGS=-Dzookeeper.audit.enable=true\nexport SERVER_JVMFLAGS="-Dzookeeper.enforce.auth.enabled=true"\n'
+    Path(server.directory, "java.env").write_text(script, encoding="utf-8")
+    says(report(server.configure(LINES), code=1), "error", "java.env has no effect", "set enforce.auth.enabled in this file")
+    report(server.configure(LINES, {"enforce.auth.enabled": "true", "enforce.auth.schemes": "digest"}))
+
+
+def identities_that_no_client_can_have_are_named(site):
+    server, super_user = site.coordinator(1), "X509AuthenticationProvider.superUser"
+    for key, value, text in (
+        ("adminUsers", "ip:10.0.0.1,x509:emailAddress=a@example.com,CN=a", "number 2, that matches no certificate"),
+        ("adminUsers", "x509:cn=a", "in place of cn"),
+        ("adminUsers", "sasl:a;sasl:b", "matches no user"),
+        (super_user, "CN=a, O=b", "remove the blanks"),
+        (super_user, "CN=a;O=b", "use commas"),
+        (super_user, r"1.2.840.113549.1.9.1=#160161,CN=a\\, b+UID=c,O=d e", None),
+    ):
+        warnings = report(server.configure(LINES, {key: value})).get("warning", "")
+        check(text in warnings if text else "matches no" not in warnings, f"{value}: {warnings}")
+
+
 def a_coordinator_loads_its_stores_and_jaas_file(site):
     settings, jaas = secured(site), Path(site.path, "jaas.conf")
     jaas.write_text("Server {\n", encoding="utf-8")
@@ -150,6 +198,8 @@ if __name__ == "__main__":
                 an_open_coordinator_gets_a_step_for_each_gap,
                 a_secured_coordinator_has_no_gap,
                 a_migration_and_an_expiring_certificate_show_their_next_step,
+                protections_in_jvm_flags_are_obeyed_or_refused,
+                identities_that_no_client_can_have_are_named,
                 a_coordinator_loads_its_stores_and_jaas_file,
                 an_open_broker_gets_a_step_for_each_gap,
                 a_secured_broker_has_no_gap_and_loads_its_stores,

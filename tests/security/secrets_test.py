@@ -59,6 +59,7 @@ def mistakes(key, path_key, number_key):
         f"{key.replace('password', 'pasword')}={SECRET}",
         f"{key.replace('password', 'pwd')}={SECRET}",
         f"vault.login={SECRET}",
+        *(f"{prefix}.account.key={SECRET}" for prefix in ("rsm.config", "metrics", "sasl", "ssl", "listener.name.a")),
         f"JVMFLAGS=-D{key}={SECRET}",
         f"{path_key}=/tmp/missing/x\\\n{key}={SECRET}",
         f"{number_key}=1\\\n{key}={SECRET}",
@@ -130,6 +131,8 @@ def a_running_coordinator(site):
         "slowOperationMs": 0,
         "audit.enable": "true",
         "vault.login": SECRET,
+        "metricsProvider.api.key": SECRET,
+        "ssl.vault.token": SECRET,
     }
     append(server.configure([server], settings), f"ssl.trustStore.password=\n{SECRET}")
     server.start().wait_ready()

@@ -19,6 +19,7 @@ namespace synod::runtime {
 namespace {
 
 constexpr char kHidden[] = "(not shown)";
+constexpr char kInJvmFlags[] = " in SERVER_JVMFLAGS or JVMFLAGS";
 
 bool ContainsAny(absl::string_view text, std::initializer_list<const char*> markers) {
   const std::string lowercase = absl::AsciiStrToLower(text);
@@ -120,6 +121,7 @@ void MarkUnknownKey(Property* property) {
 std::string Describe(const Property& property) {
   const std::string setting = absl::StrCat(RedactedKey(property), "=", RedactedValue(property));
   if (property.line == kOverrideLine) return absl::StrCat("--override ", setting);
+  if (property.line == kJvmFlagLine) return absl::StrCat("-D", setting, kInJvmFlags);
   if (property.line == kDefaultLine) return absl::StrCat(setting, " (the default)");
   return absl::StrCat("line ", property.line, ": ", setting);
 }
@@ -129,6 +131,7 @@ absl::Status InvalidProperty(const Property& property, absl::string_view problem
 }
 
 std::string KeyWarning(const Property& property, absl::string_view predicate) {
+  if (property.line == kJvmFlagLine) return absl::StrCat("-D", RedactedKey(property), kInJvmFlags, " ", predicate);
   return absl::StrCat("line ", property.line, ": ", RedactedKey(property), " ", predicate);
 }
 

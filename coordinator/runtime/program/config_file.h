@@ -18,6 +18,7 @@ using process::Property;
 // Values of Property::line for a property that is not in a file.
 inline constexpr int kOverrideLine = 0;  // --override on the command line
 inline constexpr int kDefaultLine = -1;
+inline constexpr int kJvmFlagLine = -2;  // a -D option in SERVER_JVMFLAGS or JVMFLAGS
 
 // NotFound, with the path and the cause, if the file cannot be read.
 absl::StatusOr<std::string> ReadConfigFile(const std::string& path);
@@ -39,16 +40,18 @@ std::string RedactedValue(const Property& property);
 // For a key whose value the server uses, and so may print anywhere. InvalidArgument: a stray backslash has joined a
 // line with a secret to the value.
 absl::Status MarkKnownKey(Property* property);
-// Hides the value unless it is a small number or a Boolean: the key may be a misspelling of one that holds a secret.
+// For a key that the server ignores. Hides the value unless it is a small number or a Boolean: the key may be a
+// plug-in's credential, or a misspelling of a key that holds a secret.
 void MarkUnknownKey(Property* property);
 
-// "line 3: KEY=VALUE", "--override KEY=VALUE" or "KEY=VALUE (the default)". The value is redacted.
+// "line 3: KEY=VALUE", "--override KEY=VALUE", "-DKEY=VALUE in ..." or "KEY=VALUE (the default)". The value is
+// redacted.
 std::string Describe(const Property& property);
 
 // InvalidArgument "line 3: KEY=VALUE: problem".
 absl::Status InvalidProperty(const Property& property, absl::string_view problem);
 
-// "line 3: KEY predicate", for a property of a file.
+// "line 3: KEY predicate", or "-DKEY in ... predicate".
 std::string KeyWarning(const Property& property, absl::string_view predicate);
 
 }  // namespace synod::runtime

@@ -1,6 +1,7 @@
 #include "coordinator/server/config/config.h"
 
 #include <cstdlib>
+#include <filesystem>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -10,6 +11,7 @@
 #include "coordinator/runtime/process/properties.h"
 #include "coordinator/server/config/config_authentication.h"
 #include "coordinator/server/config/config_completion.h"
+#include "coordinator/server/config/config_jvm_flags.h"
 #include "coordinator/server/config/config_keys.h"
 
 namespace synod::server {
@@ -19,7 +21,8 @@ using Verdict = runtime::KeyVerdict::Kind;
 
 class Parser {
  public:
-  Parser(std::vector<std::string>* refused, auth::JaasProperties jvm_properties) : refused_(refused) {
+  Parser(std::vector<std::string>* refused, auth::JaasProperties jvm_properties, UnreadJvmFlags unread)
+      : refused_(refused), unread_(std::move(unread)) {
     raw_.config.sasl.jvm_properties = std::move(jvm_properties);
   }
 
@@ -27,6 +30,11 @@ class Parser {
                                      std::optional<std::string_view> dynamic) {
     SYNOD_RETURN_IF_ERROR(TakeFile(text));
     SYNOD_RETURN_IF_ERROR(TakeDynamicFile(dynamic));
+    for (const Property& flag : ObeyedJvmFlags(&raw_)) {
+      const std::string key = CanonicalKey(flag.key);
+      raw_.given.emplace(key, flag.line);
+      SYNOD_RETURN_IF_ERROR(Take(key, flag));
+    }
     return Complete(my_id);
   }
 
@@ -62,7 +70,12 @@ class Parser {
     if (!id.ok())
       return absl::InvalidArgumentError(absl::StrCat(raw_.config.data_dir, "/myid: ", id.status().message()));
     SYNOD_RETURN_IF_ERROR(CompleteConfig(*id, &raw_));
-    for (const auto& [key, property] : raw_.tls_keys.unused()) {
+    SYNOD_RETURN_IF_ERROR(CheckIgnoredJvmFlags(unread_, &raw_));
+    for (auto [key, property] : raw_.tls_keys.unused()) {
+      runtime::MarkUnknownKey(&property);
+      for (auto& [shown_key, shown_value] : raw_.config.given) {
+        if (shown_key == property.key) shown_value = runtime::RedactedValue(property);
+      }
       const auto [verdict, reason] = keys_.Classify(key, property.value);
       if (verdict != Verdict::kHarmless) Warn(property, absl::StrCat("has no effect: ", reason), &raw_);
     }
@@ -90,7 +103,7 @@ class Parser {
     if (keys_.HasSetter(key) || key == kDynamicFile || absl::StartsWith(key, "server.") ||
         IsAuthenticationKey(key, property.value) || (TlsKeys::Covers(key) && !property.hide_key)) {
       SYNOD_RETURN_IF_ERROR(runtime::MarkKnownKey(&property));
-    } else if (keys_.Classify(key, property.value).kind == Verdict::kUnknown) {
+    } else if (keys_.Classify(key, property.value).kind != Verdict::kRefused) {
       runtime::MarkUnknownKey(&property);
     }
     raw_.config.given.emplace_back(runtime::RedactedKey(property), runtime::RedactedValue(property));
@@ -123,6 +136,7 @@ class Parser {
   }
 
   std::vector<std::string>* const refused_;
+  const UnreadJvmFlags unread_;
   RawConfig raw_;
   const runtime::KeyTable keys_ = MakeKeyTable(&raw_);
 };
@@ -145,7 +159,22 @@ auth::JaasProperties JvmPropertiesOfEnvironment() {
   return auth::JvmProperties(flags);
 }
 
-absl::StatusOr<ServerConfig> Load(const std::string& text, std::vector<std::string>* refused) {
+// The variables of Java, of Kafka's script for ZooKeeper and of Debian's, and the scripts that zkServer.sh runs.
+UnreadJvmFlags UnreadJvmFlagsFor(const std::string& config_path) {
+  UnreadJvmFlags unread;
+  for (const char* name :
+       {"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "JAVA_OPTS", "KAFKA_OPTS", "EXTRA_ARGS"}) {
+    if (const char* value = std::getenv(name)) unread[name] = auth::JvmProperties(value);
+  }
+  for (const char* name : {"java.env", "zookeeper-env.sh", "environment"}) {
+    const std::string path = std::filesystem::path(config_path).replace_filename(name).string();
+    const absl::StatusOr<std::string> script = runtime::ReadConfigFile(path);
+    if (script.ok()) unread[path] = JvmPropertiesOfScript(*script);
+  }
+  return unread;
+}
+
+absl::StatusOr<ServerConfig> Load(const std::string& path, const std::string& text, std::vector<std::string>* refused) {
   SYNOD_ASSIGN_OR_RETURN(std::vector<Property> properties, process::ParseProperties(text));
   for (Property& property : properties) {
     if (CanonicalKey(property.key) == kDynamicFile) SYNOD_RETURN_IF_ERROR(runtime::MarkKnownKey(&property));
@@ -158,7 +187,7 @@ absl::StatusOr<ServerConfig> Load(const std::string& text, std::vector<std::stri
     SYNOD_ASSIGN_OR_RETURN(dynamic, runtime::ReadConfigFile(dynamic_path));
   }
   const absl::StatusOr<std::string> my_id = runtime::ReadConfigFile(data_dir + "/myid");
-  Parser parser(refused, JvmPropertiesOfEnvironment());
+  Parser parser(refused, JvmPropertiesOfEnvironment(), UnreadJvmFlagsFor(path));
   SYNOD_ASSIGN_OR_RETURN(ServerConfig config, parser.Parse(text, my_id.value_or(""), dynamic));
   SYNOD_RETURN_IF_ERROR(LoadSaslMechanism(&config));
   return config;
@@ -168,12 +197,12 @@ absl::StatusOr<ServerConfig> Load(const std::string& text, std::vector<std::stri
 
 absl::StatusOr<ServerConfig> ParseConfig(std::string_view text, std::string_view my_id,
                                          std::optional<std::string_view> dynamic, std::vector<std::string>* refused) {
-  return Parser(refused, {}).Parse(text, my_id, dynamic);
+  return Parser(refused, {}, {}).Parse(text, my_id, dynamic);
 }
 
 absl::StatusOr<ServerConfig> LoadConfig(const std::string& path, std::vector<std::string>* refused) {
   SYNOD_ASSIGN_OR_RETURN(std::string text, runtime::ReadConfigFile(path));
-  absl::StatusOr<ServerConfig> config = Load(text, refused);
+  absl::StatusOr<ServerConfig> config = Load(path, text, refused);
   if (!config.ok()) return absl::Status(config.status().code(), absl::StrCat(path, ": ", config.status().message()));
   return config;
 }

@@ -62,6 +62,13 @@ absl::StatusOr<access::Identity> ParseListedIdentity(const std::string& entry, c
   return access::Identity{scheme, id};
 }
 
+void WarnOfUnmatchable(const std::string& key, const std::vector<access::Identity>& identities, RawConfig* raw) {
+  for (size_t i = 0; i < identities.size(); ++i) {
+    const std::string problem = WhyNoClientMatches(identities[i]);
+    if (!problem.empty()) WarnOfKey(key, absl::StrCat("has an entry, number ", i + 1, ", that ", problem), raw);
+  }
+}
+
 absl::Status ParseAdminUsers(const std::string& text, access::Policy* policy) {
   for (const std::string& entry : SplitIdentities(text)) {
     SYNOD_ASSIGN_OR_RETURN(
@@ -95,13 +102,11 @@ absl::Status CompleteAccessPolicy(RawConfig* raw) {
   access::Policy& policy = raw->config.policy;
   policy.super_digest = raw->config.super_digest;
   SYNOD_RETURN_IF_ERROR(ParseAdminUsers(raw->admin_users, &policy));
+  WarnOfUnmatchable("adminUsers", policy.admin_users, raw);
   SYNOD_RETURN_IF_ERROR(CompleteAuthentication(raw));
   if (!raw->enforce_auth) {
     for (const char* key : {"enforce.auth.schemes", "enforce.auth.identities", "enforce.auth.grpc"}) {
-      const auto line = raw->given.find(key);
-      if (line == raw->given.end()) continue;
-      warnings.push_back(
-          absl::StrCat("line ", line->second, ": ", key, " has no effect: enforce.auth.enabled is not true"));
+      if (raw->given.contains(key)) WarnOfKey(key, "has no effect: enforce.auth.enabled is not true", raw);
     }
     return absl::OkStatus();
   }
@@ -121,6 +126,7 @@ absl::Status CompleteAccessPolicy(RawConfig* raw) {
   }
   if (!raw->allowed_identities.empty()) {
     SYNOD_RETURN_IF_ERROR(ParseAllowedIdentities(raw->allowed_identities, &policy));
+    WarnOfUnmatchable("enforce.auth.identities", policy.allowed, raw);
   } else if (!std::all_of(policy.schemes.begin(), policy.schemes.end(), access::IsExternalScheme)) {
     warnings.emplace_back(
         "enforce.auth.identities is not set, so any client can authenticate: any password yields a digest identity, "
@@ -130,10 +136,9 @@ absl::Status CompleteAccessPolicy(RawConfig* raw) {
   const auto is_sasl = [](const std::string& scheme) { return scheme == access::kSaslScheme; };
   if (!policy.grpc_warns_only && std::all_of(policy.schemes.begin(), policy.schemes.end(), is_sasl)) {
     warnings.emplace_back(
-        "only sasl identities are accepted, and gRPC has no SASL: brokers and the synod command are refused unless "
-        "they "
-        "are administrators. To admit them, use enforce.auth.enabled=true with enforce.auth.schemes=sasl,x509 or "
-        "sasl,digest");
+        "only sasl identities are accepted, and gRPC has no SASL exchange: brokers need a JAAS section Client with a "
+        "DIGEST-MD5 user, and the synod command SYNOD_AUTH=sasl:USER:PASSWORD. With Kerberos, admit them by "
+        "enforce.auth.enabled=true with enforce.auth.schemes=sasl,x509 or sasl,digest");
   }
   if (policy.grpc_warns_only) {
     warnings.emplace_back(

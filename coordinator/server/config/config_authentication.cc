@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <array>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "coordinator/access/external_schemes.h"
+#include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/runtime/auth/zookeeper_login.h"
 
@@ -36,19 +39,45 @@ constexpr std::array kAuthenticationKeys = {kX509SuperUserKey,
                                             "kerberos.removeRealmFromPrincipal",
                                             "security.auth_to_local"};
 
+// Subjects are compared as text, with the form that Java's X500Principal.getName() gives them.
+std::string WhyNoSubjectMatches(std::string_view subject) {
+  constexpr std::array kKeywords = {"CN", "C", "L", "ST", "O", "OU", "STREET", "DC", "UID"};
+  if (!access::IsDistinguishedName(subject)) return "it must be a subject such as CN=admin,O=Example";
+  while (!subject.empty()) {
+    const std::string_view type = subject.substr(0, subject.find('='));
+    const size_t begin = std::min(type.size() + 1, subject.size());
+    size_t end = begin;
+    bool blank_last = false;
+    for (; end < subject.size() && subject[end] != ',' && subject[end] != '+'; end += subject[end] == '\\' ? 2 : 1) {
+      if (subject[end] == ';' || subject[end] == '"')
+        return R"(use commas between attributes, and \, instead of quotes)";
+      blank_last = subject[end] == ' ';
+    }
+    const std::string_view value = subject.substr(begin, end - begin);
+    if (type.find(' ') != std::string_view::npos || value.starts_with(' ') || blank_last)
+      return "remove the blanks around its commas and equals signs";
+    const bool numeric = type.find_first_not_of("0123456789.") == std::string_view::npos && value.starts_with('#');
+    if (!numeric && std::find(kKeywords.begin(), kKeywords.end(), type) == kKeywords.end()) {
+      return absl::StrCat("a subject has only the keywords ", absl::StrJoin(kKeywords, ", "),
+                          ", and OID=#HEX in place of ", Sv(type),
+                          "; `synod whoami` with the certificate prints the subject to copy");
+    }
+    subject.remove_prefix(std::min(end + 1, subject.size()));
+  }
+  return "";
+}
+
 // Interprets RawConfig::authentication.
 class AuthenticationReader {
  public:
   explicit AuthenticationReader(RawConfig* raw) : raw_(raw), config_(raw->config), sasl_(raw->config.sasl) {}
 
   absl::Status Read() {
-    AddJvmProperties();
     sasl_.jaas_file = Value(kJaasFileKey);
     for (const auto& [key, property] : raw_->authentication) {
       if (absl::StartsWith(key, "authProvider.")) config_.external_acls = true;
-      if (absl::StartsWith(key, "superUser"))
-        config_.policy.super_users.push_back({access::kSaslScheme, property.value});
-      if (key == kX509SuperUserKey) AddX509SuperUser(property);
+      if (absl::StartsWith(key, "superUser")) AddSuperUser(access::kSaslScheme, property);
+      if (key == kX509SuperUserKey) AddSuperUser(access::kX509Scheme, property);
     }
     sasl_.section = Value(kSaslSectionKey);
     sasl_.allow_failed_clients = absl::EqualsIgnoreCase(Value("allowSaslFailedClients"), "true");
@@ -64,21 +93,6 @@ class AuthenticationReader {
   }
 
  private:
-  // ZooKeeper's users set these keys as system properties. The other system properties are not read.
-  void AddJvmProperties() {
-    for (const auto& [name, value] : sasl_.jvm_properties) {
-      if (!absl::StartsWith(name, "zookeeper.") && !absl::StartsWith(name, "java.security.")) continue;
-      const std::string key = CanonicalKey(name);
-      if (IsAuthenticationKey(key, value) ||
-          std::find(kAuthenticationKeys.begin(), kAuthenticationKeys.end(), key) != kAuthenticationKeys.end()) {
-        raw_->authentication.try_emplace(key, Property{.key = name, .value = value});
-      } else if (absl::StartsWith(name, "zookeeper.") && !raw_->given.contains(key)) {
-        config_.warnings.push_back(
-            absl::StrCat("-D", name, " in SERVER_JVMFLAGS or JVMFLAGS has no effect: set the key in this file"));
-      }
-    }
-  }
-
   const Property* Find(const std::string& key) const {
     const auto found = raw_->authentication.find(key);
     return found == raw_->authentication.end() ? nullptr : &found->second;
@@ -86,23 +100,12 @@ class AuthenticationReader {
 
   std::string Value(const std::string& key) const { return Find(key) == nullptr ? "" : Find(key)->value; }
 
-  bool InFile(const Property& property) const { return raw_->given.contains(CanonicalKey(property.key)); }
+  void WarnOf(const Property& property, absl::string_view predicate) { Warn(property, predicate, raw_); }
 
-  void WarnOf(const Property& property, absl::string_view predicate) {
-    if (InFile(property)) return Warn(property, predicate, raw_);
-    config_.warnings.push_back(absl::StrCat("-D", property.key, " in SERVER_JVMFLAGS or JVMFLAGS ", predicate));
-  }
-
-  absl::Status Invalid(const Property& property, absl::string_view problem) const {
-    if (InFile(property)) return InvalidProperty(property, problem);
-    return absl::InvalidArgumentError(absl::StrCat("-D", property.key, " in SERVER_JVMFLAGS or JVMFLAGS: ", problem));
-  }
-
-  void AddX509SuperUser(const Property& property) {
-    config_.policy.super_users.push_back({access::kX509Scheme, property.value});
-    if (!access::IsDistinguishedName(property.value)) {
-      WarnOf(property, "matches no certificate: it must be a subject such as CN=admin,O=Example");
-    }
+  void AddSuperUser(const char* scheme, const Property& property) {
+    config_.policy.super_users.push_back({scheme, property.value});
+    const std::string problem = WhyNoClientMatches(config_.policy.super_users.back());
+    if (!problem.empty()) WarnOf(property, problem);
   }
 
   // ZooKeeper takes only "true" in lowercase. Taking more would change the identities that existing ACLs name.
@@ -119,12 +122,18 @@ class AuthenticationReader {
     if (property == nullptr) return absl::OkStatus();
     const std::string value = absl::AsciiStrToLower(property->value);
     if (value == "false" || value == "no") return absl::OkStatus();
-    if (value != on) return Invalid(*property, absl::StrCat("must be ", allowed));
+    if (value != on) return InvalidProperty(*property, absl::StrCat("must be ", allowed));
     if (sasl_.jaas_file.empty()) {
-      return Invalid(*property, absl::StrCat("no client could connect, because ", kJaasFileKey, " names no JAAS file"));
+      return InvalidProperty(*property,
+                             absl::StrCat("no client could connect, because ", kJaasFileKey, " names no JAAS file"));
     }
     if (!raw_->enforced_schemes.empty() && raw_->enforced_schemes != access::kSaslScheme) {
       WarnOf(*property, "overrides enforce.auth.schemes: only sasl identities are accepted");
+    }
+    // The key that ZooKeeper obeys is read first, so this is silent if that one is set too.
+    if (key == std::string_view(kRequiredSchemeKey) && !raw_->enforce_auth) {
+      WarnOf(*property, absl::StrCat("refuses clients without SASL, but ZooKeeper ignores this key and serves them: ",
+                                     "remove it to serve them too, or replace it with ", kSaslRequiredKey, "=true"));
     }
     raw_->enforce_auth = true;
     raw_->enforced_schemes = access::kSaslScheme;
@@ -156,6 +165,17 @@ void AddAuthenticationKeys(RawConfig* raw, runtime::Setters* setters) {
   }
 }
 
+bool IsLoginKey(const std::string& key) {
+  return std::find(kAuthenticationKeys.begin(), kAuthenticationKeys.end(), key) != kAuthenticationKeys.end();
+}
+
+std::string WhyNoClientMatches(const access::Identity& identity) {
+  if (identity.scheme == access::kSaslScheme && identity.id.find_first_of(",;") != std::string::npos)
+    return "matches no user, unless one has a comma or semicolon in its name: it is taken as one name";
+  const std::string why = identity.scheme == access::kX509Scheme ? WhyNoSubjectMatches(identity.id) : "";
+  return why.empty() ? why : "matches no certificate: " + why;
+}
+
 bool IsAuthenticationKey(const std::string& key, const std::string& value) {
   if (absl::StartsWith(key, "authProvider.")) return value == kX509Provider || value == kSaslProvider;
   return absl::StartsWith(key, "superUser.");
@@ -169,6 +189,12 @@ absl::Status LoadSaslMechanism(ServerConfig* config) {
   if (sasl.jaas_file.empty()) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(auth::JaasSections sections, auth::ReadJaasFile(sasl.jaas_file, properties));
   const std::string name = sasl.section.empty() ? "Server" : sasl.section;
+  for (const char* peers : {"QuorumServer", "QuorumLearner"}) {
+    if (name == peers || !sections.contains(peers)) continue;
+    config->warnings.push_back(absl::StrCat(sasl.jaas_file, ": the section ", peers,
+                                            " has no effect: peers do not use SASL; ",
+                                            "set sslQuorum=true to authenticate them with certificates"));
+  }
   const std::vector<auth::JaasEntry>& entries = sections[name];
   if (entries.empty()) {
     const std::string problem = absl::StrCat(sasl.jaas_file, " has no login module in a section \"", name, "\"");

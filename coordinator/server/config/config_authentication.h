@@ -10,11 +10,15 @@ namespace synod::server {
 
 // These keys are collected in RawConfig::authentication, and interpreted together.
 void AddAuthenticationKeys(RawConfig* raw, runtime::Setters* setters);
+// Whether AddAuthenticationKeys adds the canonical `key`.
+bool IsLoginKey(const std::string& key);
 // Whether the line belongs there although it has no setter: superUser.NAME and authProvider.NAME. `key` is canonical.
 bool IsAuthenticationKey(const std::string& key, const std::string& value);
 
-// Adds the keys that the file lacks from config.sasl.jvm_properties, and sets config.sasl, the super users and what
-// sessionRequireClientSASLAuth enforces. Reads no file.
+// For an x509 or sasl identity in a form that no client can have: "matches no ...", with the reason. Otherwise empty.
+std::string WhyNoClientMatches(const access::Identity& identity);
+
+// Sets config.sasl, the super users and what sessionRequireClientSASLAuth enforces. Reads no file.
 absl::Status CompleteAuthentication(RawConfig* raw);
 
 // Sets config->sasl.mechanism from the JAAS file, if one is named. Reads it and the keytab, but opens no socket.

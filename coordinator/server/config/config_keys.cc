@@ -314,4 +314,11 @@ void Warn(const Property& property, absl::string_view why, RawConfig* raw) {
   raw->config.warnings.push_back(runtime::KeyWarning(property, why));
 }
 
+void WarnOfKey(const std::string& key, absl::string_view why, RawConfig* raw) {
+  const auto line = raw->given.find(key);
+  if (line == raw->given.end()) return raw->config.warnings.push_back(absl::StrCat(key, " ", why));
+  const bool flag = line->second == runtime::kJvmFlagLine;
+  Warn({.line = line->second, .key = flag ? "zookeeper." + key : key, .value = ""}, why, raw);
+}
+
 }  // namespace synod::server

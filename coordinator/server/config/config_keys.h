@@ -47,5 +47,7 @@ runtime::KeyTable MakeKeyTable(RawConfig* raw);
 absl::Status TakeServerLine(const Property& property, RawConfig* raw);
 
 void Warn(const Property& property, absl::string_view why, RawConfig* raw);
+// Names where the canonical `key` is set, if it is.
+void WarnOfKey(const std::string& key, absl::string_view why, RawConfig* raw);
 
 }  // namespace synod::server

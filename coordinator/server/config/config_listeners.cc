@@ -11,12 +11,6 @@
 namespace synod::server {
 namespace {
 
-void WarnOfListenerKey(const std::string& key, absl::string_view why, RawConfig* raw) {
-  const auto line = raw->given.find(key);
-  const std::string where = line == raw->given.end() ? "" : absl::StrCat("line ", line->second, ": ");
-  raw->config.warnings.push_back(absl::StrCat(where, key, " ", why));
-}
-
 // ZooKeeper's files write 0 or -1 for a port that is not used.
 runtime::Setter OptionalPort(uint16_t* out) {
   return runtime::IntegerWith(-1, runtime::kMaxPort,
@@ -73,8 +67,8 @@ absl::Status CompleteClientTls(RawConfig* raw) {
     security.handshakes_max = static_cast<uint32_t>(std::max<int64_t>(value, 0));
   }
   if (settings.client_auth != tls::ClientAuth::kNone && settings.trust_store.empty()) {
-    WarnOfListenerKey("ssl.trustStore.location",
-                      "is not set: client certificates of every public certificate authority are accepted", raw);
+    WarnOfKey("ssl.trustStore.location",
+              "is not set: client certificates of every public certificate authority are accepted", raw);
   }
   if (config.client_port != 0 && !config.policy.enforced()) {
     config.warnings.push_back(absl::StrCat(
@@ -111,7 +105,7 @@ absl::Status CompleteAdminTls(RawConfig* raw) {
   }
   SYNOD_ASSIGN_OR_RETURN(security.admin, tls::ReadZooKeeperSettings("admin", "ssl.quorum.", raw->tls_keys.Lookup()));
   if (raw->admin_need_client_auth && security.admin_plaintext_allowed) {
-    WarnOfListenerKey("admin.needClientAuth", "does not apply to plain HTTP requests; set admin.forceHttps=true", raw);
+    WarnOfKey("admin.needClientAuth", "does not apply to plain HTTP requests; set admin.forceHttps=true", raw);
   }
   return SetHttpClientAuth(raw->admin_need_client_auth, true, "admin.needClientAuth", "ssl.quorum.", &*security.admin);
 }
@@ -164,11 +158,10 @@ absl::Status CompleteSecureClientPort(RawConfig* raw) {
   if (security.secure_address.empty()) {
     security.secure_address = config.client_address;
     if (!raw->given.contains("clientPortAddress") && line.client_host.empty()) {
-      WarnOfListenerKey(
-          "secureClientPortAddress",
-          absl::StrCat("is not set: TLS clients are served only on 127.0.0.1:", security.secure_port,
-                       "; to listen on all addresses as ZooKeeper does, set secureClientPortAddress=0.0.0.0"),
-          raw);
+      WarnOfKey("secureClientPortAddress",
+                absl::StrCat("is not set: TLS clients are served only on 127.0.0.1:", security.secure_port,
+                             "; to listen on all addresses as ZooKeeper does, set secureClientPortAddress=0.0.0.0"),
+                raw);
     }
   }
   // A line may publish the secure port as the server's client port.
@@ -177,7 +170,7 @@ absl::Status CompleteSecureClientPort(RawConfig* raw) {
   config.client_port = 0;
   config.client_address = security.secure_address;
   if (std::exchange(security.port_unification, false))
-    WarnOfListenerKey("client.portUnification", "has no effect: there is no clientPort", raw);
+    WarnOfKey("client.portUnification", "has no effect: there is no clientPort", raw);
   return absl::OkStatus();
 }
 
