@@ -6,12 +6,19 @@ namespace synod::client {
 
 Acl BrokerZnodeAcl(const Acl& owners, std::string_view path) {
   if (owners.empty()) return OpenAcl();
-  for (const std::string_view root : {"/config/users", "/consumers", "/delegation_token"}) {
+  for (const std::string_view root : {"/config/brokers", "/config/users", "/consumers", "/delegation_token"}) {
     if (path.starts_with(root) && (path.size() == root.size() || path[root.size()] == '/')) return owners;
   }
   Acl acl = owners;
   acl.push_back({kRead, "world", "anyone"});
   return acl;
+}
+
+Acl ProtectedAcl(const Acl& owners, std::string_view path, const Acl& present) {
+  const bool readable = std::any_of(present.begin(), present.end(), [](const AclEntry& entry) {
+    return entry.scheme == "world" && (entry.permissions & kRead) != 0;
+  });
+  return owners.empty() || readable ? BrokerZnodeAcl(owners, path) : owners;
 }
 
 Acl OwnersOf(const Acl& acl) {

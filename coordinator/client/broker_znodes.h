@@ -33,8 +33,11 @@ inline constexpr std::array kClusterRoots = {"/admin",
                                              "/synod"};
 
 // The ACL for `path`, which is relative to the cluster's chroot: `owners`, and READ for everybody unless the znode
-// holds credentials or consumer groups. Without owners it is open.
+// holds credentials, brokers' settings or consumer groups. Without owners it is open.
 Acl BrokerZnodeAcl(const Acl& owners, std::string_view path);
+
+// The same for an existing znode whose ACL is `present`: if it is private, it stays so.
+Acl ProtectedAcl(const Acl& owners, std::string_view path, const Acl& present);
 
 // The entries that are not for world:anyone.
 Acl OwnersOf(const Acl& acl);

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <deque>
 #include <latch>
+#include <map>
 #include <optional>
 #include <ostream>
 #include <set>
@@ -88,14 +89,15 @@ class AclConversion {
     const auto acls = ForAll<client::NodeAcl>(
         paths, [&](const std::string& path, auto done) { client.GetAcl(path, kStrength, std::move(done)); });
     std::vector<std::string> different;
+    std::map<std::string, client::Acl> wanted;
     for (size_t i = 0; i < paths.size(); ++i) {
       if (!acls[i].has_value()) continue;
       ++seen_;
-      if (!SameAcl(acls[i]->acl, target_.For(paths[i]))) different.push_back(paths[i]);
+      wanted[paths[i]] = client::ProtectedAcl(target_.owners(), paths[i], acls[i]->acl);
+      if (!SameAcl(acls[i]->acl, wanted[paths[i]])) different.push_back(paths[i]);
     }
-    const auto written = ForAll<client::Written>(different, [&](const std::string& path, auto done) {
-      client.SetAcl(path, target_.For(path), -1, std::move(done));
-    });
+    const auto written = ForAll<client::Written>(
+        different, [&](const std::string& path, auto done) { client.SetAcl(path, wanted[path], -1, std::move(done)); });
     for (const auto& write : written) changed_ += write.has_value() ? 1 : 0;
     const auto children = ForAll<client::Children>(paths, [&](const std::string& path, auto done) {
       client.GetChildren(path, false, kStrength, nullptr, std::move(done));
