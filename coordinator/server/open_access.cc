@@ -10,6 +10,7 @@
 #include "coordinator/server/audit_log.h"
 #include "coordinator/server/config/config_console.h"
 #include "coordinator/server/frontdoor/commands/words.h"
+#include "coordinator/server/service/system_znodes.h"
 
 namespace synod::server {
 namespace {
@@ -236,6 +237,14 @@ class OpenAccess {
                                                          : "administrators; clients with WRITE on /zookeeper/config");
     report_.Fact("may transfer leadership and take snapshots",
                  policy_.admin_users.empty() ? "every client" : "administrators");
+    report_.Fact("may change quotas, which can stop the writes of any client",
+                 skip_acl                         ? "every client (skipACL=yes)"
+                 : service::GuardsQuotas(policy_) ? "administrators; identities with ADMIN on /zookeeper/quota"
+                                                  : "every client, unless /zookeeper/quota has an ACL");
+    report_.Fact("may change the ACL of / and raise the zxid", skip_acl ? "every client (skipACL=yes)"
+                                                               : policy_.admin_users.empty()
+                                                                   ? "every client, unless / has an ACL"
+                                                                   : "administrators; identities with ADMIN on /");
     if (policy_.admin_users.empty()) report_.Next("set adminUsers");
   }
 

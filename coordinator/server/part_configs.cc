@@ -60,6 +60,7 @@ service::ServiceConfig ServiceConfigOf(const ServerConfig& config) {
   out.max_connections = config.max_connections == 0 ? std::numeric_limits<uint32_t>::max() : config.max_connections;
   out.max_outstanding = config.max_outstanding;
   out.external_acls = config.external_acls;
+  out.policy = config.policy;
   out.read_only_mode = config.read_only_mode;
   out.slow_operation = config.slow_operation;
   out.load_accounting = config.load_accounting;

@@ -108,11 +108,17 @@ class ZooKeeper(contextlib.AbstractContextManager):
         return wire.Reader(self._input.read(struct.unpack(">i", length)[0]))
 
     def send(self, opcode, body=b""):
-        self._socket.sendall(wire.frame(wire.integer(1) + wire.integer(opcode) + body))
+        self.send_together((opcode, body))
+
+    def send_together(self, *requests):
+        self._socket.sendall(b"".join(wire.frame(wire.integer(1) + wire.integer(opcode) + body) for opcode, body in requests))
 
     def call(self, opcode, body=b""):
         """The name of the error, and a reader of the reply's body."""
         self.send(opcode, body)
+        return self.receive()
+
+    def receive(self):
         while True:
             reply = self._frame()
             xid, zxid, error = reply.integer(), reply.long(), reply.integer()

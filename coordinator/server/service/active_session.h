@@ -128,6 +128,9 @@ struct ReplicatedSession {
   bool deleting_ephemerals = false;       // its CloseSession was applied and is answered after the last deletion
   // Set when its CloseSession removes it from the state machine. The last watch events are authorized with these.
   std::optional<access::IdentitySet> final_identities;
+  // The session's identities with those of Authenticate requests that may not be applied yet, for the checks before
+  // the log. Empty until the first such request.
+  access::IdentitySet proved;
 
   bool ended() const { return final_identities.has_value(); }
 };

@@ -9,8 +9,11 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/quota_format.h"
 #include "coordinator/base/utf8.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/server/service/credentials.h"
+#include "coordinator/server/service/system_znodes.h"
 #include "coordinator/state/tree/path.h"
 
 namespace synod::service {
@@ -29,12 +32,18 @@ std::string WatchName(const std::string& path) {
   return tree::IsValidPath(path) ? path : absl::StrCat("malformed:", absl::CHexEscape(path));
 }
 
+bool IsDeniedQuota(std::string_view path, const ReadContext& context) {
+  return context.policy != nullptr &&
+         IsQuotaReadDenied(path, *context.identities, *context.policy, *context.state_machine);
+}
+
 class Reader {
  public:
   Reader(const ReadContext& context, Reply* reply) : context_(context), reply_(reply) {}
   bool watch_set() const { return watch_set_; }
 
   Error operator()(const Exists& op) {
+    if (IsDeniedQuota(op.path, context_)) return Error::kNoAuth;
     tree::Stat stat;
     if (Error e = NeedWatches(op.watch); e != Error::kOk) return e;
     Error e = tree().Exists(context_.caller, NodePath(op.path, context_), &stat);
@@ -46,6 +55,7 @@ class Reader {
     return e;
   }
   Error operator()(const GetData& op) {
+    if (IsDeniedQuota(op.path, context_)) return Error::kNoAuth;
     tree::Stat stat;
     std::optional<std::string_view> data;
     if (Error e = NeedWatches(op.watch); e != Error::kOk) return e;
@@ -57,6 +67,7 @@ class Reader {
     return e;
   }
   Error operator()(const GetChildren& op) {
+    if (IsDeniedQuota(op.path, context_)) return Error::kNoAuth;
     tree::Stat stat;
     if (Error e = NeedWatches(op.watch); e != Error::kOk) return e;
     Error e = tree().GetChildren(context_.caller, NodePath(op.path, context_), &reply_->children, &stat);
@@ -66,6 +77,7 @@ class Reader {
     return e;
   }
   Error operator()(const GetAcl& op) {
+    if (IsDeniedQuota(op.path, context_)) return Error::kNoAuth;
     tree::Stat stat;
     AclId acl;
     bool admin = false;
@@ -83,6 +95,7 @@ class Reader {
     return e;
   }
   Error operator()(const List& op) {
+    if (IsDeniedQuota(op.path, context_)) return Error::kNoAuth;
     tree::PageArgs args;
     args.path = op.path;
     args.after = op.after;
@@ -96,18 +109,21 @@ class Reader {
     if (e != Error::kOk) return e;
     reply_->stat = stat;
     reply_->entries.reserve(entries.size());
+    const bool of_quotas = (op.with_stat || op.with_data) && op.path.starts_with(kQuotaRoot);
     for (const tree::PageEntry& entry : entries) {
       ListEntry& out = reply_->entries.emplace_back();
       out.name = std::string(entry.name);
+      out.denied = entry.denied || (of_quotas && IsDeniedQuota(ChildPath(op.path, entry.name), context_));
+      if (out.denied) continue;
       out.stat = entry.stat;
       if (entry.data) out.data.emplace(*entry.data);
-      out.denied = entry.denied;
     }
     return e;
   }
   Error operator()(const MultiRead& op);
   Error operator()(const GetEphemerals& op);
   Error operator()(const CountDescendants& op) {
+    if (IsDeniedQuota(op.path, context_)) return Error::kNoAuth;
     const Error e = tree().CountDescendants(context_.caller, NodePath(op.path, context_), &reply_->count);
     if (e == Error::kOk && op.path.empty()) ++reply_->count;  // ZooKeeper counts "/" as lying below ""
     return Lenient(e);
@@ -212,6 +228,7 @@ Error Reader::operator()(const GetEphemerals& op) {
     std::string_view path = op.prefix.empty() ? std::string_view("/") : std::string_view(op.prefix);
     Error e = tree().EphemeralsBelow(context_.caller, path, op.after, limit, kEphemeralsVisitedMax, &reply_->children,
                                      &reply_->next);
+    SkipQuotasOfUnreadable(context_.caller, tree(), &reply_->children, &reply_->next);
     reply_->more = e == Error::kOk && !reply_->next.empty();
     return e;
   }
@@ -243,7 +260,8 @@ std::optional<Due> ChangedSince(const WatchSet& set, const ReadContext& context)
   tree::Stat stat;
   const std::string_view path = NodePath(set.path, context);
   const bool exists = tree.Exists(access::Caller::Unrestricted(), path, &stat) == Error::kOk;
-  const bool may_read = !exists || tree.Exists(context.caller, path, nullptr) == Error::kOk;
+  const bool may_read =
+      !exists || (tree.Exists(context.caller, path, nullptr) == Error::kOk && !IsDeniedQuota(path, context));
   switch (set.kind) {
     case WatchKind::kData:
       if (!exists) return Due{NotificationType::kDeleted};

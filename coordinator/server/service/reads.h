@@ -6,6 +6,7 @@
 
 #include "absl/types/span.h"
 #include "coordinator/access/caller.h"
+#include "coordinator/access/policy.h"
 #include "coordinator/server/service/request.h"
 #include "coordinator/state/statemachine/state_machine.h"
 #include "coordinator/state/watches/watch_table.h"
@@ -28,7 +29,8 @@ struct ReadContext {
   SessionId session;                                // 0: a unary call
   watches::WatchTable* watches = nullptr;           // null: a unary call, which has none
   watches::WatcherId watcher;
-  bool lenient_paths = false;  // as in ConnectionOptions
+  bool lenient_paths = false;              // as in ConnectionOptions
+  const access::Policy* policy = nullptr;  // null: only ACLs apply
 };
 
 // Of the data, names and ACL entries in the reply to a single read.

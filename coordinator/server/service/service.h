@@ -16,6 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
+#include "coordinator/access/policy.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/raft/node/node.h"
@@ -78,6 +79,7 @@ struct ServiceConfig {
   // the log what differs.
   std::vector<std::pair<std::string, std::string>> settings;
   bool load_accounting = true;  // count the busiest paths and clients
+  access::Policy policy;        // for the rules of system_znodes.h
 };
 
 struct SlowOperation {

@@ -1,11 +1,14 @@
 #include "coordinator/server/service/session_writer.h"
 
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/log.h"
+#include "coordinator/server/service/credentials.h"
 #include "coordinator/server/service/read_cost.h"
 #include "coordinator/server/service/read_turns.h"
+#include "coordinator/server/service/system_znodes.h"
 
 namespace synod::service {
 
@@ -32,6 +35,12 @@ void SessionWriter::Enqueue(ClientConnection& connection, Request& request, absl
     replicated.last_sequence = sequence;
     item.kind = SessionQueue::Kind::kWrite;
     deps_.load.OnWrite(connection.load_source(), request.operation);
+    const auto* authenticate = std::get_if<Authenticate>(&request.operation);
+    if (authenticate != nullptr && GuardsQuotas(deps_.config.policy)) {
+      if (replicated.proved.empty()) replicated.proved = CurrentIdentities(session, deps_.state);
+      for (const access::Identity& identity : Prove(authenticate->credential).value_or(access::IdentitySet()))
+        access::Insert(identity, &replicated.proved);
+    }
     item.command = deps_.encoder.EncodeForSession(session, sequence, std::move(request.operation), &item.limit);
   }
   item.bytes = static_cast<uint32_t>(sizeof(SessionQueue::Item) + item.command.size());

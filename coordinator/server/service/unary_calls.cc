@@ -69,7 +69,11 @@ void UnaryCalls::StartWrite(Call& call) {
     return Fail(call, ToErrorCode(tree::Error::kBadArguments),
                 "there is no session to authenticate; send the credentials with each call");
   }
-  if (const std::optional<tree::Error> refusal = deps_.encoder.Validate(operation, &call.limit)) {
+  if (const std::optional<tree::Error> refusal = deps_.encoder.Validate(operation, call.identities, &call.limit)) {
+    Reply denial;
+    denial.error = ToErrorCode(*refusal);
+    denial.zxid = deps_.state.last_zxid();
+    deps_.auditor.OnRead(operation, denial, call.identities, SessionId(0));  // records kNoAuth, of any operation
     const auto* invalid = std::get_if<Unintelligible>(&operation);
     return Fail(call, ToErrorCode(*refusal), invalid != nullptr ? invalid->message : std::string_view());
   }
@@ -129,9 +133,14 @@ void UnaryCalls::OnReadTurn(uint64_t number) {
 
 void UnaryCalls::AnswerRead(Call& call) {
   const Request& request = call.input.request;
-  const ReadContext context{&deps_.state,     deps_.state.CallerOf(call.identities),
-                            &call.identities, SessionId(0),
-                            nullptr,          watches::WatcherId(0)};
+  const ReadContext context{&deps_.state,
+                            deps_.state.CallerOf(call.identities),
+                            &call.identities,
+                            SessionId(0),
+                            nullptr,
+                            watches::WatcherId(0),
+                            false,
+                            &deps_.config.policy};
   Reply reply;
   ExecuteRead(request.operation, context, &reply);
   deps_.auditor.OnRead(request.operation, reply, call.identities, SessionId(0));

@@ -4,17 +4,20 @@
 #include <utility>
 
 #include "coordinator/base/log.h"
+#include "coordinator/server/service/system_znodes.h"
 #include "coordinator/state/statemachine/command_codec.h"
 #include "coordinator/state/statemachine/external_acls.h"
 #include "coordinator/state/statemachine/limits.h"
 
 namespace synod::service {
 
-std::optional<tree::Error> WriteEncoder::Validate(const Operation& operation, Limit* limit) const {
+std::optional<tree::Error> WriteEncoder::Validate(const Operation& operation, const access::IdentitySet& caller,
+                                                  Limit* limit) const {
   if (std::optional<tree::Error> refusal = RefusalOf(operation, deps_.config.max_data_bytes)) return refusal;
-  if (!CreatesTooDeep(operation, deps_.state.tree())) return std::nullopt;
-  *limit = Limit::kPathDepth;
-  return tree::Error::kTooLarge;
+  *limit = CreatesTooDeep(operation, deps_.state.tree())
+               ? Limit::kPathDepth
+               : SystemZnodeLimit(operation, caller, deps_.config.policy, deps_.state);
+  return *limit == Limit::kNone ? std::nullopt : std::optional(ErrorOfLimit(*limit));
 }
 
 std::string WriteEncoder::EncodeForSession(const ActiveSession& session, Sequence sequence, Operation&& operation,
@@ -28,16 +31,18 @@ std::string WriteEncoder::EncodeForSession(const ActiveSession& session, Sequenc
   command_.identities.clear();  // the state machine has the session's identities
   command_.max_data_bytes = deps_.config.max_data_bytes;
   command_.origin = {};
-  if (const std::optional<tree::Error> refusal = Validate(operation, limit)) {
+  // The session may have ended already; then the command fails whatever its version.
+  const sessions::Session* stored = deps_.state.sessions().Find(session.id);
+  const access::IdentitySet& identities =
+      deps_.state.identities().Get(stored == nullptr ? access::kNoIdentities : stored->identities());
+  const access::IdentitySet& caller = replicated->proved.empty() ? identities : replicated->proved;
+  if (const std::optional<tree::Error> refusal = Validate(operation, caller, limit)) {
     ++deps_.metrics.counters().refused_writes;
     if (*refusal == tree::Error::kAuthFailed) ++deps_.metrics.counters().auth_failed;
     command_.operation = statemachine::RefusedOp{*refusal};
     command_.version = 1;
   } else {
-    // The session may have ended already; then the command fails whatever its version.
-    const sessions::Session* stored = deps_.state.sessions().Find(session.id);
-    const IdentitySetId identities = stored == nullptr ? access::kNoIdentities : stored->identities();
-    SetOperation(std::move(operation), deps_.state.identities().Get(identities), limit);
+    SetOperation(std::move(operation), identities, limit);
   }
   return statemachine::EncodeCommand(command_);
 }
@@ -49,6 +54,9 @@ std::string WriteEncoder::EncodeForCall(const statemachine::Origin& origin, cons
   command_.sequence = Sequence(0);
   command_.confirmed_below = Sequence(0);
   command_.identities = identities;
+  // Only a command without a session carries its own identities.
+  if (ReclaimsSystemZnode(operation, identities, deps_.config.policy))
+    access::Insert({"super", ""}, &command_.identities);
   command_.max_data_bytes = deps_.config.max_data_bytes;
   command_.origin = origin;
   SetOperation(std::move(operation), identities, limit);
@@ -69,7 +77,7 @@ void WriteEncoder::SetOperation(Operation&& operation, const access::IdentitySet
 
 void ExplainRefusal(Limit limit, Reply* reply) {
   // A multi that was executed has results, even if it failed.
-  if (limit == Limit::kNone || reply->error != ToErrorCode(tree::Error::kTooLarge) || !reply->results.empty()) return;
+  if (limit == Limit::kNone || reply->error != ToErrorCode(ErrorOfLimit(limit)) || !reply->results.empty()) return;
   reply->message = Explain(limit);
   SLOG_WARN_LIMITED("refused a write: {}", reply->message);
 }

@@ -10,7 +10,7 @@
 
 namespace synod::service {
 
-// The methods set `limit` if a kTooLarge in reply to the write would be due to that limit.
+// The methods set `limit` if its error in reply to the write would be due to that limit.
 // Invariant: each encoding sets every field of the reused command, so nothing carries over from another client.
 class WriteEncoder {
  public:
@@ -22,7 +22,8 @@ class WriteEncoder {
   explicit WriteEncoder(const Dependencies& deps) : deps_(deps) {}
 
   // The error, if the write must not reach the log.
-  std::optional<tree::Error> Validate(const Operation& operation, Limit* limit) const;
+  std::optional<tree::Error> Validate(const Operation& operation, const access::IdentitySet& caller,
+                                      Limit* limit) const;
   // An invalid write is encoded as its refusal, because it still uses up its sequence number (S2).
   std::string EncodeForSession(const ActiveSession& session, Sequence sequence, Operation&& operation, Limit* limit);
   // Requires a valid write.

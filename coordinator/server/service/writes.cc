@@ -268,6 +268,15 @@ std::string Explain(Limit limit) {
                           statemachine::kExternalAclVersion,
                           ", which is enabled once every server is upgraded and connected to the leader; upgrade or "
                           "start the remaining servers");
+    case Limit::kSystemAcl:
+      return "only administrators, and identities to which the znode's ACL grants ADMIN by name, may change the ACL or "
+             "the counters of / and /zookeeper, or raise the zxid; use an identity in adminUsers or the server's "
+             "token, or import with --no-zxid-jump";
+    case Limit::kQuotas:
+      return "only administrators, and identities to which the ACL of /zookeeper/quota grants ADMIN by name, may "
+             "change quotas; use an identity in adminUsers or the server's token";
+    case Limit::kPrivateQuota:
+      return "reading a quota needs READ on the znode that it is for";
     case Limit::kNone:
       break;
   }

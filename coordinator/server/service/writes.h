@@ -23,8 +23,13 @@ inline constexpr size_t kMaxPathDepth = 1024;
 // Whether the write may create a node deeper than kMaxPathDepth that `tree` does not have.
 bool CreatesTooDeep(const Operation& operation, const tree::DataTree& tree);
 
-// Limits for which kTooLarge alone would not tell the caller what to do.
-enum class Limit : uint8_t { kNone, kPathDepth, kVersion, kExternalAclVersion };
+// Limits for which the error alone would not tell the caller what to do.
+enum class Limit : uint8_t { kNone, kPathDepth, kVersion, kExternalAclVersion, kSystemAcl, kQuotas, kPrivateQuota };
+// Of a write that is refused because of the limit.
+inline tree::Error ErrorOfLimit(Limit limit) {
+  const bool denial = limit == Limit::kSystemAcl || limit == Limit::kQuotas || limit == Limit::kPrivateQuota;
+  return denial ? tree::Error::kNoAuth : tree::Error::kTooLarge;
+}
 // The explanation; empty for kNone.
 std::string Explain(Limit limit);
 

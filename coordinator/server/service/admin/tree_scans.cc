@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "coordinator/server/service/system_znodes.h"
 #include "coordinator/server/service/watches/past_events.h"
 #include "coordinator/server/service/watches/watch_stream.h"
 #include "coordinator/state/tree/path.h"
@@ -39,7 +40,9 @@ class SubtreeScan final : public TreeScans::Scan {
       if (++visited_ % kScanSliceZnodes == 0) stopped_at = child.name;
       return stopped_at.empty();
     };
-    result_.error = state.tree().VisitChildSizes(state.CallerOf(who_), path_, after_, visit);
+    const access::Caller caller = state.CallerOf(who_);
+    const bool hidden = state.tree().Has(path_) && IsQuotaOfUnreadable(path_, caller, state.tree());
+    result_.error = hidden ? tree::Error::kNoAuth : state.tree().VisitChildSizes(caller, path_, after_, visit);
     after_ = std::move(stopped_at);
     result_.complete = after_.empty();
     return !result_.complete && visited_ < kMaxSizedChildren;
@@ -105,6 +108,7 @@ class SearchScan final : public TreeScans::Scan {
     result_.error =
         state.tree().FindBelow(state.CallerOf(who_), request_.path, after, request_.limit - result_.paths.size(),
                                kSearchStepZnodes, matches, &found, &result_.next);
+    SkipQuotasOfUnreadable(state.CallerOf(who_), state.tree(), &found, &result_.next);
     for (std::string& path : found) {
       bytes_ += path.size();
       result_.paths.push_back(std::move(path));
@@ -161,6 +165,7 @@ class ChangeScan final : public TreeScans::Scan {
     const auto visit = [&](const statemachine::PastEvent& event) {
       past_range = event.zxid > range_last_;
       if (past_range || !IsAtOrBelow(event.path, path_) || !MayRead(event.acl, caller)) return !past_range;
+      if (IsQuotaOfUnreadable(event.path, caller, state.tree())) return true;
       range_.push_back({TypeOf(event.type), std::string(event.path), event.zxid, std::nullopt});
       if (result_.changes.size() + range_.size() > limit_) range_.pop_front();
       return true;

@@ -6,6 +6,8 @@
 
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/quota_format.h"
+#include "coordinator/server/service/system_znodes.h"
 #include "coordinator/server/service/writes.h"
 
 namespace synod::service {
@@ -18,7 +20,8 @@ ReadContext SessionWatches::ContextOf(ClientConnection& connection) {
           connection.session().id,
           &table_,
           watches::WatcherId(connection.id().value()),
-          connection.options().lenient_paths};
+          connection.options().lenient_paths,
+          &deps_.config.policy};
 }
 
 void SessionWatches::ReadAndWatch(ClientConnection& connection, const Operation& operation, Reply* reply) {
@@ -59,10 +62,12 @@ void SessionWatches::Fire(const std::vector<tree::Event>& events) {
       ClientConnection* connection = deps_.connections.Find(ConnectionId(fired.watcher.value()));
       SYNOD_CHECK(connection != nullptr) << "a watch outlived its connection";
       // The ACL at the time of the event is checked against the session's current identities.
-      if (fired.acl != access::kOpenAcl && !deps_.state.CallerOf(CurrentIdentities(connection->session(), deps_.state))
-                                                .Allows(fired.acl, access::kRead)) {
-        ++deps_.metrics.counters().notifications_denied;
-        continue;
+      if (fired.acl != access::kOpenAcl || fired.path.starts_with(kQuotaRoot)) {
+        const access::Caller caller = deps_.state.CallerOf(CurrentIdentities(connection->session(), deps_.state));
+        if (!caller.Allows(fired.acl, access::kRead) || IsQuotaOfUnreadable(fired.path, caller, deps_.state.tree())) {
+          ++deps_.metrics.counters().notifications_denied;
+          continue;
+        }
       }
       const uint32_t ordinal = static_cast<uint32_t>(2 * i) + (fired.of_parent ? 1 : 0);
       Notify(*connection, {fired.type, std::move(fired.path), fired.zxid, ordinal});

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "coordinator/server/service/system_znodes.h"
 #include "coordinator/state/tree/path.h"
 
 namespace synod::service {
@@ -39,9 +40,13 @@ void WatchRestorer::Continue(ConnectionId id) {
 void WatchRestorer::ReplaySlice(ClientConnection& connection) {
   ActiveSession& session = connection.session();
   std::vector<Notification> due;
-  const bool finished = session.replicated().replay->events.Next(
-      deps_.state.window(), deps_.state.last_zxid(), deps_.state.CallerOf(session.id), kReplaySliceBytes, &due);
-  for (const Notification& notification : due) deps_.watches.Notify(connection, notification);
+  const access::Caller caller = deps_.state.CallerOf(session.id);
+  const bool finished = session.replicated().replay->events.Next(deps_.state.window(), deps_.state.last_zxid(), caller,
+                                                                 kReplaySliceBytes, &due);
+  for (const Notification& notification : due) {
+    if (!IsQuotaOfUnreadable(notification.path, caller, deps_.state.tree()))
+      deps_.watches.Notify(connection, notification);
+  }
   if (finished) return FinishReplay(connection);
   // Without this wait, a client that was away for long would be dropped as a slow reader on every reconnect.
   if (!connection.client().HasRoomForReplay()) return;

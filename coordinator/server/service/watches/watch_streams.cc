@@ -9,6 +9,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/server/service/credentials.h"
+#include "coordinator/server/service/system_znodes.h"
 #include "coordinator/server/service/watches/past_events.h"
 #include "coordinator/state/tree/path.h"
 
@@ -208,7 +209,8 @@ void WatchStreams::Take(const statemachine::PastEvent& past, const Stream& strea
   }
   const uint32_t ordinal = 2 * past.number + (of_node ? 0 : 1);
   if (Cursor{past.zxid, ordinal} <= stream.cursor) return;  // the cursor stands within this event
-  if (!MayRead(of_node ? past.acl : past.parent_acl, caller)) {
+  if (!MayRead(of_node ? past.acl : past.parent_acl, caller) ||
+      IsQuotaOfUnreadable(of_node ? past.path : std::string_view(stream.path), caller, state_machine_->tree())) {
     ++stats_->notifications_denied;
     return;
   }
@@ -265,7 +267,7 @@ void WatchStreams::Fire(const std::vector<tree::Event>& events) {
       Stream* stream = Find(WatchStreamId(n.watcher.value()));
       SYNOD_CHECK(stream != nullptr) << "a live watch outlived its stream";
       const access::Caller caller = CallerOf(*stream);
-      if (!caller.Allows(n.acl, access::kRead)) {
+      if (!caller.Allows(n.acl, access::kRead) || IsQuotaOfUnreadable(n.path, caller, state_machine_->tree())) {
         ++stats_->notifications_denied;
         continue;
       }

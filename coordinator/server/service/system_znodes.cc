@@ -1,0 +1,128 @@
+#include "coordinator/server/service/system_znodes.h"
+
+#include <algorithm>
+#include <type_traits>
+#include <variant>
+
+#include "coordinator/base/quota_format.h"
+#include "coordinator/base/znode_path.h"
+#include "coordinator/server/service/watches/past_events.h"
+
+namespace synod::service {
+namespace {
+
+constexpr std::string_view kReservedRoot = "/zookeeper";
+
+// The visitor returns the rule that forbids the operation.
+class SystemZnodeRules {
+ public:
+  SystemZnodeRules(const access::IdentitySet& caller, const access::Policy& policy,
+                   const statemachine::StateMachine& state)
+      : caller_(caller), policy_(policy), state_(state) {}
+
+  template <typename Op>
+  Limit operator()(const Op& op) const {
+    if constexpr (std::is_same_v<Op, MultiOp>) {
+      return OfAll(op.ops);
+    } else if constexpr (std::is_same_v<Op, TxnOp>) {
+      for (const Compare& compare : op.compares) {
+        if (const Limit limit = OfRead(compare.path); limit != Limit::kNone) return limit;
+      }
+      return std::max(OfAll(op.then_ops), OfAll(op.else_ops));
+    } else if constexpr (std::is_same_v<Op, CheckOp>) {
+      return OfRead(op.path);
+    } else if constexpr (std::is_same_v<Op, JumpZxidOp> || std::is_same_v<Op, RaiseZxidOp>) {
+      return OfAdministration("/");
+    } else if constexpr (std::is_same_v<Op, SetAclOp> || std::is_same_v<Op, SetStatOp> ||
+                         std::is_same_v<Op, RaiseSequenceOp>) {
+      return OfAdministration(op.path);
+    } else if constexpr (statemachine::TreeOperation<Op>) {
+      return op.path != kQuotaRoot && IsAtOrBelow(op.path, kQuotaRoot) ? Require(kQuotaRoot, Limit::kQuotas)
+                                                                       : Limit::kNone;
+    } else {
+      return Limit::kNone;
+    }
+  }
+
+ private:
+  Limit OfAll(const std::vector<TreeOp>& ops) const {
+    for (const TreeOp& op : ops) {
+      if (const Limit limit = std::visit(*this, op); limit != Limit::kNone) return limit;
+    }
+    return Limit::kNone;
+  }
+
+  Limit OfRead(std::string_view path) const {
+    return IsQuotaReadDenied(path, caller_, policy_, state_) ? Limit::kPrivateQuota : Limit::kNone;
+  }
+
+  // Until adminUsers is set, whoever secures an ensemble restricts "/" as an ordinary client, as in ZooKeeper.
+  Limit OfAdministration(std::string_view path) const {
+    if (path == "/") return policy_.admin_users.empty() ? Limit::kNone : Require(path, Limit::kSystemAcl);
+    if (path == kReservedRoot) return Require(path, Limit::kSystemAcl);
+    return IsAtOrBelow(path, kQuotaRoot) ? Require(kQuotaRoot, Limit::kQuotas) : Limit::kNone;
+  }
+
+  // Passes administrators, and callers to whom an entry other than world:anyone grants ADMIN on the system znode.
+  Limit Require(std::string_view path, Limit otherwise) const {
+    if (state_.CallerOf(caller_).bypass() || policy_.IsAdministrator(caller_)) return Limit::kNone;
+    AclId id;
+    if (state_.tree().GetAcl(access::Caller::Unrestricted(), path, &id, nullptr, nullptr) != tree::Error::kOk)
+      return otherwise;
+    access::Acl named = state_.acls().Get(id);
+    std::erase_if(named, [](const access::AclEntry& entry) { return entry.scheme == "world"; });
+    return !named.empty() && access::Grants(named, caller_, access::kAdmin) ? Limit::kNone : otherwise;
+  }
+
+  const access::IdentitySet& caller_;
+  const access::Policy& policy_;
+  const statemachine::StateMachine& state_;
+};
+
+// The topmost quota znode above `path` whose children the caller may not learn; empty if there is none.
+std::string_view UnlistableQuotaAbove(std::string_view path, const access::Caller& caller, const tree::DataTree& tree) {
+  if (!IsAtOrBelow(path, kQuotaRoot)) return {};
+  for (size_t slash = path.find('/', kQuotaRoot.size()); slash != std::string_view::npos;
+       slash = path.find('/', slash + 1)) {
+    if (IsQuotaOfUnreadable(path.substr(0, slash), caller, tree)) return path.substr(0, slash);
+  }
+  return {};
+}
+
+}  // namespace
+
+Limit SystemZnodeLimit(const Operation& operation, const access::IdentitySet& caller, const access::Policy& policy,
+                       const statemachine::StateMachine& state) {
+  return GuardsQuotas(policy) ? std::visit(SystemZnodeRules(caller, policy, state), operation) : Limit::kNone;
+}
+
+bool ReclaimsSystemZnode(const Operation& operation, const access::IdentitySet& caller, const access::Policy& policy) {
+  const auto* set = std::get_if<SetAclOp>(&operation);
+  return set != nullptr && (set->path == "/" || set->path == kReservedRoot || IsAtOrBelow(set->path, kQuotaRoot)) &&
+         policy.IsAdministrator(caller);
+}
+
+bool IsQuotaOfUnreadable(std::string_view path, const access::Caller& caller, const tree::DataTree& tree) {
+  if (!IsAtOrBelow(path, kQuotaRoot)) return false;
+  if (BaseName(path) == kLimitsName || BaseName(path) == kUsageName) path = ParentPath(path);
+  std::string_view subject = path == kQuotaRoot ? "/" : path.substr(kQuotaRoot.size());
+  while (subject != "/" && !tree.Has(subject)) subject = ParentPath(subject);
+  return tree.Exists(caller, subject, nullptr) == tree::Error::kNoAuth;
+}
+
+// A missing znode is reported as missing, because tools look for a quota on every ancestor of a path.
+bool IsQuotaReadDenied(std::string_view path, const access::IdentitySet& caller, const access::Policy& policy,
+                       const statemachine::StateMachine& state) {
+  return IsAtOrBelow(path, kQuotaRoot) && GuardsQuotas(policy) && state.tree().Has(path) &&
+         IsQuotaOfUnreadable(path, state.CallerOf(caller), state.tree()) && !policy.IsAdministrator(caller);
+}
+
+void SkipQuotasOfUnreadable(const access::Caller& caller, const tree::DataTree& tree, std::vector<std::string>* paths,
+                            std::string* cursor) {
+  constexpr std::string_view kLastName = "\uFFEF";  // the highest character that a path may have
+  std::erase_if(*paths, [&](const std::string& path) { return !UnlistableQuotaAbove(path, caller, tree).empty(); });
+  const std::string_view hidden = UnlistableQuotaAbove(*cursor, caller, tree);
+  if (!hidden.empty()) *cursor = ChildPath(hidden, kLastName);
+}
+
+}  // namespace synod::service
