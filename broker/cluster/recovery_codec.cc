@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "coordinator/base/json_depth.h"
 
 namespace synod::broker::cluster {
 namespace {
@@ -16,7 +17,8 @@ class JsonReader {
   using Value = nlohmann::json;
 
   explicit JsonReader(std::string_view data)
-      : root_(Value::parse(data.begin(), data.end(), nullptr, /*allow_exceptions=*/false)) {}
+      : root_(IsJsonTooDeep(data) ? Value()
+                                  : Value::parse(data.begin(), data.end(), nullptr, /*allow_exceptions=*/false)) {}
 
   const Value& root() const { return root_; }
   bool ok() const { return ok_; }

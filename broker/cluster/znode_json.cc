@@ -4,6 +4,7 @@
 #include <charconv>
 #include <limits>
 
+#include "coordinator/base/json_depth.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::cluster {
@@ -13,6 +14,7 @@ absl::Status Wrong(absl::string_view why) { return absl::InvalidArgumentError(wh
 std::string Text(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 absl::StatusOr<Parsed> ParseObject(std::string_view data) {
+  if (IsJsonTooDeep(data)) return Wrong(absl::StrCat("the JSON is nested more than ", kMaxJsonDepth, " levels deep"));
   Parsed json = Parsed::parse(data.begin(), data.end(), nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) return Wrong("the data is not a JSON object");
   return json;

@@ -1,8 +1,11 @@
 """A4, A6, A8, A13: HTTPS on the admin ports of both programs and on the metrics port, with curl."""
 import os
+import re
+import resource
 import signal
 import sys
 import time
+from pathlib import Path
 
 from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.security.pki import Authority
@@ -71,6 +74,40 @@ def coordinator_with_unified_ports(site):
         equal(slow.answer(12), b"HTTP/1.1 200", "a client that pauses in its handshake")
 
 
+def a_stream_ends_when_its_authority_is_removed(site):
+    kept, removed, server = Authority(site.path), Authority(site.path, "removed"), site.coordinator(1)
+    trust = replace(os.path.join(site.path, "trust"), kept.cert, removed.cert)
+    server.configure([server], {"admin.portUnification": "true", "admin.console.access": "read",
+                                **stores(kept.issue("server"), "ssl.quorum."), "ssl.quorum.trustStore.location": trust})
+    server.start().wait_ready()
+    staying, leaving = (connect(server.admin_port, kept.client_context(ca.issue(name))) for ca, name in ((kept, "a"), (removed, "b")))
+    with staying, staying.makefile("rb") as lines:
+        for stream in (staying, leaving):
+            stream.sendall(b"GET /api/v1/znode/watch?path=/&recursive=true HTTP/1.0\r\nHost: localhost\r\n\r\n")
+            equal(stream.recv(12), b"HTTP/1.1 200")
+        replace(trust, kept.cert)
+        logs(server, "closing the HTTPS connection with 127.0.0.1")
+        site.synod("create", "/later")
+        check(b"/later" not in until_closed(leaving), "the stream of the removed authority shows nothing more")
+        check(any(b"/later" in line for line in lines), "the other stream goes on")
+
+
+def stacks_do_not_depend_on_the_limit_of_the_shell(site):
+    limit = resource.getrlimit(resource.RLIMIT_STACK)
+    resource.setrlimit(resource.RLIMIT_STACK, (1 << 20, limit[1]))
+    try:
+        hosts = [*site.start_ensemble(1), *site.start_brokers([1])]
+    finally:
+        resource.setrlimit(resource.RLIMIT_STACK, limit)
+    for host in hosts:
+        equal(resource.prlimit(host.process.pid, resource.RLIMIT_STACK)[0], 8 << 20, "the main thread")
+        # A thread's stack follows its guard page.
+        maps = Path(f"/proc/{host.process.pid}/maps").read_text(encoding="utf-8")
+        sizes = [int(end, 16) - int(begin, 16) for begin, end in re.findall(r"-(\w+) ---p .*\n\1-(\w+) rw-p", maps)]
+        check(sum(size >= 8 << 20 for size in sizes) >= 3, f"{host.name} has the stacks {sizes}")
+        equal(curl(f"http://localhost:{host.admin_port}/live", "-H", "Range: bytes=" + "0-1," * 2000 + "0-1")[0], 200)
+
+
 def broker_needs_an_administrator_for_changes(site):
     ca = Authority(site.path)
     admin, alice = ca.issue("admin", subject="CN=admin,O=Example"), ca.issue("alice")
@@ -117,5 +154,6 @@ def client_certificates_without_a_trust_store_are_refused_or_draw_a_warning(site
 
 if __name__ == "__main__":
     sys.exit(main("https", [coordinator_with_client_certificates, coordinator_with_unified_ports,
+                            a_stream_ends_when_its_authority_is_removed, stacks_do_not_depend_on_the_limit_of_the_shell,
                             broker_needs_an_administrator_for_changes,
                             client_certificates_without_a_trust_store_are_refused_or_draw_a_warning]))

@@ -14,14 +14,20 @@
 #include <array>
 #include <cerrno>
 #include <cstdlib>
+#include <span>
 #include <string_view>
 #include <utility>
+
+#include "absl/strings/ascii.h"
+#include "coordinator/base/log.h"
+#include "coordinator/tls/connection.h"
 
 namespace synod::http {
 namespace {
 
 constexpr std::chrono::seconds kRequestTimeout{10};
-constexpr std::chrono::seconds kTransferGrace{5};  // beyond the time that the slowest rate needs
+constexpr std::chrono::seconds kTransferGrace{5};       // beyond the time that the slowest rate needs
+constexpr std::chrono::seconds kTrustCheckInterval{1};  // for certificates that expire
 constexpr size_t kSlowestBytesPerSecond = 128 << 10;
 constexpr int kUnacknowledgedTimeoutMs = 30000;  // ends a stream whose client has left the network
 constexpr size_t kMaxRequestBytes = 128 << 10;   // headers and body
@@ -101,7 +107,13 @@ absl::Status Connection::AcceptTls(tls::Context* context, bool plaintext_allowed
     const uint64_t written = BIO_number_written(SSL_get_wbio(ssl_));
     const int result = SSL_accept(ssl_);
     if (BIO_number_written(SSL_get_wbio(ssl_)) != written) owed_since_ = Now();
-    if (result == 1) return absl::OkStatus();
+    if (result == 1) {
+      context_ = context;
+      peer_ = tls::PeerCertificateOf(ssl_);
+      checked_generation_ = material_->generation();
+      checked_at_ = Now();
+      return absl::OkStatus();
+    }
     // Not the idle timeout: a client that has just started, such as a JVM, can compute for longer between two messages.
     if (WaitToRetry(result, 0, request_deadline_)) continue;
     ++context->counters().failed_handshakes;
@@ -118,9 +130,25 @@ void Connection::AllowBody(size_t size) {
   idle_timeout_ = kTransferGrace;
 }
 
-bool Connection::IsOpen() const {
+bool Connection::IsTrusted() {
+  if (!peer_ || !trusted_) return trusted_;
+  const std::shared_ptr<const tls::Material> current = context_->material();
+  if (current->generation() == checked_generation_ && Now() - checked_at_ < kTrustCheckInterval) return true;
+  checked_generation_ = current->generation();
+  checked_at_ = Now();
+  trusted_ = current->StillTrusts(*peer_);
+  if (!trusted_) {
+    std::string address;
+    int port = 0;
+    get_remote_ip_and_port(address, port);
+    SLOG_WARN_LIMITED("closing the HTTPS connection with {}: {}", address, tls::TrustWithdrawnError().message());
+  }
+  return trusted_;
+}
+
+bool Connection::IsOpen() {
   pollfd closed{socket_, POLLRDHUP, 0};
-  return !stopped_ && !write_failed_ && poll(&closed, 1, 0) <= 0;
+  return !stopped_ && !write_failed_ && IsTrusted() && poll(&closed, 1, 0) <= 0;
 }
 
 std::optional<Connection::Time> Connection::WaitingSince() const {
@@ -145,7 +173,7 @@ bool Connection::FillBuffer() {
     if (result > 0) {
       unread_ = {buffer_.data(), static_cast<size_t>(result)};
       bytes_allowed_ -= unread_.size();
-      return true;
+      return IsTrusted();
     }
     if (!WaitToRetry(result, POLLIN, ReadDeadline())) break;
   }
@@ -153,15 +181,33 @@ bool Connection::FillBuffer() {
 }
 
 ssize_t Connection::read(char* data, size_t size) {
-  if (unread_.empty() && !FillBuffer()) return -1;
+  if (!trusted_ || (unread_.empty() && !FillBuffer())) return -1;
   size = unread_.copy(data, size);
   unread_.remove_prefix(size);
+  DisguiseRangeHeader(data, size);
   return static_cast<ssize_t>(size);
+}
+
+// Before any handler runs, httplib matches this header with std::regex, which takes about 600 bytes of stack for each
+// character. No route serves ranges, and httplib skips a line without a colon.
+void Connection::DisguiseRangeHeader(char* data, size_t size) {
+  constexpr std::string_view kName = "range";
+  if (!header_start_) return;
+  std::string& start = *header_start_;
+  for (char& c : std::span(data, size)) {
+    if (c == ':' && start == kName) c = '-';
+    if (c == '\n') {
+      start.clear();
+    } else if (start.size() <= kName.size()) {
+      start += absl::ascii_tolower(static_cast<unsigned char>(c));
+    }
+  }
 }
 
 // httplib does not repeat every short write, and writes a body even if its headers have failed.
 ssize_t Connection::write(const char* data, size_t size) {
   owed_since_ = Now();
+  if (!IsTrusted()) write_failed_ = true;
   const Time deadline = Now() + kTransferGrace + TransferTime(size);
   for (size_t done = 0; done < size && !write_failed_;) {
     const size_t part = std::min<size_t>(size - done, 1 << 20);

@@ -36,8 +36,10 @@ class Connection final : public httplib::Stream {
   ssl_st* ssl() const { return ssl_; }
   // Extends the limits on the request's size and time for a body of `size` bytes.
   void AllowBody(size_t size);
-  // False if the client has closed its side, or after Stop.
-  bool IsOpen() const;
+  // Until this is called, `read` disguises Range headers.
+  void EndHeaders() { header_start_.reset(); }
+  // False if the client has closed its side or is no longer trusted, or after Stop.
+  bool IsOpen();
   // Ends the response, and discards input until the client closes, for at most `linger`. Closing with unread input
   // would reset the connection, and the client might lose the response.
   void Finish(std::chrono::milliseconds linger);
@@ -62,6 +64,9 @@ class Connection final : public httplib::Stream {
 
  private:
   bool FillBuffer();
+  void DisguiseRangeHeader(char* data, size_t size);
+  // Once false, reads and writes fail (A6).
+  bool IsTrusted();
   bool Wait(int16_t events, Time deadline);
   // After an operation that has returned `result` <= 0: whether it is worth trying again.
   bool WaitToRetry(ssize_t result, int16_t plaintext_events, Time deadline);
@@ -73,8 +78,14 @@ class Connection final : public httplib::Stream {
   size_t bytes_allowed_;  // still to be read
   std::shared_ptr<const tls::Material> material_;
   ssl_st* ssl_ = nullptr;
-  std::array<char, 16 << 10> buffer_{};  // httplib reads the headers byte by byte
-  std::string_view unread_;              // of buffer_
+  const tls::Context* context_ = nullptr;
+  std::optional<tls::PeerCertificate> peer_;
+  uint64_t checked_generation_ = 0;  // of the stores that peer_ was last checked against
+  Time checked_at_;
+  bool trusted_ = true;
+  std::optional<std::string> header_start_ = "";  // the first bytes of the current line, in lowercase
+  std::array<char, 16 << 10> buffer_{};           // httplib reads the headers byte by byte
+  std::string_view unread_;                       // of buffer_
   bool write_failed_ = false;
   std::atomic<Time> owed_since_;
   std::atomic<bool> waiting_ = false;

@@ -14,7 +14,7 @@ namespace {
 
 class SinkWriter final : public BodyWriter {
  public:
-  SinkWriter(const Connection* connection, httplib::DataSink* sink) : connection_(connection), sink_(sink) {}
+  SinkWriter(Connection* connection, httplib::DataSink* sink) : connection_(connection), sink_(sink) {}
 
   // An empty write would end the response.
   bool Write(std::string_view bytes) override {
@@ -23,7 +23,7 @@ class SinkWriter final : public BodyWriter {
   bool IsOpen() override { return connection_->IsOpen(); }
 
  private:
-  const Connection* const connection_;
+  Connection* const connection_;
   httplib::DataSink* const sink_;
 };
 
@@ -31,10 +31,9 @@ class SinkWriter final : public BodyWriter {
 
 void ConnectionExchange::Begin(httplib::Request* request) {
   request_ = request;
+  connection_->EndHeaders();
   request->ssl = connection_->ssl();
   announces_body_ = request->has_header("Content-Length") || request->has_header("Transfer-Encoding");
-  // httplib would send a part of the body with status 200.
-  request->ranges.clear();
   // httplib would ask for a body that is going to be refused.
   expects_continue_ = absl::EqualsIgnoreCase(request->get_header_value("Expect"), "100-continue");
   request->headers.erase("Expect");

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "coordinator/base/json_depth.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/log_control.h"
 #include "coordinator/runtime/audit/log.h"
@@ -46,6 +47,7 @@ Response RefuseChange(const Request& request, std::string_view reason) {
 
 // Empty if `body` is not a JSON object with a string "level".
 std::string RequestedLevel(const std::string& body) {
+  if (IsJsonTooDeep(body)) return "";
   const auto json = nlohmann::ordered_json::parse(body, nullptr, /*allow_exceptions=*/false);
   const auto level = json.find("level");
   return level != json.end() && level->is_string() ? level->get<std::string>() : "";

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/host_port.h"
@@ -214,6 +215,10 @@ class HttplibServer final : public Server {
     if (!response && routes_.gateway) response = routes_.gateway(FromLibrary(request), loop_, *current_exchange);
     if (!response && HasUnboundedBody(request)) {
       response = ErrorResponse(411, "the request must have a Content-Length, and its body must not be compressed");
+    }
+    // httplib would match the header of each part with std::regex, which recurses for each character.
+    if (!response && absl::StartsWith(request.get_header_value("Content-Type"), "multipart/")) {
+      response = ErrorResponse(415, "multipart bodies are not supported; send the body as it is");
     }
     if (!response) {
       current_exchange->AskForBody();

@@ -1,5 +1,9 @@
 #include "coordinator/runtime/program/serve.h"
 
+#include <pthread.h>
+#include <sys/resource.h>
+
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
@@ -51,6 +55,24 @@ class ShutdownSwitch {
   const ServerHandle* server_ = nullptr;  // guarded by mutex_
 };
 
+// The C library takes the size of a thread's stack from `ulimit -s`, and uses 2 MiB if that is unlimited. The servers
+// are tested with 8 MiB.
+void SetStackSizes() {
+  constexpr size_t kStackBytes = 8 << 20;
+  rlimit limit{};  // of the main thread
+  if (getrlimit(RLIMIT_STACK, &limit) == 0 && limit.rlim_cur < kStackBytes) {
+    limit.rlim_cur = std::min<rlim_t>(kStackBytes, limit.rlim_max);
+    setrlimit(RLIMIT_STACK, &limit);
+  }
+  pthread_attr_t attributes;
+  if (pthread_getattr_default_np(&attributes) != 0) return;
+  size_t size = 0;
+  pthread_attr_getstacksize(&attributes, &size);
+  pthread_attr_setstacksize(&attributes, std::max(size, kStackBytes));
+  pthread_setattr_default_np(&attributes);
+  pthread_attr_destroy(&attributes);
+}
+
 absl::Status CheckLogFile(const LogOptions& log) {
   if (log.file.empty() || std::ofstream(log.file, std::ios::app)) return absl::OkStatus();
   const std::string cause = std::generic_category().message(errno);
@@ -81,6 +103,7 @@ absl::Status StartAndRun(const ServeOptions& options, const std::function<absl::
 }  // namespace
 
 int Serve(const ServeOptions& options, const std::function<absl::StatusOr<ServerHandle>()>& start) {
+  SetStackSizes();
   const LogFormat format = options.log.format == "json" ? LogFormat::kJson : LogFormat::kText;
   SetLogFormat(format);
   // Standard error is the log only if there is no log file.

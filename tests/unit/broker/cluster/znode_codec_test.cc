@@ -25,6 +25,17 @@ TEST(ZnodeCodec, BrokerIsKafkasVersion5WithLogDirId) {
   EXPECT_EQ(*DecodeBroker(EncodeBroker(broker, 5), BrokerId(1), 4711), broker);
 }
 
+TEST(ZnodeCodec, DeeplyNestedJsonIsRefused) {
+  const auto with_member = [](const std::string& value) {
+    return R"({"version":1,"partitions":{"0":[1]},"other":)" + value + "}";
+  };
+  EXPECT_TRUE(DecodeAssignment(with_member(std::string(63, '[') + std::string(63, ']'))).ok());
+  EXPECT_FALSE(DecodeAssignment(with_member(std::string(64, '[') + std::string(64, ']'))).ok());
+  EXPECT_TRUE(DecodeAssignment(with_member(R"("\")" + std::string(100, '[') + '"')).ok());
+  const std::string deep = with_member(std::string(500000, '[') + std::string(500000, ']'));
+  EXPECT_EQ(ReplaceAssignment(deep, TopicInfo()).find("other"), std::string::npos);
+}
+
 TEST(ZnodeCodec, TopicIsKafkasVersion3) {
   TopicInfo topic;
   topic.id = IdOf(1);

@@ -5,18 +5,23 @@
 #include <httplib.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
 #include <cerrno>
 #include <future>
 #include <memory>
 #include <optional>
+#include <random>
 #include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "coordinator/base/log_control.h"
 #include "coordinator/runtime/http/log_level_route.h"
 
@@ -161,6 +166,102 @@ TEST_F(HttpServerTest, TheLogLevelIsReadWithGetAndChangedWithPut) {
   ASSERT_TRUE(level);
   EXPECT_EQ(level->body, "{\n  \"level\": \"debug\"\n}\n");
   EXPECT_TRUE(SetLogLevel("info"));
+}
+
+// Threads get a stack that any recursion over a request's characters overflows.
+class SmallStackTest : public HttpServerTest {
+ protected:
+  void SetUp() override {
+    ASSERT_EQ(pthread_getattr_default_np(&original_), 0);
+    pthread_attr_t small;
+    ASSERT_EQ(pthread_attr_init(&small), 0);
+    ASSERT_EQ(pthread_attr_setstacksize(&small, 512 << 10), 0);
+    ASSERT_EQ(pthread_setattr_default_np(&small), 0);
+    pthread_attr_destroy(&small);
+    Start();
+  }
+  void TearDown() override {
+    pthread_setattr_default_np(&original_);
+    pthread_attr_destroy(&original_);
+  }
+
+  // Sends `bytes` as they are, and returns the response.
+  std::string Send(const std::string& bytes) const {
+    const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
+    sockaddr_in address = {};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    address.sin_port = htons(server_->port());
+    EXPECT_EQ(connect(socket, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
+    send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    shutdown(socket, SHUT_WR);
+    std::string response;
+    std::array<char, 4096> part{};
+    for (ssize_t size = 0; (size = recv(socket, part.data(), part.size(), 0)) > 0;)
+      response.append(part.data(), static_cast<size_t>(size));
+    close(socket);
+    return response;
+  }
+
+  static std::string Repeated(const std::string& text, size_t bytes) {
+    std::string all;
+    while (all.size() < bytes) all += text;
+    return all;
+  }
+
+  pthread_attr_t original_{};
+};
+
+TEST_F(SmallStackTest, ARangeHeaderIsIgnored) {
+  for (const char* name : {"Range", "rAnGe"}) {
+    const std::string response =
+        Send(absl::StrCat("GET / HTTP/1.1\r\n", name, ": bytes=", Repeated("0-0,", 8000), "0-0\r\n\r\n"));
+    EXPECT_THAT(response, ::testing::AllOf(::testing::StartsWith("HTTP/1.1 200"), ::testing::EndsWith("\r\n\r\nup")));
+  }
+}
+
+TEST_F(SmallStackTest, AMultipartBodyIsRefused) {
+  const std::string body =
+      "--b\r\nContent-Disposition: form-data; name=\"" + Repeated("a", 8000) + "\"\r\n\r\nx\r\n--b--\r\n";
+  EXPECT_EQ(StatusOf(client_->Put(kLogLevelPath, body, "multipart/form-data; boundary=b")), 415);
+}
+
+TEST_F(SmallStackTest, DeeplyNestedJsonIsRefused) {
+  const std::string body = R"({"a":)" + Repeated("[", 30000) + Repeated("]", 30000) + R"(,"b":1,"level":"info"})";
+  EXPECT_EQ(StatusOf(client_->Put(kLogLevelPath, body, "application/json")), 400);
+}
+
+TEST_F(SmallStackTest, OddRequestsDoNotEndTheServer) {
+  std::mt19937 random(1);  // NOLINT(cert-msc32-c,cert-msc51-cpp): every run sends the same requests
+  const auto one_of = [&](const std::vector<std::string>& texts) { return texts[random() % texts.size()]; };
+  const auto odd_text = [&] {
+    const std::string piece =
+        one_of({"0-1,", "1", "-", " ", "a", "/", "%", "%u0041", "&a=", ";q=", "\"", "[", "{\"a\":", "\xff", "\r", ":"});
+    const std::array<size_t, 5> sizes = {0, 1, 100, 8000, 20000};
+    return Repeated(piece, sizes.at(random() % sizes.size()));
+  };
+  for (int i = 0; i < 400; ++i) {
+    std::string request = one_of({"GET", "HEAD", "PUT", "POST", "PATCH", "DELETE", "OPTIONS", "PRI"}) + " ";
+    request += one_of({"/", kLogLevelPath});
+    if (random() % 4 == 0) request += one_of({"", "?"}) + odd_text();
+    request += one_of({" HTTP/1.1\r\nHost: localhost\r\n", " HTTP/1.0\r\n"});
+    for (size_t headers = random() % 4; headers > 0; --headers) {
+      request +=
+          one_of({"Range: bytes=", "RANGE:bytes=0-", "Range : bytes=", "Range: a:\r\nRange: bytes=", "Host: ",
+                  "Expect: ", "Content-Type: multipart/form-data; boundary=b\r\nX: ", "Content-Type: ",
+                  "Content-Length: ", "Content-Type: application/x-www-form-urlencoded\r\nX: ", "Accept-Encoding: gzip",
+                  "Transfer-Encoding: chunked", "Authorization: Basic ", ""});
+      request += odd_text();
+      request += "\r\n";
+    }
+    std::string body =
+        one_of({"", "--b\r\nContent-Disposition: form-data; name=\"", "--b\r\nContent-Type: ", "{\"a\":"});
+    body += odd_text();
+    body += "\"\r\n\r\n";
+    const std::string response = Send(absl::StrCat(request, "Content-Length: ", body.size(), "\r\n\r\n", body));
+    ASSERT_THAT(response, ::testing::StartsWith("HTTP/1.1 ")) << "request " << i;
+  }
+  EXPECT_EQ(StatusOf(client_->Get("/")), 200);
 }
 
 // Calls the handler directly, so that the peer can have any address.
