@@ -329,12 +329,7 @@ int ChangeMembership(Environment& env, const MembershipChange& change) {
   std::vector<client::Credential> credentials;
   if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
   client::EnsembleClient ensemble(addresses, std::min(env.settings.timeout, absl::Seconds(3)), credentials, env.tls());
-  std::vector<absl::StatusOr<v1::StatusReply>> statuses = ensemble.StatusOfAll();
-  // A superseded server serves no clients, so it counts as one that is down.
-  for (absl::StatusOr<v1::StatusReply>& status : statuses) {
-    if (status.ok() && status->role() == "superseded") status = absl::UnavailableError("superseded");
-  }
-  if (const absl::Status one = CheckOneEnsemble(addresses, statuses); !one.ok()) return env.Fail(one);
+  if (const absl::Status one = CheckOneEnsemble(addresses, ensemble.StatusOfAll()); !one.ok()) return env.Fail(one);
   return MembershipCommand(env, change, ensemble).Execute();
 }
 

@@ -27,7 +27,8 @@ drain_brokers() {
   local id noted=() leaving=() existing=()
   read -ra noted < <(synod --timeout 5s get /helm-shrink/brokers 2>/dev/null) || true
   if ((${#noted[@]} > 0 && noted[0] <= broker_count)) && synod exists /helm-shrink/draining >/dev/null; then
-    synod broker drain --cancel "${noted[@]}" || log "the moves of an interrupted drain continue; run synod broker drain --cancel ${noted[*]}"
+    synod broker drain --cancel "${noted[@]}" ||
+      log "the moves of an interrupted drain continue; run synod broker drain --cancel ${noted[*]}"
   fi
   for id in $(printf '%s\n' "${noted[@]}" "$(seq "$(replicas broker)")" | sort -nu); do
     ((id <= broker_count)) || leaving+=("$id")
