@@ -20,10 +20,9 @@ constexpr absl::Duration kReloadRetry = absl::Seconds(10);
 // Changes when one of the files does. A pipe can be read only once, and never counts as changed.
 std::string FileStamp(const tls::Settings& settings) {
   std::string stamp;
-  for (const std::string* path : {&settings.key_store.path, &settings.key_store.password_path, &settings.key_path,
-                                  &settings.trust_store.path, &settings.trust_store.password_path}) {
+  for (const std::string& path : tls::FilesOf(settings)) {
     struct stat file = {};
-    if (stat(path->c_str(), &file) != 0 || !S_ISREG(file.st_mode)) continue;
+    if (stat(path.c_str(), &file) != 0 || !S_ISREG(file.st_mode)) continue;
     absl::StrAppend(&stamp, file.st_ino, ",", file.st_size, ",", file.st_ctim.tv_sec, ",", file.st_ctim.tv_nsec, ";");
   }
   return stamp;

@@ -259,6 +259,14 @@ absl::Status TlsRelay::Run() {
   }
   SYNOD_RETURN_IF_ERROR(handshake);
   if (!MarkEstablished()) return absl::OkStatus();
+  // A6: a reload that distrusts or revokes the server's certificate ends the connection.
+  const auto recheck = [&, server = tls::PeerCertificateOf(ssl.get()).value_or(tls::PeerCertificate())] {
+    const std::shared_ptr<const tls::Material> current = options_.tls->material();
+    if (current->trust_digest() != material->trust_digest() && !current->StillTrusts(server))
+      shutdown(socket.get(), SHUT_RDWR);
+  };
+  const tls::Subscription subscription = options_.tls->Subscribe(recheck);
+  recheck();
   absl::Status status = std::make_unique<Pump>(ssl.get(), own_end_.get())->Run();
   if (status.ok()) SSL_shutdown(ssl.get());
   return status;

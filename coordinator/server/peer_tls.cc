@@ -25,11 +25,19 @@ std::string OwnCertificateWarning(const ServerConfig& config, const transport::P
   const absl::StatusOr<tls::PeerCertificate> own =
       material->Verify(material->certificate_chain_pem(), tls::Role::kServer);
   absl::Status status = own.status();
-  if (settings.client_auth != tls::ClientAuth::kNone)
-    status.Update(material->Verify(material->certificate_chain_pem(), tls::Role::kClient).status());
+  const absl::StatusOr<tls::PeerCertificate> as_client =
+      settings.client_auth == tls::ClientAuth::kNone
+          ? own
+          : material->Verify(material->client_chain_pem(), tls::Role::kClient);
+  status.Update(as_client.status());
   const auto line = config.servers.find(ServerNumber(config.id));
-  if (own.ok() && settings.verify_host_name && line != config.servers.end())
-    status.Update(tls::CheckHostName(*own, line->second.host));
+  // A wildcard address only says where to listen; the other servers know this one by another name.
+  const std::string host = line == config.servers.end() ? "" : line->second.host;
+  const bool named = host.find_first_not_of("0.:[]") != std::string::npos;
+  if (status.ok() && settings.verify_host_name && named) {
+    status.Update(tls::CheckHostName(*own, host));
+    status.Update(tls::CheckHostName(*as_client, host));
+  }
   return status.ok() ? ""
                      : absl::StrCat("ssl.quorum.keyStore.location: peers may refuse this server: ", status.message());
 }

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
@@ -68,39 +70,64 @@ std::string AddressText(std::string_view bytes) {
   return text;
 }
 
-std::vector<std::string> AlternativeHosts(const X509* certificate) {
+std::vector<std::string> AlternativeNames(const X509* certificate, int type) {
   const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
   std::vector<std::string> hosts;
   for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
     const GENERAL_NAME* name = sk_GENERAL_NAME_value(names.get(), i);
-    if (name->type == GEN_DNS) hosts.emplace_back(BytesOf(name->d.dNSName));
-    if (name->type == GEN_IPADD) hosts.push_back(AddressText(BytesOf(name->d.iPAddress)));
+    if (name->type != type) continue;
+    hosts.push_back(type == GEN_DNS ? std::string(BytesOf(name->d.dNSName)) : AddressText(BytesOf(name->d.iPAddress)));
   }
   return hosts;
 }
 
-std::string CommonNameOf(const X509* certificate) {
+std::vector<std::string> CommonNamesOf(const X509* certificate) {
   const X509_NAME* subject = X509_get_subject_name(certificate);
-  const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  return index < 0 ? "" : Utf8Of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index))).value_or("");
+  std::vector<std::string> names;
+  for (int index = -1; (index = X509_NAME_get_index_by_NID(subject, NID_commonName, index)) >= 0;)
+    names.push_back(Utf8Of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index))).value_or(""));
+  return names;
 }
 
-// As in ZooKeeper, the common name counts only if there are no alternative names.
+// The alternative names, or else the common names.
+std::vector<std::string> ListedHosts(const X509* certificate) {
+  std::vector<std::string> hosts = AlternativeNames(certificate, GEN_DNS);
+  for (std::string& address : AlternativeNames(certificate, GEN_IPADD)) hosts.push_back(std::move(address));
+  return hosts.empty() ? CommonNamesOf(certificate) : hosts;
+}
+
+bool MatchesLabel(std::string_view pattern, std::string_view label) {
+  const size_t star = pattern.find('*');
+  if (star == std::string_view::npos) return pattern == label;
+  return !label.empty() && label.size() >= pattern.size() - 1 && label.starts_with(pattern.substr(0, star)) &&
+         label.ends_with(pattern.substr(star + 1));
+}
+
+// As in ZooKeeper and Java, a wildcard stands for all or part of one label. OpenSSL would refuse *.zk-headless.
+bool MatchesHostName(std::string pattern, const std::string& host) {
+  if (pattern.ends_with('.')) pattern.pop_back();
+  const std::vector<std::string> wanted = absl::StrSplit(absl::AsciiStrToLower(pattern), '.');
+  const std::vector<std::string> labels = absl::StrSplit(absl::AsciiStrToLower(host), '.');
+  return pattern != "*" && std::equal(wanted.begin(), wanted.end(), labels.begin(), labels.end(), MatchesLabel);
+}
+
+// As in Java, the common name counts for a host name only if there are no alternative DNS names.
 bool IsForHost(X509* certificate, std::string host) {
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   if (host.find(':') != std::string::npos) host = host.substr(0, host.find('%'));
   if (host.ends_with('.')) host.pop_back();
-  // To OpenSSL, a leading dot means any subdomain.
-  if (host.empty() || host.starts_with('.') || host.find('\0') != std::string::npos) return false;
-  const bool has_alternatives = !AlternativeHosts(certificate).empty();
+  if (host.empty() || host.find('\0') != std::string::npos) return false;
+  std::vector<std::string> names = AlternativeNames(certificate, GEN_DNS);
+  const bool has_alternatives = !names.empty() || !AlternativeNames(certificate, GEN_IPADD).empty();
+  if (names.empty()) names = CommonNamesOf(certificate);
   constexpr int kNotAnAddress = -2;
   if (const int match = X509_check_ip_asc(certificate, host.c_str(), 0); match != kNotAnAddress)
-    return match == 1 || (!has_alternatives && CommonNameOf(certificate) == host);
-  const unsigned flags =
-      X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS | (has_alternatives ? X509_CHECK_FLAG_NEVER_CHECK_SUBJECT : 0);
-  return X509_check_host(certificate, host.data(), host.size(), flags, nullptr) == 1;
+    return match == 1 || (!has_alternatives && std::find(names.begin(), names.end(), host) != names.end());
+  return std::any_of(names.begin(), names.end(), [&](const std::string& name) { return MatchesHostName(name, host); });
 }
+
+}  // namespace
 
 absl::Time FromAsn1Time(const ASN1_TIME* time) {
   std::tm fields = {};
@@ -111,12 +138,10 @@ std::string CertificateDate(absl::Time time) {
   return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", time, absl::UTCTimeZone());
 }
 
-}  // namespace
-
 absl::StatusOr<Certificates> DecodeCertificates(const std::vector<std::string>& ders) {
   Certificates certificates;
   for (const std::string& der : ders) {
-    if (certificates.emplace_back(FromDer(der, d2i_X509)) != nullptr) continue;
+    if (certificates.emplace_back(FromDer(der, d2i_X509_AUX)) != nullptr) continue;
     ERR_clear_error();
     return absl::InvalidArgumentError(absl::StrCat("certificate ", certificates.size(), " is damaged"));
   }
@@ -154,15 +179,13 @@ std::string Mention(const X509* certificate) {
 }
 
 std::string HostNamesOf(const X509* certificate) {
-  std::string names = absl::StrJoin(AlternativeHosts(certificate), ", ");
-  if (names.empty()) names = CommonNameOf(certificate);
+  const std::string names = absl::StrJoin(ListedHosts(certificate), ", ");
   return names.empty() ? "no host name" : Printable(names.substr(0, kMentionedBytesMax));
 }
 
 bool ShareHostName(X509* first, X509* second) {
   const auto covers_one = [](X509* certificate, const X509* other) {
-    std::vector<std::string> hosts = AlternativeHosts(other);
-    if (hosts.empty()) hosts.push_back(CommonNameOf(other));
+    const std::vector<std::string> hosts = ListedHosts(other);
     return std::any_of(hosts.begin(), hosts.end(),
                        [&](const std::string& host) { return IsForHost(certificate, host); });
   };
@@ -182,9 +205,34 @@ absl::Status CheckDates(const X509* certificate) {
   return absl::OkStatus();
 }
 
+bool IsPreferable(const X509* candidate, const X509* best) {
+  return best == nullptr ||
+         std::pair(CheckDates(candidate).ok(), NotAfter(candidate)) > std::pair(CheckDates(best).ok(), NotAfter(best));
+}
+
+bool FitsRole(X509* certificate, Role role) {
+  const int purpose = role == Role::kServer ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT;
+  return X509_check_purpose(certificate, purpose, 0) == 1;
+}
+
+bool HasTrustSettings(X509* certificate) {
+  return X509_get0_trust_objects(certificate) != nullptr || X509_get0_reject_objects(certificate) != nullptr;
+}
+
+bool IsSignedBy(X509* certificate, const X509* issuer) {
+  ERR_set_mark();
+  EVP_PKEY* key = X509_get0_pubkey(issuer);
+  const bool verified = key != nullptr && X509_verify(certificate, key) == 1;
+  ERR_pop_to_mark();
+  return verified;
+}
+
 PeerCertificate ToPeerCertificate(const STACK_OF(X509) * chain) {
   PeerCertificate peer{DistinguishedName(X509_get_subject_name(sk_X509_value(chain, 0)))};
-  for (int i = 0; i < sk_X509_num(chain); ++i) peer.chain.push_back(ToDer(sk_X509_value(chain, i), i2d_X509));
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    peer.chain.push_back(ToDer(sk_X509_value(chain, i), i2d_X509));
+    peer.not_after = std::min(peer.not_after, NotAfter(sk_X509_value(chain, i)));
+  }
   return peer;
 }
 
@@ -216,6 +264,14 @@ std::string DescribeVerifyFailure(X509_STORE_CTX* verification) {
     if (const absl::Status dates = CheckDates(culprit); !dates.ok())
       return absl::StrCat(X509_cmp(culprit, leaf) == 0 ? "" : "in the chain of " + Mention(leaf) + ", ",
                           dates.message());
+  }
+  if (culprit != nullptr && error == X509_V_ERR_CERT_REVOKED) {
+    return absl::StrCat(X509_cmp(culprit, leaf) == 0 ? "" : "in the chain of " + Mention(leaf) + ", ", Mention(culprit),
+                        " has been revoked");
+  }
+  if (error == X509_V_ERR_CERT_REJECTED) {
+    return absl::StrCat("the trust store marks the authority of ", Mention(leaf),
+                        " as not trusted for this role (TRUSTED CERTIFICATE); add it as a plain certificate");
   }
   if (error == X509_V_ERR_INVALID_PURPOSE)
     return absl::StrCat(Mention(leaf), " lacks the key usage for its role (serverAuth or clientAuth)");

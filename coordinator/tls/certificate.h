@@ -26,9 +26,21 @@ std::string HostNamesOf(const X509* certificate);
 // Whether there is a host that both are for.
 bool ShareHostName(X509* first, X509* second);
 
+absl::Time FromAsn1Time(const ASN1_TIME* time);
+// "2030-01-31 12:00:00 UTC"
+std::string CertificateDate(absl::Time time);
 absl::Time NotAfter(const X509* certificate);
 // Unauthenticated unless it is valid now.
 absl::Status CheckDates(const X509* certificate);
+
+// Of a certificate and its renewal, the one that is valid now, or else lasts longer. `best` may be null.
+bool IsPreferable(const X509* candidate, const X509* best);
+// Whether its key usages allow it to be presented in this role.
+bool FitsRole(X509* certificate, Role role);
+// Whether it was read as a TRUSTED CERTIFICATE that is trusted or rejected for particular uses.
+bool HasTrustSettings(X509* certificate);
+// Whether `issuer`'s key has signed it. Names and key identifiers cannot tell two authorities of one name apart.
+bool IsSignedBy(X509* certificate, const X509* issuer);
 
 // `chain` starts with the leaf.
 PeerCertificate ToPeerCertificate(const STACK_OF(X509) * chain);

@@ -19,7 +19,7 @@ class TlsErrorCategory final : public std::error_category {
   const char* name() const noexcept override { return "tls"; }
   std::string message(int value) const override {
     if (value != kTrustWithdrawn) return DescribeSslReason(value);
-    return "the issuer of the other side's certificate was removed from the trust store";
+    return "the other side's certificate is no longer trusted";
   }
 };
 

@@ -13,8 +13,8 @@ namespace {
 
 class FileContext final : public Context, public std::enable_shared_from_this<FileContext> {
  public:
-  FileContext(Settings settings, std::shared_ptr<const LoadedMaterial> material)
-      : settings_(std::move(settings)), material_(std::move(material)) {}
+  FileContext(Settings settings, Role role, std::shared_ptr<const LoadedMaterial> material)
+      : settings_(std::move(settings)), role_(role), material_(std::move(material)) {}
 
   const Settings& settings() const override { return settings_; }
   Counters& counters() override { return counters_; }
@@ -26,7 +26,7 @@ class FileContext final : public Context, public std::enable_shared_from_this<Fi
 
   absl::StatusOr<bool> Reload() override {
     const std::lock_guard reloading(reload_mutex_);
-    SYNOD_ASSIGN_OR_RETURN(auto fresh, LoadedMaterial::Create(settings_, material_->generation() + 1));
+    SYNOD_ASSIGN_OR_RETURN(auto fresh, LoadedMaterial::Create(settings_, role_, material_->generation() + 1));
     if (fresh->SameAs(*material_)) return false;
     SYNOD_RETURN_IF_ERROR(fresh->CheckReplaces(*material_, settings_));
     {
@@ -49,6 +49,7 @@ class FileContext final : public Context, public std::enable_shared_from_this<Fi
 
  private:
   const Settings settings_;
+  const Role role_;
   Counters counters_;
   // Changing `material_` takes both of these mutexes, and reading it takes either.
   std::mutex reload_mutex_;
@@ -66,8 +67,8 @@ absl::StatusOr<std::shared_ptr<Context>> Context::Load(Settings settings, Role r
     return absl::InvalidArgumentError(absl::StrCat("TLS for ", settings.name, " needs a key and a certificate; set ",
                                                    key.empty() ? "a key store" : key));
   }
-  SYNOD_ASSIGN_OR_RETURN(auto material, LoadedMaterial::Create(settings, 1));
-  return std::shared_ptr<Context>(std::make_shared<FileContext>(std::move(settings), std::move(material)));
+  SYNOD_ASSIGN_OR_RETURN(auto material, LoadedMaterial::Create(settings, role, 1));
+  return std::shared_ptr<Context>(std::make_shared<FileContext>(std::move(settings), role, std::move(material)));
 }
 
 }  // namespace synod::tls

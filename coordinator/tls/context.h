@@ -24,8 +24,9 @@ enum class Role : uint8_t { kServer, kClient };
 
 // A verified certificate of the other side.
 struct PeerCertificate {
-  std::string subject;                  // as Java's X500Principal.getName() prints it: "CN=alice,O=Example"
-  std::vector<std::string> chain = {};  // DER, the leaf first
+  std::string subject;                            // as Java's X500Principal.getName() prints it: "CN=alice,O=Example"
+  std::vector<std::string> chain = {};            // DER, the leaf first
+  absl::Time not_after = absl::InfiniteFuture();  // the earliest expiry in the chain
 };
 
 // A further condition on a verified certificate. It runs inside the handshake, on that thread. After an error the other
@@ -42,21 +43,30 @@ class Material {
   // With protocols, cipher suites and verification set up. Valid as long as this object.
   virtual ssl_ctx_st* ssl_context(Role role) const = 0;
 
-  // For libraries that take PEM. The first two are empty without a key store.
+  // For libraries that take PEM. The first two are for the role that the context was loaded for, and empty without a
+  // key store.
   virtual const std::string& certificate_chain_pem() const = 0;
   virtual const Secret& private_key_pem() const = 0;
   virtual const std::string& trusted_pem() const = 0;
+  // What this side presents when it connects.
+  virtual const std::string& client_chain_pem() const = 0;
   // The cipher suites in OpenSSL's format, for TLS 1.2 and for TLS 1.3. Empty: that version is turned off.
   virtual const std::string& cipher_list() const = 0;
   virtual const std::string& cipher_suites() const = 0;
-  // The earliest expiry in the own chain; InfiniteFuture without a key store.
+  // The earliest expiry in the own chains; InfiniteFuture without a key store.
   virtual absl::Time not_after() const = 0;
+  // The earliest time at which an authority replaces its revocation list; InfiniteFuture without lists.
+  virtual absl::Time next_revocation_update() const = 0;
 
   // Verifies a PEM chain, leaf first, that a peer in the role `peer` presented. Unauthenticated: the message names the
-  // subject, and says whether it has expired, is not yet valid, has an untrusted issuer or lacks the usage.
+  // subject, and says whether it has expired, is not yet valid, is revoked, has an untrusted issuer or lacks the usage.
   virtual absl::StatusOr<PeerCertificate> Verify(std::string_view chain_pem, Role peer) const = 0;
-  // Whether the issuer of a certificate that was verified earlier is still trusted. Dates are ignored.
-  virtual bool StillTrusts(const PeerCertificate& peer) const = 0;
+  // Whether a connection whose certificate was verified earlier may stay open: its issuer is still trusted, and it is
+  // not revoked. Expiry counts only with Settings::close_expired. Unauthenticated says why not.
+  virtual absl::Status Recheck(const PeerCertificate& peer) const = 0;
+  bool StillTrusts(const PeerCertificate& peer) const { return Recheck(peer).ok(); }
+  // Equal for two generations of a context that have the same trusted certificates and revocation lists.
+  virtual const std::string& trust_digest() const = 0;
 };
 
 // For the metrics.

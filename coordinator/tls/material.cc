@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/tls/store.h"
@@ -26,9 +27,14 @@ constexpr long kPeerChainBytesMax = 64 << 10;
 // Java refuses handshake messages above 32 KB.
 constexpr size_t kAnnouncedAuthoritiesMax = 64;
 
+// Keeps trust settings, so that no reader takes a distrusted certificate for a trusted one.
 std::string CertificatesToPem(const Certificates& certificates) {
   std::string pem;
-  for (const X509Ptr& certificate : certificates) pem += EncodePem("CERTIFICATE", ToDer(certificate.get(), i2d_X509));
+  for (const X509Ptr& certificate : certificates) {
+    pem += HasTrustSettings(certificate.get())
+               ? EncodePem("TRUSTED CERTIFICATE", ToDer(certificate.get(), i2d_X509_AUX))
+               : EncodePem("CERTIFICATE", ToDer(certificate.get(), i2d_X509));
+  }
   return pem;
 }
 
@@ -45,27 +51,29 @@ int SelectApplicationProtocol(SSL*, const unsigned char** selected, unsigned cha
 
 }  // namespace
 
-absl::StatusOr<std::shared_ptr<const LoadedMaterial>> LoadedMaterial::Create(const Settings& settings,
+absl::StatusOr<std::shared_ptr<const LoadedMaterial>> LoadedMaterial::Create(const Settings& settings, Role role,
                                                                              uint64_t generation) {
   auto material = std::make_shared<LoadedMaterial>();
   material->generation_ = generation;
+  material->role_ = role;
+  material->close_expired_ = settings.close_expired;
   for (const std::string& name : settings.application_protocols)
     material->application_protocols_ += static_cast<char>(name.size()) + name;
   SYNOD_RETURN_IF_ERROR(material->ChooseCiphers(settings));
-  SYNOD_ASSIGN_OR_RETURN(material->credentials_, ReadCredentials(settings));
-  const Credentials& credentials = material->credentials_;
-  material->chain_pem_ = CertificatesToPem(credentials.chain);
+  SYNOD_ASSIGN_OR_RETURN(Credentials credentials, ReadCredentials(settings));
+  material->server_pem_ = CertificatesToPem(credentials.server.chain);
+  material->client_pem_ = CertificatesToPem(credentials.client.chain);
   material->trusted_pem_ = CertificatesToPem(credentials.trusted);
-  if (credentials.key != nullptr) {
-    const Owned<PKCS8_PRIV_KEY_INFO, PKCS8_PRIV_KEY_INFO_free> info(EVP_PKEY2PKCS8(credentials.key.get()));
+  material->own_server_ = std::move(credentials.server);
+  material->own_client_ = std::move(credentials.client);
+  if (const KeyPtr& key = material->own(role).key; key != nullptr) {
+    const Owned<PKCS8_PRIV_KEY_INFO, PKCS8_PRIV_KEY_INFO_free> info(EVP_PKEY2PKCS8(key.get()));
     material->key_pem_ = Secret(EncodePem("PRIVATE KEY", ToDer(info.get(), i2d_PKCS8_PRIV_KEY_INFO)));
   }
-  material->trust_.reset(X509_STORE_new());
-  // As in Java, every certificate in the store is a trust anchor, whether it is a root or not.
-  X509_STORE_set_flags(material->trust_.get(), X509_V_FLAG_PARTIAL_CHAIN);
-  for (const X509Ptr& anchor : credentials.trusted) X509_STORE_add_cert(material->trust_.get(), anchor.get());
+  material->trust_ = std::make_unique<Trust>(std::move(credentials.trusted), std::move(credentials.revocation_lists));
   SYNOD_ASSIGN_OR_RETURN(material->server_, material->MakeSslContext(settings, Role::kServer));
   SYNOD_ASSIGN_OR_RETURN(material->client_, material->MakeSslContext(settings, Role::kClient));
+  if (role == Role::kServer) SYNOD_RETURN_IF_ERROR(material->CheckSuitesFitKey());
   return std::shared_ptr<const LoadedMaterial>(std::move(material));
 }
 
@@ -108,8 +116,8 @@ absl::StatusOr<LoadedMaterial::SslContextPtr> LoadedMaterial::MakeSslContext(con
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_dh_auto(context, 1);
   SSL_CTX_set_max_cert_list(context, kPeerChainBytesMax);
-  SSL_CTX_set1_cert_store(context, trust_.get());
-  SSL_CTX_set_cert_verify_callback(context, VerifyDuringHandshake, nullptr);
+  SSL_CTX_set1_cert_store(context, trust_->store());
+  SSL_CTX_set_cert_verify_callback(context, VerifyDuringHandshake, trust_.get());
   int verify = SSL_VERIFY_PEER;
   if (role == Role::kServer) {
     if (settings.client_auth == ClientAuth::kNone) verify = SSL_VERIFY_NONE;
@@ -117,89 +125,130 @@ absl::StatusOr<LoadedMaterial::SslContextPtr> LoadedMaterial::MakeSslContext(con
     if (!application_protocols_.empty())
       SSL_CTX_set_alpn_select_cb(context, SelectApplicationProtocol, const_cast<std::string*>(&application_protocols_));
     // Java clients choose among their keys by these names.
-    if (verify != SSL_VERIFY_NONE && credentials_.trusted.size() <= kAnnouncedAuthoritiesMax) {
-      for (const X509Ptr& anchor : credentials_.trusted) SSL_CTX_add_client_CA(context, anchor.get());
+    if (verify != SSL_VERIFY_NONE && trust_->anchors().size() <= kAnnouncedAuthoritiesMax) {
+      for (const X509Ptr& anchor : trust_->anchors()) SSL_CTX_add_client_CA(context, anchor.get());
     }
   }
   SSL_CTX_set_verify(context, verify, nullptr);
-  const Certificates& chain = credentials_.chain;
+  const Certificates& chain = own(role).chain;
   if (chain.empty()) return owned;
   bool usable = SSL_CTX_use_certificate(context, chain.front().get()) == 1 &&
-                SSL_CTX_use_PrivateKey(context, credentials_.key.get()) == 1;
+                SSL_CTX_use_PrivateKey(context, own(role).key.get()) == 1;
   for (size_t i = 1; usable && i < chain.size(); ++i) {
     // The other side has the root already, and would spend time on decoding it.
     if (X509_self_signed(chain[i].get(), 0) != 1) usable = SSL_CTX_add1_chain_cert(context, chain[i].get()) == 1;
   }
   if (usable) return owned;
-  return AboutStore(settings.key_store, absl::InvalidArgumentError(absl::StrCat(
-                                            Mention(chain.front().get()), " cannot be used: ", TakeOpenSslError())));
+  return AboutStore(own(role).store, absl::InvalidArgumentError(absl::StrCat(Mention(chain.front().get()),
+                                                                             " cannot be used: ", TakeOpenSslError())));
+}
+
+// Every handshake would fail, with a message that blames the client's cipher suites.
+absl::Status LoadedMaterial::CheckSuitesFitKey() const {
+  const EVP_PKEY* key = own_server_.key.get();
+  const bool dsa = EVP_PKEY_is_a(key, "DSA") == 1;
+  if (!dsa && !cipher_suites_.empty()) return absl::OkStatus();
+  const bool rsa = EVP_PKEY_is_a(key, "RSA") == 1 || EVP_PKEY_is_a(key, "RSA-PSS") == 1;
+  const int needed = dsa ? NID_auth_dss : rsa ? NID_auth_rsa : NID_auth_ecdsa;
+  const STACK_OF(SSL_CIPHER)* suites = cipher_list_.empty() ? nullptr : SSL_CTX_get_ciphers(server_.get());
+  for (int i = 0; i < sk_SSL_CIPHER_num(suites); ++i) {
+    if (SSL_CIPHER_get_auth_nid(sk_SSL_CIPHER_value(suites, i)) == needed) return absl::OkStatus();
+  }
+  return AboutStore(own_server_.store,
+                    absl::InvalidArgumentError(
+                        absl::StrCat(Mention(own_server_.chain.front().get()), " has a key of the type ",
+                                     EVP_PKEY_get0_type_name(key), ", which fits none of the enabled cipher suites; ",
+                                     dsa ? "create an RSA or EC key, as with keytool -genkeypair -keyalg RSA"
+                                         : "enable a suite for that type, or replace the key")));
 }
 
 bool LoadedMaterial::SameAs(const LoadedMaterial& other) const {
-  return chain_pem_ == other.chain_pem_ && trusted_pem_ == other.trusted_pem_;
+  return server_pem_ == other.server_pem_ && client_pem_ == other.client_pem_ && trust_digest() == other.trust_digest();
 }
 
 absl::Status LoadedMaterial::CheckReplaces(const LoadedMaterial& old, const Settings& settings) const {
-  const Certificates& chain = credentials_.chain;
-  const Certificates& old_chain = old.credentials_.chain;
+  for (const Role role : {Role::kServer, Role::kClient})
+    SYNOD_RETURN_IF_ERROR(AboutStore(own(role).store, CheckReplacesIn(role, old, settings)));
+  return absl::OkStatus();
+}
+
+absl::Status LoadedMaterial::CheckReplacesIn(Role role, const LoadedMaterial& old, const Settings& settings) const {
+  const Certificates& chain = own(role).chain;
+  const Certificates& old_chain = old.own(role).chain;
   if (chain.empty()) return absl::OkStatus();
-  if (chain_pem_ != old.chain_pem_) {
-    for (const X509Ptr& certificate : chain)
-      SYNOD_RETURN_IF_ERROR(AboutStore(settings.key_store, CheckDates(certificate.get())));
+  const bool changed = role == Role::kServer ? server_pem_ != old.server_pem_ : client_pem_ != old.client_pem_;
+  if (changed) {
+    for (const X509Ptr& certificate : chain) SYNOD_RETURN_IF_ERROR(CheckDates(certificate.get()));
     if (chain.size() == 1 && old_chain.size() > 1 && X509_self_signed(old_chain[1].get(), 0) != 1 &&
-        X509_check_issued(old_chain[1].get(), chain[0].get()) == X509_V_OK) {
-      return AboutStore(settings.key_store,
-                        absl::InvalidArgumentError("the chain lacks its intermediate, " + Mention(old_chain[1].get())));
-    }
+        X509_check_issued(old_chain[1].get(), chain[0].get()) == X509_V_OK)
+      return absl::InvalidArgumentError("the chain lacks its intermediate, " + Mention(old_chain[1].get()));
   }
   if (!settings.shared_trust) return absl::OkStatus();
-  for (const std::optional<Role> role :
-       {std::optional<Role>(), std::optional(Role::kServer), std::optional(Role::kClient)}) {
-    if (old.VerifyChain(old_chain, role).ok())
-      SYNOD_RETURN_IF_ERROR(AboutStore(settings.key_store, VerifyChain(chain, role).status()));
+  for (const std::optional<Role> peer : {std::optional<Role>(), std::optional(role)}) {
+    if (!old.VerifyChain(old_chain, peer, peer.has_value()).ok()) continue;
+    absl::Status status = VerifyChain(chain, peer, peer.has_value()).status();
+    // A list that revokes this server's certificate still takes effect, for the others on it.
+    if (!status.ok() && (changed || !absl::IsFailedPrecondition(status))) return status;
   }
-  if (!settings.verify_host_name || chain_pem_ == old.chain_pem_ || ShareHostName(chain[0].get(), old_chain[0].get()))
+  if (!settings.verify_host_name || !changed || ShareHostName(chain[0].get(), old_chain[0].get()))
     return absl::OkStatus();
-  return AboutStore(settings.key_store, absl::InvalidArgumentError(absl::StrCat(
-                                            Mention(chain[0].get()), " is for ", HostNamesOf(chain[0].get()),
-                                            ", but the one in use is for ", HostNamesOf(old_chain[0].get()),
-                                            "; restart the server if that is intended")));
+  return absl::InvalidArgumentError(absl::StrCat(Mention(chain[0].get()), " is for ", HostNamesOf(chain[0].get()),
+                                                 ", but the one in use is for ", HostNamesOf(old_chain[0].get()),
+                                                 "; restart the server if that is intended"));
 }
 
 absl::Time LoadedMaterial::not_after() const {
   absl::Time earliest = absl::InfiniteFuture();
-  for (const X509Ptr& certificate : credentials_.chain) earliest = std::min(earliest, NotAfter(certificate.get()));
+  for (const Role role : {Role::kServer, Role::kClient}) {
+    for (const X509Ptr& certificate : own(role).chain) earliest = std::min(earliest, NotAfter(certificate.get()));
+  }
   return earliest;
 }
 
-absl::StatusOr<PeerCertificate> LoadedMaterial::VerifyChain(const Certificates& chain, std::optional<Role> peer) const {
+absl::StatusOr<PeerCertificate> LoadedMaterial::VerifyChain(const Certificates& chain, std::optional<Role> peer,
+                                                            bool check_dates) const {
   const Owned<STACK_OF(X509), FreeBorrowedStack> presented(sk_X509_new_null());
   for (const X509Ptr& certificate : chain) sk_X509_push(presented.get(), certificate.get());
   const Owned<X509_STORE_CTX, X509_STORE_CTX_free> verification(X509_STORE_CTX_new());
-  if (chain.empty() || X509_STORE_CTX_init(verification.get(), trust_.get(), chain.front().get(), presented.get()) != 1)
+  if (chain.empty() ||
+      X509_STORE_CTX_init(verification.get(), trust_->store(), chain.front().get(), presented.get()) != 1)
     return absl::UnauthenticatedError("there is no certificate");
   if (peer) {
     X509_STORE_CTX_set_default(verification.get(), *peer == Role::kServer ? "ssl_server" : "ssl_client");
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(verification.get()),
                                      SSL_CTX_get_security_level(server_.get()));
-  } else {
-    X509_STORE_CTX_set_flags(verification.get(), X509_V_FLAG_NO_CHECK_TIME);
   }
-  const bool verified = X509_verify_cert(verification.get()) == 1;
+  if (!check_dates) X509_STORE_CTX_set_flags(verification.get(), X509_V_FLAG_NO_CHECK_TIME);
+  const bool verified = trust_->Verify(verification.get());
   ERR_clear_error();
-  if (!verified) return absl::UnauthenticatedError(DescribeVerifyFailure(verification.get()));
-  return ToPeerCertificate(X509_STORE_CTX_get0_chain(verification.get()));
+  if (verified) return ToPeerCertificate(X509_STORE_CTX_get0_chain(verification.get()));
+  const bool revoked = X509_STORE_CTX_get_error(verification.get()) == X509_V_ERR_CERT_REVOKED;
+  return absl::Status(revoked ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnauthenticated,
+                      DescribeVerifyFailure(verification.get()));
 }
 
 absl::StatusOr<PeerCertificate> LoadedMaterial::Verify(std::string_view chain_pem, Role peer) const {
   const absl::StatusOr<Certificates> chain = DecodePemCertificates(chain_pem);
   if (!chain.ok()) return absl::UnauthenticatedError(chain.status().message());
-  return VerifyChain(*chain, peer);
+  absl::StatusOr<PeerCertificate> verified = VerifyChain(*chain, peer, true);
+  if (!verified.ok()) return absl::UnauthenticatedError(verified.status().message());
+  return verified;
 }
 
-bool LoadedMaterial::StillTrusts(const PeerCertificate& peer) const {
+absl::Status LoadedMaterial::Recheck(const PeerCertificate& peer) const {
   const absl::StatusOr<Certificates> chain = DecodeCertificates(peer.chain);
-  return chain.ok() && VerifyChain(*chain, std::nullopt).ok();
+  if (!chain.ok() || chain->empty()) return absl::UnauthenticatedError("there is no certificate");
+  const X509* leaf = chain->front().get();
+  if (close_expired_ && absl::Now() > peer.not_after)
+    return absl::UnauthenticatedError(
+        absl::StrCat(Mention(leaf), " has expired (", CertificateDate(peer.not_after), ")"));
+  // An authority may be trusted for one role only.
+  for (const Role role : {Role::kClient, Role::kServer}) {
+    const absl::Status status = VerifyChain(*chain, role, false).status();
+    if (status.ok()) return absl::OkStatus();
+    if (absl::IsFailedPrecondition(status)) return absl::UnauthenticatedError(status.message());
+  }
+  return absl::UnauthenticatedError(absl::StrCat("the issuer of ", Mention(leaf), " was removed from the trust store"));
 }
 
 }  // namespace synod::tls

@@ -25,6 +25,7 @@ using Owned = std::unique_ptr<T, FreeWith<Free>>;
 using BioPtr = Owned<BIO, BIO_free>;
 using KeyPtr = Owned<EVP_PKEY, EVP_PKEY_free>;
 using X509Ptr = Owned<X509, X509_free>;
+using CrlPtr = Owned<X509_CRL, X509_CRL_free>;
 
 template <typename T, typename Encode>
 std::string ToDer(const T* object, Encode encode) {
@@ -36,11 +37,19 @@ std::string ToDer(const T* object, Encode encode) {
   return der;
 }
 
-// Null if `der` does not start with such an object.
+// Removes an object from the start of `der`. Null if there is no such object.
+template <typename T>
+T* TakeDer(std::string_view* der, T* (*decode)(T**, const unsigned char**, long)) {
+  const auto* const start = reinterpret_cast<const unsigned char*>(der->data());
+  const unsigned char* bytes = start;
+  T* object = decode(nullptr, &bytes, static_cast<long>(der->size()));
+  if (object != nullptr) der->remove_prefix(static_cast<size_t>(bytes - start));
+  return object;
+}
+
 template <typename T>
 T* FromDer(std::string_view der, T* (*decode)(T**, const unsigned char**, long)) {
-  const auto* bytes = reinterpret_cast<const unsigned char*>(der.data());
-  return decode(nullptr, &bytes, static_cast<long>(der.size()));
+  return TakeDer(&der, decode);
 }
 
 inline std::string_view BytesOf(const ASN1_STRING* text) {

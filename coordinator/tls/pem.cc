@@ -94,9 +94,16 @@ absl::StatusOr<StoreContents> ParsePem(std::string_view text, const StoreAccess&
     text.remove_prefix(begin + kBegin.size());
     const std::optional<PemBlock> block = TakePemBlock(&text);
     if (!block) return damaged(number);
-    if (block->label == "CERTIFICATE" || block->label == "X509 CERTIFICATE") {
-      contents.certificates.push_back(block->der);
-    } else if (access.read_keys && block->label.ends_with("PRIVATE KEY")) {
+    const std::string& label = block->label;
+    std::string_view der = block->der;
+    if (label == "CERTIFICATE" || label == "X509 CERTIFICATE" || label == "TRUSTED CERTIFICATE") {
+      // Windows gives a PKCS #7 bundle this label too.
+      if (!TakePkcs7(&der, &contents)) contents.certificates.push_back(block->der);
+    } else if (label == "PKCS7" || label == "PKCS #7 SIGNED DATA" || label == "CMS") {
+      if (!TakePkcs7(&der, &contents)) return damaged(number);
+    } else if (label == "X509 CRL") {
+      contents.revocation_lists.push_back(block->der);
+    } else if (access.read_keys && label.ends_with("PRIVATE KEY")) {
       SYNOD_ASSIGN_OR_RETURN(Secret key, DecodePemKey(*block, access.key_password));
       contents.keys.push_back(std::move(key));
     }

@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/tls/certificate.h"
 
 namespace synod::tls {
 namespace {
@@ -24,18 +26,23 @@ constexpr absl::Duration kExpiryWarningInterval = absl::Hours(24);
 // Follows symbolic links, so it changes when Kubernetes swaps the directory of a Secret.
 std::string StampOfFiles(const Settings& settings) {
   std::string stamp;
-  for (const std::string* path : {&settings.key_store.path, &settings.key_store.password_path, &settings.key_path,
-                                  &settings.trust_store.path, &settings.trust_store.password_path}) {
+  for (const std::string& path : FilesOf(settings)) {
     struct stat file = {};
-    if (!path->empty() && stat(path->c_str(), &file) == 0)
+    if (stat(path.c_str(), &file) == 0)
       absl::StrAppend(&stamp, file.st_ino, " ", file.st_size, " ", file.st_ctim.tv_sec, " ", file.st_ctim.tv_nsec);
     stamp += ';';
   }
   return stamp;
 }
 
-std::string ExpiryDate(const Material& material) {
-  return absl::FormatTime("%Y-%m-%d %H:%M:%S UTC", material.not_after(), absl::UTCTimeZone());
+std::string ExpiryDate(const Material& material) { return CertificateDate(material.not_after()); }
+
+void WarnOfKeyUsage(const Context& context, Role role) {
+  const absl::StatusOr<Certificates> chain = DecodePemCertificates(context.material()->certificate_chain_pem());
+  if (!chain.ok() || FitsRole(chain->front().get(), role)) return;
+  SLOG_WARN("TLS for {}: {} lacks the key usage {}, so the other side will refuse it; add one that has it to {}",
+            context.settings().name, Mention(chain->front().get()), role == Role::kServer ? "serverAuth" : "clientAuth",
+            context.settings().key_store.key);
 }
 
 }  // namespace
@@ -63,14 +70,23 @@ class Reloader::Watched {
   void WarnOfExpiry() {
     const std::shared_ptr<const Material> material = context_->material();
     const absl::Time now = absl::Now();
+    if (const absl::Time due = material->next_revocation_update();
+        due < now && now >= warned_of_lists_at_ + kExpiryWarningInterval) {
+      warned_of_lists_at_ = now;
+      SLOG_WARN("TLS for {}: a revocation list is out of date since {}, so newer revocations are unknown; replace it",
+                context_->settings().name, CertificateDate(due));
+    }
     const bool expired = material->not_after() < now;
     if (material->not_after() > now + kExpiryNotice) return;
     if (now < warned_at_ + kExpiryWarningInterval && expired == warned_expired_) return;
     warned_at_ = now;
     warned_expired_ = expired;
-    const Store& store = context_->settings().key_store;
-    SLOG_WARN("TLS for {}: the certificate in {} {} {} ({}); replace it", context_->settings().name, store.key,
-              Printable(store.path), expired ? "has expired" : "expires soon", ExpiryDate(*material));
+    std::vector<std::string> stores;
+    for (const Store* store : {&context_->settings().key_store, &context_->settings().client_key_store}) {
+      if (!store->empty()) stores.push_back(absl::StrCat(store->key, " ", Printable(store->path)));
+    }
+    SLOG_WARN("TLS for {}: the certificate in {} {} ({}); replace it", context_->settings().name,
+              absl::StrJoin(stores, " or "), expired ? "has expired" : "expires soon", ExpiryDate(*material));
   }
 
  private:
@@ -100,6 +116,7 @@ class Reloader::Watched {
   std::string failure_;  // of the last load
   int polls_since_failure_ = 0;
   absl::Time warned_at_ = absl::InfinitePast();
+  absl::Time warned_of_lists_at_ = absl::InfinitePast();
   bool warned_expired_ = false;
 };
 
@@ -119,6 +136,7 @@ absl::StatusOr<std::shared_ptr<Context>> Reloader::Load(Settings settings, Role 
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<Context> context, Context::Load(std::move(settings), role));
   auto watched = std::make_shared<Watched>(context, stamp);
   watched->WarnOfExpiry();
+  WarnOfKeyUsage(*context, role);
   const std::lock_guard lock(mutex_);
   watched_.push_back(std::move(watched));
   if (!thread_.joinable()) thread_ = std::thread([this] { Run(); });

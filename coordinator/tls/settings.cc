@@ -68,9 +68,15 @@ Store ReadStoreKeys(KeyReader& keys, const char* location, const char* password,
   return {.key = keys.Name(location), .path = keys.Text(location), .password = keys.Password(password)};
 }
 
-void RefuseRevocation(KeyReader& keys, const char* key) {
-  if (keys.Flag(key, false))
-    keys.Refuse(key, "revocation checks are not supported; remove the key and use short-lived certificates");
+// Java fetches revocation data from the addresses in a certificate. Here it comes only from a file.
+Store ReadRevocationKeys(KeyReader& keys, const char* crl_switch, const char* ocsp_switch) {
+  Store lists{.key = keys.Name("crl.location"), .path = keys.Text("crl.location")};
+  const std::string advice = absl::StrCat("set ", lists.key, " to a file with the authorities' revocation lists");
+  if (keys.Flag(crl_switch, false) && lists.empty())
+    keys.Refuse(crl_switch, ("revocation lists are not downloaded; " + advice).c_str());
+  if (keys.Flag(ocsp_switch, false))
+    keys.Refuse(ocsp_switch, ("OCSP is not supported; remove the key and " + advice).c_str());
+  return lists;
 }
 
 // Older versions may be listed beside these two, but are never used.
@@ -116,6 +122,12 @@ Settings ReadKafkaCommon(std::string name, KeyReader& keys) {
       .verify_host_name = ReadEndpointIdentification(keys),
       .protocols = ReadProtocols(keys, "enabled.protocols", "protocol"),
       .cipher_suites = ReadCipherSuites(keys, "cipher.suites"),
+      .client_key_store =
+          ReadStoreKeys(keys, "client.keystore.location", "client.keystore.password", "client.keystore.type"),
+      .client_key_path = keys.Text("client.keystore.key.location"),
+      .client_key_password = keys.Password("client.key.password"),
+      .revocation_lists = ReadRevocationKeys(keys, "crl.enable", "ocsp.enable"),
+      .close_expired = keys.Flag("close.expired.connections", false),
   };
 }
 
@@ -139,14 +151,27 @@ Settings ReadZooKeeperKeys(KeyReader& keys, bool quorum) {
   settings.protocols = ReadProtocols(keys, "enabledProtocols", "protocol");
   settings.cipher_suites = ReadCipherSuites(keys, "ciphersuites");
   settings.shared_trust = quorum;
-  RefuseRevocation(keys, "crl");
-  RefuseRevocation(keys, "ocsp");
+  settings.client_key_store =
+      ReadStoreKeys(keys, "client.keyStore.location", "client.keyStore.password", "client.keyStore.type");
+  settings.client_key_store.password_path = keys.Text("client.keyStore.passwordPath");
+  settings.client_key_path = keys.Text("client.keyStore.keyPath");
+  settings.revocation_lists = ReadRevocationKeys(keys, "crl", "ocsp");
+  settings.close_expired = keys.Flag("closeExpiredConnections", false);
   keys.Choice("context.supplier.class", {}, kNoJavaClasses);
   keys.Choice("authProvider", {"x509"}, kNoJavaClasses);
   return settings;
 }
 
 }  // namespace
+
+std::vector<std::string> FilesOf(const Settings& settings) {
+  std::vector<std::string> paths = {settings.key_path, settings.client_key_path};
+  for (const Store* store :
+       {&settings.key_store, &settings.client_key_store, &settings.trust_store, &settings.revocation_lists})
+    paths.insert(paths.end(), {store->path, store->password_path});
+  std::erase(paths, "");
+  return paths;
+}
 
 absl::StatusOr<Settings> ReadZooKeeperSettings(std::string name, std::string_view prefix, const Lookup& lookup) {
   KeyReader keys(prefix, [&lookup](const std::string& key) {
@@ -185,8 +210,6 @@ absl::StatusOr<Settings> ReadKafkaSettings(std::string name, const Lookup& looku
 absl::StatusOr<Settings> ReadKafkaEnsembleSettings(const Lookup& lookup) {
   KeyReader keys("zookeeper.ssl.", lookup);
   Settings settings = ReadKafkaCommon("ensemble", keys);
-  RefuseRevocation(keys, "crl.enable");
-  RefuseRevocation(keys, "ocsp.enable");
   return keys.Finish(std::move(settings));
 }
 

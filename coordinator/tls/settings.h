@@ -41,7 +41,15 @@ struct Settings {
   // The other side has the same trust store, so a reload must not make the own certificate untrusted.
   bool shared_trust = false;
   std::vector<std::string> application_protocols = {};  // a server selects the first that the client offers (ALPN)
+  Store client_key_store = {};       // presented when this side connects; empty: a key of `key_store`
+  std::string client_key_path = {};  // as `key_path`
+  Secret client_key_password = {};   // as `key_password`
+  Store revocation_lists = {};       // PEM or DER
+  bool close_expired = false;        // an open connection ends when the other side's certificate expires
 };
+
+// The paths of all files that the settings name, for watching them.
+std::vector<std::string> FilesOf(const Settings& settings);
 
 // The value of a configuration key, or nullopt.
 using Lookup = std::function<std::optional<std::string>(const std::string& key)>;

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/tls/certificate.h"
+#include "coordinator/tls/trust.h"
 
 namespace synod::tls {
 namespace {
@@ -28,6 +29,8 @@ const char* CertificateAlertReason(int reason) {
   switch (reason - SSL_AD_REASON_OFFSET) {
     case SSL_AD_CERTIFICATE_EXPIRED:
       return "it has expired or is not yet valid (alert certificate_expired)";
+    case SSL_AD_CERTIFICATE_REVOKED:
+      return "it has been revoked (alert certificate_revoked)";
     case SSL_AD_UNKNOWN_CA:
       return "it has an untrusted issuer (alert unknown_ca)";
     case SSL_AD_BAD_CERTIFICATE:
@@ -45,10 +48,10 @@ const char* CertificateAlertReason(int reason) {
 
 void SetPeerCheck(SSL* connection, PeerCheck check) { VerdictOf(connection).check = std::move(check); }
 
-int VerifyDuringHandshake(X509_STORE_CTX* verification, void*) {
+int VerifyDuringHandshake(X509_STORE_CTX* verification, void* trust) {
   Verdict& verdict =
       VerdictOf(static_cast<SSL*>(X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx())));
-  if (X509_verify_cert(verification) != 1) {
+  if (!static_cast<const Trust*>(trust)->Verify(verification)) {
     verdict.refusal = DescribeVerifyFailure(verification);
     // OpenSSL would send decrypt_error for some foreign issuers, and bad_certificate for a date in the future.
     const int error = X509_STORE_CTX_get_error(verification);

@@ -8,8 +8,9 @@
 
 namespace synod::tls {
 
-// For SSL_CTX_set_cert_verify_callback. Chooses the alert so that the other side can tell the reasons apart.
-int VerifyDuringHandshake(X509_STORE_CTX* verification, void* unused);
+// For SSL_CTX_set_cert_verify_callback, with a Trust. Chooses the alert so that the other side can tell the reasons
+// apart.
+int VerifyDuringHandshake(X509_STORE_CTX* verification, void* trust);
 void SetPeerCheck(SSL* connection, PeerCheck check);
 
 // An SSL_R_* code, which includes the alerts that were received, in an operator's terms.

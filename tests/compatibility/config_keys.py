@@ -65,7 +65,9 @@ def missing(entries, scratch):
         files[name, number].append(line)
     for (name, number), lines in files.items():
         directory = Path(tempfile.mkdtemp(dir=scratch))
-        pki.Authority(directory, "tls").issue("peer").pkcs12()
+        authority = pki.Authority(directory, "tls")
+        authority.issue("peer").pkcs12()
+        (directory / "tls.crl").write_bytes(authority.revocation_list())
         warnings = WARNINGS[name](directory, [line.replace("@DIR@", str(directory)) for line in lines])
         named = set(re.findall(r"[\w.]*\w", " ".join(warnings)))
         check(CONTROL in named, f"{name} does not warn about the unknown key {CONTROL}; adapt config_keys.py to how it reports one")

@@ -37,7 +37,7 @@ def _keytool(*words):
 class Certificate:
     """A key and its certificate. The attributes cert, key and pem (both in one file) are paths."""
 
-    def __init__(self, directory, name, issuer, *, subject=None, hosts=(), days=(-1, 30), authority=False, use_rsa=False):
+    def __init__(self, directory, name, issuer, *, subject=None, hosts=(), days=(-1, 30), authority=False, use_rsa=False, usages=()):
         self.issuer, self.base = issuer or self, os.path.join(directory, name)
         self.subject = subject or f"CN={name}"
         self.private_key = rsa.generate_private_key(65537, 2048) if use_rsa else ec.generate_private_key(ec.SECP256R1())
@@ -48,6 +48,8 @@ class Certificate:
         ).add_extension(x509.BasicConstraints(ca=authority, path_length=None), critical=True)
         if hosts:
             builder = builder.add_extension(x509.SubjectAlternativeName([_general_name(host) for host in hosts]), critical=False)
+        if usages:
+            builder = builder.add_extension(x509.ExtendedKeyUsage(usages), critical=False)
         self.certificate = builder.sign(self.issuer.private_key, hashes.SHA256())
         key = self.private_key.private_bytes(PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
         self.cert = _write(f"{self.base}.crt", self.certificate.public_bytes(PEM))
@@ -75,6 +77,15 @@ class Authority(Certificate):
     def issue(self, name, hosts=LOOPBACK, **options):
         """`days=(-10, -1)` has expired; other `hosts` are misnamed; another authority's are foreign."""
         return Certificate(self.directory, name, self, hosts=hosts, **options)
+
+    def revocation_list(self, *revoked, days=7):
+        """In PEM. The next list is due in `days`."""
+        now = datetime.datetime.utcnow()
+        builder = x509.CertificateRevocationListBuilder(
+            self.certificate.subject, now - datetime.timedelta(days=9), now + datetime.timedelta(days=days))
+        for one in revoked:
+            builder = builder.add_revoked_certificate(x509.RevokedCertificateBuilder(one.certificate.serial_number, now).build())
+        return builder.sign(self.private_key, hashes.SHA256()).public_bytes(PEM)
 
     def trust_store(self, kind):
         """A trust store of the kind JKS or PKCS12. Starts a JVM."""

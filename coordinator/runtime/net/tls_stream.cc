@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/time/clock.h"
 #include "coordinator/base/log.h"
 
 namespace synod::net {
@@ -18,6 +19,7 @@ constexpr size_t kTlsBatchBytes = 16 * kTlsRecordBytes;
 constexpr size_t kTlsReadAheadBytes = kTlsRecordBytes + 512;
 // Replies that the other side provokes without reading them.
 constexpr size_t kTlsUnsentBytesMax = 2 * kTlsBatchBytes;
+constexpr absl::Duration kExpiryCheckInterval = absl::Seconds(1);
 
 // Where a record ends in the ciphertext, and how many of the user's bytes it holds.
 struct TlsRecord {
@@ -81,6 +83,7 @@ class TlsStreamGroup : public std::enable_shared_from_this<TlsStreamGroup> {
   class Member {
    public:
     virtual void CheckTrust(const std::shared_ptr<const tls::Material>& material) = 0;
+    virtual absl::Time peer_expiry() const = 0;
 
    protected:
     ~Member() = default;
@@ -106,6 +109,7 @@ class TlsStreamGroup : public std::enable_shared_from_this<TlsStreamGroup> {
     const bool current = verified_by.generation() == context_->material()->generation();
     (current ? checked_ : unchecked_).insert(member);
     CheckLater();
+    WatchExpiry();
   }
 
   void Remove(Member* member) {
@@ -114,6 +118,25 @@ class TlsStreamGroup : public std::enable_shared_from_this<TlsStreamGroup> {
   }
 
  private:
+  // Polls, because the wall clock can jump.
+  void WatchExpiry() {
+    if (!context_->settings().close_expired || std::exchange(watching_expiry_, true)) return;
+    loop_->PostAfter(kExpiryCheckInterval, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->CheckExpired();
+    });
+  }
+
+  void CheckExpired() {
+    const absl::Time now = absl::Now();
+    for (auto member = checked_.begin(); member != checked_.end();) {
+      const auto current = member++;
+      if (now > (*current)->peer_expiry()) unchecked_.insert(checked_.extract(current));
+    }
+    CheckLater();
+    watching_expiry_ = false;
+    if (!checked_.empty() || !unchecked_.empty()) WatchExpiry();
+  }
+
   // A check verifies signatures, so the loop does only one in each turn.
   void CheckLater() {
     if (unchecked_.empty() || std::exchange(checking_, true)) return;
@@ -134,6 +157,7 @@ class TlsStreamGroup : public std::enable_shared_from_this<TlsStreamGroup> {
   std::set<Member*> checked_;
   std::set<Member*> unchecked_;
   bool checking_ = false;
+  bool watching_expiry_ = false;
   tls::Subscription subscription_;
 };
 
@@ -316,12 +340,16 @@ class TlsStream final : public ByteStream, private TlsStreamGroup::Member {
   }
 
   void CheckTrust(const std::shared_ptr<const tls::Material>& material) override {
-    const bool same = material->trusted_pem() == tls_.material->trusted_pem();
+    const bool same = material->trust_digest() == tls_.material->trust_digest();
     tls_.material = material;
-    if (same || material->StillTrusts(*tls_.peer)) return;
-    SLOG_WARN_LIMITED("closing the connection with {}: {}", PeerName(), tls::TrustWithdrawnError().message());
+    if (same && absl::Now() <= peer_expiry()) return;
+    const absl::Status trusted = material->Recheck(*tls_.peer);
+    if (trusted.ok()) return;
+    SLOG_WARN_LIMITED("closing the connection with {}: {}", PeerName(), std::string(trusted.message()));
     CloseWith(tls::TrustWithdrawnError());
   }
+
+  absl::Time peer_expiry() const override { return tls_.peer ? tls_.peer->not_after : absl::InfiniteFuture(); }
 
   const std::unique_ptr<ByteStream> plain_;
   EstablishedTls tls_;
