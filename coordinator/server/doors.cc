@@ -143,6 +143,7 @@ absl::Status Doors::OpenGrpc(const ServerConfig& config) {
   if (deps_.tls.client != nullptr) door.acl_schemes.emplace_back("x509");
   if (config.sasl.mechanism.server != nullptr) door.acl_schemes.emplace_back("sasl");
   door.policy = config.policy;
+  door.sasl = {config.sasl.mechanism.passwords, config.sasl.allow_failed_clients};
   door.handshake_timeout = config.sessionless_timeout;
   door.unsent_bytes_max = std::max<size_t>(door.unsent_bytes_max, 16 * size_t{config.max_data_bytes});
   // A request that is too large by a little gets its own answer; only what no request can be ends the stream.

@@ -96,6 +96,14 @@ def names_and_realms(site):
         equal((login(server, other, "admin"), login(server, realm, "admin")), (["sasl:guest-admin"], ["sasl:admin"]))
 
 
+def the_named_configuration_limits_tickets(site):
+    with Realm(site.path) as realm:
+        strict = realm.directory / "strict.conf"
+        strict.write_text(realm.config.read_text().replace("rdns =", "permitted_enctypes = aes128-cts-hmac-sha1-96\n  rdns ="))
+        equal(login(start(site, realm, {"java.security.krb5.conf": realm.config}), realm, "alice"), ["sasl:alice@SYNOD.TEST"])
+        equal(login(start(site, realm, {"java.security.krb5.conf": strict}), realm, "alice"), AUTH_FAILED)
+
+
 def tokens_are_not_replayed(site):
     with Realm(site.path) as realm:
         server = start(site, realm)
@@ -121,4 +129,5 @@ def unusable_configurations_stop_the_start(site):  # A2
 
 
 if __name__ == "__main__":
-    sys.exit(main("zookeeper-kerberos", [real_clients, names_and_realms, tokens_are_not_replayed, unusable_configurations_stop_the_start]))
+    sys.exit(main("zookeeper-kerberos", [real_clients, names_and_realms, the_named_configuration_limits_tickets, tokens_are_not_replayed,
+                                         unusable_configurations_stop_the_start]))

@@ -11,10 +11,13 @@
 namespace synod::auth {
 
 struct KerberosOptions {
-  // java.security.krb5.conf: where the default realm and the KDCs are found. Empty: KRB5_CONFIG or /etc/krb5.conf,
-  // which always supply the settings for accepting tickets, such as the clock skew.
+  // java.security.krb5.conf: where the default realm and the KDCs are found. Empty: KRB5_CONFIG or /etc/krb5.conf.
   std::string config_file = {};
 };
+
+// Makes the file apply to accepting tickets too, with its clockskew and permitted_enctypes. GSSAPI learns of a file
+// only from KRB5_CONFIG, which this sets, so call it before the process starts threads.
+void UseKerberosConfig(const KerberosOptions& options);
 
 // Whether the login module is a Krb5LoginModule.
 bool IsKerberosEntry(const JaasEntry& entry);

@@ -3,6 +3,7 @@
 #include <profile.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <ctime>
 #include <utility>
 
@@ -33,6 +34,10 @@ std::string AsFileName(const std::string& path) {
 }
 
 }  // namespace
+
+void UseKerberosConfig(const KerberosOptions& options) {
+  if (!options.config_file.empty()) setenv("KRB5_CONFIG", options.config_file.c_str(), /*replace=*/1);
+}
 
 bool IsKerberosEntry(const JaasEntry& entry) { return entry.module.ends_with(".Krb5LoginModule"); }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/runtime/auth/java_pattern.h"
 
 namespace synod::auth {
 namespace {
@@ -73,7 +74,9 @@ struct AuthToLocal::Rule {
     }
     if (match && !match->ok()) return match->error();
     if (from && !from->ok()) return from->error();
-    std::string error;
+    std::string error = match ? JavaPatternMismatch(match->pattern()) : "";
+    if (from && error.empty()) error = JavaPatternMismatch(from->pattern());
+    if (!error.empty()) return error;
     if (from) from->CheckRewriteString(to, &error);
     return error;
   }

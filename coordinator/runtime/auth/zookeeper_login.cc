@@ -66,6 +66,7 @@ class MappedMechanism final : public Mechanism {
 
 absl::StatusOr<ZooKeeperLogin> MakeKerberosZooKeeperLogin(const JaasEntry& entry,
                                                           const ZooKeeperLoginOptions& options) {
+  UseKerberosConfig(options.kerberos);
   SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<Mechanism> gssapi, MakeGssapiServer(entry, options.kerberos));
   SYNOD_ASSIGN_OR_RETURN(std::string realm, DefaultRealm(entry, options.kerberos));
   absl::StatusOr<AuthToLocal> rules = AuthToLocal::Parse(options.auth_to_local, std::move(realm));
@@ -121,9 +122,8 @@ absl::StatusOr<ZooKeeperLogin> MakeZooKeeperLogin(const std::vector<JaasEntry>& 
     warnings->emplace_back(
         "SASLAuthenticationProvider.superPassword has no effect: the JAAS section has no user_super");
   }
-  SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<Mechanism> digest,
-                         MakeDigestMd5Server(std::move(passwords), kZooKeeperDigestRealm));
-  return ZooKeeperLogin{"DIGEST-MD5", std::move(digest)};
+  SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<Mechanism> digest, MakeDigestMd5Server(passwords, kZooKeeperDigestRealm));
+  return ZooKeeperLogin{"DIGEST-MD5", std::move(digest), std::move(passwords)};
 }
 
 }  // namespace synod::auth

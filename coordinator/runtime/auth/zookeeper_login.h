@@ -1,6 +1,7 @@
 // The SASL mechanism that the Server section of a ZooKeeper JAAS file describes, and the names of its users (A10).
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -25,6 +26,7 @@ struct ZooKeeperLogin {
   std::string name = {};  // "DIGEST-MD5" or "GSSAPI"
   // Step::user is the id of the client's sasl identity. A principal that no rule maps keeps its host and realm.
   std::shared_ptr<const Mechanism> server = nullptr;
+  std::map<std::string, Secret> passwords = {};  // of DIGEST-MD5's users, for logins over gRPC
 };
 
 // ZooKeeper's protocol cannot negotiate a mechanism: a section with a Krb5LoginModule serves GSSAPI, and any other

@@ -2,7 +2,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "coordinator/access/external_schemes.h"
+#include "coordinator/access/sasl_credential.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/server/frontdoor/grpc/peer_address.h"
 #include "coordinator/server/service/admin/audit_records.h"
 #include "coordinator/server/service/credentials.h"
@@ -11,6 +14,7 @@ namespace synod::frontdoor {
 namespace {
 
 constexpr size_t kLoggedAddressesMax = 10'000;
+constexpr size_t kLoggedUserBytesMax = 100;
 
 }  // namespace
 
@@ -32,6 +36,47 @@ void Authorizer::AddRelay(const std::string& name, GrpcCaller caller) {
 void Authorizer::RemoveRelay(const std::string& name) {
   const absl::MutexLock lock(&mutex_);
   relays_.erase(name);
+}
+
+access::IdentitySet Authorizer::CheckPassword(std::string_view user_and_password, const std::string& address) const {
+  const size_t colon = user_and_password.find(':');
+  // Without a colon the text may be a password, which must not be logged.
+  const std::string user(colon == std::string_view::npos ? "" : user_and_password.substr(0, colon));
+  const Secret given(std::string(user_and_password.substr(colon + 1)));
+  const auto known = sasl_.passwords.find(user);
+  const bool exists = known != sasl_.passwords.end();
+  const bool same = given == (exists ? known->second : given);
+  if (exists && same) return policy_.Establish({access::kSaslScheme, user});
+  std::string detail = absl::StrCat("SASL password as \"", user.substr(0, kLoggedUserBytesMax),
+                                    "\": ", exists ? "the password is wrong" : "the user is unknown");
+  SLOG_WARN_LIMITED("gRPC client {} failed to authenticate with {}", address, Printable(detail));
+  if (audit_ != nullptr)
+    audit_->Write(
+        {.operation = "login", .result = audit::Result::kDenied, .address = address, .detail = std::move(detail)});
+  return {};
+}
+
+grpc::Status Authorizer::LogIn(std::vector<service::Credential>* credentials, const std::string& address) const {
+  for (service::Credential& credential : *credentials) {
+    std::string_view text = credential.credential;
+    const bool optional =
+        credential.scheme == access::kOptionalLoginScheme && text.starts_with(access::kOptionalLoginPrefix);
+    if (optional ? sasl_.passwords.empty() : credential.scheme != access::kSaslScheme) continue;
+    if (optional) text.remove_prefix(std::string_view(access::kOptionalLoginPrefix).size());
+    access::IdentitySet identities = sasl_.passwords.empty() ? access::IdentitySet() : CheckPassword(text, address);
+    if (identities.empty() && optional && sasl_.allow_failed_clients) {
+      credential.credential.clear();
+      return grpc::Status::OK;  // one guess for each request
+    }
+    credential = {.established = std::move(identities)};
+    if (!credential.established.empty()) continue;
+    return {
+        grpc::StatusCode::UNAUTHENTICATED,
+        absl::StrCat(access::kAuthenticationRequired, ": ",
+                     sasl_.passwords.empty() ? "this server has no DIGEST-MD5 users to check a sasl credential against"
+                                             : "the SASL user is unknown, or the password is wrong")};
+  }
+  return grpc::Status::OK;
 }
 
 grpc::Status Authorizer::Check(access::Channel channel, std::string_view operation,
@@ -65,10 +110,12 @@ grpc::Status Authorizer::Check(access::Channel channel, std::string_view operati
   return grpc::Status::OK;
 }
 
-grpc::Status Authorizer::CheckMethod(std::string_view method, const std::vector<service::Credential>& credentials,
+grpc::Status Authorizer::CheckMethod(std::string_view method, const std::vector<service::Credential>& presented,
                                      const std::string& address, access::IdentitySet* proved) {
   // Call is a request path, and no operation of the Coordination service needs an administrator.
   if (!policy_.enforced() && method.starts_with("synod.v1.Coordination.")) return grpc::Status::OK;
+  std::vector<service::Credential> credentials = presented;
+  if (grpc::Status login = LogIn(&credentials, address); !login.ok()) return login;
   const access::IdentitySet identities = service::IdentitiesOf(credentials, address).value_or(access::IdentitySet());
   if (proved != nullptr) *proved = identities;
   return Check(access::Channel::kGrpcMethod, method, identities, address);

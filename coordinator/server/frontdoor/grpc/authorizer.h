@@ -14,6 +14,7 @@
 #include "absl/synchronization/mutex.h"
 #include "coordinator/access/policy.h"
 #include "coordinator/runtime/audit/record.h"
+#include "coordinator/server/frontdoor/grpc/sasl_users.h"
 #include "coordinator/server/service/request.h"
 
 namespace synod::frontdoor {
@@ -33,8 +34,8 @@ struct GrpcCaller {
 // One per gRPC server. Any thread.
 class Authorizer {
  public:
-  explicit Authorizer(access::Policy policy, audit::Sink* audit = nullptr)
-      : policy_(std::move(policy)), audit_(audit) {}
+  explicit Authorizer(access::Policy policy, audit::Sink* audit = nullptr, SaslUsers sasl = {})
+      : policy_(std::move(policy)), audit_(audit), sasl_(std::move(sasl)) {}
 
   // Null while auditing is off.
   audit::Sink* audit() const { return audit_; }
@@ -48,18 +49,26 @@ class Authorizer {
   void AddRelay(const std::string& name, GrpcCaller caller);
   void RemoveRelay(const std::string& name);
 
+  // Replaces the logins among `credentials` by the sasl identities that they prove. After a failure, which is logged
+  // and audited, the status is UNAUTHENTICATED as for Check, and the credential is one that the service refuses.
+  grpc::Status LogIn(std::vector<service::Credential>* credentials, const std::string& address) const;
+
   // OK; UNAUTHENTICATED with a message that begins with access::kAuthenticationRequired; or PERMISSION_DENIED for an
   // accepted caller who is no administrator. A caller that is admitted only because of enforce.auth.grpc=warn is
   // logged, once per address.
   grpc::Status Check(access::Channel channel, std::string_view operation, const access::IdentitySet& identities,
                      const std::string& address);
   // The same for a method whose request carries the credentials. `proved`, if given, gets the caller's identities.
-  grpc::Status CheckMethod(std::string_view method, const std::vector<service::Credential>& credentials,
+  grpc::Status CheckMethod(std::string_view method, const std::vector<service::Credential>& presented,
                            const std::string& address, access::IdentitySet* proved = nullptr);
 
  private:
+  // Empty after a failure.
+  access::IdentitySet CheckPassword(std::string_view user_and_password, const std::string& address) const;
+
   const access::Policy policy_;
   audit::Sink* const audit_;
+  const SaslUsers sasl_;
   absl::Mutex mutex_;
   std::set<std::string> logged_addresses_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, GrpcCaller> relays_ ABSL_GUARDED_BY(mutex_);  // by name

@@ -31,8 +31,9 @@ grpc::ServerUnaryReactor* CoordinationService::Call(grpc::CallbackServerContext*
   const GrpcCaller caller = env_->authorizer->CallerOf(context->peer());
   service::CallRequest call = FromProto(&copy, caller.address);
   caller.AddTo(&call.credentials);
-  const grpc::Status allowed =
-      env_->authorizer->CheckMethod("synod.v1.Coordination.Call", call.credentials, call.address);
+  grpc::Status allowed = env_->authorizer->LogIn(&call.credentials, call.address);
+  if (allowed.ok())
+    allowed = env_->authorizer->CheckMethod("synod.v1.Coordination.Call", call.credentials, call.address);
   if (!allowed.ok()) {
     service::Reply denial;
     denial.error = service::ToErrorCode(tree::Error::kAuthFailed);
@@ -61,7 +62,9 @@ grpc::ServerWriteReactor<v1::WatchResponse>* CoordinationService::Watch(grpc::Ca
   const GrpcCaller caller = env_->authorizer->CallerOf(context->peer());
   service::WatchStreamRequest watch = FromProto(&copy, caller.address);
   caller.AddTo(&watch.credentials);
-  grpc::Status allowed = env_->authorizer->CheckMethod("synod.v1.Coordination.Watch", watch.credentials, watch.address);
+  grpc::Status allowed = env_->authorizer->LogIn(&watch.credentials, watch.address);
+  if (allowed.ok())
+    allowed = env_->authorizer->CheckMethod("synod.v1.Coordination.Watch", watch.credentials, watch.address);
   if (!allowed.ok()) return new DeniedWatch(std::move(allowed));
   return new WatchReactor(env_, std::move(watch), caller.peer);  // deletes itself
 }

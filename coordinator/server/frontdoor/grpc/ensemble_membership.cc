@@ -131,6 +131,7 @@ grpc::ServerUnaryReactor* EnsembleService::Reconfigure(grpc::CallbackServerConte
   const GrpcCaller caller = authorizer_->CallerOf(context->peer());
   std::vector<service::Credential> credentials = caller.credentials;
   for (const auto& one : request->credentials()) credentials.push_back({one.scheme(), one.credential()});
+  (void)authorizer_->LogIn(&credentials, caller.address);  // Denied has reported a failure
   service::ReconfigureRequest call;
   call.change = ChangeOf(*request);
   call.identities = service::IdentitiesOf(credentials, caller.address).value_or(access::IdentitySet());

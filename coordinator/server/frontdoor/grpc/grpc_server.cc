@@ -40,7 +40,7 @@ class GrpcServerImpl final : public GrpcServer {
  public:
   GrpcServerImpl(const GrpcServerConfig& config, Executor* loop, service::Service* service,
                  std::function<ProcessInfo()> process)
-      : authorizer_(config.policy, service->audit()),
+      : authorizer_(config.policy, service->audit(), config.sasl),
         environment_{loop,
                      service,
                      config.unsent_bytes_max,

@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "coordinator/access/policy.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/server/frontdoor/grpc/sasl_users.h"
 #include "coordinator/server/service/service.h"
 
 namespace synod::backup {
@@ -43,6 +44,7 @@ struct GrpcServerConfig {
   // A connection that has not begun HTTP/2 by then is closed, and so is a Session stream that has not authenticated.
   absl::Duration handshake_timeout = absl::Seconds(10);
   access::Policy policy;
+  SaslUsers sasl;
   backup::Source* backups = nullptr;  // outlives Stop; null: no Backup service
   // Those that clients of this server can authenticate with, for Migration.Describe.
   std::vector<std::string> acl_schemes;

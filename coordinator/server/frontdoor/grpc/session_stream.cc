@@ -174,6 +174,10 @@ void SessionStream::TakeConnect() {
                  /*by_peer=*/false);
   }
   connect->credentials.insert(connect->credentials.begin(), proved_.begin(), proved_.end());
+  if (env_->authorizer != nullptr) {
+    grpc::Status login = env_->authorizer->LogIn(&connect->credentials, address_);
+    if (!login.ok()) return Close(std::move(login), /*by_peer=*/false);
+  }
   if (env_->authorizer != nullptr && env_->authorizer->policy().enforced()) {
     identities_ = service::IdentitiesOf(connect->credentials, address_).value_or(access::IdentitySet());
     admitted_ = env_->authorizer->policy().Accepts(identities_);

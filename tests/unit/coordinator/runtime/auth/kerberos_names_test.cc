@@ -29,8 +29,8 @@ TEST(AuthToLocal, TheFirstRuleThatAppliesDecides) {
 }
 
 TEST(AuthToLocal, RefusesRulesThatCannotWork) {
-  for (const char* rules :
-       {"default", "RULE:[:$1]", "RULE:[1:$2]", "RULE:[1:$]", "RULE:[1:$1]([)", "RULE:[1:$1]s/a/$1/"}) {
+  for (const char* rules : {"default", "RULE:[:$1]", "RULE:[1:$2]", "RULE:[1:$]", "RULE:[1:$1]([)",
+                            "RULE:[1:$1]s/a/$1/", "RULE:[1:$1]([a-z&&[^k]])"}) {
     EXPECT_FALSE(AuthToLocal::Parse(rules, "OWN").ok()) << rules;
   }
 }

@@ -1,0 +1,13 @@
+// How a gRPC client, which has no SASL exchange, logs in as a user of the server's JAAS section (A10).
+//
+// The credential {"sasl", "USER:PASSWORD"} is refused by a server that cannot check it. An optional login is ignored by
+// such a server, as ZooKeeper without SASL ignores a client's login. It travels as {"ip", "sasl:USER:PASSWORD"},
+// because releases up to 0.2 refuse unknown schemes but accept any text for that one.
+#pragma once
+
+namespace synod::access {
+
+inline constexpr char kOptionalLoginScheme[] = "ip";
+inline constexpr char kOptionalLoginPrefix[] = "sasl:";
+
+}  // namespace synod::access
