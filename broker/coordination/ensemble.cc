@@ -114,11 +114,13 @@ void Ensemble::OnRefused(const std::string& reason) {
   if (!refusal_.ok()) return;
   refusal_ = absl::PermissionDeniedError(absl::StrCat(
       "the ensemble at ", options_.servers, " refuses this broker (", reason, "): ",
-      options_.credentials.empty() && options_.tls != nullptr
+      !options_.login_advice.empty() ? options_.login_advice.c_str()
+      : options_.credentials.empty() && options_.tls != nullptr
           ? "check the subject of the certificate in zookeeper.ssl.keystore.location, and that the ensemble asks for it"
-      : options_.credentials.empty()
-          ? "if it requires authentication, set synod.zookeeper.auth.file to a file that holds USER:PASSWORD"
-          : "check the credentials in synod.zookeeper.auth.file, and that the ensemble accepts the scheme digest"));
+      : options_.credentials.empty() ? "if it requires authentication, set synod.zookeeper.auth.file to a file that "
+                                       "holds USER:PASSWORD, or for SASL add the section Client to the JAAS file"
+                                     : "check the credentials in synod.zookeeper.auth.file, and that the ensemble "
+                                       "accepts the scheme digest; for SASL add the section Client to the JAAS file"));
   SLOG_ERROR("{}", std::string(refusal_.message()));
 }
 
@@ -164,8 +166,19 @@ void Ensemble::MakeChroot() {
                    const client::Error error = result.ok() ? result->error : result.error();
                    chroot_made_ = error.ok();
                    if (error.ok() || !refusal_.ok()) return;
-                   SLOG_WARN_LIMITED("cannot create the chroot {}: {}", chroot_.root(), error.ToString());
+                   WarnUnlessChrootExists(error);
                  }));
+}
+
+// Under a closed parent even an attempt to create an existing znode is denied.
+void Ensemble::WarnUnlessChrootExists(const client::Error& error) {
+  auto warn = [this, error](const client::Result<client::NodeStat>& node) {
+    if (node.ok() && node.value().stat.has_value()) chroot_made_ = true;
+    if (!chroot_made_) SLOG_WARN_LIMITED("cannot create the chroot {}: {}", chroot_.root(), error.ToString());
+  };
+  if (error.code != ErrorCode::kNoAuth) return warn(error);
+  client_->Exists(chroot_.root(), ReadStrength::kLinearizable, nullptr,
+                  OnLoop<client::Result<client::NodeStat>>(std::move(warn)));
 }
 
 void Ensemble::OnState(uint64_t generation, client::SessionState state) {

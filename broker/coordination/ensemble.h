@@ -32,7 +32,9 @@ struct EnsembleOptions {
   uint64_t seed = 0;                            // of jitter and server order; 0: drawn from the system
   std::vector<client::Credential> credentials;  // presented at every connect
   client::TlsContext tls;                       // null: plaintext
-  client::Acl owner;  // the entries that may write the znodes that it creates (A16); empty: everybody
+  client::Acl owner;         // the entries that may write the znodes that it creates (A16); empty: everybody
+  std::string sasl_user;     // as whom `credentials` log in; empty: nobody
+  std::string login_advice;  // for the message if the ensemble refuses the broker; empty: the usual advice
 };
 
 enum class SessionState : uint8_t {
@@ -77,6 +79,7 @@ class Ensemble final : public cluster::Store {
   absl::Status Connect();
   void Renew();
   void MakeChroot();
+  void WarnUnlessChrootExists(const client::Error& error);
   // Logs each new reason why TLS with a server fails. `logged` is the last one.
   void WatchTlsErrors(std::string logged);
   void OnState(uint64_t generation, client::SessionState state);

@@ -20,7 +20,7 @@ namespace {
 
 constexpr char kShareOneIdentity[] =
     "all brokers must have one identity: the same synod.zookeeper.auth.file or, without that key, the same certificate "
-    "subject in zookeeper.ssl.keystore.location";
+    "subject in zookeeper.ssl.keystore.location or, without both, the same user in the JAAS section Client";
 
 // Without a chroot, whoever may write / could create these first. A top-level znode with a child cannot be deleted.
 constexpr const char* kReservedPaths[] = {"/admin/delete_topics", "/config/users", "/kafka-acl/Topic",
@@ -76,6 +76,7 @@ class ZnodeClaim {
       const bool digest = entry.scheme == "digest";
       const std::string name =
           absl::StrCat(entry.scheme, ":", digest ? entry.id.substr(0, entry.id.find(':')) : entry.id);
+      if (entry.scheme == "sasl" && entry.id == options_.sasl_user) return absl::OkStatus();
       if (name == identity_ && (!digest || entry.id == options_.owner.front().id)) return absl::OkStatus();
       owners.push_back(name == identity_ ? name + " with another password" : name);
     }
@@ -166,19 +167,39 @@ class ZnodeClaim {
   client::BlockingClient& client_;
 };
 
-}  // namespace
-
-absl::StatusOr<std::vector<std::string>> ClaimZnodes(const EnsembleOptions& options, BrokerId self,
-                                                     const std::string& identity, absl::Duration timeout) {
+absl::StatusOr<std::unique_ptr<client::BlockingClient>> ConnectBlocking(const EnsembleOptions& options,
+                                                                        const std::string& chroot,
+                                                                        absl::Duration timeout) {
   client::ClientOptions how;
-  how.servers = options.servers + options.chroot;
+  how.servers = options.servers + chroot;
   how.session_timeout = options.session_timeout;
   how.request_timeout = timeout;
   how.credentials = options.credentials;
   how.tls_context = options.tls;
-  SYNOD_ASSIGN_OR_RETURN(const auto client, client::BlockingClient::Create(std::move(how)));
+  return client::BlockingClient::Create(std::move(how));
+}
+
+bool IsEnsembleRootOpen(const EnsembleOptions& options, absl::Duration timeout) {
+  const auto unrooted = ConnectBlocking(options, "", timeout);
+  if (!unrooted.ok()) return false;
+  const auto root = (*unrooted)->GetAcl("/", client::ReadStrength::kLinearizable);
+  (void)(*unrooted)->Close();
+  return root.ok() && client::IsWorldWritable(root->acl);
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<std::string>> ClaimZnodes(const EnsembleOptions& options, BrokerId self,
+                                                     const std::string& identity, absl::Duration timeout) {
+  SYNOD_ASSIGN_OR_RETURN(const auto client, ConnectBlocking(options, options.chroot, timeout));
   absl::StatusOr<std::vector<std::string>> warnings = ZnodeClaim(options, identity, client.get()).Run(self);
   (void)client->Close();
+  if (warnings.ok() && !options.chroot.empty() && IsEnsembleRootOpen(options, timeout)) {
+    warnings->push_back(
+        absl::StrCat("the ensemble's root, above the chroot ", options.chroot,
+                     ", is open, so every client can create top-level znodes and change the root's ACL; "
+                     "restrict it with `synod acl set /`, connected without the chroot"));
+  }
   return warnings;
 }
 

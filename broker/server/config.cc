@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <map>
 #include <utility>
 
@@ -15,8 +16,11 @@
 #include "broker/server/config_auth_file.h"
 #include "broker/server/config_authorizer.h"
 #include "broker/server/config_completion.h"
+#include "broker/server/config_jvm.h"
 #include "broker/server/config_keys.h"
+#include "broker/server/config_providers.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/runtime/auth/kerberos.h"
 
 namespace synod::broker::server {
 namespace {
@@ -48,8 +52,10 @@ class Parser {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<BrokerConfig> Complete(std::string_view host_name) {
+  absl::StatusOr<BrokerConfig> Complete(std::string_view host_name, const Surroundings& surroundings) {
     for (auto& [key, property] : raw_.given) SYNOD_RETURN_IF_ERROR(Mark(&property));
+    SYNOD_RETURN_IF_ERROR(ResolveProviderVariables(surroundings, &raw_));
+    ReadJvmSettings(surroundings, &raw_);
     // In the order of the lines, so that the first error is the first in the file.
     std::vector<const Property*> in_order;
     for (const auto& [key, property] : raw_.given) in_order.push_back(&property);
@@ -63,7 +69,11 @@ class Parser {
     for (const auto& [why, properties] : without_effect_) {
       std::vector<std::string> unused;
       for (const Property* property : properties) {
-        if (!raw_.used.contains(property->key)) unused.push_back(Describe(*property));
+        if (raw_.used.contains(property->key)) continue;
+        // An ignored key may hold a plugin's secret under any name. A topic setting is no secret.
+        if (cluster::FindTopicSettingOfBroker(property->key) == nullptr && !StartsDespiteBadValue(property->key))
+          runtime::MarkUnknownKey(&raw_.given.at(property->key));
+        unused.push_back(Describe(*property));
       }
       if (!unused.empty())
         raw_.config.warnings.push_back(absl::StrCat(absl::StrJoin(unused, ", "), ": no effect: ", why));
@@ -80,8 +90,8 @@ class Parser {
     const std::string& key = property->key;
     const bool security = key.starts_with("ssl.") || key.starts_with("synod.admin.ssl.") || key.starts_with("sasl.") ||
                           key.starts_with("listener.name.") || key.starts_with("zookeeper.ssl.");
-    if (IsCompleted(key) || IsAuthorizerKey(key) || (security && !property->hide_key) || keys_.HasSetter(key) ||
-        !cluster::ReadTopicDefaults({{key, property->value}}).used.empty())
+    if (IsCompleted(key) || IsAuthorizerKey(key) || key == "config.providers" || (security && !property->hide_key) ||
+        keys_.HasSetter(key) || !cluster::ReadTopicDefaults({{key, property->value}}).used.empty())
       return runtime::MarkKnownKey(property);
     if (keys_.Classify(key, property->value).kind == runtime::KeyVerdict::Kind::kUnknown)
       runtime::MarkUnknownKey(property);
@@ -136,19 +146,24 @@ std::string HostName() {
 }  // namespace
 
 absl::StatusOr<BrokerConfig> ParseConfig(std::string_view text, const std::vector<std::string>& overrides,
-                                         std::string_view host_name) {
+                                         std::string_view host_name, const Surroundings& surroundings) {
   Parser parser;
   SYNOD_RETURN_IF_ERROR(parser.TakeFile(text));
   SYNOD_RETURN_IF_ERROR(parser.TakeOverrides(overrides));
-  return parser.Complete(host_name);
+  return parser.Complete(host_name, surroundings);
 }
 
 absl::StatusOr<BrokerConfig> LoadConfig(const std::string& path, const std::vector<std::string>& overrides) {
   SYNOD_ASSIGN_OR_RETURN(const std::string text, runtime::ReadConfigFile(path));
   if (text.empty()) return absl::NotFoundError(absl::StrCat(path, ": the file is empty"));
-  absl::StatusOr<BrokerConfig> config = ParseConfig(text, overrides, HostName());
+  const auto variable = [](const std::string& name) {
+    const char* value = std::getenv(name.c_str());
+    return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+  };
+  absl::StatusOr<BrokerConfig> config = ParseConfig(text, overrides, HostName(), {variable, runtime::ReadConfigFile});
   const absl::Status status = config.ok() ? LoadAuthFile(&*config) : config.status();
   if (!status.ok()) return absl::Status(status.code(), absl::StrCat(path, ": ", status.message()));
+  auth::UseKerberosConfig({config->security.JavaPath(kKerberosFileKey)});
   return config;
 }
 

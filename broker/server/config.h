@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/options.h"
+#include "broker/server/config_surroundings.h"
 #include "broker/server/security_config.h"
 #include "broker/users/quota_window.h"
 #include "coordinator/base/secret.h"
@@ -51,8 +52,9 @@ struct BrokerConfig {
   absl::Duration disconnect_grace = absl::Milliseconds(200);  // synod.disconnect.grace.ms
   std::string ensemble_auth_file;                             // synod.zookeeper.auth.file; empty: no credentials
   Secret ensemble_digest;                                     // "user:password", which LoadConfig reads from that file
-  std::optional<tls::Settings> ensemble_tls;                  // zookeeper.ssl.*; nullopt: plaintext
-  bool ensemble_set_acl = false;                              // zookeeper.set.acl
+  EnsembleLogin ensemble_login;
+  std::optional<tls::Settings> ensemble_tls;  // zookeeper.ssl.*; nullopt: plaintext
+  bool ensemble_set_acl = false;              // zookeeper.set.acl
   // ---- operations ----
   bool controlled_shutdown = true;          // controlled.shutdown.enable
   bool admin_enabled = true;                // synod.admin.enable
@@ -76,9 +78,9 @@ struct BrokerConfig {
 // machine is called by others: advertised for a listener on all addresses. InvalidArgument with line, key, value and
 // what to do.
 absl::StatusOr<BrokerConfig> ParseConfig(std::string_view text, const std::vector<std::string>& overrides,
-                                         std::string_view host_name);
+                                         std::string_view host_name, const Surroundings& surroundings = {});
 // Reads the file and the credentials that it names, and asks the machine for its name. NotFound: one of the two files
-// cannot be read.
+// cannot be read. Call it before the process starts threads, because it may set KRB5_CONFIG.
 absl::StatusOr<BrokerConfig> LoadConfig(const std::string& path, const std::vector<std::string>& overrides);
 
 }  // namespace synod::broker::server

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "broker/server/config_jvm.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::server {
@@ -28,6 +29,7 @@ absl::Status CompleteAdminTls(RawConfig* raw) {
     return property == nullptr ? std::nullopt : std::optional(property->value);
   };
   SYNOD_ASSIGN_OR_RETURN(tls::Settings settings, tls::ReadKafkaSettings("admin", lookup));
+  SYNOD_RETURN_IF_ERROR(ApplyJvmTls(raw->config.security, &settings));
   const Property* client_auth = raw->Find(kAdminClientAuth);
   // Without a trust store any certificate from a public authority would yield an identity.
   if (settings.trust_store.empty() && settings.client_auth != tls::ClientAuth::kNone)

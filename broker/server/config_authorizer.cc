@@ -5,10 +5,13 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "broker/access/acl.h"
 #include "broker/access/principal.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::server {
@@ -58,6 +61,27 @@ void WarnAboutReplication(BrokerConfig* config) {
   }
 }
 
+// Null if a client could have this principal.
+const char* WhyPrincipalCannotMatch(const std::string& principal) {
+  const std::string text = absl::StrReplaceAll(absl::AsciiStrToLower(principal), {{"\\,", "_"}});
+  if (!principal.starts_with("User:")) return "a principal begins with User:, in exactly these letters";
+  if (absl::StrContains(text, ",user:") || absl::StrContains(text, ", user:"))
+    return "separate principals with semicolons";
+  if (principal.starts_with("User: ")) return "remove the blank after User:";
+  if (absl::StrContains(text, "=") && absl::StrContains(text, ", ")) return "a subject has no blanks after its commas";
+  if (absl::StrContains(text, "emailaddress="))
+    return "a subject has 1.2.840.113549.1.9.1=#HEX in place of emailAddress; shorten it with "
+           "ssl.principal.mapping.rules";
+  return nullptr;
+}
+
+void WarnAboutSuperUsers(BrokerConfig* config) {
+  for (const std::string& user : config->options.super_users) {
+    if (const char* why = WhyPrincipalCannotMatch(user))
+      config->warnings.push_back(absl::StrCat(kSuperUsersKey, ": \"", Printable(user), "\" matches no client: ", why));
+  }
+}
+
 absl::Status ReadSuperUsers(const Property& property, std::vector<std::string>* out) {
   for (const absl::string_view item : absl::StrSplit(property.value, ';', absl::SkipWhitespace())) {
     const std::string& user = out->emplace_back(absl::StripAsciiWhitespace(item));
@@ -96,6 +120,7 @@ absl::Status CompleteAuthorizer(RawConfig* raw) {
     if (value != "true" && value != "false") return InvalidProperty(*allow, "must be true or false");
     options.allow_everyone_if_no_acl = value == "true";
   }
+  WarnAboutSuperUsers(&raw->config);
   WarnAboutReplication(&raw->config);
   return absl::OkStatus();
 }

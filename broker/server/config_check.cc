@@ -9,6 +9,7 @@
 #include "broker/access/principal.h"
 #include "broker/server/audit_log.h"
 #include "broker/server/config.h"
+#include "broker/server/ensemble_security.h"
 #include "broker/server/listener_security.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
@@ -114,12 +115,14 @@ class OpenAccess {
     report_.Section("ensemble", config_.ensemble + config_.chroot);
     SYNOD_RETURN_IF_ERROR(Encryption(config_.ensemble_tls, tls::Role::kClient));
     if (!config_.ensemble_tls) report_.Next("set zookeeper.ssl.client.enable=true, and list the secure client ports");
-    const bool certificate = config_.ensemble_tls && !config_.ensemble_tls->key_store.empty();
+    const bool certificate = HasEnsembleCertificate(config_);
+    const std::string& user = config_.ensemble_login.user;
     const bool digest = !config_.ensemble_auth_file.empty();
-    report_.Fact("identity", digest        ? "the digest in synod.zookeeper.auth.file"
-                             : certificate ? "the certificate"
-                                           : "none");
-    if (!digest && !certificate) {
+    report_.Fact("identity", digest         ? "the digest in synod.zookeeper.auth.file"
+                             : certificate  ? "the certificate"
+                             : user.empty() ? "none"
+                                            : "the SASL user " + user);
+    if (!digest && !certificate && user.empty()) {
       report_.Next(
           "set synod.zookeeper.auth.file or zookeeper.ssl.keystore.location, before the ensemble enforces "
           "authentication");

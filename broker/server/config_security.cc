@@ -11,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/server/config_jvm.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::server {
@@ -130,6 +131,10 @@ class SecurityCompletion {
 
   absl::Status TakeListener(const Listener& listener) {
     if (!UsesTls(listener)) SYNOD_RETURN_IF_ERROR(CheckNoCertificateRequired(listener));
+    if (const Property* limit = raw_.Find(PrefixOf(listener) + "max.connections");
+        limit != nullptr && limit->value == "0")
+      return InvalidProperty(*limit,
+                             "a listener has no limit of its own, so this one would be open; remove the listener");
     const ScopedKeys keys(&raw_, {PrefixOf(listener), ""});
     const bool secured = UsesTls(listener) || UsesSasl(listener);
     if (secured || raw_.Find("authorizer.class.name") != nullptr)
@@ -146,8 +151,11 @@ class SecurityCompletion {
   absl::Status CheckPrefixIsLowercase(const Listener& listener) const {
     const std::string prefix = PrefixOf(listener);
     for (const auto& [key, property] : raw_.given) {
-      if (absl::StartsWithIgnoreCase(key, prefix) && !key.starts_with(prefix) && key.ends_with(kClientAuthKey))
-        return InvalidProperty(property, absl::StrCat("would have no effect: write ", prefix, kClientAuthKey));
+      if (!absl::StartsWithIgnoreCase(key, prefix) || key.starts_with(prefix)) continue;
+      for (const char* protection : {kClientAuthKey, "ssl.crl.location", "ssl.close.expired.connections"}) {
+        if (key.ends_with(protection))
+          return InvalidProperty(property, absl::StrCat("would have no effect: write ", prefix, protection));
+      }
     }
     return absl::OkStatus();
   }
@@ -173,6 +181,7 @@ class SecurityCompletion {
     absl::StatusOr<tls::Settings> settings = tls::ReadKafkaSettings(listener.name, lookup);
     if (!settings.ok())
       return absl::InvalidArgumentError(absl::StrCat("listener ", listener.name, ": ", settings.status().message()));
+    SYNOD_RETURN_IF_ERROR(ApplyJvmTls(security_, &*settings));
     if (settings->key_store.empty()) {
       return absl::InvalidArgumentError(absl::StrCat("listener ", listener.name, " uses ", listener.protocol,
                                                      " but has no key store: set ssl.keystore.location"));
@@ -204,10 +213,7 @@ class SecurityCompletion {
                            keys.Integer("connection.failed.authentication.delay.ms",
                                         absl::ToInt64Milliseconds(out->failure_delay), 0, runtime::kInt32Max));
     out->failure_delay = absl::Milliseconds(delay);
-    for (const char* key : {kJaasFileKey, kKerberosFileKey}) {
-      if (const Property* property = ScopedKeys(&raw_, {""}).Find(key))
-        security_.java_properties[key] = property->value;
-    }
+    raw_.used.insert({kJaasFileKey, kKerberosFileKey});
 
     const Property* given = keys.Find(kMechanismsKey);
     const Property enabled =

@@ -1,4 +1,5 @@
-// How a broker proves itself to the ensemble: zookeeper.ssl.*, synod.zookeeper.auth.file and zookeeper.set.acl (A16).
+// How a broker proves itself to the ensemble: zookeeper.ssl.*, synod.zookeeper.auth.file, the JAAS section Client and
+// zookeeper.set.acl (A16).
 #pragma once
 
 #include <string>
@@ -14,9 +15,11 @@ namespace synod::broker::server {
 // Reads the keys, and warns if Kafka's ACLs or SCRAM credentials would be kept in open znodes. Opens no file.
 absl::Status CompleteEnsembleSecurity(RawConfig* raw);
 
+bool HasEnsembleCertificate(const BrokerConfig& config);
+
 struct EnsembleAccess {
   coordination::EnsembleOptions options;
-  // "digest:USER", or without a digest "x509:SUBJECT"; empty: neither. Everybody can read it in the registration.
+  // The first of "digest:USER", "x509:SUBJECT" and "sasl:USER"; empty: none. Everybody can read it in the registration.
   std::string identity;
 };
 

@@ -51,10 +51,7 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"alter.config.policy.class.name", "", kPolicy, kRefused},
     {"zookeeper.ssl.*", "", kEnsembleTls},
     {"zookeeper.clientcnxnsocket", "", "the broker does not use ZooKeeper's Java client"},
-    {"config.providers*", "",
-     "config providers are not supported, so values like ${file:...} would be read literally; replace them with the "
-     "actual values and remove this key",
-     kRefused},
+    {"config.providers*", "", "config.providers does not list this provider, or it has no such parameter"},
     {"security.protocol", "plaintext", "this is a key of clients; a broker's protocols are set in listeners"},
     {"principal.builder.class", "", kNoJava},
     {"security.providers", "", kNoJava},

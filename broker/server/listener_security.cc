@@ -1,7 +1,6 @@
 #include "broker/server/listener_security.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <string>
 #include <utility>
 
@@ -59,6 +58,8 @@ void WarnIfRefusable(const tls::Context& context, const cluster::Endpoint& endpo
   const auto own = material->Verify(material->certificate_chain_pem(), tls::Role::kServer);
   absl::Status status = own.status();
   if (own.ok() && context.settings().verify_host_name) status = tls::CheckHostName(*own, endpoint.host);
+  if (context.settings().client_auth != tls::ClientAuth::kNone)
+    status.Update(material->Verify(material->client_chain_pem(), tls::Role::kClient).status());
   if (status.ok()) return;
   SLOG_WARN("listener {}: other brokers may refuse this broker's certificate: {}", endpoint.listener,
             std::string(status.message()));
@@ -68,11 +69,7 @@ class SecurityLoader {
  public:
   // Without a reloader the settings are only checked.
   SecurityLoader(const BrokerConfig& config, tls::Reloader* reloader, std::shared_ptr<const auth::ScramUsers> users)
-      : config_(config), reloader_(reloader), scram_users_(std::move(users)) {
-    const char* options = std::getenv("KAFKA_OPTS");
-    properties_ = auth::JvmProperties(options == nullptr ? "" : options);
-    for (const auto& [key, value] : config.security.java_properties) properties_[key] = value;
-  }
+      : config_(config), reloader_(reloader), scram_users_(std::move(users)) {}
 
   absl::StatusOr<ListenerSecurity> Run() {
     for (const Listener& listener : config_.listeners) {
@@ -137,8 +134,8 @@ class SecurityLoader {
       if (entries->size() == 1) return entries;
       return absl::InvalidArgumentError(absl::StrCat(settings.jaas_key, " must have exactly one login module"));
     }
-    if (const std::string path = PathOf(kJaasFileKey); !sections_ && !path.empty()) {
-      SYNOD_ASSIGN_OR_RETURN(sections_, auth::ReadJaasFile(path, properties_));
+    if (const std::string path = config_.security.JavaPath(kJaasFileKey); !sections_ && !path.empty()) {
+      SYNOD_ASSIGN_OR_RETURN(sections_, auth::ReadJaasFile(path, config_.security.java_properties));
     }
     for (const std::string& name : {absl::AsciiStrToLower(listener) + ".KafkaServer", std::string("KafkaServer")}) {
       if (sections_ && sections_->contains(name)) return sections_->at(name);
@@ -149,16 +146,19 @@ class SecurityLoader {
   absl::StatusOr<JaasEntry> FindEntry(const std::string& listener, const MechanismConfig& settings, bool for_peers) {
     SYNOD_ASSIGN_OR_RETURN(const std::vector<JaasEntry> entries, EntriesOf(listener, settings));
     const std::string module = LoginModuleOf(settings.name);
-    const JaasEntry* found = nullptr;
+    std::optional<JaasEntry> found;
     for (const JaasEntry& entry : entries) {
       const std::string& name = entry.module;
       if (name != kPlainModule && name != kScramModule && name != kOAuthModule && name != kKerberosModule) {
         return absl::InvalidArgumentError(absl::StrCat(
             "the login module ", Printable(name), " is not supported, as Java classes are not loaded; use ", module));
       }
-      if (name == module && found == nullptr) found = &entry;
+      if (name != module) continue;
+      if (!found) found = entry;
+      // As in Kafka, the users of all entries count, and of two passwords the first.
+      if (name == kPlainModule) found->options.insert(entry.options.begin(), entry.options.end());
     }
-    if (found != nullptr) return *found;
+    if (found) return *std::move(found);
     // The servers of these two take nothing from JAAS.
     if (!for_peers && (module == kScramModule || module == kOAuthModule)) return JaasEntry{module, "required", {}};
     return absl::InvalidArgumentError(
@@ -167,16 +167,7 @@ class SecurityLoader {
                      ".sasl.jaas.config, or add one to the KafkaServer section of the file in ", kJaasFileKey));
   }
 
-  // Java also takes "=PATH" and a file: URL.
-  std::string PathOf(const char* key) const {
-    const auto found = properties_.find(key);
-    std::string path = found == properties_.end() ? "" : found->second;
-    if (path.starts_with('=')) path.erase(0, 1);
-    if (path.starts_with("file:")) path.erase(0, path.find(':') + 1);
-    return path;
-  }
-
-  auth::KerberosOptions Kerberos() const { return {PathOf(kKerberosFileKey)}; }
+  auth::KerberosOptions Kerberos() const { return {config_.security.JavaPath(kKerberosFileKey)}; }
 
   absl::StatusOr<MechanismPtr> MakeServer(const MechanismConfig& settings, const JaasEntry& entry) const {
     if (settings.name == "PLAIN") return auth::PlainServer(entry);
@@ -218,7 +209,6 @@ class SecurityLoader {
   const BrokerConfig& config_;
   tls::Reloader* const reloader_;
   const std::shared_ptr<const auth::ScramUsers> scram_users_;
-  auth::JaasProperties properties_;
   std::optional<auth::JaasSections> sections_;  // once the file is read
   ListenerSecurity result_;
 };

@@ -25,7 +25,7 @@ struct ListenerSecurity {
   peers::PeerSecurity peers;
 };
 
-// Reads the key stores, the JAAS file (which KAFKA_OPTS may name) and the keytabs. The error names the listener, the
+// Reads the key stores, the JAAS file and the keytabs. The error names the listener, the
 // key and what is wrong.
 absl::StatusOr<ListenerSecurity> LoadListenerSecurity(const BrokerConfig& config, tls::Reloader* reloader,
                                                       std::shared_ptr<const auth::ScramUsers> scram_users);

@@ -11,8 +11,10 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/runtime/auth/java_pattern.h"
 
 namespace synod::broker::server {
 namespace {
@@ -72,7 +74,10 @@ std::string ReplaceAll(const std::string& subject, const re2::RE2& pattern, std:
 }
 
 // Java changes the case of all letters, and ACLs are written for the names that it gives.
-std::string WithCase(const std::string& name, bool lower) {
+std::string WithCase(const std::string& original, bool lower) {
+  // The C library maps one character to one. These are the letters of names for which Java gives two.
+  const std::string name = lower ? absl::StrReplaceAll(original, {{"\u0130", "i\u0307"}})
+                                 : absl::StrReplaceAll(original, {{"\u00df", "SS"}});
   static const locale_t kUtf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
   const locale_t previous = uselocale(kUtf8);
   std::wstring wide(name.size() + 1, L'\0');
@@ -105,6 +110,9 @@ absl::StatusOr<PrincipalRules::Rule> PrincipalRules::TakeRule(std::string_view* 
     return absl::InvalidArgumentError(absl::StrCat("the pattern \"", Printable(*pattern), "\" is not supported (",
                                                    Printable(rule.pattern->error()), "); use RE2's syntax"));
   }
+  if (const std::string why = auth::JavaPatternMismatch(*pattern); !why.empty())
+    return absl::InvalidArgumentError(
+        absl::StrCat("the pattern \"", Printable(*pattern), "\" is not supported: ", why));
   if (replacement->find("${") != std::string::npos)
     return absl::InvalidArgumentError(absl::StrCat("\"", shown, "\": refer to groups by number, as in $1"));
   if (text->starts_with('L') || text->starts_with('U')) {

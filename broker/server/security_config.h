@@ -32,11 +32,31 @@ struct ListenerSecurityConfig {
 struct SecurityConfig {
   std::map<std::string, ListenerSecurityConfig> listeners;  // by name; without those that use PLAINTEXT
   std::string inter_broker_mechanism;                       // empty: the inter-broker listener does not use SASL
-  // The keys java.security.auth.login.config and java.security.krb5.conf, if they are given.
+  // The -D options of KAFKA_OPTS; the keys java.security.auth.login.config and java.security.krb5.conf override them.
   std::map<std::string, std::string> java_properties;
   absl::Duration authentication_timeout = absl::Seconds(10);  // synod.authentication.timeout.ms
   size_t unauthenticated_max = 4096;                          // synod.max.unauthenticated.connections
   size_t unauthenticated_per_address_max = 2048;              // synod.max.unauthenticated.connections.per.ip
+
+  // Empty: the property is not set.
+  std::string Java(const std::string& name) const {
+    const auto found = java_properties.find(name);
+    return found == java_properties.end() ? "" : found->second;
+  }
+  // Java also takes "=PATH" and a file: URL.
+  std::string JavaPath(const std::string& name) const {
+    std::string path = Java(name);
+    if (path.starts_with('=')) path.erase(0, 1);
+    if (path.starts_with("file:")) path.erase(0, path.find(':') + 1);
+    return path;
+  }
+};
+
+// The JAAS section Client.
+struct EnsembleLogin {
+  std::string user;  // empty: there is none that can be used
+  Secret password;
+  std::string problem;  // why the section is not used
 };
 
 inline constexpr char kJaasFileKey[] = "java.security.auth.login.config";

@@ -4,10 +4,12 @@ import os
 import shutil
 import signal
 import sys
+from unittest import mock
 
 from tests.security.cli_support import TIMEOUT, fails, identity, logs, start_tls_ensemble, write
 from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.security.pki import STORE_PASSWORD, Authority
+from tests.security.zookeeper_sasl import DIGEST_MODULE, digest_server, write_jaas
 
 
 def start(site, number, settings, chroot="/kafka"):
@@ -26,7 +28,8 @@ def check_protected(owner, stranger, scheme):
     check(any(node["path"].startswith("/consumers/g/offsets/t/") for node in nodes), f"offsets are among {nodes}")
     for node in nodes:
         entries = [entry for entry in node["acl"] if not entry.startswith(scheme)]
-        equal(entries, [] if node["path"].startswith(("/consumers", "/config/users")) else ["world:anyone:r"], node["path"])
+        equal(entries, [] if node["path"].startswith(("/consumers", "/config/users", "/config/brokers")) else ["world:anyone:r"],
+              node["path"])
     for command in (("create", "/kafka-acl"), ("create", "/synod/forged"), ("set", "/brokers/topics/t", "x"), ("delete", "/controller"),
                     ("rm", "-R", "-f", "/brokers"), ("ls", "/consumers"), ("get", "/config/users/alice")):
         fails(1, "NoAuth", *stranger, *command)
@@ -120,6 +123,36 @@ def without_a_chroot_other_znodes_are_left_alone(site):
     logs(broker.start(), "every client of the ensemble can change Kafka's ACLs")
 
 
+def the_jaas_section_client_logs_in_to_the_ensemble(site):
+    def section(name, entry):
+        return {"java.security.auth.login.config": write_jaas(site, name, Client=entry), "zookeeper.connection.timeout.ms": 3000}
+
+    right, wrong = (section(word, f'{DIGEST_MODULE} username="kafka" password="{word}-password";') for word in ("right", "wrong"))
+    [server] = site.start_ensemble(1)
+    start(site, 1, right, "/plain").wait_ready().stop(signal.SIGTERM)
+    fails(1, "no DIGEST-MD5 users", "--servers", server.address, "--auth", "sasl:kafka:right-password", "ls", "/")
+    server.stop()
+    site.start_ensemble(1, {**digest_server(site, kafka="right-password", app="other", root="other"), "superUser": "root",
+                            "sessionRequireClientSASLAuth": "true"})
+    owner, stranger, root = (["--servers", server.address + chroot, "--auth", f"sasl:{login}", *TIMEOUT] for login, chroot in (
+        ("kafka:right-password", "/kafka"), ("app:other", "/kafka"), ("root:other", "")))
+    with mock.patch.dict(os.environ, KAFKA_OPTS="-Djava.security.auth.login.config=" + right["java.security.auth.login.config"]):
+        logs(start(site, 2, {"zookeeper.set.acl": "true"}).wait_ready(), "the ensemble's root, above the chroot /kafka, is open")
+    run("synod", *owner, "user", "add", "alice", stdin="alice-password\n")
+    use_cluster(stranger)
+    check_protected(owner, stranger, "sasl:kafka:")
+    run("synod", *root, "ensemble", "status")
+    run("synod", *root, "acl", "set", "/", "world:anyone:r")
+    log = start(site, 3, {**right, "zookeeper.set.acl": "true"}).wait_ready().log()
+    check("chroot" not in log, f"an existing chroot under a closed root needs no warning: {log}")
+    fails(1, "the password is wrong", "--servers", server.address, "--auth", "sasl:kafka:wrong-password", "ls", "/")
+    kerberos = section("kerberos", "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true;")
+    mistaken, kerberized = start(site, 4, wrong), start(site, 5, kerberos)
+    refuses_to_start(mistaken, 'section Server has the user "kafka"')
+    refuses_to_start(kerberized, "): the JAAS section Client is not used: it asks for Kerberos")
+    check(all("-password" not in host.log() for host in site.hosts()), "no log has a password")
+
+
 def a_broker_explains_tls_failures_and_reloads(site):
     old, new = Authority(site.path, "old"), Authority(site.path, "new")
     [server] = start_tls_ensemble(site, old.issue("server-1").pem, old.cert)
@@ -139,4 +172,5 @@ def a_broker_explains_tls_failures_and_reloads(site):
 
 if __name__ == "__main__":
     sys.exit(main("broker-znodes", [a_new_cluster_belongs_to_the_brokers_certificate, a_running_cluster_is_secured_and_opened_again,
-                                    without_a_chroot_other_znodes_are_left_alone, a_broker_explains_tls_failures_and_reloads]))
+                                    without_a_chroot_other_znodes_are_left_alone, the_jaas_section_client_logs_in_to_the_ensemble,
+                                    a_broker_explains_tls_failures_and_reloads]))

@@ -6,6 +6,7 @@ import socket
 import struct
 import sys
 import time
+from unittest import mock
 
 from tests.security import kafka_site as brokers
 from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
@@ -181,6 +182,19 @@ def strangers_are_capped_and_brokers_keep_their_room(site):
     brokers.wait_for_log(broker, "did not authenticate in time")
 
 
+def the_users_of_every_plain_entry_log_in(site):
+    first, jaas = brokers.password_entry(brokers.PLAIN_MODULE, "broker", accepted=["broker"]), f"{site.path}/jaas"
+    with open(jaas, "w", encoding="utf-8") as file:
+        file.write(f'KafkaServer {{ {first} {brokers.PLAIN_MODULE} required user_alice="second" user_broker="second"; }};')
+    settings = {"sasl.enabled.mechanisms": "PLAIN", "sasl.mechanism.inter.broker.protocol": "PLAIN", "config.providers": "env",
+                "config.providers.env.class": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+                "java.security.auth.login.config": "${env:JAAS_FILE}"}
+    with mock.patch.dict(os.environ, JAAS_FILE=jaas):
+        [broker] = brokers.start(site, lambda one: brokers.listeners(one, LISTENER) | settings)
+    logins = (("broker", None), ("alice", "second"), ("broker", "second"))
+    equal([Wire(broker).log_in(plain_token(*login))[0] for login in logins], [0, 0, SASL_AUTHENTICATION_FAILED])
+
+
 def settings_that_would_not_be_honored_stop_the_start(site):
     ca, broker, own = Authority(site.path), site.broker(1), "listener.name.sasl_ssl."
     good = brokers.listeners(broker, "SASL_SSL", "SSL") | brokers.tls(ca, ca.issue("broker")) | brokers.plain("SASL_SSL")
@@ -216,4 +230,4 @@ def settings_that_would_not_be_honored_stop_the_start(site):
 if __name__ == "__main__":
     sys.exit(main("kafka-sasl", [nothing_is_served_before_authentication, sessions_end_unless_they_are_renewed,
                                  cve_2022_34917_claimed_sizes_allocate_nothing, strangers_are_capped_and_brokers_keep_their_room,
-                                 settings_that_would_not_be_honored_stop_the_start]))
+                                 the_users_of_every_plain_entry_log_in, settings_that_would_not_be_honored_stop_the_start]))

@@ -332,7 +332,8 @@ TEST(BrokerConfig, ProtectingZnodesNeedsAnIdentity) {
 TEST(BrokerConfig, KeysThatShutClientsOutStopTheStart) {
   for (const char* line :
        {"ssl.client.auth=required", "listener.name.plaintext.ssl.client.auth=required", "security.protocol=SASL_SSL",
-        "max.connections.per.ip=0", "max.connections.per.ip.overrides=a:5,10.0.0.9:0"}) {
+        "max.connections.per.ip=0", "max.connections.per.ip.overrides=a:5,10.0.0.9:0",
+        "listener.name.plaintext.max.connections=0", "authorizer.zookeeper.ssl.client.enable=true"}) {
     EXPECT_THAT(ErrorOf(line), StartsWith(absl::StrCat("line 5: ", line, ": "))) << line;
   }
   EXPECT_THAT(ErrorOf("controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:SSL\n"),

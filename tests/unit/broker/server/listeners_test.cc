@@ -73,10 +73,12 @@ TEST(Listeners, A8SubjectsAreMappedAsInKafka) {
   EXPECT_EQ(map(rules, "CN=bob,OU=ops"), "BOB@OPS");
   EXPECT_EQ(map(rules, "O=x,CN=bob,OU=ops"), "O=x,CN=bob,OU=ops");
   EXPECT_EQ(map("RULE:CN=a\\/(b)/\\/$1$2$10/", "CN=a/b"), "/b$2b0");
+  EXPECT_EQ(map(rules, "CN=Strauß,OU=ops"), "STRAUSS@OPS");
+  EXPECT_EQ(map("RULE:[][:alpha:]\\[]+&&[b]/x/", "a[&&b"), "x") << "no operator of Java's";
   EXPECT_EQ(map("RULE:.*/x/", "CN=a"), "xx") << "as String.replaceAll";
   EXPECT_EQ(map("RULE:CN=a/a/", "CN=ab"), "(refused)");
   EXPECT_EQ(map("RULE:CN=(.*)/$1/,DEFAULT", "CN="), "(refused)");
-  for (const char* bad : {"RULE:a/b", "RULE:(/b/", "RULE:a/b/X", "default"})
+  for (const char* bad : {"RULE:a/b", "RULE:(/b/", "RULE:a/b/X", "default", "RULE:[a-z&&[^k]]/b/", "RULE:[a[bc]]/b/"})
     EXPECT_EQ(map(bad, "a"), "(invalid)") << bad;
 }
 
