@@ -2,7 +2,7 @@
 
 Each string is one configuration file; keys that exclude each other, or are other names of one key, are in different files. @DIR@ is a
 scratch directory, and @DIR@/tls.pem holds a key and its certificate. That is the authority @DIR@/tls.crt, which has issued the key
-store @DIR@/peer.p12.
+store @DIR@/peer.p12 and the revocation list @DIR@/tls.crl.
 """
 
 COORDINATOR = ["""
@@ -35,6 +35,7 @@ admin.needClientAuth=true ssl.quorum.keyStore.location=@DIR@/tls.pem ssl.quorum.
 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider metricsProvider.httpHost=127.0.0.1
 metricsProvider.httpsPort=12705 metricsProvider.ssl.keyStore.location=@DIR@/tls.pem metricsProvider.ssl.need.client.auth=false
 ssl.keyStore.keyPath=@DIR@/tls.pem ssl.quorum.keyStore.keyPath=@DIR@/tls.pem
+ssl.crl=true ssl.crl.location=@DIR@/tls.crl ssl.closeExpiredConnections=true
 """, """
 dataDir=@DIR@ clientPort=12700 grpcPort=12701 admin.serverPort=12704 diskReserveMb=1 preAllocSize=1024
 java.security.auth.login.config=@DIR@/jaas sasl.serverconfig=Server sessionRequireClientSASLAuth=true requireClientAuthScheme=sasl
@@ -47,6 +48,8 @@ standaloneEnabled=false sslQuorum=true sslQuorumReloadCertFiles=true ssl.quorum.
 ssl.quorum.keyStore.type=PKCS12 ssl.quorum.keyStore.password=store-password-7f3a ssl.quorum.trustStore.location=@DIR@/tls.crt
 ssl.quorum.trustStore.type=PEM ssl.quorum.clientAuth=need ssl.quorum.hostnameVerification=true ssl.quorum.clientHostnameVerification=true
 ssl.quorum.protocol=TLSv1.3 ssl.quorum.enabledProtocols=TLSv1.3 ssl.quorum.ciphersuites=TLS_AES_128_GCM_SHA256
+ssl.quorum.client.keyStore.location=@DIR@/peer.p12 ssl.quorum.client.keyStore.password=store-password-7f3a
+ssl.quorum.crl.location=@DIR@/tls.crl ssl.quorum.closeExpiredConnections=true
 """]
 
 BROKER = ["""
@@ -88,6 +91,9 @@ listener.name.sasl_ssl.ssl.client.auth=none ssl.enabled.protocols=TLSv1.3 ssl.ci
 ssl.endpoint.identification.algorithm=https ssl.principal.mapping.rules=DEFAULT sasl.enabled.mechanisms=PLAIN
 sasl.mechanism.inter.broker.protocol=PLAIN java.security.auth.login.config=@DIR@/jaas connections.max.reauth.ms=100000
 connection.failed.authentication.delay.ms=10 sasl.server.max.receive.size=100000
+ssl.client.keystore.location=@DIR@/peer.p12 ssl.client.keystore.password=store-password-7f3a ssl.crl.location=@DIR@/tls.crl
+ssl.close.expired.connections=true config.providers=env
+config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider config.providers.env.param.allowlist.pattern=A.*
 """]
 
 # In the documentation's tables, but accepted with the same kind of warning as an unknown key.
