@@ -38,7 +38,12 @@ EntryResult CheckCopyStays(const cluster::ClusterImage& image, const cluster::Pa
                            const Replicas& after) {
   if (!before.state.has_value() || before.state->unused) return {};
   const Replicas dropped = Less(before.state->isr, Less(before.state->isr, Less(before.replicas, after)));
-  const Replicas kept = Less(before.state->isr, Less(before.state->isr, after));
+  Replicas kept = Less(before.state->isr, Less(before.state->isr, after));
+  std::erase_if(kept, [&](BrokerId id) {  // those that are known to have lost their records
+    const auto then = before.state->registrations.find(id);
+    return then == before.state->registrations.end() || then->second.czxid == 0 ||
+           (image.broker(id) != nullptr && image.broker(id)->registration.log_dir_id != then->second.log_dir_id);
+  });
   const auto any_running = [&](const Replicas& ids) {
     return std::any_of(ids.begin(), ids.end(), [&](BrokerId id) {
       return image.broker(id) != nullptr && controller::InSyncNow(before, *image.broker(id));

@@ -79,6 +79,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
   role_ = Role::kLeader;
   leader_ = state.leader;
   epoch_ = state.leader_epoch;
+  leader_high_watermark_ = 0;
   ++surroundings_->counts.leaderships;
   const int64_t end = log_->end_offset();
   leadership_.emplace(state.leader,
@@ -106,6 +107,7 @@ void Partition::Follow(const cluster::PartitionState& state) {
   role_ = Role::kFollower;
   leader_ = state.leader;
   epoch_ = state.leader_epoch;
+  leader_high_watermark_ = 0;
   StopLeading();
   Notify(PartitionObserver::Change::kRole);
 }

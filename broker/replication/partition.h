@@ -106,6 +106,8 @@ class Partition {
   // It is no replica of the cluster any more: who waits is told, nobody watches it, its directory may go. Only the
   // destructor follows.
   void Retire();
+  // Whether the leader of `epoch` may add this replica to the in-sync set on an offset that it has reported (B21).
+  bool MayJoinIn(LeaderEpoch epoch) const { return epoch_ == epoch && log_->end_offset() >= leader_high_watermark_; }
   bool retired() const { return retired_; }
 
   // ---- leading: requests of clients ----
@@ -198,8 +200,9 @@ class Partition {
   bool listed_in_sync_ = false;  // following: the state counts on this replica
   std::optional<Leadership> leadership_;
   int64_t high_watermark_;
-  int64_t leader_purged_offset_ = 0;  // as last fetched
-  int64_t unproven_end_;              // what is below and above the high watermark was not read since the start
+  int64_t leader_high_watermark_ = 0;  // as last fetched in this epoch
+  int64_t leader_purged_offset_ = 0;   // as last fetched
+  int64_t unproven_end_;               // what is below and above the high watermark was not read since the start
   Waits waits_;
   Waits deletion_waits_;
   uint64_t next_wait_ = 0;

@@ -54,6 +54,7 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
     return TakeDivergence(LeaderEpoch(answer.diverging_epoch->epoch), answer.diverging_epoch->end_offset,
                           answer.log_start_offset);
   }
+  leader_high_watermark_ = answer.high_watermark;
   Taken taken = TakePurgedOffset(answer.purged_offset, answer.log_start_offset);
   if (taken != Taken::kNothing) return taken;
   if (answer.records.has_value() && !answer.records->empty()) {

@@ -240,7 +240,7 @@ void Replicas::Update(const TopicPartition& name) {
     if (!ImageIsComplete()) return hosted->Rest(), StopFetching(hosted);
     // The leader of this epoch may still count on what this replica has reported, and add it to the in-sync set (B21).
     const bool reported = info != nullptr && topic->id == hosted->topic_id() && parts_.image->trusted(name) &&
-                          info->state.has_value() && info->state->leader_epoch == hosted->epoch();
+                          info->state.has_value() && hosted->MayJoinIn(info->state->leader_epoch);
     if (reported) return hosted->Rest(), StopFetching(hosted);
     Drop(name);
     hosted = nullptr;

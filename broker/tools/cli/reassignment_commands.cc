@@ -126,7 +126,7 @@ class MoveCommand {
   absl::Status Prepare() {
     SYNOD_ASSIGN_OR_RETURN(const ClusterLayout layout, store_.ReadLayout());
     if (options_.cancel) return run_.Prepare();
-    if (layout.racks.empty()) {
+    if (layout.racks.empty() && (options_.goal.rebalance || layout.topics.empty())) {
       return absl::FailedPreconditionError(
           "no broker is running; set --servers to the brokers' zookeeper.connect, including the chroot");
     }

@@ -120,5 +120,20 @@ TEST_F(LaggingReplicaTest, B21AnUnassignedReplicaKeepsWhatItReportedUntilTheEpoc
   EXPECT_EQ(cluster_.Replica(3), nullptr);
 }
 
+TEST_F(LaggingReplicaTest, B21AReplicaThatWasStillCopyingIsErasedWithoutTheController) {
+  Assign({1, 2});
+  cluster_.Run(absl::Seconds(1));
+  for (int i = 0; i < 30; ++i) Write(std::to_string(i), std::string(2000, 'x'));
+  cluster_.SetControllerAway(true);
+  cluster_.Crash(3, sim::CrashKind::kKeepAll);
+  cluster_.options.replica_fetch_max_bytes = cluster_.options.replica_fetch_response_max_bytes = 1000;
+  cluster_.Start(3);
+  Assign({1, 2, 3});
+  ASSERT_TRUE(cluster_.RunUntil([&] { return !cluster_.Log(3).empty(); }));
+  Assign({1, 2});
+  cluster_.Run(absl::Seconds(1));
+  EXPECT_EQ(cluster_.Replica(3), nullptr);
+}
+
 }  // namespace
 }  // namespace synod::broker::handlers

@@ -85,6 +85,14 @@ TEST_F(ReassignmentTest, B21AMoveIsNeitherCancelledNorReplacedWhileOnlyItsNewRep
   Register(1);
   Settle();
   EXPECT_EQ(Move(0, std::nullopt), ErrorCode::kInvalidReplicaAssignment) << "broker 1 has restarted";
+  Unregister(3);
+  cluster::BrokerInfo wiped = *broker().image.broker(BrokerId(1));
+  wiped.registration.log_dir_id = "empty";
+  Put(cluster::BrokerPath(BrokerId(1)), cluster::EncodeBroker(wiped, 0));
+  Settle();
+  EXPECT_EQ(Move(0, std::nullopt), ErrorCode::kInvalidReplicaAssignment) << "broker 1 has a new disk";
+  Register(3);
+  Settle();
   set_in_sync({3, 1});
   Settle();
   EXPECT_EQ(Move(0, std::nullopt), ErrorCode::kNone);
