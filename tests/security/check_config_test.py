@@ -118,6 +118,11 @@ def protections_in_jvm_flags_are_obeyed_or_refused(site):
         ("JVMFLAGS", "jute.maxbuffer=4096", {}, "warning", "-Djute.maxbuffer in SERVER_JVMFLAGS or JVMFLAGS has no effect"),
         ("JVMFLAGS", "zookeeper.enforce.auth.schemes=ip", {}, "warning", "-Dzookeeper.enforce.auth.schemes in"),
         ("KAFKA_OPTS", "zookeeper.sessionRequireClientSASLAuth=true", {}, "error", "set sessionRequireClientSASLAuth in this file"),
+        ("KAFKA_OPTS", "zookeeper.ssl.trustStore.location=/ca.jks", tls, "error", "set ssl.trustStore.location in this file"),
+        ("KAFKA_OPTS", "zookeeper.ssl.ocsp=true", tls, "error", "set ssl.crl.location"),
+        ("JAVA_OPTS", "com.sun.net.ssl.checkRevocation=true", tls, "error", "set ssl.crl.location"),
+        ("JAVA_OPTS", "zookeeper.authProvider.1=com.example.Ldap", {}, "error", "asks for a protection"),
+        ("JAVA_OPTS", "javax.net.ssl.trustStore=/ca.jks", {}, "warning", "-Djavax.net.ssl.trustStore in JAVA_OPTS"),
         ("JAVA_TOOL_OPTIONS", "zookeeper.snapCount=5", {}, "warning", "-Dzookeeper.snapCount in JAVA_TOOL_OPTIONS"),
     ):
         with mock.patch.dict(os.environ, {variable: f"-Xmx1g -D{flag}"}):

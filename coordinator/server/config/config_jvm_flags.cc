@@ -52,21 +52,37 @@ bool AsksForProtection(const std::string& key, const std::string& value) {
   for (const auto& [protection, on] : kProtections) {
     if (key == protection) return absl::EqualsIgnoreCase(value, on);
   }
+  if (key.starts_with("authProvider.")) return !value.starts_with("org.apache.zookeeper.");
   return key == "4lw.commands.whitelist" && value != "*";
 }
 
-// What Java applies to a TLS endpoint whose keys, which begin with `prefix`, are silent.
+// A flag that is not applied, but would narrow what a TLS endpoint accepts. Its keys begin with `prefix`.
 absl::Status CheckJavaTlsDefaults(const Property& flag, const std::string& prefix, const tls::Settings& settings,
                                   const RawConfig& raw) {
   if (flag.key == "javax.net.ssl.trustStore" && settings.trust_store.empty()) {
     return InvalidProperty(flag, absl::StrCat("Java's default trust store is not used, so every public certificate ",
                                               "authority would be trusted; set ", prefix, "trustStore.location"));
   }
-  if (flag.key == "com.sun.net.ssl.checkRevocation" && absl::EqualsIgnoreCase(flag.value, "true") &&
-      !raw.given.contains(prefix + "crl") && !raw.given.contains(prefix + "crl.location")) {
+  const std::string property = "zookeeper." + prefix;
+  if (flag.key == property + "trustStore.location" && settings.trust_store.empty()) {
+    return InvalidProperty(flag, absl::StrCat("every public certificate authority would be trusted; set ", prefix,
+                                              "trustStore.location in this file"));
+  }
+  const bool revocation =
+      flag.key == "com.sun.net.ssl.checkRevocation" || flag.key == property + "crl" || flag.key == property + "ocsp";
+  if (revocation && absl::EqualsIgnoreCase(flag.value, "true") && !raw.given.contains(prefix + "crl") &&
+      !raw.given.contains(prefix + "crl.location")) {
     return InvalidProperty(flag, absl::StrCat("revoked certificates would be accepted; set ", prefix, "crl.location"));
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckTlsEndpoints(const Property& flag, const RawConfig& raw) {
+  const std::optional<tls::Settings>& clients = raw.config.listener_security.client;
+  if (clients && clients->client_auth != tls::ClientAuth::kNone)
+    SYNOD_RETURN_IF_ERROR(CheckJavaTlsDefaults(flag, "ssl.", *clients, raw));
+  if (!raw.config.peer_tls.enabled()) return absl::OkStatus();
+  return CheckJavaTlsDefaults(flag, "ssl.quorum.", raw.config.peer_tls.settings, raw);
 }
 
 }  // namespace
@@ -104,22 +120,21 @@ absl::Status CheckIgnoredJvmFlags(const UnreadJvmFlags& unread, RawConfig* raw) 
     const Property flag{.line = runtime::kJvmFlagLine, .key = name, .value = value};
     if (IsZooKeeperProperty(name) && AsksForProtection(CanonicalKey(name), value))
       return InvalidProperty(flag, "ZooKeeper and Synod read this key only from the file; set it there");
-    const std::optional<tls::Settings>& clients = config.listener_security.client;
-    if (clients && clients->client_auth != tls::ClientAuth::kNone)
-      SYNOD_RETURN_IF_ERROR(CheckJavaTlsDefaults(flag, "ssl.", *clients, *raw));
-    if (config.peer_tls.enabled())
-      SYNOD_RETURN_IF_ERROR(CheckJavaTlsDefaults(flag, "ssl.quorum.", config.peer_tls.settings, *raw));
+    SYNOD_RETURN_IF_ERROR(CheckTlsEndpoints(flag, *raw));
   }
   for (const auto& [place, properties] : unread) {
     for (const auto& [name, value] : properties) {
       const std::string key = CanonicalKey(name);
-      if (!IsZooKeeperProperty(name) || raw->given.contains(key) || config.sasl.jvm_properties.contains(name)) continue;
+      if (!IsZooKeeperProperty(name) && !IsJavaSecurityProperty(name)) continue;
+      if (raw->given.contains(key) || config.sasl.jvm_properties.contains(name)) continue;
       const std::string ignored =
           absl::StrCat("-D", name, " in ", place, " has no effect: only SERVER_JVMFLAGS and JVMFLAGS are read");
       if (AsksForProtection(key, value)) {
         return absl::InvalidArgumentError(
             absl::StrCat(ignored, ". It asks for a protection, so set ", key, " in this file"));
       }
+      const absl::Status tls = CheckTlsEndpoints({.line = runtime::kJvmFlagLine, .key = name, .value = value}, *raw);
+      if (!tls.ok()) return absl::InvalidArgumentError(absl::StrCat(ignored, ". ", tls.message()));
       raw->config.warnings.push_back(ignored);
     }
   }
