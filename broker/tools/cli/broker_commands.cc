@@ -59,16 +59,16 @@ int ListAbsentBrokers(Environment& env, const kafka::ClusterHealth& health, bool
   return env.Refuse(verdict.summary + (verdict.advice.empty() ? "" : " ") + verdict.advice);
 }
 
-int ListLiveBrokers(Environment& env, KafkaOptions options, const std::set<int32_t>& known, bool all) {
+int ListLiveBrokers(Environment& env, KafkaOptions options, const kafka::ClusterHealth& stored, bool all) {
   const BrokerAccess access = ConnectToBrokers(env, RD_KAFKA_CONSUMER, std::move(options));
   if (access.client == nullptr) return access.code;
   auto cluster = access.client->Cluster();
   if (!cluster.ok()) return FailBrokers(env, cluster.status());
   std::map<int32_t, BrokerRow> brokers;
   kafka::ClusterHealth health;
-  health.known = known;
+  health.known = stored.known;
   health.has_controller = cluster->controller >= 0;
-  for (const int32_t id : known) brokers[id] = {};
+  for (const int32_t id : stored.known) brokers[id] = {};
   for (const KafkaBroker& broker : cluster->brokers) {
     brokers[broker.id].address = broker.address;
     health.online.insert(broker.id);
@@ -76,6 +76,12 @@ int ListLiveBrokers(Environment& env, KafkaOptions options, const std::set<int32
   for (const auto& [id, load] : CountLoads(cluster->topics)) brokers[id].load = load;
   for (const KafkaTopic& topic : cluster->topics) {
     for (const KafkaPartition& p : topic.partitions) health.AddPartition(topic.name, p.leader, p.replicas, p.in_sync);
+  }
+  // Kafka's metadata leaves out the topics that this user may not describe.
+  for (const auto& [id, duties] : stored.duties) {
+    if (health.online.contains(id) || health.duties.contains(id)) continue;
+    health.duties[id].replicas = duties.replicas;
+    brokers[id].load = {0, static_cast<int>(duties.replicas), static_cast<int>(duties.replicas)};
   }
   PrintBrokers(env, brokers, cluster->controller, all);
   if (env.settings.json) return kExitOk;
@@ -100,13 +106,15 @@ int ListBrokers(Environment& env, bool all) {
   if (stored.ok() && stored->exists && stored->health.online.empty()) {
     stored = StoredClusterReader(client, client::ReadStrength::kLinearizable).ReadAll();
     if (stored.ok() && stored->health.online.empty()) return ListAbsentBrokers(env, stored->health, all);
+  } else if (stored.ok() && !stored->health.Stopped().empty()) {
+    stored = StoredClusterReader(client, client::ReadStrength::kLocal).ReadAll();
   }
   if (absl::IsUnavailable(stored.status())) {
     code = env.Fail(stored.status());
     env.Notice("the brokers are looked up in the ensemble; use --brokers HOST:PORT to ask them directly");
     return code;
   }
-  return ListLiveBrokers(env, std::move(options), stored.ok() ? stored->health.known : std::set<int32_t>(), all);
+  return ListLiveBrokers(env, std::move(options), stored.ok() ? stored->health : kafka::ClusterHealth(), all);
 }
 
 }  // namespace

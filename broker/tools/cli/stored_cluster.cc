@@ -47,8 +47,12 @@ class StoredClusterMonitor final : public BrokerMonitor {
     const auto add = [&](const std::string& root) -> absl::Status {
       SYNOD_ASSIGN_OR_RETURN(StoredCluster cluster, reader.ReadAll(root));
       if (!cluster.exists) return absl::OkStatus();
-      if (security_ != nullptr) Contact(cancelled, &cluster);
+      const std::set<int32_t> skipped = security_ != nullptr ? Contact(cancelled, &cluster) : std::set<int32_t>();
       reports.push_back(ReportOf(root, cluster.health));
+      if (!skipped.empty()) {
+        absl::StrAppend(&reports.back().summary, " No listener of ", kafka::BrokerNames(skipped),
+                        " could be contacted with these settings; use --command-config.");
+      }
       return absl::OkStatus();
     };
     SYNOD_RETURN_IF_ERROR(add(""));
@@ -61,14 +65,17 @@ class StoredClusterMonitor final : public BrokerMonitor {
   }
 
  private:
-  // A broker that hangs stays registered until its session expires.
-  void Contact(const std::function<bool()>& cancelled, StoredCluster* cluster) const {
+  // A broker that hangs stays registered until its session expires. Returns the brokers without a suitable listener.
+  std::set<int32_t> Contact(const std::function<bool()>& cancelled, StoredCluster* cluster) const {
+    std::set<int32_t> skipped;
     for (const auto& [id, registration] : cluster->registrations) {
       const std::optional<std::string> address = ClientAddress(registration, {security_->protocol, listener_});
+      if (!address.has_value()) skipped.insert(id);
       if (!address.has_value() || cancelled()) continue;
       const absl::Status status = kafka::KafkaConnection::Probe(*address, *security_, timeout_);
       if (!status.ok()) cluster->health.unreachable[id] = absl::StrCat(*address, ": ", status.message());
     }
+    return skipped;
   }
 
   BrokerReport ReportOf(const std::string& root, const kafka::ClusterHealth& health) const {

@@ -104,21 +104,23 @@ HealthVerdict ClusterHealth::Assess() const {
     if (wanted.empty()) return {"ok", "No broker is online, and none is expected.", ""};
     return {"critical", "No broker is online.", StartAdvice(wanted)};
   }
-  const std::string because = down.empty() ? "." : absl::StrCat(", and ", BrokersAre(down), " offline.");
+  std::set<int32_t> silent;
+  for (const auto& [id, reason] : unreachable) silent.insert(id);
+  std::string silence;
+  if (!silent.empty()) {
+    const std::string& reason = unreachable.begin()->second;
+    silence =
+        absl::StrCat("There is no response from ", BrokerNames(silent), reason.empty() ? "" : " (" + reason + ")", ".");
+  }
+  const std::string because = absl::StrCat(down.empty() ? "." : absl::StrCat(", and ", BrokersAre(down), " offline."),
+                                           silence.empty() ? "" : " ", silence);
   if (without_leader > 0)
     return {"critical", absl::StrCat(PartitionsAre(without_leader), " without a leader", because), LeaderAdvice(*this)};
   if (under_replicated > 0 && !down.empty())
     return {"warning", absl::StrCat(PartitionsAre(under_replicated), " under-replicated", because), DrainAdvice(down)};
   if (!down.empty()) return {"warning", "All partitions have a leader" + because, StartAdvice(down)};
-  if (!unreachable.empty()) {
-    std::set<int32_t> ids;
-    for (const auto& [id, reason] : unreachable) ids.insert(id);
-    const std::string& reason = unreachable.begin()->second;
-    return {
-        "warning",
-        absl::StrCat("There is no response from ", BrokerNames(ids), reason.empty() ? "" : " (" + reason + ")", "."),
-        "Check the process, and that its advertised address can be reached from here."};
-  }
+  if (!silent.empty())
+    return {"warning", silence, "Check the process, and that its advertised address can be reached from here."};
   if (under_replicated > 0) {
     return {"warning", PartitionsAre(under_replicated) + " under-replicated.",
             "Wait for the replicas to catch up. If they do not, check the brokers' logs."};
