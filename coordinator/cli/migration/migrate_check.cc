@@ -84,7 +84,12 @@ std::optional<int64_t> ConnectionLimitAt(const std::string& address, absl::Durat
 }
 
 std::vector<migration::Finding> FindLowerConnectionLimits(Environment& env, const MigrateSource& source) {
-  if (env.tls() != nullptr) return {};  // four-letter commands are sent in plaintext
+  const auto not_compared = [&env] {
+    env.Notice(
+        "maxClientCnxns was not compared, because a server does not answer `conf` in plaintext; compare it by hand");
+    return std::vector<migration::Finding>();
+  };
+  if (env.tls() != nullptr) return not_compared();
   const absl::Duration timeout = std::min(env.settings.timeout, absl::Seconds(2));
   std::optional<int64_t> theirs;
   if (!source.keys.empty()) {
@@ -94,13 +99,15 @@ std::vector<migration::Finding> FindLowerConnectionLimits(Environment& env, cons
   for (const std::string& address : source.client_addresses) {
     if (!theirs) theirs = ConnectionLimitAt(address, timeout);
   }
-  if (!theirs) return {};
+  if (!theirs) return not_compared();
   migration::Finding found;
+  bool all_answered = true;
   for (const std::string& address : env.Addresses()) {
-    const int64_t ours = ConnectionLimitAt(address, timeout).value_or(INT64_MAX);
-    if (ours < *theirs) found.examples.push_back(absl::StrCat(ours, " on ", Printable(address)));
+    const std::optional<int64_t> ours = ConnectionLimitAt(address, timeout);
+    all_answered = all_answered && ours.has_value();
+    if (ours && *ours < *theirs) found.examples.push_back(absl::StrCat(*ours, " on ", Printable(address)));
   }
-  if (found.examples.empty()) return {};
+  if (found.examples.empty()) return all_answered ? std::vector<migration::Finding>() : not_compared();
   found.count = found.examples.size();
   found.problem = "Synod servers with a lower maxClientCnxns than ZooKeeper's";
   found.advice = absl::StrCat("They refuse further connections from a host or proxy; set maxClientCnxns=",
