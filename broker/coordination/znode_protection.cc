@@ -76,7 +76,9 @@ class ZnodeClaim {
       const bool digest = entry.scheme == "digest";
       const std::string name =
           absl::StrCat(entry.scheme, ":", digest ? entry.id.substr(0, entry.id.find(':')) : entry.id);
-      if (entry.scheme == "sasl" && entry.id == options_.sasl_user) return absl::OkStatus();
+      // A broker with a digest gives its znodes to that alone.
+      if (entry.scheme == "sasl" && entry.id == options_.sasl_user && !identity_.starts_with("digest:"))
+        return absl::OkStatus();
       if (name == identity_ && (!digest || entry.id == options_.owner.front().id)) return absl::OkStatus();
       owners.push_back(name == identity_ ? name + " with another password" : name);
     }
@@ -126,7 +128,7 @@ class ZnodeClaim {
     const auto children = client_.GetChildren(path);
     if (!children.ok()) return Failure(path, children.error());
     for (const std::string& name : children->names) SYNOD_RETURN_IF_ERROR(Protect(ChildPath(path, name)));
-    const auto written = client_.SetAcl(path, client::BrokerZnodeAcl(options_.owner, path));
+    const auto written = client_.SetAcl(path, client::ProtectedAcl(options_.owner, path, acl));
     return written.ok() ? absl::OkStatus() : Failure(path, written.error());
   }
 
@@ -147,10 +149,12 @@ class ZnodeClaim {
 
   absl::StatusOr<std::vector<std::string>> Warnings(bool open) {
     SYNOD_ASSIGN_OR_RETURN(const client::Acl users, AclOf("/config/users"));
+    SYNOD_ASSIGN_OR_RETURN(const client::Acl brokers, AclOf("/config/brokers"));
     SYNOD_ASSIGN_OR_RETURN(const client::Acl root, AclOf("/"));
     const bool open_root = client::IsWorldWritable(root);
     std::vector<std::string> warnings;
-    if (open || users != client::OwnersOf(users) || (open_root && !options_.chroot.empty())) {
+    if (open || users != client::OwnersOf(users) || brokers != client::OwnersOf(brokers) ||
+        (open_root && !options_.chroot.empty())) {
       warnings.emplace_back(
           "zookeeper.set.acl=true protects only new znodes, and older ones are still open to every client of the "
           "ensemble; once all brokers have this setting, run `synod cluster secure`");

@@ -29,12 +29,13 @@ absl::Status CompleteAdminTls(RawConfig* raw) {
     return property == nullptr ? std::nullopt : std::optional(property->value);
   };
   SYNOD_ASSIGN_OR_RETURN(tls::Settings settings, tls::ReadKafkaSettings("admin", lookup));
-  SYNOD_RETURN_IF_ERROR(ApplyJvmTls(raw->config.security, &settings));
   const Property* client_auth = raw->Find(kAdminClientAuth);
   // Without a trust store any certificate from a public authority would yield an identity.
   if (settings.trust_store.empty() && settings.client_auth != tls::ClientAuth::kNone)
     return InvalidProperty(*client_auth, "needs a trust store: set synod.admin.ssl.truststore.location");
   if (client_auth == nullptr && !settings.trust_store.empty()) settings.client_auth = tls::ClientAuth::kWant;
+  // Only now, because the JVM's trust store often holds the public authorities too.
+  SYNOD_RETURN_IF_ERROR(ApplyJvmTls(raw->config.security, &settings));
   raw->config.admin_tls = std::move(settings);
   return absl::OkStatus();
 }

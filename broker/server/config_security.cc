@@ -181,16 +181,17 @@ class SecurityCompletion {
     absl::StatusOr<tls::Settings> settings = tls::ReadKafkaSettings(listener.name, lookup);
     if (!settings.ok())
       return absl::InvalidArgumentError(absl::StrCat("listener ", listener.name, ": ", settings.status().message()));
+    const bool own_trust_store = !settings->trust_store.empty();
     SYNOD_RETURN_IF_ERROR(ApplyJvmTls(security_, &*settings));
     if (settings->key_store.empty()) {
       return absl::InvalidArgumentError(absl::StrCat("listener ", listener.name, " uses ", listener.protocol,
                                                      " but has no key store: set ssl.keystore.location"));
     }
-    if (settings->client_auth != tls::ClientAuth::kNone && settings->trust_store.empty()) {
+    if (settings->client_auth != tls::ClientAuth::kNone && !own_trust_store) {
       config_.warnings.push_back(absl::StrCat(
-          "listener ", listener.name,
-          " has no trust store, so it accepts client certificates of every public certificate authority; set "
-          "ssl.truststore.location"));
+          "listener ", listener.name, " has no trust store, so it accepts client certificates of every ",
+          settings->trust_store.empty() ? "public certificate authority" : "authority in -Djavax.net.ssl.trustStore",
+          "; set ssl.truststore.location"));
     }
     out->tls = *std::move(settings);
     if (!UsesSasl(listener)) {

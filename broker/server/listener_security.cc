@@ -57,7 +57,8 @@ void WarnIfRefusable(const tls::Context& context, const cluster::Endpoint& endpo
   const std::shared_ptr<const tls::Material> material = context.material();
   const auto own = material->Verify(material->certificate_chain_pem(), tls::Role::kServer);
   absl::Status status = own.status();
-  if (own.ok() && context.settings().verify_host_name) status = tls::CheckHostName(*own, endpoint.host);
+  if (own.ok() && context.settings().verify_host_name)
+    status = tls::CheckHostName(*own, endpoint.host, context.settings().common_name_beside_addresses);
   if (context.settings().client_auth != tls::ClientAuth::kNone)
     status.Update(material->Verify(material->client_chain_pem(), tls::Role::kClient).status());
   if (status.ok()) return;

@@ -65,6 +65,7 @@ absl::StatusOr<std::optional<tls::Settings>> TlsSettingsOf(const TlsArguments& a
   if (!arguments.cert.empty()) {
     settings->key_path = arguments.key;
     settings->key_password = Secret();
+    settings->client_key_store = tls::Store();
   }
   if (arguments.skip_host_name_check) settings->verify_host_name = false;
   return settings;

@@ -50,7 +50,8 @@ class ClientHandshake {
   absl::Status Run() {
     if (options_.tls->settings().verify_host_name)
       tls::SetPeerCheck(ssl_,
-                        [host = host_](const tls::PeerCertificate& peer) { return tls::CheckHostName(peer, host); });
+                        [host = host_, common_name = options_.tls->settings().common_name_beside_addresses](
+                            const tls::PeerCertificate& peer) { return tls::CheckHostName(peer, host, common_name); });
     std::array<unsigned char, 16> binary{};
     if (inet_pton(AF_INET, host_.c_str(), binary.data()) != 1 && host_.find(':') == std::string::npos)
       SSL_set_tlsext_host_name(ssl_, host_.c_str());

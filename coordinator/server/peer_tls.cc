@@ -22,24 +22,23 @@ std::string OwnCertificateWarning(const ServerConfig& config, const transport::P
   if (options.context == nullptr) return "";
   const std::shared_ptr<const tls::Material> material = options.context->material();
   const tls::Settings& settings = options.context->settings();
-  const absl::StatusOr<tls::PeerCertificate> own =
-      material->Verify(material->certificate_chain_pem(), tls::Role::kServer);
-  absl::Status status = own.status();
-  const absl::StatusOr<tls::PeerCertificate> as_client =
-      settings.client_auth == tls::ClientAuth::kNone
-          ? own
-          : material->Verify(material->client_chain_pem(), tls::Role::kClient);
-  status.Update(as_client.status());
   const auto line = config.servers.find(ServerNumber(config.id));
   // A wildcard address only says where to listen; the other servers know this one by another name.
   const std::string host = line == config.servers.end() ? "" : line->second.host;
-  const bool named = host.find_first_not_of("0.:[]") != std::string::npos;
-  if (status.ok() && settings.verify_host_name && named) {
-    status.Update(tls::CheckHostName(*own, host));
-    status.Update(tls::CheckHostName(*as_client, host));
+  const bool check_host = settings.verify_host_name && host.find_first_not_of("0.:[]") != std::string::npos;
+  for (const tls::Role role : {tls::Role::kServer, tls::Role::kClient}) {
+    const bool as_client = role == tls::Role::kClient;
+    if (as_client && settings.client_auth == tls::ClientAuth::kNone) break;
+    const absl::StatusOr<tls::PeerCertificate> own =
+        material->Verify(as_client ? material->client_chain_pem() : material->certificate_chain_pem(), role);
+    // Peers check the host of a connecting server too, whatever clientHostnameVerification says (A7).
+    const absl::Status status = own.ok() && check_host ? tls::CheckHostName(*own, host) : own.status();
+    if (status.ok()) continue;
+    const tls::Store& store =
+        as_client && !settings.client_key_store.empty() ? settings.client_key_store : settings.key_store;
+    return absl::StrCat(store.key, ": peers may refuse this server: ", status.message());
   }
-  return status.ok() ? ""
-                     : absl::StrCat("ssl.quorum.keyStore.location: peers may refuse this server: ", status.message());
+  return "";
 }
 
 }  // namespace synod::server

@@ -104,23 +104,24 @@ bool MatchesLabel(std::string_view pattern, std::string_view label) {
          label.ends_with(pattern.substr(star + 1));
 }
 
-// As in ZooKeeper and Java, a wildcard stands for all or part of one label. OpenSSL would refuse *.zk-headless.
+// As in ZooKeeper and Java, one wildcard stands for all or part of one label. OpenSSL would refuse *.zk-headless.
 bool MatchesHostName(std::string pattern, const std::string& host) {
   if (pattern.ends_with('.')) pattern.pop_back();
   const std::vector<std::string> wanted = absl::StrSplit(absl::AsciiStrToLower(pattern), '.');
   const std::vector<std::string> labels = absl::StrSplit(absl::AsciiStrToLower(host), '.');
-  return pattern != "*" && std::equal(wanted.begin(), wanted.end(), labels.begin(), labels.end(), MatchesLabel);
+  return pattern != "*" && std::count(pattern.begin(), pattern.end(), '*') <= 1 &&
+         std::equal(wanted.begin(), wanted.end(), labels.begin(), labels.end(), MatchesLabel);
 }
 
-// As in Java, the common name counts for a host name only if there are no alternative DNS names.
-bool IsForHost(X509* certificate, std::string host) {
+// As in ZooKeeper, the common name counts only if there are no alternative names.
+bool IsForHost(X509* certificate, std::string host, bool common_name_beside_addresses = false) {
   if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   if (host.find(':') != std::string::npos) host = host.substr(0, host.find('%'));
   if (host.ends_with('.')) host.pop_back();
   if (host.empty() || host.find('\0') != std::string::npos) return false;
   std::vector<std::string> names = AlternativeNames(certificate, GEN_DNS);
   const bool has_alternatives = !names.empty() || !AlternativeNames(certificate, GEN_IPADD).empty();
-  if (names.empty()) names = CommonNamesOf(certificate);
+  if (common_name_beside_addresses ? names.empty() : !has_alternatives) names = CommonNamesOf(certificate);
   constexpr int kNotAnAddress = -2;
   if (const int match = X509_check_ip_asc(certificate, host.c_str(), 0); match != kNotAnAddress)
     return match == 1 || (!has_alternatives && std::find(names.begin(), names.end(), host) != names.end());
@@ -278,9 +279,9 @@ std::string DescribeVerifyFailure(X509_STORE_CTX* verification) {
   return absl::StrCat(Mention(leaf), " is not valid: ", X509_verify_cert_error_string(error));
 }
 
-absl::Status CheckHostName(const PeerCertificate& peer, std::string_view host) {
+absl::Status CheckHostName(const PeerCertificate& peer, std::string_view host, bool common_name_beside_addresses) {
   const X509Ptr leaf(peer.chain.empty() ? nullptr : FromDer(peer.chain.front(), d2i_X509));
-  const bool matches = leaf != nullptr && IsForHost(leaf.get(), std::string(host));
+  const bool matches = leaf != nullptr && IsForHost(leaf.get(), std::string(host), common_name_beside_addresses);
   ERR_clear_error();
   if (matches) return absl::OkStatus();
   if (leaf == nullptr) return absl::UnauthenticatedError("there is no certificate");

@@ -27,6 +27,7 @@ struct PeerCertificate {
   std::string subject;                            // as Java's X500Principal.getName() prints it: "CN=alice,O=Example"
   std::vector<std::string> chain = {};            // DER, the leaf first
   absl::Time not_after = absl::InfiniteFuture();  // the earliest expiry in the chain
+  Role role = Role::kClient;                      // in which it was presented
 };
 
 // A further condition on a verified certificate. It runs inside the handshake, on that thread. After an error the other
@@ -105,8 +106,9 @@ inline bool LooksLikeTls(std::string_view bytes) {
 inline constexpr std::string_view kHandshakeAlert("\x15\x03\x03\x00\x02\x02\x0a", 7);
 
 // Whether the certificate is for `host`, a name or an IP address. Never asks DNS (A7). Unauthenticated: the message
-// lists the names that the certificate has.
-absl::Status CheckHostName(const PeerCertificate& peer, std::string_view host);
+// lists the names that the certificate has. For the last parameter, see Settings.
+absl::Status CheckHostName(const PeerCertificate& peer, std::string_view host,
+                           bool common_name_beside_addresses = false);
 
 // The subject of the first certificate in `pem`, in the form of PeerCertificate::subject. It is not verified.
 absl::StatusOr<std::string> SubjectOf(std::string_view pem);

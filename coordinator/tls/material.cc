@@ -232,6 +232,7 @@ absl::StatusOr<PeerCertificate> LoadedMaterial::Verify(std::string_view chain_pe
   if (!chain.ok()) return absl::UnauthenticatedError(chain.status().message());
   absl::StatusOr<PeerCertificate> verified = VerifyChain(*chain, peer, true);
   if (!verified.ok()) return absl::UnauthenticatedError(verified.status().message());
+  verified->role = peer;
   return verified;
 }
 
@@ -242,12 +243,9 @@ absl::Status LoadedMaterial::Recheck(const PeerCertificate& peer) const {
   if (close_expired_ && absl::Now() > peer.not_after)
     return absl::UnauthenticatedError(
         absl::StrCat(Mention(leaf), " has expired (", CertificateDate(peer.not_after), ")"));
-  // An authority may be trusted for one role only.
-  for (const Role role : {Role::kClient, Role::kServer}) {
-    const absl::Status status = VerifyChain(*chain, role, false).status();
-    if (status.ok()) return absl::OkStatus();
-    if (absl::IsFailedPrecondition(status)) return absl::UnauthenticatedError(status.message());
-  }
+  const absl::Status status = VerifyChain(*chain, peer.role, false).status();
+  if (status.ok()) return absl::OkStatus();
+  if (absl::IsFailedPrecondition(status)) return absl::UnauthenticatedError(status.message());
   return absl::UnauthenticatedError(absl::StrCat("the issuer of ", Mention(leaf), " was removed from the trust store"));
 }
 

@@ -127,7 +127,6 @@ Settings ReadKafkaCommon(std::string name, KeyReader& keys) {
       .client_key_path = keys.Text("client.keystore.key.location"),
       .client_key_password = keys.Password("client.key.password"),
       .revocation_lists = ReadRevocationKeys(keys, "crl.enable", "ocsp.enable"),
-      .close_expired = keys.Flag("close.expired.connections", false),
   };
 }
 
@@ -187,6 +186,8 @@ absl::StatusOr<Settings> ReadZooKeeperSettings(std::string name, std::string_vie
 absl::StatusOr<Settings> ReadKafkaSettings(std::string name, const Lookup& lookup) {
   KeyReader keys("ssl.", lookup);
   Settings settings = ReadKafkaCommon(std::move(name), keys);
+  settings.close_expired = keys.Flag("close.expired.connections", false);
+  settings.common_name_beside_addresses = true;
   // A Kafka broker accepts both versions unless ssl.enabled.protocols says otherwise, whatever ssl.protocol is.
   if (keys.List("enabled.protocols").empty()) settings.protocols.clear();
   const std::string key = keys.Text("keystore.key");

@@ -46,6 +46,8 @@ struct Settings {
   Secret client_key_password = {};   // as `key_password`
   Store revocation_lists = {};       // PEM or DER
   bool close_expired = false;        // an open connection ends when the other side's certificate expires
+  // As in Kafka but not in ZooKeeper, the common name is a host name also if the certificate lists IP addresses.
+  bool common_name_beside_addresses = false;
 };
 
 // The paths of all files that the settings name, for watching them.

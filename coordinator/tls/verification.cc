@@ -95,7 +95,9 @@ std::string DescribeSslReason(int reason) {
 std::optional<PeerCertificate> PeerCertificateOf(ssl_st* connection) {
   const STACK_OF(X509)* chain = SSL_get0_verified_chain(connection);
   if (sk_X509_num(chain) <= 0 || SSL_get_verify_result(connection) != X509_V_OK) return std::nullopt;
-  return ToPeerCertificate(chain);
+  PeerCertificate peer = ToPeerCertificate(chain);
+  peer.role = SSL_is_server(connection) == 1 ? Role::kClient : Role::kServer;
+  return peer;
 }
 
 std::string DescribeHandshakeFailure(ssl_st* connection) {

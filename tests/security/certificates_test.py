@@ -103,12 +103,18 @@ def a4_a_key_that_cannot_serve_is_named(site):
 
 def a7_host_names_match_as_in_java(site):
     ca, one = Authority(site.path), site.coordinator(1)
-    for names, host, fits in ((["*.zk"], "a.zk", True), (["zk-*.example.test"], "ZK-0.example.test", True), (["10.0.0.1"], "common", True),
+    for names, host, fits in ((["*.zk"], "a.zk", True), (["zk-*.example.test"], "ZK-0.example.test", True), (["*.*.zk"], "a.b.zk", False),
                               (["other"], "0.0.0.0", True), (["*.zk"], "a.b.zk", False), (["*.zk"], "zk", False), (["*"], "zk", False),
                               (["zk-*.test"], "db-0.test", False), (["other"], "common", False), (["*.0.0.1"], "10.0.0.1", False)):
         one.configure([peers.line_of(one, host)], peers.quorum(ca.issue("common", names).pem, ca.cert))
         said = run("synod-coordinator", "--check-config", one.config).stdout
         equal("peers may refuse" not in said, fits, f"{names} for {host}")
+    # Beside IP addresses the common name counts for Kafka, but not for ZooKeeper.
+    own, broker = ca.issue("localhost", ["10.0.0.1"]), site.broker(1)
+    one.configure([peers.line_of(one, "localhost")], peers.quorum(own.pem, ca.cert))
+    check("peers may refuse" in run("synod-coordinator", "--check-config", one.config).stdout, "a peer's common name")
+    done = run("synod-broker", "--verify", broker.configure([one], brokers.listeners(broker, "SSL") | brokers.tls(ca, own)).config)
+    check("may refuse" not in done.stdout + done.stderr, "a broker's common name")
 
 
 def a4_each_role_presents_its_own_certificate(site):

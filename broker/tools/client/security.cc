@@ -29,6 +29,7 @@ absl::Status ReadKafkaTls(const ClientProperties& file, KafkaSecurity* out) {
   if (const auto path = file.Find("ssl.certificate.location")) {
     settings.key_store = {.key = "ssl.certificate.location", .path = *path};
     settings.key_path = file.Get("ssl.key.location");
+    settings.client_key_store = tls::Store();
   }
   SYNOD_ASSIGN_OR_RETURN(out->tls, client::LoadTls(settings));
   if (!settings.cipher_suites.empty() || settings.protocols.size() == 1)

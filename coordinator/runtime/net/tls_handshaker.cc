@@ -89,7 +89,8 @@ class ThreadedHandshaker final : public TlsHandshaker {
       ++context->counters().failed_handshakes;
       return loop_->Post(scope_.Bind([done = std::move(done), room = std::move(room)]() mutable { done(room); }));
     }
-    if (!check && context->settings().verify_client_host_name) check = HostCheck(address.to_string());
+    if (!check && context->settings().verify_client_host_name)
+      check = HostCheck(address.to_string(), context->settings());
     const Handshake handshake = Begin(std::move(plain), std::move(context), std::move(done));
     handshake->accepted_from = address;
     ++accepted_;
@@ -104,7 +105,7 @@ class ThreadedHandshaker final : public TlsHandshaker {
     const Handshake handshake = Begin(std::move(plain), std::move(context), std::move(done));
     HandshakeWork& work = *handshake->work;
     work.role = tls::Role::kClient;
-    if (work.context->settings().verify_host_name) work.check = HostCheck(host);
+    if (work.context->settings().verify_host_name) work.check = HostCheck(host, work.context->settings());
     work.host = std::move(host);
     Compute(handshake);
   }
@@ -114,8 +115,9 @@ class ThreadedHandshaker final : public TlsHandshaker {
  private:
   using Handshake = std::shared_ptr<PendingHandshake>;
 
-  static tls::PeerCheck HostCheck(std::string host) {
-    return [host = std::move(host)](const tls::PeerCertificate& peer) { return tls::CheckHostName(peer, host); };
+  static tls::PeerCheck HostCheck(std::string host, const tls::Settings& settings) {
+    return [host = std::move(host), common_name = settings.common_name_beside_addresses](
+               const tls::PeerCertificate& peer) { return tls::CheckHostName(peer, host, common_name); };
   }
 
   // The destructor ends every handshake, so `this` is valid for one that has not ended.
