@@ -91,7 +91,7 @@ absl::Status CompleteEnsembleSecurity(RawConfig* raw) {
   const EnsembleLogin& login = config.ensemble_login;
   if (!login.user.empty() && !config.ensemble_tls) {
     config.warnings.emplace_back(
-        "the password of the JAAS section Client travels to the ensemble unencrypted; set "
+        "the login of the JAAS section Client travels to the ensemble unencrypted, and can be replayed; set "
         "zookeeper.ssl.client.enable=true, or -Dzookeeper.sasl.client=false in KAFKA_OPTS not to log in");
   }
   if (!config.ensemble_set_acl) {

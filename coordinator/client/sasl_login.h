@@ -9,9 +9,10 @@
 
 namespace synod::client {
 
-// For ClientOptions::credentials. A server without such users ignores it. The password is sent as it is.
+// For ClientOptions::credentials. A server without such users ignores it.
 inline Credential OptionalSaslLogin(const std::string& user, const Secret& password) {
-  return {access::kOptionalLoginScheme, access::kOptionalLoginPrefix + user + ":" + password.Reveal()};
+  return {access::kOptionalLoginScheme,
+          access::kOptionalLoginPrefix + user + ":" + access::OptionalLoginToken(user, password.Reveal())};
 }
 
 }  // namespace synod::client

@@ -38,14 +38,16 @@ void Authorizer::RemoveRelay(const std::string& name) {
   relays_.erase(name);
 }
 
-access::IdentitySet Authorizer::CheckPassword(std::string_view user_and_password, const std::string& address) const {
+access::IdentitySet Authorizer::CheckPassword(std::string_view user_and_password, bool is_token,
+                                              const std::string& address) const {
   const size_t colon = user_and_password.find(':');
   // Without a colon the text may be a password, which must not be logged.
   const std::string user(colon == std::string_view::npos ? "" : user_and_password.substr(0, colon));
   const Secret given(std::string(user_and_password.substr(colon + 1)));
   const auto known = sasl_.passwords.find(user);
   const bool exists = known != sasl_.passwords.end();
-  const bool same = given == (exists ? known->second : given);
+  const Secret& password = exists ? known->second : given;
+  const bool same = given == (is_token ? Secret(access::OptionalLoginToken(user, password.Reveal())) : password);
   if (exists && same) return policy_.Establish({access::kSaslScheme, user});
   std::string detail = absl::StrCat("SASL password as \"", user.substr(0, kLoggedUserBytesMax),
                                     "\": ", exists ? "the password is wrong" : "the user is unknown");
@@ -63,7 +65,8 @@ grpc::Status Authorizer::LogIn(std::vector<service::Credential>* credentials, co
         credential.scheme == access::kOptionalLoginScheme && text.starts_with(access::kOptionalLoginPrefix);
     if (optional ? sasl_.passwords.empty() : credential.scheme != access::kSaslScheme) continue;
     if (optional) text.remove_prefix(std::string_view(access::kOptionalLoginPrefix).size());
-    access::IdentitySet identities = sasl_.passwords.empty() ? access::IdentitySet() : CheckPassword(text, address);
+    access::IdentitySet identities =
+        sasl_.passwords.empty() ? access::IdentitySet() : CheckPassword(text, optional, address);
     if (identities.empty() && optional && sasl_.allow_failed_clients) {
       credential.credential.clear();
       return grpc::Status::OK;  // one guess for each request

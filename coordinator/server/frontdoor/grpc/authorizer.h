@@ -64,7 +64,8 @@ class Authorizer {
 
  private:
   // Empty after a failure.
-  access::IdentitySet CheckPassword(std::string_view user_and_password, const std::string& address) const;
+  access::IdentitySet CheckPassword(std::string_view user_and_password, bool is_token,
+                                    const std::string& address) const;
 
   const access::Policy policy_;
   audit::Sink* const audit_;
