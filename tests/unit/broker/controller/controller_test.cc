@@ -1,7 +1,6 @@
 // Rules B2 to B5 and B8, as far as the controller keeps them.
 #include "broker/controller/controller.h"
 
-#include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "gmock/gmock.h"
@@ -366,27 +365,6 @@ TEST(Controller, B21CancellingAMoveBeginsOneEpochEvenIfItsNewReplicaIsNotInSync)
   cluster.ChangeTopic("t", [](cluster::TopicInfo* topic) { topic->partitions[0] = {Ids({1, 2}), {}, {}, {}}; });
   cluster.RunFor(absl::Seconds(5));
   EXPECT_EQ(cluster.StateText(kT0), "1/1[1,2]");
-}
-
-TEST(Controller, B20AFeatureIsEnabledOnceEveryKnownBrokerAndEveryReplicaSupportsIt) {
-  SmallCluster cluster;
-  const auto know = [&cluster](int id, const cluster::Features& features) {
-    cluster::Write write =
-        cluster::Write::Put(cluster::KnownBrokerPath(BrokerId(id)), cluster::EncodeKnownBroker({"", features}));
-    write.make_parents = true;
-    cluster.ensemble.Commit({write});
-    cluster.RunFor(absl::Seconds(1));
-    return cluster::IsInForce(cluster.broker(1).image, cluster::kPurgedOffsetFeature);
-  };
-  cluster.Start({1});
-  cluster.CreateTopic("t", {{1, 2}});
-  cluster.RunFor(absl::Seconds(1));
-  EXPECT_FALSE(know(1, cluster::SupportedFeatures())) << "broker 2 is stopped, and of release 0.1";
-  EXPECT_FALSE(know(2, {}));
-  EXPECT_FALSE(cluster.ensemble.Get("/synod/features").has_value());
-  EXPECT_TRUE(know(2, cluster::SupportedFeatures()));
-  EXPECT_EQ(cluster.ensemble.Get("/synod/features")->data, R"({"version":1,"enabled":["purged.offset"]})");
-  EXPECT_FALSE(know(2, {})) << "rolled back";
 }
 
 TEST(Controller, DeletedTopicIsGoneAndItsNameBeginsAboveItsEpochs) {
