@@ -12,7 +12,7 @@ from tests.security import kafka_site as brokers
 from tests.security import peer_support as peers
 from tests.security.cli_support import start_tls_ensemble, write
 from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from tests.security.peer_support import put, read
+from tests.security.peer_support import put
 from tests.security.pki import STORE_PASSWORD, Authority, Certificate
 from tests.security.tls_clients import Session, connect, logs, replace, stores
 
