@@ -219,7 +219,7 @@ def drain_waits_for_the_only_copy_but_not_for_a_stopped_replica_that_stays(site,
     # What an older release leaves when it cancels a move whose original replica is down.
     cluster.zk.set("/brokers/topics/single", json.dumps({**single, "partitions": {"0": [other]}}).encode())
     stalled = site.synod("broker", "drain", holder, "--stall-timeout", "5s", code=1).stderr
-    check(f"single-0: broker {holder} is no longer assigned, but may have the only copy" in stalled, stalled)
+    check(f"single/0: broker {holder} is no longer assigned, but may have the only copy" in stalled, stalled)
     equal(sorted(cluster.topic()["partitions"]["0"]), [other, 3], "the replicas of orders")
 
     site.broker(other).start().wait_ready()
