@@ -40,7 +40,8 @@ endforeach()
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/synod)
 install(DIRECTORY coordinator/client coordinator/recipes DESTINATION ${headers}/coordinator COMPONENT development
   FILES_MATCHING PATTERN "*.h")
-install(FILES coordinator/access/acl.h coordinator/access/schemes.h DESTINATION ${headers}/coordinator/access COMPONENT development)
+install(FILES coordinator/access/acl.h coordinator/access/schemes.h coordinator/access/sasl_credential.h
+  DESTINATION ${headers}/coordinator/access COMPONENT development)
 install(FILES coordinator/tls/settings.h DESTINATION ${headers}/coordinator/tls COMPONENT development)
 install(FILES coordinator/base/bytes.h coordinator/base/check.h coordinator/base/error_table.h coordinator/base/ids.h
   coordinator/base/random.h coordinator/base/secret.h coordinator/base/secrets.h
