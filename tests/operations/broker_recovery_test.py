@@ -57,15 +57,16 @@ class Cluster:
         broker = next(broker for broker in self.site.brokers.values() if broker.running())
         return float(re.search(rf"^{name} (\S+)$", broker.page("/metrics"), re.MULTILINE).group(1))
 
-    def wait_recovered(self, topic, partitions, above):
-        """Every partition has a leader in an epoch well above `above`. Returns the highest epoch."""
+    def wait_recovered(self, topic, partitions, above=None):
+        """Every partition has a leader in an epoch well above its own in `above`. Returns the epochs."""
         def epochs():
             found = [self.site.synod("get", f"/brokers/topics/{topic}/partitions/{index}/state", code=None) for index in range(partitions)]
             states = [json.loads(done.stdout) for done in found if done.returncode == 0]
-            return [state["leader_epoch"] for state in states if state["leader"] >= 0 and state["leader_epoch"] >= above + 10000]
+            return [state["leader_epoch"] for state, before in zip(states, above or [0] * partitions, strict=False)
+                    if state["leader"] >= 0 and state["leader_epoch"] >= before + 10000]
         eventually(lambda: len(epochs()) == partitions, f"{topic} is recovered", DEADLINE_SECONDS)
         eventually(lambda: self.metric("synod_broker_untrusted_partitions") == 0, "no partition is untrusted", DEADLINE_SECONDS)
-        return max(epochs())
+        return epochs()
 
     def back_up(self):
         path = os.path.join(self.site.path, "ensemble.backup")
@@ -113,10 +114,10 @@ def an_old_backup_is_restored_twice_under_running_brokers(site):
     cluster.produce("reborn", 0)
     assignment = cluster.znode("/brokers/topics/orders")["partitions"]
 
-    epoch = 0
+    epochs = None
     for _ in range(2):
         cluster.restore(backup)
-        epoch = cluster.wait_recovered("orders", 4, epoch)
+        epochs = cluster.wait_recovered("orders", 4, epochs)
         equal(cluster.znode("/brokers/topics/orders")["partitions"], assignment, "replicas")
         site.broker(2).stop()
         site.broker(2).start().wait_ready()
@@ -161,7 +162,7 @@ def a_partition_waits_for_its_last_leader_across_a_controller_failure(site):
     controller.stop()
     controller.start()
     last.start()
-    cluster.wait_recovered("orders", 1, 0)
+    cluster.wait_recovered("orders", 1)
     cluster.produce("orders", 0)
     cluster.verify("orders")
     eventually(lambda: not cluster.waits(), "nothing waits", DEADLINE_SECONDS)
@@ -172,7 +173,7 @@ def a_broker_that_was_left_out_quarantines_its_log(site):
     stale, last = lose_history_of_a_failover(cluster)
     check("no partition waits for broker 9" in site.synod("topic", "recover", "--without", 9, code=1).stderr, "a wrong id is refused")
     site.synod("topic", "recover", "--without", last.id)
-    cluster.wait_recovered("orders", 1, 0)
+    cluster.wait_recovered("orders", 1)
     equal(cluster.state("orders")["leader"], stale.id, "leader")
     given_up = cluster.acknowledged["orders"].pop().split(":")[1]
     cluster.produce("orders", 0)
@@ -193,7 +194,7 @@ def a_wiped_last_leader_keeps_the_partition_offline(site):
     last.start()
     eventually(lambda: cluster.waits() == {(last.id, "has lost its data")}, "the loss is reported", DEADLINE_SECONDS)
     site.synod("topic", "recover", "orders", "--without", last.id)
-    cluster.wait_recovered("orders", 1, 0)
+    cluster.wait_recovered("orders", 1)
     cluster.acknowledged["orders"].pop()
     cluster.verify("orders")
 
@@ -215,7 +216,7 @@ def an_import_is_recovered_by_brokers_that_have_no_journal(site):
     site.synod("import", "-", stdin=export, admin=True)
     for broker in site.brokers.values():
         broker.start()
-    cluster.wait_recovered("orders", 1, 0)
+    cluster.wait_recovered("orders", 1)
     cluster.produce("orders", 0)
     cluster.verify("orders")
 
@@ -236,7 +237,7 @@ def a_state_znode_that_was_set_back_by_hand_is_recovered(site):
     site.synod("set", "/brokers/topics/orders/partitions/0/state", json.dumps(old))
     eventually(lambda: cluster.waits() == {(stale.id, "is offline")}, "the state is revoked", DEADLINE_SECONDS)
     stale.start()
-    cluster.wait_recovered("orders", 1, 0)
+    cluster.wait_recovered("orders", 1)
     cluster.verify("orders")
 
 
