@@ -18,16 +18,12 @@ using FileKeys = std::map<std::string, std::string>;
 // ZooKeeper turns a key K that it does not know into the system property zookeeper.K. So K has no effect if it has
 // that prefix already, or if the property has another name.
 constexpr std::string_view kPropertyPrefix = "zookeeper.";
-constexpr std::array<std::string_view, 10> kKeysOfOtherProperties = {"adminPort",
-                                                                     "java.security.auth.login.config",
-                                                                     "java.security.krb5.conf",
-                                                                     "znode.container.checkIntervalMs",
-                                                                     "znode.container.maxPerMinute",
-                                                                     "connectionMaxTokens",
-                                                                     "connectionTokenFillCount",
-                                                                     "connectionTokenFillTime",
-                                                                     "outstandingHandshake.limit",
-                                                                     "sessionlessCnxnTimeout"};
+constexpr std::array<std::string_view, 6> kKeysOfOtherProperties = {"adminPort",
+                                                                    "connectionMaxTokens",
+                                                                    "connectionTokenFillCount",
+                                                                    "connectionTokenFillTime",
+                                                                    "outstandingHandshake.limit",
+                                                                    "sessionlessCnxnTimeout"};
 constexpr int64_t kZooKeeperMaxBuffer = 0xfffff;
 
 bool HasValue(const FileKeys& keys, const std::string& key, const char* value) {
