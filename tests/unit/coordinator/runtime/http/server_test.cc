@@ -171,11 +171,17 @@ TEST_F(HttpServerTest, TheLogLevelIsReadWithGetAndChangedWithPut) {
 // Threads get a stack that any recursion over a request's characters overflows.
 class SmallStackTest : public HttpServerTest {
  protected:
+#ifdef __SANITIZE_THREAD__  // its thread-local state, nearly 1 MiB, is taken from the stack
+  static constexpr size_t kStackBytes = 1536 << 10;
+#else
+  static constexpr size_t kStackBytes = 512 << 10;
+#endif
+
   void SetUp() override {
     ASSERT_EQ(pthread_getattr_default_np(&original_), 0);
     pthread_attr_t small;
     ASSERT_EQ(pthread_attr_init(&small), 0);
-    ASSERT_EQ(pthread_attr_setstacksize(&small, 512 << 10), 0);
+    ASSERT_EQ(pthread_attr_setstacksize(&small, kStackBytes), 0);
     ASSERT_EQ(pthread_setattr_default_np(&small), 0);
     pthread_attr_destroy(&small);
     Start();
