@@ -315,7 +315,8 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       delta->features = true;
       break;
     case Kind::kFeatures:
-      features = {ValueOf(change, DecodeFeatures(change.data.value_or(""))).value_or(Features()), VersionOf(change)};
+      features = {ValueOf(change, DecodeFeatures(change.data.value_or(""))).value_or(Features()), VersionOf(change),
+                  change.mzxid};
       delta->features = true;
       break;
     case Kind::kTombstone:

@@ -57,6 +57,7 @@ struct KnownBroker {
 struct EnabledFeatures {
   Features enabled;
   int32_t version = -1;  // data version; -1: no such znode
+  int64_t mzxid = 0;     // Kafka's features epoch
 };
 
 // /brokers/topics/T/partitions/P/state

@@ -47,6 +47,7 @@ std::string QuarantineReportPath(BrokerId broker, const TopicId& id);     // /sy
 // ---- not in the image ----
 inline constexpr std::string_view kProducerIdBlockPath = "/latest_producer_id_block";
 inline constexpr std::string_view kGroupsPath = "/consumers";
+inline constexpr std::string_view kTransactionsPath = "/synod/transactions";
 
 // Group ids are escaped: EscapeName.
 std::string GroupPath(std::string_view group);                                         // /consumers/G

@@ -71,7 +71,7 @@ absl::Status ImageWatcher::Begin() {
   follow.path = "/";
   follow.recursive = true;
   follow.with_data = true;
-  follow.except = {std::string(cluster::kGroupsPath)};
+  follow.except = {std::string(cluster::kGroupsPath), std::string(cluster::kTransactionsPath)};
   follow.progress = options_.progress;
   follow.seed = options_.seed;
   follow.credentials = options_.credentials;

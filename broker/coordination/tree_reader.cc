@@ -85,7 +85,7 @@ class TreeReading : public std::enable_shared_from_this<TreeReading> {
                               parents_[i].size() > kPartitionsMin;
       for (const std::string& name : parent.children) {
         std::string path = absl::StrCat(parents_[i] == "/" ? "" : parents_[i], "/", name, partitions ? "/state" : "");
-        if (path != cluster::kGroupsPath) names_.push_back(std::move(path));
+        if (path != cluster::kGroupsPath && path != cluster::kTransactionsPath) names_.push_back(std::move(path));
       }
     }
     if (names_.empty()) return done_(std::move(content_));

@@ -51,7 +51,9 @@ Dispatch::Dispatch(const Clock* clock, audit::Sink* audit) : clock_(clock), audi
   constexpr VersionRange kAll = {ApiVersionsRequest::kMinVersion, ApiVersionsRequest::kMaxVersion};
   Serve<ApiVersionsRequest>(
       kAll, [this](const RequestInfo& info, const ApiVersionsRequest& request, Respond<ApiVersionsResponse> respond) {
-        respond(AnswerApiVersions(request, info.version, announced_));
+        ApiVersionsResponse response = AnswerApiVersions(request, info.version, announced_);
+        if (features_ != nullptr && response.error_code == 0) features_(&response);
+        respond(response);
       });
 }
 

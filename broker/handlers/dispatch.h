@@ -51,6 +51,7 @@ struct Client {
   std::string software = {};  // "name version" from its ApiVersions request; empty: it did not say
   std::string principal = access::kAnonymous;
   bool takes_files = false;  // its connection can send Outcome::files
+  uint64_t connection = 0;   // higher for a connection that was accepted later
 };
 
 // What was asked of one API so far.
@@ -126,6 +127,9 @@ class Dispatch {
 
   // From now on every request reaches its handler through `gate`.
   void SetGate(std::unique_ptr<Gate> gate) { gate_ = std::move(gate); }
+  uint64_t NextConnection() { return ++connections_; }
+  // `describe` adds the cluster's features to every ApiVersions response.
+  void SetFeatures(absl::AnyInvocable<void(protocol::ApiVersionsResponse*)> describe) { features_ = std::move(describe); }
   void CountDenial(std::string_view api) { ++figures_.at(api).denials; }
   audit::Sink* audit() const { return audit_; }
 
@@ -164,6 +168,8 @@ class Dispatch {
   std::unique_ptr<Gate> gate_;
   Executor* disk_reads_ = nullptr;
   size_t unsent_bytes_ = 0;
+  uint64_t connections_ = 0;
+  absl::AnyInvocable<void(protocol::ApiVersionsResponse*)> features_;
   absl::AnyInvocable<bool() const> produce_backlogged_;
   std::map<std::string_view, ApiFigures> figures_;
   std::map<int16_t, Api> apis_;
@@ -196,7 +202,8 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
                                   client.software,
                                   client.principal,
                                   header.body.size(),
-                                  from_files ? exchange->AllowFileRecords() : nullptr};
+                                  from_files ? exchange->AllowFileRecords() : nullptr,
+ client.connection};
         Call<Request> call = {{Request::kKey, Request::kName, info},
                               *request,
                               [exchange = std::move(exchange)](const auto& response) { exchange->Finish(response); },

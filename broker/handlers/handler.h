@@ -26,6 +26,7 @@ struct RequestInfo {
   // For a Fetch on a connection that can send from files. Records of the response that are the bytes() of something in
   // this list are not copied. The response empties it.
   std::shared_ptr<FileRecordsList> file_records = nullptr;
+  uint64_t connection = 0;  // as Client::connection
 };
 
 // Answers a request. Called once, on the loop, inside the handler or any time later. The response is encoded before the

@@ -192,6 +192,8 @@ std::string_view ErrorCodeName(ErrorCode code) {
       return "FETCH_SESSION_TOPIC_ID_ERROR";
     case ErrorCode::kTransactionAbortable:
       return "TRANSACTION_ABORTABLE";
+    case ErrorCode::kInvalidRegularExpression:
+      return "INVALID_REGULAR_EXPRESSION";
   }
   return "UNKNOWN";
 }

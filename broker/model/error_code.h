@@ -102,6 +102,7 @@ enum class ErrorCode : int16_t {
   kTransactionalIdNotFound = 105,
   kFetchSessionTopicIdError = 106,
   kTransactionAbortable = 120,
+  kInvalidRegularExpression = 128,
 };
 
 // As responses carry it.

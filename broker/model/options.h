@@ -54,6 +54,13 @@ struct BrokerOptions {
   int32_t offset_metadata_max_bytes = 4096;                                // offset.metadata.max.bytes
   absl::Duration offset_commit_interval =
       absl::Milliseconds(5);  // commits within it are one write to the ensemble (B8)
+  // ---- transactions ----
+  absl::Duration transaction_timeout_max = absl::Hours(1);           // transaction.max.timeout.ms
+  absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
+  int32_t transactional_ids_max = 200'000;  // synod.max.transactional.ids, divided evenly among the slots
+  // transaction.abort.timed.out.transaction.cleanup.interval.ms
+  absl::Duration transaction_sweep_interval = absl::Seconds(10);
+
   // ---- upkeep ----
   absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
   absl::Duration high_watermark_checkpoint_interval =

@@ -51,6 +51,8 @@ struct BatchHeader {
   int64_t last_offset() const { return base_offset + last_offset_delta; }
   int64_t next_offset() const { return last_offset() + 1; }
   Codec codec() const { return static_cast<Codec>(attributes & kCodecMask); }
+  bool transactional() const { return (attributes & kTransactional) != 0; }
+  bool control() const { return (attributes & kControl) != 0; }
   bool append_time() const { return (attributes & kAppendTime) != 0; }
   // Of the last record; sequences go from 2147483647 to 0.
   int32_t last_sequence() const;

@@ -196,8 +196,8 @@ void Node::AskEndOffsets(Figures figures, absl::AnyInvocable<void(Figures)> done
         for (auto& asked : topic.partitions) asked.timestamp = timestamp;
       }
       ++waiting->open;
-      parts_.fetches->ListOffsets(leader, request, kOthersTellWithin,
-                                  [waiting, timestamp](replication::FetchSource::Offsets answer) {
+      parts_.fetches->Call(leader, request, replication::kPeerListOffsetsVersion, kOthersTellWithin,
+                                  [waiting, timestamp](const auto& answer) {
                                     if (answer.ok()) waiting->Note(timestamp, **answer);
                                     waiting->Close();
                                   });

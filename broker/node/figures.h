@@ -61,6 +61,19 @@ struct GroupCounts {
   int32_t slots = 0;  // of the 50
 };
 
+struct TransactionCounts {
+  // As coordinator.
+  uint64_t ids = 0;
+  uint64_t unfinished = 0;
+  uint64_t committed = 0;
+  uint64_t aborted = 0;
+  uint64_t timed_out = 0;  // of the aborted ones
+  uint64_t evicted = 0;    // ids that made room for new ones before they had expired
+  // As partition leader or group coordinator: aborted because their coordinator did not know them.
+  uint64_t orphaned = 0;
+  bool blocked = false;  // the feature is enabled, but some broker lacks it
+};
+
 // A partition that this broker leads.
 struct LedPartition {
   TopicPartition partition;
@@ -134,6 +147,7 @@ struct Figures {
   QuotaCounts fetch_quotas;
 
   GroupCounts groups;
+  TransactionCounts transactions;
   std::vector<GroupOffset> group_offsets;  // by group, topic, partition
   std::vector<LedPartition> led;           // by topic, partition
   std::vector<std::string> problems;       // what the image could not read, for people

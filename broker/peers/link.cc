@@ -28,8 +28,10 @@ Link::Link(const Parts& parts, PeerFetches::Address address, Observer observer)
       in_(new char[kFirstBufferBytes]),
       in_size_(kFirstBufferBytes) {}
 
-void Link::Begin(absl::Duration timeout, Take take) {
-  take_ = std::move(take);
+void Link::Ask(PeerFetches::Encode encode, absl::Duration timeout, Take done) {
+  out_.clear();
+  encode(++correlation_id_, &out_);
+  take_ = std::move(done);
   deadline_.expires_after(absl::ToChronoNanoseconds(timeout));
   deadline_.async_wait([self = shared_from_this(), turn = ++turn_, timeout](const asio::error_code& error) {
     if (error || turn != self->turn_) return;
@@ -141,11 +143,7 @@ void Link::OnAnswer(size_t bytes) {
   }
   ++turn_;
   deadline_.cancel();
-  Take take = std::exchange(take_, nullptr);
-  if (!take(frame)) {
-    take_ = std::move(take);
-    return Fail(absl::DataLossError("the response cannot be decoded"));
-  }
+  std::exchange(take_, nullptr)(frame);
   if (!closed_ && !std::exchange(answered_, true)) observer_(absl::OkStatus());
   small_answers_ = bytes <= kFirstBufferBytes ? std::min(small_answers_ + 1, kSmallAnswersInARow) : 0;
   if (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow) {

@@ -46,25 +46,12 @@ class Link : public std::enable_shared_from_this<Link> {
 
   // Only when idle. Connects and authenticates first if it has not yet, and again if its session is about to expire.
   // `done` is given the response, or an error as FetchSource has them; after an error the link is closed.
-  template <typename Request>
-  void Ask(const Request& request, int16_t version, absl::Duration timeout,
-           absl::AnyInvocable<void(absl::StatusOr<const typename Request::Response*>)> done) {
-    out_.clear();
-    protocol::AppendRequest(request, version, ++correlation_id_, "replica", &out_);
-    Begin(timeout, [version, done = std::move(done)](absl::StatusOr<std::string_view> frame) mutable {
-      if (!frame.ok()) return done(frame.status()), true;
-      const auto response = protocol::DecodeResponse<typename Request::Response>(*frame, version);
-      if (response.ok()) done(&*response);
-      return response.ok();
-    });
-  }
+  using Take = absl::AnyInvocable<void(const PeerFetches::Frame&)>;
+  void Ask(PeerFetches::Encode encode, absl::Duration timeout, Take done);
   // Without a word to whoever waits.
   void Close();
 
  private:
-  // Takes the frame of an answer, or an error. False: it is no such answer, and nobody was told.
-  using Take = absl::AnyInvocable<bool(absl::StatusOr<std::string_view>)>;
-  void Begin(absl::Duration timeout, Take take);
   void Connect(absl::Duration timeout);
   void Secure(std::unique_ptr<net::ByteStream> plain);
   // Sends the request, after logging in if that is due.

@@ -27,17 +27,11 @@ PeerFetches::~PeerFetches() {
 
 void PeerFetches::Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
                         absl::AnyInvocable<void(Answer)> done) {
-  Ask(leader, request, replication::kReplicaFetchVersion, timeout, std::move(done));
+  Call(leader, request, replication::kReplicaFetchVersion, timeout, std::move(done));
 }
 
-void PeerFetches::ListOffsets(BrokerId leader, const protocol::ListOffsetsRequest& request, absl::Duration timeout,
-                              absl::AnyInvocable<void(Offsets)> done) {
-  Ask(leader, request, replication::kPeerListOffsetsVersion, timeout, std::move(done));
-}
-
-template <typename Request, typename Done>
-void PeerFetches::Ask(BrokerId broker, const Request& request, int16_t version, absl::Duration timeout, Done done) {
-  if (const std::shared_ptr<Link> link = LinkTo(broker)) return link->Ask(request, version, timeout, std::move(done));
+void PeerFetches::Exchange(BrokerId broker, Encode encode, absl::Duration timeout, absl::AnyInvocable<void(const Frame&)> done) {
+  if (const std::shared_ptr<Link> link = LinkTo(broker)) return link->Ask(encode, timeout, std::move(done));
   loop_->Post([done = std::move(done)]() mutable { done(absl::UnavailableError("the broker is not registered")); });
 }
 

@@ -47,8 +47,7 @@ class PeerFetches final : public replication::FetchSource {
 
   void Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
              absl::AnyInvocable<void(Answer)> done) override;
-  void ListOffsets(BrokerId leader, const protocol::ListOffsetsRequest& request, absl::Duration timeout,
-                   absl::AnyInvocable<void(Offsets)> done) override;
+  void Exchange(BrokerId broker, Encode encode, absl::Duration timeout, absl::AnyInvocable<void(const Frame&)> done) override;
 
  private:
   struct Peer {
@@ -61,8 +60,6 @@ class PeerFetches final : public replication::FetchSource {
   void LogChange(BrokerId broker, const Address& address, const absl::Status& status);
   // An idle connection to the broker, perhaps a new one. Null: it is not registered.
   std::shared_ptr<Link> LinkTo(BrokerId broker);
-  template <typename Request, typename Done>
-  void Ask(BrokerId broker, const Request& request, int16_t version, absl::Duration timeout, Done done);
 
   process::Loop* const loop_;
   const std::function<std::optional<Address>(BrokerId)> address_of_;

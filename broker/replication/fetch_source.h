@@ -1,4 +1,4 @@
-// What a broker asks of others: records as their follower, and where their logs end. Implemented by peers/ over
+// What a broker asks of others: records as their follower, and any other request. Implemented by peers/ over
 // sockets, by the simulator, and by fakes.
 #pragma once
 
@@ -7,6 +7,11 @@
 #include "absl/time/time.h"
 #include "broker/model/ids.h"
 #include "broker/protocol/messages.h"
+#include <string>
+#include <string_view>
+#include <utility>
+#include "absl/functional/function_ref.h"
+#include "broker/protocol/headers.h"
 
 namespace synod::broker::replication {
 
@@ -25,10 +30,27 @@ class FetchSource {
   using Answer = absl::StatusOr<const protocol::FetchResponse*>;
   virtual void Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
                      absl::AnyInvocable<void(Answer)> done) = 0;
-  // The same for ListOffsets, as a consumer.
-  using Offsets = absl::StatusOr<const protocol::ListOffsetsResponse*>;
-  virtual void ListOffsets(BrokerId leader, const protocol::ListOffsetsRequest& request, absl::Duration timeout,
-                           absl::AnyInvocable<void(Offsets)> done) = 0;
+  // The same for any other request. `done` takes an absl::StatusOr<const Request::Response*>.
+  template <typename Request, typename Done>
+  void Call(BrokerId broker, const Request& request, int16_t version, absl::Duration timeout, Done done) {
+    using Response = typename Request::Response;
+    const auto encode = [&](int32_t correlation_id, std::string* frame) {
+      protocol::AppendRequest(request, version, correlation_id, "replica", frame);
+    };
+    Exchange(broker, encode, timeout, [version, done = std::move(done)](const Frame& frame) mutable {
+      const absl::StatusOr<Response> response =
+          frame.ok() ? protocol::DecodeResponse<Response>(*frame, version) : frame.status();
+      using Result = absl::StatusOr<const Response*>;
+      if (response.ok()) return done(Result(&*response));
+      done(Result(frame.ok() ? absl::DataLossError("the response cannot be decoded") : frame.status()));
+    });
+  }
+
+  // Sends the frame that `encode` appends. `done` is given the frame of the response, without its size.
+  using Encode = absl::FunctionRef<void(int32_t correlation_id, std::string* frame)>;
+  using Frame = absl::StatusOr<std::string_view>;
+  virtual void Exchange(BrokerId broker, Encode encode, absl::Duration timeout,
+                        absl::AnyInvocable<void(const Frame&)> done) = 0;
 };
 
 }  // namespace synod::broker::replication

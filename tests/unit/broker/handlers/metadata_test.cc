@@ -263,8 +263,7 @@ class MetadataFailoverTest : public MetadataTest, public replication::FetchSourc
   void Fetch(BrokerId, const protocol::FetchRequest&, absl::Duration, absl::AnyInvocable<void(Answer)> done) override {
     fetched_ = std::move(done);
   }
-  void ListOffsets(BrokerId, const protocol::ListOffsetsRequest&, absl::Duration,
-                   absl::AnyInvocable<void(Offsets)>) override {}
+  void Exchange(BrokerId, Encode, absl::Duration, absl::AnyInvocable<void(const Frame&)>) override {}
   void EndFetch(bool ok) {
     const protocol::FetchResponse response;
     lost_.Fetch(BrokerId(2), {}, absl::Seconds(1), [](const Answer&) {});

@@ -82,8 +82,7 @@ class ReplicaCluster {
     Process(ReplicaCluster* cluster, BrokerId id);
     void Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
                absl::AnyInvocable<void(Answer)> done) override;
-    void ListOffsets(BrokerId, const protocol::ListOffsetsRequest&, absl::Duration,
-                     absl::AnyInvocable<void(Offsets)>) override {}
+    void Exchange(BrokerId, Encode, absl::Duration, absl::AnyInvocable<void(const Frame&)>) override {}
 
     ReplicaCluster* const cluster;
     std::unique_ptr<const BrokerOptions> options;

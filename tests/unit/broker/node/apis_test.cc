@@ -24,8 +24,7 @@ class NoSyncs final : public storage::SyncRunner {
 class NoFetches final : public replication::FetchSource {
  public:
   void Fetch(BrokerId, const protocol::FetchRequest&, absl::Duration, absl::AnyInvocable<void(Answer)>) override {}
-  void ListOffsets(BrokerId, const protocol::ListOffsetsRequest&, absl::Duration,
-                   absl::AnyInvocable<void(Offsets)>) override {}
+  void Exchange(BrokerId, Encode, absl::Duration, absl::AnyInvocable<void(const Frame&)>) override {}
 };
 
 class ApisTest : public ::testing::Test {
