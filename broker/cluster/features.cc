@@ -8,6 +8,11 @@
 namespace synod::broker::cluster {
 namespace {
 
+bool AllBrokersSupport(const ClusterImage& image, std::string_view feature) {
+  const auto supports = [feature](const auto& entry) { return entry.second.features.contains(feature); };
+  return std::ranges::all_of(image.brokers(), supports) && std::ranges::all_of(image.known_brokers(), supports);
+}
+
 // Release 0.1 leaves no trace of a stopped broker but its replicas.
 bool AllReplicasAreKnown(const ClusterImage& image) {
   for (const auto& [name, topic] : image.topics()) {
@@ -26,11 +31,6 @@ Features SupportedFeatures(const std::vector<std::string>& held_back) {
   Features features = {std::string(kPurgedOffsetFeature), std::string(kTransactionsFeature)};
   for (const std::string& name : held_back) features.erase(name);
   return features;
-}
-
-bool AllBrokersSupport(const ClusterImage& image, std::string_view feature) {
-  const auto supports = [feature](const auto& entry) { return entry.second.features.contains(feature); };
-  return std::ranges::all_of(image.brokers(), supports) && std::ranges::all_of(image.known_brokers(), supports);
 }
 
 bool IsInForce(const ClusterImage& image, std::string_view feature) {

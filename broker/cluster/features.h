@@ -18,8 +18,6 @@ inline constexpr std::string_view kTransactionsFeature = "transactions";
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});
 
-// Every broker that is registered or known lists it.
-bool AllBrokersSupport(const ClusterImage& image, std::string_view feature);
 // Enabled, and no broker was rolled back to a release or configuration without it.
 bool IsInForce(const ClusterImage& image, std::string_view feature);
 

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 
@@ -51,6 +52,19 @@ std::map<int32_t, GroupSlot> ReassignSlots(const std::vector<GroupSlot>& now, co
   return changes;
 }
 
+namespace {
+
+// A broker that was rolled back would finish no transaction of its slots, and ignore pending offsets.
+Brokers SlotCandidates(const cluster::ClusterImage& image) {
+  Brokers candidates = image.brokers();
+  if (!image.features().enabled.contains(cluster::kTransactionsFeature)) return candidates;
+  std::erase_if(candidates,
+                [](const auto& entry) { return !entry.second.features.contains(cluster::kTransactionsFeature); });
+  return candidates.empty() ? image.brokers() : candidates;
+}
+
+}  // namespace
+
 GroupSlots::GroupSlots(Mandate* mandate, const cluster::ClusterImage* image) : mandate_(mandate), image_(image) {
   OnImage(/*concerned=*/true);
 }
@@ -62,7 +76,7 @@ void GroupSlots::OnImage(bool concerned) {
   std::vector<GroupSlot> now;
   for (int32_t slot = 0; slot < cluster::kGroupSlots; ++slot) now.push_back(image_->group_slot(slot));
   std::vector<Write> writes;
-  for (auto& [slot, owner] : ReassignSlots(now, image_->brokers())) {
+  for (auto& [slot, owner] : ReassignSlots(now, SlotCandidates(*image_))) {
     owner.epoch = std::max(owner.epoch, image_->history().CounterFloor());
     std::string data = cluster::EncodeGroupSlot(owner);
     const std::string path = cluster::GroupSlotPath(slot);

@@ -33,6 +33,7 @@ Connection::Connection(const ConnectionLimits* limits, handlers::Dispatch* dispa
       host_(host),
       authenticator_(authenticator),
       frames_(limits->request_bytes_max) {
+  client_.connection = dispatch->NextConnection();
   frames_.set_trusted(authenticated());
 }
 

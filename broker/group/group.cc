@@ -128,6 +128,13 @@ ErrorCode Group::MayCommit(const MemberIdentity& identity, int32_t generation, a
   return ErrorCode::kNone;
 }
 
+ErrorCode Group::MayCommitInTransaction(const MemberIdentity& identity, int32_t generation, absl::Duration now) {
+  if (state_ == GroupState::kDead) return ended_;
+  if (generation < 0 && identity.member_id.empty() && !identity.instance_id) return ErrorCode::kNone;
+  const ErrorCode error = MayCommit(identity, generation, now);
+  return error == ErrorCode::kRebalanceInProgress ? ErrorCode::kNone : error;
+}
+
 void Group::Tick(absl::Duration now) {
   if (state_ == GroupState::kDead) return;
   members_.ForgetUntil(now);

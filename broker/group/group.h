@@ -60,6 +60,8 @@ class Group {
   // kIllegalGeneration; kRebalanceInProgress; kCoordinatorNotAvailable (Dead).
   ErrorCode MayCommit(const MemberIdentity& member, int32_t generation, absl::Duration now);
 
+  // The same within a transaction: also during a rebalance, and from a producer that names no member.
+  ErrorCode MayCommitInTransaction(const MemberIdentity& member, int32_t generation, absl::Duration now);
   // Gives up who was not heard, ends a round that took too long.
   void Tick(absl::Duration now);
   // When Tick has something to do, if not earlier. Counts the members: not for every heartbeat.

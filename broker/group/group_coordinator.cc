@@ -10,24 +10,18 @@ namespace synod::broker::group {
 namespace {
 
 constexpr absl::Duration kExpiryInterval = absl::Minutes(10);  // as Kafka's offsets.retention.check.interval.ms
-// It stands in the path of every offset, with up to three bytes for each of its own.
-constexpr size_t kMaxGroupBytes = 1024;
 // For the ensemble to answer a read, which it does not while it has no majority.
 constexpr absl::Duration kPatience = absl::Seconds(1);
 
 void Refuse(Commit commit, ErrorCode error, CommitReply reply) {
-  for (Commit::Topic& topic : commit.topics) {
-    for (Commit::Partition& partition : topic.partitions) partition.error = error;
-  }
+  commit.Fail(error);
   reply(commit);
 }
 
 }  // namespace
 
 const cluster::BrokerInfo* CoordinatorOf(const cluster::ClusterImage& image, std::string_view group) {
-  const cluster::GroupSlot& slot = image.group_slot(SlotOf(group));
-  const cluster::BrokerInfo* const broker = image.broker(slot.broker);
-  return broker != nullptr && broker->registration == slot.registration ? broker : nullptr;
+  return OwnerOf(image, SlotOf(group));
 }
 
 GroupCoordinator::GroupCoordinator(const BrokerOptions* options, const cluster::ClusterImage* image,
@@ -36,10 +30,11 @@ GroupCoordinator::GroupCoordinator(const BrokerOptions* options, const cluster::
       executor_(executor),
       random_(random),
       events_(clock, executor),
-      queue_(store, clock, executor, options->offset_commit_interval,
-             [this](SlotClaim claim, WriteQueue::Trouble trouble) { slots_.OnTrouble(claim, trouble); }),
-      world_{options, image, clock, executor, &random_, &queue_, &events_},
-      slots_(store, &world_) {
+      owned_({"group", options, image, store, clock, executor, options->offset_commit_interval,
+              [this](const Tenure& tenure) { slots_.OnConfirmed(tenure); },
+              [this](int32_t slot, ErrorCode error) { slots_.OnReleased(slot, error); }}),
+      world_{options, image, clock, executor, &random_, owned_.queue(), &events_},
+      slots_(store, &owned_, &world_) {
   ExpireLater();
 }
 
@@ -101,6 +96,15 @@ void GroupCoordinator::CommitOffsets(Commit commit, CommitReply reply) {
   slots_.With(group, [commit = std::move(commit), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
     if (live == nullptr) return Refuse(std::move(commit), error, std::move(reply));
     live->CommitOffsets(std::move(commit), std::move(reply));
+  });
+}
+
+void GroupCoordinator::EndTransaction(const std::string& group, TransactionKey transaction, bool commit,
+                                      ErrorReply reply) {
+  if (group.size() > kMaxGroupBytes) return reply(ErrorCode::kInvalidGroupId);
+  slots_.With(group, [transaction, commit, reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
+    if (live == nullptr) return reply(error);
+    live->EndTransaction(transaction, commit, std::move(reply));
   });
 }
 

@@ -28,6 +28,9 @@
 
 namespace synod::broker::group {
 
+// It stands in the path of every offset, with up to three bytes for each of its own.
+inline constexpr size_t kMaxGroupBytes = 1024;
+
 // Who coordinates `group`: the owner of its slot, alive as it was when it got it. Null: nobody now; the controller will
 // name somebody.
 const cluster::BrokerInfo* CoordinatorOf(const cluster::ClusterImage& image, std::string_view group);
@@ -44,10 +47,13 @@ class GroupCoordinator {
                    const Clock* clock, Executor* executor, Random random);
 
   // Again after every OnSessionLost, also if the session and the registration are the same.
-  void OnRegistered(const Registration& registration) { slots_.SetRegistration(registration); }
+  void OnRegistered(const Registration& registration) { owned_.SetRegistration(registration); }
   // B7: the role ends at once, and whoever waits is told.
-  void OnSessionLost() { slots_.SetRegistration(std::nullopt); }
-  void OnImage(const cluster::ImageDelta& delta) { slots_.OnImage(delta); }
+  void OnSessionLost() { owned_.SetRegistration(std::nullopt); }
+  void OnImage(const cluster::ImageDelta& delta) {
+    owned_.Reconcile();
+    slots_.OnImage(delta);
+  }
 
   // ---- members; kInvalidGroupId for an empty name. Errors: group.h ----
   void Join(const std::string& group, JoinRequest request, JoinReply reply);
@@ -61,6 +67,8 @@ class GroupCoordinator {
   // ---- offsets ----
   // Answered when durable. Errors: live_group.h.
   void CommitOffsets(Commit commit, CommitReply reply);
+  // Commits or drops the offsets that a transaction has sent. kNone: that is durable, or it has sent none.
+  void EndTransaction(const std::string& group, TransactionKey transaction, bool commit, ErrorReply reply);
   // Everything that was acknowledged to anybody before the call, by whatever coordinator. The offsets are there until
   // the reply returns; null: an error.
   using OffsetsReply = absl::AnyInvocable<void(ErrorCode, const Offsets*)>;
@@ -79,8 +87,8 @@ class GroupCoordinator {
   ErrorCode List(std::vector<LiveGroup*>* groups) const { return slots_.All(groups); }
 
   // ---- for operators ----
-  size_t owned_slots() const { return slots_.owned(); }
-  const WriteQueue& writes() const { return queue_; }
+  size_t owned_slots() const { return owned_.size(); }
+  const WriteQueue& writes() const { return owned_.queue(); }
 
  private:
   void ExpireLater();
@@ -89,7 +97,7 @@ class GroupCoordinator {
   Executor* const executor_;
   Random random_;
   EventLog events_;
-  WriteQueue queue_;
+  OwnedSlots owned_;
   const GroupWorld world_;
   Slots slots_;
   TaskScope scope_;

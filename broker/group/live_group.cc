@@ -1,6 +1,7 @@
 #include "broker/group/live_group.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "broker/group/subscription.h"
@@ -10,7 +11,8 @@ namespace synod::broker::group {
 namespace {
 
 // Writes of one step of a large commit. A partition takes four at most: its topic's two, offset, details.
-constexpr size_t kStepWrites = WriteQueue::kMaxWrites - 4;
+// It may also delete pending offsets.
+constexpr size_t kStepWrites = WriteQueue::kMaxWrites - 4 - PendingOffsets::kProducersMax;
 constexpr size_t kStepBytes = cluster::Store::kMaxBytes / 4;
 
 Group MakeGroup(const GroupWorld* world, std::optional<Generation>& stored) {
@@ -30,6 +32,20 @@ Group MakeGroup(const GroupWorld* world, std::optional<Generation>& stored) {
 const cluster::TopicInfo* Living(const cluster::ClusterImage& image, const std::string& topic) {
   const cluster::TopicInfo* const info = image.topic(topic);
   return info == nullptr || info->deleting ? nullptr : info;
+}
+
+PendingOffsets::Pending PendingOf(const Commit& commit, const Commit::Topic& topic,
+                                  const Commit::Partition& partition) {
+  return {commit.admission->transaction, {topic.name, partition.partition}, topic.id, partition.value, partition.order};
+}
+
+ErrorCode FirstError(const Commit& commit) {
+  for (const Commit::Topic& topic : commit.topics) {
+    for (const Commit::Partition& partition : topic.partitions) {
+      if (partition.error != ErrorCode::kNone) return partition.error;
+    }
+  }
+  return ErrorCode::kNone;
 }
 
 // Answers in a turn of the loop of its own: the connection may then begin the next request while the state is whole.
@@ -155,41 +171,97 @@ struct LiveGroup::OpenCommit {
   Commit commit;
   CommitReply reply;
   int32_t open = 0;  // steps
+  // At the end of a transaction: the topics whose pending offsets of this producer are deleted instead of committed.
+  int64_t producer_id = -1;
+  std::set<TopicId> dropped = {};
 };
 
-ErrorCode LiveGroup::StageCommit(const Commit::Topic& topic, const cluster::TopicInfo* info,
-                                 Commit::Partition* partition, std::vector<cluster::Write>* writes) {
-  if (info == nullptr || partition->partition < 0 ||
-      static_cast<size_t>(partition->partition) >= info->partitions.size())
+ErrorCode LiveGroup::CheckOffset(const cluster::TopicInfo* info, const Commit::Partition& partition) const {
+  if (info == nullptr || partition.partition < 0 || static_cast<size_t>(partition.partition) >= info->partitions.size())
     return ErrorCode::kUnknownTopicOrPartition;
-  if (partition->value.metadata.size() > static_cast<size_t>(world_->options->offset_metadata_max_bytes))
+  if (partition.value.metadata.size() > static_cast<size_t>(world_->options->offset_metadata_max_bytes))
     return ErrorCode::kOffsetMetadataTooLarge;
-  partition->value.commit_ms = world_->clock->WallMillis();
-  offsets_.Stage(topic, partition, writes);
   return ErrorCode::kNone;
 }
 
 void LiveGroup::CommitOffsets(Commit commit, CommitReply reply) {
-  const ErrorCode refusal = group_.MayCommit(commit.member, commit.generation, now());
-  auto open = std::make_shared<OpenCommit>(OpenCommit{std::move(commit), std::move(reply)});
+  const bool transactional = commit.admission.has_value();
+  const ErrorCode refusal = transactional ? group_.MayCommitInTransaction(commit.member, commit.generation, now())
+                                          : group_.MayCommit(commit.member, commit.generation, now());
+  for (Commit::Topic& topic : commit.topics) {
+    const cluster::TopicInfo* const info = Living(*world_->image, topic.name);
+    if (info != nullptr) topic.id = info->id;
+    for (Commit::Partition& partition : topic.partitions)
+      partition.error = refusal != ErrorCode::kNone ? refusal : CheckOffset(info, partition);
+  }
+  WriteCommit(std::make_shared<OpenCommit>(OpenCommit{std::move(commit), std::move(reply)}));
+  if (transactional) world_->queue->Hurry();
+}
+
+void LiveGroup::EndTransaction(TransactionKey transaction, bool commit, absl::AnyInvocable<void(ErrorCode)> reply) {
+  if (group_.state() == GroupState::kDead) return reply(ErrorCode::kCoordinatorNotAvailable);
+  std::optional<std::vector<PendingOffsets::Pending>> offsets = offsets_.pending().Of(transaction);
+  if (!offsets) {
+    Write({}, [this, transaction, commit, reply = std::move(reply)](ErrorCode error) mutable {
+      error == ErrorCode::kNone ? EndTransaction(transaction, commit, std::move(reply)) : reply(error);
+    });
+  } else if (offsets->empty()) {
+    Write({}, std::move(reply));  // a former owner of the slot would not know the offsets
+  } else {
+    auto open = std::make_shared<OpenCommit>();
+    open->reply = [reply = std::move(reply)](const Commit& written) mutable { reply(FirstError(written)); };
+    open->producer_id = transaction.producer_id;
+    for (PendingOffsets::Pending& pending : *offsets) {
+      const cluster::TopicInfo* const info = world_->image->topic(pending.partition.topic);
+      const bool deleted = info == nullptr ? world_->image->deleted(pending.topic_id) : info->id != pending.topic_id;
+      if (!commit || deleted) open->dropped.insert(pending.topic_id);
+      open->commit.topics.push_back({pending.partition.topic, pending.topic_id});
+      open->commit.topics.back().partitions.push_back(
+          {.partition = pending.partition.partition, .value = std::move(pending.value), .order = pending.order});
+    }
+    WriteCommit(open);
+  }
+  world_->queue->Hurry();
+}
+
+void LiveGroup::StageOffset(const OpenCommit& open, const Commit::Topic& topic, Commit::Partition* partition,
+                            std::vector<cluster::Write>* writes) {
+  if (open.commit.admission) {
+    PendingOffsets::Pending pending = PendingOf(open.commit, topic, *partition);
+    if (std::optional<cluster::Write> write = offsets_.pending().Put(&pending)) {
+      partition->order = pending.order;
+      writes->push_back(*std::move(write));
+    } else {
+      partition->error = ErrorCode::kCoordinatorLoadInProgress;
+    }
+  } else if (open.dropped.contains(topic.id)) {
+    writes->push_back(offsets_.pending().Remove({topic.name, partition->partition}, open.producer_id));
+  } else {
+    partition->value.commit_ms = world_->clock->WallMillis();
+    offsets_.Stage(topic, partition, writes);
+  }
+}
+
+void LiveGroup::WriteCommit(const std::shared_ptr<OpenCommit>& open) {
   std::vector<cluster::Write> writes;
   size_t bytes = 0;
   int32_t step = 0;
   const auto send = [&] {
     if (writes.empty()) return;
+    if (const auto& admission = open->commit.admission)
+      writes.push_back(cluster::Write::Check(admission->znode, admission->znode_version));
     ++open->open;
     Write(std::exchange(writes, {}),
           [this, open, step = step++](ErrorCode error) { SettleCommit(open.get(), step, error); });
     bytes = 0;
   };
   for (Commit::Topic& topic : open->commit.topics) {
-    const cluster::TopicInfo* const info = Living(*world_->image, topic.name);
-    if (info != nullptr) topic.id = info->id;
     for (Commit::Partition& partition : topic.partitions) {
-      partition.error = refusal != ErrorCode::kNone ? refusal : StageCommit(topic, info, &partition, &writes);
+      size_t next = writes.size();
+      if (partition.error == ErrorCode::kNone) StageOffset(*open, topic, &partition, &writes);
       if (partition.error != ErrorCode::kNone) continue;
       partition.step = step;
-      bytes += writes.back().path.size() + writes.back().data.size();  // of several the last one is the largest
+      for (; next < writes.size(); ++next) bytes += writes[next].path.size() + writes[next].data.size();
       if (writes.size() > kStepWrites || bytes > kStepBytes) send();
     }
   }
@@ -198,12 +270,21 @@ void LiveGroup::CommitOffsets(Commit commit, CommitReply reply) {
 }
 
 void LiveGroup::SettleCommit(OpenCommit* open, int32_t step, ErrorCode error) {
-  if (error == ErrorCode::kUnknownServerError) error = Doubt();
+  // Only the check of the transaction's znode can fail in a write of pending offsets.
+  if (error == ErrorCode::kUnknownServerError)
+    error = open->commit.admission ? ErrorCode::kConcurrentTransactions : Doubt();
+  const bool done = error == ErrorCode::kNone;
   for (Commit::Topic& topic : open->commit.topics) {
     for (Commit::Partition& partition : topic.partitions) {
       if (partition.step != step) continue;
       partition.error = error;
-      offsets_.Settle(topic, &partition, error == ErrorCode::kNone);
+      if (open->commit.admission) {
+        offsets_.pending().SettlePut(PendingOf(open->commit, topic, partition), done);
+      } else if (open->dropped.contains(topic.id)) {
+        offsets_.pending().SettleRemoval({topic.name, partition.partition}, open->producer_id, done);
+      } else {
+        offsets_.Settle(topic, &partition, done);
+      }
     }
   }
   if (--open->open == 0) open->reply(open->commit);
@@ -269,7 +350,7 @@ void LiveGroup::Remove(OpenRemoval removal) {
 }
 
 void LiveGroup::Delete(absl::AnyInvocable<void(ErrorCode)> reply) {
-  if (group_.state() != GroupState::kEmpty) {
+  if (group_.state() != GroupState::kEmpty || !offsets_.pending().empty()) {
     const bool is_dead = group_.state() == GroupState::kDead;
     return reply(is_dead ? ErrorCode::kCoordinatorNotAvailable : ErrorCode::kNonEmptyGroup);
   }
@@ -310,7 +391,7 @@ void LiveGroup::LookAtTopics() {
 }
 
 void LiveGroup::Expire() {
-  if (standing_ != Standing::kGood || open_writes_ > 0 || !exists()) return;
+  if (standing_ != Standing::kGood || open_writes_ > 0 || !exists() || !offsets_.pending().empty()) return;
   const int64_t retention_ms = absl::ToInt64Milliseconds(world_->options->offsets_retention);
   const int64_t expired_ms = world_->clock->WallMillis() - retention_ms;
   const bool is_empty = group_.state() == GroupState::kEmpty;

@@ -50,13 +50,16 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   std::vector<ErrorCode> Leave(const std::vector<MemberIdentity>& members);
 
   // Answered when all of it is durable. Errors of a partition: as Group::MayCommit and WriteQueue,
-  // kUnknownTopicOrPartition, kOffsetMetadataTooLarge.
+  // kUnknownTopicOrPartition, kOffsetMetadataTooLarge. With an admission also kConcurrentTransactions: ask for a new
+  // one.
   void CommitOffsets(Commit commit, CommitReply reply);
+  // See GroupCoordinator. Errors: as WriteQueue.
+  void EndTransaction(TransactionKey transaction, bool commit, absl::AnyInvocable<void(ErrorCode)> reply);
   // Errors of a partition: kGroupSubscribedToTopic, kUnknownTopicOrPartition, and as WriteQueue. kNonEmptyGroup at the
   // top: its members are no consumers, and what they use is not known.
   using RemovalReply = absl::AnyInvocable<void(ErrorCode, const std::vector<ErrorCode>&)>;
   void RemoveOffsets(std::vector<TopicPartition> partitions, RemovalReply reply);
-  // The group and all it committed. kNonEmptyGroup; as WriteQueue.
+  // The group and all it committed. kNonEmptyGroup, also with pending offsets; as WriteQueue.
   void Delete(absl::AnyInvocable<void(ErrorCode)> reply);
 
   // Removes offsets of topics that are gone, or live another life, by the image.
@@ -74,7 +77,9 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   };
   Standing standing() const { return standing_; }
   // Whether there is anything to keep.
-  bool exists() const { return !group_.IsFresh() || offsets_.size() > 0 || open_writes_ > 0; }
+  bool exists() const {
+    return !group_.IsFresh() || offsets_.size() > 0 || !offsets_.pending().empty() || open_writes_ > 0;
+  }
 
   const std::string& name() const { return name_; }
   SlotClaim claim() const { return claim_; }
@@ -92,8 +97,11 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   void Settle();
   void Save(Generation generation);
   void SetTimer();
-  ErrorCode StageCommit(const Commit::Topic& topic, const cluster::TopicInfo* info, Commit::Partition* partition,
-                        std::vector<cluster::Write>* writes);
+  ErrorCode CheckOffset(const cluster::TopicInfo* info, const Commit::Partition& partition) const;
+  // Writes the partitions of the commit that have no error, in as many steps as it takes.
+  void WriteCommit(const std::shared_ptr<OpenCommit>& open);
+  void StageOffset(const OpenCommit& open, const Commit::Topic& topic, Commit::Partition* partition,
+                   std::vector<cluster::Write>* writes);
   void SettleCommit(OpenCommit* open, int32_t step, ErrorCode error);
   void Remove(OpenRemoval removal);
   ErrorCode Doubt();

@@ -34,9 +34,14 @@ bool ParseNumber(std::string_view text, Number* out) {
 }  // namespace
 
 Offsets::Offsets(std::string_view group)
-    : group_path_(cluster::GroupPath(group)), offsets_path_(cluster::GroupOffsetsPath(group)) {}
+    : group_path_(cluster::GroupPath(group)), offsets_path_(cluster::GroupOffsetsPath(group)), pending_(group) {}
 
 void Offsets::Stage(const Commit::Topic& topic, Commit::Partition* partition, std::vector<Write>* writes) {
+  if (!pending_.empty()) {
+    const TopicPartition name{topic.name, partition->partition};
+    partition->superseded = pending_.ProducersUpTo(name, partition->order);
+    for (const int64_t producer_id : partition->superseded) writes->push_back(pending_.Remove(name, producer_id));
+  }
   Topic& known = topics_[topic.name];
   if (known.path.empty() || known.id != topic.id) {
     size_ -= Committed(known);
@@ -62,6 +67,8 @@ void Offsets::Stage(const Commit::Topic& topic, Commit::Partition* partition, st
 }
 
 void Offsets::Settle(const Commit::Topic& topic, Commit::Partition* partition, bool done) {
+  for (const int64_t producer_id : partition->superseded)
+    pending_.SettleRemoval({topic.name, partition->partition}, producer_id, done);
   const auto it = topics_.find(topic.name);
   if (it == topics_.end() || it->second.id != topic.id) return;  // that life of the topic ended meanwhile
   Topic& known = it->second;
@@ -142,7 +149,7 @@ std::vector<Offsets::Removal> Offsets::RemoveGroup() const {
   for (const auto& [name, topic] : topics_) Dismantle(topic, &removals);
   if (removals.empty()) removals.emplace_back();
   removals.back().writes.push_back(Write::DeleteTree(group_path_));
-  removals.back().nodes += 3;  // it, its state, "offsets"
+  removals.back().nodes += 4;  // it, its state, "offsets", "pending"
   return removals;
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/cluster/store.h"
+#include "broker/group/pending_offsets.h"
 #include "broker/group/requests.h"
 #include "broker/model/ids.h"
 
@@ -64,6 +65,9 @@ class Offsets {
   const TopicId& IdOf(const std::string& topic) const { return topics_.at(topic).id; }
   size_t size() const { return size_; }
 
+  PendingOffsets& pending() { return pending_; }
+  const PendingOffsets& pending() const { return pending_; }
+
  private:
   struct Partition {
     CommittedOffset value;
@@ -86,6 +90,7 @@ class Offsets {
 
   std::string group_path_;
   std::string offsets_path_;
+  PendingOffsets pending_;
   std::map<std::string, Topic, std::less<>> topics_;
   size_t size_ = 0;  // committed
 };

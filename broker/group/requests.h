@@ -82,7 +82,14 @@ struct CommittedOffset {
   int64_t commit_ms = 0;  // wall time
 };
 
-// An OffsetCommit. It is its own answer: `error` of each partition is set when it comes back.
+// One transaction of one producer.
+struct TransactionKey {
+  int64_t producer_id = -1;
+  int32_t number = 0;
+  auto operator<=>(const TransactionKey&) const = default;
+};
+
+// An OffsetCommit or TxnOffsetCommit. It is its own answer: `error` of each partition is set when it comes back.
 struct Commit {
   std::string group;
   MemberIdentity member;
@@ -96,6 +103,8 @@ struct Commit {
     int32_t step = -1;
     bool wrote_topic = false;
     bool wrote_details = false;
+    int64_t order = INT64_MAX;             // as in PendingOffsets; a plain commit is later than all that is pending
+    std::vector<int64_t> superseded = {};  // the producers whose pending offsets it deletes
   };
   struct Topic {
     std::string name;
@@ -103,6 +112,19 @@ struct Commit {
     std::vector<Partition> partitions;
   };
   std::vector<Topic> topics;
+  // Makes the offsets pending, if the transaction's znode still has this version (T3).
+  struct Admission {
+    TransactionKey transaction;
+    std::string znode;
+    int32_t znode_version = 0;
+  };
+  std::optional<Admission> admission = std::nullopt;
+
+  void Fail(ErrorCode error) {
+    for (Topic& topic : topics) {
+      for (Partition& partition : topic.partitions) partition.error = error;
+    }
+  }
 };
 
 using CommitReply = absl::AnyInvocable<void(const Commit&)>;

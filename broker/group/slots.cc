@@ -11,93 +11,39 @@ namespace {
 
 // Enough to keep the ensemble busy, few enough that a group somebody asks for is not behind thousands.
 constexpr size_t kReadsAtOnce = 128;
-constexpr absl::Duration kTryAgain = absl::Milliseconds(100);
 // Long enough for a group to be read while its members wait, short enough that none of them gives up.
 constexpr absl::Duration kSlotPatience = absl::Seconds(1);
 
 }  // namespace
 
-// ---- who owns what ----
-
-void Slots::SetRegistration(std::optional<Registration> registration) {
-  if (registration_ == registration) return;
-  registration_ = std::move(registration);
-  Reconcile();
-}
-
 void Slots::OnImage(const cluster::ImageDelta& delta) {
-  Reconcile();
   if (delta.topics.empty() && !delta.quarantine) return;
   std::vector<LiveGroup*> groups;
   All(&groups);
   for (LiveGroup* const group : groups) group->LookAtTopics();
 }
 
-void Slots::Reconcile() {
-  for (int32_t i = 0; i < cluster::kGroupSlots; ++i) {
-    const cluster::GroupSlot& image = world_->image->group_slot(i);
-    Slot& slot = slots_[static_cast<size_t>(i)];
-    const bool is_mine = registration_ && image.broker == world_->options->id && image.registration == *registration_ &&
-                         image.version >= 0 && image.version != slot.taken_version;
-    if (slot.tenure) {
-      if (is_mine && slot.tenure->claim.version == image.version) continue;
-      Release(i, registration_ ? ErrorCode::kNotCoordinator : ErrorCode::kCoordinatorNotAvailable);
-    }
-    if (!is_mine) continue;
-    slot.tenure = {{i, image.version}, ++tenures_};
-    Confirm(*slot.tenure);
-  }
-}
-
-void Slots::OnTrouble(SlotClaim claim, WriteQueue::Trouble trouble) {
-  Slot& slot = slots_[static_cast<size_t>(claim.slot)];
-  if (!slot.tenure || slot.tenure->claim != claim) return;
-  const bool is_taken = trouble == WriteQueue::Trouble::kTaken;
-  SLOG_INFO_LIMITED("released group coordinator slot {}: {}", claim.slot,
-                    is_taken ? "it was assigned to another broker"
-                             : "the outcome of the last write is unknown, so its groups are reloaded");
-  Release(claim.slot, is_taken ? ErrorCode::kNotCoordinator : ErrorCode::kCoordinatorNotAvailable);
-  if (is_taken) slot.taken_version = claim.version;
-  Reconcile();
-}
-
-void Slots::Release(int32_t number, ErrorCode error) {
+void Slots::OnReleased(int32_t number, ErrorCode error) {
   Slot released = std::exchange(slots_[static_cast<size_t>(number)], {});
   // First the groups, whose answers come in a later turn; the others may begin new requests at once, and find the slot
   // gone.
   for (auto& [name, seat] : released.seats) {
     if (seat.group != nullptr) seat.group->End(error);
   }
-  world_->queue->Drop(released.tenure->claim, error);
   for (auto& [name, seat] : released.seats) {
     for (Use& use : seat.waiting) use(error, nullptr);
   }
 }
 
 Slots::Slot* Slots::Held(const Tenure& tenure) {
-  Slot& slot = slots_[static_cast<size_t>(tenure.claim.slot)];
-  return slot.tenure && slot.tenure->number == tenure.number ? &slot : nullptr;
-}
-
-void Slots::Later(absl::Duration delay, const Tenure& tenure, absl::AnyInvocable<void()> task) {
-  world_->executor->PostAfter(delay, scope_.Bind([this, tenure, task = std::move(task)]() mutable {
-    if (Held(tenure) != nullptr) task();
-  }));
+  return owned_->Holds(tenure) ? &slots_[static_cast<size_t>(tenure.claim.slot)] : nullptr;
 }
 
 // ---- reading ----
 
-// A former owner's writes check the slot's former version, so none comes after this appointment. This broker's own,
-// from a time before, may still be on their way: an entry behind them tells when they are through.
-void Slots::Confirm(const Tenure& tenure) {
-  world_->queue->Add(tenure.claim, {}, [this, tenure](ErrorCode error) {
-    Slot* const slot = Held(tenure);
-    if (slot == nullptr) return;
-    if (error != ErrorCode::kNone) return Later(kTryAgain, tenure, [this, tenure] { Confirm(tenure); });
-    slot->is_confirmed = true;
-    for (const auto& [name, seat] : slot->seats) Read(tenure, name);  // somebody waits for them
-    ListSoon(tenure);
-  });
+void Slots::OnConfirmed(const Tenure& tenure) {
+  for (const auto& [name, seat] : Held(tenure)->seats) Read(tenure, name);  // somebody waits for them
+  ListSoon(tenure);
 }
 
 // One list serves all slots that came together.
@@ -118,7 +64,7 @@ void Slots::SeatGroups(const std::vector<Tenure>& tenures, const cluster::Store:
     Slot* const slot = Held(tenure);
     if (slot == nullptr) continue;
     if (!names) {
-      Later(kTryAgain, tenure, [this, tenure] { ListSoon(tenure); });
+      owned_->After(OwnedSlots::kRetryDelay, tenure, [this, tenure] { ListSoon(tenure); });
       continue;
     }
     slot->is_listed = true;
@@ -129,7 +75,8 @@ void Slots::SeatGroups(const std::vector<Tenure>& tenures, const cluster::Store:
     const std::optional<std::string> group = cluster::UnescapeName(znode);
     if (!group) continue;
     Slot* const slot = listed[static_cast<size_t>(SlotOf(*group))];
-    if (slot != nullptr && slot->seats.try_emplace(*group).second) to_read_.emplace_back(*slot->tenure, *group);
+    if (slot != nullptr && slot->seats.try_emplace(*group).second)
+      to_read_.emplace_back(*owned_->tenure(SlotOf(*group)), *group);
   }
   ReadMore();
 }
@@ -161,7 +108,8 @@ void Slots::TakeSeat(const Tenure& tenure, const std::string& name, std::unique_
   if (slot == nullptr) return;
   Seat& seat = slot->seats[name];
   seat.is_reading = false;
-  if (stored == nullptr) return Later(kTryAgain, tenure, [this, tenure, name] { Read(tenure, name); });
+  if (stored == nullptr)
+    return owned_->After(OwnedSlots::kRetryDelay, tenure, [this, tenure, name] { Read(tenure, name); });
   seat.is_overdue = false;
   seat.group = std::make_shared<LiveGroup>(world_, name, tenure.claim, std::move(*stored));
   seat.group->Begin();
@@ -184,17 +132,17 @@ void Slots::ReadAgain(const Tenure& tenure, const std::string& name) {
 // ---- groups ----
 
 ErrorCode Slots::Locate(const std::string& group, SlotClaim* claim) const {
-  if (!registration_) return ErrorCode::kCoordinatorNotAvailable;
-  const Slot& slot = slots_[static_cast<size_t>(SlotOf(group))];
-  if (!slot.tenure) return ErrorCode::kNotCoordinator;
-  *claim = slot.tenure->claim;
-  return ErrorCode::kNone;
+  const int32_t slot = SlotOf(group);
+  const ErrorCode error = owned_->Check(slot);
+  if (error == ErrorCode::kNone) *claim = owned_->tenure(slot)->claim;
+  return error;
 }
 
 void Slots::With(const std::string& name, Use use) {
   SlotClaim claim;
   if (const ErrorCode error = Locate(name, &claim); error != ErrorCode::kNone) return use(error, nullptr);
   Slot& slot = slots_[static_cast<size_t>(claim.slot)];
+  const Tenure tenure = *owned_->tenure(claim.slot);
   auto it = slot.seats.find(name);
   if (it != slot.seats.end() && it->second.group != nullptr) {
     switch (it->second.group->standing()) {
@@ -205,7 +153,7 @@ void Slots::With(const std::string& name, Use use) {
         it = slot.seats.end();
         break;
       case LiveGroup::Standing::kDoubtful:
-        ReadAgain(*slot.tenure, name);
+        ReadAgain(tenure, name);
     }
   }
   if (it == slot.seats.end() && slot.is_listed) {
@@ -214,11 +162,11 @@ void Slots::With(const std::string& name, Use use) {
     return Run(std::move(group), std::move(use));
   }
   Seat& seat = slot.seats[name];
-  if (slot.is_confirmed) Read(*slot.tenure, name);
+  if (owned_->confirmed(claim.slot)) Read(tenure, name);
   if (seat.is_overdue) return use(ErrorCode::kCoordinatorLoadInProgress, nullptr);
   seat.waiting.push_back(std::move(use));
   if (seat.waiting.size() > 1) return;
-  Later(kSlotPatience, *slot.tenure, [this, tenure = *slot.tenure, name] { StopWaiting(tenure, name); });
+  owned_->After(kSlotPatience, tenure, [this, tenure, name] { StopWaiting(tenure, name); });
 }
 
 void Slots::Run(std::shared_ptr<LiveGroup> group, Use use) {
@@ -255,10 +203,11 @@ void Slots::Expire() {
 }
 
 ErrorCode Slots::All(std::vector<LiveGroup*>* groups) const {
-  if (!registration_) return ErrorCode::kCoordinatorNotAvailable;
+  if (!owned_->registered()) return ErrorCode::kCoordinatorNotAvailable;
   ErrorCode error = ErrorCode::kNone;
-  for (const Slot& slot : slots_) {
-    if (slot.tenure && !slot.is_listed) error = ErrorCode::kCoordinatorLoadInProgress;
+  for (int32_t i = 0; i < cluster::kGroupSlots; ++i) {
+    const Slot& slot = slots_[static_cast<size_t>(i)];
+    if (owned_->tenure(i) && !slot.is_listed) error = ErrorCode::kCoordinatorLoadInProgress;
     for (const auto& [name, seat] : slot.seats) {
       if (seat.group == nullptr) {
         error = ErrorCode::kCoordinatorLoadInProgress;
@@ -268,11 +217,6 @@ ErrorCode Slots::All(std::vector<LiveGroup*>* groups) const {
     }
   }
   return error;
-}
-
-size_t Slots::owned() const {
-  return static_cast<size_t>(
-      std::count_if(slots_.begin(), slots_.end(), [](const Slot& slot) { return slot.tenure.has_value(); }));
 }
 
 }  // namespace synod::broker::group

@@ -1,5 +1,5 @@
-// The slots that this broker owns, and their groups (B8). A slot is this broker's while the cluster image says so of
-// its present registration. Its groups are read when it comes, many at once, those first that somebody asks for.
+// The groups of the slots that this broker owns (B8). They are read when a slot comes, many at once, those first that
+// somebody asks for.
 #pragma once
 
 #include <array>
@@ -18,6 +18,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "broker/group/live_group.h"
+#include "broker/group/owned_slots.h"
 #include "broker/group/stored_group.h"
 #include "broker/group/write_queue.h"
 #include "broker/model/error_code.h"
@@ -29,15 +30,15 @@ namespace synod::broker::group {
 // Loop thread only.
 class Slots {
  public:
-  // All must outlive it. `world->queue` tells OnTrouble.
-  Slots(cluster::Store* store, const GroupWorld* world) : store_(store), world_(world) {}
+  // All must outlive it.
+  Slots(cluster::Store* store, OwnedSlots* owned, const GroupWorld* world)
+      : store_(store), owned_(owned), world_(world) {}
 
-  // ---- who owns what ----
-  // `registration`: of this broker, now; nullopt: it has none, or cannot know (B7). Then no slot is its own.
-  void SetRegistration(std::optional<Registration> registration);
+  // See OwnedSlots::Parts.
+  void OnConfirmed(const Tenure& tenure);
+  void OnReleased(int32_t slot, ErrorCode error);
   // After every change of the image.
   void OnImage(const cluster::ImageDelta& delta);
-  void OnTrouble(SlotClaim claim, WriteQueue::Trouble trouble);
 
   // ---- groups ----
   // Calls `use` once with the group, which may be one that nobody heard of before: now, or as soon as it is read.
@@ -53,17 +54,10 @@ class Slots {
 
   // All that are read, by slot and name. kCoordinatorLoadInProgress: some are not yet.
   ErrorCode All(std::vector<LiveGroup*>* groups) const;
-  size_t owned() const;
   // Removes offsets and groups that nobody needed for long. Now and then.
   void Expire();
 
  private:
-  // One time that a slot is this broker's. The same claim may be held twice, with doubts between: what was begun in the
-  // first is nothing to the second.
-  struct Tenure {
-    SlotClaim claim;
-    uint64_t number = 0;
-  };
   struct Seat {
     std::shared_ptr<LiveGroup> group;  // null: not read yet
     std::deque<Use> waiting;
@@ -71,16 +65,10 @@ class Slots {
     bool is_overdue = false;
   };
   struct Slot {
-    std::optional<Tenure> tenure;
-    bool is_confirmed = false;   // all writes of former owners, this broker included, have their outcome
-    bool is_listed = false;      // every group that there is has a seat
-    int32_t taken_version = -1;  // by the ensemble another broker's, though the image does not show it yet
+    bool is_listed = false;  // every group that there is has a seat
     std::map<std::string, Seat> seats;
   };
 
-  void Reconcile();
-  void Release(int32_t slot, ErrorCode error);
-  void Confirm(const Tenure& tenure);
   void ListSoon(const Tenure& tenure);
   void SeatGroups(const std::vector<Tenure>& tenures, const cluster::Store::Children& names);
   void ReadMore();
@@ -92,14 +80,11 @@ class Slots {
   void Forget(const LiveGroup& group);
   // Null: that time is over.
   Slot* Held(const Tenure& tenure);
-  // Runs `task` after `delay` unless the time is over then.
-  void Later(absl::Duration delay, const Tenure& tenure, absl::AnyInvocable<void()> task);
 
   cluster::Store* const store_;
+  OwnedSlots* const owned_;
   const GroupWorld* const world_;
-  std::optional<Registration> registration_;
   std::array<Slot, cluster::kGroupSlots> slots_;
-  uint64_t tenures_ = 0;
   std::vector<Tenure> to_list_;
   std::deque<std::pair<Tenure, std::string>> to_read_;
   size_t reads_ = 0;  // groups that are being read

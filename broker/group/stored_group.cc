@@ -71,7 +71,16 @@ void ReadGroup(cluster::Store* store, const std::string& group,
   reading->group = group;
   reading->done = std::move(done);
   reading->stored.reset(new StoredGroup{std::nullopt, Offsets(group)});
-  reading->open = 3;
+  reading->open = 4;
+  store->List(reading->stored->offsets.pending().path(), true, [reading](const cluster::Store::Children& pending) {
+    if (pending) {
+      for (const auto& [name, value] : *pending) {
+        if (!reading->stored->offsets.pending().Load(value.data))
+          SLOG_WARN_LIMITED("group {}: ignoring the malformed pending offset {}", reading->group, name);
+      }
+    }
+    Answered(reading, pending.has_value());
+  });
   store->Read({cluster::GroupStatePath(group)}, [reading](const cluster::Store::Values& values) {
     if (values && values->front()) TakeState(reading, values->front()->data);
     Answered(reading, values.has_value());

@@ -40,6 +40,12 @@ void WriteQueue::Add(SlotClaim claim, std::vector<Write> writes, Done done, size
   SendSoon();
 }
 
+void WriteQueue::Hurry() {
+  next_send_ = -absl::InfiniteDuration();
+  timer_ = false;  // a timer that is already set does no harm
+  SendSoon();
+}
+
 // Never at once: what comes in the same turn of the loop goes together.
 void WriteQueue::SendSoon() {
   if (is_out_ || timer_ || waiting_.empty()) return;

@@ -1,4 +1,4 @@
-// All that this broker's group coordinator writes, in order. What comes within offset_commit_interval goes to the
+// All that one coordinator of this broker writes, in order. What comes within its interval goes to the
 // ensemble as one transaction, so that 20,000 commits a second are 200 proposals (B8).
 #pragma once
 
@@ -50,6 +50,8 @@ class WriteQueue {
   // Store::kMaxBytes. `done` never runs inside this call.
   void Add(SlotClaim claim, std::vector<cluster::Write> writes, Done done, size_t removes = 0);
   static constexpr size_t kMaxWrites = 500;
+  // What was added so far does not wait for the end of the interval.
+  void Hurry();
   // The claim is given up: whoever waits for writes under it is told `error` now. What is on its way may still be done.
   void Drop(SlotClaim claim, ErrorCode error);
 

@@ -63,6 +63,8 @@ const std::vector<Row>& Rows() {
       Time("replica.lag.time.max.ms", kLong, ms, &Options::replica_lag_time_max),
       Plain("socket.request.max.bytes", kInt, &Options::socket_request_max_bytes),
       Plain("synod.log.sync", kBoolean, &Options::sync_before_ack),
+      Time("transaction.max.timeout.ms", kInt, ms, &Options::transaction_timeout_max),
+      Time("transactional.id.expiration.ms", kInt, ms, &Options::transactional_id_expiration),
   };
   return *kRows;
 }

@@ -129,7 +129,9 @@ class Dispatch {
   void SetGate(std::unique_ptr<Gate> gate) { gate_ = std::move(gate); }
   uint64_t NextConnection() { return ++connections_; }
   // `describe` adds the cluster's features to every ApiVersions response.
-  void SetFeatures(absl::AnyInvocable<void(protocol::ApiVersionsResponse*)> describe) { features_ = std::move(describe); }
+  void SetFeatures(absl::AnyInvocable<void(protocol::ApiVersionsResponse*)> describe) {
+    features_ = std::move(describe);
+  }
   void CountDenial(std::string_view api) { ++figures_.at(api).denials; }
   audit::Sink* audit() const { return audit_; }
 
@@ -203,7 +205,7 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
                                   client.principal,
                                   header.body.size(),
                                   from_files ? exchange->AllowFileRecords() : nullptr,
- client.connection};
+                                  client.connection};
         Call<Request> call = {{Request::kKey, Request::kName, info},
                               *request,
                               [exchange = std::move(exchange)](const auto& response) { exchange->Finish(response); },

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "broker/cluster/features.h"
 #include "broker/model/error_code.h"
 #include "broker/protocol/messages.h"
 #include "coordinator/base/log.h"
@@ -58,6 +59,11 @@ void ServeUnsupported(Dispatch* dispatch) {
   ServeRefusal<protocol::ShareGroupHeartbeatRequest>(dispatch, kShareGroupFeature);
   ServeRefusal<protocol::SaslHandshakeRequest>(dispatch, kSaslFeature);
   ServeRefusal<protocol::SaslAuthenticateRequest>(dispatch, kSaslFeature);
+}
+
+bool OffersTransactions(const cluster::ClusterImage& image) {
+  return cluster::IsInForce(image, cluster::kTransactionsFeature) ||
+         cluster::FeaturesToEnable(image).contains(cluster::kTransactionsFeature);
 }
 
 bool RefusesTransactionsAtLookup(const RequestInfo& find_coordinator) {

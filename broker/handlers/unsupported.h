@@ -4,6 +4,7 @@
 
 #include <cstdint>
 
+#include "broker/cluster/cluster_image.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/handler.h"
 
@@ -12,7 +13,11 @@ namespace synod::broker::handlers {
 // Registers the refusals of SASL on other listeners, and of the group protocols of KIP-848 and KIP-932.
 void ServeUnsupported(Dispatch* dispatch);
 
-inline constexpr char kNoTransactions[] = "Synod does not support transactions: remove transactional.id";
+inline constexpr char kNoTransactions[] =
+    "transactions are not enabled: upgrade every broker, and remove \"transactions\" from synod.features.hold.back";
+
+// They are in force, or the controller is about to enable them (B20).
+bool OffersTransactions(const cluster::ClusterImage& image);
 
 // Whether to refuse a transactional producer at FindCoordinator, whose response can carry kNoTransactions. Java and
 // franz-go give up there. librdkafka and sarama retry and kafkajs hides the error, so they are refused one step later.

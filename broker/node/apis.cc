@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/cluster/features.h"
 #include "broker/handlers/log_dirs.h"
 
 namespace synod::broker::node {
@@ -10,11 +11,35 @@ using handlers::RequestInfo;
 using handlers::Respond;
 
 Apis::Apis(const handlers::DataParts& data, handlers::Admin* admin, group::GroupCoordinator* groups,
-           users::Throttler* throttler, handlers::Dispatch* dispatch)
-    : data_(data), produce_(data), fetch_(data), log_offsets_(data), producer_ids_(data), groups_(data.image, groups) {
+           replication::FetchSource* peers, users::Throttler* throttler, handlers::Dispatch* dispatch)
+    : data_(data),
+      produce_(data),
+      fetch_(data),
+      log_offsets_(data),
+      producer_ids_(data),
+      groups_(data.image, groups),
+      transactions_(data, peers, groups, &producer_ids_) {
+  produce_.SetTransactions(transactions_.partitions());
+  transactions_.Serve(dispatch);
   ServeRecords(throttler, dispatch);
   groups_.Serve(dispatch);
   admin->Serve(dispatch);
+}
+
+TransactionCounts Apis::transaction_counts() const {
+  const transaction::Counts& counted = transactions_.coordinator().counts();
+  TransactionCounts counts{.committed = counted.committed,
+                           .aborted = counted.aborted,
+                           .timed_out = counted.timed_out,
+                           .evicted = counted.evicted,
+                           .orphaned = transactions_.orphaned()};
+  transactions_.coordinator().ForEach([&counts](const transaction::LiveId& id) {
+    ++counts.ids;
+    counts.unfinished += id.record().unfinished() ? 1 : 0;
+  });
+  counts.blocked = data_.image->features().enabled.contains(cluster::kTransactionsFeature) &&
+                   !cluster::IsInForce(*data_.image, cluster::kTransactionsFeature);
+  return counts;
 }
 
 namespace {
@@ -36,7 +61,7 @@ auto To(Object* object,
 void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatch) {
   using namespace protocol;
   dispatch->Serve<ProduceRequest>(
-      {3, 10}, {0, 10},
+      {3, 12}, {0, 12},
       [this, throttler](const RequestInfo& info, const ProduceRequest& request, Respond<ProduceResponse> respond) {
         throttler->MeterProduce(info, &respond);
         produce_.Handle(info, request, std::move(respond));
@@ -51,7 +76,6 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
   dispatch->Serve<ListOffsetsRequest>({0, 8}, To(&log_offsets_, &handlers::LogOffsets::List));
   dispatch->Serve<OffsetForLeaderEpochRequest>({0, 4}, To(&log_offsets_, &handlers::LogOffsets::FindEpochEnds));
   dispatch->Serve<DeleteRecordsRequest>({0, 2}, To(&log_offsets_, &handlers::LogOffsets::DeleteRecords));
-  dispatch->Serve<InitProducerIdRequest>({0, 4}, To(&producer_ids_, &handlers::ProducerIds::Handle));
   dispatch->Serve<DescribeLogDirsRequest>({0, 4}, [this](const RequestInfo&, const DescribeLogDirsRequest& request,
                                                          Respond<DescribeLogDirsResponse> respond) {
     handlers::DescribeLogDirs(data_, request, std::move(respond));

@@ -11,6 +11,8 @@
 #include "broker/handlers/records/log_offsets.h"
 #include "broker/handlers/records/produce.h"
 #include "broker/handlers/records/producer_ids.h"
+#include "broker/handlers/transactions/transactions.h"
+#include "broker/node/figures.h"
 #include "broker/users/throttler.h"
 
 namespace synod::broker::node {
@@ -19,13 +21,15 @@ namespace synod::broker::node {
 class Apis {
  public:
   Apis(const handlers::DataParts& data, handlers::Admin* admin, group::GroupCoordinator* groups,
-       users::Throttler* throttler, handlers::Dispatch* dispatch);
+       replication::FetchSource* peers, users::Throttler* throttler, handlers::Dispatch* dispatch);
   Apis(const Apis&) = delete;
 
   // This broker belongs to the cluster from now on.
   void OnRegistered() { producer_ids_.TakeAhead(); }
 
   size_t fetch_sessions() const { return fetch_.sessions(); }
+  transaction::Coordinator* transactions() { return transactions_.coordinator(); }
+  TransactionCounts transaction_counts() const;
 
  private:
   void ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatch);
@@ -36,6 +40,7 @@ class Apis {
   handlers::LogOffsets log_offsets_;
   handlers::ProducerIds producer_ids_;
   handlers::Groups groups_;
+  handlers::Transactions transactions_;
 };
 
 }  // namespace synod::broker::node

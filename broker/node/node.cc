@@ -21,7 +21,7 @@ Node::Node(Parts parts)
       admin_(parts_.options, parts_.image, parts_.store, parts_.loop, random_.Fork()),
       apis_({parts_.options, parts_.image, &config_, parts_.store, &replicas_, parts_.files, parts_.loop,
              parts_.disk_reads, &random_, parts_.clock, parts_.validation},
-            &admin_, &groups_, users_.throttler(), &dispatch_),
+            &admin_, &groups_, parts_.fetches, users_.throttler(), &dispatch_),
       waits_(parts_.loop) {
   admin_.metadata.SetLostLeaders(&lost_leaders_.brokers());
 }
@@ -29,7 +29,7 @@ Node::Node(Parts parts)
 void Node::OnRegistered(const Registration& registration) {
   registration_ = registration;
   replicas_.OnRegistered(registration);
-  if (replicas_.session_held()) groups_.OnRegistered(registration);
+  if (replicas_.session_held()) BeginCoordinating();
   apis_.OnRegistered();
 }
 
@@ -37,6 +37,7 @@ void Node::OnImage(const cluster::ImageDelta& delta) {
   // Those who serve data first: whoever hears of a new leader through the others finds him leading.
   replicas_.OnImage(delta);
   groups_.OnImage(delta);
+  apis_.transactions()->OnImage();
   controller_.OnImage(delta);
   admin_.OnImage(delta);
   users_.OnImage(delta);
@@ -47,12 +48,18 @@ void Node::OnSessionLost() {
   replicas_.SetSessionHeld(false);
   controller_.OnSessionLost();
   groups_.OnSessionLost();
+  apis_.transactions()->SetRegistration(std::nullopt);
 }
 
 void Node::OnSessionBack() {
   replicas_.SetSessionHeld(true);
   controller_.OnSessionBack();
-  if (registration_.czxid != 0) groups_.OnRegistered(registration_);
+  if (registration_.czxid != 0) BeginCoordinating();
+}
+
+void Node::BeginCoordinating() {
+  groups_.OnRegistered(registration_);
+  apis_.transactions()->SetRegistration(registration_);
 }
 
 bool Node::LeadsWhatOthersCould() const {

@@ -85,6 +85,7 @@ class Node {
   void AskEndOffsets(Figures figures, absl::AnyInvocable<void(Figures)> done) const;
 
  private:
+  void BeginCoordinating();
   bool LeadsWhatOthersCould() const;
   void CountPartitions(Figures* figures) const;
   void CountGroups(Figures* figures) const;

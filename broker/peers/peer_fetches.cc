@@ -30,7 +30,8 @@ void PeerFetches::Fetch(BrokerId leader, const protocol::FetchRequest& request, 
   Call(leader, request, replication::kReplicaFetchVersion, timeout, std::move(done));
 }
 
-void PeerFetches::Exchange(BrokerId broker, Encode encode, absl::Duration timeout, absl::AnyInvocable<void(const Frame&)> done) {
+void PeerFetches::Exchange(BrokerId broker, Encode encode, absl::Duration timeout,
+                           absl::AnyInvocable<void(const Frame&)> done) {
   if (const std::shared_ptr<Link> link = LinkTo(broker)) return link->Ask(encode, timeout, std::move(done));
   loop_->Post([done = std::move(done)]() mutable { done(absl::UnavailableError("the broker is not registered")); });
 }

@@ -47,7 +47,8 @@ class PeerFetches final : public replication::FetchSource {
 
   void Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
              absl::AnyInvocable<void(Answer)> done) override;
-  void Exchange(BrokerId broker, Encode encode, absl::Duration timeout, absl::AnyInvocable<void(const Frame&)> done) override;
+  void Exchange(BrokerId broker, Encode encode, absl::Duration timeout,
+                absl::AnyInvocable<void(const Frame&)> done) override;
 
  private:
   struct Peer {

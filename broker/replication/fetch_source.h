@@ -2,16 +2,17 @@
 // sockets, by the simulator, and by fakes.
 #pragma once
 
-#include "absl/functional/any_invocable.h"
-#include "absl/status/statusor.h"
-#include "absl/time/time.h"
-#include "broker/model/ids.h"
-#include "broker/protocol/messages.h"
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "broker/model/ids.h"
 #include "broker/protocol/headers.h"
+#include "broker/protocol/messages.h"
 
 namespace synod::broker::replication {
 

@@ -29,7 +29,8 @@ class LostLeaders : public FetchSource {
 
   void Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
              absl::AnyInvocable<void(Answer)> done) override;
-  void Exchange(BrokerId broker, Encode encode, absl::Duration timeout, absl::AnyInvocable<void(const Frame&)> done) override {
+  void Exchange(BrokerId broker, Encode encode, absl::Duration timeout,
+                absl::AnyInvocable<void(const Frame&)> done) override {
     source_->Exchange(broker, encode, timeout, std::move(done));
   }
 

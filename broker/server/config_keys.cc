@@ -87,6 +87,15 @@ void AddGroups(BrokerOptions* o, Setters* setters) {
   });
 }
 
+void AddTransactions(BrokerOptions* o, Setters* setters) {
+  setters->merge(Setters{
+      {"transaction.max.timeout.ms", Millis(&o->transaction_timeout_max, 1)},
+      {"transactional.id.expiration.ms", Millis(&o->transactional_id_expiration, 1)},
+      {"transaction.abort.timed.out.transaction.cleanup.interval.ms", Millis(&o->transaction_sweep_interval, 1)},
+      {"synod.max.transactional.ids", Integer(&o->transactional_ids_max, cluster::kGroupSlots, kInt32Max)},
+  });
+}
+
 void AddDoors(BrokerConfig* c, Setters* setters) {
   setters->merge(Setters{
       {"broker.rack", Text(&c->options.rack)},
@@ -133,6 +142,7 @@ runtime::KeyTable MakeKeyTable(BrokerConfig* config) {
   AddTopics(&config->options, &setters);
   AddReplication(&config->options, &setters);
   AddGroups(&config->options, &setters);
+  AddTransactions(&config->options, &setters);
   AddDoors(config, &setters);
   std::vector<std::string> other_keys = {"broker.id", "listeners",         "advertised.listeners",
                                          "log.dirs",  "zookeeper.connect", "log.retention.hours"};

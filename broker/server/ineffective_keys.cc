@@ -21,7 +21,7 @@ constexpr std::string_view kNoJava = "Java classes are not loaded";
 constexpr std::string_view kMetrics = "metrics are served at /metrics on the admin server (synod.admin.port)";
 constexpr std::string_view kOffsets =
     "committed offsets are stored in the ensemble; there is no __consumer_offsets topic";
-constexpr std::string_view kTransactions = "transactions are not supported";
+constexpr std::string_view kTransactions = "transactions are stored in the ensemble, and always verified";
 constexpr std::string_view kNewGroups =
     "only the classic group protocol is supported, not those of KIP-848 and KIP-932";
 constexpr std::string_view kQuotas = "the only client quotas are producer_byte_rate and consumer_byte_rate";
@@ -148,7 +148,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
 
     // transactions
     {"transaction.*", "", kTransactions},
-    {"transactional.id.expiration.ms", "", kTransactions},
 
     // quotas, metrics
     {"controller.quota.*", "", kQuotas},

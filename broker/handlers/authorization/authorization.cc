@@ -75,6 +75,16 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     GroupMemberRow<protocol::ConsumerGroupHeartbeatRequest>(),
     GroupMemberRow<protocol::ShareGroupHeartbeatRequest>(),
 
+    RuleOf<protocol::AddPartitionsToTxnRequest>(),
+    RuleOf<protocol::AddOffsetsToTxnRequest>(),
+    RuleOf<protocol::TxnOffsetCommitRequest>(),
+    RuleOf<protocol::EndTxnRequest>(),
+    RuleOf<protocol::WriteTxnMarkersRequest>(),
+    RuleOf<protocol::DescribeProducersRequest>(),
+    RuleOf<protocol::DescribeTransactionsRequest>(),
+    RuleOf<protocol::ListTransactionsRequest>(),
+    ClusterRow<protocol::TransactionStepsRequest, AclOperation::kClusterAction>(),
+
     RuleOf<protocol::MetadataRequest>(),
     RuleOf<protocol::CreateTopicsRequest>(),
     RuleOf<protocol::DeleteTopicsRequest>(),

@@ -29,6 +29,16 @@ void Authorize(Caller& caller, Call<protocol::OffsetDeleteRequest>& call);
 void Authorize(Caller& caller, Call<protocol::DescribeGroupsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::ListGroupsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::DeleteGroupsRequest>& call);
+// authorize_transactions.cc
+void Authorize(Caller& caller, Call<protocol::AddPartitionsToTxnRequest>& call);
+void Authorize(Caller& caller, Call<protocol::AddOffsetsToTxnRequest>& call);
+void Authorize(Caller& caller, Call<protocol::TxnOffsetCommitRequest>& call);
+void Authorize(Caller& caller, Call<protocol::EndTxnRequest>& call);
+void Authorize(Caller& caller, Call<protocol::WriteTxnMarkersRequest>& call);
+void Authorize(Caller& caller, Call<protocol::DescribeProducersRequest>& call);
+void Authorize(Caller& caller, Call<protocol::DescribeTransactionsRequest>& call);
+void Authorize(Caller& caller, Call<protocol::ListTransactionsRequest>& call);
+
 // authorize_topics.cc
 void Authorize(Caller& caller, Call<protocol::MetadataRequest>& call);
 void Authorize(Caller& caller, Call<protocol::CreateTopicsRequest>& call);
@@ -119,6 +129,21 @@ std::vector<Topic> TakeDeniedTopics(Caller& caller, AclOperation operation, std:
     if (caller.Require(operation, ResourceType::kTopic, topic.name)) return std::nullopt;
     return DeniedPartitions<Topic>(topic);
   });
+}
+
+// The topics of an OffsetCommit or TxnOffsetCommit. `denied`: a resource that the whole request needs.
+template <typename Request>
+void AuthorizeCommit(Caller& caller, Call<Request>& call, std::optional<ResourceType> denied) {
+  using Response = typename Request::Response;
+  using Topic = typename Response::Topics;
+  Response response;
+  if (denied) {
+    for (const auto& topic : call.request.topics) response.topics.push_back(DeniedPartitions<Topic>(topic, *denied));
+    return call.respond(response);
+  }
+  response.topics = TakeDeniedTopics<Topic>(caller, AclOperation::kRead, &call.request.topics);
+  if (call.request.topics.empty() && !response.topics.empty()) return call.respond(response);
+  Proceed(call, std::move(response.topics), &Response::topics);
 }
 
 // The first error among the entries; 0: none.

@@ -79,16 +79,8 @@ void Authorize(Caller& caller, Call<protocol::FindCoordinatorRequest>& call) {
 }
 
 void Authorize(Caller& caller, Call<protocol::OffsetCommitRequest>& call) {
-  using Response = protocol::OffsetCommitResponse;
-  Response response;
-  if (!caller.Require(AclOperation::kRead, ResourceType::kGroup, call.request.group_id)) {
-    for (const auto& topic : call.request.topics)
-      response.topics.push_back(DeniedPartitions<Response::Topics>(topic, ResourceType::kGroup));
-    return call.respond(response);
-  }
-  response.topics = TakeDeniedTopics<Response::Topics>(caller, AclOperation::kRead, &call.request.topics);
-  if (call.request.topics.empty() && !response.topics.empty()) return call.respond(response);
-  Proceed(call, std::move(response.topics), &Response::topics);
+  const bool allowed = caller.Require(AclOperation::kRead, ResourceType::kGroup, call.request.group_id);
+  AuthorizeCommit(caller, call, allowed ? std::nullopt : std::optional(ResourceType::kGroup));
 }
 
 void Authorize(Caller& caller, Call<protocol::OffsetFetchRequest>& call) {

@@ -21,7 +21,7 @@ namespace {
 // Read, delete, describe, as bits by Kafka's numbers of operations. The authorizer removes those that are denied.
 constexpr int32_t kGroupOperations = 1 << 3 | 1 << 6 | 1 << 8;
 
-// A transactional id that is not refused here is looked up like a group, and refused by InitProducerId.
+// A transactional id is looked up like a group: both hash to the same slots.
 constexpr int8_t kTransactionKey = 1;
 
 using Coordinator = protocol::FindCoordinatorResponse::Coordinators;
@@ -33,8 +33,8 @@ Coordinator Find(const cluster::ClusterImage& image, const RequestInfo& info, in
   found.port = -1;
   if (key_type > kTransactionKey) {
     found.error_code = Code(ErrorCode::kInvalidRequest);
-    found.error_message = "only consumer group coordinators are supported";
-  } else if (key_type == kTransactionKey && RefusesTransactionsAtLookup(info)) {
+    found.error_message = "only group and transaction coordinators are supported";
+  } else if (key_type == kTransactionKey && !OffersTransactions(image) && RefusesTransactionsAtLookup(info)) {
     found.error_code = Code(ErrorCode::kUnsupportedVersion);
     found.error_message = kNoTransactions;
   } else if (const cluster::BrokerInfo* const broker = group::CoordinatorOf(image, key); broker == nullptr) {

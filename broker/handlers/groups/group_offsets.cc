@@ -8,38 +8,23 @@
 #include <vector>
 
 #include "broker/handlers/gathering.h"
+#include "broker/handlers/groups/commit_messages.h"
 
 namespace synod::broker::handlers {
 namespace {
 
-group::Commit ToCommit(protocol::OffsetCommitRequest request) {
-  group::Commit commit;
-  commit.group = std::move(request.group_id);
-  commit.member = {std::move(request.member_id), std::move(request.group_instance_id)};
-  commit.generation = request.generation_id_or_member_epoch;
-  commit.topics.reserve(request.topics.size());
-  for (auto& topic : request.topics) {
-    group::Commit::Topic& to = commit.topics.emplace_back();
-    to.name = std::move(topic.name);
-    to.partitions.reserve(topic.partitions.size());
-    for (auto& partition : topic.partitions) {
-      group::Commit::Partition& value = to.partitions.emplace_back();
-      value.partition = partition.partition_index;
-      value.value.offset = partition.committed_offset;
-      value.value.leader_epoch = partition.committed_leader_epoch;
-      if (partition.committed_metadata) value.value.metadata = *std::move(partition.committed_metadata);
-    }
-  }
-  return commit;
-}
-
 // The `topics` of an answer to OffsetFetch, of either shape. `asked` null: all that the group has.
 template <typename AnswerTopic, typename AskedTopic>
-std::vector<AnswerTopic> Committed(const group::Offsets& offsets, const std::optional<std::vector<AskedTopic>>& asked) {
+std::vector<AnswerTopic> Committed(const group::Offsets& offsets, const std::optional<std::vector<AskedTopic>>& asked,
+                                   bool stable) {
   std::vector<AnswerTopic> topics;
   const auto add = [&](int32_t partition, const group::CommittedOffset* value) {
     auto& line = topics.back().partitions.emplace_back();
     line.partition_index = partition;
+    if (stable && offsets.pending().Has({topics.back().name, partition})) {  // T9
+      line.error_code = Code(ErrorCode::kUnstableOffsetCommit);
+      value = nullptr;
+    }
     // Nothing committed is no error.
     line.committed_offset = value == nullptr ? -1 : value->offset;
     line.committed_leader_epoch = value == nullptr ? -1 : value->leader_epoch;
@@ -63,18 +48,10 @@ std::vector<AnswerTopic> Committed(const group::Offsets& offsets, const std::opt
 
 void GroupOffsets::Commit(const RequestInfo&, protocol::OffsetCommitRequest& request,
                           Respond<protocol::OffsetCommitResponse> respond) {
-  coordinator_->CommitOffsets(ToCommit(std::move(request)),
+  const int32_t generation = request.generation_id_or_member_epoch;
+  coordinator_->CommitOffsets(ToCommit(std::move(request), generation),
                               [respond = std::move(respond)](const group::Commit& commit) mutable {
-                                protocol::OffsetCommitResponse response;
-                                response.topics.reserve(commit.topics.size());
-                                for (const group::Commit::Topic& topic : commit.topics) {
-                                  auto& to = response.topics.emplace_back();
-                                  to.name = topic.name;
-                                  to.partitions.reserve(topic.partitions.size());
-                                  for (const auto& partition : topic.partitions)
-                                    to.partitions.push_back({partition.partition, Code(partition.error)});
-                                }
-                                respond(response);
+                                respond(CommitResponse<protocol::OffsetCommitResponse>(commit));
                               });
 }
 
@@ -82,23 +59,23 @@ void GroupOffsets::Fetch(const RequestInfo& info, const protocol::OffsetFetchReq
                          Respond<protocol::OffsetFetchResponse> respond) {
   if (info.version >= 8) return FetchGroups(request, std::move(respond));
   // A list without entries is nothing; version 1 knows no null, and asks for nothing either.
-  coordinator_->FetchOffsets(request.group_id,
-                             [version = info.version, asked = request.topics, respond = std::move(respond)](
-                                 ErrorCode error, const group::Offsets* offsets) mutable {
-                               protocol::OffsetFetchResponse response;
-                               if (offsets != nullptr) {
-                                 response.topics = Committed<protocol::OffsetFetchResponse::Topics>(*offsets, asked);
-                               } else if (version >= 2) {
-                                 response.error_code = Code(error);
-                               } else if (asked) {
-                                 for (const auto& topic : *asked) {
-                                   response.topics.emplace_back().name = topic.name;
-                                   for (const int32_t partition : topic.partition_indexes)
-                                     response.topics.back().partitions.push_back({partition, -1, -1, "", Code(error)});
-                                 }
-                               }
-                               respond(response);
-                             });
+  coordinator_->FetchOffsets(
+      request.group_id, [version = info.version, asked = request.topics, stable = request.require_stable,
+                         respond = std::move(respond)](ErrorCode error, const group::Offsets* offsets) mutable {
+        protocol::OffsetFetchResponse response;
+        if (offsets != nullptr) {
+          response.topics = Committed<protocol::OffsetFetchResponse::Topics>(*offsets, asked, stable);
+        } else if (version >= 2) {
+          response.error_code = Code(error);
+        } else if (asked) {
+          for (const auto& topic : *asked) {
+            response.topics.emplace_back().name = topic.name;
+            for (const int32_t partition : topic.partition_indexes)
+              response.topics.back().partitions.push_back({partition, -1, -1, "", Code(error)});
+          }
+        }
+        respond(response);
+      });
 }
 
 void GroupOffsets::FetchGroups(const protocol::OffsetFetchRequest& request,
@@ -109,14 +86,14 @@ void GroupOffsets::FetchGroups(const protocol::OffsetFetchRequest& request,
     const auto& group = request.groups[i];
     answer->response.groups[i].group_id = group.group_id;
     answer->Open();
-    coordinator_->FetchOffsets(
-        group.group_id, [answer, i, asked = group.topics](ErrorCode error, const group::Offsets* offsets) {
-          auto& out = answer->response.groups[i];
-          out.error_code = Code(error);
-          if (offsets != nullptr)
-            out.topics = Committed<protocol::OffsetFetchResponse::Groups::Topics>(*offsets, asked);
-          answer->Close();
-        });
+    coordinator_->FetchOffsets(group.group_id, [answer, i, asked = group.topics, stable = request.require_stable](
+                                                   ErrorCode error, const group::Offsets* offsets) {
+      auto& out = answer->response.groups[i];
+      out.error_code = Code(error);
+      if (offsets != nullptr)
+        out.topics = Committed<protocol::OffsetFetchResponse::Groups::Topics>(*offsets, asked, stable);
+      answer->Close();
+    });
   }
   answer->Close();
 }

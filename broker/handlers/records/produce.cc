@@ -7,7 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/leaders.h"
 #include "broker/handlers/topic_name.h"
+#include "broker/handlers/transactions/partition_participant.h"
 #include "broker/model/record_batch.h"
+#include "coordinator/base/absl_view.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -16,6 +18,7 @@ constexpr int16_t kAcksAll = -1;
 constexpr int16_t kKnowsStorageError = 4;
 constexpr int16_t kKnowsZstd = 7;
 constexpr int16_t kProduceTakesHints = 10;
+constexpr int16_t kProduceAddsPartition = 12;
 // How much of one request is validated on the loop. Up to here reading a batch costs less than copying it for the
 // validation thread.
 constexpr int64_t kLoopBytesMax = 2 << 20;
@@ -43,6 +46,7 @@ struct Produce::Answer : std::enable_shared_from_this<Answer> {
     Entry* entry = nullptr;
   };
   RequestInfo info;
+  std::string transactional_id;
   int16_t acks = 0;
   absl::Duration timeout;
   protocol::ProduceResponse response;
@@ -102,6 +106,7 @@ void Produce::Handle(const RequestInfo& info, const protocol::ProduceRequest& re
                      Respond<protocol::ProduceResponse> respond) {
   auto answer = std::make_shared<Answer>();
   answer->info = info;
+  answer->transactional_id = request.transactional_id.value_or("");
   answer->acks = request.acks;
   answer->timeout = absl::Milliseconds(request.timeout_ms);
   answer->respond = std::move(respond);
@@ -174,6 +179,41 @@ void Produce::Append(const std::shared_ptr<Answer>& answer, replication::Partiti
     return answer->Fail(entry, validated.error, validated.message);
   }
   const std::string_view batch = validated.rewritten.empty() ? sent : std::string_view(validated.rewritten);
+  const BatchHeader header = BatchHeader::Decode(batch);
+  if (header.transactional()) {
+    if (transactions_ == nullptr || answer->transactional_id.empty())
+      return answer->Fail(entry, ErrorCode::kInvalidTxnState, "transactional records need a transactional id");
+    if (answer->acks != kAcksAll)
+      return answer->Fail(entry, ErrorCode::kInvalidRequiredAcks, "transactions need acks=all");
+    if (!transactions_->IsAdmitted(*partition, answer->transactional_id, header))
+      return AwaitAdmission(answer, *partition, batch, entry);
+  }
+  AppendAdmitted(answer, partition, batch, entry);
+}
+
+void Produce::AwaitAdmission(const std::shared_ptr<Answer>& answer, const replication::Partition& partition,
+                             std::string_view batch, Entry* entry) {
+  ++answer->appending;
+  auto done = [this, answer, entry, topic = partition.name().topic, batch = std::string(batch)](const Led& led) {
+    if (led.partition != nullptr) {
+      AppendAdmitted(answer, led.partition, batch, entry);
+    } else if (transaction::IsTransient(led.error)) {
+      answer->Fail(entry, ErrorCode::kNotEnoughReplicas,
+                   absl::StrCat("the transaction coordinator has not admitted the partition (",
+                                Sv(ErrorCodeName(led.error)), "); retry"));
+    } else if (led.error == ErrorCode::kNotLeaderOrFollower) {
+      RefuseAsNotLed(answer.get(), topic, led.error, entry);
+    } else {
+      answer->Fail(entry, led.error == ErrorCode::kProducerFenced ? ErrorCode::kInvalidProducerEpoch : led.error);
+    }
+    answer->OnAppended();
+  };
+  transactions_->Admit(partition, answer->transactional_id, BatchHeader::Decode(batch),
+                       answer->info.version >= kProduceAddsPartition, std::move(done));
+}
+
+void Produce::AppendAdmitted(const std::shared_ptr<Answer>& answer, replication::Partition* partition,
+                             std::string_view batch, Entry* entry) {
   const BatchHeader header = BatchHeader::Decode(batch);
   // The one error that every client retries without changing its sequences, its epoch or its metadata.
   if (!starts_.Admit(*partition, header)) {

@@ -14,6 +14,8 @@
 
 namespace synod::broker::handlers {
 
+class PartitionParticipant;
+
 // Loop thread only. Small uncompressed batches are validated and appended within the call, others after the validation
 // thread has read them; the batches of one partition are appended in the order in which they came (B15). With acks=all
 // the answer waits until every replica in sync has them on its disk (B6).
@@ -22,6 +24,8 @@ class Produce {
   explicit Produce(const DataParts& parts, ProduceQueueLimits limits = {})
       : parts_(parts), queue_(parts.loop, parts.validation, limits) {}
 
+  // Without it, transactional batches are refused.
+  void SetTransactions(PartitionParticipant* transactions) { transactions_ = transactions; }
   void Handle(const RequestInfo& info, const protocol::ProduceRequest& request,
               Respond<protocol::ProduceResponse> respond);
 
@@ -39,12 +43,17 @@ class Produce {
                Entry* entry);
   void Append(const std::shared_ptr<Answer>& answer, replication::Partition* partition, std::string_view sent,
               const log::ValidatedBatch& validated, Entry* entry);
+  void AwaitAdmission(const std::shared_ptr<Answer>& answer, const replication::Partition& partition,
+                      std::string_view batch, Entry* entry);
+  void AppendAdmitted(const std::shared_ptr<Answer>& answer, replication::Partition* partition, std::string_view batch,
+                      Entry* entry);
   void RefuseAsNotLed(Answer* answer, const std::string& topic, ErrorCode error, Entry* entry) const;
 
   const DataParts parts_;
   log::BatchValidator validator_;  // for the batches that are validated on the loop
   ProduceQueue queue_;
   ProducerStarts starts_;
+  PartitionParticipant* transactions_ = nullptr;
 };
 
 }  // namespace synod::broker::handlers

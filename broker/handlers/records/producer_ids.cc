@@ -6,6 +6,7 @@
 
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/unsupported.h"
+#include "broker/transaction/record.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::handlers {
@@ -45,6 +46,17 @@ void ProducerIds::Give(Respond<protocol::InitProducerIdResponse> respond) {
   response.producer_id = block.first++;
   if (block.first > block.last) free_.pop_front();
   respond(response);
+}
+
+std::optional<int64_t> ProducerIds::TakeForSlot(int32_t slot) {
+  std::optional<int64_t> found;
+  while (!found && !free_.empty()) {
+    const int64_t id = free_.front().first++;
+    if (id == free_.front().last) free_.pop_front();
+    if (transaction::SlotOfProducer(id) == slot) found = id;
+  }
+  TakeAhead();
+  return found;
 }
 
 void ProducerIds::TakeAhead() {

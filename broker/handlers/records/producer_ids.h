@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <vector>
 
 #include "broker/cluster/znode_codec.h"
@@ -20,13 +21,15 @@ class ProducerIds {
 
   explicit ProducerIds(const DataParts& parts) : parts_(parts) {}
 
-  // A transactional id is refused (unsupported.h).
+  // A transactional id is refused: it comes here only while transactions are not offered (unsupported.h).
   void Handle(const RequestInfo& info, const protocol::InitProducerIdRequest& request,
               Respond<protocol::InitProducerIdResponse> respond);
 
   // So that producers can begin while the ensemble is away (B7): takes a block if less than half of one is left. Once
   // when the broker is registered; from then on it happens by itself.
   void TakeAhead();
+  // For a transactional producer: an id whose remainder is its coordinator's slot. nullopt: a block is on its way.
+  std::optional<int64_t> TakeForSlot(int32_t slot);
 
  private:
   void TakeBlock();

@@ -1,0 +1,14 @@
+// What producers ask of their transaction coordinator: InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
+#pragma once
+
+#include "broker/cluster/cluster_image.h"
+#include "broker/handlers/dispatch.h"
+#include "broker/handlers/records/producer_ids.h"
+#include "broker/transaction/coordinator.h"
+
+namespace synod::broker::handlers {
+
+void ServeProducerRequests(const cluster::ClusterImage* image, transaction::Coordinator* coordinator,
+                           ProducerIds* producer_ids, Dispatch* dispatch);
+
+}  // namespace synod::broker::handlers
