@@ -7,16 +7,22 @@
 
 namespace synod::broker {
 
-// In offsets, which are more than the records where compaction has left gaps.
+// In offsets, which are more than the records where compaction has left gaps, and between transactions.
 struct PartitionLag {
   int64_t unread = 0;   // still in the log
   int64_t deleted = 0;  // after the commit, and removed by retention or DeleteRecords
 };
 
+// The offset after the last record. A consumer commits that, and not the offset after the transaction markers that
+// follow it, so lag is counted up to here. The numbers come from the network.
+inline int64_t EndOfRecords(int64_t end, int64_t trailing_markers) {
+  return end - std::clamp<int64_t>(trailing_markers, 0, std::max<int64_t>(end, 0));
+}
+
 // Of a log from `start` to `end`. Without a commit, all of it is unread. A commit can be ahead of an end offset that
 // was read just before it.
 inline PartitionLag LagOf(std::optional<int64_t> committed, int64_t start, int64_t end) {
-  start = std::max<int64_t>(start, 0);
+  start = std::max<int64_t>(std::min(start, end), 0);  // deleted trailing markers are not deleted records
   const int64_t position = std::max<int64_t>(committed.value_or(start), 0);
   const int64_t next = std::max(position, start);
   return {end > next ? end - next : 0, next - position};

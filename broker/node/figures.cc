@@ -28,13 +28,16 @@ struct Waiting {
   Figures figures;
   absl::AnyInvocable<void(Figures)> done;
   size_t open = 1;
-  std::map<TopicPartition, int64_t> starts = {}, ends = {};
+  std::map<TopicPartition, int64_t> starts = {}, ends = {}, markers = {};
 
   void Note(int64_t timestamp, const protocol::ListOffsetsResponse& response) {
     std::map<TopicPartition, int64_t>& offsets = timestamp == kLatest ? ends : starts;
     for (const auto& topic : response.topics) {
       for (const auto& partition : topic.partitions) {
-        if (partition.error_code == 0) offsets[{topic.name, partition.partition_index}] = partition.offset;
+        if (partition.error_code != 0) continue;
+        const TopicPartition name{topic.name, partition.partition_index};
+        offsets[name] = partition.offset;
+        if (timestamp == kLatest) markers[name] = partition.trailing_markers;
       }
     }
   }
@@ -43,7 +46,10 @@ struct Waiting {
     if (--open > 0) return;
     for (GroupOffset& offset : figures.group_offsets) {
       const auto end = ends.find(offset.partition);
-      if (end != ends.end()) offset.end_offset = end->second;
+      if (end != ends.end()) {
+        offset.end_offset = end->second;
+        offset.trailing_markers = markers[offset.partition];
+      }
       const auto start = starts.find(offset.partition);
       if (start != starts.end()) offset.start_offset = start->second;
     }
@@ -91,6 +97,7 @@ Figures Node::GetFigures() const {
   CountPartitions(&figures);
   figures.partitions.quarantined = static_cast<int32_t>(replicas_.quarantined().size());
   CountGroups(&figures);
+  figures.transactions = apis_.transaction_counts();
   for (const auto& [name, api] : dispatch_.figures())
     figures.requests[std::string(name)] = {api.requests, api.errors, api.bytes_in, api.bytes_out, api.latency};
   if (parts_.options->authorizer) {
@@ -149,7 +156,7 @@ void Node::CountPartitions(Figures* figures) const {
     figures->partitions.under_replicated += leadership->under_replicated() ? 1 : 0;
     figures->partitions.under_min_isr += leadership->under_min_insync() ? 1 : 0;
     figures->led.push_back({partition->name(), partition->log()->start_offset(), partition->high_watermark(),
-                            partition->log()->size_bytes()});
+                            partition->log()->size_bytes(), partition->last_stable_offset()});
   });
 }
 
@@ -169,6 +176,7 @@ void Node::CountGroups(Figures* figures) const {
       if (partition == nullptr) continue;
       GroupOffset& offset = figures->group_offsets.back();
       offset.end_offset = partition->high_watermark();
+      offset.trailing_markers = partition->trailing_markers();
       offset.start_offset = partition->log()->start_offset();
       offset.led = partition->leadership() != nullptr;
     }
@@ -197,10 +205,10 @@ void Node::AskEndOffsets(Figures figures, absl::AnyInvocable<void(Figures)> done
       }
       ++waiting->open;
       parts_.fetches->Call(leader, request, replication::kPeerListOffsetsVersion, kOthersTellWithin,
-                                  [waiting, timestamp](const auto& answer) {
-                                    if (answer.ok()) waiting->Note(timestamp, **answer);
-                                    waiting->Close();
-                                  });
+                           [waiting, timestamp](const auto& answer) {
+                             if (answer.ok()) waiting->Note(timestamp, **answer);
+                             waiting->Close();
+                           });
     }
   }
   waiting->Close();

@@ -52,6 +52,7 @@ struct GroupOffset {
   std::optional<int64_t> end_offset;
   std::optional<int64_t> start_offset = std::nullopt;
   bool led = false;
+  int64_t trailing_markers = 0;  // transaction markers just below end_offset
 };
 
 struct GroupCounts {
@@ -80,6 +81,7 @@ struct LedPartition {
   int64_t start_offset = 0;
   int64_t high_watermark = 0;
   int64_t size_bytes = 0;
+  int64_t last_stable_offset = 0;
 };
 
 struct BrokerLine {

@@ -114,6 +114,9 @@ void Cluster(const node::Figures& f, PrometheusText* out) {
 void Partitions(const node::Figures& f, PrometheusText* out) {
   out->Gauge("synod_partition_high_watermark", "High watermark of each partition that this broker leads");
   for (const node::LedPartition& led : f.led) out->Add(led.high_watermark, Of(led.partition));
+  out->Gauge("synod_partition_last_stable_offset",
+             "Offset up to which read_committed consumers can read each partition that this broker leads");
+  for (const node::LedPartition& led : f.led) out->Add(led.last_stable_offset, Of(led.partition));
   out->Gauge("synod_partition_start_offset", "Log start offset of each partition that this broker leads");
   for (const node::LedPartition& led : f.led) out->Add(led.start_offset, Of(led.partition));
   out->Gauge("synod_partition_bytes", "Size on disk of each partition that this broker leads, in bytes");
@@ -135,21 +138,47 @@ void Groups(const node::Figures& f, PrometheusText* out) {
   for (const node::GroupOffset& offset : f.group_offsets) {
     if (offset.committed_offset) out->Add(*offset.committed_offset, labels(offset));
   }
-  out->Gauge("synod_group_lag", "High watermark minus committed offset; absent if the high watermark is unknown");
+  const auto end = [](const node::GroupOffset& offset) {
+    return EndOfRecords(offset.end_offset.value_or(0), offset.trailing_markers);
+  };
+  out->Gauge("synod_group_lag",
+             "High watermark minus committed offset and trailing transaction markers; absent if unknown");
   for (const node::GroupOffset& offset : f.group_offsets) {
     if (offset.committed_offset && offset.end_offset)
-      out->Add(std::max<int64_t>(*offset.end_offset - *offset.committed_offset, 0), labels(offset));
+      out->Add(std::max<int64_t>(end(offset) - *offset.committed_offset, 0), labels(offset));
   }
   const auto add_lag = [&](int64_t PartitionLag::*part) {
     for (const node::GroupOffset& offset : f.group_offsets) {
       if (offset.start_offset && offset.end_offset)
-        out->Add(LagOf(offset.committed_offset, *offset.start_offset, *offset.end_offset).*part, labels(offset));
+        out->Add(LagOf(offset.committed_offset, *offset.start_offset, end(offset)).*part, labels(offset));
     }
   };
   out->Gauge("synod_group_unread", "Offsets that a group can still read, also in assigned partitions without a commit");
   add_lag(&PartitionLag::unread);
   out->Gauge("synod_group_deleted_unread", "Offsets between a group's commit and the start of the log");
   add_lag(&PartitionLag::deleted);
+}
+
+void Transactions(const node::TransactionCounts& counts, PrometheusText* out) {
+  out->Gauge("synod_broker_transactional_ids", "Transactional IDs that this broker coordinates").Add(counts.ids);
+  out->Counter("synod_broker_transactional_ids_evicted_total",
+               "Idle transactional IDs deleted early because of synod.max.transactional.ids")
+      .Add(counts.evicted);
+  out->Gauge("synod_broker_transactions_unfinished",
+             "Transactions that this broker coordinates and that are open or being completed")
+      .Add(counts.unfinished);
+  out->Counter("synod_broker_transactions_committed_total", "Transactions that this broker committed as coordinator")
+      .Add(counts.committed);
+  out->Counter("synod_broker_transactions_aborted_total", "Transactions that this broker aborted as coordinator")
+      .Add(counts.aborted);
+  out->Counter("synod_broker_transactions_timed_out_total", "Transactions aborted because their timeout had passed")
+      .Add(counts.timed_out);
+  out->Counter("synod_broker_transactions_orphaned_total",
+               "Transactions aborted in a partition or group because their coordinator did not know them")
+      .Add(counts.orphaned);
+  out->Gauge("synod_broker_transactions_blocked",
+             "1 while transactions are enabled but cannot begin, because a known broker does not support them")
+      .Add(counts.blocked ? 1 : 0);
 }
 
 void Quotas(const node::Figures& f, PrometheusText* out) {
@@ -182,6 +211,7 @@ std::string MetricsText(const node::Figures& figures, const process::ProcessUse&
   Records(figures, &out);
   Partitions(figures, &out);
   Groups(figures, &out);
+  Transactions(figures.transactions, &out);
   Quotas(figures, &out);
   Process(process, &out);
   return out.Take();

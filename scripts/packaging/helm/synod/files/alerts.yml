@@ -224,6 +224,23 @@ groups:
         annotations:
           summary: "{{ $value }} partitions wait for a broker's report after the ensemble lost history"
           runbook_url: file:///usr/share/doc/synod/troubleshooting.md#partitions-are-offline-or-under-replicated
+      - alert: SynodLastStableOffsetStuck
+        expr: >-
+          max by (synod_cluster, topic, partition)
+          (synod_partition_last_stable_offset{job="synod-broker"} < synod_partition_high_watermark{job="synod-broker"})
+          == max by (synod_cluster, topic, partition) (synod_partition_last_stable_offset{job="synod-broker"} offset 1m)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "An unfinished transaction holds up the read_committed consumers of {{ $labels.topic }}:{{ $labels.partition }}"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#stuck-transaction
+      - alert: SynodTransactionsBlocked
+        expr: max by (synod_cluster) (synod_broker_transactions_blocked{job="synod-broker"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No transaction can begin, because a broker does not support transactions"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#transactions-are-refused
   - name: synod-security
     rules:
       - alert: SynodCertificateExpiring
