@@ -11,7 +11,7 @@ using Means = OtherToolOption::Kind;
 constexpr std::string_view kKafkaVerbs =
     "synod,produce,consume,topic,topic create,topic list,topic describe,topic alter,topic delete,topic acl,"
     "topic acl add,topic acl remove,topic acl list,group,group list,group describe,group reset-offsets,group delete,"
-    "broker,broker list";
+    "broker,broker list,transaction,transaction list,transaction describe,transaction abort";
 
 // The first match counts. An option is translated only if it means the same here; otherwise it gets advice.
 constexpr OtherToolOption kOtherToolOptions[] = {
@@ -57,8 +57,7 @@ constexpr OtherToolOption kOtherToolOptions[] = {
     {"consume", "--timeout-ms", Means::kAdvice, "use --until-end to exit at the end of the topic"},
     {"consume", "--property,--formatter,--formatter-property,-D,-O,-Z,--meta-only,--pretty-print", Means::kAdvice,
      R"(print keys with -K SEPARATOR, chosen fields with --format '%p %o %k %s\n', or all of them with --json)"},
-    {"consume", "--isolation-level,--read-committed", Means::kAdvice,
-     "leave it out: consume always reads committed records only"},
+    {"consume", "--read-committed", Means::kFlag, "--isolation-level=read_committed"},
     {"consume", "--include,--whitelist,--regex,-r", Means::kAdvice,
      "consume reads one topic; `synod topic list` lists them"},
     // produce.
@@ -100,6 +99,10 @@ constexpr OtherToolOption kOtherToolOptions[] = {
     {"group reset-offsets", "--dry-run", Means::kAdvice, "leave it out: nothing is changed without --execute"},
     {"group reset-offsets", "--to,--by-duration", Means::kAdvice,
      "use --to-earliest, --to-latest, --to-offset N or --to-datetime 2026-12-19T08:30"},
+    // kafka-transactions.sh.
+    {"transaction describe,transaction abort", "--transactional-id", Means::kArgument, "name one transactional ID"},
+    {"transaction abort", "--topic,--partition,--start-offset", Means::kAdvice,
+     "name the transactional ID; `synod transaction list --topic TOPIC:PARTITION` finds it"},
     // etcdctl.
     {"get", "--print-value-only", Means::kFlag, ""},
     {"get", "--prefix,--keys-only,--from-key", Means::kAdvice,

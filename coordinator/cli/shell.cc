@@ -35,7 +35,7 @@ constexpr char kHelp[] =
     "top [--by ORDER] [--once]           session list            session show|expire ID\n"
     "migrate --from-zookeeper SOURCE [--check]   migrate --status\n"
     "topic create|list|describe|delete|alter|quarantine|adopt|purge|rebalance|recover\n"
-    "group list|describe|reset-offsets|delete   broker list|drain   health\n"
+    "group list|describe|reset-offsets|delete   transaction list|describe|abort   broker list|drain   health\n"
     "user add|passwd|delete|list|describe|quota   topic acl add|remove|list\n"
     "produce TOPIC VALUE ... [-k KEY]    consume TOPIC [--from beginning|end|OFFSET|-N|TIME] [--group GROUP] "
     "[--until-end]\n"

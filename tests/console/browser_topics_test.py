@@ -7,6 +7,7 @@ from kafka.structs import OffsetAndMetadata
 
 from tests.console.api import WRITE, alone, check, equal, main
 from tests.console.browser import NARROW, WIDE, Browser, checked
+from tests.console.transactional import Producer
 
 HTML = "<img src=x onerror=alert(1)>"
 GROUP = f"{HTML}/a&b=c"
@@ -23,7 +24,7 @@ def with_topics(site):
     state = setup(site)
     state.brokers = site.start_brokers([1, 2])
     state.bootstrap = ",".join(broker.address for broker in state.brokers)
-    for topic in ("lagging", "live", "orders"):
+    for topic in ("lagging", "live", "orders", "payments"):
         site.synod("--brokers", state.bootstrap, "topic", "create", topic, "--partitions", 2, "--replication-factor", 2,
                    "--config", "retention.ms=123456789")
     state.producer = KafkaProducer(bootstrap_servers=state.bootstrap, acks="all", retries=10)
@@ -64,7 +65,7 @@ def a_topic_shows_its_partitions_and_settings(state):
     browser = state.browser
     browser.open(state.server)
     browser.click("link", "Topics")
-    see_column(browser, "Topics", 0, ["lagging", "live", "orders"])
+    see_column(browser, "Topics", 0, ["lagging", "live", "orders", "payments"])
     browser.fill("Filter by name", "ORD")
     see_column(browser, "Topics", 0, ["orders"])
     browser.click("link", "orders")
@@ -91,6 +92,19 @@ def records_are_read_from_the_end_an_offset_or_a_time(state):
     see_column(browser, "Records", 4, ["order 58", "order 59"])
     browser.click("button", "Show")
     equal(browser.location()[1]["time"], str(FIRST_TIME_MS + 58_000), "the time after a pass through the form")
+
+
+@checked
+def aborted_records_are_shown_only_on_request(state):
+    with Producer(state.bootstrap, "cashier") as producer:
+        producer.begin("payments", ["committed"]).commit()
+        producer.begin("payments", ["aborted"]).abort()
+    browser = state.browser
+    browser.open(state.server, "/ui/topic", name="payments", tab="records")
+    see_column(browser, "Records", 4, ["committed"])
+    browser.choose("Isolation", "Read uncommitted")
+    browser.click("button", "Show")
+    see_column(browser, "Records", 4, ["aborted", "committed"])
 
 
 @checked
@@ -167,5 +181,5 @@ if __name__ == "__main__":
         *alone(setup, an_ensemble_without_brokers_has_empty_lists),
         (with_topics, [a_topic_shows_its_partitions_and_settings, records_are_read_from_the_end_an_offset_or_a_time,
                        a_time_means_the_same_when_it_is_pasted_into_synod, new_records_appear_live_and_stay_text,
-                       lag_rises_and_falls]),
+                       aborted_records_are_shown_only_on_request, lag_rises_and_falls]),
         *alone(with_topics, a_killed_broker_shows_in_the_topic_and_the_overview)))

@@ -1,4 +1,5 @@
-// The verbs of `synod` for brokers, topics, groups and Kafka users. coordinator/cli/commands.h describes their form.
+// The verbs of `synod` for brokers, topics, groups, transactions and Kafka users.
+// coordinator/cli/commands.h describes their form.
 #pragma once
 
 #include "broker/tools/cli/stored_cluster.h"
@@ -7,13 +8,14 @@
 
 namespace synod::cli {
 
-void AddCluster(CLI::App& app, Environment& env, Run& run);  // cluster_commands.cc
-void AddTopic(CLI::App& app, Environment& env, Run& run);    // topic_commands.cc
-void AddGroup(CLI::App& app, Environment& env, Run& run);    // group_commands.cc
-void AddBroker(CLI::App& app, Environment& env, Run& run);   // broker_commands.cc
-void AddUser(CLI::App& app, Environment& env, Run& run);     // user_commands.cc
-void AddProduce(CLI::App& app, Environment& env, Run& run);  // produce_command.cc
-void AddConsume(CLI::App& app, Environment& env, Run& run);  // consume_command.cc
+void AddCluster(CLI::App& app, Environment& env, Run& run);      // cluster_commands.cc
+void AddTopic(CLI::App& app, Environment& env, Run& run);        // topic_commands.cc
+void AddGroup(CLI::App& app, Environment& env, Run& run);        // group_commands.cc
+void AddTransaction(CLI::App& app, Environment& env, Run& run);  // transaction_commands.cc
+void AddBroker(CLI::App& app, Environment& env, Run& run);       // broker_commands.cc
+void AddUser(CLI::App& app, Environment& env, Run& run);         // user_commands.cc
+void AddProduce(CLI::App& app, Environment& env, Run& run);      // produce_command.cc
+void AddConsume(CLI::App& app, Environment& env, Run& run);      // consume_command.cc
 
 // The verbs quarantine, adopt and purge of `topic`; quarantine_commands.cc.
 void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run);
@@ -22,7 +24,8 @@ void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run);
 // All of them, in the order of the help text.
 inline void AddBrokerVerbs(CLI::App& app, Environment& env, Run& run) {
   env.monitor_brokers = &MonitorBrokers;
-  for (auto add : {&AddTopic, &AddGroup, &AddBroker, &AddUser, &AddProduce, &AddConsume, &AddCluster, &AddHealth})
+  for (auto add :
+       {&AddTopic, &AddGroup, &AddTransaction, &AddBroker, &AddUser, &AddProduce, &AddConsume, &AddCluster, &AddHealth})
     add(app, env, run);
 }
 

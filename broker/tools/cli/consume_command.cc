@@ -8,6 +8,7 @@
 #include "absl/time/clock.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
+#include "broker/tools/cli/last_records.h"
 #include "broker/tools/cli/record_text.h"
 #include "coordinator/cli/interrupts.h"
 
@@ -17,6 +18,7 @@ namespace {
 struct ConsumeOptions {
   std::string topic, group;
   std::string from = "beginning";
+  std::string isolation = "read_committed";
   std::vector<int32_t> partitions;
   int64_t count = 0;  // 0: no end
   std::optional<std::string> key_separator, format;
@@ -160,6 +162,23 @@ void TellOffsetOutsideLogs(Environment& env, int64_t offset, const std::map<Topi
                             ", so reading starts at the oldest record"));
 }
 
+// Moves the starts, which are `count` offsets before the ends of the logs, back to `count` records before them.
+void StartAtLastRecords(Environment& env, const ConsumeOptions& o, KafkaClient& client,
+                        const std::map<TopicPartition, LogRange>& logs, int64_t count, Offsets* starts) {
+  const auto isolation =
+      o.isolation == "read_committed" ? kafka::Isolation::kReadCommitted : kafka::Isolation::kReadUncommitted;
+  auto brokers = BrokerConnections::Create(client);
+  for (const auto& [partition, log] : logs) {
+    const auto start = brokers.ok() ? StartOfLastRecords(*brokers, partition, log, count, isolation) : brokers.status();
+    if (start.ok()) {
+      (*starts)[partition] = *start;
+    } else {
+      env.Notice(absl::StrCat("cannot count the records of ", ToString(partition), " (", start.status().message(),
+                              "), so reading starts ", count, " offsets before the end"));
+    }
+  }
+}
+
 // All partitions, or those named, from where the group is or else from `from`.
 int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const KafkaTopic& topic, LogPosition from) {
   std::vector<TopicPartition> partitions;
@@ -192,6 +211,7 @@ int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const
     if (present->offset < 0) without_commit.insert(*log);
   }
   if (from.kind == LogPosition::Kind::kOffset) TellOffsetOutsideLogs(env, from.value, without_commit);
+  if (from.kind == LogPosition::Kind::kLast) StartAtLastRecords(env, o, client, without_commit, from.value, &start);
   const auto error = rd_kafka_assign(client.handle(), ToList(start).get());
   return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
 }
@@ -238,6 +258,7 @@ int Consume(Environment& env, ConsumeOptions o) {
       {"auto.commit.interval.ms", "1000"},
       {"enable.auto.offset.store", "false"},
       {"auto.offset.reset", from_end ? "latest" : "earliest"},
+      {"isolation.level", o.isolation},
       {"enable.partition.eof", o.until_end ? "true" : "false"},
       // At this many waiting records librdkafka 2.0 pauses for a second, however fast they go; their bytes are limited
       // besides.
@@ -273,6 +294,9 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
   verb->add_flag("-e,--until-end", o->until_end, "Exit at the end of all partitions");
   verb->add_option("-g,--group", o->group,
                    "Join this consumer group; --from applies only to partitions without a committed offset");
+  verb->add_option("--isolation-level", o->isolation,
+                   "Either read_committed (default), or read_uncommitted for open and aborted transactions too")
+      ->check(CLI::IsMember({"read_committed", "read_uncommitted"}));
   CLI::Option* separator =
       verb->add_option("-K,--key-separator", o->key_separator, "Print the key and this separator before each value");
   verb->add_flag("--escapes", o->escapes, R"(Interpret \t, \n, \r, \0, \\ and \xNN in --key-separator)");

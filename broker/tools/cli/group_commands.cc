@@ -9,9 +9,11 @@
 #include "absl/strings/str_join.h"
 #include "broker/model/group_lag.h"
 #include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/broker_connections.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/group_reset.h"
 #include "broker/tools/cli/kafka_groups.h"
+#include "broker/tools/client/list_offsets.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
@@ -59,6 +61,19 @@ struct GroupProgress {
   broker::GroupLag lag;
 };
 
+// A partition whose leader does not tell is missing.
+kafka::ListedOffsets OffsetsFromLeaders(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
+                                        int64_t time) {
+  kafka::ListedOffsets all;
+  for (const auto& led : brokers.ByLeader(partitions)) {
+    const auto query = [&](kafka::KafkaConnection& leader) {
+      return kafka::ListOffsets(leader, led.second, time, kafka::Isolation::kReadUncommitted);
+    };
+    all.Merge(brokers.Ask(led.first, query).value_or(kafka::ListedOffsets()));
+  }
+  return all;
+}
+
 absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, const GroupDescription& group, const Offsets& committed) {
   GroupProgress progress;
   for (const auto& [partition, offset] : committed) progress.rows[partition].committed = offset;
@@ -71,8 +86,9 @@ absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, const GroupDescrip
     partitions.push_back(partition);
     topics.insert(partition.topic);
   }
-  const auto logs = client.Logs(partitions);
-  if (!logs.ok()) return logs.status();
+  SYNOD_ASSIGN_OR_RETURN(BrokerConnections brokers, BrokerConnections::Create(client));
+  const Offsets starts = OffsetsFromLeaders(brokers, partitions, kafka::kEarliest).offsets;
+  const kafka::ListedOffsets ends = OffsetsFromLeaders(brokers, partitions, kafka::kLatest);
   std::set<std::string> deleted;
   for (const std::string& name : topics) {
     const absl::StatusOr<KafkaTopic> topic = client.Topic(name);
@@ -82,10 +98,10 @@ absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, const GroupDescrip
       progress.lag.unassigned += progress.rows.contains({name, p.id}) ? 0 : 1;
   }
   for (auto& [partition, row] : progress.rows) {
-    if (const auto log = logs->find(partition); log != logs->end()) {
-      row.start = log->second.first;
-      row.end = log->second.end;
-      row.lag = broker::LagOf(row.committed, log->second.first, log->second.end);
+    if (starts.contains(partition) && ends.offsets.contains(partition)) {
+      row.start = starts.at(partition);
+      row.end = ends.offsets.at(partition);
+      row.lag = broker::LagOf(row.committed, *row.start, ends.EndOfRecords(partition));
     }
     if (!deleted.contains(partition.topic)) progress.lag.Add(row.lag, row.committed.has_value());
   }

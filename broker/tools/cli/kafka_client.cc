@@ -86,6 +86,8 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(rd_kafka_type_t
   if (security != nullptr) properties.insert(security->properties.begin(), security->properties.end());
   properties["bootstrap.servers"] = client->options_.brokers;
   properties["client.id"] = "synod";
+  // By default librdkafka reports the last stable offset as the end of a log.
+  if (type == RD_KAFKA_CONSUMER) properties.try_emplace("isolation.level", "read_uncommitted");
   // No request outlives the caller's patience, nor does the end of a client whose broker is gone.
   properties["socket.timeout.ms"] = std::to_string(std::clamp(client->timeout_ms(), 1000, 60'000));
   for (const auto& [name, value] : properties) {

@@ -93,6 +93,8 @@ class KafkaClient {
 
   // Brokers and all topics.
   absl::StatusOr<KafkaCluster> Cluster();
+  // The same without the id and the controller, for which it would wait.
+  absl::StatusOr<KafkaCluster> BrokersAndTopics() { return Metadata(nullptr); }
   // NotFound: there is none of this name. It is not created by asking.
   absl::StatusOr<KafkaTopic> Topic(const std::string& name);
   // The logs of these partitions, with `at_time` if a time (ms since 1970) is given. Those without a leader, who alone

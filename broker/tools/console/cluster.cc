@@ -105,8 +105,8 @@ std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name,
   return *details_.Get(name, [&] {
     const std::vector<TopicPartition> partitions = PartitionsOf(name, *found.topic);
     TopicDetails details;
-    details.start = OffsetsAt(*found.metadata, partitions, kEarliest);
-    details.end = OffsetsAt(*found.metadata, partitions, kLatest);
+    details.start = OffsetsAt(*found.metadata, partitions, kEarliest).offsets;
+    details.end = OffsetsAt(*found.metadata, partitions, kLatest).offsets;
     const Time last_turn = Now() + kBrokerWait;
     for (const auto& [id, broker] : found.metadata->brokers) {
       const Query<Settings> query = [name](KafkaConnection& to) { return DescribeTopicSettings(to, name); };
@@ -118,20 +118,20 @@ std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name,
   });
 }
 
-Offsets Cluster::OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time) {
+ListedOffsets Cluster::OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time,
+                                 Isolation isolation) {
   std::map<std::string, std::vector<TopicPartition>> by_leader;
   for (const TopicPartition& partition : partitions) by_leader[metadata.LeaderAddress(partition)].push_back(partition);
   by_leader.erase("");
-  std::list<Pending<Offsets>> asked;
+  std::list<Pending<ListedOffsets>> asked;
   for (auto& entry : by_leader) {
-    asked.push_back(links_.Submit<Offsets>(entry.first, [led = std::move(entry.second), time](KafkaConnection& leader) {
-      return ListOffsets(leader, led, time);
-    }));
+    asked.push_back(links_.Submit<ListedOffsets>(
+        entry.first, [led = std::move(entry.second), time, isolation](KafkaConnection& leader) {
+          return kafka::ListOffsets(leader, led, time, isolation);
+        }));
   }
-  Offsets offsets;
-  for (Pending<Offsets>& pending : asked) {
-    if (absl::StatusOr<Offsets> part = pending.Take(); part.ok()) offsets.merge(*part);
-  }
+  ListedOffsets offsets;
+  for (Pending<ListedOffsets>& pending : asked) offsets.Merge(pending.Take().value_or(ListedOffsets()));
   return offsets;
 }
 

@@ -46,7 +46,8 @@ class Cluster {
   std::shared_ptr<const Sizes> GetSizes(const Metadata& metadata);
   std::shared_ptr<const TopicDetails> GetDetails(const std::string& name, const FoundTopic& found);
   // One request to each leader; `time` as for ListOffsets.
-  Offsets OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time);
+  ListedOffsets OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time,
+                          Isolation isolation = Isolation::kReadUncommitted);
 
   BrokerLinks& links() { return links_; }
   // Fetches have their own connections, so that they do not delay the other requests.

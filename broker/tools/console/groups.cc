@@ -84,15 +84,15 @@ absl::StatusOr<GroupDetails> DescribeOne(KafkaConnection& coordinator, const std
 }  // namespace
 
 std::optional<broker::PartitionLag> LogBounds::LagOf(const TopicPartition& partition, const Offsets& committed) const {
-  const auto first = start.find(partition), last = end.find(partition), commit = committed.find(partition);
-  if (first == start.end() || last == end.end()) return std::nullopt;
+  const auto first = start.find(partition), commit = committed.find(partition);
+  if (first == start.end() || !end.offsets.contains(partition)) return std::nullopt;
   return broker::LagOf(commit == committed.end() ? std::nullopt : std::optional(commit->second), first->second,
-                       last->second);
+                       end.EndOfRecords(partition));
 }
 
 LogBounds Groups::BoundsOf(const Metadata& metadata, const std::vector<TopicPartition>& partitions) {
   LogBounds logs;
-  logs.start = cluster_.OffsetsAt(metadata, partitions, kEarliest);
+  logs.start = cluster_.OffsetsAt(metadata, partitions, kEarliest).offsets;
   // A leader that was silent is not waited for again.
   std::vector<TopicPartition> told;
   told.reserve(logs.start.size());

@@ -29,7 +29,8 @@ struct GroupSummaries {
 
 // Where the logs begin and end. A partition whose leader did not tell is missing.
 struct LogBounds {
-  Offsets start, end;
+  Offsets start;
+  ListedOffsets end;
 
   // nullopt: unknown.
   std::optional<broker::PartitionLag> LagOf(const TopicPartition& partition, const Offsets& committed) const;

@@ -41,7 +41,9 @@ struct KafkaClient {
 };
 
 topics::RecordSource ReadRecordSource(Parameters& parameters) {
-  return {parameters.RequiredText("name"), parameters.Integer("partition", 0, std::numeric_limits<int32_t>::max())};
+  const bool committed = parameters.Choice("isolation", {"read_committed", "read_uncommitted"}) == 0;
+  return {parameters.RequiredText("name"), parameters.Integer("partition", 0, std::numeric_limits<int32_t>::max()),
+          committed ? kafka::Isolation::kReadCommitted : kafka::Isolation::kReadUncommitted};
 }
 
 class BrokersApi final : public KafkaApi {

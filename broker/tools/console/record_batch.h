@@ -37,6 +37,7 @@ class RecordBatch {
   // Removes the first batch from `bytes`. Nullopt if that is not a whole batch.
   static std::optional<RecordBatch> Take(std::string_view* bytes);
 
+  const broker::BatchHeader& header() const { return header_; }
   int64_t end_offset() const { return header_.Fault().empty() ? header_.next_offset() : 0; }
   // Calls `visit` for the records from offset `from` on, until it returns false. DataLoss: the batch cannot be decoded.
   absl::Status Read(int64_t from, const std::function<bool(Record)>& visit) const;

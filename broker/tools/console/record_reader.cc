@@ -135,19 +135,21 @@ void Decode(const FetchedPartition& fetched, Time deadline, Cursor* cursor, Sele
     return true;
   };
   std::string_view bytes = fetched.batches;
+  kafka::AbortedBatches aborted = fetched.aborted;
   while (cursor->status.ok() && cursor->next < cursor->window.end && Now() < deadline) {
     const std::optional<RecordBatch> batch = RecordBatch::Take(&bytes);
     if (!batch) break;
-    cursor->status = batch->Read(cursor->next, visit);
+    const bool skipped = batch->header().Fault().empty() && aborted.Skips(batch->header());
+    if (!skipped) cursor->status = batch->Read(cursor->next, visit);
     cursor->next = std::max(cursor->next, batch->end_offset());
   }
 }
 
-absl::StatusOr<Round> RunRound(KafkaConnection& leader, const std::string& topic, Round round) {
+absl::StatusOr<Round> RunRound(KafkaConnection& leader, const std::string& topic, Isolation isolation, Round round) {
   std::map<int32_t, int64_t> offsets;
   for (const auto& [id, cursor] : round.cursors) offsets[id] = cursor.next;
   std::optional<Time> deadline;
-  SYNOD_RETURN_IF_ERROR(Fetch(leader, topic, offsets, [&](const FetchedPartition& fetched) {
+  SYNOD_RETURN_IF_ERROR(Fetch(leader, topic, offsets, isolation, [&](const FetchedPartition& fetched) {
     if (!deadline) deadline = Now() + kDecodeTime;
     const auto cursor = round.cursors.find(fetched.partition);
     if (cursor != round.cursors.end()) Decode(fetched, *deadline, &cursor->second, &round.selection);
@@ -185,9 +187,8 @@ RecordPage ReadRecords(Cluster& cluster, const Metadata& metadata, const RecordQ
     for (auto& entry : rounds) {
       entry.second.selection = selection.Fork();
       asked.push_back(cluster.fetch_links().Submit<Round>(
-          entry.first, [topic = query.topic, round = entry.second](KafkaConnection& leader) {
-            return RunRound(leader, topic, round);
-          }));
+          entry.first, [topic = query.topic, isolation = query.isolation, round = entry.second](
+                           KafkaConnection& leader) { return RunRound(leader, topic, isolation, round); }));
     }
     for (Pending<Round>& pending : asked) {
       absl::StatusOr<Round> done = pending.Take();

@@ -21,6 +21,7 @@ struct RecordQuery {
   std::map<int32_t, OffsetRange> ranges;  // by partition
   size_t limit = 0;
   bool last = false;  // the last records of the ranges, not the first
+  Isolation isolation = Isolation::kReadCommitted;
 };
 
 struct RecordPage {

@@ -41,9 +41,9 @@ absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, s
                                  std::optional<int64_t> time_ms, size_t limit) {
   SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(source.topic));
   SYNOD_ASSIGN_OR_RETURN(const std::vector<TopicPartition> partitions, ChosenPartitions(source, *found.topic));
-  const Offsets starts = cluster.OffsetsAt(*found.metadata, partitions, time_ms.value_or(kEarliest));
-  const Offsets ends = cluster.OffsetsAt(*found.metadata, partitions, kLatest);
-  RecordQuery query{source.topic, {}, limit, !offset && !time_ms};
+  const Offsets starts = cluster.OffsetsAt(*found.metadata, partitions, time_ms.value_or(kEarliest)).offsets;
+  const Offsets ends = cluster.OffsetsAt(*found.metadata, partitions, kLatest, source.isolation).offsets;
+  RecordQuery query{source.topic, {}, limit, !offset && !time_ms, source.isolation};
   for (const auto& [partition, start] : starts) {
     if (const auto end = ends.find(partition); end != ends.end())
       query.ranges[partition.partition] = {start < 0 ? end->second : std::max(start, offset.value_or(0)), end->second};
@@ -67,7 +67,8 @@ absl::StatusOr<Tail> Tail::Open(Cluster& cluster, RecordSource source) {
   tail.source_ = std::move(source);
   tail.topic_id_ = found.topic->id;
   for (const TopicPartition& partition : partitions) tail.next_[partition.partition] = std::nullopt;
-  for (const auto& [partition, end] : cluster.OffsetsAt(*found.metadata, partitions, kLatest))
+  for (const auto& [partition, end] :
+       cluster.OffsetsAt(*found.metadata, partitions, kLatest, tail.source_.isolation).offsets)
     tail.next_[partition.partition] = end;
   return tail;
 }
@@ -80,25 +81,29 @@ absl::StatusOr<Tail::Arrivals> Tail::Poll(Cluster& cluster) {
   if (topic_id_.empty()) topic_id_ = found->topic->id;
   if (found->topic->id != topic_id_) return absl::NotFoundError(absl::StrCat("topic ", source_.topic, " was deleted"));
   SYNOD_ASSIGN_OR_RETURN(const std::vector<TopicPartition> partitions, ChosenPartitions(source_, *found->topic));
-  RecordQuery query{source_.topic, {}, kTailRecordsPerLine, /*last=*/true};
-  for (const auto& [partition, end] : cluster.OffsetsAt(*found->metadata, partitions, kLatest)) {
+  RecordQuery query{source_.topic, {}, kTailRecordsPerLine, /*last=*/true, source_.isolation};
+  for (const auto& [partition, end] :
+       cluster.OffsetsAt(*found->metadata, partitions, kLatest, source_.isolation).offsets) {
     std::optional<int64_t>& next = next_.try_emplace(partition.partition, 0).first->second;
     next = std::min(next.value_or(end), end);  // an unclean election can move the end back
     if (*next < end) query.ranges[partition.partition] = {*next, end};
   }
   RecordPage page = ReadRecords(cluster, *found->metadata, query);
   SYNOD_RETURN_IF_ERROR(CheckReadable(source_.topic, page));
+  // In a range that was read completely, the offsets without a record are markers or were aborted.
+  const bool limited = page.cut_short || page.records.size() == query.limit;
   // After a change of leader the range is read again.
   for (const auto& [id, status] : page.failures) {
     if (!absl::IsDataLoss(status) && !absl::IsResourceExhausted(status)) query.ranges.erase(id);
   }
   std::erase_if(page.records, [&query](const Record& record) { return !query.ranges.contains(record.partition); });
   Arrivals arrivals{std::move(page.records), 0};
+  const auto left_out = [&](int32_t id) { return limited || page.failures.contains(id); };
   for (const auto& [id, range] : query.ranges) {
-    arrivals.skipped += range.end - range.first;
+    if (left_out(id)) arrivals.skipped += range.end - range.first;
     next_[id] = range.end;
   }
-  arrivals.skipped -= std::ssize(arrivals.records);
+  for (const Record& record : arrivals.records) arrivals.skipped -= left_out(record.partition) ? 1 : 0;
   return arrivals;
 }
 

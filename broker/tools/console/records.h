@@ -16,6 +16,7 @@ namespace synod::console::topics {
 struct RecordSource {
   std::string topic;
   std::optional<int64_t> partition;  // nullopt: all
+  Isolation isolation = Isolation::kReadCommitted;
 };
 
 // With neither an offset nor a time, the latest records.

@@ -62,23 +62,6 @@ absl::StatusOr<Metadata> GetMetadata(KafkaConnection& connection) {
   return metadata;
 }
 
-absl::StatusOr<Offsets> ListOffsets(KafkaConnection& connection, const std::vector<TopicPartition>& partitions,
-                                    int64_t time) {
-  protocol::ListOffsetsRequest request;
-  for (const auto& [topic, id] : partitions) {
-    if (request.topics.empty() || request.topics.back().name != topic) request.topics.push_back({topic, {}});
-    request.topics.back().partitions.push_back({.partition_index = id, .timestamp = time});
-  }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 6, kMaxResponseBytes));
-  Offsets offsets;
-  for (const auto& topic : response.topics) {
-    for (const auto& p : topic.partitions) {
-      if (p.error_code == 0) offsets[{topic.name, p.partition_index}] = p.offset;
-    }
-  }
-  return offsets;
-}
-
 absl::StatusOr<Settings> DescribeTopicSettings(KafkaConnection& connection, const std::string& topic) {
   constexpr int8_t kTopicResource = 2, kDefaultSource = 5;
   protocol::DescribeConfigsRequest request;
@@ -140,12 +123,13 @@ absl::Status FetchCommitted(KafkaConnection& connection, std::span<const std::st
 }
 
 absl::Status Fetch(KafkaConnection& connection, const std::string& topic, const std::map<int32_t, int64_t>& offsets,
-                   const std::function<void(const FetchedPartition&)>& visit) {
+                   Isolation isolation, const std::function<void(const FetchedPartition&)>& visit) {
   const int32_t share =
       std::max(kMinPartitionFetchBytes, kFetchBytes / std::max(static_cast<int32_t>(offsets.size()), 1));
   protocol::FetchRequest request;
   request.max_wait_ms = 100;
   request.min_bytes = 1;
+  request.isolation_level = static_cast<int8_t>(isolation);
   request.max_bytes = kFetchBytes;
   request.topics.push_back({topic, {}, {}});
   for (const auto& [id, offset] : offsets)
@@ -154,8 +138,8 @@ absl::Status Fetch(KafkaConnection& connection, const std::string& topic, const 
   SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 12, kMaxResponseBytes, &frame));
   for (const auto& fetched : response.responses) {
     for (const auto& p : fetched.partitions)
-      visit(
-          {p.partition_index, BrokerError(p.error_code), p.log_start_offset, p.high_watermark, p.records.value_or("")});
+      visit({p.partition_index, BrokerError(p.error_code), p.log_start_offset, p.high_watermark, p.records.value_or(""),
+             kafka::AbortedBatches::Of(p)});
   }
   return BrokerError(response.error_code);
 }

@@ -12,12 +12,18 @@
 
 #include "absl/status/statusor.h"
 #include "broker/model/ids.h"
+#include "broker/tools/client/aborted_batches.h"
 #include "broker/tools/client/connection.h"
+#include "broker/tools/client/list_offsets.h"
 
 namespace synod::console::topics {
 
 using broker::TopicPartition;
+using kafka::Isolation;
 using kafka::KafkaConnection;
+using kafka::kEarliest;
+using kafka::kLatest;
+using kafka::ListedOffsets;
 using Offsets = std::map<TopicPartition, int64_t>;
 
 struct Partition {
@@ -45,13 +51,6 @@ struct Metadata {
 };
 // Of all topics, so that no name from a visitor reaches the brokers.
 absl::StatusOr<Metadata> GetMetadata(KafkaConnection& connection);
-
-inline constexpr int64_t kLatest = -1;
-inline constexpr int64_t kEarliest = -2;
-// The first offset at or after `time`, or -1 if there is none. A partition with an error is missing. `partitions` are
-// sorted.
-absl::StatusOr<Offsets> ListOffsets(KafkaConnection& connection, const std::vector<TopicPartition>& partitions,
-                                    int64_t time);
 
 struct Setting {
   std::optional<std::string> value;
@@ -83,9 +82,10 @@ struct FetchedPartition {
   absl::Status status;  // OutOfRange, PermissionDenied or Aborted
   int64_t start_offset = 0, end_offset = 0;
   std::string_view batches;  // the last one may be cut short
+  kafka::AbortedBatches aborted;
 };
 // Fetches about 1 MiB from these offsets, by partition. ResourceExhausted: the first batch is too large.
 absl::Status Fetch(KafkaConnection& connection, const std::string& topic, const std::map<int32_t, int64_t>& offsets,
-                   const std::function<void(const FetchedPartition&)>& visit);
+                   Isolation isolation, const std::function<void(const FetchedPartition&)>& visit);
 
 }  // namespace synod::console::topics

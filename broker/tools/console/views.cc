@@ -208,7 +208,7 @@ absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
                        {"partition", partition.partition},
                        {"committed", OrNull(OffsetOf(group->committed, partition))},
                        {"start_offset", OrNull(OffsetOf(group->logs.start, partition))},
-                       {"end_offset", OrNull(OffsetOf(group->logs.end, partition))},
+                       {"end_offset", OrNull(OffsetOf(group->logs.end.offsets, partition))},
                        {"lag", lag ? Json(lag->unread) : Json()},
                        {"deleted_unread", lag ? Json(lag->deleted) : Json()},
                        {"member_id", owner == nullptr ? Json() : Json(owner->id)}});

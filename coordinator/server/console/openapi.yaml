@@ -247,6 +247,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/name"}
         - {$ref: "#/components/parameters/partition"}
+        - {$ref: "#/components/parameters/isolation"}
         - {name: offset, in: query, schema: {type: integer, minimum: 0}}
         - {name: time_ms, in: query, schema: {type: integer, minimum: 0}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
@@ -257,7 +258,10 @@ paths:
     get:
       summary: New records as they arrive, as one JSON object per line. The first line is a progress mark
       x-access: read
-      parameters: [{$ref: "#/components/parameters/name"}, {$ref: "#/components/parameters/partition"}]
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+        - {$ref: "#/components/parameters/partition"}
+        - {$ref: "#/components/parameters/isolation"}
       responses:
         "200": {description: OK, content: {application/x-ndjson: {schema: {$ref: "#/components/schemas/TailLine"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -288,6 +292,8 @@ components:
     version: {name: version, in: query, description: Fail unless the znode has this version, schema: {type: integer}}
     czxid: {name: czxid, in: query, description: Fail if the znode was deleted and created again. Needs READ, schema: {$ref: "#/components/schemas/Hex"}}
     partition: {name: partition, in: query, description: By default all, schema: {type: integer, minimum: 0}}
+    isolation: {name: isolation, in: query, description: "`read_committed` skips aborted records and ends at the first open transaction",
+                schema: {type: string, enum: [read_committed, read_uncommitted], default: read_committed}}
     consistency: {name: consistency, in: query, description: "`local` answers without a quorum, and may be stale",
                   schema: {type: string, enum: [linearizable, local], default: linearizable}}
   requestBodies:
@@ -695,7 +701,7 @@ components:
       required: [records, skipped]
       properties:
         records: {type: array, items: {$ref: "#/components/schemas/Record"}, description: Empty in a progress mark}
-        skipped: {type: integer, description: Records left out to keep up}
+        skipped: {type: integer, description: Records left out to keep up. An upper bound if the topic has transactions}
         end: {$ref: "#/components/schemas/Error", description: In the last line}
     Groups:
       type: object

@@ -17,17 +17,18 @@ const LIVE_RECORDS = 200;
 interface Selection {
   name: string;
   partition?: number;
+  isolation?: "read_uncommitted";
 }
 
 function numberOf(text: string | undefined): number | undefined {
   return text === undefined || text === "" ? undefined : Number(text);
 }
 
-function Stored({ name, partition }: Selection): JSX.Element {
+function Stored({ name, partition, isolation }: Selection): JSX.Element {
   const route = useRoute();
   const [offset, time_ms] = [numberOf(route.query.offset), numberOf(route.query.time)];
   const latest = offset === undefined && time_ms === undefined;
-  const polled = usePoll("/topic/records", { name, partition, offset, time_ms, limit: PAGE_RECORDS }, 0);
+  const polled = usePoll("/topic/records", { name, partition, isolation, offset, time_ms, limit: PAGE_RECORDS }, 0);
   const last = polled.data?.records.at(-1);
   return (
     <Card title={latest ? "Latest records, newest first" : "Records, oldest first"} actions={<button type="button" onClick={polled.refresh}>Refresh</button>}>
@@ -79,6 +80,7 @@ function StartForm({ partitions }: { partitions: number }): JSX.Element {
   const route = useRoute();
   const { partition, offset, time, live } = route.query;
   const [start, setStart] = useState(live !== undefined ? "live" : offset !== undefined ? "offset" : time !== undefined ? "time" : "latest");
+  const [isolation, setIsolation] = useState(route.query.isolation ?? "");
   const show = (event: JSX.TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
     const form = new FormData(event.currentTarget);
@@ -86,6 +88,7 @@ function StartForm({ partitions }: { partitions: number }): JSX.Element {
     const chosenTime = field("time");
     navigate(route.with({
       partition: field("partition"),
+      isolation: isolation || null,
       offset: field("offset"),
       time: chosenTime === null ? null : new Date(chosenTime).getTime(),
       live: start === "live" ? 1 : null,
@@ -110,6 +113,13 @@ function StartForm({ partitions }: { partitions: number }): JSX.Element {
           <input required name="time" type="datetime-local" step={1} defaultValue={format.localDateTime(numberOf(time) ?? Date.now()).replace(" ", "T")} />
         </label>
       )}
+      <label>
+        Isolation{" "}
+        <select value={isolation} onChange={(event) => { setIsolation(event.currentTarget.value); }}>
+          <option value="">Read committed</option>
+          <option value="read_uncommitted">Read uncommitted</option>
+        </select>
+      </label>
       <button type="submit" class="primary">Show</button>
     </form>
   );
@@ -117,11 +127,12 @@ function StartForm({ partitions }: { partitions: number }): JSX.Element {
 
 export function Records({ name, partitions }: { name: string; partitions: number }): JSX.Element {
   const route = useRoute();
-  const partition = numberOf(route.query.partition);
+  const isolation = route.query.isolation === "read_uncommitted" ? "read_uncommitted" : undefined;
+  const selection: Selection = { name, partition: numberOf(route.query.partition), isolation };
   return (
     <>
       <StartForm key={route.url} partitions={partitions} />
-      {route.query.live === undefined ? <Stored name={name} partition={partition} /> : <Live key={`live ${route.url}`} name={name} partition={partition} />}
+      {route.query.live === undefined ? <Stored {...selection} /> : <Live key={`live ${route.url}`} {...selection} />}
     </>
   );
 }

@@ -1,0 +1,208 @@
+#include "broker/tools/cli/kafka_transactions.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "broker/model/error_code.h"
+#include "broker/tools/client/call.h"
+#include "coordinator/client/stream_loop.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr size_t kTransactionsPerRequest = 500;
+
+template <typename Request>
+absl::StatusOr<typename Request::Response> CallBroker(BrokerConnections& brokers, int32_t id, const Request& request,
+                                                      int16_t version) {
+  return brokers.Ask(id, [&](kafka::KafkaConnection& connection) { return kafka::Call(connection, request, version); });
+}
+
+// Aborted: a coordinator or leader is moving or busy.
+absl::Status TransactionStatus(int32_t from, int16_t code) {
+  using Error = broker::ErrorCode;
+  const auto error = static_cast<Error>(code);
+  const std::string text = absl::StrCat("broker ", from, " answered ", std::string(broker::ErrorCodeName(error)));
+  switch (error) {
+    case Error::kNone:
+      return absl::OkStatus();
+    case Error::kTransactionalIdNotFound:
+      return absl::NotFoundError(text);
+    case Error::kCoordinatorLoadInProgress:
+    case Error::kCoordinatorNotAvailable:
+    case Error::kNotCoordinator:
+    case Error::kConcurrentTransactions:
+    case Error::kNotLeaderOrFollower:
+    case Error::kNotEnoughReplicas:
+    case Error::kRequestTimedOut:
+      return absl::AbortedError(text);
+    case Error::kClusterAuthorizationFailed:
+    case Error::kTransactionalIdAuthorizationFailed:
+      return absl::PermissionDeniedError(text + "; check the ACLs with `synod topic acl list`");
+    case Error::kInvalidProducerEpoch:
+    case Error::kProducerFenced:
+    case Error::kInvalidTxnState:
+      return absl::FailedPreconditionError(text + ": the transaction has ended meanwhile; describe it again");
+    case Error::kUnsupportedVersion:
+      return absl::FailedPreconditionError(
+          text + ": transactions are not enabled; upgrade all brokers, and check synod.features.hold.back");
+    default:
+      return absl::FailedPreconditionError(text);
+  }
+}
+
+// Repeats a read while it is Aborted; after the timeout that becomes Unavailable.
+template <typename Read>
+auto AwaitCoordinator(absl::Duration timeout, const Read& read) -> decltype(read()) {
+  for (const absl::Duration deadline = client::MonotonicNow() + timeout;; absl::SleepFor(absl::Milliseconds(100))) {
+    auto result = read();
+    if (!absl::IsAborted(result.status())) return result;
+    if (client::MonotonicNow() >= deadline)
+      return absl::UnavailableError(absl::StrCat(result.status().message(), "; see `synod health`"));
+  }
+}
+
+// Leaves out the ids that do not exist.
+absl::Status DescribeAtCoordinator(BrokerConnections& brokers, int32_t coordinator, std::vector<std::string> ids,
+                                   std::vector<KafkaTransaction>* out) {
+  const broker::protocol::DescribeTransactionsRequest request{std::move(ids)};
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallBroker(brokers, coordinator, request, 0));
+  for (const auto& found : response.transaction_states) {
+    const absl::Status status = TransactionStatus(coordinator, found.error_code);
+    if (absl::IsNotFound(status)) continue;
+    SYNOD_RETURN_IF_ERROR(status);
+    std::vector<TopicPartition> partitions;
+    for (const auto& topic : found.topics) {
+      for (const int32_t index : topic.partitions) partitions.push_back({topic.topic, index});
+    }
+    std::sort(partitions.begin(), partitions.end());
+    out->push_back({found.transactional_id, found.transaction_state, coordinator, found.producer_id,
+                    found.producer_epoch, found.transaction_timeout_ms, found.transaction_start_time_ms,
+                    std::move(partitions)});
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<KafkaTransaction>> ListAtCoordinator(BrokerConnections& brokers, int32_t coordinator,
+                                                                bool unfinished_only) {
+  broker::protocol::ListTransactionsRequest request;
+  if (unfinished_only) request.state_filters = {"Ongoing", "PrepareCommit", "PrepareAbort"};
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallBroker(brokers, coordinator, request, 0));
+  SYNOD_RETURN_IF_ERROR(TransactionStatus(coordinator, response.error_code));
+  std::vector<KafkaTransaction> transactions;
+  std::vector<std::string> ids;
+  for (const auto& listed : response.transaction_states) {
+    ids.push_back(listed.transactional_id);
+    if (ids.size() == kTransactionsPerRequest || &listed == &response.transaction_states.back())
+      SYNOD_RETURN_IF_ERROR(DescribeAtCoordinator(brokers, coordinator, std::exchange(ids, {}), &transactions));
+  }
+  if (unfinished_only) std::erase_if(transactions, [](const auto& one) { return !one.open() && !one.decided(); });
+  return transactions;
+}
+
+absl::StatusOr<int32_t> FindTransactionCoordinator(BrokerConnections& brokers, const std::string& id) {
+  broker::protocol::FindCoordinatorRequest request;
+  request.key = id;
+  request.key_type = 1;
+  absl::Status failure = absl::UnavailableError("no broker is online");
+  for (const KafkaBroker& asked : brokers.brokers()) {
+    const auto response = CallBroker(brokers, asked.id, request, 3);
+    failure = response.ok() ? TransactionStatus(asked.id, response->error_code) : response.status();
+    if (failure.ok()) return response->node_id;
+    if (response.ok()) break;
+  }
+  return failure;
+}
+
+absl::Status SendAbort(BrokerConnections& brokers, const KafkaTransaction& transaction) {
+  const auto led = brokers.ByLeader(transaction.partitions);
+  if (led.empty()) {
+    // There is no leader to send a marker to. A new producer with the same id has the same effect.
+    broker::protocol::InitProducerIdRequest request;
+    request.transactional_id = transaction.id;
+    request.transaction_timeout_ms = transaction.timeout_ms;
+    SYNOD_ASSIGN_OR_RETURN(const auto response, CallBroker(brokers, transaction.coordinator, request, 4));
+    return TransactionStatus(transaction.coordinator, response.error_code);
+  }
+  // Any participant will do, and the coordinator is known to respond.
+  const auto& [leader, partitions] =
+      *(led.contains(transaction.coordinator) ? led.find(transaction.coordinator) : led.begin());
+  broker::protocol::WriteTxnMarkersRequest request;
+  auto& marker = request.markers.emplace_back();
+  marker.producer_id = transaction.producer_id;
+  marker.producer_epoch = transaction.producer_epoch;
+  marker.topics.push_back({partitions[0].topic, {partitions[0].partition}});
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallBroker(brokers, leader, request, 1));
+  if (response.markers.empty() || response.markers[0].topics.empty() ||
+      response.markers[0].topics[0].partitions.empty())
+    return absl::UnavailableError(absl::StrCat("broker ", leader, " sent an empty response"));
+  return TransactionStatus(leader, response.markers[0].topics[0].partitions[0].error_code);
+}
+
+}  // namespace
+
+TransactionList ListTransactions(BrokerConnections& brokers, bool unfinished_only) {
+  TransactionList list;
+  for (const KafkaBroker& asked : brokers.brokers()) {
+    const auto part =
+        AwaitCoordinator(brokers.timeout(), [&] { return ListAtCoordinator(brokers, asked.id, unfinished_only); });
+    if (part.ok()) {
+      list.transactions.insert(list.transactions.end(), part->begin(), part->end());
+    } else {
+      list.failures.emplace_back(part.status().message());
+    }
+  }
+  std::sort(list.transactions.begin(), list.transactions.end(),
+            [](const auto& a, const auto& b) { return a.id < b.id; });
+  return list;
+}
+
+absl::StatusOr<KafkaTransaction> DescribeTransaction(BrokerConnections& brokers, const std::string& id) {
+  return AwaitCoordinator(brokers.timeout(), [&]() -> absl::StatusOr<KafkaTransaction> {
+    SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, FindTransactionCoordinator(brokers, id));
+    std::vector<KafkaTransaction> found;
+    SYNOD_RETURN_IF_ERROR(DescribeAtCoordinator(brokers, coordinator, {id}, &found));
+    if (found.empty())
+      return absl::NotFoundError("transactional ID " + id + " does not exist; `synod transaction list` lists the IDs");
+    return std::move(found[0]);
+  });
+}
+
+Offsets FirstOffsetsOf(BrokerConnections& brokers, const KafkaTransaction& transaction) {
+  Offsets offsets;
+  for (const auto& [leader, partitions] : brokers.ByLeader(transaction.partitions)) {
+    broker::protocol::DescribeProducersRequest request;
+    for (const auto& [topic, index] : partitions) {
+      if (request.topics.empty() || request.topics.back().name != topic) request.topics.push_back({topic, {}});
+      request.topics.back().partition_indexes.push_back(index);
+    }
+    const auto response = CallBroker(brokers, leader, request, 0);
+    if (!response.ok()) continue;
+    for (const auto& topic : response->topics) {
+      for (const auto& partition : topic.partitions) {
+        if (partition.error_code != 0) continue;
+        int64_t& first = offsets[{topic.name, partition.partition_index}] = -1;
+        for (const auto& producer : partition.active_producers) {
+          if (producer.producer_id == transaction.producer_id) first = producer.current_txn_start_offset;
+        }
+      }
+    }
+  }
+  return offsets;
+}
+
+absl::Status AbortTransaction(BrokerConnections& brokers, const KafkaTransaction& transaction) {
+  const absl::Status status = SendAbort(brokers, transaction);
+  if (absl::IsAborted(status) || absl::IsUnavailable(status)) return absl::DeadlineExceededError(status.message());
+  SYNOD_RETURN_IF_ERROR(status);
+  // A leader also reports success if the producer has committed in the meantime.
+  const auto after = DescribeTransaction(brokers, transaction.id);
+  if (!after.ok()) return absl::DeadlineExceededError(after.status().message());
+  if (after->state.ends_with("Abort") || after->state == "Empty") return absl::OkStatus();
+  return absl::DeadlineExceededError(
+      absl::StrCat("a producer is using ", transaction.id, ", whose state is now ", after->state));
+}
+
+}  // namespace synod::cli
