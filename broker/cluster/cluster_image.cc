@@ -108,11 +108,7 @@ void ClusterImage::Parts::TakeBroker(const ZnodeChange& change, BrokerId id, Ima
   const BrokerInfo* known = Find(brokers, id);
   if (broker.has_value() ? known != nullptr && *known == *broker : known == nullptr) return;
   delta->brokers.insert(id);
-  if (broker.has_value()) {
-    brokers[id] = *std::move(broker);
-  } else {
-    brokers.erase(id);
-  }
+  SetOrErase(&brokers, id, std::move(broker));
 }
 
 void ClusterImage::Parts::RemoveTopic(const std::string& name, ImageDelta* delta) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/group/group_coordinator.h"
+#include "coordinator/base/log.h"
 
 namespace synod::broker::transaction {
 
@@ -34,18 +35,33 @@ Completion::Completion(const cluster::ClusterImage* image, StepChannel* channel,
 
 void Completion::Send(Step step, int failures) {
   BrokerId broker = kNoBroker;
+  std::string topic;
   if (step.group_id) {
     if (const cluster::BrokerInfo* const owner = group::CoordinatorOf(*image_, *step.group_id)) broker = owner->id;
   } else {
-    std::string topic;
     const cluster::PartitionInfo* const partition =
         image_->topic(step.topic_id, &topic) == nullptr ? nullptr : image_->partition({topic, step.partition});
     // The image is at least as new as the one in which the partition was added, so its topic was deleted.
-    if (partition == nullptr && !image_->cluster_id_lost()) return OnConfirmed();
+    if (partition == nullptr && !image_->cluster_id_lost()) {
+      if (!image_->deleted(step.topic_id)) {
+        SLOG_WARN_LIMITED(
+            "producer {}: topic id {} is missing from the ensemble; if it returns, the records of this transaction in "
+            "it are aborted",
+            step.producer_id, step.topic_id.ToString());
+      }
+      return OnConfirmed();
+    }
     if (partition != nullptr && partition->state) {
       broker = partition->state->leader;
       step.leader_epoch = partition->state->leader_epoch.value();
     }
+  }
+  constexpr int kFailuresPerWarning = 40;  // at least ten seconds
+  if (failures > 0 && failures % kFailuresPerWarning == 0) {
+    SLOG_WARN_LIMITED("producer {}: its transaction is decided, but waits for {}; check broker {} and `synod health`",
+                      step.producer_id,
+                      step.group_id ? "group " + *step.group_id : TopicPartition({topic, step.partition}).ToString(),
+                      broker.value());
   }
   channel_->Send(broker, step, scope_.Bind([this, step, failures](const StepResult& result) {
     if (result.error == ErrorCode::kNone) return OnConfirmed();

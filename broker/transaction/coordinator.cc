@@ -45,6 +45,17 @@ Coordinator::Coordinator(Parts parts)
                 ids.erase(ids.find(id->name()));
               }} {}
 
+void Coordinator::OnImage() {
+  // The history can change while the slots stay. Loading them again ends the transactions of the earlier one.
+  const int64_t history = parts_.image->history().id;
+  if (std::exchange(history_, history) != history) {
+    for (int32_t slot = 0; slot < cluster::kGroupSlots; ++slot) {
+      if (slots_[slot].loaded) owned_.Reload(*owned_.tenure(slot));
+    }
+  }
+  owned_.Reconcile();
+}
+
 void Coordinator::Load(const group::Tenure& tenure) {
   auto loaded = [this, tenure](const cluster::Store::Children& znodes) {
     if (!owned_.Holds(tenure)) return;
@@ -151,18 +162,17 @@ void Coordinator::Execute(const Step& step, StepReply reply) {
 void Coordinator::Inquire(const Step& step, StepReply reply) {
   const int32_t slot = SlotOfProducer(step.producer_id);
   if (const ErrorCode error = CheckLoaded(slot); error != ErrorCode::kNone) return reply({error});
-  for (auto& [name, id] : slots_[slot].ids) {
-    const Record& found = id.record();
-    if (!found.unfinished() || found.marker().id != step.producer_id) continue;
-    if (!found.participants.Includes(ParticipantOf(step)) || (step.group_id && step.number != found.number)) break;
+  LiveId* const id = shared_.unfinished.contains(step.producer_id) ? shared_.unfinished[step.producer_id] : nullptr;
+  if (id != nullptr && id->record().participants.Includes(ParticipantOf(step)) &&
+      (!step.group_id || step.number == id->record().number)) {
     if (step.kind == kInquireStep) return reply({});
-    auto rule = [number = found.number, epoch = step.producer_epoch](const Context& context, Record* record) {
+    auto rule = [number = id->record().number, epoch = step.producer_epoch](const Context& context, Record* record) {
       if (record->number != number) return ErrorCode::kInvalidTxnState;
       if (record->state == State::kPrepareAbort || record->state == State::kCompleteAbort) return ErrorCode::kNone;
       if (record->state == State::kOngoing && record->producer.epoch != epoch) return ErrorCode::kInvalidProducerEpoch;
       return ForceAbort(context, record);
     };
-    return id.Submit({Operation::Kind::kEnd, rule, AsReply(std::move(reply))});
+    return id->Submit({Operation::Kind::kEnd, rule, AsReply(std::move(reply))});
   }
   // The participant will abort what it has, so this must not be a former coordinator's opinion.
   owned_.queue()->Add(owned_.tenure(slot)->claim, {}, [reply = std::move(reply)](ErrorCode error) mutable {
@@ -176,10 +186,13 @@ bool Coordinator::MakeRoom(Slot* slot) {
   const size_t limit = std::max(parts_.options->transactional_ids_max / cluster::kGroupSlots, 1);
   if (slot->ids.size() <= limit + slot->deleting) return true;
   LiveId* oldest = nullptr;
+  size_t records = 0;
   for (auto& [name, id] : slot->ids) {
+    records += id.record().exists() || id.creating() ? 1 : 0;
     if (!id.idle() || !id.record().exists()) continue;
     if (oldest == nullptr || id.record().updated_ms < oldest->record().updated_ms) oldest = &id;
   }
+  if (records < limit + slot->deleting) return true;
   SLOG_WARN_LIMITED(
       "a coordinator slot has reached its share of synod.max.transactional.ids ({}), so {}; raise the limit",
       parts_.options->transactional_ids_max,

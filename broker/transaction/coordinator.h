@@ -36,7 +36,7 @@ class Coordinator {
 
   // nullopt while the session with the ensemble is lost (B7).
   void SetRegistration(std::optional<Registration> registration) { owned_.SetRegistration(std::move(registration)); }
-  void OnImage() { owned_.Reconcile(); }
+  void OnImage();
 
   // Also kInvalidTransactionTimeout.
   void InitProducer(const std::string& id, Producer claimed, int32_t timeout_ms, Reply reply);
@@ -75,6 +75,7 @@ class Coordinator {
   group::OwnedSlots owned_;
   LiveId::Shared shared_;
   std::array<Slot, cluster::kGroupSlots> slots_;
+  int64_t history_ = 0;
   TaskScope scope_;
 };
 

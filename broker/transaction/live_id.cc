@@ -22,7 +22,10 @@ bool OnlyAdds(const Operation& operation) {
 LiveId::LiveId(Shared* shared, const group::Tenure& tenure, std::string name)
     : shared_(shared), tenure_(tenure), name_(std::move(name)) {}
 
-LiveId::~LiveId() { shared_->deadlines->Cancel(timer_); }
+LiveId::~LiveId() {
+  shared_->deadlines->Cancel(timer_);
+  shared_->unfinished.erase(listed_as_);
+}
 
 void LiveId::Load(Record record, int32_t version) {
   record_ = std::move(record);
@@ -112,6 +115,7 @@ void LiveId::Write(std::optional<Record> next) {
   } else if (next) {
     writes.push_back(cluster::Write::Create(TransactionPath(name_), EncodeRecord(*next)));
     writes.back().make_parents = true;
+    creating_ = true;
   }
   shared_->slots->queue()->Add(
       tenure_.claim, std::move(writes),
@@ -123,6 +127,7 @@ void LiveId::OnWritten(ErrorCode error, std::optional<Record> next) {
     SLOG_WARN_LIMITED("transactional id {}: its znode was changed by another writer; reloading it", name_);
     return shared_->slots->Reload(tenure_);  // destroys this object
   }
+  creating_ = false;
   const absl::Duration now = shared_->clock->Monotonic();
   if (error == ErrorCode::kNone && next) {
     if (next->number != record_.number) expires_ = now + absl::Milliseconds(next->timeout_ms);
@@ -149,6 +154,8 @@ void LiveId::OnWritten(ErrorCode error, std::optional<Record> next) {
 }
 
 void LiveId::FollowState() {
+  shared_->unfinished.erase(std::exchange(listed_as_, record_.unfinished() ? record_.marker().id : -1));
+  if (record_.unfinished()) shared_->unfinished[listed_as_] = this;
   shared_->deadlines->Cancel(timer_);
   if (record_.decided()) {
     completion_ = std::make_unique<Completion>(shared_->image, shared_->channel, shared_->loop, record_,

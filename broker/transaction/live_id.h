@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -64,6 +65,7 @@ class LiveId {
     std::function<std::optional<int64_t>(int32_t slot)> new_producer_id;
     std::function<void(LiveId*)> on_unused;  // it has neither a znode nor operations, and may be destroyed
     Counts counts = {};
+    std::map<int64_t, LiveId*> unfinished = {};  // by the producer id of their batches
   };
 
   LiveId(Shared* shared, const group::Tenure& tenure, std::string name);
@@ -80,6 +82,7 @@ class LiveId {
   const std::string& name() const { return name_; }
   const Record& record() const { return record_; }
   bool loaded() const { return loaded_; }
+  bool creating() const { return creating_; }
   bool idle() const { return !record_.unfinished() && waiting_.empty() && writing_.empty(); }
   // The connection that began the ongoing transaction; 0: unknown.
   uint64_t connection() const { return record_.state == State::kOngoing ? connection_ : 0; }
@@ -111,7 +114,9 @@ class LiveId {
   Record record_;  // as stored, unless `unsaved_`
   int32_t version_ = -1;
   bool loaded_ = false;
-  bool unsaved_ = false;  // the transaction is complete, and the znode still has the decision
+  bool unsaved_ = false;    // the transaction is complete, and the znode still has the decision
+  bool creating_ = false;   // its znode
+  int64_t listed_as_ = -1;  // in Shared::unfinished
   bool run_posted_ = false;
   uint64_t connection_ = 0;
   absl::Duration expires_;  // of the ongoing transaction; monotonic

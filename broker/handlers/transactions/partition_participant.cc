@@ -138,10 +138,10 @@ void PartitionParticipant::WriteMarker(const Step& step, StepReply reply) {
   if (partition == nullptr) return reply({ErrorCode::kNotLeaderOrFollower});
   if (IsAboveFloor(*partition, step, step.number) &&
       (!step.restored || ConcernsOpenTransaction(*partition->log(), step))) {
+    admissions_.erase(KeyOf(step));  // first, because appending may let a connection begin its next request
     const log::Appended appended = partition->AppendMarker(
         {step.producer_id, step.producer_epoch, step.kind == transaction::kCommitStep, step.number});
     if (appended.error != ErrorCode::kNone) return reply({appended.error});
-    admissions_.erase(KeyOf(step));
   }
   const std::optional<log::StoredMarker> last = partition->log()->LastMarker(step.producer_id);
   ConfirmAt(partition, last ? last->offset + 1 : 0, std::move(reply));
@@ -217,10 +217,10 @@ void PartitionParticipant::AbortOrphan(const Step& step, StepReply reply) {
   const log::OpenTransaction open = partition->log()->open_transactions().at(step.producer_id);
   // Its number is unknown, so the floor stays where it is.
   const std::optional<log::StoredMarker> last = partition->log()->LastMarker(step.producer_id);
+  admissions_.erase(KeyOf(step));
   const log::Appended appended =
       partition->AppendMarker({step.producer_id, open.epoch, false, last ? last->number : -1});
   if (appended.error != ErrorCode::kNone) return reply({appended.error});
-  admissions_.erase(KeyOf(step));
   ++orphaned_;
   SLOG_WARN(
       "{}: aborted the transaction of producer {} that began at offset {}, because its coordinator does not know "
