@@ -56,6 +56,7 @@ const std::vector<std::string_view> kDeterministic = {
     "broker/cluster/",
     "broker/replication/",
     "broker/group/",
+    "broker/transaction/",
     "broker/controller/",
     "broker/node/",
 };

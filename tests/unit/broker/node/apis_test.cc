@@ -108,8 +108,8 @@ TEST_F(ApisTest, ProducerIdsAreOfferedToEverybody) {
 // Versions that name topics by id alone are for brokers.
 TEST_F(ApisTest, WhatClientsHadBetterNotUseIsNotAnnounced) {
   EXPECT_FALSE(Announces(protocol::ApiKey::kFetch, 13));
-  EXPECT_FALSE(Announces(protocol::ApiKey::kProduce, 11));
-  EXPECT_FALSE(Announces(protocol::ApiKey::kAddPartitionsToTxn, 0));
+  EXPECT_FALSE(Announces(protocol::ApiKey::kProduce, 13));
+  EXPECT_FALSE(Announces(protocol::ApiKey::kTransactionSteps, 0));
 }
 
 }  // namespace
