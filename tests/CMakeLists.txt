@@ -26,12 +26,14 @@ synod_test_library(sim_disk SOURCES support/sim_file.cc support/memory_snapshot_
 synod_test_library(broker_test_support SOURCES support/memory_ensemble.cc support/memory_tree.cc support/state_judge.cc
   DEPS sim_disk broker_cluster coordinator_storage_files OPTIMIZED)
 
-# The unit tests of every library run in release, and with the address sanitizer, where searches get a tenth of their seeds. Those of
-# these libraries, which start threads or are called from several, also run with the thread sanitizer; tests/lint checks the list.
+# The unit tests of every library run in release. Those of these libraries, which start threads or are called from several, also run
+# with both sanitizers, where searches get a tenth of their seeds; tests/lint checks the list.
 set(tsan_libraries base tls client recipes process storage_files net auth audit http storage transport zkobserver frontdoor_grpc
   frontdoor_admin broker_log broker_tools_console)
 # The same in `--long` only: their tests run whole programs, so the tree would have to hold nearly everything.
 set(tsan_long_libraries server cli broker_coordination broker_server)
+# CI repeats these with the address sanitizer too, and `--long` all others. The sanitized simulators and fuzzers run most of their code.
+set(asan_libraries ${tsan_libraries} broker_node broker_peers)
 # These take more than a few seconds, so the runner remembers their passes. The others always run.
 set(slow_libraries consensus tree statemachine storage service server cli client recipes frontdoor_grpc frontdoor_zookeeper broker_log
   broker_handlers broker_controller broker_coordination broker_server)
@@ -68,8 +70,8 @@ foreach(folder ${folders})
     message(FATAL_ERROR "tests/unit/${folder} does not mirror the folder of a library; move its tests to one that does")
   endif()
   string(REGEX REPLACE "^coordinator_" "" name ${library})
-  set(options DEPS ${library} LABELS asan ${${name}_options})
-  foreach(label tsan tsan_long)
+  set(options DEPS ${library} LABELS asan_long ${${name}_options})
+  foreach(label asan tsan tsan_long)
     if(name IN_LIST ${label}_libraries)
       list(APPEND options LABELS ${label})
     endif()
