@@ -40,8 +40,8 @@ std::optional<Appended> RefuseSize(size_t size, const TopicSettings& settings) {
 std::optional<Appended> RefuseHeader(const BatchHeader& batch) {
   if ((batch.attributes & BatchHeader::kControl) != 0)
     return Refuse(ErrorCode::kInvalidRecord, "clients must not write control batches");
-  if ((batch.attributes & BatchHeader::kTransactional) != 0)
-    return Refuse(ErrorCode::kInvalidTxnState, "transactions are not supported");
+  if (batch.transactional() && batch.producer_id < 0)
+    return Refuse(ErrorCode::kInvalidRecord, "a transactional batch must have a producer id");
   if ((batch.attributes & BatchHeader::kDeleteHorizon) != 0)
     return Refuse(ErrorCode::kInvalidRecord, "clients must not set a delete horizon");
   if (batch.append_time())

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
@@ -14,6 +15,7 @@
 #include "broker/log/key_hash.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
+#include "broker/model/transaction_marker.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 
@@ -31,6 +33,7 @@ class MergedFile {
     MergedFile merged(std::move(file), plan.index_interval_bytes);
     Segment segment;
     segment.base_offset = group.from();
+    segment.first_open_offset = group.segments.front().first_open_offset;
     segment.created_ms = merged.created_ms_ = group.segments.front().created_ms;
     merged.state_.segments.push_back(segment);
     return merged;
@@ -94,6 +97,28 @@ class NumberedRecords {
   bool rising_ = true;
 };
 
+// Tells which batches of a range of offsets were aborted.
+class AbortedBatches {
+ public:
+  void Load(const AbortedIndex& index, int64_t from, int64_t to) {
+    aborted_ = index.Overlapping(from, to);
+    std::sort(aborted_.begin(), aborted_.end(), Before);
+  }
+  bool Contains(const BatchHeader& batch) const {
+    if (!batch.transactional()) return false;
+    const AbortedTransaction key{.producer_id = batch.producer_id, .marker_offset = batch.base_offset};
+    const auto next = std::lower_bound(aborted_.begin(), aborted_.end(), key, Before);
+    return next != aborted_.end() && next->producer_id == batch.producer_id && next->first_offset <= batch.base_offset;
+  }
+
+ private:
+  static bool Before(const AbortedTransaction& a, const AbortedTransaction& b) {
+    return std::tie(a.producer_id, a.marker_offset) < std::tie(b.producer_id, b.marker_offset);
+  }
+
+  std::vector<AbortedTransaction> aborted_;
+};
+
 // One pass over a log.
 class Pass {
  public:
@@ -124,6 +149,7 @@ class Pass {
     SYNOD_ASSIGN_OR_RETURN(
         std::unique_ptr<storage::File> file,
         plan_.file_system->Open(absl::StrCat(plan_.path, "/", segment.LogName()), storage::OpenMode::kRead));
+    aborted_.Load(plan_.aborted, segment.base_offset, EndOf(group, i));
     BatchScanner scanner(file.get(), 0, segment.bytes, BatchScanner::Depth::kWhole);
     for (int64_t next = segment.base_offset; scanner.Next(); next = scanner.header().next_offset()) {
       // No checksum covers the base offset, and a wrong one would make an old record pass for the newest.
@@ -158,7 +184,7 @@ class Pass {
       return absl::OkStatus();
     }
     std::string_view records;
-    if (UnpackRecords(scanner.batch(), &unpacked_, &records).ok()) {
+    if (!batch.control() && !aborted_.Contains(batch) && UnpackRecords(scanner.batch(), &unpacked_, &records).ok()) {
       noted_.clear();
       NumberedRecords reader(batch, records);
       Record record;
@@ -209,8 +235,44 @@ class Pass {
 
   Fate Clean(const BatchScanner& scanner, bool ends_log, std::string* rebuilt) {
     const BatchHeader& batch = scanner.header();
-    std::string_view records;
     purged_in_batch_ = 0;
+    if (batch.control()) return CleanMarker(scanner, ends_log, rebuilt);
+    const Fate fate = aborted_.Contains(batch) ? Fate::kGoes : CleanRecords(scanner, ends_log, rebuilt);
+    if (batch.transactional()) keeps_batch_[batch.producer_id] |= fate != Fate::kGoes;
+    return fate;
+  }
+
+  Fate CleanMarker(const BatchScanner& scanner, bool ends_log, std::string* rebuilt) {
+    const BatchHeader& batch = scanner.header();
+    Record record;
+    if (!DecodeMarker(scanner.batch()) || !RecordReader(scanner.batch().substr(kBatchHeaderBytes)).Next(&record))
+      return Fate::kStays;
+    const bool had_batches = keeps_batch_.contains(batch.producer_id);
+    const bool needed = had_batches && keeps_batch_[batch.producer_id];
+    keeps_batch_.erase(batch.producer_id);
+    if (needed || ends_log || batch.base_offset >= known_to_) return Fate::kStays;
+    const bool has_horizon = (batch.attributes & BatchHeader::kDeleteHorizon) != 0;
+    const bool is_last = std::binary_search(plan_.last_markers.begin(), plan_.last_markers.end(), batch.base_offset);
+    // It never goes in the same pass as its batches, because a pass may be installed only in part.
+    if (!has_horizon || batch.base_timestamp > plan_.now_ms || had_batches) {
+      if (!is_last)
+        plan_.tombstones_expire_ms =
+            std::max(plan_.tombstones_expire_ms, has_horizon ? batch.base_timestamp : Horizon());
+      if (has_horizon) return Fate::kStays;
+      *rebuilt = Rebuild(batch, {record}, /*sets_horizon=*/true);
+      return Fate::kRebuilt;
+    }
+    if (is_last) return Fate::kStays;
+    // The purged offset must rise even if it is above the marker: a follower that is copying the log may have fetched
+    // the batches, and notices only a new value (B19).
+    if (!Purge(std::max(batch.base_offset, plan_.purged_offset))) return Fate::kStays;
+    plan_.removed_markers = true;
+    return Fate::kGoes;
+  }
+
+  Fate CleanRecords(const BatchScanner& scanner, bool ends_log, std::string* rebuilt) {
+    const BatchHeader& batch = scanner.header();
+    std::string_view records;
     // What cannot be read is the clients' affair, as before.
     if (!UnpackRecords(scanner.batch(), &unpacked_, &records).ok()) return Fate::kStays;
     const bool has_horizon = (batch.attributes & BatchHeader::kDeleteHorizon) != 0;
@@ -244,12 +306,17 @@ class Pass {
     if (latest != latest_.end() && latest->second > offset) return false;
     // A tombstone stays until everybody has had the time to read it.
     if (record.value || !has_horizon || batch.base_timestamp > plan_.now_ms) return true;
+    return !Purge(offset);
+  }
+
+  // Raises the purged offset above `offset`. False: a later pass must do so.
+  bool Purge(int64_t offset) {
     if (offset >= plan_.keep_tombstones_from) {
-      plan_.last_held_tombstone = offset;
-      return true;
+      plan_.last_held_tombstone = std::max(plan_.last_held_tombstone, offset);
+      return false;
     }
     purged_in_batch_ = offset + 1;
-    return false;
+    return true;
   }
 
   // When a tombstone that this pass sees for the first time expires. The setting may be as large as INT64_MAX.
@@ -272,6 +339,9 @@ class Pass {
 
   CompactionPlan& plan_;
   KeyHash secret_;
+  AbortedBatches aborted_;  // of the segment that is being read
+  // For each producer with a transactional batch since its last marker: whether one of them stays.
+  absl::flat_hash_map<int64_t, bool> keeps_batch_;
   absl::flat_hash_map<KeyHash, int64_t> latest_;
   std::vector<std::pair<KeyHash, int64_t>> noted_;  // of one batch
   int64_t known_to_;             // the keys of all records below are in latest_, or had been cleaned before

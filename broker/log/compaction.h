@@ -4,6 +4,9 @@
 // A batch from which all records went goes as a whole: offsets have gaps, and a read in a gap gives the batch behind
 // it. So no client ever sees an empty batch, which some do not survive. A committed batch always follows a gap, so that
 // nobody waits in one.
+//
+// Aborted batches supersede no key and are removed. A marker is no key either: it expires like a tombstone once no
+// batch of its transaction is left (T2).
 #pragma once
 
 #include <cstdint>
@@ -25,7 +28,7 @@ struct CompactionGroup {
   // What Run made, in the file CleanedName(from, to) + kCleanedSuffix, synced.
   Segment merged;
   SegmentIndex index;
-  int64_t purged_offset = 0;  // after the last expired tombstone that it lacks
+  int64_t purged_offset = 0;  // after the last expired tombstone or marker that it lacks
   bool changed = false;       // else there is no file: the segment stays as it is
 
   int64_t from() const { return segments.front().base_offset; }
@@ -45,6 +48,10 @@ struct CompactionPlan {
   int64_t keep_tombstones_from = 0;  // at most cleaned_offset, so that their values are gone from the disk first
   int64_t index_interval_bytes = 4096;
   size_t max_keys = kMaxKeys;
+  AbortedIndex aborted;
+  std::vector<int64_t> last_markers;   // sorted offsets of the markers that are kept for their producers
+  int64_t purged_offset = 0;           // the log's
+  bool removed_markers = false;        // set by Run
   int64_t tombstones_expire_ms = -1;   // set by Run: when the last unexpired tombstone expires; -1: none is left
   int64_t last_held_tombstone = -1;    // set by Run: the offset of the last expired one that it had to keep
   bool directory_sync_failed = false;  // set by Run: its error is fatal (D12)

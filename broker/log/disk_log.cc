@@ -15,6 +15,14 @@ namespace {
 // Positions in a segment are kept in 32 bits.
 constexpr int64_t kMaxSegmentBytes = INT32_MAX;
 
+// Of the last batch only the header is needed.
+bool AreAllMarkers(std::string_view batches) {
+  for (size_t at = 0; at < batches.size(); at += BatchHeader::Decode(batches.substr(at)).size_bytes()) {
+    if (!BatchHeader::Decode(batches.substr(at)).control()) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string path, const TopicSettings& settings,
@@ -26,8 +34,13 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
       segments_(&directory_, &settings_, std::move(recovered.state)),
       syncer_(&directory_, &segments_, recovered.synced_offset, recovered.checkpoint_offset) {}
 
-void DiskLog::Added(const BatchHeader& batch, int64_t now_ms) {
-  segments_.Add(batch, now_ms);
+absl::Status DiskLog::PreventDowngradeFor(const BatchHeader& batch) const {
+  if (!batch.transactional() || transactions().used()) return absl::OkStatus();
+  return directory_.files()->PreventDowngrade(directory_.path());
+}
+
+void DiskLog::Added(const BatchHeader& batch, std::string_view bytes, int64_t now_ms) {
+  segments_.Add(batch, bytes, now_ms);
   syncer_.OnAppended(batch.size_bytes());
 }
 
@@ -35,7 +48,8 @@ absl::Status DiskLog::WriteAtEnd(std::optional<int64_t> roll_at, absl::Span<cons
   uint64_t bytes = 0;
   for (const std::string_view part : parts) bytes += part.size();
   DiskSpace* const space = directory_.files()->space();
-  SYNOD_RETURN_IF_ERROR(space->Admit(bytes));
+  // Markers may use the reserve: retention frees nothing above an open transaction.
+  if (!space->full() || !AreAllMarkers(parts.front())) SYNOD_RETURN_IF_ERROR(space->Admit(bytes));
   absl::Status status = roll_at ? segments_.WriteToNewSegment(*roll_at, parts) : segments_.WriteToActive(parts);
   if (absl::IsResourceExhausted(status)) space->OnAppendFailed(status);
   if (status.ok() && roll_at && segments_.size() > 1) syncer_.WantCheckpoint();
@@ -60,7 +74,7 @@ bool DiskLog::MustRoll(const BatchHeader& batch, uint64_t pending, int64_t now_m
 absl::StatusOr<Appended> DiskLog::AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) {
   if (std::optional<Appended> refused = RefuseClientBatch(batch, settings_)) return *std::move(refused);
   Appended result;
-  ProducerTable::Verdict verdict = state().producers.Check(BatchHeader::Decode(batch));
+  ProducerTable::Verdict verdict = transactions().Check(BatchHeader::Decode(batch), state().producers);
   result.error = verdict.error;
   result.message = std::move(verdict.message);
   // If the batch before this one was refused for a full disk, the producer should hear that reason again.
@@ -74,6 +88,10 @@ absl::StatusOr<Appended> DiskLog::AppendAsLeader(std::string_view batch, LeaderE
     if (settings_.log_append_time) result.append_time_ms = verdict.duplicate->max_timestamp;
     return result;
   }
+  return StampAndAppend(batch, epoch, now_ms);
+}
+
+absl::StatusOr<Appended> DiskLog::StampAndAppend(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) {
   // After an unclean election of a replica that was still copying: its new records have not been compacted.
   if (purged_.value() > state().end_offset) SYNOD_RETURN_IF_ERROR(purged_.Store(state().end_offset));
   SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
@@ -82,17 +100,19 @@ absl::StatusOr<Appended> DiskLog::AppendAsLeader(std::string_view batch, LeaderE
                                                           : StampedHeader(batch, state().end_offset, epoch);
   const std::string_view head(stamped.data(), stamped.size());
   const BatchHeader header = BatchHeader::Decode(head);
+  SYNOD_RETURN_IF_ERROR(PreventDowngradeFor(header));
   std::optional<int64_t> roll_at;
   if (MustRoll(header, 0, now_ms)) roll_at = state().end_offset;
   SYNOD_RETURN_IF_ERROR(WriteAtEnd(roll_at, {head, batch.substr(head.size())}));
-  Added(header, now_ms);
+  Added(header, batch, now_ms);
+  Appended result;
   result.base_offset = header.base_offset;
   result.last_offset = header.last_offset();
   if (settings_.log_append_time) result.append_time_ms = now_ms;
   return result;
 }
 
-absl::Status DiskLog::CheckFollowerBatches(std::string_view batches) const {
+absl::Status DiskLog::AdmitFollowerBatches(std::string_view batches) const {
   auto refuse = [this](int64_t offset, std::string_view why) {
     return absl::InvalidArgumentError(
         absl::StrCat(directory_.path(), ": the batch fetched for offset ", offset, " is invalid: ", Sv(why)));
@@ -110,6 +130,7 @@ absl::Status DiskLog::CheckFollowerBatches(std::string_view batches) const {
     if ((first ? batch.last_offset() : batch.base_offset) < end) return refuse(end, "it overlaps the end of the log");
     if (LeaderEpoch(batch.leader_epoch) < epoch)
       return refuse(end, "its leader epoch is lower than that of the previous batch");
+    SYNOD_RETURN_IF_ERROR(PreventDowngradeFor(batch));
     first = false;
     end = batch.next_offset();
     epoch = LeaderEpoch(batch.leader_epoch);
@@ -119,7 +140,7 @@ absl::Status DiskLog::CheckFollowerBatches(std::string_view batches) const {
 }
 
 absl::Status DiskLog::AppendAsFollower(std::string_view batches, int64_t now_ms) {
-  SYNOD_RETURN_IF_ERROR(CheckFollowerBatches(batches));
+  SYNOD_RETURN_IF_ERROR(AdmitFollowerBatches(batches));
   SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
   segments_.DropOldPages(syncer_.synced_offset());
   while (!batches.empty()) {
@@ -134,7 +155,7 @@ absl::Status DiskLog::AppendAsFollower(std::string_view batches, int64_t now_ms)
     SYNOD_RETURN_IF_ERROR(WriteAtEnd(roll_at, {batches.substr(0, run)}));
     for (size_t at = 0; at < run; at += batch.size_bytes()) {
       batch = BatchHeader::Decode(batches.substr(at));
-      Added(batch, now_ms);
+      Added(batch, batches.substr(at), now_ms);
     }
     batches.remove_prefix(run);
   }
@@ -144,7 +165,7 @@ absl::Status DiskLog::AppendAsFollower(std::string_view batches, int64_t now_ms)
 absl::StatusOr<DeletedSegments> DiskLog::Retain(int64_t high_watermark, int64_t now_ms) {
   segments_.ExpireProducers(now_ms);
   syncer_.UnloadIndexIfIdle();
-  return retention_.Apply(high_watermark, now_ms);
+  return retention_.Apply(LastStableOffset(high_watermark), now_ms);
 }
 
 absl::Status DiskLog::Delete() {

@@ -2,9 +2,12 @@
 // rest. Each of its parts uses only those declared before it.
 #pragma once
 
+#include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "broker/log/log_compactor.h"
 #include "broker/log/log_files.h"
@@ -28,10 +31,14 @@ class DiskLog final : public PartitionLog {
   DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string path, const TopicSettings& settings,
           Recovered recovered);
 
+  const std::string& path() const { return directory_.path(); }
   // Call once after recovery.
   absl::Status RestoreProducers() { return truncator_.RestoreProducers(); }
 
   absl::StatusOr<Appended> AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) override;
+  absl::StatusOr<Appended> AppendMarker(const TransactionMarker& marker, LeaderEpoch epoch, int64_t now_ms) override {
+    return StampAndAppend(EncodeMarker(marker, now_ms), epoch, now_ms);
+  }
   bool KnowsProducer(int64_t producer_id) const override { return state().producers.producers().contains(producer_id); }
   absl::Status AppendAsFollower(std::string_view batches, int64_t now_ms) override;
   absl::Status TruncateTo(int64_t offset) override { return truncator_.TruncateTo(offset); }
@@ -56,6 +63,7 @@ class DiskLog final : public PartitionLog {
                                                  bool at_least_one) override {
     return reader_.ReadInPlace(offset, limit_offset, max_bytes, at_least_one);
   }
+  int64_t last_read_end() const override { return reader_.last_read_end(); }
   size_t ReadableBytes(int64_t offset, int64_t limit_offset) const override {
     return reader_.ReadableBytes(offset, limit_offset);
   }
@@ -64,6 +72,24 @@ class DiskLog final : public PartitionLog {
   }
   absl::StatusOr<TimeMatch> FindLargestTime(int64_t limit_offset) override {
     return times_.FindLargestTime(limit_offset);
+  }
+
+  bool has_held_transactions() const override { return transactions().used(); }
+  const std::map<int64_t, OpenTransaction>& open_transactions() const override { return transactions().open(); }
+  std::optional<StoredMarker> LastMarker(int64_t producer_id) const override {
+    return transactions().LastMarker(producer_id);
+  }
+  std::vector<ProducerStatus> Producers() const override { return transactions().Describe(state().producers); }
+  std::vector<AbortedTransaction> AbortedTransactions(int64_t from, int64_t to) const override {
+    return transactions().aborted().Overlapping(from, to);
+  }
+  void SettleMarkers(int64_t high_watermark) override { segments_.SettleMarkers(high_watermark); }
+  int64_t settled_offset() const override { return transactions().settled_offset(); }
+  int64_t LastStableOffset(int64_t high_watermark) const override {
+    return std::max(start_offset(), transactions().LastStableOffset(high_watermark));
+  }
+  int64_t TrailingMarkers(int64_t high_watermark) const override {
+    return std::clamp<int64_t>(high_watermark - start_offset(), 0, transactions().TrailingMarkers(high_watermark));
   }
 
   void BeginEpoch(LeaderEpoch epoch) override { segments_.BeginEpoch(epoch); }
@@ -76,7 +102,7 @@ class DiskLog final : public PartitionLog {
   const TopicId& topic_id() const override { return state().topic_id; }
   absl::StatusOr<DeletedSegments> Retain(int64_t high_watermark, int64_t now_ms) override;
   std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) override {
-    return compactor_.Begin(high_watermark, now_ms);
+    return compactor_.Begin(LastStableOffset(high_watermark), now_ms);
   }
   void KeepTombstonesFrom(int64_t offset) override { compactor_.KeepTombstonesFrom(offset); }
   int64_t purged_offset() const override { return purged_.value(); }
@@ -86,14 +112,19 @@ class DiskLog final : public PartitionLog {
 
  private:
   const LogState& state() const { return segments_.state(); }
+  const TransactionTable& transactions() const { return state().transactions; }
+  // Appends a batch that the leader has accepted.
+  absl::StatusOr<Appended> StampAndAppend(std::string_view batch, LeaderEpoch epoch, int64_t now_ms);
+  // Call before `batch` is written.
+  absl::Status PreventDowngradeFor(const BatchHeader& batch) const;
   // Whether a batch must begin a new segment, with `pending` bytes about to be written to the last one.
   bool MustRoll(const BatchHeader& batch, uint64_t pending, int64_t now_ms) const;
   // Writes batches behind the last one; with `roll_at` into a new segment with that base offset. Added must follow for
   // each. After a shortage the log is as it was.
   absl::Status WriteAtEnd(std::optional<int64_t> roll_at, absl::Span<const std::string_view> parts);
-  void Added(const BatchHeader& batch, int64_t now_ms);
-  // All of `batches` may follow what is there: InvalidArgument if not.
-  absl::Status CheckFollowerBatches(std::string_view batches) const;
+  void Added(const BatchHeader& batch, std::string_view bytes, int64_t now_ms);
+  // All of `batches` may follow what is there: InvalidArgument if not. Calls PreventDowngradeFor.
+  absl::Status AdmitFollowerBatches(std::string_view batches) const;
 
   const std::unique_ptr<LogFiles> own_files_;
   TopicSettings settings_;

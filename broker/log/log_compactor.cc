@@ -14,18 +14,18 @@
 
 namespace synod::broker::log {
 
-size_t LogCompactor::CountCompactable(int64_t high_watermark, int64_t now_ms) {
+size_t LogCompactor::CountCompactable(int64_t stable_offset, int64_t now_ms) {
   size_t n = 0;
   for (; n < segments_.size(); ++n) {
     const int64_t end = segments_.EndOf(n);
     if (n + 1 < segments_.size()) {
       // A committed record must follow, and recovery must find the checkpoint's last segment unchanged.
-      if (end >= high_watermark || end > syncer_.checkpoint_tail()) break;
+      if (end >= stable_offset || end > syncer_.checkpoint_tail()) break;
     } else {
       // max.compaction.lag.ms applies even if no write ever rolls the active segment. Its last batch is kept.
       const bool overdue =
           segments_.active_sealed() && now_ms - segments_[n].created_ms >= settings_.max_compaction_lag_ms;
-      if (!overdue || end > high_watermark || end != syncer_.checkpoint_offset()) break;
+      if (!overdue || end > stable_offset || end != syncer_.checkpoint_offset()) break;
     }
     if (end > syncer_.synced_offset() ||
         (!segments_.state().damage.empty() && segments_.state().damage.front().from < end))
@@ -36,9 +36,9 @@ size_t LogCompactor::CountCompactable(int64_t high_watermark, int64_t now_ms) {
   return n;
 }
 
-std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t high_watermark, int64_t now_ms) {
+std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t stable_offset, int64_t now_ms) {
   if (!settings_.compact || now_ms < retry_after_ms_) return std::nullopt;
-  const size_t n = CountCompactable(high_watermark, now_ms);
+  const size_t n = CountCompactable(stable_offset, now_ms);
   const int64_t keep_tombstones_from = std::min(keep_tombstones_from_, segments_.state().cleaned_offset);
   const bool expired = (tombstones_expire_ms_ >= 0 && tombstones_expire_ms_ <= now_ms) ||
                        (last_held_tombstone_ >= 0 && last_held_tombstone_ < keep_tombstones_from);
@@ -74,6 +74,9 @@ std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t high_waterma
   plan->delete_retention_ms = settings_.delete_retention_ms;
   plan->keep_tombstones_from = keep_tombstones_from;
   plan->index_interval_bytes = settings_.index_interval_bytes;
+  plan->aborted = segments_.state().transactions.aborted();
+  plan->last_markers = segments_.state().transactions.LastMarkerOffsets();
+  plan->purged_offset = purged_.value();
   return PartitionLog::Compaction{[plan] { return plan->Run(); },
                                   [this, plan](const absl::Status& status) { return Finish(*plan, status); }};
 }
@@ -81,6 +84,8 @@ std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t high_waterma
 absl::Status LogCompactor::Finish(const CompactionPlan& plan, const absl::Status& ran) {
   if (plan.directory_sync_failed) return ran;
   absl::Status status = ran.ok() ? CheckCanInstall() : ran;
+  if (status.ok() && plan.removed_markers && plan.purged_offset != purged_.value())
+    status = absl::AbortedError("the purged offset changed during the pass");
   if (status.ok()) {
     status = RaisePurgedOffset(plan);
     if (!status.ok() && !IsShortage(status)) return status;
@@ -137,7 +142,7 @@ absl::Status LogCompactor::Install(const CompactionPlan& plan) {
   segments_.RaiseCleanedOffset(cleaned);
   tombstones_expire_ms_ = plan.tombstones_expire_ms;
   syncer_.OnChanged();
-  if (swapped.empty()) return absl::OkStatus();
+  if (swapped.empty() && !segments_.state().transactions.used()) return absl::OkStatus();
   // The checkpoint must have the new sizes before the .swap names, which tell recovery about the swap, are renamed.
   SYNOD_RETURN_IF_ERROR(syncer_.SyncNow());
   SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint());

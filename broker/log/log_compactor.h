@@ -21,9 +21,10 @@
 namespace synod::broker::log {
 
 // Loop thread only. Invariants:
-// - Only synced, committed and undamaged segments are compacted.
+// - Only synced and undamaged segments below the last stable offset are compacted.
 // - A result replaces its source segments only if they have not changed since it was planned.
-// - The purged offset on the disk covers a tombstone before the tombstone is removed.
+// - The purged offset on the disk covers a tombstone or marker before it is removed.
+// - An abort marker is removed only when the checkpoint on the disk no longer lists its transaction.
 class LogCompactor {
  public:
   // All must outlive it.
@@ -38,12 +39,12 @@ class LogCompactor {
   LogCompactor(const LogCompactor&) = delete;
 
   // See PartitionLog::BeginCompaction.
-  std::optional<PartitionLog::Compaction> Begin(int64_t high_watermark, int64_t now_ms);
+  std::optional<PartitionLog::Compaction> Begin(int64_t stable_offset, int64_t now_ms);
   void KeepTombstonesFrom(int64_t offset) { keep_tombstones_from_ = offset; }
 
  private:
   // How many segments, from the first one, may be compacted.
-  size_t CountCompactable(int64_t high_watermark, int64_t now_ms);
+  size_t CountCompactable(int64_t stable_offset, int64_t now_ms);
   absl::Status Finish(const CompactionPlan& plan, const absl::Status& ran);
   // Checks that there are space and descriptors for Install, which cannot stop halfway.
   absl::Status CheckCanInstall();

@@ -13,6 +13,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "broker/log/disk_space.h"
+#include "broker/log/downgrade_guard.h"
 #include "broker/log/evicting_file_system.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/runtime/files/file.h"
@@ -47,6 +48,10 @@ class LogFiles {
   uint64_t descriptor_shortages() const { return descriptor_shortages_; }
   // Measures the free space, and repeats removals that found no free descriptor. Call about once a second.
   void Poll();
+  // Call before a transactional batch or a marker is stored there: see DowngradeGuard::Raise.
+  absl::Status PreventDowngrade(const std::string& partition_directory) {
+    return downgrade_guard_.Raise(&loop_file_system_, partition_directory);
+  }
   // A number that no other call in this process returned: names a file here, or a directory on its way out.
   uint64_t NewId() { return ++last_id_; }
 
@@ -85,6 +90,7 @@ class LogFiles {
   storage::FileSystem* const file_system_;
   EvictingFileSystem loop_file_system_;
   DiskSpace space_;
+  DowngradeGuard downgrade_guard_;
   Executor* const worker_;
   const size_t max_open_;
   const std::shared_ptr<const void> send_slots_ = std::make_shared<char>();

@@ -154,7 +154,7 @@ absl::Status LogReader::ReadSegments(int64_t offset, int64_t limit_offset, size_
     if (run.damaged && got + run.bytes == 0) return RecordDamage(place);
     got += run.bytes;
     if (run.bytes > 0) {
-      offset = run.next_offset;  // the client will probably continue here
+      offset = last_read_end_ = run.next_offset;  // the client will probably continue here
       segments_.NoteReadPosition({segments_[i].base_offset, offset, position + run.bytes});
     }
     if (!run.ends_segment) break;
@@ -208,6 +208,7 @@ std::shared_ptr<const FileRecords> LogReader::ReadInPlace(int64_t offset, int64_
   std::unique_ptr<storage::MappedBytes> mapped = storage::MappedBytes::Map(**file, *position, run->bytes);
   if (mapped == nullptr || !mapped->InMemory(0, run->bytes)) return nullptr;
   segments_.NoteReadPosition({segments_[i].base_offset, run->next_offset, *position + run->bytes});
+  last_read_end_ = run->next_offset;
   return std::make_shared<SegmentRecords>(*std::move(file), *position, std::move(mapped), segments_.WatchContents(),
                                           std::move(slot));
 }

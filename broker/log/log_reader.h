@@ -31,6 +31,7 @@ class LogReader {
   std::shared_ptr<const FileRecords> ReadInPlace(int64_t offset, int64_t limit_offset, size_t max_bytes,
                                                  bool at_least_one);
   size_t ReadableBytes(int64_t offset, int64_t limit_offset) const;
+  int64_t last_read_end() const { return last_read_end_; }
 
  private:
   // Where a read starts: the batch at `position` of the segment holds `offset`, or is the first one after it.
@@ -68,6 +69,7 @@ class LogReader {
   SegmentList& segments_;
   LogSyncer& syncer_;
   MissingBytes& missing_;
+  int64_t last_read_end_ = 0;
   std::optional<bool> can_send_pages_;  // as its file system answered
 };
 

@@ -14,7 +14,7 @@ constexpr uint64_t kUntimedSearchBytes = 16 << 20;
 
 }  // namespace
 
-absl::StatusOr<DeletedSegments> LogRetention::Apply(int64_t high_watermark, int64_t now_ms) {
+absl::StatusOr<DeletedSegments> LogRetention::Apply(int64_t stable_offset, int64_t now_ms) {
   DeletedSegments deleted;
   if (segments_.empty()) return deleted;
   const Segment& active = segments_.active();
@@ -24,7 +24,7 @@ absl::StatusOr<DeletedSegments> LogRetention::Apply(int64_t high_watermark, int6
   int64_t excess =
       settings_.delete_old && settings_.retention_bytes >= 0 ? segments_.size_bytes() - settings_.retention_bytes : 0;
   size_t count = 0;
-  for (; count < sealed && segments_.EndOf(count) <= high_watermark; ++count) {
+  for (; count < sealed && segments_.EndOf(count) <= stable_offset; ++count) {
     const auto bytes = static_cast<int64_t>(segments_[count].bytes);
     // A segment that compaction has emptied is kept: compaction never moves the start of the log.
     if (segments_.EndOf(count) <= segments_.state().start_offset) {

@@ -13,7 +13,7 @@
 
 namespace synod::broker::log {
 
-// Loop thread only. Invariant: only the oldest segments are deleted, and only sealed ones below the high watermark.
+// Loop thread only. Invariant: only the oldest segments are deleted, and only sealed ones below the last stable offset.
 class LogRetention {
  public:
   // All must outlive it.
@@ -21,7 +21,7 @@ class LogRetention {
                LogTruncator* truncator)
       : directory_(*directory), settings_(*settings), segments_(*segments), truncator_(*truncator) {}
 
-  absl::StatusOr<DeletedSegments> Apply(int64_t high_watermark, int64_t now_ms);
+  absl::StatusOr<DeletedSegments> Apply(int64_t stable_offset, int64_t now_ms);
   // Whether every record of segment i is more than `age_ms` old. One without a timestamp is as old as its write.
   bool IsOlderThan(size_t i, int64_t age_ms, int64_t now_ms);
 

@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::string_view kCheckpointMagic = "SYNODPLG";
 constexpr uint32_t kCheckpointVersion = 1;
+// Only for logs that have held a transaction, so that older releases can read the others.
+constexpr uint32_t kTransactionsVersion = 2;
 constexpr size_t kCrcBytes = 4;
 
 }  // namespace
@@ -20,21 +22,31 @@ constexpr size_t kCrcBytes = 4;
 std::string Segment::LogName() const { return absl::StrFormat("%020d.log", base_offset); }
 std::string Segment::IndexName() const { return absl::StrFormat("%020d.index", base_offset); }
 
-void LogState::Add(const BatchHeader& batch, int64_t now_ms, int64_t index_interval_bytes) {
+void LogState::Add(const BatchHeader& batch, int64_t now_ms, int64_t index_interval_bytes, std::string_view bytes) {
   SYNOD_CHECK(!segments.empty());
   Segment& segment = segments.back();
   index.Add({static_cast<uint32_t>(batch.base_offset - segment.base_offset), static_cast<uint32_t>(segment.bytes),
              segment.largest_timestamp},
             index_interval_bytes);
-  if (segment.bytes == 0) segment.created_ms = now_ms;
+  if (segment.bytes == 0) {
+    segment.created_ms = now_ms;
+    if (transactions.used()) segment.first_open_offset = transactions.first_open_offset();
+  }
   if (batch.max_timestamp > segment.largest_timestamp) {
     segment.largest_timestamp = batch.max_timestamp;
     segment.largest_timestamp_offset = batch.base_offset;
   }
   segment.bytes += batch.size_bytes();
-  gaps = gaps || batch.base_offset > end_offset;
+  if (batch.base_offset > end_offset) {
+    gaps = true;
+    gap_end = batch.base_offset;
+  }
   epochs.Begin(LeaderEpoch(batch.leader_epoch), batch.base_offset);
   producers.Append(batch, now_ms);
+  if (TransactionTable::Concerns(batch)) {
+    transactions.Append(batch, bytes, now_ms);
+    if (batch.control()) producers.OnMarker(batch.producer_id, gap_end, now_ms);
+  }
   end_offset = batch.next_offset();
 }
 
@@ -53,7 +65,7 @@ ptrdiff_t LogState::SegmentOf(int64_t offset) const {
 std::string LogState::Encode() const {
   ByteWriter out;
   out.Append(kCheckpointMagic);
-  out.U32(kCheckpointVersion);
+  out.U32(transactions.used() ? kTransactionsVersion : kCheckpointVersion);
   out.Append({reinterpret_cast<const char*>(topic_id.bytes.data()), topic_id.bytes.size()});
   out.SignedVarint(start_offset);
   out.SignedVarint(end_offset);
@@ -79,6 +91,11 @@ std::string LogState::Encode() const {
   }
   producers.Encode(&out);
   index.EncodeEntries(&out);
+  if (transactions.used()) {
+    out.SignedVarint(gap_end);
+    for (const Segment& segment : segments) out.SignedVarint(segment.first_open_offset);
+    transactions.Encode(&out);
+  }
   out.U32(Crc32c(out.bytes()));
   return out.Take();
 }
@@ -89,7 +106,8 @@ absl::StatusOr<LogState> LogState::Decode(std::string_view bytes) {
   if (ByteReader(bytes.substr(covered.size())).U32() != Crc32c(covered))
     return absl::DataLossError("checkpoint: checksum mismatch");
   ByteReader in(covered);
-  if (in.Take(kCheckpointMagic.size()) != kCheckpointMagic || in.U32() != kCheckpointVersion)
+  const uint32_t version = in.Take(kCheckpointMagic.size()) == kCheckpointMagic ? in.U32() : 0;
+  if (version != kCheckpointVersion && version != kTransactionsVersion)
     return absl::DataLossError("checkpoint: unsupported format version");
   LogState state;
   const std::string_view id = in.Take(state.topic_id.bytes.size());
@@ -117,6 +135,11 @@ absl::StatusOr<LogState> LogState::Decode(std::string_view bytes) {
   }
   state.producers = ProducerTable::Decode(&in);
   state.index = SegmentIndex::DecodeEntries(&in);
+  if (version == kTransactionsVersion) {
+    state.gap_end = in.SignedVarint();
+    for (Segment& segment : state.segments) segment.first_open_offset = in.SignedVarint();
+    state.transactions = TransactionTable::Decode(&in);
+  }
   SYNOD_RETURN_IF_ERROR(in.Finish("checkpoint"));
   return state;
 }

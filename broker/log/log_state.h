@@ -10,6 +10,7 @@
 #include "broker/log/epoch_table.h"
 #include "broker/log/producer_table.h"
 #include "broker/log/segment_index.h"
+#include "broker/log/transaction_table.h"
 
 namespace synod::broker::log {
 
@@ -24,6 +25,7 @@ struct Segment {
   // When a batch without a timestamp was last written; -1: never. Not kept: kUnknown until the file has been examined.
   static constexpr int64_t kUnknown = -2;
   int64_t untimed_write_ms = kUnknown;
+  int64_t first_open_offset = INT64_MAX;  // of the transactions that were open when it began
 
   // "%020d.log" and "%020d.index".
   std::string LogName() const;
@@ -34,6 +36,7 @@ struct Segment {
 struct Damage {
   int64_t from = 0;
   int64_t to = 0;
+  bool operator==(const Damage&) const = default;
 };
 
 struct LogState {
@@ -47,10 +50,12 @@ struct LogState {
   std::vector<Damage> damage;     // by offset; forgotten only when the replica is about to fetch it again
   EpochTable epochs;
   ProducerTable producers;
+  TransactionTable transactions;
+  int64_t gap_end = 0;  // after the last offset that was missing among the appended batches
 
   // `batch`, with its offsets, now stands at the end of the last segment. The one way in which a log grows: in appends
-  // and in recovery.
-  void Add(const BatchHeader& batch, int64_t now_ms, int64_t index_interval_bytes);
+  // and in recovery. `bytes` begin with the batch; only a marker needs them.
+  void Add(const BatchHeader& batch, int64_t now_ms, int64_t index_interval_bytes, std::string_view bytes = {});
   // Unless the damage there is known.
   void AddDamage(Damage found);
   // Index in `segments` of the one whose range holds `offset`: the last that begins at it or before; -1: none.

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/log/aborted_files.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/check.h"
@@ -58,6 +59,9 @@ LogSyncer::Checkpoint LogSyncer::CheckpointOf(const LogState& state) const {
 void LogSyncer::SetCheckpoint(const Checkpoint& checkpoint) {
   SYNOD_CHECK_GE(checkpoint.version, checkpoint_.version);
   checkpoint_ = checkpoint;
+  // The next checkpoint finds those that remain.
+  for (const std::string& path : std::exchange(unused_blocks_, {}))
+    directory_->file_system()->Remove(path).IgnoreError();
 }
 
 bool LogSyncer::CheckpointIsDue() const {
@@ -85,6 +89,8 @@ absl::Status LogSyncer::CollectNames(PartitionLog::SyncWork* work) const {
 
 absl::Status LogSyncer::BeginCheckpoint(PartitionLog::SyncWork* work) {
   SYNOD_RETURN_IF_ERROR(segments_->LoadActiveIndex());
+  SYNOD_ASSIGN_OR_RETURN(unused_blocks_, StoreAbortedBlocks(directory_->file_system(), directory_->path(),
+                                                            segments_->state(), &work->paths));
   std::string path = directory_->PathOf(kCheckpointName) + ".new";
   SYNOD_RETURN_IF_ERROR(WriteFile(directory_->file_system(), path, segments_->state().Encode()));
   work->paths.push_back(std::move(path));
@@ -155,6 +161,8 @@ absl::Status LogSyncer::WriteCheckpoint() {
 absl::Status LogSyncer::WriteCheckpoint(const LogState& state) {
   // This overwrites the file of a checkpoint that is being synced.
   if (std::exchange(checkpoint_pending_, false)) checkpoint_wanted_ = true;
+  SYNOD_ASSIGN_OR_RETURN(unused_blocks_,
+                         StoreAbortedBlocks(directory_->file_system(), directory_->path(), state, nullptr));
   const std::string path = directory_->PathOf(kCheckpointName);
   const std::string bytes = state.Encode();
   absl::Status status = ReplaceFile(directory_->file_system(), path, bytes, true);

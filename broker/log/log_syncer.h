@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -73,10 +75,11 @@ class LogSyncer {
   PartitionDirectory* const directory_;
   SegmentList* const segments_;
   int64_t synced_offset_;
-  uint64_t generation_ = 0;  // a sync counts only in the generation in which it began
-  uint64_t version_ = 0;     // counts changes of the state
-  Checkpoint checkpoint_;    // on the disk
-  Checkpoint pending_;       // in checkpoint.new, while checkpoint_pending_
+  uint64_t generation_ = 0;                 // a sync counts only in the generation in which it began
+  uint64_t version_ = 0;                    // counts changes of the state
+  Checkpoint checkpoint_;                   // on the disk
+  Checkpoint pending_;                      // in checkpoint.new, while checkpoint_pending_
+  std::vector<std::string> unused_blocks_;  // files of the aborted index that the newest checkpoint does not name
   bool checkpoint_pending_ = false;
   bool checkpoint_wanted_ = false;
   uint64_t bytes_since_checkpoint_ = 0;

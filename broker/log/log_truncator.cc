@@ -7,6 +7,7 @@
 
 #include "broker/log/batch_scanner.h"
 #include "broker/log/shortage.h"
+#include "broker/log/transaction_replay.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
 
@@ -112,6 +113,7 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
   }
   next.epochs.CutFrom(next.end_offset);
   next.producers.CutFrom(next.end_offset);
+  SYNOD_RETURN_IF_ERROR(CutTransactions(directory_.file_system(), directory_.path(), &next));
   next.cleaned_offset = std::min(next.cleaned_offset, next.end_offset);
   return next;
 }

@@ -86,6 +86,8 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(std::unique_ptr<LogFiles> 
   if (!recovered->purged_offset.has_value() && (!purged.ok() || !purged->empty()))
     SLOG_WARN("{}: {} is corrupt; using the offset up to which the log was compacted", path, kPurgedOffsetName);
   auto log = std::make_unique<DiskLog>(std::move(own), files, std::move(path), settings, *std::move(recovered));
+  // The partition may have been copied here, or meta.properties replaced.
+  if (log->has_held_transactions()) SYNOD_RETURN_IF_ERROR(files->PreventDowngrade(log->path()));
   SYNOD_RETURN_IF_ERROR(log->RestoreProducers());
   return log;
 }

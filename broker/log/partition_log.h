@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,6 +19,7 @@
 #include "broker/model/file_records.h"
 #include "broker/model/ids.h"
 #include "broker/model/topic_settings.h"
+#include "broker/model/transaction_marker.h"
 #include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
@@ -49,6 +51,37 @@ struct DeletedSegments {
   const char* cause = "";  // the limit that the newest of them had passed
 };
 
+// A transaction with a batch in the log, and no marker yet.
+struct OpenTransaction {
+  int64_t first_offset = -1;
+  int16_t epoch = -1;  // the producer's, in the first batch
+  bool operator==(const OpenTransaction&) const = default;
+};
+
+struct AbortedTransaction {
+  int64_t producer_id = -1;
+  int64_t first_offset = -1;
+  int64_t marker_offset = -1;
+  bool operator==(const AbortedTransaction&) const = default;
+};
+
+struct StoredMarker {
+  int32_t number = -1;
+  int64_t offset = -1;
+  bool operator==(const StoredMarker&) const = default;
+};
+
+// For DescribeProducers; -1 where there is none.
+struct ProducerStatus {
+  int64_t producer_id = -1;
+  int16_t epoch = -1;
+  int32_t last_sequence = -1;  // in this epoch
+  int64_t last_timestamp = -1;
+  int32_t marker_number = -1;  // of its last marker
+  int64_t first_offset = -1;   // of its open transaction
+  bool operator==(const ProducerStatus&) const = default;
+};
+
 class LogFiles;
 
 // Loop thread only, except where said. After an error of a write or sync the object is dead and the broker ends (D12):
@@ -72,7 +105,9 @@ class PartitionLog {
   // One batch that has passed BatchValidator, at the end, stamped with offset and `epoch`. Checks its size, its header
   // and the producer's sequence, not its records; a refusal changes nothing.
   virtual absl::StatusOr<Appended> AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) = 0;
-  // Whether AppendAsLeader checks this producer's sequence: it has written here, and has not expired.
+  // The same for a marker, which is never refused.
+  virtual absl::StatusOr<Appended> AppendMarker(const TransactionMarker& marker, LeaderEpoch epoch, int64_t now_ms) = 0;
+  // Whether AppendAsLeader checks this producer's sequence: it has written records here, and has not expired.
   virtual bool KnowsProducer(int64_t producer_id) const = 0;
   // Whole batches as another replica's log has them, the first at end_offset(). All are checked (sizes, CRC, offsets in
   // order) before any is written. InvalidArgument: bad bytes, nothing was written; not fatal: fetch again.
@@ -129,12 +164,34 @@ class PartitionLog {
   // memory, need their checksums verified, or something is wrong with them.
   virtual std::shared_ptr<const FileRecords> ReadInPlace(int64_t offset, int64_t limit_offset, size_t max_bytes,
                                                          bool at_least_one) = 0;
+  // The offset after the last batch that Read or ReadInPlace gave.
+  virtual int64_t last_read_end() const = 0;
   // How many bytes Read could give, without reading: exact to a batch or more (for min_bytes).
   virtual size_t ReadableBytes(int64_t offset, int64_t limit_offset) const = 0;
   // First record with a timestamp of at least `timestamp_ms` below `limit_offset`.
   virtual absl::StatusOr<TimeMatch> FindTime(int64_t timestamp_ms, int64_t limit_offset) = 0;
   // The record with the largest timestamp.
   virtual absl::StatusOr<TimeMatch> FindLargestTime(int64_t limit_offset) = 0;
+
+  // ---- transactions (T10) ----
+  virtual bool has_held_transactions() const = 0;
+  // By producer id.
+  virtual const std::map<int64_t, OpenTransaction>& open_transactions() const = 0;
+  // nullopt: the producer has none here, or has expired.
+  virtual std::optional<StoredMarker> LastMarker(int64_t producer_id) const = 0;
+  // Sorted by producer id.
+  virtual std::vector<ProducerStatus> Producers() const = 0;
+  // Those that overlap the offsets [from, to), sorted by first offset.
+  virtual std::vector<AbortedTransaction> AbortedTransactions(int64_t from, int64_t to) const = 0;
+  // Call when the high watermark rises. Truncating a marker below it needs a scan afterwards.
+  virtual void SettleMarkers(int64_t high_watermark) = 0;
+  // The high watermark has been at least here. The next two methods are exact from this offset on.
+  virtual int64_t settled_offset() const = 0;
+  // The lower of `high_watermark` and the first offset of any transaction whose marker is not below it, but at least
+  // start_offset().
+  virtual int64_t LastStableOffset(int64_t high_watermark) const = 0;
+  // How many consecutive offsets just below `high_watermark` are markers.
+  virtual int64_t TrailingMarkers(int64_t high_watermark) const = 0;
 
   // ---- leader epochs (KIP-101, 279, 320) ----
   // This replica begins to lead: the epoch starts at end_offset(), even if nothing follows.
@@ -149,8 +206,8 @@ class PartitionLog {
   virtual void SetSettings(const TopicSettings& settings) = 0;
   virtual const TopicSettings& settings() const = 0;
   virtual const TopicId& topic_id() const = 0;
-  // Closes the segment when its time has come and removes those past retention; only data below `high_watermark`. Cheap
-  // when there is nothing to do. Unlinking large files happens on `worker`.
+  // Closes the segment when its time has come and removes those past retention; only data below the last stable
+  // offset. Cheap when there is nothing to do. Unlinking large files happens on `worker`.
   virtual absl::StatusOr<DeletedSegments> Retain(int64_t high_watermark, int64_t now_ms) = 0;
   // Work for a thread beside the loop that rewrites closed segments by cleanup.policy=compact; nullopt: nothing is
   // worth it now. Run `run` on any thread, then `finish` on the loop with its result. At most one at a time.
@@ -159,10 +216,10 @@ class PartitionLog {
     absl::AnyInvocable<absl::Status(absl::Status)> finish;
   };
   virtual std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) = 0;
-  // Compaction removes no tombstone at or above `offset` from now on: a follower has yet to fetch it (B19).
+  // Compaction removes no tombstone or marker at or above `offset` from now on: a follower has yet to fetch it (B19).
   virtual void KeepTombstonesFrom(int64_t offset) = 0;
-  // Below this offset the log may lack expired tombstones, and has none of the values that they deleted. While a
-  // follower copies a compacted log, it can be above end_offset().
+  // Below this offset the log may lack expired markers and tombstones, and has none of the values that they deleted.
+  // While a follower copies a compacted log, it can be above end_offset().
   virtual int64_t purged_offset() const = 0;
   // For a follower, before it appends what it fetched. Durable when it returns.
   virtual absl::Status SetPurgedOffset(int64_t offset) = 0;

@@ -16,17 +16,22 @@ ProducerTable::Verdict OutOfOrder(const BatchHeader& batch, int32_t expected) {
 
 }  // namespace
 
-ProducerTable::Verdict ProducerTable::Check(const BatchHeader& batch) const {
+ProducerTable::Verdict ProducerTable::Check(const BatchHeader& batch, int16_t transaction_epoch) const {
   if (batch.producer_id < 0) return {};
   auto known = producers_.find(batch.producer_id);
-  if (known == producers_.end()) return {};
-  const Producer& producer = known->second;
-  if (batch.producer_epoch < producer.epoch) {
+  const int16_t epoch =
+      known == producers_.end() ? transaction_epoch : std::max(transaction_epoch, known->second.epoch);
+  if (batch.producer_epoch < epoch) {
     return {ErrorCode::kInvalidProducerEpoch,
             absl::StrCat("producer ", batch.producer_id, " sent the old epoch ", batch.producer_epoch,
-                         "; its current epoch is ", producer.epoch),
+                         "; its current epoch is ", epoch),
             nullptr};
   }
+  if (known == producers_.end()) {
+    const bool new_epoch = epoch >= 0 && batch.producer_epoch > epoch;
+    return new_epoch && batch.base_sequence != 0 ? OutOfOrder(batch, 0) : Verdict{};
+  }
+  const Producer& producer = known->second;
   if (batch.producer_epoch > producer.epoch) return batch.base_sequence == 0 ? Verdict{} : OutOfOrder(batch, 0);
   for (int i = 0; i < producer.count; ++i) {
     const Batch& kept = producer.batches[static_cast<size_t>(i)];
@@ -49,6 +54,16 @@ void ProducerTable::Append(const BatchHeader& batch, int64_t now_ms) {
   }
   producer.batches[static_cast<size_t>(producer.count++)] = {
       batch.base_sequence, batch.last_sequence(), batch.base_offset, batch.last_offset(), batch.max_timestamp};
+}
+
+void ProducerTable::OnMarker(int64_t producer_id, int64_t gap_end, int64_t now_ms) {
+  const auto known = producers_.find(producer_id);
+  if (known == producers_.end()) return;
+  Producer& producer = known->second;
+  producer.last_seen_ms = now_ms;
+  const int64_t last_offset =
+      producer.count == 0 ? 0 : producer.batches[static_cast<size_t>(producer.count - 1)].last_offset;
+  if (last_offset < gap_end) producers_.erase(known);
 }
 
 void ProducerTable::CutFrom(int64_t offset) {
@@ -78,10 +93,10 @@ void ProducerTable::RestoreLost(const ProducerTable& found) {
   }
 }
 
-void ProducerTable::Expire(int64_t now_ms, int64_t silence_ms) {
-  for (auto it = producers_.begin(); it != producers_.end();) {
-    it = now_ms - it->second.last_seen_ms > silence_ms ? producers_.erase(it) : std::next(it);
-  }
+void ProducerTable::Expire(int64_t now_ms, int64_t silence_ms, const std::map<int64_t, OpenTransaction>& open) {
+  std::erase_if(producers_, [&](const auto& entry) {
+    return now_ms - entry.second.last_seen_ms > silence_ms && !open.contains(entry.first);
+  });
 }
 
 void ProducerTable::Encode(ByteWriter* out) const {

@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 
+#include "broker/log/partition_log.h"
 #include "broker/model/error_code.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/bytes.h"
@@ -42,17 +43,21 @@ class ProducerTable {
 
   // Whether a client's batch may be appended. An unknown producer may begin at any sequence: its state may have
   // expired, or the topic was created again (handlers/produce_start.h guards its first batch).
-  Verdict Check(const BatchHeader& batch) const;
+  // `transaction_epoch` is the producer's epoch according to its markers; -1: none.
+  Verdict Check(const BatchHeader& batch, int16_t transaction_epoch = -1) const;
   // `batch` has its offsets and is in the log now.
   void Append(const BatchHeader& batch, int64_t now_ms);
+  // A marker keeps its producer from expiring. But if the producer's last known batch is below `gap_end`, compaction
+  // may have removed later ones, so its sequence is forgotten.
+  void OnMarker(int64_t producer_id, int64_t gap_end, int64_t now_ms);
   // The log ends at `offset` now. A producer all of whose batches went is lost: which ones it sent before them is to be
   // found in the log.
   void CutFrom(int64_t offset);
   bool AnyLost() const;
   // Who was lost is as in `found`, made of the end of the log; who is not there is unknown.
   void RestoreLost(const ProducerTable& found);
-  // Forgets who has been silent for `silence_ms`.
-  void Expire(int64_t now_ms, int64_t silence_ms);
+  // Forgets who has been silent for `silence_ms` and has no `open` transaction.
+  void Expire(int64_t now_ms, int64_t silence_ms, const std::map<int64_t, OpenTransaction>& open);
   void Clear() { producers_.clear(); }
   const std::map<int64_t, Producer>& producers() const { return producers_; }
 

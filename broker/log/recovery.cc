@@ -8,8 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
+#include "broker/log/aborted_files.h"
 #include "broker/log/batch_scanner.h"
 #include "broker/log/shortage.h"
+#include "broker/log/transaction_replay.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -52,10 +54,16 @@ class Recovery {
     out_.state.topic_id = topic_id_;
     SYNOD_ASSIGN_OR_RETURN(names_, file_system_->List(path_));
     SYNOD_RETURN_IF_ERROR(FinishSwaps());
-    const size_t known_damage = out_.state.damage.size();
+    const std::vector<Damage> known_damage = out_.state.damage;
     SYNOD_RETURN_IF_ERROR(SortNames());
+    AbortedIndex* const aborted = out_.state.transactions.mutable_aborted();
+    SYNOD_ASSIGN_OR_RETURN(const bool indexed, LoadAbortedBlocks(file_system_, path_, names_, aborted));
+    if (!indexed) {
+      SLOG_WARN("{}: a file of the aborted index is missing or corrupt, so the whole log is scanned", path_);
+      *aborted = AbortedIndex();
+    }
     SYNOD_ASSIGN_OR_RETURN(const bool current, clean ? CheckpointIsCurrent() : absl::StatusOr<bool>(false));
-    if (current) {
+    if (current && indexed) {
       for (Segment& segment : out_.state.segments) segment.file_id = files_->NewId();
       out_.synced_offset = out_.state.end_offset;
       return std::move(out_);
@@ -63,8 +71,9 @@ class Recovery {
     known_ = std::exchange(out_.state.segments, {});
     SYNOD_RETURN_IF_ERROR(TakeClosed());
     SYNOD_RETURN_IF_ERROR(TakeTail());
+    if (!indexed) SYNOD_RETURN_IF_ERROR(RebuildAbortedIndex(file_system_, path_, &out_.state));
     SYNOD_RETURN_IF_ERROR(DropRest());
-    if (out_.state.damage.size() > known_damage) SYNOD_RETURN_IF_ERROR(KeepDamage());
+    if (out_.state.damage != known_damage || !indexed) SYNOD_RETURN_IF_ERROR(KeepDamage());
     return std::move(out_);
   }
 
@@ -151,6 +160,7 @@ class Recovery {
   }
 
   absl::Status WriteCheckpoint() {
+    SYNOD_RETURN_IF_ERROR(StoreAbortedBlocks(file_system_, path_, out_.state, nullptr).status());
     return ReplaceFile(file_system_, absl::StrCat(path_, "/", Sv(kCheckpointName)), out_.state.Encode(), true);
   }
 
@@ -314,7 +324,7 @@ class Recovery {
     state.epochs.CutFrom(end);
     state.producers.CutFrom(end);
     cut_ = true;
-    return absl::OkStatus();
+    return CutTransactions(file_system_, path_, &state);
   }
 
   // Adds the sound batches behind what is known of the last segment, and cuts off the rest.
@@ -328,7 +338,7 @@ class Recovery {
     BatchScanner scanner(file.get(), from, bytes, BatchScanner::Depth::kWhole);
     uint64_t good = from;
     while (scanner.Next() && Continues(scanner.header())) {
-      state.Add(scanner.header(), now_ms_, settings_.index_interval_bytes);
+      state.Add(scanner.header(), now_ms_, settings_.index_interval_bytes, scanner.batch());
       good = scanner.next_position();
     }
     if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();

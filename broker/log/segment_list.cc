@@ -87,13 +87,13 @@ absl::Status SegmentList::WriteToNewSegment(int64_t base_offset, absl::Span<cons
   return absl::OkStatus();
 }
 
-void SegmentList::Add(const BatchHeader& batch, int64_t now_ms) {
+void SegmentList::Add(const BatchHeader& batch, std::string_view bytes, int64_t now_ms) {
   SYNOD_CHECK(!empty() && !index_unloaded_);
   SYNOD_CHECK_GE(batch.last_offset(), state_.end_offset);
   Segment& segment = state_.segments.back();
   if (batch.max_timestamp < 0) segment.untimed_write_ms = now_ms;
   written_.Note({segment.base_offset, batch.base_offset, segment.bytes});
-  state_.Add(batch, now_ms, settings_->index_interval_bytes);
+  state_.Add(batch, now_ms, settings_->index_interval_bytes, bytes);
 }
 
 // ---- indexes and positions ----
@@ -246,6 +246,7 @@ void SegmentList::Reset(LogState next) {
 void SegmentList::RaiseStart(int64_t offset) {
   state_.start_offset = std::max(state_.start_offset, offset);
   state_.epochs.CutBelow(state_.start_offset);
+  state_.transactions.mutable_aborted()->DropBelow(state_.start_offset);
   std::vector<Damage>& damage = state_.damage;
   while (!damage.empty() && damage.front().to <= state_.start_offset) damage.erase(damage.begin());
 }

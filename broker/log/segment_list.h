@@ -50,7 +50,7 @@ class SegmentList {
   // Both write batches, and Add must follow for each of them. After a shortage the log is unchanged.
   absl::Status WriteToActive(absl::Span<const std::string_view> parts);
   absl::Status WriteToNewSegment(int64_t base_offset, absl::Span<const std::string_view> parts);
-  void Add(const BatchHeader& batch, int64_t now_ms);
+  void Add(const BatchHeader& batch, std::string_view bytes, int64_t now_ms);
   // The next batch must start a new segment, whatever its size.
   void SealActive() { active_sealed_ = true; }
   bool active_sealed() const { return active_sealed_; }
@@ -102,9 +102,15 @@ class SegmentList {
     return std::exchange(state_.damage, std::move(damage));
   }
   void RestoreProducers(const ProducerTable& found) { state_.producers.RestoreLost(found); }
-  void ExpireProducers(int64_t now_ms) { state_.producers.Expire(now_ms, settings_->producer_id_expiration_ms); }
+  void ExpireProducers(int64_t now_ms) {
+    state_.producers.Expire(now_ms, settings_->producer_id_expiration_ms, state_.transactions.open());
+    state_.transactions.Expire(now_ms, settings_->producer_id_expiration_ms, state_.producers);
+  }
+  void SettleMarkers(int64_t high_watermark) { state_.transactions.Settle(high_watermark); }
+  // No aborted batch is left below the cleaned offset.
   void RaiseCleanedOffset(int64_t offset) {
     state_.cleaned_offset = std::clamp(offset, state_.cleaned_offset, state_.end_offset);
+    state_.transactions.mutable_aborted()->DropBelow(state_.cleaned_offset);
   }
   void SetUntimedWriteTime(size_t i, int64_t time_ms) { state_.segments[i].untimed_write_ms = time_ms; }
 

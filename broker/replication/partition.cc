@@ -19,8 +19,11 @@ Partition::Partition(Surroundings* surroundings, TopicPartition name, std::uniqu
     : surroundings_(surroundings),
       name_(std::move(name)),
       log_(std::move(log)),
-      high_watermark_(std::clamp(high_watermark, log_->start_offset(), log_->end_offset())),
-      unproven_end_(log_->end_offset()) {}
+      high_watermark_(
+          std::clamp(std::max(high_watermark, log_->settled_offset()), log_->start_offset(), log_->end_offset())),
+      unproven_end_(log_->end_offset()) {
+  log_->SettleMarkers(high_watermark_);
+}
 
 Partition::~Partition() { Retire(); }
 
@@ -34,6 +37,11 @@ void Partition::Retire() {
 
 int64_t Partition::own_offset() const {
   return surroundings_->options->sync_before_ack ? log_->synced_offset() : log_->end_offset();
+}
+
+int64_t Partition::ReadLimit(Isolation isolation) const {
+  if (isolation == Isolation::kReplica) return log_->end_offset();
+  return isolation == Isolation::kReadCommitted ? last_stable_offset() : high_watermark_;
 }
 
 void Partition::FatalUnlessShortage(absl::Status status) {
@@ -135,8 +143,15 @@ ErrorCode Partition::CheckLeader(int32_t asked) const {
 
 log::Appended Partition::Append(std::string_view batch) {
   SYNOD_CHECK(role_ == Role::kLeader);
-  const int64_t end_before = log_->end_offset();
-  absl::StatusOr<log::Appended> appended = log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis());
+  return FinishAppend(log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.size());
+}
+
+log::Appended Partition::AppendMarker(const TransactionMarker& marker) {
+  SYNOD_CHECK(role_ == Role::kLeader);
+  return FinishAppend(log_->AppendMarker(marker, epoch_, surroundings_->clock->WallMillis()), 0);
+}
+
+log::Appended Partition::FinishAppend(absl::StatusOr<log::Appended> appended, size_t produced_bytes) {
   if (!appended.ok()) {
     FatalUnlessShortage(appended.status());
     if (absl::IsResourceExhausted(appended.status())) {
@@ -146,8 +161,8 @@ log::Appended Partition::Append(std::string_view batch) {
     return {.error = ErrorCode::kKafkaStorageError, .message = std::string(appended.status().message())};
   }
   if (appended->error != ErrorCode::kNone || appended->duplicate) return *std::move(appended);
-  surroundings_->counts.produced_bytes += batch.size();
-  leadership_->OnAppended(end_before, surroundings_->clock->Monotonic());
+  surroundings_->counts.produced_bytes += produced_bytes;
+  leadership_->OnAppended(appended->base_offset, surroundings_->clock->Monotonic());
   if (leadership_->state().unused) MaybeWantChange();
   Notify(PartitionObserver::Change::kAppended);
   if (surroundings_->options->sync_before_ack) {
@@ -226,6 +241,7 @@ void Partition::Settle() {
   if (!leadership_.has_value()) return AnswerAll(ErrorCode::kNotLeaderOrFollower);
   if (leadership_->high_watermark() > high_watermark_) {
     high_watermark_ = leadership_->high_watermark();
+    log_->SettleMarkers(high_watermark_);
     Notify(PartitionObserver::Change::kHighWatermark);
   }
   if (!waits_.empty()) {

@@ -15,12 +15,14 @@
 #include "absl/container/btree_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "broker/log/partition_log.h"
 #include "broker/log/sync_queue.h"
 #include "broker/model/error_code.h"
 #include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
+#include "broker/model/transaction_marker.h"
 #include "broker/protocol/messages.h"
 #include "broker/replication/leadership.h"
 #include "coordinator/base/clock.h"
@@ -28,6 +30,19 @@
 namespace synod::broker::replication {
 
 class Partition;
+
+// How far a reader may read.
+enum class Isolation : uint8_t {
+  kReplica,          // to the end of the log
+  kReadUncommitted,  // to the high watermark
+  kReadCommitted     // to the last stable offset
+};
+
+// Of a request's isolation_level, unless a replica asks.
+inline Isolation IsolationOf(bool replica, int8_t isolation_level) {
+  if (replica) return Isolation::kReplica;
+  return isolation_level == 1 ? Isolation::kReadCommitted : Isolation::kReadUncommitted;
+}
 
 // Something that waits for a partition to move on: a parked fetch. Watches one partition at a time.
 class PartitionObserver {
@@ -94,6 +109,12 @@ class Partition {
   // Null unless it leads.
   const Leadership* leadership() const { return leadership_.has_value() ? &*leadership_ : nullptr; }
   int64_t high_watermark() const { return high_watermark_; }
+  // It rises only with the high watermark or the start of the log, of which observers are told.
+  int64_t last_stable_offset() const { return log_->LastStableOffset(high_watermark_); }
+  // How many consecutive offsets just below the high watermark are markers.
+  int64_t trailing_markers() const { return log_->TrailingMarkers(high_watermark_); }
+  // The first offset that such a reader may not see (T2).
+  int64_t ReadLimit(Isolation isolation) const;
   // What this replica may say it has: its synced end, or its end if the broker is told not to sync (B6).
   int64_t own_offset() const;
 
@@ -116,6 +137,8 @@ class Partition {
   ErrorCode CheckLeader(int32_t asked) const;
   // One batch, appended and on its way to the disk. Only a leader is asked.
   log::Appended Append(std::string_view batch);
+  // The same for a marker. Its only error is kKafkaStorageError.
+  log::Appended AppendMarker(const TransactionMarker& marker);
   // `done` is called once, perhaps within this call: kNone when the high watermark has reached `offset`;
   // kNotEnoughReplicasAfterAppend when all that are in sync have it and they are too few; kNotLeaderOrFollower when
   // this broker leads no more.
@@ -166,6 +189,7 @@ class Partition {
  private:
   using Waits = absl::btree_map<Wait, absl::AnyInvocable<void(ErrorCode)>>;
   void Notify(PartitionObserver::Change change);
+  log::Appended FinishAppend(absl::StatusOr<log::Appended> appended, size_t produced_bytes);
   // After anything that may have moved the high watermark or the in-sync set.
   void Settle();
   void AnswerUpTo(Waits* waits, int64_t offset, ErrorCode error);
@@ -185,6 +209,8 @@ class Partition {
   Taken TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start);
   // Keeps B19 before anything of the answer is appended. kNothing: its records may follow this log.
   Taken TakePurgedOffset(int64_t leader_purged, int64_t leader_start);
+  // False: it failed.
+  bool TruncateTo(int64_t offset);
   Taken StartAnewAt(int64_t offset, const char* cause = "it does not overlap the leader's");
   // The first damaged record, while the in-sync set still counts on the rest: nullopt otherwise.
   std::optional<int64_t> Disowned() const;
@@ -203,6 +229,8 @@ class Partition {
   int64_t leader_high_watermark_ = 0;  // as last fetched in this epoch
   int64_t leader_purged_offset_ = 0;   // as last fetched
   int64_t unproven_end_;               // what is below and above the high watermark was not read since the start
+  // The leader epoch and the leader's purged offset under which the open transactions were fetched.
+  std::optional<std::pair<LeaderEpoch, int64_t>> fetched_under_;
   Waits waits_;
   Waits deletion_waits_;
   uint64_t next_wait_ = 0;

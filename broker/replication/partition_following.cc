@@ -20,8 +20,16 @@ void Partition::CutDamage() {
   surroundings_->events->Add({name_.ToString(), "truncating the log (corrupt records)",
                               absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),
                               true});
-  if (absl::Status status = log_->TruncateTo(damaged); !status.ok()) return FatalUnlessShortage(std::move(status));
+  // Restoring the transactions may reveal earlier damage.
+  if (TruncateTo(damaged) && log_->damaged_from() < damaged) CutDamage();
+}
+
+bool Partition::TruncateTo(int64_t offset) {
+  if (absl::Status status = log_->TruncateTo(offset); !status.ok())
+    return FatalUnlessShortage(std::move(status)), false;
   high_watermark_ = std::min(high_watermark_, log_->end_offset());
+  fetched_under_.reset();
+  return true;
 }
 
 protocol::FetchRequest::Topics::Partitions Partition::NextFetch() const {
@@ -69,6 +77,7 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
     if (taken == Taken::kNothing) taken = Taken::kMoved;
   }
   high_watermark_ = std::max(high_watermark_, std::min(answer.high_watermark, log_->end_offset()));
+  log_->SettleMarkers(high_watermark_);
   return taken;
 }
 
@@ -76,6 +85,13 @@ Partition::Taken Partition::TakePurgedOffset(int64_t leader_purged, int64_t lead
   leader_purged_offset_ = leader_purged;
   const int64_t end = log_->end_offset();
   const int64_t own = log_->purged_offset();
+  // Replicas with the same purged offset may lack different markers, so the offset alone proves nothing here.
+  const std::pair source(epoch_, leader_purged);
+  if (leader_purged > end && fetched_under_ != source && !log_->open_transactions().empty()) {
+    if (listed_in_sync_) return Taken::kRefused;
+    return StartAnewAt(leader_start, "the leader has removed markers that it may lack");
+  }
+  fetched_under_ = source;
   if (leader_purged == own || std::max(leader_purged, own) <= end) return Taken::kNothing;
   // This log may have a value whose tombstone the leader has removed. If it is emptied, the next answer goes on below.
   if (leader_purged > own && end > log_->start_offset()) {
@@ -122,10 +138,7 @@ Partition::Taken Partition::TakeDivergence(LeaderEpoch epoch, int64_t end_offset
   to = std::clamp(to, log_->start_offset(), log_->end_offset());
   LogInfo("truncating the log (diverged from the leader)",
           absl::StrCat("from offset ", log_->end_offset(), " to ", to, ", leader ", leader_.value()));
-  if (absl::Status status = log_->TruncateTo(to); !status.ok())
-    return FatalUnlessShortage(std::move(status)), Taken::kRefused;
-  high_watermark_ = std::min(high_watermark_, log_->end_offset());
-  return Taken::kMoved;
+  return TruncateTo(to) ? Taken::kMoved : Taken::kRefused;
 }
 
 }  // namespace synod::broker::replication

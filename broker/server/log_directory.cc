@@ -5,6 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/log/downgrade_guard.h"
 #include "broker/log/log_files.h"
 #include "broker/replication/quarantine.h"
 #include "coordinator/base/status_macros.h"
@@ -14,7 +15,6 @@
 namespace synod::broker::server {
 namespace {
 
-constexpr char kMeta[] = "/meta.properties";
 constexpr char kLock[] = "/.lock";
 
 }  // namespace
@@ -42,7 +42,7 @@ absl::StatusOr<std::unique_ptr<LogDirectory>> LogDirectory::Open(storage::FileSy
 }
 
 absl::Status LogDirectory::Read() {
-  const std::string path = path_ + kMeta;
+  const std::string path = path_ + log::kMetaProperties;
   if (!files_->Exists(path)) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> file, files_->Open(path, storage::OpenMode::kRead));
   SYNOD_ASSIGN_OR_RETURN(std::string text, storage::ReadWhole(file.get()));
@@ -52,7 +52,11 @@ absl::Status LogDirectory::Read() {
     int32_t id = -1;
     if (property.key == "cluster.id") identity_.cluster_id = property.value;
     if (property.key == "directory.id") identity_.directory_id = property.value;
-    if (property.key != "broker.id") continue;
+    if (property.key != "broker.id" && property.key != log::kGuardedBrokerIdKey) continue;
+    if (property.value == log::kDowngradeNotice) {
+      guarded_ = true;
+      continue;
+    }
     if (!absl::SimpleAtoi(property.value, &id) || id < 0)
       return absl::DataLossError(
           absl::StrCat(path, ": ", runtime::InvalidProperty(property, "must be a non-negative integer").message()));
@@ -69,7 +73,8 @@ absl::Status LogDirectory::Save(BrokerId broker, std::string cluster_id) {
   if (saved_.broker == kNoBroker) SYNOD_RETURN_IF_ERROR(replication::QuarantineAllReplicas(files_, path_));
   const std::string text = absl::StrCat("version=0\nbroker.id=", broker.value(), "\ncluster.id=", identity_.cluster_id,
                                         "\ndirectory.id=", identity_.directory_id, "\n");
-  SYNOD_RETURN_IF_ERROR(log::ReplaceFile(files_, path_ + kMeta, text, true));
+  SYNOD_RETURN_IF_ERROR(
+      log::ReplaceFile(files_, path_ + log::kMetaProperties, guarded_ ? log::WithDowngradeGuard(text) : text, true));
   saved_ = identity_;
   return absl::OkStatus();
 }

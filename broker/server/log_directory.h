@@ -42,6 +42,7 @@ class LogDirectory {
   std::unique_ptr<storage::FileLock> lock_;
   DirectoryIdentity identity_;
   DirectoryIdentity saved_;
+  bool guarded_ = false;  // against a downgrade (log/downgrade_guard.h)
 };
 
 }  // namespace synod::broker::server

@@ -34,7 +34,8 @@ void FetchSession::Handle(const RequestInfo& info, const protocol::FetchRequest&
   }
   max_bytes_ = static_cast<size_t>(std::max(most, 0));
   min_bytes_ = std::min(static_cast<size_t>(std::max(request.min_bytes, 0)), max_bytes_);
-  read_committed_ = request.isolation_level == 1;
+  isolation_ = replication::IsolationOf(reader_.reads_to_end(), request.isolation_level);
+  knows_transactions_ = request.knows_transactions;
   loading_rounds_ = 0;
   AcceptAll();
   const bool nothing_asked = id_ == 0 && entries_.empty();
@@ -171,6 +172,7 @@ void FetchSession::Accept(Entry* entry) {
     return;
   }
   entry->accepted = true;
+  RefuseOldFollower(entry);
   if (entry->error != ErrorCode::kNone) return;
   CompareLogs(entry);
   const log::PartitionLog& log = *entry->partition->log();
@@ -189,6 +191,15 @@ void FetchSession::Accept(Entry* entry) {
   } else if (reader_.kind == Reader::Kind::kFollower) {
     entry->partition->OnFollowerFetched(reader_.broker, reader_.czxid, offset, entry->wish.log_start_offset);
   }
+}
+
+// As a leader it would serve aborted records.
+void FetchSession::RefuseOldFollower(Entry* entry) const {
+  if (knows_transactions_ || reader_.kind != Reader::Kind::kFollower) return;
+  if (!entry->accepted || entry->error != ErrorCode::kNone || !entry->partition->log()->has_held_transactions()) return;
+  entry->error = ErrorCode::kUnsupportedVersion;
+  SLOG_WARN_LIMITED("{}: broker {} cannot replicate this partition, which has held transactions; upgrade that broker",
+                    entry->partition->name().ToString(), reader_.broker.value());
 }
 
 bool FetchSession::LeadsForCertain(const replication::Partition& partition) const {
@@ -231,9 +242,7 @@ void FetchSession::CompareLogs(Entry* entry) {
   }
 }
 
-int64_t FetchSession::LimitOf(const Entry& entry) const {
-  return reader_.reads_to_end() ? entry.partition->log()->end_offset() : entry.partition->high_watermark();
-}
+int64_t FetchSession::LimitOf(const Entry& entry) const { return entry.partition->ReadLimit(isolation_); }
 
 size_t FetchSession::ReadableBytes(const Entry& entry) const {
   if (!entry.accepted || entry.satisfied || entry.error != ErrorCode::kNone || entry.diverging.end_offset >= 0)
@@ -353,6 +362,7 @@ void FetchSession::AnswerNow() {
 
 bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found) {
   if (id_ != 0 && (!entry->accepted || entry->satisfied)) return false;
+  RefuseOldFollower(entry);  // the first transaction may have begun while the request waited
   const size_t readable = ReadableBytes(*entry);
   size_t bytes = 0;
   const bool throttled = readable > 0 && IsThrottled(*entry);
@@ -377,6 +387,14 @@ bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found)
   *left -= std::min(*left, bytes);
   *found |= bytes > 0;
   Describe(*entry, answer);
+  if (bytes > 0 && answer->aborted_transactions.has_value()) {
+    const log::PartitionLog& log = *entry->partition->log();
+    for (const auto& aborted : log.AbortedTransactions(entry->wish.fetch_offset, log.last_read_end())) {
+      auto& listed = answer->aborted_transactions->emplace_back();
+      listed.producer_id = aborted.producer_id;
+      listed.first_offset = aborted.first_offset;
+    }
+  }
   if (id_ == 0) return true;
 
   const bool refused = entry->error != ErrorCode::kNone || entry->diverging.end_offset >= 0;
@@ -421,13 +439,13 @@ void FetchSession::Describe(const Entry& entry, Answer* answer) const {
     answer->diverging_epoch->end_offset = entry.diverging.end_offset;
   }
   answer->high_watermark = entry.partition->high_watermark();
-  answer->last_stable_offset = answer->high_watermark;  // there are no transactions
+  answer->last_stable_offset = entry.partition->last_stable_offset();
   answer->log_start_offset = entry.partition->log()->start_offset();
   if (reader_.kind == Reader::Kind::kFollower) {
     const log::PartitionLog& log = *entry.partition->log();
     answer->purged_offset = std::min(log.purged_offset(), log.end_offset());
   }
-  if (read_committed_) answer->aborted_transactions.emplace();
+  if (isolation_ == replication::Isolation::kReadCommitted) answer->aborted_transactions.emplace();
 }
 
 }  // namespace synod::broker::handlers

@@ -24,9 +24,9 @@ namespace synod::broker::handlers {
 // Who reads, and how far.
 struct Reader {
   enum class Kind : uint8_t {
-    kConsumer,  // up to the high watermark, from the leader
+    kConsumer,  // as far as its isolation level allows, from the leader
     kFollower,  // up to the end; its offsets say what it has
-    kDebugger,  // up to the high watermark, from any replica
+    kDebugger,  // the same, from any replica
     kVerifier   // up to the end, from any replica; it names a broker id, and so needs a replica's permission
   };
   bool reads_to_end() const { return kind == Kind::kFollower || kind == Kind::kVerifier; }
@@ -92,6 +92,8 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   // Finds out whether the reader can go on from where it says.
   void Accept(Entry* entry);
   ErrorCode Locate(Entry* entry);
+  // Sets the entry's error if the log has held a transaction and the reader is a follower of an older release.
+  void RefuseOldFollower(Entry* entry) const;
   void CompareLogs(Entry* entry);
   void AcceptAll();
   int64_t LimitOf(const Entry& entry) const;
@@ -129,7 +131,8 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   Respond<protocol::FetchResponse> respond_;
   size_t min_bytes_ = 0;
   size_t max_bytes_ = 0;
-  bool read_committed_ = false;
+  replication::Isolation isolation_ = replication::Isolation::kReadUncommitted;
+  bool knows_transactions_ = false;
   replication::Deadlines::Id deadline_;
   bool looking_soon_ = false;
   bool waits_for_throttle_ = false;

@@ -53,7 +53,8 @@ void LogOffsets::List(const RequestInfo& info, const protocol::ListOffsetsReques
       std::optional<ErrorCode> error = ErrorCode::kInvalidRequest;  // the same partition twice
       if (seen.insert({topic.name, asked.partition_index}).second) {
         const Led led = FindLed(parts_, topic.name, asked.partition_index, asked.current_leader_epoch);
-        const Question question{asked.timestamp, request.replica_id != -1, info.version};
+        const Question question{
+            asked.timestamp, replication::IsolationOf(request.replica_id != -1, request.isolation_level), info.version};
         error = led.error == ErrorCode::kNone ? Answer(question, *led.partition, &found) : led.error;
         if (!error.has_value()) {
           // By then the broker may lead other partitions: everything is asked again.
@@ -81,13 +82,15 @@ std::optional<ErrorCode> LogOffsets::Answer(const Question& question, const repl
   }
   if (question.timestamp == kLatestTiered) return ErrorCode::kNone;  // nothing is tiered: -1
   // A new leader does not know at once how far the old one had acknowledged. "Latest" must not go back (KIP-207).
-  if (!question.to_end && partition.high_watermark() < partition.leadership()->epoch_start()) {
+  if (question.isolation != replication::Isolation::kReplica &&
+      partition.high_watermark() < partition.leadership()->epoch_start()) {
     return question.version < kKnowsOffsetNotAvailable ? ErrorCode::kLeaderNotAvailable
                                                        : ErrorCode::kOffsetNotAvailable;
   }
-  const int64_t limit = question.to_end ? log.end_offset() : partition.high_watermark();
+  const int64_t limit = partition.ReadLimit(question.isolation);
   if (question.timestamp != kLatest) return AnswerByTime(question, partition, limit, found);
   found->offset = limit;
+  if (limit == partition.high_watermark()) found->trailing_markers = partition.trailing_markers();
   found->leader_epoch = partition.epoch().value();
   return ErrorCode::kNone;
 }

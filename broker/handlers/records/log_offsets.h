@@ -29,7 +29,7 @@ class LogOffsets {
   using Found = protocol::ListOffsetsResponse::Topics::Partitions;
   struct Question {
     int64_t timestamp = 0;  // or what a negative one stands for
-    bool to_end = false;    // asked by a replica or a debugging tool: not only up to the high watermark
+    replication::Isolation isolation;
     int16_t version = 0;
   };
   // `round`: how often something had to be loaded for this request.

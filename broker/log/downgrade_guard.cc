@@ -1,0 +1,39 @@
+#include "broker/log/downgrade_guard.h"
+
+#include <memory>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "broker/log/log_files.h"
+#include "coordinator/base/absl_view.h"
+#include "coordinator/base/log.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::broker::log {
+
+std::string WithDowngradeGuard(std::string_view properties) {
+  return absl::StrCat(absl::StrReplaceAll(Sv(properties), {{"broker.id", kGuardedBrokerIdKey}}),
+                      properties.ends_with('\n') ? "" : "\n", "broker.id=", kDowngradeNotice, "\n");
+}
+
+absl::Status DowngradeGuard::Raise(storage::FileSystem* file_system, const std::string& partition_directory) {
+  const std::string directory = storage::DirectoryOf(partition_directory);
+  if (directory == guarded_) return absl::OkStatus();
+  const std::string path = directory + kMetaProperties;
+  absl::StatusOr<std::unique_ptr<storage::File>> file = file_system->Open(path, storage::OpenMode::kRead);
+  if (absl::IsNotFound(file.status())) return absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(file.status());
+  SYNOD_ASSIGN_OR_RETURN(const std::string text, storage::ReadWhole(file->get()));
+  file->reset();
+  if (!absl::StrContains(text, kDowngradeNotice)) {
+    SYNOD_RETURN_IF_ERROR(ReplaceFile(file_system, path, WithDowngradeGuard(text), /*durable=*/false));
+    SLOG_INFO("{}: storing transactions; releases before 0.3 cannot start on this directory any more", directory);
+  }
+  // Also if it was guarded already: an earlier process may have exited before this sync.
+  SYNOD_RETURN_IF_ERROR(file_system->SyncDirectory(directory));
+  guarded_ = directory;
+  return absl::OkStatus();
+}
+
+}  // namespace synod::broker::log

@@ -1,0 +1,89 @@
+#include "broker/log/transaction_replay.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/log/batch_scanner.h"
+#include "coordinator/base/log.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::broker::log {
+namespace {
+
+// Appends segment i to `replay`. Returns the offset up to which it was readable.
+absl::StatusOr<int64_t> ReplaySegment(storage::FileSystem* file_system, const std::string& directory,
+                                      const LogState& state, size_t i, TransactionTable* replay) {
+  const Segment& segment = state.segments[i];
+  SYNOD_ASSIGN_OR_RETURN(const std::unique_ptr<storage::File> file,
+                         file_system->Open(absl::StrCat(directory, "/", segment.LogName()), storage::OpenMode::kRead));
+  BatchScanner scanner(file.get(), 0, segment.bytes, BatchScanner::Depth::kWhole);
+  int64_t next = segment.base_offset;
+  for (; scanner.Next(); next = scanner.header().next_offset()) {
+    const BatchHeader& batch = scanner.header();
+    // No checksum covers the base offset.
+    if (batch.base_offset < next || (batch.base_offset > next && !state.gaps) || batch.next_offset() > state.EndOf(i))
+      return next;
+    if (!TransactionTable::Concerns(batch)) continue;
+    replay->Append(batch, scanner.batch(), 0);
+    replay->Settle(batch.base_offset);
+  }
+  if (absl::IsDataLoss(scanner.status())) return next;
+  SYNOD_RETURN_IF_ERROR(scanner.status());
+  // Recovery shortens a segment, or leaves out the next one, if their data is missing.
+  const bool lost = std::any_of(state.damage.begin(), state.damage.end(), [&](const Damage& damage) {
+    return damage.from >= next && damage.from < state.EndOf(i);
+  });
+  return lost ? next : state.EndOf(i);
+}
+
+void AddUnreplayed(const std::string& directory, Damage damage, LogState* state) {
+  damage.from = std::max(damage.from, state->start_offset);
+  if (damage.from >= damage.to) return;
+  SLOG_ERROR("{}: cannot restore the transactions of offsets {} to {}, because records are corrupt", directory,
+             damage.from, damage.to - 1);
+  std::erase_if(state->damage, [&](const Damage& known) { return known.from >= damage.from && known.to <= damage.to; });
+  state->AddDamage(damage);
+}
+
+}  // namespace
+
+absl::Status CutTransactions(storage::FileSystem* file_system, const std::string& directory, LogState* state) {
+  TransactionTable& table = state->transactions;
+  const int64_t end = state->end_offset;
+  state->gap_end = std::min(state->gap_end, end);
+  if (end >= table.settled_offset()) {
+    table.CutFrom(end);
+    return absl::OkStatus();
+  }
+  const size_t count = state->segments.size();
+  size_t first = 0;
+  if (count > 0)
+    first = static_cast<size_t>(std::max<ptrdiff_t>(state->SegmentOf(state->segments.back().first_open_offset), 0));
+  for (;; first -= std::min(first, count - first)) {
+    TransactionTable replay;
+    for (size_t i = first; i < count; ++i) {
+      SYNOD_ASSIGN_OR_RETURN(const int64_t readable, ReplaySegment(file_system, directory, *state, i, &replay));
+      AddUnreplayed(directory, {readable, state->EndOf(i)}, state);
+    }
+    if (first > 0 && table.NeedsLongerReplay(end, replay, state->segments[first].base_offset)) continue;
+    table.CutFrom(end, replay);
+    return absl::OkStatus();
+  }
+}
+
+absl::Status RebuildAbortedIndex(storage::FileSystem* file_system, const std::string& directory, LogState* state) {
+  TransactionTable replay;
+  for (size_t i = 0; i < state->segments.size(); ++i) {
+    SYNOD_ASSIGN_OR_RETURN(const int64_t readable, ReplaySegment(file_system, directory, *state, i, &replay));
+    // The outcome of the transactions that are open there is unknown, so their records must not be served either.
+    if (readable < state->EndOf(i))
+      AddUnreplayed(directory, {std::min(readable, replay.first_open_offset()), state->EndOf(i)}, state);
+  }
+  *state->transactions.mutable_aborted() = std::move(*replay.mutable_aborted());
+  return absl::OkStatus();
+}
+
+}  // namespace synod::broker::log
