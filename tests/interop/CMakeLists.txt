@@ -27,6 +27,6 @@ file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/kafka/librdkafka
 synod_test_program(kafka_driver SOURCES ${sources} DEPS rdkafka nlohmann_json::nlohmann_json Threads::Threads)
 synod_interop_test(kafka_clients 35 kafka/clients_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
 synod_interop_test(kafka_cli 20 kafka/cli_test.py PROGRAMS synod-broker)
-foreach(test faults groups ensemble)
+foreach(test faults groups ensemble transactions)
   synod_interop_test(kafka_${test} 40 kafka/${test}_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
 endforeach()

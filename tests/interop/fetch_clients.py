@@ -19,6 +19,7 @@ def main():
     clients = {
         "Curator": java.curator_class_path,
         "ZooKeeper's server": functools.partial(zookeepers.class_path, zookeepers.LATEST),
+        "Kafka Streams": drivers.streams_class_path,
         "kafkajs": drivers.kafkajs_modules,
         **{f"Kafka's Java client {version}": functools.partial(drivers.java, version) for version in drivers.JAVA_VERSIONS},
         **{f"Kafka's tools {version}": functools.partial(drivers.tools, version) for version in drivers.JAVA_VERSIONS},

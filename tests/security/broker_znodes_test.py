@@ -28,8 +28,8 @@ def check_protected(owner, stranger, scheme):
     check(any(node["path"].startswith("/consumers/g/offsets/t/") for node in nodes), f"offsets are among {nodes}")
     for node in nodes:
         entries = [entry for entry in node["acl"] if not entry.startswith(scheme)]
-        equal(entries, [] if node["path"].startswith(("/consumers", "/config/users", "/config/brokers")) else ["world:anyone:r"],
-              node["path"])
+        private = node["path"].startswith(("/consumers", "/config/users", "/config/brokers", "/synod/transactions"))
+        equal(entries, [] if private else ["world:anyone:r"], node["path"])
     for command in (("create", "/kafka-acl"), ("create", "/synod/forged"), ("set", "/brokers/topics/t", "x"), ("delete", "/controller"),
                     ("rm", "-R", "-f", "/brokers"), ("ls", "/consumers"), ("get", "/config/users/alice")):
         fails(1, "NoAuth", *stranger, *command)

@@ -25,10 +25,10 @@ from tests.security.kafka_acl_site import (
 from tests.security.kafka_wire import APIS, batch, errors
 
 OPEN = {"ApiVersions", "SaslHandshake", "SaslAuthenticate"}
-# These filter their answers and deny nothing; test_answers_are_filtered covers them.
-FILTERED = {"ListGroups", "DescribeCluster"}
+# These filter their answers and deny nothing; the tests of filtering cover them.
+FILTERED = {"ListGroups", "DescribeCluster", "ListTransactions"}
 # The newest served version, where the codec has a newer one.
-NEWEST = {"Produce": 10, "ListOffsets": 8, "InitProducerId": 4}
+NEWEST = {"ListOffsets": 8}
 # What a permission also allows.
 IMPLIED_BY = {"Describe": {"Read", "Write", "Delete", "Alter"}, "DescribeConfigs": {"AlterConfigs"}}
 TOPIC, CLUSTER = DENIALS["Topic"], DENIALS["Cluster"]
@@ -42,6 +42,8 @@ def cases(topic_id):
     topic_config, broker_config = ({"resources": [{"resource_type": kind, "resource_name": name}]} for kind, name in ((2, "t"), (4, "1")))
     new_topic = {"topics": [{"name": "new", "num_partitions": 1, "replication_factor": 1}], "validate_only": True}
     replica = {"error": TOPIC}
+    transaction, added = {"transactional_id": "x"}, [{"name": "t", "partitions": [0]}]
+    markers = {"markers": [{"topics": offsets}]}
     return [
         ("Produce", produce_request("t"), ["Write Topic t"], {"first": 3}),
         ("Fetch", fetch_request("t", topic_id), ["Read Topic t"]),
@@ -53,7 +55,18 @@ def cases(topic_id):
         ("DeleteRecords", {"topics": partitions, "timeout_ms": 9999}, ["Delete Topic t"]),
         ("InitProducerId", {}, ["IdempotentWrite Cluster"], {"or": "Write Topic t"}),
         ("InitProducerId", {}, ["Write Topic t"], {"or": "IdempotentWrite Cluster", "error": CLUSTER}),
-        ("InitProducerId", {"transactional_id": "x"}, ["Write TransactionalId x"]),
+        ("InitProducerId", transaction, ["Write TransactionalId x"]),
+        ("AddPartitionsToTxn", {**transaction, "topics": added}, ["Write TransactionalId x", "Write Topic t"], {"last": 3}),
+        ("AddPartitionsToTxn", {"transactions": [{**transaction, "topics": added}]}, ["ClusterAction Cluster"], {"first": 4}),
+        ("AddOffsetsToTxn", {**transaction, "group_id": "g"}, ["Write TransactionalId x", "Read Group g"]),
+        ("TxnOffsetCommit", {**transaction, "group_id": "g", "topics": partitions},
+         ["Write TransactionalId x", "Read Group g", "Read Topic t"]),
+        ("EndTxn", transaction, ["Write TransactionalId x"]),
+        ("WriteTxnMarkers", markers, ["Alter Cluster"], {"or": "ClusterAction Cluster"}),
+        ("WriteTxnMarkers", markers, ["ClusterAction Cluster"], {"or": "Alter Cluster"}),
+        ("TransactionSteps", {}, ["ClusterAction Cluster"]),
+        ("DescribeProducers", {"topics": offsets}, ["Read Topic t"]),
+        ("DescribeTransactions", {"transactional_ids": ["x"]}, ["Describe TransactionalId x"]),
         ("FindCoordinator", {"key": "g", "coordinator_keys": ["g"]}, ["Describe Group g"]),
         ("FindCoordinator", {"key": "x", "coordinator_keys": ["x"], "key_type": 1}, ["Describe TransactionalId x"], {"first": 1}),
         *((api, {"group_id": "g"}, ["Read Group g"])
@@ -183,6 +196,31 @@ def test_answers_are_filtered(site):
     equal(len(alice.ask("ListGroups")["groups"]), 2, "Describe on the cluster lists all groups")
 
 
+def test_transactions_are_filtered(site):
+    (broker,) = start(site)
+    admin, alice = connect(broker, "admin"), connect(broker, "alice")
+    create_topics(admin, "seen", "hidden")
+    eventually(lambda: not errors(admin.ask("InitProducerId", transactional_id="first", transaction_timeout_ms=1)),
+               "the new cluster has enabled transactions", DEADLINE_SECONDS)
+    eventually(lambda: not errors(admin.ask("ListTransactions")), "the coordinator has loaded", DEADLINE_SECONDS)
+    for name in ("mine", "theirs"):
+        producer = admin.ask("InitProducerId", transactional_id=name, transaction_timeout_ms=600000)
+        added = admin.ask("AddPartitionsToTxn", 3, transactional_id=name, producer_id=producer["producer_id"],
+                          topics=[{"name": topic, "partitions": [0]} for topic in ("seen", "hidden")])
+        equal(errors([producer, added]), set())
+    grant(admin, "Allow alice Write TransactionalId mine", "Allow alice Write Topic seen")
+    equal([one["transactional_id"] for one in alice.ask("ListTransactions")["transaction_states"]], ["mine"])
+    described = alice.ask("DescribeTransactions", transactional_ids=["mine", "theirs"])["transaction_states"]
+    equal({one["transactional_id"]: [topic["topic"] for topic in one["topics"]] for one in described}, {"mine": ["seen"], "theirs": []})
+
+    # Her own transactional id does not let her write into the transaction of another producer id.
+    foreign = batch(b"x", transactional=True, producer_id=producer["producer_id"])
+    check(produce(alice, "seen", records=foreign, transactional_id="mine"), "before the owner's first batch")
+    equal(produce(admin, "seen", records=foreign, transactional_id="theirs"), set())
+    foreign = batch(b"x", transactional=True, producer_id=producer["producer_id"], sequence=1)
+    check(produce(alice, "seen", records=foreign, transactional_id="mine"), "after the owner's first batch")
+
+
 def end_offset(admin, topic):
     response = admin.ask("ListOffsets", 8, replica_id=-2, topics=[{"name": topic, "partitions": [{"timestamp": -1}]}])
     return response["topics"][0]["partitions"][0]["offset"]
@@ -288,4 +326,4 @@ if __name__ == "__main__":
     sys.exit(main("kafka_acl_apis", [
         test_every_api_needs_its_permissions, test_answers_are_filtered, test_cve_2018_17196_crafted_batches_need_the_transactional_id,
         test_a_waiting_fetch_ends_with_the_revocation, test_cve_2018_1288_only_brokers_fetch_as_followers,
-        test_denials_and_changes_are_audited]))
+        test_transactions_are_filtered, test_denials_and_changes_are_audited]))

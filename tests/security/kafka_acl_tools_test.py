@@ -1,13 +1,14 @@
-"""A14: Kafka's kafka-acls and kafka-configs tools, and `synod topic acl`."""
+"""A14: Kafka's kafka-acls and kafka-configs tools, `synod topic acl`, and a transactional producer."""
 import json
 import os
 import subprocess
 import sys
 
+from tests.harness.report import raises
 from tests.interop.kafka import drivers
 from tests.security import kafka_site
-from tests.security.harness import DEADLINE_SECONDS, check, equal, main
-from tests.security.kafka_acl_site import connect, create_topics, start
+from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.security.kafka_acl_site import DENIALS, connect, create_topics, grant, listed, start
 
 
 def client_properties(site, user):
@@ -98,5 +99,33 @@ def test_synod_topic_acl(site):
     equal(synod("bob", "topic acl list --topic absent").stdout, "")
 
 
+def test_a_transaction_needs_each_permission(site):
+    """With a topic on each of two brokers, so that the brokers' own requests cross an authenticated connection."""
+    brokers = start(site, numbers=(1, 2))
+    admins = [connect(broker, "admin") for broker in brokers]
+    for version in drivers.JAVA_VERSIONS:
+        for number, admin in enumerate(admins, 1):
+            create_topics(admin, f"{version}-out{number}", replicas=(number,))
+        create_topics(admins[0], f"{version}-in")
+        client = drivers.Driver(version, [*drivers.java(version), kafka_site.address(brokers[0], "PLAINTEXT")])
+
+        def transact(client=client, name=version):
+            producer = drivers.TransactionalProducer(client, name).begin().send(f"{name}-out1", "x").send(f"{name}-out2", "x")
+            producer.send_offset(name, f"{name}-in", 7).commit()
+
+        try:
+            for need in (f"Write TransactionalId {version}", f"Write Topic {version}-out*", f"Read Group {version}",
+                         f"Read Topic {version}-in"):
+                error, kind = raises(drivers.Refused, transact), need.split()[1]
+                # Java has no exception class for a denied topic in TxnOffsetCommit.
+                check(error.number == DENIALS[kind] or f"{kind} authorization failed" in str(error), f"without {need}: {error}")
+                grant(admins[0], f"Allow ANONYMOUS {need}")
+                eventually(lambda: listed(admins[0]) == listed(admins[1]), "both brokers have the ACL", DEADLINE_SECONDS)
+            transact()
+        finally:
+            client.end()
+
+
 if __name__ == "__main__":
-    sys.exit(main("kafka_acl_tools", [test_kafka_acls_tool, test_kafka_configs_tool, test_synod_topic_acl]))
+    sys.exit(main("kafka_acl_tools", [test_kafka_acls_tool, test_kafka_configs_tool, test_synod_topic_acl,
+                                      test_a_transaction_needs_each_permission]))

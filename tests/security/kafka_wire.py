@@ -135,11 +135,11 @@ def errors(response):
         return set().union(*map(errors, response))
     if not isinstance(response, dict):
         return set()
-    return ({response.get("error_code", 0)} - {0}) | errors(list(response.values()))
+    return ({response.get("error_code", 0), response.get("partition_error_code", 0)} - {0}) | errors(list(response.values()))
 
 
-def batch(value, transactional=False):
-    producer = (7, 0, 0) if transactional else (-1, -1, -1)
+def batch(value, transactional=False, producer_id=7, sequence=0):
+    producer = (producer_id, 0, sequence) if transactional else (-1, -1, -1)
     builder = DefaultRecordBatchBuilder(2, 0, transactional, *producer, 1 << 20)
     builder.append(0, None, None, value, [])
     return bytes(builder.build())

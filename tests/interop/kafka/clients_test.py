@@ -159,10 +159,6 @@ def refusals(client):
     refused(TOPIC_EXISTS, client, "create_topic", **there)
     refused(INVALID_REPLICATION, client, "create_topic", topic=missing, partitions=1, replicas=9, config={})
     refused(GROUP_NOT_FOUND, client, "delete_group", group=missing)
-    if client.can("begin_transaction"):
-        # The number differs from client to client; each must say that the feature is not supported.
-        text = str(refused((35, -165, -1), client, "begin_transaction", id=missing))
-        check("not support" in text, f"{client.name} does not say why it has no transactions: {text}")
 
 
 def run(report, cluster, clients):
@@ -173,6 +169,8 @@ def run(report, cluster, clients):
     def administer(client):
         report.run(f"administration.{client.name}", administration, client)
         report.run(f"refusals.{client.name}", refusals, client)
+        if client.can("begin_transaction"):
+            report.run(f"transactional_id.{client.name}", lambda: client.ask("begin_transaction", id=client.name))
     together(administer, [client for client in clients.values() if client.can("create_topic")])
 
 

@@ -14,10 +14,13 @@ number of the error (negative: the client's own). The commands, with what they t
     delete_records topic partition offset
     list_groups                                              describe_group group: {state, members}
     group_offsets group topic partitions                     delete_group group
+
+Only librdkafka and Java take `isolation` in consume, and the command `transact`, which TransactionalProducer sends.
 """
 import json
 import os
 import subprocess
+import uuid
 
 from tests import CLIENTS, module_command
 from tests.harness.ensemble import EnsembleError
@@ -71,6 +74,34 @@ class Driver:
             self.process.kill()
 
 
+class TransactionalProducer:
+    """A producer that lives in a driver until the driver ends. Each method raises Refused if the client reports an error."""
+
+    def __init__(self, driver, transactional_id, properties=None):
+        self._driver, self._name = driver, uuid.uuid4().hex
+        self._step("init", properties={"transactional.id": transactional_id, "transaction.timeout.ms": "600000", **(properties or {})})
+
+    def _step(self, step, **what):
+        self._driver.ask("transact", producer=self._name, step=step, **what)
+        return self
+
+    def begin(self):
+        return self._step("begin")
+
+    def send(self, topic, value, partition=0):
+        """Waits for the acknowledgement. librdkafka reports a failed delivery only at the commit."""
+        return self._step("send", topic=topic, partition=partition, value=value)
+
+    def send_offset(self, group, topic, offset):
+        return self._step("send_offset", group=group, topic=topic, partition=0, offset=offset)
+
+    def commit(self):
+        return self._step("commit")
+
+    def abort(self):
+        return self._step("abort")
+
+
 class Kcat:
     """kcat has no administration, and ends after each command."""
     name = "kcat"
@@ -99,6 +130,11 @@ class Kcat:
 
     def read_as_group(self, topic, group, count):
         return self.records(["-X", "auto.offset.reset=earliest", "-c", str(count), "-G", group, topic])
+
+    def values(self, topic, partitions=1, isolation="read_committed"):
+        """For each partition, all values that a consumer can read now."""
+        found = self.records(["-C", "-t", topic, "-o", "beginning", "-e", "-X", f"isolation.level={isolation}", "-X", "fetch.wait.max.ms=10"])
+        return [[record["value"] for record in found if record["partition"] == partition] for partition in range(partitions)]
 
     def offsets_at(self, topic, partitions, timestamp_ms):
         """For each partition, the first offset whose timestamp is not earlier; -1 if there is none."""
@@ -129,6 +165,10 @@ def tools(version):
     class_path = java_class_path(os.path.join(HERE, "tools"), os.path.join(BUILD, f"tools-{version}"), f"-Dkafka.version={version}",
                                  f"-Dkafka.tools={artifact}")
     return [*JAVA, "-Xmx256m", "-cp", class_path, "synod.interop.Tool"]
+
+
+def streams_class_path():
+    return java_class_path(os.path.join(HERE, "kafka_streams"), os.path.join(BUILD, "streams"), f"-Dkafka.version={JAVA_VERSIONS[-1]}")
 
 
 def kafkajs_modules():

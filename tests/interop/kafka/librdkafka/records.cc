@@ -108,8 +108,11 @@ Json Produce(const std::string& brokers, const Json& command) {
 }
 
 Json Consume(const std::string& brokers, const Json& command) {
-  const Client consumer = NewClient(
-      RD_KAFKA_CONSUMER, {{"bootstrap.servers", brokers}, {"group.id", "not-used"}, {"enable.auto.commit", "false"}});
+  const Client consumer =
+      NewClient(RD_KAFKA_CONSUMER, {{"bootstrap.servers", brokers},
+                                    {"group.id", "not-used"},
+                                    {"isolation.level", command.value("isolation", "read_committed")},
+                                    {"enable.auto.commit", "false"}});
   const Partitions all = AllPartitions(command["topic"], command["partitions"], RD_KAFKA_OFFSET_BEGINNING);
   rd_kafka_assign(consumer.get(), all.get());
   return Result(Take(consumer.get(), command["count"]));
@@ -139,7 +142,7 @@ Json ReadAsGroup(const std::string& brokers, const Json& command) {
 Json BeginTransaction(const std::string& brokers, const Json& command) {
   const Client producer =
       NewClient(RD_KAFKA_PRODUCER, {{"bootstrap.servers", brokers}, {"transactional.id", command["id"]}});
-  rd_kafka_error_t* error = rd_kafka_init_transactions(producer.get(), 5000);
+  rd_kafka_error_t* error = rd_kafka_init_transactions(producer.get(), 60000);
   if (error == nullptr) return Result(nullptr);
   const Json said = Error(rd_kafka_error_code(error), rd_kafka_error_string(error));
   rd_kafka_error_destroy(error);

@@ -116,6 +116,7 @@ int WriteNumbers(const std::string& brokers, const std::string& topic, int64_t l
 int FollowTopic(const std::string& brokers, const std::string& topic, int32_t partitions) {
   Properties properties = ConsumerProperties(brokers, "not-used");
   properties["auto.offset.reset"] = "error";
+  properties["reconnect.backoff.max.ms"] = "500";
   const Client consumer = NewClient(RD_KAFKA_CONSUMER, properties);
   const Partitions all = AllPartitions(topic, partitions, 0);
   rd_kafka_assign(consumer.get(), all.get());

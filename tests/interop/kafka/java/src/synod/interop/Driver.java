@@ -8,15 +8,17 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.ExecutionException;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.protocol.Errors;
 
-/** The Java client as a driver: drivers.py tells what it is asked and answers. With more arguments than the bootstrap servers, a NumberWriter. */
+/** The Java client as a driver: drivers.py tells what it is asked and answers. With further arguments, a Copier or a NumberWriter. */
 public final class Driver {
   private Driver() {}
 
   public static void main(String[] words) throws Exception {
     if (words.length > 1) {
-      new NumberWriter().run(words);
+      if (words[1].equals("copy")) Copier.run(words);
+      else new NumberWriter().run(words);
       return;
     }
     ObjectMapper json = new ObjectMapper();
@@ -32,6 +34,8 @@ public final class Driver {
           answer.set("result", result != null ? result : administration.answer(command));
         } catch (ExecutionException | RuntimeException e) {
           Throwable cause = e instanceof ExecutionException ? e.getCause() : e;
+          // A transactional producer wraps the error that it has stored.
+          while (cause.getClass() == KafkaException.class && cause.getCause() != null) cause = cause.getCause();
           answer.put("error", Errors.forException(cause).code()).put("text", cause.toString());
         }
         out.println(json.writeValueAsString(answer));

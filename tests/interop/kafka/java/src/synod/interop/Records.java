@@ -31,6 +31,7 @@ final class Records {
 
   private final String brokers;
   private final ObjectMapper json;
+  private final Transactions transactions = new Transactions();
 
   Records(String brokers, ObjectMapper json) {
     this.brokers = brokers;
@@ -44,6 +45,10 @@ final class Records {
       case "consume" -> consume(command);
       case "read_as_group" -> readAsGroup(command);
       case "begin_transaction" -> beginTransaction(command);
+      case "transact" -> {
+        transactions.step(brokers, command);
+        yield json.nullNode();
+      }
       default -> null;
     };
   }
@@ -69,7 +74,9 @@ final class Records {
   }
 
   private JsonNode consume(JsonNode command) {
-    try (KafkaConsumer<String, String> consumer = consumer(new Properties())) {
+    Properties properties = new Properties();
+    properties.put("isolation.level", command.path("isolation").asText("read_uncommitted"));
+    try (KafkaConsumer<String, String> consumer = consumer(properties)) {
       String topic = command.get("topic").asText();
       consumer.assign(IntStream.range(0, command.get("partitions").asInt()).mapToObj(p -> new TopicPartition(topic, p)).toList());
       return take(consumer, command.get("count").asInt());
@@ -96,7 +103,6 @@ final class Records {
   private JsonNode beginTransaction(JsonNode command) {
     Properties properties = new Properties();
     properties.put("transactional.id", command.get("id").asText());
-    properties.put("max.block.ms", "2000");
     try (KafkaProducer<String, String> producer = producer(properties)) {
       producer.initTransactions();
       return json.nullNode();
