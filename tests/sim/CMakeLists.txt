@@ -5,7 +5,7 @@ synod_test_library(sim SOURCES ${sources} OPTIMIZED DEPS sim_disk coordinator_se
   coordinator_statemachine coordinator_watches coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc coordinator_client test_support)
 
 # The same for brokers and their clients, on an ensemble.
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/brokers/*.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/brokers/*.cc)
 list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
 synod_test_library(broker_sim SOURCES ${sources} OPTIMIZED DEPS sim broker_node broker_frontdoor broker_coordination broker_test_support)
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "absl/strings/match.h"
+#include "broker/cluster/znode_layout.h"
 #include "coordinator/base/check.h"
 
 namespace synod::sim {
@@ -86,11 +86,14 @@ void MemoryEnsemble::Restore(MemoryTree tree) {
   }
 }
 
+static bool IsOutsideImage(const ZnodeChange& change) {
+  return change.path.starts_with(broker::cluster::kGroupsPath) ||
+         change.path.starts_with(broker::cluster::kTransactionsPath);
+}
+
 void MemoryEnsemble::Announce(MemoryTree::Changes changes) {
   for (const Observer& observer : observers_) observer(changes, tree_.zxid());
-  changes.erase(std::remove_if(changes.begin(), changes.end(),
-                               [](const ZnodeChange& change) { return absl::StartsWith(change.path, "/consumers"); }),
-                changes.end());
+  std::erase_if(changes, IsOutsideImage);
   if (changes.empty()) return;
   const auto shared = std::make_shared<const MemoryTree::Changes>(std::move(changes));
   for (Client* client : clients_) client->Hear(shared, tree_.zxid());
@@ -181,9 +184,7 @@ void MemoryEnsemble::Client::Follow(broker::cluster::ClusterImage* image,
 
 void MemoryEnsemble::Client::FillImage() {
   MemoryTree::Changes nodes = ensemble_->tree_.All();
-  nodes.erase(std::remove_if(nodes.begin(), nodes.end(),
-                             [](const ZnodeChange& node) { return absl::StartsWith(node.path, "/consumers"); }),
-              nodes.end());
+  std::erase_if(nodes, IsOutsideImage);
   changes_.Send(
       [this, nodes = std::move(nodes), zxid = ensemble_->tree_.zxid()] { moved_(image_->Replace(nodes, zxid)); });
 }

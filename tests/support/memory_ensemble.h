@@ -132,8 +132,8 @@ class MemoryEnsemble::Client final : public broker::cluster::Store {
   void Read(std::vector<std::string> paths, absl::AnyInvocable<void(Values)> done) override;
   void List(std::string path, bool with_data, absl::AnyInvocable<void(Children)> done) override;
 
-  // Fills the image, then keeps it up to date; `moved` runs after each step. All znodes but /consumers. Once per
-  // client.
+  // Fills the image, then keeps it up to date; `moved` runs after each step. All znodes but those of groups and
+  // transactions. Once per client.
   void Follow(broker::cluster::ClusterImage* image, std::function<void(const broker::cluster::ImageDelta&)> moved);
   void OnSession(std::function<void(SessionEvent)> on_session) { on_session_ = std::move(on_session); }
   int64_t session() const { return session_; }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/sim/brokers/table.h"
+#include "tests/sim/brokers/transactions/topics.h"
 
 namespace synod::sim {
 
@@ -41,7 +42,7 @@ void Administrator::Ask(const Request& request, int16_t version,
 void Administrator::Create(const std::string& topic, int32_t partitions, int16_t replicas) {
   CreateTopicsRequest request;
   request.topics = {{topic, partitions, replicas}};
-  if (topic == kTableTopic) {
+  if (topic == kTableTopic || topic == kBalancesTopic) {
     request.topics[0].configs = {{"cleanup.policy", "compact"},
                                  {"delete.retention.ms", "100"},
                                  {"segment.ms", "200"},
@@ -62,7 +63,7 @@ void Administrator::Meddle() {
     if (stopped_) return;
     switch (client_.random().Below(5)) {
       case 0:
-        Create(passing_, 2, static_cast<int16_t>(client_.random().Between(2, 3)));
+        Create(passing_, 3, static_cast<int16_t>(client_.random().Between(2, 3)));
         break;
       case 1:
         Delete();

@@ -18,6 +18,8 @@
 #include "tests/sim/brokers/producer.h"
 #include "tests/sim/brokers/synod_below.h"
 #include "tests/sim/brokers/tenant.h"
+#include "tests/sim/brokers/transactions/topics.h"
+#include "tests/sim/brokers/transactions/workload.h"
 
 namespace synod::sim {
 namespace {
@@ -44,6 +46,8 @@ broker::BrokerOptions Options(Random* random) {
   options.retention_check_interval = absl::Milliseconds(random->Between(200, 1000));
   if (random->OneIn(4)) options.features_held_back = {std::string(broker::cluster::kPurgedOffsetFeature)};
   options.high_watermark_checkpoint_interval = absl::Seconds(1);
+  options.transaction_sweep_interval = absl::Milliseconds(random->Between(200, 1500));
+  if (random->OneIn(4)) options.transactional_id_expiration = absl::Seconds(1);
   return options;
 }
 
@@ -82,8 +86,9 @@ class Cluster {
       brokers_.push_back(std::make_unique<SimBroker>(&world_, &network_, below_.get(), id, common));
     for (int32_t i = 0; i < 3; ++i) steady_.push_back({"alpha", i});
     for (int32_t i = 0; i < 2; ++i) steady_.push_back({"beta", i});
-    admin_ = std::make_unique<Administrator>(&world_, &network_, NextClient(), brokers,
-                                             std::vector<std::string>{"alpha", "beta", "table"}, "gone");
+    admin_ = std::make_unique<Administrator>(
+        &world_, &network_, NextClient(), brokers,
+        std::vector<std::string>{"alpha", "beta", "table", kLedgerTopic, kBalancesTopic}, "gone");
     for (const TopicPartition& partition : steady_) {
       AddProducer(partition, Promise::kExactlyOnce);
       AddProducer(partition, random_.OneIn(2) ? Promise::kExactlyOnce : Promise::kAtLeastOnce);
@@ -98,6 +103,10 @@ class Cluster {
                                         [this](const std::string& group, const TopicPartition& partition,
                                                int64_t offset) { judge_.OnCommitted(group, partition, offset); }));
     }
+    transactions_ = std::make_unique<TransactionWorkload>(
+        TransactionWorkload::Parts{&world_, &network_, NextClient(), below_.get(), &judge_, &brokers_, &truth_,
+                                   &counts_, common.transaction_sweep_interval});
+    if (restores_ != nullptr) restores_->Observe([this](const auto& nodes) { transactions_->OnRestore(nodes); });
   }
 
   RunResult Run() {
@@ -105,13 +114,19 @@ class Cluster {
     admin_->Create("alpha", 3, 3);
     admin_->Create("beta", 2, 2);
     admin_->Create("table", 1, 3);
-    StepUntil(kBeginPhase, [this] { return judge_.topics_born() == 3 && judge_.Unsettled().empty(); });
+    admin_->Create(kLedgerTopic, 1, 3);
+    admin_->Create(kBalancesTopic, 1, 3);
+    StepUntil(kBeginPhase, [this] { return judge_.topics_born() == 5 && judge_.Unsettled().empty(); });
     if (failure_.empty() && !judge_.Unsettled().empty()) Fail("it does not begin: " + judge_.Unsettled());
     for (const auto& producer : producers_) producer->Start();
     for (const auto& member : members_) member->Start();
     admin_->Start();
+    if (failure_.empty()) transactions_->Start();
     if (tenant_ != nullptr) tenant_->Start();
     if (restores_ != nullptr) restores_->BackUp();
+    // The first backup has no transactions.
+    if (restores_ != nullptr && random_.OneIn(2))
+      world_.At(absl::Milliseconds(random_.Between(200, 1000)), [this] { restores_->BackUp(); });
     faults_.Begin();
     LoseMembers();
     StepUntil(kFaultPhase, nullptr);
@@ -119,6 +134,7 @@ class Cluster {
     StepUntil(kSettlePhase, [this] { return WhyNotQuiet().empty(); });
     if (failure_.empty() && !WhyNotQuiet().empty()) Fail("not quiet long after the faults ended: " + WhyNotQuiet());
     if (failure_.empty()) judge_.JudgeLogs();
+    if (failure_.empty()) transactions_->Finish();
     if (tenant_ != nullptr) JudgeAcls();
     LookForViolations();
     if (failure_.empty() && restores_ == nullptr) RemoveAndRestoreZnodes();
@@ -187,6 +203,7 @@ class Cluster {
     calm_ = true;
     faults_.End();
     admin_->Stop();
+    transactions_->Calm();
     if (tenant_ != nullptr) tenant_->Stop();
     for (const auto& producer : producers_) producer->Drain();
   }
@@ -206,7 +223,7 @@ class Cluster {
     // The topic was deleted after the backup, and only some of its replicas were erased.
     restores_->GiveUpOnLostLogs("gone", [](int32_t) { return true; });
     // The last leader's log is empty, and another replica has records that were never committed.
-    for (const char* const topic : {"alpha", "beta", "table"})
+    for (const char* const topic : {"alpha", "beta", "table", kLedgerTopic, kBalancesTopic})
       restores_->GiveUpOnLostLogs(topic, [&](int32_t index) { return truth_.acknowledged_end({topic, index}) == 0; });
   }
 
@@ -220,6 +237,7 @@ class Cluster {
     if (const std::string why = judge_.Unsettled(); !why.empty()) return why;
     if (restores_ == nullptr && judge_.Quarantined() > 0)
       return "a replica of a topic that was deleted in order is in quarantine (B9)";
+    if (std::string why = transactions_->WhyNotQuiet(); !why.empty()) return why;
     const std::map<TopicPartition, int64_t> ends = judge_.Ends();
     size_t read = 0;
     for (const auto& member : members_) {
@@ -337,6 +355,7 @@ class Cluster {
   std::unique_ptr<Tenant> tenant_;  // null without an authorizer
   std::vector<std::unique_ptr<SimProducer>> producers_;
   std::vector<std::unique_ptr<GroupMember>> members_;
+  std::unique_ptr<TransactionWorkload> transactions_;
   std::map<std::string, std::string> backup_;  // the last content of the znodes of kRemovedTopic
   bool calm_ = false;
   std::string failure_;

@@ -56,6 +56,22 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "brokers down during a restore"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
+  for (const std::string must :
+       {"transactions committed by protocol 1", "transactions committed by protocol 2",
+        "transactions committed in two groups", "transactions aborted by their producer",
+        "transactions aborted by a successor", "transactions timed out", "aborts with writes in flight",
+        "producers fenced", "writes of fenced producers", "transactional requests repeated late",
+        "late messages between brokers", "aborted batches skipped", "committed records compacted",
+        "fetches limited by an open transaction", "unstable offsets refused", "replicas replayed",
+        "producer epochs exhausted"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
+  if (seeds < 100) return;
+  for (const std::string must : {"stored commits retried", "aborts by an operator", "transactional ids expired",
+                                 "transactional batches in a passing topic", "unfinished transactions restored",
+                                 "transactions aborted by the sweep", "transactions abandoned in a healthy cluster"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
 }
 
 TEST(BrokerSeeds, K14RestoresThatBrokersCannotSeeBreakPromises) {

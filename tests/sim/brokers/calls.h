@@ -32,7 +32,7 @@ class Calls {
             absl::AnyInvocable<void(absl::StatusOr<const typename Request::Response*>)> done) {
     using Response = typename Request::Response;
     std::string frame;
-    const int32_t id = ++last_id_;
+    const int32_t id = NextId();
     broker::protocol::AppendRequest(request, version, id, "sim", &frame);
     Send({broker, lane}, id, std::move(frame), timeout,
          [version, done = std::move(done)](absl::StatusOr<std::string_view> answer) mutable {
@@ -42,11 +42,16 @@ class Calls {
            done(&*response);
          });
   }
+  // The same on an idle lane, for a frame that was encoded with the correlation id `id`, which NextId gave.
+  using Done = absl::AnyInvocable<void(absl::StatusOr<std::string_view>)>;
+  void Exchange(NodeNumber broker, int32_t id, std::string frame, absl::Duration timeout, Done done) {
+    Send({broker, IdleLane(broker, 0)}, id, std::move(frame), timeout, std::move(done));
+  }
+  int32_t NextId() { return ++last_id_; }
   // A lane to the broker on which nothing waits.
   int IdleLane(NodeNumber broker, int first) const;
 
  private:
-  using Done = absl::AnyInvocable<void(absl::StatusOr<std::string_view>)>;
   using Line = std::pair<NodeNumber, int>;
   struct Connection {
     std::shared_ptr<Wire> wire;

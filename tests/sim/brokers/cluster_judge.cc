@@ -11,6 +11,7 @@
 #include "broker/log/compression/compression.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/check.h"
+#include "tests/sim/brokers/transactions/topics.h"
 
 namespace synod::sim {
 
@@ -49,7 +50,8 @@ void ClusterJudge::See(const std::vector<ZnodeChange>& changes) {
   for (const ZnodeChange& change : changes) {
     const ImagePath path = broker::cluster::ParseImagePath(change.path);
     if (path.kind == ImagePath::Kind::kTopic) SeeTopic(path.name, change);
-    if (change.path.starts_with(broker::cluster::kGroupsPath)) SeeOffset(change);
+    if (change.path.starts_with(broker::cluster::kGroupsPath) && !change.path.starts_with(kCopyGroupsPrefix))
+      SeeOffset(change);
     if (path.kind == ImagePath::Kind::kTombstone) {
       broker::TopicId id;
       if (broker::TopicId::Parse(path.name, &id)) deleted_.insert(id);
@@ -250,6 +252,7 @@ void ClusterJudge::JudgePartition(const TopicPartition& partition, const StateJu
                                  leader->log()->end_offset()));
   const std::optional<std::string> bytes = broker(state.leader).Bytes(partition, end);
   if (!bytes.has_value()) return Violated(partition.ToString() + ": its leader cannot read it");
+  if (partition.topic == kBalancesTopic) return;  // TransactionChecker reads each of its replicas
   if (partition.topic == kTableTopic) {
     const Table table = TableOf(*bytes);
     for (const BrokerId id : state.isr) {
@@ -265,6 +268,7 @@ void ClusterJudge::JudgePartition(const TopicPartition& partition, const StateJu
       return Violated(absl::StrCat(partition.ToString(), ": broker ", id.value(), " has other bytes than the leader ",
                                    state.leader.value()));
   }
+  if (partition.topic == kLedgerTopic || partition == kPassingOutput) return;
   const Topic* const topic = TopicOf(partition);
   if (topic->first) return records_->JudgeLog(partition, LogOf(*bytes));
   records_->JudgeNewLife(partition, LogOf(*bytes), topic->born);

@@ -78,10 +78,13 @@ void MemoryBelow::JudgeWriter(const broker::cluster::ZnodeChange& change) {
   const cluster::ImagePath path = cluster::ParseImagePath(change.path);
   if (path.kind == cluster::ImagePath::Kind::kBroker) registered_[ensemble_.writer()] = broker::BrokerId(path.number);
   const auto writer = registered_.find(ensemble_.writer());
-  if (!change.path.starts_with(cluster::kGroupsPath) || writer == registered_.end()) return;
+  // The same holds for the znode of a transactional id, except that the simulation creates some itself.
+  const bool transaction = change.path.starts_with(cluster::kTransactionsPath) && change.version > 0;
+  if (!(transaction || change.path.starts_with(cluster::kGroupsPath)) || writer == registered_.end()) return;
   const std::vector<std::string> parts = absl::StrSplit(change.path, '/');
   if (parts.size() < 4) return;
-  const cluster::Value slot = Get(cluster::GroupSlotPath(broker::group::SlotOf(parts[2]))).value();
+  const cluster::Value slot =
+      Get(cluster::GroupSlotPath(broker::group::SlotOf(transaction ? parts.back() : parts[2]))).value();
   if (cluster::DecodeGroupSlot(slot.data, slot.version)->broker != writer->second)
     violation_ = absl::StrCat("broker ", writer->second.value(), " wrote ", change.path, " without its slot (B8)");
 }

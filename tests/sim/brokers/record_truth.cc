@@ -41,9 +41,12 @@ void RecordTruth::OnAcknowledged(int stream, int64_t number, int64_t offset, abs
   Stream& of = streams_[static_cast<size_t>(stream)];
   of.records[static_cast<size_t>(number)] = {true, offset, now};
   ++acknowledged_;
-  if (of.promise == Promise::kMayBeLost) return;
-  int64_t& end = acknowledged_end_[of.partition];
-  end = std::max(end, offset + 1);
+  if (of.promise != Promise::kMayBeLost) OnReplicated(of.partition, offset + 1);
+}
+
+void RecordTruth::OnReplicated(const TopicPartition& partition, int64_t end) {
+  int64_t& known = acknowledged_end_[partition];
+  known = std::max(known, end);
 }
 
 int64_t RecordTruth::acknowledged_end(const TopicPartition& partition) const {

@@ -34,6 +34,8 @@ class RecordTruth {
   int64_t sent(int stream) const { return static_cast<int64_t>(streams_[static_cast<size_t>(stream)].records.size()); }
   // Told to the producer. `offset` -1: it was not told where.
   void OnAcknowledged(int stream, int64_t number, int64_t offset, absl::Duration now);
+  // Another client was told that the partition has replicated everything below `end`.
+  void OnReplicated(const TopicPartition& partition, int64_t end);
   // Behind the last record that was acknowledged with acks=all.
   int64_t acknowledged_end(const TopicPartition& partition) const;
 

@@ -33,6 +33,7 @@ void Restores::Restore() {
   tree.Jump(kFirstFloor + days_ * kZxidsPerDay, static_cast<int32_t>(100'000 + days_ * 10'000),
             hidden_ ? std::string(broker::cluster::kClusterIdPath) : "");
   judge_->OnRestore(tree.All());
+  if (observer_) observer_(tree.All());
   ensemble_->Restore(std::move(tree));
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 
 #include "tests/sim/brokers/cluster_judge.h"
 #include "tests/sim/sim_run.h"
@@ -16,6 +17,8 @@ class Restores {
   // Creates /cluster/id. `hidden`: a restore leaves that znode as it is, so brokers cannot tell. All must outlive it.
   Restores(MemoryEnsemble* ensemble, ClusterJudge* judge, RunCounts* counts, bool hidden);
 
+  // `observer` is given all nodes of each restored tree, before any broker sees them.
+  void Observe(EnsembleBelow::Observer observer) { observer_ = std::move(observer); }
   void BackUp();
   // The last backup, each time as if a day had passed.
   void Restore();
@@ -28,6 +31,7 @@ class Restores {
   ClusterJudge* const judge_;
   RunCounts* const counts_;
   const bool hidden_;
+  EnsembleBelow::Observer observer_;
   MemoryTree backup_;
   bool backup_used_ = false;
   int64_t days_ = 0;

@@ -59,13 +59,35 @@ class SimBroker::Fetches final : public broker::replication::FetchSource {
                   done(std::move(answer));
                 });
   }
-  void ListOffsets(BrokerId leader, const broker::protocol::ListOffsetsRequest& request, absl::Duration timeout,
-                   absl::AnyInvocable<void(Offsets)> done) override {
-    calls_.Call(leader.value(), calls_.IdleLane(leader.value(), 0), request,
-                broker::replication::kPeerListOffsetsVersion, timeout, std::move(done));
+  void Exchange(BrokerId broker, Encode encode, absl::Duration timeout,
+                absl::AnyInvocable<void(const Frame&)> done) override {
+    const int32_t id = calls_.NextId();
+    std::string frame;
+    encode(id, &frame);
+    // As if the sender had given up on a first connection, whose bytes still arrive, even after the sender's end.
+    if (const auto delay = Lateness(4000)) {
+      self_->world_->At(*delay, [self = self_, broker, id, frame, timeout] {
+        if (self->network_->late_one_in != 0)
+          self->stray_calls_.Exchange(broker.value(), id, frame, timeout, [](const Frame&) {});
+      });
+    }
+    calls_.Exchange(
+        broker.value(), id, std::move(frame), timeout, [this, done = std::move(done)](const Frame& answer) mutable {
+          const auto delay = answer.ok() ? Lateness(1000) : std::nullopt;
+          if (!delay) return done(answer);
+          self_->process_->loop->PostAfter(*delay, [bytes = std::string(*answer), done = std::move(done)]() mutable {
+            done(std::string_view(bytes));
+          });
+        });
   }
 
  private:
+  std::optional<absl::Duration> Lateness(uint64_t most_ms) {
+    Random& random = self_->random_;
+    if (self_->network_->late_one_in == 0 || !random.OneIn(self_->network_->late_one_in)) return std::nullopt;
+    ++self_->counts_.late;
+    return absl::Milliseconds(random.Below(random.OneIn(4) ? most_ms : 100));
+  }
   void Count(const broker::protocol::FetchResponse& answer) {
     for (const auto& topic : answer.responses) {
       for (const auto& partition : topic.partitions) {
@@ -207,6 +229,7 @@ void SimBroker::Crash(CrashKind kind) {
   const auto& counts = process_->node->replicas()->counts();
   counts_.shrinks += counts.in_sync_shrinks;
   counts_.expands += counts.in_sync_expands;
+  swept_ = SweptTransactions();
   // What it was to answer nobody hears.
   process_->served.clear();
   process_->registrar.reset();
@@ -231,6 +254,10 @@ void SimBroker::Fail(const absl::Status& why) {
 
 std::optional<broker::Registration> SimBroker::registration() const {
   return up() && process_->registrar != nullptr ? process_->registrar->registration() : std::nullopt;
+}
+
+uint64_t SimBroker::SweptTransactions() const {
+  return swept_ + (up() ? process_->node->GetFigures().transactions.orphaned : 0);
 }
 
 // ---- what it holds ----

@@ -30,6 +30,7 @@ class SimBroker {
     uint64_t below_purged = 0;  // answers that told a follower of tombstones removed ahead of it
     uint64_t shrinks = 0;       // of in-sync sets
     uint64_t expands = 0;
+    uint64_t late = 0;  // messages to other brokers that were repeated, or whose answer was delayed
   };
   // `common`: the options of all brokers but for id and directory. All must outlive it.
   SimBroker(World* world, BrokerNetwork* network, EnsembleBelow* below, int id, broker::BrokerOptions common);
@@ -80,6 +81,8 @@ class SimBroker {
   // All records up to `end` as this replica has them; nullopt: it cannot read them all, and knows so from now on.
   std::optional<std::string> Bytes(const broker::TopicPartition& partition, int64_t end) const;
   const Counts& counts() const { return counts_; }
+  // The transactions that its sweep has aborted, in all its incarnations.
+  uint64_t SweptTransactions() const;
   // A fatal stop (D12) that no injected fault explains.
   const std::optional<std::string>& fatal() const { return fatal_; }
 
@@ -131,6 +134,9 @@ class SimBroker {
   int slow_ = 1;
   std::map<Replica, int64_t> held_;  // when it was up last
   std::unique_ptr<Process> process_;
+  SimExecutor stray_loop_{world_};
+  Calls stray_calls_{network_, -id_, &stray_loop_};  // repeated requests, which no fault of this broker stops
+  uint64_t swept_ = 0;                               // by earlier incarnations
   Counts counts_;
   std::optional<std::string> fatal_;
 };

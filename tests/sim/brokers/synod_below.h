@@ -39,7 +39,7 @@ class SynodBelow final : public EnsembleBelow {
   absl::Duration Delay() { return absl::Microseconds(random_.Between(50, 1000)); }
   void Add(SynodSession* session) { sessions_.push_back(session); }
   void Remove(SynodSession* session) { std::erase(sessions_, session); }
-  // Everything but /consumers as some server has it that has applied `from`, and what that one has applied. Comes when
+  // The znodes of an image as some server has it that has applied `from`, and what that one has applied. Comes when
   // there is one.
   using Tree = std::function<void(std::vector<broker::cluster::ZnodeChange> nodes, int64_t newest)>;
   void ReadTree(int64_t from, Tree done);

@@ -61,6 +61,8 @@ class BrokerNetwork {
  public:
   explicit BrokerNetwork(World* world) : world_(world), random_(world->random().Fork()) {}
   absl::Duration delay_max = absl::Microseconds(500);
+  // Of the messages between brokers other than fetches, one in so many is delayed or repeated; 0: none.
+  uint64_t late_one_in = 0;
 
   // Takes the broker's end of a new connection, by Wire::Attach.
   using Accept = std::function<void(const std::shared_ptr<Wire>&)>;
