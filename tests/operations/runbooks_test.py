@@ -8,6 +8,7 @@ import sys
 
 from kazoo.client import KazooClient
 
+from tests.console.transactional import Producer
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.operations import runbook
 from tests.operations.machines import UID
@@ -183,6 +184,20 @@ def a_full_disk_of_a_broker_is_freed(site):
     equal(fleet.admin("consume orders --from=-1 --until-end"), "last")
 
 
+def a_stuck_transaction_is_found_and_aborted(site):
+    fleet = ensemble(site)
+    fleet.follow("Add brokers", hosts={"host2": [], "host3": []})
+    fleet.admin("topic create orders")
+    eventually(lambda: "transactions" in fleet.admin("get /synod/features", code=None), "transactions are enabled", DEADLINE_SECONDS)
+    with Producer("host1:9092", "billing-1") as producer:
+        producer.begin("orders", ["abandoned"])
+    fleet.admin("produce orders later")
+    equal(fleet.admin("consume orders --until-end"), "")
+    equal(re.findall(r"^billing-1 +(\w+)", fleet.follow("Stuck transaction", 0), re.M), ["Ongoing"] * 2)
+    fleet.follow("Stuck transaction", 1)
+    equal(fleet.admin("consume orders --count 1"), "later")
+
+
 def every_block_of_the_page_was_run(_):
     equal(runbook.not_run, set())
 
@@ -198,5 +213,6 @@ if __name__ == "__main__":
         three_commands_recover_from_the_loss_of_two_disks,
         full_disks_of_coordinators_are_freed,
         a_full_disk_of_a_broker_is_freed,
+        a_stuck_transaction_is_found_and_aborted,
         every_block_of_the_page_was_run,
     ]))
