@@ -41,6 +41,8 @@ enum class Step : uint8_t {
   kLookUp,    // by time
   kCompact,   // from now on, and once
   kRotDisk,   // one bit
+  kMark,      // a marker whose fields are bits of `number`
+  kSettle,    // the high watermark is at the offset `number`
   kCount
 };
 
@@ -55,7 +57,9 @@ class Partition {
   }
 
   void Do(ByteReader* in) {
-    const auto step = static_cast<Step>(in->U8() % static_cast<uint8_t>(Step::kCount));
+    auto step = static_cast<Step>(in->U8());
+    // Higher values wrap among the first steps only, so that a new step does not change the kept inputs.
+    if (step >= Step::kCount) step = static_cast<Step>(static_cast<uint8_t>(step) % static_cast<uint8_t>(Step::kMark));
     const uint8_t number = in->U8();
     const bool takes_batch = step == Step::kLead || step == Step::kFollow;
     const std::string batch = takes_batch ? MendedBatch(in->Blob()) : std::string();
@@ -110,6 +114,12 @@ class Partition {
         return Compact();
       case Step::kRotDisk:
         return RotDisk(number);
+      case Step::kMark:
+        epoch_ = std::max(epoch_, log_->last_epoch());
+        SYNOD_CHECK(log_->AppendMarker({number / 2 % 8, 0, number % 2 == 1, number}, epoch_, now_).ok());
+        return;
+      case Step::kSettle:
+        return log_->SettleMarkers(number);
       case Step::kCount:
         return;
     }
@@ -237,7 +247,20 @@ std::vector<Seed> PartitionLogSeeds() {
   }
   for (const Step what : {Step::kLookUp, Step::kSync, Step::kCompact, Step::kLookUp, Step::kStop})
     step(what, 2, &strange);
-  return {{"all", all.Take()}, {"damaged", torn.Take()}, {"strange", strange.Take()}};
+  ByteWriter transactions;
+  for (uint8_t i = 0; i < 8; ++i) {
+    const BatchHeader fields{
+        .attributes = BatchHeader::kTransactional, .producer_id = i % 2, .producer_epoch = 0, .base_sequence = i / 2};
+    step(Step::kLead, 1, &transactions);
+    transactions.Blob(broker::BatchBuilder(fields).Add("key", "value", kBatchTime).Build());
+    step(Step::kMark, i % 4, &transactions);
+  }
+  step(Step::kSettle, 14, &transactions);
+  for (const Step what : {Step::kCompact, Step::kStop, Step::kTruncate, Step::kRotDisk}) step(what, 9, &transactions);
+  return {{"all", all.Take()},
+          {"transactions", transactions.Take()},
+          {"damaged", torn.Take()},
+          {"strange", strange.Take()}};
 }
 
 }  // namespace synod::fuzz

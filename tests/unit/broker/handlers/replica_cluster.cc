@@ -41,7 +41,7 @@ struct ReplicaCluster::Call {
 
 void ReplicaCluster::Process::Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
                                     absl::AnyInvocable<void(Answer)> done) {
-  auto call = std::make_shared<Call>();
+  auto call = std::make_shared<ReplicaCluster::Call>();
   call->leader = leader;
   call->loop = &loop;
   call->life = loop.life();

@@ -45,7 +45,7 @@ TEST(ClientBatch, Section11EveryFaultHasItsError) {
             ErrorCode::kInvalidRecord);
   EXPECT_EQ(Refusal(Changed([](BatchHeader* h) { h->attributes = BatchHeader::kControl; })), ErrorCode::kInvalidRecord);
   EXPECT_EQ(Refusal(Changed([](BatchHeader* h) { h->attributes = BatchHeader::kTransactional; })),
-            ErrorCode::kInvalidTxnState);
+            ErrorCode::kInvalidRecord);
   EXPECT_EQ(Refusal(Changed([](BatchHeader* h) { h->attributes = BatchHeader::kAppendTime; })),
             ErrorCode::kInvalidTimestamp);
   EXPECT_EQ(Refusal(Changed([](BatchHeader* h) { h->attributes = BatchHeader::kDeleteHorizon; })),

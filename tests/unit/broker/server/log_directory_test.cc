@@ -37,6 +37,15 @@ TEST_F(LogDirectoryTest, B3TheIdOfADirectoryStaysWithIt) {
   EXPECT_EQ((*again)->identity(), (DirectoryIdentity{BrokerId(1), "cluster", "first"}));
 }
 
+TEST_F(LogDirectoryTest, TheDowngradeGuardKeepsTheIdentityAndSurvivesASave) {
+  ASSERT_TRUE((*Open(1, "first"))->Save(BrokerId(1), "cluster").ok());
+  ASSERT_TRUE(log::LogFiles(&disk_).PreventDowngrade("/data/broker/t-0").ok());
+  EXPECT_EQ((*Open(-1))->identity(), (DirectoryIdentity{BrokerId(1), "cluster", "first"}));
+  ASSERT_TRUE((*Open(1))->Save(BrokerId(1), "other").ok());
+  EXPECT_THAT(disk_.Contents("/data/broker/meta.properties"), HasSubstr("\nbroker.id=this directory holds"));
+  EXPECT_THAT(ErrorOf(2), HasSubstr("belongs to broker 1"));
+}
+
 TEST_F(LogDirectoryTest, B3AWipedOneIsAnotherOne) {
   {
     auto directory = Open(1, "first");
