@@ -10,6 +10,7 @@ import sys
 import termios
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.harness.hosts import check, equal, eventually, main, run
@@ -23,6 +24,7 @@ class StallingProxy:
         self.target, self.listener = ("127.0.0.1", server.port), socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         self.stalled, self.resume = threading.Semaphore(0), threading.Event()
+        self.refused = threading.Event()  # the server has answered that it has no free slot
         threading.Thread(target=self._accept, daemon=True).start()
 
     def wait_stalled(self):
@@ -42,6 +44,8 @@ class StallingProxy:
     def _copy(self, source, sink, allowed):
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
+                if b"already running" in data:
+                    self.refused.set()
                 allowed -= len(data)
                 if allowed < 0 and not self.resume.is_set():
                     self.stalled.release()
@@ -157,6 +161,23 @@ def stalled_clients_are_limited_and_hold_nothing_for_long(site):
         check("a backup failed: the server is shutting down" in server.log(), "the shutdown did not wait for the lease")
 
 
+def reading_the_state_waits_for_a_free_slot(site):
+    server = site.start_ensemble(1)[0]
+    write(site, 8, 500_000)
+    proxy, path = StallingProxy(server), Path(site.path, "a.backup")
+    export = ("export", "/", "--zookeeper-snapshot", Path(site.path, "snapshot"))
+    with (Background(site, f"{path}.1", "--timeout", "60s", servers=proxy.address),
+          Background(site, f"{path}.2", "--timeout", "60s", servers=proxy.address), ThreadPoolExecutor() as pool):
+        proxy.wait_stalled()
+        proxy.wait_stalled()
+        for words in (("--timeout", "3s", *export), ("--timeout", "3600s", "backup", path)):
+            check("already running 2 backups" in site.synod(*words, admin=True, code=1).stderr, f"{words} gives up")
+        waiting = pool.submit(site.synod, "--timeout", "60s", *export, servers=[proxy], admin=True)
+        check(proxy.refused.wait(DEADLINE), "the first attempt is refused")
+        proxy.resume.set()
+        equal(waiting.result().returncode, 0)
+
+
 def the_progress_bar_fits_the_terminal(site):
     server = site.start_ensemble(1)[0]
     write(site, 8, 500_000)
@@ -202,5 +223,6 @@ if __name__ == "__main__":
                              only_an_administrator_with_a_quorum_replaces_a_backup,
                              a_backup_moves_on_when_its_server_is_killed,
                              stalled_clients_are_limited_and_hold_nothing_for_long,
+                             reading_the_state_waits_for_a_free_slot,
                              the_progress_bar_fits_the_terminal,
                              a_failed_write_keeps_the_old_backup_and_the_archive]))

@@ -145,17 +145,19 @@ absl::Status BackupClient::TryServers(v1::BeginBackupRequest request, std::strin
     }
     bool unavailable = servers.reachable.empty();
     bool no_quorum = false;
+    bool awaits_slot = false;
     absl::StatusCode code = absl::StatusCode::kUnavailable;
     for (const std::string& server : servers.reachable) {
       absl::Status taken = attempt(server, request);
       if (taken.ok() || file_failed_ || interrupts_.interrupted()) return taken;
       servers.errors.push_back(absl::StrCat(server, ": ", taken.message()));
       unavailable |= absl::IsUnavailable(taken);
+      awaits_slot |= request.uncounted() && absl::IsResourceExhausted(taken);
       no_quorum |= taken.message() == "no quorum";
       // Each server has its own token, so a denial says least.
       if (code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kPermissionDenied) code = taken.code();
     }
-    if (!unavailable || client::MonotonicNow() >= deadline) {
+    if (!(unavailable || awaits_slot) || client::MonotonicNow() >= deadline) {
       const bool local_helps = no_quorum && request.archiver_id() == 0;
       return absl::Status(unavailable ? absl::StatusCode::kUnavailable : code,
                           absl::StrCat(Sv(failure), ": ", JoinServerErrors(servers.errors),

@@ -44,7 +44,8 @@ class BackupClient {
   // Writes a verified backup to `path`, or leaves `path` as it was. It tries every server, and tries again until the
   // timeout while one of them is only unavailable. Credentials and lease are added to `request`.
   absl::StatusOr<TakenBackup> Take(const std::string& path, v1::BeginBackupRequest request);
-  // Like Take, but into memory: no file is written, so the server does not count it as a backup.
+  // Like Take, but into memory: no file is written, so the server does not count it as a backup. It also
+  // waits until the timeout for a server that is running its maximum of backups.
   absl::StatusOr<std::unique_ptr<statemachine::StateMachine>> Load(v1::BeginBackupRequest request);
   // Whether the last Take failed because of the file, not because of a server.
   bool file_failed() const { return file_failed_; }
