@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <unordered_set>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -15,6 +16,8 @@ namespace synod::testing {
 namespace {
 
 constexpr int32_t kAbsent = -1;
+// Stands for every value that no read returned, because no answer tells them apart.
+constexpr int32_t kUnread = 0;
 
 // What a single copy of one register holds. `value` numbers the values of the history; kAbsent: no register.
 struct State {
@@ -85,7 +88,10 @@ struct ConfigurationHash {
 
 // The search over one key. Calls and returns stand in a doubly linked list in order of time; an operation that is
 // placed leaves it. The first call before any return may be placed next; meeting a return first means that its
-// operation had to be placed earlier.
+// operation had to be placed earlier. Two rules prune it, and each keeps a valid order if there is one:
+// - A read or a refusal that fits now is the only choice. Moved here from later in an order, it changes no state.
+// - Of unknown operations with the same effect, only the one whose time ends first is tried. In an order that uses
+//   another one here, the two can change places.
 class Search {
  public:
   Search(std::vector<Op> ops, uint64_t steps_max)
@@ -113,18 +119,24 @@ class Search {
   }
 
   LinearizabilityResult::Verdict Run() {
-    uint32_t at = nodes_[0].next;
+    uint32_t at = FirstChoice();
     while (known_open_ > 0) {
       if (++steps_ > steps_max_) return LinearizabilityResult::Verdict::kGaveUp;
       // The return of every operation that is still open stands in the list, so its end is not met.
       const Node node = nodes_[at];
       if (!node.is_return) {
-        at = Place(node.op) ? nodes_[0].next : node.next;
+        if (Place(node.op)) {
+          at = FirstChoice();
+        } else if (!Observes(node.op)) {
+          at = node.next;
+        } else if (!TakeBack(&at)) {
+          return LinearizabilityResult::Verdict::kViolated;
+        }
         continue;
       }
       // Everything that could come before this was tried. What did not happen in its time never will.
       if (!Known(node.op) && LeaveOut(node.op)) {
-        at = nodes_[0].next;
+        at = FirstChoice();
         continue;
       }
       if (Known(node.op) && placed_.size() + 1 > furthest_) {
@@ -152,24 +164,47 @@ class Search {
   struct Placed {
     uint32_t op;
     State before;
-    bool left_out;
+    bool last_choice;
   };
 
   bool Known(uint32_t op) const { return ops_[op].source->outcome != RegisterOutcome::kUnknown; }
+  // Whether `op` is a read or a refusal that fits the present state.
+  bool Observes(uint32_t op) const {
+    const RegisterOp& o = *ops_[op].source;
+    return Known(op) && (o.call == RegisterCall::kGet || o.outcome != RegisterOutcome::kOk) && Apply(state_, ops_[op]);
+  }
+  uint32_t FirstChoice() const {
+    for (uint32_t n = nodes_[0].next; n != 0 && !nodes_[n].is_return; n = nodes_[n].next) {
+      if (Observes(nodes_[n].op)) return n;
+    }
+    return nodes_[0].next;
+  }
+  bool HasMoreUrgentTwin(uint32_t op) const {
+    const auto end = [this](uint32_t i) { return std::pair(returns_[i] != 0 ? returns_[i] : nodes_.size(), i); };
+    const RegisterOp& o = *ops_[op].source;
+    for (uint32_t n = nodes_[0].next; n != 0 && !nodes_[n].is_return; n = nodes_[n].next) {
+      const uint32_t other = nodes_[n].op;
+      const RegisterOp& twin = *ops_[other].source;
+      if (!Known(other) && twin.call == o.call && twin.expected_version == o.expected_version &&
+          ops_[other].value == ops_[op].value && end(other) < end(op))
+        return true;
+    }
+    return false;
+  }
   bool Place(uint32_t op) {
     const std::optional<State> after = Apply(state_, ops_[op]);
-    return after && Settle(op, *after, false);
+    return after && (Known(op) || !HasMoreUrgentTwin(op)) && Settle(op, *after, Observes(op));
   }
   bool LeaveOut(uint32_t op) { return Settle(op, state_, true); }
 
   // False: this was reached before, and led nowhere.
-  bool Settle(uint32_t op, const State& after, bool left_out) {
+  bool Settle(uint32_t op, const State& after, bool last_choice) {
     done_[op / 64] |= uint64_t{1} << (op % 64);
     if (!seen_.insert({done_, after}).second) {
       done_[op / 64] &= ~(uint64_t{1} << (op % 64));
       return false;
     }
-    placed_.push_back({op, state_, left_out});
+    placed_.push_back({op, state_, last_choice});
     state_ = after;
     Unlink(calls_[op]);
     if (returns_[op] != 0) Unlink(returns_[op]);
@@ -188,7 +223,7 @@ class Search {
       if (Known(last.op)) ++known_open_;
       Relink(calls_[last.op]);
       *at = nodes_[calls_[last.op]].next;
-      if (!last.left_out) return true;  // to leave one out was the last that could be tried there
+      if (!last.last_choice) return true;
     }
     return false;
   }
@@ -374,12 +409,16 @@ LinearizabilityResult CheckLinearizable(const RegisterHistory& history, uint64_t
   LinearizabilityResult result;
   for (const auto& [key, sources] : by_key) {
     std::map<std::string, int32_t> numbers;
-    std::vector<std::string> values;
+    std::vector<std::string> values = {"a value that nobody read"};  // kUnread
+    for (const RegisterOp* source : sources) {
+      if (source->call != RegisterCall::kGet || source->outcome != RegisterOutcome::kOk) continue;
+      if (numbers.try_emplace(source->value, static_cast<int32_t>(values.size())).second)
+        values.push_back(source->value);
+    }
     std::vector<Op> ops;
     for (const RegisterOp* source : sources) {
-      const auto [it, fresh] = numbers.try_emplace(source->value, static_cast<int32_t>(values.size()));
-      if (fresh) values.push_back(source->value);
-      ops.push_back({source, it->second});
+      const auto number = numbers.find(source->value);
+      ops.push_back({source, number == numbers.end() ? kUnread : number->second});
     }
     Search search(std::move(ops), steps_max - result.steps);
     result.verdict = search.Run();

@@ -293,6 +293,84 @@ TEST(Linearizability, ChecksTwentyThousandOperationsOverTwentyKeysInFewSteps) {
   EXPECT_LT(result.steps, 5'000'000u);
 }
 
+// In the next two, the first choice is wrong, and that shows only after 40 operations that fit in any order.
+TEST(Linearizability, DoesNotTryEverySubsetOfConcurrentReads) {
+  std::string text = "1 0 1 create /k a -> ok\n1 2 - set /k b * -> unknown\n";
+  for (int i = 0; i < 40; ++i) text += "2 10 20 create /k c -> node_exists\n";
+  EXPECT_EQ(CheckLinearizable(*ParseHistory(text + "3 30 40 get /k -> ok a 0"), 10'000).verdict,
+            Verdict::kLinearizable);
+  EXPECT_EQ(CheckLinearizable(*ParseHistory(text + "3 30 40 get /k -> ok a 1"), 10'000).verdict, Verdict::kViolated);
+}
+
+TEST(Linearizability, DoesNotTryEverySubsetOfUnknownWritesThatNobodyRead) {
+  std::string text = "1 0 1 create /k a -> ok\n";
+  for (int i = 0; i < 40; ++i) absl::StrAppend(&text, "2 10 - set /k v", i, " * -> unknown\n");
+  text += "3 30 40 set /k b * -> ok ";
+  EXPECT_EQ(CheckLinearizable(*ParseHistory(text + "3"), 10'000).verdict, Verdict::kLinearizable);
+  EXPECT_EQ(CheckLinearizable(*ParseHistory(text + "42"), 10'000).verdict, Verdict::kViolated);
+}
+
+// The definition, without pruning: runs `rest` in every order on one register. `version` -1: it is absent.
+bool SomeOrderFits(const RegisterHistory& rest, const std::string& value, int32_t version) {
+  for (size_t i = 0; i < rest.size(); ++i) {
+    const RegisterOp& op = rest[i];
+    const auto ended_before = [&op](const RegisterOp& other) {
+      const int64_t end = other.outcome == RegisterOutcome::kUnknown ? other.latest : other.returned;
+      return end != 0 && end < op.invoked;
+    };
+    if (std::any_of(rest.begin(), rest.end(), ended_before)) continue;
+    RegisterOutcome outcome = RegisterOutcome::kOk;
+    if (op.call == RegisterCall::kCreate) {
+      if (version >= 0) outcome = RegisterOutcome::kNodeExists;
+    } else if (version < 0) {
+      outcome = RegisterOutcome::kNoNode;
+    } else if (op.expected_version >= 0 && op.expected_version != version) {
+      outcome = RegisterOutcome::kBadVersion;
+    }
+    const bool ok = outcome == RegisterOutcome::kOk;
+    const bool unknown = op.outcome == RegisterOutcome::kUnknown;
+    if (!unknown) {
+      if (outcome != op.outcome) continue;
+      if (ok && op.call == RegisterCall::kGet && (op.value != value || op.version != version)) continue;
+      if (ok && op.call == RegisterCall::kSet && op.version != version + 1) continue;
+    }
+    RegisterHistory others = rest;
+    others.erase(others.begin() + static_cast<ptrdiff_t>(i));
+    const bool writes = ok && op.call != RegisterCall::kGet;
+    if ((unknown || !writes) && SomeOrderFits(others, value, version)) return true;
+    if (writes && SomeOrderFits(others, op.value, op.call == RegisterCall::kDelete ? -1 : version + 1)) return true;
+  }
+  return rest.empty();
+}
+
+TEST(Linearizability, PruningChangesNoVerdict) {
+  constexpr std::array kCalls = {"set /k b * -> unknown",     "set /k c * -> unknown",  "set /k d * -> unknown",
+                                 "set /k e 1 -> unknown",     "delete /k * -> unknown", "create /k b -> unknown",
+                                 "set /k a * -> ok 1",        "set /k f * -> ok 2",     "set /k f * -> ok 3",
+                                 "set /k f 0 -> bad_version", "get /k -> ok a 0",       "get /k -> ok b 2",
+                                 "get /k -> no_node",         "delete /k 2 -> ok"};
+  Random random(1);
+  std::map<bool, int> verdicts;
+  for (int round = 0; round < 5000; ++round) {
+    std::string text = "1 0 1 create /k a -> ok\n";
+    for (int i = 0; i < 5; ++i) {
+      const uint64_t invoked = 2 + random.Below(10);
+      const uint64_t end = invoked + random.Below(8);
+      absl::StrAppend(&text, "1 ", invoked, " ", end, " ", kCalls[random.Below(kCalls.size())], "\n");
+    }
+    RegisterHistory history = *ParseHistory(text);
+    for (RegisterOp& op : history) {
+      if (random.OneIn(3)) op.latest = 0;
+    }
+    const bool fits = SomeOrderFits(history, "", -1);
+    ++verdicts[fits];
+    ASSERT_EQ(CheckLinearizable(history).verdict, fits ? Verdict::kLinearizable : Verdict::kViolated)
+        << FormatHistory(history);
+  }
+  EXPECT_GT(verdicts[true], 500);
+  EXPECT_GT(verdicts[false], 500);
+}
+
 TEST(Linearizability, SaysSoWhenItGivesUp) {
   const RegisterHistory history = RandomHistory(7).Make(1'000, 1, 16);
   EXPECT_EQ(CheckLinearizable(history, 10).verdict, Verdict::kGaveUp);
