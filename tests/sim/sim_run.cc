@@ -86,6 +86,8 @@ class Ensemble {
     faults_.End();
     for (const auto& client : cast_.clients) client->Finish();
     const absl::Duration end = world_.now();
+    // A slow worker needs most of the phase to read a snapshot in hundreds of tiny chunks, and it may be sent twice.
+    world_.workers_slow_until = end + kLivenessPhase / 2;
     // A target without a majority is withdrawn only after that time (M3).
     const absl::Duration withdrawal = cast_.changes_roster ? node::RosterPlanner::kStallTimeout : absl::ZeroDuration();
     StepUntil(world_.now() + kLivenessPhase + withdrawal, [this] { return Quiet(); });

@@ -47,6 +47,8 @@ class World {
   uint64_t held_up_one_in = 0;
   // Everything that way is late by as much.
   absl::Duration late_to_servers, late_to_clients;
+  // From then on a SimWorker has no delay.
+  absl::Duration workers_slow_until = absl::InfiniteDuration();
 
   // What happened lately, clients included, for the story of a failure; kept only if somebody wants to hear it.
   bool keeps_diary = false;
@@ -126,10 +128,11 @@ class SimExecutor final : public Executor {
 class SimWorker final : public Executor {
  public:
   SimWorker(World* world, const Pace* pace, Random random)
-      : thread_(world, pace), random_(random), most_us_(random_.OneIn(3) ? 0 : random_.Below(40'000)) {}
+      : world_(world), thread_(world, pace), random_(random), most_us_(random_.OneIn(3) ? 0 : random_.Below(40'000)) {}
   void Post(Task task) override {
     tasks_.push_back(std::move(task));
-    thread_.PostAfter(absl::Microseconds(random_.Between(0, most_us_)), [this] {
+    const uint64_t most_us = world_->now() < world_->workers_slow_until ? most_us_ : 0;
+    thread_.PostAfter(absl::Microseconds(random_.Between(0, most_us)), [this] {
       Task first = std::move(tasks_.front());
       tasks_.pop_front();
       std::move(first)();
@@ -138,6 +141,7 @@ class SimWorker final : public Executor {
   void PostAfter(absl::Duration delay, Task task) override { thread_.PostAfter(delay, std::move(task)); }
 
  private:
+  const World* const world_;
   SimExecutor thread_;
   Random random_;
   const uint64_t most_us_;
