@@ -66,8 +66,24 @@ void LostReplicas::OnEmpty(const TopicPartition& name) {
   if (!electable && !marked(options_->id) && std::any_of(state->isr.begin(), state->isr.end(), marked)) WriteMark(name);
 }
 
+void LostReplicas::OnUncommitted(const TopicPartition& name) {
+  const cluster::PartitionInfo& info = *image_->partition(name);
+  if (first_registration_.czxid == 0 || !info.state.has_value() || info.state->leader != kNoBroker) return;
+  cluster::PartitionState state = *info.state;
+  // A single member has led (B3), so it did have a directory, and may have committed records on its own.
+  if (state.unused || state.isr.size() < 2 || Contains(state.isr, options_->id)) return;
+  const auto marked_or_own = [&](BrokerId id) { return id == options_->id || IsMarkedLost(state, id); };
+  if (!std::all_of(state.isr.begin(), state.isr.end(), marked_or_own) ||
+      !std::all_of(info.replicas.begin(), info.replicas.end(), marked_or_own))
+    return;
+  state.isr.push_back(options_->id);
+  state.registrations[options_->id] = first_registration_;
+  WriteState(name, state,
+             "every other replica is missing or empty, and no record is known to be committed; the partition continues "
+             "with this broker's log");
+}
+
 void LostReplicas::WriteMark(const TopicPartition& name) {
-  if (image_->cluster_id_lost() || !writing_.insert(name).second) return;
   const cluster::PartitionInfo& info = *image_->partition(name);
   cluster::PartitionState state = info.state.value_or(cluster::PartitionState{});
   state.registrations[options_->id] = {0, kLostLogDirId};
@@ -75,24 +91,29 @@ void LostReplicas::WriteMark(const TopicPartition& name) {
   const auto marked = [&state](BrokerId id) { return IsMarkedLost(state, id); };
   state.unused = std::all_of(info.replicas.begin(), info.replicas.end(), marked) &&
                  std::all_of(state.isr.begin(), state.isr.end(), marked);
+  WriteState(
+      name, state,
+      std::string("this broker's replica is missing or empty; ") +
+          (state.unused ? "no other replica has records, so the partition starts empty"
+                        : "it neither leads nor counts as in sync until it has copied the records from a leader"));
+}
+
+void LostReplicas::WriteState(const TopicPartition& name, const cluster::PartitionState& state, std::string message) {
+  if (image_->cluster_id_lost() || !writing_.insert(name).second) return;
   std::vector<cluster::Write> writes;
   // The state of a topic that was deleted and created again may have the same version.
   if (image_->epoch_floor_version() >= 0)
     writes.push_back(cluster::Write::Check(std::string(cluster::kEpochFloorPath), image_->epoch_floor_version()));
   writes.push_back(
       cluster::Write::Set(cluster::PartitionStatePath(name), cluster::EncodePartitionState(state), state.version));
-  store_->Commit(
-      std::move(writes), scope_.Bind([this, name, anew = state.unused](const cluster::WriteOutcome& outcome) {
-        if (outcome.result == cluster::WriteResult::kDone) {
-          SLOG_ERROR("{}: this broker's replica is missing or empty; {}", name.ToString(),
-                     anew ? "no other replica has records, so the partition starts empty"
-                          : "it neither leads nor counts as in sync until it has copied the records from a leader");
-        }
-        loop_->PostAfter(kMarkRetry, scope_.Bind([this, name] {
-          writing_.erase(name);
-          retry_(name);
-        }));
-      }));
+  store_->Commit(std::move(writes),
+                 scope_.Bind([this, name, message = std::move(message)](const cluster::WriteOutcome& outcome) {
+                   if (outcome.result == cluster::WriteResult::kDone) SLOG_ERROR("{}: {}", name.ToString(), message);
+                   loop_->PostAfter(kMarkRetry, scope_.Bind([this, name] {
+                     writing_.erase(name);
+                     retry_(name);
+                   }));
+                 }));
 }
 
 }  // namespace synod::broker::replication

@@ -4,8 +4,9 @@
 // partition's state itself and replaces its registration there by a mark that matches no log directory. From then on
 // every controller treats it as a wiped disk. The directory is created only after that, so a crash forgets nothing.
 //
-// A directory may also be missing because a crash came before its first sync. Then no replica has records, and when all
-// of them have set the mark, the last one makes the state `unused` and the controller starts the partition anew.
+// A directory may also be missing because a crash came before its first sync. Then nothing was committed. When all
+// replicas have set the mark, the last one makes the state `unused` and the controller starts the partition anew. If
+// one has uncommitted records instead, it enters the in-sync set, and the controller elects it.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +14,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "broker/cluster/cluster_image.h"
@@ -43,6 +45,8 @@ class LostReplicas {
   bool MustWait(const TopicPartition& name, const TopicId& id);
   // The replica's log is empty. Sets the mark if the partition waits to learn whether any replica has records.
   void OnEmpty(const TopicPartition& name);
+  // The replica has records, and knows of no committed one. Enters the in-sync set if all others have set the mark.
+  void OnUncommitted(const TopicPartition& name);
   // The replica is not assigned to this broker.
   void Forget(const TopicPartition& name) { missing_.erase(name); }
 
@@ -52,6 +56,8 @@ class LostReplicas {
     std::optional<Registration> member_as;  // the first one seen since this broker was last seen out of sync
   };
   void WriteMark(const TopicPartition& name);
+  // Logs `message` if the write succeeds.
+  void WriteState(const TopicPartition& name, const cluster::PartitionState& state, std::string message);
 
   const BrokerOptions* const options_;
   cluster::Store* const store_;

@@ -265,7 +265,8 @@ void Replicas::Update(const TopicPartition& name) {
   // A delayed write of the leader may bring an earlier life of this broker into the in-sync set.
   if (lost_.MustWait(name, topic->id)) return hosted->Rest(), StopFetching(hosted);
   SetRole(hosted, *info);
-  if (hosted->log()->end_offset() == 0) lost_.OnEmpty(name);
+  if (hosted->log()->end_offset() == 0) return lost_.OnEmpty(name);
+  if (hosted->high_watermark() == 0) lost_.OnUncommitted(name);
 }
 
 void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info) {

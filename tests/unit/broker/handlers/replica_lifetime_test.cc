@@ -81,6 +81,17 @@ class ReplicaLifetimeTest : public ::testing::Test {
   bool Reported(int32_t id) {
     return cluster_.ensemble.Get(cluster::QuarantineReportPath(BrokerId(id), id_)).has_value();
   }
+  // Broker 1 leaves the in-sync set, and then all brokers restart, 2 and 3 without their directories.
+  void LeaveRecordsOnlyOutOfSync() {
+    Stop(1);
+    ASSERT_TRUE(cluster_.RunUntil([&] { return !Contains(cluster_.State()->isr, BrokerId(1)); }));
+    StopAll();
+    for (const int32_t id : {2, 3}) {
+      if (cluster_.disk(id).IsDirectory("/data/t-0")) Remove(id, "/data/t-0");
+    }
+    for (const int32_t id : {1, 2, 3}) cluster_.Start(id);
+    Settle();
+  }
   void ExpectWhole() {
     ASSERT_TRUE(
         cluster_.RunUntil([&] { return cluster_.State()->isr.size() == 3 && cluster_.State()->leader != kNoBroker; }));
@@ -400,6 +411,31 @@ TEST_F(ReplicaLifetimeTest, B10PartitionOfWhichNoReplicaHasRecordsStartsAnew) {
   const auto sent = cluster_.Send(kRecord);
   ASSERT_TRUE(cluster_.RunUntil([&] { return sent->acknowledged(); }));
   ExpectWhole();
+}
+
+TEST_F(ReplicaLifetimeTest, B10PartitionThatCommittedNothingGoesOnWithItsOnlyLog) {
+  MakeEmptyTopic();
+  for (const int32_t id : {2, 3}) cluster_.at(id).syncs.Hold();
+  const auto sent = cluster_.Send(kRecord);
+  Settle();
+  ASSERT_FALSE(sent->acknowledged());
+  LeaveRecordsOnlyOutOfSync();
+  ExpectWhole();
+}
+
+TEST_F(ReplicaLifetimeTest, B10OnlyLogWithCommittedRecordsNeedsAnUncleanElection) {
+  MakeTopic();
+  cluster_.Run(absl::Seconds(6));  // the high watermark is on the disk
+  LeaveRecordsOnlyOutOfSync();
+  EXPECT_EQ(cluster_.State()->leader, kNoBroker);
+  EXPECT_TRUE(OnDisk(1));
+}
+
+TEST_F(ReplicaLifetimeTest, B10OnlyLogDoesNotReplaceALeaderThatWasAloneInSync) {
+  MakeTopic({1, 2});
+  LeaveRecordsOnlyOutOfSync();
+  ASSERT_EQ(cluster_.Replica(1)->high_watermark(), 0);
+  EXPECT_EQ(cluster_.State()->leader, kNoBroker);
 }
 
 }  // namespace
