@@ -9,15 +9,17 @@ import sys
 import time
 import urllib.request
 
+import kafka_aborted
 import kafka_comparison
 import kafka_floors
 import kafka_partitions
+import kafka_transactions
 import machine
 from apache_kafka import ApacheKafka
 from ensembles import maven_class_path
 from machine import BenchError
 
-ROWS = ["produce", "latency", "commits", "idle", "partitions", "failover", "controller", "compare"]
+ROWS = ["produce", "latency", "commits", "idle", "partitions", "failover", "controller", "compare", "transactions", "interval", "aborted"]
 
 
 class Cluster:
@@ -38,9 +40,9 @@ class Cluster:
         self.stop()
         shutil.rmtree(self.directory, ignore_errors=True)
 
-    def start_fresh(self, *settings, secure=False):
+    def start_fresh(self, *settings, secure=False, brokers=3):
         self.prepare()
-        self.call("up", "--brokers", 3, *(["--secure"] if secure else []), *(word for setting in settings for word in ("--broker-set", setting)))
+        self.call("up", "--brokers", brokers, *(["--secure"] if secure else []), *(word for setting in settings for word in ("--broker-set", setting)))
 
     def stop(self):
         if os.path.exists(os.path.join(self.directory, "cluster")):
@@ -54,7 +56,7 @@ class Cluster:
             return int(f.read().split()[0])
 
     def pids(self, kinds=("server", "broker")):
-        return [self.pid(f"{kind}-{i}") for kind in kinds for i in (1, 2, 3)]
+        return [self.pid(f"{kind}-{i}") for kind in kinds for i in (1, 2, 3) if os.path.isdir(f"{self.directory}/{kind}-{i}")]
 
     def victim(self):
         """The id and the process of a broker that is not the controller."""
@@ -204,7 +206,7 @@ class Bench:
         floors = [kafka_floors.measure(o.data) for _ in range(3)]
         clusters = [("Synod", synod, min(o.warm_up, 4))]
         if o.only is None:
-            class_path = maven_class_path("bench/apache_kafka", f"kafka-server-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
+            class_path = self.kafka_class_path()
             clusters[:0] = [(f"Kafka {o.kafka}", ApacheKafka(o.data, class_path, False), o.warm_up),
                             ("Kafka, flushing", ApacheKafka(o.data, class_path, True), o.warm_up)]
         for name, self.cluster, warm_up in clusters:
@@ -214,6 +216,41 @@ class Bench:
             self.cluster.stop()
         synod.prepare()
         return kafka_comparison.table(columns, {mode: machine.median([floor[mode] for floor in floors]) for mode in floors[0]})
+
+    def kafka_class_path(self):
+        o = self.options
+        return maven_class_path("bench/apache_kafka", f"kafka-server-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
+
+    def transactions_phase(self):
+        o, synod, columns = self.options, self.cluster, {}
+        java = maven_class_path("interop/kafka/java", f"kafka/java-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
+        clients = {f"Java {o.kafka}": ["java", "-cp", java, "synod.interop.Driver"], "librdkafka": [os.path.join(o.bin, "kafka_driver")]}
+        clusters = [("Synod", synod, min(o.warm_up, 10))]
+        if o.only is None:
+            clusters.insert(0, (f"Kafka {o.kafka}", ApacheKafka(o.data, self.kafka_class_path(), False), o.warm_up))
+        for name, self.cluster, warm_up in clusters:
+            print(name, flush=True)
+            columns[name] = kafka_transactions.measure_loops(self.cluster, self.load, clients, warm_up, o.seconds)
+            self.cluster.stop()
+        return kafka_transactions.table(columns)
+
+    def interval_phase(self):
+        columns = kafka_transactions.measure_throughput(self.cluster, self.load, self.options)
+        self.cluster.prepare()
+        return kafka_transactions.table(columns)
+
+    def aborted_phase(self):
+        o, columns = self.options, {}
+        command = [os.path.join(o.bin, "synod-broker"), os.path.join(self.cluster.directory, "broker-1", "server.properties")]
+        for name, aborted in (("plain batches", False), ("aborted transactions", True)):
+            self.cluster.start_fresh(brokers=1)
+            self.load("topic", "--partitions", 1, "--replicas", 1, topic=kafka_aborted.TOPIC)
+            address = self.cluster.brokers()
+            end = kafka_aborted.fill(address, o.aborted, aborted)
+            self.cluster.call("kill", "broker-1")
+            columns[f"{o.aborted:,} {name}"] = kafka_aborted.measure(command, address, end, aborted)
+        self.cluster.stop()
+        return kafka_transactions.table(columns)
 
     def fail_over(self, victim, *arguments):
         return self.load("failover", "--partitions", self.options.failover_partitions, "--victim", self.cluster.pid(f"broker-{victim}"), *arguments,
@@ -256,18 +293,19 @@ def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh kafka", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="a shorter run with less precise results")
     parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
-    parser.add_argument("--rounds", type=int, help="repetitions of produce and latency; the median is reported (3; --quick: 1)")
+    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency and interval; the median is reported (3; --quick: 1)")
     parser.add_argument("--codecs", default="lz4,zstd", help="compression codecs to measure besides uncompressed batches (%(default)s)")
     parser.add_argument("--trials", type=int, help="how often to kill the leader (10; --quick: 2)")
     parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")
     parser.add_argument("--partitions", type=int, default=6, help="partitions of the test topic (%(default)s)")
     parser.add_argument("--failover-partitions", type=int, default=1000, help="partitions that the killed broker leads (%(default)s)")
     parser.add_argument("--sized-partitions", type=int, default=10_000, help="partitions in the row partitions (%(default)s)")
-    parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka for the row compare (%(default)s)")
-    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the row compare")
+    parser.add_argument("--aborted", type=int, default=100_000, help="transactions in the row aborted (%(default)s)")
+    parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka to compare with (%(default)s)")
+    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the rows compare and transactions")
     parser.add_argument("--shapes", type=lambda text: text.split(","), default=[], metavar="LIST",
                         help=f"limit the row compare to producing and consuming these records ({','.join(kafka_comparison.SHAPE_NAMES)})")
-    parser.add_argument("--warm-up", type=float, help="seconds of producing before Apache Kafka is measured (60; --quick: 10)")
+    parser.add_argument("--warm-up", type=float, help="seconds of load before Apache Kafka is measured (60; --quick: 10)")
     parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     o = parser.parse_args(arguments)
@@ -288,7 +326,7 @@ def main():
     lock = machine.reserve(o.data)
     busy, watch, started = machine.idle_check(), machine.Watch(), time.monotonic()
     print(f"{os.cpu_count()} cores, data on {machine.file_system(o.data)}, 3 coordinators and 3 brokers; {busy:.0f} % busy before we began", flush=True)
-    bench, compared = Bench(o), []
+    bench = Bench(o)
     try:
         if load := [row for row in ("produce", "latency", "commits") if row in o.rows]:
             bench.load_phase(load)
@@ -298,11 +336,12 @@ def main():
             bench.partitions_phase()
         if kills := [row for row in ("failover", "controller") if row in o.rows]:
             bench.failover_phase(kills)
-        if "compare" in o.rows:
-            compared = bench.comparison_phase()
+        phases = {"transactions": bench.transactions_phase, "aborted": bench.aborted_phase, "interval": bench.interval_phase,
+                  "compare": bench.comparison_phase}
+        tables = [phase() for row, phase in phases.items() if row in o.rows]
     finally:
         bench.cluster.stop()
-    for lines in ([["what", "Synod"], *bench.lines], compared):
+    for lines in ([["what", "Synod"], *bench.lines], *tables):
         if len(lines) > 1:
             print("\n" + render(lines) + "\n")
     if busy > 10:

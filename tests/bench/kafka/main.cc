@@ -46,6 +46,7 @@ int Main(int argc, char** argv) {
     mode->add_option("--acks", produced.acks)->capture_default_str();
     mode->add_option("--linger", produced.linger_ms, "Milliseconds")->capture_default_str();
     mode->add_option("--codec", produced.codec)->capture_default_str();
+    if (!latency) mode->add_option("--commit-ms", produced.commit_ms, "Use transactions, and commit this often");
     mode->callback([&, latency] {
       produced.topic = topic;
       latency ? RunLatency(cluster, produced) : RunProduce(cluster, produced);

@@ -36,6 +36,7 @@ struct ProduceOptions {
   std::string acks = "all";
   double linger_ms = 5;
   std::string codec = "none";
+  int64_t commit_ms = 0;  // RunProduce starts a commit this often; 0: no transactions
 };
 // Messages that were acknowledged, by time; latency from the call of produce to the answer.
 void RunProduce(const Cluster& cluster, const ProduceOptions& options);

@@ -50,18 +50,26 @@ std::string CompressibleText(size_t bytes) {
   return text;
 }
 
+void CheckTransactionStep(const rd_kafka_error_t* error) {
+  if (error != nullptr) Fail(absl::StrCat("a transaction failed: ", rd_kafka_error_string(error)));
+}
+
 }  // namespace
 
 void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
   Acknowledged acknowledged;
-  const auto producer = MakeClient(RD_KAFKA_PRODUCER,
-                                   SettingsFor(cluster, {{"acks", options.acks},
-                                                         {"linger.ms", absl::StrCat(options.linger_ms)},
-                                                         {"compression.codec", options.codec},
-                                                         {"queue.buffering.max.messages", "100000"}}),
-                                   OnDelivered, &acknowledged);
+  auto settings = SettingsFor(cluster, {{"acks", options.acks},
+                                        {"linger.ms", absl::StrCat(options.linger_ms)},
+                                        {"compression.codec", options.codec},
+                                        {"queue.buffering.max.messages", "100000"}});
+  if (options.commit_ms > 0) settings.emplace_back("transactional.id", options.topic);
+  const auto producer = MakeClient(RD_KAFKA_PRODUCER, settings, OnDelivered, &acknowledged);
   const KafkaPtr<rd_kafka_topic_t> topic(rd_kafka_topic_new(producer.get(), options.topic.c_str(), nullptr));
   const std::string text = CompressibleText(kTextBytes + options.message_bytes);
+  if (options.commit_ms > 0) {
+    CheckTransactionStep(rd_kafka_init_transactions(producer.get(), 60'000));
+    CheckTransactionStep(rd_kafka_begin_transaction(producer.get()));
+  }
 
   const int64_t begun = NowNanoseconds();
   acknowledged.count_from = begun + Nanoseconds(options.warm_up);
@@ -71,6 +79,8 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
                             : 0;
   double server_cpu = 0, own_cpu = 0;
   bool warm = false;
+  int64_t last_commit = begun;
+  double commits = 0;
   for (uint64_t sent = 0;; ++sent) {
     int64_t now = NowNanoseconds();
     if (!warm && now >= acknowledged.count_from) {
@@ -79,6 +89,12 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
       own_cpu = OwnCpuSeconds();
     }
     if (now >= acknowledged.count_until) break;
+    if (options.commit_ms > 0 && now - last_commit >= options.commit_ms * kNanosecondsPerMillisecond) {
+      last_commit = now;
+      CheckTransactionStep(rd_kafka_commit_transaction(producer.get(), -1));
+      CheckTransactionStep(rd_kafka_begin_transaction(producer.get()));
+      if (warm) ++commits;
+    }
     for (const int64_t due = begun + static_cast<int64_t>(period * static_cast<double>(sent)); now < due;
          now = NowNanoseconds()) {
       rd_kafka_poll(producer.get(), 1);
@@ -95,12 +111,14 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
   own_cpu = OwnCpuSeconds() - own_cpu;
   if (rd_kafka_flush(producer.get(), 60'000) != RD_KAFKA_RESP_ERR_NO_ERROR)
     Fail("messages were not acknowledged within 60 s");
+  if (options.commit_ms > 0) CheckTransactionStep(rd_kafka_commit_transaction(producer.get(), -1));
 
   const double megabytes = static_cast<double>(acknowledged.messages * options.message_bytes) / 1e6;
   JsonLine()
       .Add("mode", "produce")
       .Add("codec", options.codec)
       .Add("megabytes_per_second", megabytes / options.seconds)
+      .Add("commits_per_second", commits / options.seconds)
       .Add("p50_ms", acknowledged.latencies.Microseconds(0.5) / 1e3)
       .Add("p99_ms", acknowledged.latencies.Microseconds(0.99) / 1e3)
       .Add("server_ms_per_megabyte", server_cpu * 1e3 / std::max(megabytes, 1e-9))
