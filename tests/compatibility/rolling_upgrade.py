@@ -7,6 +7,7 @@ import signal
 import sys
 from pathlib import Path
 
+from tests.compatibility import upgrade_transactions as transactions
 from tests.compatibility.grpc_client import Server
 from tests.compatibility.harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually
 from tests.compatibility.kafka_client import Kafka
@@ -18,6 +19,7 @@ from tests.compatibility.upgrade_membership import check_change_refused, check_c
 OPERATIONS_PER_STEP = 100
 # The release that knows only state-machine version 1.
 VERSION_1_RELEASE = "e9708d2"
+RELEASES_WITHOUT_TRANSACTIONS = ("e9708d2", "d7b3a3a")
 
 
 def check_runs(cluster, member, directory):
@@ -56,6 +58,17 @@ def roll_back(cluster, server, old, new, clients):
         upgrade(cluster, f"server-{server}", before, after, clients)
 
 
+def roll_back_brokers(cluster, old, new, clients):
+    """Transactions are enabled but unused, so all brokers can return to the old program, and be upgraded again."""
+    transactions.check_transactions_enabled(cluster)
+    for before, after in ((new, old), (old, new)):
+        os.environ["SYNOD_BIN_DIR"] = str(after)
+        for broker in cluster.broker_ids():
+            upgrade(cluster, f"broker-{broker}", before, after, clients)
+            if broker != cluster.brokers:
+                transactions.check_transactions_refused(cluster)
+
+
 def check_digests(release, cluster):
     def digests():
         found = []
@@ -90,6 +103,14 @@ def roll(report, release, directory, given):
             if release.name == VERSION_1_RELEASE and member in (f"server-{first}", f"server-{leader}"):
                 report.run("the mixed ensemble refuses a membership change", check_change_refused, cluster)
                 report.run("every server of the mixed ensemble refuses a large multi", check_large_multi_refused, release, cluster)
+            if release.name in RELEASES_WITHOUT_TRANSACTIONS and member in ("broker-1", "broker-2"):
+                report.run("the mixed brokers refuse transactions", transactions.check_transactions_refused, cluster)
+        if release.name in RELEASES_WITHOUT_TRANSACTIONS:
+            if not report.run("the brokers can be rolled back before the first transaction", roll_back_brokers, cluster, old, new, clients):
+                return
+            report.run("transactions work", transactions.check_transactions_work, cluster)
+            report.run("the old broker refuses a directory with a transaction", transactions.check_old_broker_refuses_directory,
+                       cluster, 2, old)
         report.run("the upgrade alone does not raise the state-machine version", check_version, release, cluster, 1)
         report.run("a coordinator can still be rolled back", roll_back, cluster, last, old, new, clients)
         report.run("a large multi raises the version and is applied", check_large_multi_raises_version, release, cluster)

@@ -1,0 +1,55 @@
+"""B20: what a rolling upgrade from a release without transactions, and a rollback to it, must do."""
+import subprocess
+from pathlib import Path
+
+from tests.compatibility.harness import TIMEOUT, attempt, check, equal, eventually
+from tests.compatibility.kafka_client import InitProducerIdRequest, Kafka
+
+TOPIC = "transactions"
+# UNSUPPORTED_VERSION, and from release 0.1 TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
+REFUSALS = (35, 53)
+
+
+def refusals(cluster):
+    request = InitProducerIdRequest("upgrade", 60000)
+    return [Kafka(cluster).send(broker, request).error_code in REFUSALS for broker in cluster.broker_ids()]
+
+
+def kcat(cluster, *options, stdin=""):
+    done = subprocess.run(["kcat", "-b", cluster.bootstrap(), "-t", TOPIC, *options], input=stdin, capture_output=True, text=True,
+                          timeout=TIMEOUT, check=False)
+    equal(done.returncode, 0, f"exit code of kcat ({done.stderr})")
+    return done.stdout
+
+
+def check_transactions_refused(cluster):
+    eventually(lambda: all(refusals(cluster)), "every broker refuses a transactional id", TIMEOUT)
+
+
+def check_transactions_enabled(cluster):
+    eventually(lambda: not any(refusals(cluster)), "no broker refuses a transactional id", TIMEOUT)
+
+
+def check_transactions_work(cluster):
+    check_transactions_enabled(cluster)
+    Kafka(cluster).create_topic(TOPIC, [list(cluster.broker_ids())], {})
+    Kafka(cluster).wait_in_sync(TOPIC)
+    kcat(cluster, "-P", "-Xtransactional.id=upgrade", stdin="one\ntwo\n")
+    equal(kcat(cluster, "-C", "-c2", "-Xisolation.level=read_committed"), "one\ntwo\n")
+    equal(Kafka(cluster).high_watermark(TOPIC, 0), 3, "the end of two records and a marker")
+
+
+def check_old_broker_refuses_directory(cluster, broker, old):
+    data = Path(cluster.broker_data(broker))
+
+    def files():
+        return {path: path.read_bytes() for path in data.glob(f"{TOPIC}-0/*")}
+    cluster.kill_broker(broker, "TERM")
+    before = files()
+    done = attempt(old / "synod-broker", data.parent / "server.properties")
+    check(done.returncode > 0 and "meta.properties" in done.stdout, f"the old broker exited with {done.returncode}: {done.stdout}")
+    print(f"     {done.stdout.splitlines()[-1]}")
+    check(before and files() == before, "the old broker changed the partition's files")
+    cluster.start_broker(broker)
+    cluster.wait_broker(broker)
+    Kafka(cluster).wait_in_sync(TOPIC)
