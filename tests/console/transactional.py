@@ -54,7 +54,8 @@ class Producer:
         call("metadata_destroy", metadata, result=None)
         for partition in partitions:
             for value in map(str.encode, values):
-                equal(call("produce", handle, partition, COPY_PAYLOAD, value, c_size_t(len(value)), None, c_size_t(0), None, result=c_int), 0)
+                size = c_size_t(len(value))
+                equal(call("produce", handle, partition, COPY_PAYLOAD, value, size, None, c_size_t(0), None, result=c_int), 0)
         call("topic_destroy", handle, result=None)
         equal(call("flush", self.handle, TIMEOUT_MS, result=c_int), 0)
         return self

@@ -4,6 +4,7 @@
 #include <optional>
 #include <ostream>
 #include <set>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -61,15 +62,16 @@ struct GroupProgress {
   broker::GroupLag lag;
 };
 
-// A partition whose leader does not tell is missing.
-kafka::ListedOffsets OffsetsFromLeaders(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
-                                        int64_t time) {
+// A partition without a leader is missing. Unavailable: a leader does not respond.
+absl::StatusOr<kafka::ListedOffsets> OffsetsFromLeaders(BrokerConnections& brokers,
+                                                        const std::vector<TopicPartition>& partitions, int64_t time) {
   kafka::ListedOffsets all;
   for (const auto& led : brokers.ByLeader(partitions)) {
     const auto query = [&](kafka::KafkaConnection& leader) {
       return kafka::ListOffsets(leader, led.second, time, kafka::Isolation::kReadUncommitted);
     };
-    all.Merge(brokers.Ask(led.first, query).value_or(kafka::ListedOffsets()));
+    SYNOD_ASSIGN_OR_RETURN(kafka::ListedOffsets listed, brokers.Ask(led.first, query));
+    all.Merge(std::move(listed));
   }
   return all;
 }
@@ -87,8 +89,8 @@ absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, const GroupDescrip
     topics.insert(partition.topic);
   }
   SYNOD_ASSIGN_OR_RETURN(BrokerConnections brokers, BrokerConnections::Create(client));
-  const Offsets starts = OffsetsFromLeaders(brokers, partitions, kafka::kEarliest).offsets;
-  const kafka::ListedOffsets ends = OffsetsFromLeaders(brokers, partitions, kafka::kLatest);
+  SYNOD_ASSIGN_OR_RETURN(const auto starts, OffsetsFromLeaders(brokers, partitions, kafka::kEarliest));
+  SYNOD_ASSIGN_OR_RETURN(const auto ends, OffsetsFromLeaders(brokers, partitions, kafka::kLatest));
   std::set<std::string> deleted;
   for (const std::string& name : topics) {
     const absl::StatusOr<KafkaTopic> topic = client.Topic(name);
@@ -98,8 +100,8 @@ absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, const GroupDescrip
       progress.lag.unassigned += progress.rows.contains({name, p.id}) ? 0 : 1;
   }
   for (auto& [partition, row] : progress.rows) {
-    if (starts.contains(partition) && ends.offsets.contains(partition)) {
-      row.start = starts.at(partition);
+    if (starts.offsets.contains(partition) && ends.offsets.contains(partition)) {
+      row.start = starts.offsets.at(partition);
       row.end = ends.offsets.at(partition);
       row.lag = broker::LagOf(row.committed, *row.start, ends.EndOfRecords(partition));
     }

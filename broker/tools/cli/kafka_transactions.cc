@@ -40,7 +40,7 @@ absl::Status TransactionStatus(int32_t from, int16_t code) {
       return absl::AbortedError(text);
     case Error::kClusterAuthorizationFailed:
     case Error::kTransactionalIdAuthorizationFailed:
-      return absl::PermissionDeniedError(text + "; check the ACLs with `synod topic acl list`");
+      return absl::PermissionDeniedError(text + "; check the ACLs of the cluster and the transactional ID");
     case Error::kInvalidProducerEpoch:
     case Error::kProducerFenced:
     case Error::kInvalidTxnState:
