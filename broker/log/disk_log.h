@@ -75,7 +75,9 @@ class DiskLog final : public PartitionLog {
   }
 
   bool has_held_transactions() const override { return transactions().used(); }
-  const std::map<int64_t, OpenTransaction>& open_transactions() const override { return transactions().open(); }
+  const std::map<int64_t, OpenTransaction>& open_transactions() const override {
+    return transactions().open_transactions();
+  }
   std::optional<StoredMarker> LastMarker(int64_t producer_id) const override {
     return transactions().LastMarker(producer_id);
   }

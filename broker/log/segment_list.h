@@ -103,7 +103,7 @@ class SegmentList {
   }
   void RestoreProducers(const ProducerTable& found) { state_.producers.RestoreLost(found); }
   void ExpireProducers(int64_t now_ms) {
-    state_.producers.Expire(now_ms, settings_->producer_id_expiration_ms, state_.transactions.open());
+    state_.producers.Expire(now_ms, settings_->producer_id_expiration_ms, state_.transactions.open_transactions());
     state_.transactions.Expire(now_ms, settings_->producer_id_expiration_ms, state_.producers);
   }
   void SettleMarkers(int64_t high_watermark) { state_.transactions.Settle(high_watermark); }

@@ -44,7 +44,7 @@ class TransactionTable {
   // ---- state ----
   // The log has held a transactional batch or a marker.
   bool used() const { return used_; }
-  const std::map<int64_t, OpenTransaction>& open() const { return open_; }
+  const std::map<int64_t, OpenTransaction>& open_transactions() const { return open_; }
   // INT64_MAX: no transaction is open.
   int64_t first_open_offset() const { return first_offsets_.empty() ? INT64_MAX : first_offsets_.front(); }
   int64_t LastStableOffset(int64_t high_watermark) const;
