@@ -271,6 +271,7 @@ void Replicas::Update(const TopicPartition& name) {
 
 void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info) {
   const LeaderEpoch epoch = partition->epoch();
+  const int64_t end = partition->log()->end_offset();
   const std::optional<cluster::PartitionState>& state = info.state;
   // An unassigned member of the in-sync set reports nothing in a new epoch, or it could not erase its log in it (B21).
   const auto about_to_be_removed = [&] {
@@ -299,7 +300,8 @@ void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info)
   } else {
     partition->Rest();
   }
-  SetFetcher(partition, partition->epoch() != epoch);
+  // Follow may have truncated corrupt records, and then the answer to a fetch in flight would leave a gap.
+  SetFetcher(partition, partition->epoch() != epoch || partition->log()->end_offset() != end);
 }
 
 Assignment Replicas::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {

@@ -135,5 +135,27 @@ TEST_F(LaggingReplicaTest, B21AReplicaThatWasStillCopyingIsErasedWithoutTheContr
   EXPECT_EQ(cluster_.Replica(3), nullptr);
 }
 
+// The answer to the earlier fetch would otherwise be appended after a gap, as if the leader had compacted its log.
+TEST(CorruptFollowerTest, B6AFetchInFlightIsDiscardedWhenTheFollowerTruncatesCorruptRecords) {
+  ReplicaCluster brokers;
+  brokers.CreateTopic("t", {1, 2, 3});
+  brokers.Run(absl::Milliseconds(50));
+  const auto sent = brokers.Send("acknowledged");
+  ASSERT_TRUE(brokers.RunUntil([&] { return sent->acknowledged(); }));
+  brokers.SetControllerAway(true);
+  brokers.disk(3).FlipBit("/data/t-0/00000000000000000000.log", 16, 0);  // the magic byte
+  log::PartitionLog* const corrupt = brokers.Replica(3)->log();
+  std::string bytes;
+  ASSERT_TRUE(absl::IsDataLoss(corrupt->Read(0, 1, 1000, true, &bytes).status()));
+  cluster::PartitionState state = *brokers.State();
+  std::erase(state.isr, BrokerId(3));
+  const auto shrink = cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state));
+  ASSERT_EQ(brokers.ensemble.Commit({shrink}).result, cluster::WriteResult::kDone);
+  ASSERT_TRUE(brokers.RunUntil([&] { return corrupt->end_offset() == 0; }));
+  brokers.Send("next");
+  ASSERT_TRUE(brokers.RunUntil([&] { return corrupt->end_offset() == 2; }));
+  EXPECT_EQ(brokers.Log(3), brokers.Log(1));
+}
+
 }  // namespace
 }  // namespace synod::broker::handlers
