@@ -192,7 +192,7 @@ TEST_F(GroupHandlers, TheCoordinatorIsFoundOnTheClientsListener) {
       << "librdkafka takes no error here for final; InitProducerId refuses transactions";
   const auto refused = Call(&elsewhere.admin, &GroupAdmin::FindCoordinator, 4, request).coordinators.at(0);
   EXPECT_EQ(refused.error_code, Code(ErrorCode::kUnsupportedVersion));
-  EXPECT_THAT(refused.error_message.value_or(""), ::testing::HasSubstr("does not support transactions"));
+  EXPECT_THAT(refused.error_message.value_or(""), ::testing::HasSubstr("transactions are not enabled"));
   request.key_type = 2;
   EXPECT_EQ(Call(&elsewhere.admin, &GroupAdmin::FindCoordinator, 2, request).error_code,
             Code(ErrorCode::kInvalidRequest))
