@@ -141,6 +141,8 @@ def hunt_cores(builder, objects, seeds):
 def ask_test(builder, objects, mutant):
     """The first test of the mutant's own folder that fails, or None."""
     name = builder.library_of(mutant.file).removeprefix("coordinator_") + "_test"
+    if mutant.name.startswith("transactions:"):
+        name = "broker_node_test"  # their scenarios need whole brokers
     try:
         said = subprocess.run([builder.link(objects, name), "--gtest_fail_fast"], capture_output=True, text=True, errors="replace", check=False,
                               timeout=PATIENCE, cwd=builder.build)

@@ -17,7 +17,10 @@ using broker::transaction::State;
 // ---- the ensemble ----
 
 void TransactionTruth::OnStored(Application* application, broker::transaction::Record record) {
-  assigned_after_.try_emplace(record.producer.id, restores_);
+  // A restored record whose last epoch is aborted gets a new producer id, which is as unusable as the old one.
+  const bool restored = record.history == application->stored.history && application->stored.exists() &&
+                        IsForgotten(application->stored.producer.id);
+  if (record.exists()) assigned_after_.try_emplace(record.producer.id, restored ? 0 : restores_);
   if (!record.decided()) application->finishing = nullptr;
   if (application->stored.state == State::kOngoing && record.state == State::kPrepareCommit)
     OnCommit(application, record);
