@@ -191,6 +191,7 @@ def main():
             each.up()
         with concurrent.futures.ThreadPoolExecutor(len(programs)) as pool:
             list(pool.map(lambda name: run_cases(report, cluster, held_back, name, programs[name]), programs))
+        held_back.down()
         report.run("each_input_is_in_the_output_once", each_input_is_in_the_output_once, cluster, given)
     scratch.end(report.failed)
     return report.end()
