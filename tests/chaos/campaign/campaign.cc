@@ -113,8 +113,7 @@ class Campaign {
         SYNOD_ASSIGN_OR_RETURN(kafka_login_, AddKafkaUser(*cluster_));
       }
       load.kafka = kafka_login_;
-      load.directory = cluster.directory;
-      makers.insert(makers.end(), {MessageLoad, CopyLoad});
+      makers.push_back(MessageLoad);
     }
     for (const auto make : makers) {
       loads_.push_back(make(load));
@@ -261,8 +260,8 @@ class Campaign {
   }
 
   void Report(int64_t begin, int64_t end) {
-    // The brokers' two loads are the last: what they write in bulk would hide that the ensemble stands still.
-    const size_t of_ensemble = loads_.size() - (brokers_ != nullptr ? 2 : 0);
+    // The brokers' client is the last: what it writes in bulk would hide that the ensemble stands still.
+    const size_t of_ensemble = loads_.size() - (brokers_ != nullptr ? 1 : 0);
     std::string text;
     const int hits = Describe(begin, end, 0, of_ensemble, "timeline.svg", &text);
     if (of_ensemble < loads_.size()) {

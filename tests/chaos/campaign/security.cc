@@ -61,12 +61,6 @@ absl::StatusOr<std::map<std::string, std::string>> AddKafkaUser(const RealCluste
   const std::vector<std::string> allow = {"topic",      "acl",        "add",       "--allow-principal=User:app",
                                           "--producer", "--consumer", "--topic=*", "--group=*"};
   SYNOD_RETURN_IF_ERROR(RunUntilAccepted(cluster, allow).status());
-  // `synod topic acl` has no option for transactional ids.
-  const std::string write = R"({"version":1,"acls":[{"principal":"User:app","permissionType":"Allow",)"
-                            R"("operation":"Write","host":"*"}]})";
-  SYNOD_RETURN_IF_ERROR(
-      RunUntilAccepted(cluster, {"create", "--parents", "--if-absent", "/kafka-acl/TransactionalId/copier", write})
-          .status());
   return std::map<std::string, std::string>{
       {"security.protocol", "SASL_SSL"},
       {"sasl.mechanism", "SCRAM-SHA-256"},
