@@ -244,6 +244,52 @@ TEST(Transactions, TheSweepAbortsOnlyWhatTheCoordinatorDoesNotKnow) {
   EXPECT_EQ(c.StableOffset(), "-1");
 }
 
+ErrorCode SendStep(TransactionCluster& c, int32_t broker, const transaction::Step& step) {
+  return static_cast<ErrorCode>(
+      c.Ask(broker, protocol::TransactionStepsRequest{false, {step}}, 0).results.at(0).error_code);
+}
+
+TEST(Transactions, AFormerOwnerOfASlotNeitherDisownsNorSettlesATransaction) {
+  for (const int8_t kind : {transaction::kInquireStep, transaction::kCommitStep}) {
+    TransactionCluster c;
+    const std::string name = kind == transaction::kInquireStep ? c.id : "g";
+    if (c.OwnerOf("g") == c.OwnerOf(c.id)) c.MoveSlotOf("g");
+    const int32_t former = c.OwnerOf(name);
+    c.StoreOf(former).HoldImage(true);
+    c.MoveSlotOf(name);
+    const Producer p = c.NewProducer();
+    ASSERT_EQ(c.SendOffset(p, 7), kNone);
+    EXPECT_EQ(SendStep(c, former, {.kind = kind, .producer_id = p.id, .number = 1, .group_id = "g"}), kNotCoordinator);
+  }
+}
+
+TEST(Transactions, T5AMarkerOfAnotherLeaderEpochOrBelowTheAdmissionIsNotWritten) {
+  TransactionCluster c;
+  Producer p = BeginOne(c);
+  transaction::Step step{.kind = transaction::kAbortStep,
+                         .producer_id = p.id,
+                         .topic_id = c.Stored().participants.partitions.begin()->first};
+  EXPECT_EQ(SendStep(c, c.LeaderOf(0), step), kNone);
+  c.Kill(c.LeaderOf(0));
+  EXPECT_EQ(SendStep(c, c.LeaderOf(0), step), kNotLeaderOrFollower);
+  ASSERT_EQ(c.End(&p, true), kNone);
+  EXPECT_EQ(c.Log(0), "a +");
+}
+
+TEST(Transactions, ALateAnswerToTheSweepDoesNotAbortTheNextTransaction) {
+  TransactionCluster c;
+  Producer p = BeginOne(c);
+  c.hold_requests = transaction::kInquireStep;
+  c.Run(absl::Seconds(10));
+  ASSERT_EQ(c.End(&p, true), kNone);
+  c.loop.Post([&c] { c.hold_responses = transaction::kInquireStep; });
+  c.Release();
+  ASSERT_EQ(c.Produce(p, 0, "b"), kNone);
+  c.Release();
+  ASSERT_EQ(c.End(&p, true), kNone);
+  EXPECT_EQ(c.Log(0), "a + b +");
+}
+
 TEST(Transactions, ARestoredDecisionDoesNotCommitALaterTransaction) {
   TransactionCluster c;
   Producer p = BeginOne(c);
