@@ -46,13 +46,20 @@ class Worker:
         self.raise_if_failed()
 
 
-def stored_numbers(release, cluster, server, root, session_id):
-    """The numbers in the sequential children of `root`, in order. Also checks that the writer's ephemeral node has survived."""
+def check_ephemeral(release, cluster, root, session_id):
+    """The writer's ephemeral node has survived on every server."""
+    for server in cluster.ids():
+        with Server(release, cluster.grpc_host(server)) as connection:
+            reply, = connection.do(multi_read={"operations": [{"get_data": {"path": f"{root}/alive"}}]})["reads"]
+        check("error" not in reply, f"server {server} has lost the ephemeral node {root}/alive: {reply}")
+        equal(int(reply["stat"]["ephemeral_owner"]), int(session_id), f"owner of {root}/alive")
+
+
+def stored_numbers(release, cluster, server, root):
+    """The numbers in the sequential children of `root`, in order."""
     with Server(release, cluster.grpc_host(server)) as connection:
-        nodes = connection.tree(root)
-    check(f"{root}/alive" in nodes, f"server {server} has lost the ephemeral node {root}/alive")
-    equal(int(nodes[f"{root}/alive"]["stat"]["ephemeral_owner"]), int(session_id), f"owner of {root}/alive")
-    return [int(base64.b64decode(nodes[path]["data"]["value"])) for path in sorted(nodes) if path.startswith(f"{root}/n-")]
+        names = sorted(name for name in connection.do(get_children={"path": root})["children"] if name.startswith("n-"))
+        return [int(base64.b64decode(connection.do(get_data={"path": f"{root}/{name}"})["data"]["value"])) for name in names]
 
 
 class ZooKeeperWriter(Worker):
@@ -80,8 +87,9 @@ class ZooKeeperWriter(Worker):
             self.unknown.add(number)
 
     def verify(self):
+        check_ephemeral(self.release, self.cluster, self.root, self.session_id)
         for server in self.cluster.ids():
-            numbers = stored_numbers(self.release, self.cluster, server, self.root, self.session_id)
+            numbers = stored_numbers(self.release, self.cluster, server, self.root)
             equal([number for number, count in Counter(numbers).items() if count > 1], [], f"writes that server {server} has twice")
             equal([number for number in numbers if number not in self.unknown], self.acknowledged, f"writes on server {server}")
 
@@ -124,9 +132,10 @@ class GrpcWriter(Worker):
         self.progress += 1
 
     def verify(self):
-        # An idle session of this client does not ping, so it is verified first.
+        # An idle session of this client does not ping, so it is verified first. It may expire while the numbers are read.
+        check_ephemeral(self.release, self.cluster, self.root, self.identity["session_id"])
         for server in self.cluster.ids():
-            numbers = stored_numbers(self.release, self.cluster, server, self.root, self.identity["session_id"])
+            numbers = stored_numbers(self.release, self.cluster, server, self.root)
             equal(numbers, list(range(self.progress)), f"writes on server {server}")
 
     def close(self):
