@@ -171,8 +171,7 @@ TEST_F(ReadCommittedTest, AFollowerOfAnOlderReleaseGetsNoRecordsFromTheFirstTran
   cluster_.Send("plain");
   cluster_.Run(absl::Seconds(1));
   protocol::FetchRequest first = Request(0);
-  first.replica_state.emplace().replica_id = 3;
-  first.replica_state->replica_epoch = 1;
+  first.replica_state = protocol::FetchRequest::ReplicaState{3, 1};
   EXPECT_EQ(Ask(first, 15).batches.size(), 1u);
   protocol::FetchRequest waiting = first;
   waiting.topics[0].partitions[0].fetch_offset = 1;
