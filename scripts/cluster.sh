@@ -158,17 +158,25 @@ wait_until_ended() {
   ! running_pid "$1" >/dev/null
 }
 
+# signal_member MEMBER SIGNAL. It is no error if the process has ended, which it may do at any moment.
+signal_member() {
+  local pid error
+  pid=$(running_pid "$1") || return 0
+  error=$(kill -s "$2" "$pid" 2>&1) || ! running_pid "$1" >/dev/null || fail "cannot send SIG$2 to $(name_of "$1"): $error"
+}
+
 # Asks all of them to leave, and ends those that do not.
 end_members() {
-  local member pid
+  local member
   for member in "$@"; do
     # A paused process does not hear TERM.
-    if pid=$(running_pid "$member"); then kill -s TERM "$pid"; kill -s CONT "$pid"; fi
+    signal_member "$member" CONT
+    signal_member "$member" TERM
   done
   for member in "$@"; do
-    if ! wait_until_ended "$member" && pid=$(running_pid "$member"); then
+    if ! wait_until_ended "$member"; then
       echo "${self##*/}: $(name_of "$member") did not shut down within 10 s; killing it" >&2
-      kill -s KILL "$pid"
+      signal_member "$member" KILL
     fi
     rm -f "$(dir_of "$member")/pid"
   done

@@ -1,5 +1,8 @@
 """The installed synod-cluster, as a user who is not root."""
 import os
+import signal
+import subprocess
+import threading
 from pathlib import Path
 
 from tests import ROOT
@@ -49,3 +52,16 @@ def the_cluster_command_names_itself_as_it_was_called(prefix):
             contains(text, f"\n  {name} up [")
             equal("scripts/" in text or "run/default" in text, command.name == "cluster.sh", f"{name} --help speaks of the checkout")
         contains(run(prefix / "bin/synod-cluster", "up", code=1, env={"HOME": "", "XDG_STATE_HOME": ""}), "name one with --data DIR")
+
+
+def down_succeeds_if_a_server_exits_at_once(prefix):
+    with scratch() as work:
+        (work / "server-1").mkdir()
+        (work / "cluster").write_text("1 2180\n")
+        # The script does not continue after SIGTERM until the process is gone.
+        (work / "slow.sh").write_text('kill() { builtin kill "$@" || return; while [[ $2 == TERM && -e /proc/$3 ]]; do sleep 0.01; done; }')
+        with subprocess.Popen(["cat", "-", work / "server-1/zoo.cfg"], stdin=subprocess.PIPE) as server:
+            threading.Thread(target=server.wait).start()
+            (work / "server-1/pid").write_text(f"{server.pid} {Path(f'/proc/{server.pid}/stat').read_text().split()[21]}\n")
+            run(prefix / "bin/synod-cluster", "down", "--data", work, env={"BASH_ENV": work / "slow.sh"})
+        equal(server.returncode, -signal.SIGTERM)

@@ -79,6 +79,7 @@ def main():
             (manual_cases.man_pages_have_every_command_and_option_of_the_help, ["groff"]),
             (manual_cases.bash_completes_commands_and_options, []),
             (cluster_cases.the_cluster_command_names_itself_as_it_was_called, []),
+            (cluster_cases.down_succeeds_if_a_server_exits_at_once, []),
             (a_moved_tree_runs_five_servers_in_the_default_directory, ["curl"]),
         ):
             suite.run(test, prefix, needs=needs, unless=failed)
