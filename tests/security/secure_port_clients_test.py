@@ -1,4 +1,5 @@
 """A4, A5: real clients on secureClientPort, with a good, an expired, a foreign and no certificate."""
+import contextlib
 import os
 import subprocess
 import sys
@@ -93,21 +94,32 @@ def zkcli_with_pkcs12_stores(site):
     jars = ":".join(f"/usr/share/java/{name}.jar"
                     for name in ("zookeeper", "netty-codec", "netty-resolver", "netty-transport-native-unix-common"))
     flags = " ".join([*JVM_OPTIONS, "-cp", jars, *(f"-Dzookeeper.{key}={value}" for key, value in properties.items())])
-    with subprocess.Popen([*LIMITED, "/usr/share/zookeeper/bin/zkCli.sh", "-server", address], stdin=subprocess.PIPE,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, bufsize=1,
-                          env={**os.environ, "CLIENT_JVMFLAGS": flags}) as shell:
+
+    @contextlib.contextmanager
+    def zkcli():
+        with subprocess.Popen([*LIMITED, "/usr/share/zookeeper/bin/zkCli.sh", "-server", address], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, bufsize=1,
+                              env={**os.environ, "CLIENT_JVMFLAGS": flags}) as process:
+            try:
+                yield process
+            finally:
+                process.terminate()
+
+    with zkcli() as shell:
         shell.stdin.write("whoami\ncreate /shell\n")
         lines = []
         while "Created /shell" not in "".join(lines):
             lines.append(shell.stdout.readline())
             check(lines[-1] and "Exception" not in lines[-1], f"zkCli.sh printed {lines}")
         check(f"x509: {SUBJECT}\n" in lines, f"whoami printed {lines}")
-        # Each `connect` reads the key store again. One without a key is a client without a certificate.
-        for certificate, reason in setup.refused:
-            replace(key_store, certificate.pkcs12() if certificate else setup.trust_store)
-            shell.stdin.write(f"connect {address}\n")
+    # A process for each: after a failed connection, the Netty client of 3.8.0 can hang instead of trying again.
+    # A store without a key is a client without a certificate.
+    for certificate, reason in setup.refused:
+        replace(key_store, certificate.pkcs12() if certificate else setup.trust_store)
+        with zkcli() as shell:
             setup.wait_for_refusal(reason)
-        check("SyncConnected" not in shell.communicate("quit\n", DEADLINE_SECONDS)[0], "zkCli.sh has connected again")
+            shell.terminate()
+            check("SyncConnected" not in shell.stdout.read(), f"zkCli.sh has connected despite {reason}")
 
 
 if __name__ == "__main__":
