@@ -32,6 +32,8 @@ def gist(explanation: str) -> list[str]:
     lines = re.findall(r"\A(?:its last line|all its tests passed,|the process) .*", explanation)
     for test, details in re.findall(r"^(FAIL .*)\n((?: {4}.*\n)*)", explanation, re.M):
         lines += [test, *re.split(r"(?m)^ {6}File .*\n(?: {8}.*\n)*", details)[-1].splitlines()[:2]]
+    if explanation.startswith("its last line"):
+        lines += explanation.splitlines()[1:][-2:]  # usually an uncaught exception
     return [line[:GIST_WIDTH] for line in (lines or explanation.splitlines())[:GIST_LINES]]
 
 

@@ -60,6 +60,8 @@ def summary_says_why_a_test_failed(tree):
     summary = re.sub(r" \(\d+\.\d s\)", "", run(tree)[1].partition("all of these\n")[2])
     equal([line.strip() for line in summary.splitlines()[1:-1]],
           ["FAIL first", "AssertionError: got 1, want 2", "FAIL second", "AssertionError: got 3, want 4"])
+    (tree / "suite.py").write_text("raise OSError('outside any test')\n")
+    equal(run(tree)[1].splitlines()[-2].strip(), "OSError: outside any test")
 
 
 def share_is_lifted_in_a_long_run(tree):
