@@ -69,7 +69,9 @@ void Session::OnConnected(const v1::Connected& connected, absl::Duration now) {
   sent_ = 0;
   waiting_since_ = absl::InfiniteDuration();
   pings_.clear();
-  ping_due_ = now;  // at once: the attach itself is not an answered ping (S7)
+  // At once: the attach itself is not an answered ping (S7). Until the pong, a break counts from the request, because a
+  // paused client reads this reply late (S8).
+  ping_due_ = connect_sent_at_;
   last_errors_.erase(server_);
   if (now < LostAt()) SetState(SessionState::kConnected);
 }

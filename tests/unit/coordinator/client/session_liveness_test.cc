@@ -217,6 +217,18 @@ TEST_F(SessionTest, WithAGraceWhoWasStoppedCountsFromThePingThatWasDueMeanwhile)
   }
 }
 
+TEST_F(SessionTest, WithAGraceAClientThatWasPausedDuringItsAttachCountsFromTheRequest) {  // S8
+  SessionTimes times;
+  times.disconnect_grace = absl::Milliseconds(300);
+  Make(times);
+  Attach();
+  now_ += absl::Milliseconds(400);
+  Connected(3000, 300);
+  End(absl::UnavailableError("cut"));
+  Step();
+  EXPECT_EQ(session_->state(), SessionState::kLost);
+}
+
 TEST_F(SessionTest, ASilentServerIsLeftWhileTheSessionIsStillHeld) {
   Make();
   Open();
