@@ -133,6 +133,19 @@ int32_t TransactionCluster::LeaderOf(int32_t partition) {
   return image_.partition({"t", partition})->state->leader.value();
 }
 
+void TransactionCluster::MoveLeader(int32_t partition, int32_t broker) {
+  cluster::PartitionState state = *image_.partition({"t", partition})->state;
+  EXPECT_TRUE(state.registrations.contains(BrokerId(broker))) << "not in sync";
+  std::erase(state.isr, state.leader);
+  state.registrations.erase(state.leader);
+  state.leader = BrokerId(broker);
+  state.leader_epoch = LeaderEpoch(state.leader_epoch.value() + 1);
+  ensemble.Commit(
+      {cluster::Write::Put(cluster::PartitionStatePath({"t", partition}), cluster::EncodePartitionState(state))});
+  Run(absl::Seconds(1));
+  EXPECT_EQ(LeaderOf(partition), broker);
+}
+
 // Swaps two slots, so that the controller finds them balanced.
 void TransactionCluster::MoveSlotOf(const std::string& name, bool same) {
   const int32_t slot = group::SlotOf(name);

@@ -33,6 +33,8 @@ class TransactionCluster {
   sim::MemoryEnsemble::Client& StoreOf(int32_t broker);
   int32_t OwnerOf(const std::string& name);
   int32_t LeaderOf(int32_t partition);
+  // The former leader leaves the ISR, and rejoins it if it learns of the move.
+  void MoveLeader(int32_t partition, int32_t broker);
   // To another broker, or with `same` to the same one again.
   void MoveSlotOf(const std::string& name, bool same = false);
   TransactionCounts Counts();

@@ -276,6 +276,28 @@ TEST(Transactions, T5AMarkerOfAnotherLeaderEpochOrBelowTheAdmissionIsNotWritten)
   EXPECT_EQ(c.Log(0), "a +");
 }
 
+TEST(Transactions, T5ALeaderThatReturnsHasForgottenItsAdmissions) {
+  TransactionCluster c;
+  Producer p = BeginOne(c);
+  const int32_t first = c.LeaderOf(0);
+  c.MoveLeader(0, c.LeaderOf(1));
+  ASSERT_EQ(c.End(&p, false, kOld), kNone);
+  c.MoveLeader(0, first);
+  EXPECT_EQ(c.Produce(p, 0, "late", 1, kOldProduce), kInvalidTxnState);
+}
+
+TEST(Transactions, T1AFormerLeaderDoesNotSweepWhatItsSuccessorHasCommitted) {
+  TransactionCluster c;
+  Producer p = c.NewProducer();
+  ASSERT_EQ(c.Produce(p, 0, "a"), kNone);
+  c.StoreOf(c.LeaderOf(0)).HoldImage(true);
+  c.MoveLeader(0, c.LeaderOf(1));
+  ASSERT_EQ(c.End(&p, true), kNone);
+  c.Run(absl::Seconds(11));
+  EXPECT_EQ(c.Counts().orphaned, 0);
+  EXPECT_EQ(c.Log(0), "a +");
+}
+
 TEST(Transactions, ALateAnswerToTheSweepDoesNotAbortTheNextTransaction) {
   TransactionCluster c;
   Producer p = BeginOne(c);
