@@ -89,7 +89,9 @@ def test_synod_topic_acl(site):
     equal([len(acls(f"list {words}")) for words in ("", "--topic orders", "--topic orders --resource-pattern-type match")], [7, 2, 5])
     equal(acls("list --principal User:*"), denial)
     for words in ("add --topic t", "add --allow-principal alice --topic t", "add --allow-principal User:a --operation Write --group g",
-                  "add --allow-principal User:a --consumer --topic t", "remove --topic orders"):
+                  "add --allow-principal User:a --consumer --topic t", "remove --topic orders",
+                  "add --allow-principal User:a --operation Read --transactional-id x",
+                  "add --allow-principal User:a --consumer --topic t --group g --transactional-id x"):
         synod("admin", f"topic acl {words}", code=2)
     equal(len(acls("remove --allow-principal User:bob --consumer --topic orders --group g")), 3)
     equal(acls("remove --force --cluster"), denial)
@@ -97,6 +99,12 @@ def test_synod_topic_acl(site):
     synod("bob", "topic acl list --topic orders", code=1)
     acls("add --allow-principal User:bob --operation Describe --cluster")
     equal(synod("bob", "topic acl list --topic absent").stdout, "")
+    of_id = [f"TransactionalId x literal User:bob Allow {operation} *" for operation in ("Describe", "Write")]
+    equal(acls("add --allow-principal User:bob --producer --consumer --topic t --group g --transactional-id x")[5:], of_id)
+    equal(acls("list --transactional-id x"), of_id)
+    check("does not exist" in synod("bob", "transaction describe x", code=1).stderr, "the broker applies the ACL")
+    equal(acls("remove --force --transactional-id x"), of_id)
+    check("AUTHORIZATION_FAILED" in synod("bob", "transaction describe x", code=1).stderr, "the ACL is gone")
 
 
 def test_a_transaction_needs_each_permission(site):

@@ -8,7 +8,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/kafka_acls.h"
 #include "coordinator/cli/format.h"
@@ -17,87 +16,83 @@
 namespace synod::cli {
 namespace {
 
+using broker::access::AclOperation;
+using broker::access::PatternType;
+using broker::access::ResourceType;
 using AclTexts = std::vector<std::string>;
-using KafkaOperations = std::set<rd_kafka_AclOperation_t>;
+using KafkaOperations = std::set<AclOperation>;
 
 struct KafkaAclOptions {
-  AclTexts topics, groups, operations, principals;
+  AclTexts topics, groups, transactional_ids, operations, principals;
   AclTexts allowed, denied, allowed_hosts, denied_hosts;
   bool cluster = false, producer = false, consumer = false, force = false;
-  rd_kafka_ResourcePatternType_t pattern = RD_KAFKA_RESOURCE_PATTERN_LITERAL;
+  PatternType pattern = PatternType::kLiteral;
 };
 
-// Indexed by Kafka's numbers.
-constexpr const char* kKafkaOperationNames[] = {
-    "Unknown",        "Any",   "All",      "Read",          "Write",           "Create",
-    "Delete",         "Alter", "Describe", "ClusterAction", "DescribeConfigs", "AlterConfigs",
-    "IdempotentWrite"};
-// librdkafka calls the cluster resource BROKER.
-constexpr auto kClusterResource = RD_KAFKA_RESOURCE_BROKER;
-
-const char* KafkaOperationName(rd_kafka_AclOperation_t operation) {
-  return kKafkaOperationNames[static_cast<size_t>(operation) < std::size(kKafkaOperationNames) ? operation : 0];
-}
-
-const char* KafkaResourceName(rd_kafka_ResourceType_t type) {
-  if (type == RD_KAFKA_RESOURCE_TOPIC) return "Topic";
-  if (type == RD_KAFKA_RESOURCE_GROUP) return "Group";
-  return type == kClusterResource ? "Cluster" : "Other";
+template <typename Enum>
+std::string AclWord(Enum value, const char* unknown = "Unknown") {
+  const std::string_view name = broker::access::NameOf(value);
+  return std::string(name.empty() ? unknown : name);
 }
 
 // As in kafka-acls.
-KafkaOperations OperationsOfType(rd_kafka_ResourceType_t type) {
-  KafkaOperations all = {RD_KAFKA_ACL_OPERATION_ALL, RD_KAFKA_ACL_OPERATION_DESCRIBE};
-  if (type != kClusterResource) all.insert({RD_KAFKA_ACL_OPERATION_READ, RD_KAFKA_ACL_OPERATION_DELETE});
-  if (type == RD_KAFKA_RESOURCE_GROUP) return all;
-  all.insert({RD_KAFKA_ACL_OPERATION_CREATE, RD_KAFKA_ACL_OPERATION_ALTER, RD_KAFKA_ACL_OPERATION_DESCRIBE_CONFIGS,
-              RD_KAFKA_ACL_OPERATION_ALTER_CONFIGS});
-  if (type == RD_KAFKA_RESOURCE_TOPIC) all.insert(RD_KAFKA_ACL_OPERATION_WRITE);
-  if (type == kClusterResource)
-    all.insert({RD_KAFKA_ACL_OPERATION_CLUSTER_ACTION, RD_KAFKA_ACL_OPERATION_IDEMPOTENT_WRITE});
+KafkaOperations OperationsOfType(ResourceType type) {
+  if (type == ResourceType::kTransactionalId)
+    return {AclOperation::kAll, AclOperation::kWrite, AclOperation::kDescribe};
+  KafkaOperations all = {AclOperation::kAll, AclOperation::kDescribe};
+  if (type != ResourceType::kCluster) all.insert({AclOperation::kRead, AclOperation::kDelete});
+  if (type == ResourceType::kGroup) return all;
+  all.insert(
+      {AclOperation::kCreate, AclOperation::kAlter, AclOperation::kDescribeConfigs, AclOperation::kAlterConfigs});
+  if (type == ResourceType::kTopic) all.insert(AclOperation::kWrite);
+  if (type == ResourceType::kCluster) all.insert({AclOperation::kClusterAction, AclOperation::kIdempotentWrite});
   return all;
 }
 
-absl::StatusOr<KafkaOperations> ChosenOperations(const KafkaAclOptions& o, rd_kafka_ResourceType_t type) {
+absl::StatusOr<KafkaOperations> ChosenOperations(const KafkaAclOptions& o, ResourceType type) {
+  if (o.producer && type == ResourceType::kTransactionalId)
+    return KafkaOperations{AclOperation::kWrite, AclOperation::kDescribe};
   KafkaOperations chosen;
-  if (o.producer && type == RD_KAFKA_RESOURCE_TOPIC)
-    chosen = {RD_KAFKA_ACL_OPERATION_WRITE, RD_KAFKA_ACL_OPERATION_DESCRIBE, RD_KAFKA_ACL_OPERATION_CREATE};
-  if (o.consumer) chosen.insert(RD_KAFKA_ACL_OPERATION_READ);
-  if (o.consumer && type == RD_KAFKA_RESOURCE_TOPIC) chosen.insert(RD_KAFKA_ACL_OPERATION_DESCRIBE);
+  if (o.producer && type == ResourceType::kTopic)
+    chosen = {AclOperation::kWrite, AclOperation::kDescribe, AclOperation::kCreate};
+  if (o.consumer) chosen.insert(AclOperation::kRead);
+  if (o.consumer && type == ResourceType::kTopic) chosen.insert(AclOperation::kDescribe);
   const KafkaOperations valid = OperationsOfType(type);
   for (const std::string& name : o.operations) {
-    const std::string joined = absl::StrReplaceAll(name, {{"_", ""}});
-    const auto found = std::find_if(valid.begin(), valid.end(), [&](rd_kafka_AclOperation_t operation) {
-      return absl::EqualsIgnoreCase(KafkaOperationName(operation), joined);
-    });
-    if (found == valid.end()) {
-      std::string message = absl::StrCat("\"", name, "\" is not an operation on a ",
-                                         absl::AsciiStrToLower(KafkaResourceName(type)), "; use one of");
-      for (const auto operation : valid) absl::StrAppend(&message, " ", KafkaOperationName(operation));
+    const auto found = broker::access::OperationNamed(name);
+    if (!found || !valid.contains(*found)) {
+      const std::string resource =
+          type == ResourceType::kTransactionalId ? "transactional ID" : absl::AsciiStrToLower(AclWord(type));
+      std::string message = absl::StrCat("\"", name, "\" is not an operation on a ", resource, "; use one of");
+      for (const auto operation : valid) absl::StrAppend(&message, " ", AclWord(operation));
       return absl::InvalidArgumentError(message);
     }
     chosen.insert(*found);
   }
-  if (chosen.empty()) chosen = {RD_KAFKA_ACL_OPERATION_ALL};
+  if (chosen.empty()) chosen = {AclOperation::kAll};
   return chosen;
 }
 
 std::vector<KafkaAcl> ChosenResources(const KafkaAclOptions& o) {
   std::vector<KafkaAcl> resources;
-  for (const std::string& topic : o.topics) resources.push_back({RD_KAFKA_RESOURCE_TOPIC, o.pattern, topic});
-  for (const std::string& group : o.groups) resources.push_back({RD_KAFKA_RESOURCE_GROUP, o.pattern, group});
-  if (o.cluster) resources.push_back({kClusterResource, RD_KAFKA_RESOURCE_PATTERN_LITERAL, "kafka-cluster"});
+  for (const std::string& topic : o.topics) resources.push_back({ResourceType::kTopic, o.pattern, topic});
+  for (const std::string& group : o.groups) resources.push_back({ResourceType::kGroup, o.pattern, group});
+  for (const std::string& id : o.transactional_ids)
+    resources.push_back({ResourceType::kTransactionalId, o.pattern, id});
+  if (o.cluster) resources.push_back({ResourceType::kCluster, PatternType::kLiteral, "kafka-cluster"});
   return resources;
 }
 
 // Empty if the options fit together.
 std::string ProblemOfAclOptions(const KafkaAclOptions& o) {
-  if (ChosenResources(o).empty()) return "name a resource with --topic, --group or --cluster";
+  if (ChosenResources(o).empty()) return "name a resource with --topic, --group, --transactional-id or --cluster";
   if (o.producer || o.consumer) {
     if (!o.operations.empty() || !o.denied.empty() || o.cluster)
       return "--producer and --consumer cannot be combined with --operation, --deny-principal or --cluster";
     if (o.topics.empty() || o.allowed.empty()) return "--producer and --consumer need --topic and --allow-principal";
     if (o.consumer == o.groups.empty()) return "--consumer and --group must be given together";
+    if (!o.producer && !o.transactional_ids.empty())
+      return "--consumer grants nothing on a --transactional-id; add --producer";
   }
   if (o.allowed.empty() && !o.allowed_hosts.empty()) return "--allow-host needs --allow-principal";
   if (o.denied.empty() && !o.denied_hosts.empty()) return "--deny-host needs --deny-principal";
@@ -131,9 +126,9 @@ absl::StatusOr<std::vector<KafkaAcl>> ChosenAcls(const KafkaAclOptions& o) {
     if (!operations.ok()) return operations.status();
     for (const auto operation : *operations) {
       acl.operation = operation;
-      acl.permission = RD_KAFKA_ACL_PERMISSION_TYPE_ALLOW;
+      acl.permission = broker::access::Permission::kAllow;
       AppendAclEntries(acl, o.allowed, o.allowed_hosts, &acls);
-      acl.permission = RD_KAFKA_ACL_PERMISSION_TYPE_DENY;
+      acl.permission = broker::access::Permission::kDeny;
       AppendAclEntries(acl, o.denied, o.denied_hosts, &acls);
     }
   }
@@ -143,10 +138,9 @@ absl::StatusOr<std::vector<KafkaAcl>> ChosenAcls(const KafkaAclOptions& o) {
 void PrintKafkaAcls(Environment& env, const std::vector<KafkaAcl>& acls) {
   std::set<AclTexts> sorted;
   for (const KafkaAcl& acl : acls) {
-    sorted.insert({KafkaResourceName(acl.type), *acl.name,
-                   acl.pattern == RD_KAFKA_RESOURCE_PATTERN_PREFIXED ? "prefixed" : "literal", *acl.principal,
-                   acl.permission == RD_KAFKA_ACL_PERMISSION_TYPE_ALLOW ? "Allow" : "Deny",
-                   KafkaOperationName(acl.operation), *acl.host});
+    sorted.insert({AclWord(acl.type, "Other"), *acl.name,
+                   acl.pattern == PatternType::kPrefixed ? "prefixed" : "literal", *acl.principal,
+                   AclWord(acl.permission), AclWord(acl.operation), *acl.host});
   }
   std::vector<AclTexts> rows = {{"RESOURCE", "NAME", "PATTERN", "PRINCIPAL", "PERMISSION", "OPERATION", "HOST"}};
   rows.insert(rows.end(), sorted.begin(), sorted.end());
@@ -163,7 +157,7 @@ int AddKafkaAcls(Environment& env, const KafkaAclOptions& o) {
   const auto acls = ChosenAcls(o);
   if (!acls.ok()) return env.UsageError(std::string(acls.status().message()));
   if (o.allowed.empty() && o.denied.empty()) return env.UsageError("give --allow-principal or --deny-principal");
-  if (o.pattern != RD_KAFKA_RESOURCE_PATTERN_LITERAL && o.pattern != RD_KAFKA_RESOURCE_PATTERN_PREFIXED)
+  if (o.pattern != PatternType::kLiteral && o.pattern != PatternType::kPrefixed)
     return env.UsageError("--resource-pattern-type must be literal or prefixed when adding ACLs");
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.client == nullptr) return access.code;
@@ -201,7 +195,7 @@ int ShowKafkaAcls(Environment& env, const KafkaAclOptions& o) {
     if (!found.ok()) return FailBrokers(env, found.status());
     acls.insert(acls.end(), found->begin(), found->end());
   }
-  if (acls.empty()) env.Notice("no ACL matches, or you lack the Describe permission on the cluster");
+  if (acls.empty()) env.Notice("no ACL matches");
   std::erase_if(acls, [&](const KafkaAcl& acl) {
     return !o.principals.empty() && std::count(o.principals.begin(), o.principals.end(), *acl.principal) == 0;
   });
@@ -220,7 +214,8 @@ void AddAclEntryOptions(CLI::App* verb, KafkaAclOptions* o) {
   AddRepeatable(verb, "--deny-host", &o->denied_hosts, "IP address of the denied principals (default: *)");
   AddRepeatable(verb, "--operation", &o->operations,
                 "Read, Write, Create, Delete, Alter, Describe, ... (default: All)");
-  verb->add_flag("--producer", o->producer, "Write, Describe and Create on the topics");
+  verb->add_flag("--producer", o->producer,
+                 "Write, Describe and Create on the topics, and Write and Describe on the transactional IDs");
   verb->add_flag("--consumer", o->consumer, "Read and Describe on the topics, and Read on the groups");
 }
 
@@ -235,7 +230,8 @@ constexpr char kKafkaAclExamples[] =
 }  // namespace
 
 void AddKafkaAclVerbs(CLI::App& topic, Environment& env, Run& run) {
-  CLI::App* group = topic.add_subcommand("acl", "Add, remove and list the ACLs of topics, groups and the cluster");
+  CLI::App* group =
+      topic.add_subcommand("acl", "Add, remove and list the ACLs of topics, groups, transactional IDs and the cluster");
   group->require_subcommand(1);
   group->footer(kKafkaAclExamples);
   const auto add = [&](const char* name, const char* help, int (*command)(Environment&, const KafkaAclOptions&)) {
@@ -243,13 +239,14 @@ void AddKafkaAclVerbs(CLI::App& topic, Environment& env, Run& run) {
     CLI::App* verb = group->add_subcommand(name, help);
     AddRepeatable(verb, "--topic", &o->topics, "A topic, or * for all");
     AddRepeatable(verb, "--group", &o->groups, "A consumer group, or * for all");
+    AddRepeatable(verb, "--transactional-id", &o->transactional_ids, "A transactional ID, or * for all");
     verb->add_flag("--cluster", o->cluster, "The cluster");
     verb->add_option("--resource-pattern-type", o->pattern,
                      "literal (default) or prefixed; to list or remove also any, or match for all that apply to a name")
-        ->transform(OneOf<rd_kafka_ResourcePatternType_t>({{"literal", RD_KAFKA_RESOURCE_PATTERN_LITERAL},
-                                                           {"prefixed", RD_KAFKA_RESOURCE_PATTERN_PREFIXED},
-                                                           {"any", RD_KAFKA_RESOURCE_PATTERN_ANY},
-                                                           {"match", RD_KAFKA_RESOURCE_PATTERN_MATCH}}));
+        ->transform(OneOf<PatternType>({{"literal", PatternType::kLiteral},
+                                        {"prefixed", PatternType::kPrefixed},
+                                        {"any", PatternType::kAny},
+                                        {"match", PatternType::kMatch}}));
     verb->callback([o, command, &env, &run] { run = [o, command, &env] { return command(env, *o); }; });
     return std::make_pair(verb, o.get());
   };
