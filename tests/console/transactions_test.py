@@ -122,7 +122,8 @@ def test_an_open_transaction_is_found_and_aborted(state):
     equal(consume(state, "stuck"), "ab")
     eventually(lambda: sum(metric(state, "broker_transactions_aborted_total")) > aborted, "the abort is counted", SECONDS)
     for words, message in ((("abort", name), "has no open transaction"), (("abort", "missing"), "does not exist"),
-                           (("describe", "missing"), "does not exist"), (("list", "--topic", "missing"), "does not exist")):
+                           (("describe", "missing"), "does not exist"), (("list", "--topic", "missing"), "does not exist"),
+                           (("list", "--topic", "stuck:9"), "has no partition 9")):
         error = synod(state, "transaction", *words, code=1).stderr
         check(message in error, error)
 

@@ -58,8 +58,13 @@ int RunTransactionList(Environment& env, const TransactionOptions& o, KafkaClien
   if (!o.topic.empty()) {
     const auto choice = ParseTopicChoice(o.topic);
     if (!choice.ok()) return env.UsageError(std::string(choice.status().message()));
-    if (const auto topic = client.Topic(choice->topic); !topic.ok())
-      return FailBrokers(env, topic.status(), choice->topic);
+    const auto topic = client.Topic(choice->topic);
+    if (!topic.ok()) return FailBrokers(env, topic.status(), choice->topic);
+    for (const int32_t id : choice->partitions) {
+      if (static_cast<size_t>(id) >= topic->partitions.size())
+        return env.Refuse(
+            absl::StrCat(choice->topic, " has no partition ", id, "; `synod topic describe` lists its partitions"));
+    }
     std::erase_if(transactions, [&choice](const KafkaTransaction& one) { return !WritesTo(one, *choice); });
   }
   if (unfinished)
@@ -74,7 +79,8 @@ int RunTransactionList(Environment& env, const TransactionOptions& o, KafkaClien
   if (!failures.empty())
     return env.Fail(absl::UnavailableError("the list of transactions is incomplete: " + absl::StrJoin(failures, "; ")));
   if (transactions.empty())
-    env.Notice(unfinished ? "no unfinished transaction was found" : "there are no transactional IDs");
+    env.Notice(absl::StrCat("no ", unfinished ? "unfinished transaction" : "transactional ID",
+                            " was found; with ACLs, you see only the IDs that you may describe"));
   return kExitOk;
 }
 
