@@ -113,7 +113,8 @@ class Campaign {
         SYNOD_ASSIGN_OR_RETURN(kafka_login_, AddKafkaUser(*cluster_));
       }
       load.kafka = kafka_login_;
-      makers.push_back(MessageLoad);
+      load.directory = cluster.directory;
+      makers.insert(makers.end(), {MessageLoad, CopyLoad});
     }
     for (const auto make : makers) {
       loads_.push_back(make(load));
@@ -208,6 +209,7 @@ class Campaign {
     for (size_t i = 0; mended && i < loads_.size(); ++i)
       threads.emplace_back([this, i, &stopped] { stopped[i] = loads_[i]->Stop(); });
     for (std::thread& thread : threads) thread.join();
+    loads_stopped_ = mended;
     for (size_t i = 0; i < loads_.size(); ++i) {
       const std::string wrong = stopped[i].ok() ? loads_[i]->Judge() : std::string(stopped[i].message());
       Check(absl::StrCat(loads_[i]->name(), ": ", loads_[i]->promise()),
@@ -224,6 +226,7 @@ class Campaign {
     const std::vector<std::string> phases = Common(kinds_, {kForcedRecovery, kRestoreBackup});
     if (phases.empty()) return;
     loads_.clear();
+    loads_stopped_ = false;
     if (brokers_ != nullptr) {
       LoadOptions load;
       load.brokers = brokers_->bootstrap();
@@ -246,6 +249,7 @@ class Campaign {
     }
     if (brokers_ == nullptr) return;
     const absl::Status stopped = loads_[0]->Stop();
+    loads_stopped_ = true;
     const std::string wrong = stopped.ok() ? loads_[0]->Judge() : std::string(stopped.message());
     Check("no acknowledged message was lost with the ensemble",
           wrong.empty() ? absl::OkStatus() : absl::InternalError(wrong.substr(0, 2000)));
@@ -260,8 +264,8 @@ class Campaign {
   }
 
   void Report(int64_t begin, int64_t end) {
-    // The brokers' client is the last: what it writes in bulk would hide that the ensemble stands still.
-    const size_t of_ensemble = loads_.size() - (brokers_ != nullptr ? 1 : 0);
+    // The brokers' two loads are the last: what they write in bulk would hide that the ensemble stands still.
+    const size_t of_ensemble = loads_.size() - (brokers_ != nullptr ? 2 : 0);
     std::string text;
     const int hits = Describe(begin, end, 0, of_ensemble, "timeline.svg", &text);
     if (of_ensemble < loads_.size()) {
@@ -302,15 +306,18 @@ class Campaign {
 
   void Finish() {
     if (failed_ > 0) {
-      for (const auto& load : loads_)
-        std::ofstream(absl::StrCat(options_.directory, "/", load->name(), ".history")) << load->History();
+      for (const auto& load : loads_) {
+        if (loads_stopped_)
+          std::ofstream(absl::StrCat(options_.directory, "/", load->name(), ".history")) << load->History();
+      }
       if (cluster_ != nullptr) cluster_->Keep();
       // What is on a small disk goes with this process.
       for (const absl::Status& kept : {disk_ != nullptr ? disk_->Keep() : absl::OkStatus(),
                                        brokers_ != nullptr ? brokers_->Keep() : absl::OkStatus()}) {
         if (!kept.ok()) absl::StrAppend(&report_, kept.message(), "\n");
       }
-      absl::StrAppend(&report_, "histories, and the servers' logs and data, are in ", options_.directory, "\n");
+      absl::StrAppend(&report_, loads_stopped_ ? "histories, and " : "", "the servers' logs and data are in ",
+                      options_.directory, "\n");
     }
     absl::StrAppend(&report_, passed_, " passed, ", failed_, " failed, ", skipped_, " skipped\n");
     std::ofstream(options_.directory + "/report.txt") << report_;
@@ -343,6 +350,7 @@ class Campaign {
   std::unique_ptr<BrokerCluster> brokers_;
   std::map<std::string, std::string> kafka_login_;
   std::vector<std::unique_ptr<Load>> loads_;
+  bool loads_stopped_ = false;  // until then, their threads still write the histories
   std::vector<Fault> faults_;
   std::string report_;
   int passed_ = 0;

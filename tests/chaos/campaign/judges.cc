@@ -178,4 +178,16 @@ std::string JudgeLists(const std::vector<ListCall>& calls, const std::map<std::s
   return wrong;
 }
 
+std::string JudgeCopy(const CopySeen& seen) {
+  int64_t next = 0;
+  for (const std::string& input : seen.output) {
+    if (input != absl::StrCat(next)) return absl::StrCat("the output has ", input, " in place of input ", next, "\n");
+    ++next;
+  }
+  if (next != seen.position)
+    return absl::StrCat(next, " inputs were copied, but the group's offset is ", seen.position, "\n");
+  if (next < seen.acknowledged) return absl::StrCat("the commit up to input ", seen.acknowledged, " is lost\n");
+  return "";
+}
+
 }  // namespace synod::testing

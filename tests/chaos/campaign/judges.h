@@ -90,4 +90,14 @@ struct MessagesRead {
 std::string JudgeMessages(const std::map<MessagePlace, std::string>& acknowledged, const MessagesRead& log,
                           const MessagesRead& meanwhile);
 
+// What a transactional copier made of one input partition.
+struct CopySeen {
+  // The output under read_committed: the offset of each input, or "aborted" from a transaction that was to be aborted.
+  std::vector<std::string> output;
+  int64_t position = 0;      // the group's committed offset
+  int64_t acknowledged = 0;  // the highest position whose commit the copier saw succeed
+};
+// The output has each input below the position once and in order, and nothing else. No acknowledged commit is lost.
+std::string JudgeCopy(const CopySeen& seen);
+
 }  // namespace synod::testing

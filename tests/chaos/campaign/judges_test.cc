@@ -168,5 +168,17 @@ TEST(JudgeMessages, FindsGapsAndRepetitions) {
   EXPECT_THAT(JudgeMessages({}, {.messages = {{kFirst, {"a", "a"}}}, .trouble = ""}, {}), HasSubstr("2 times"));
 }
 
+TEST(JudgeCopy, AcceptsACommitWhoseAnswerWasLost) { EXPECT_EQ(JudgeCopy({{"0", "1"}, 2, 1}), ""); }
+TEST(JudgeCopy, FindsRepeatedMissingAndAbortedInputs) {
+  EXPECT_THAT(JudgeCopy({{"0", "0"}, 2, 2}), HasSubstr("0 in place of input 1"));
+  EXPECT_THAT(JudgeCopy({{"0", "2"}, 2, 2}), HasSubstr("2 in place of input 1"));
+  EXPECT_THAT(JudgeCopy({{"0", "aborted"}, 1, 1}), HasSubstr("aborted in place"));
+}
+TEST(JudgeCopy, FindsTornAndLostCommits) {
+  EXPECT_THAT(JudgeCopy({{"0"}, 2, 1}), HasSubstr("offset is 2"));
+  EXPECT_THAT(JudgeCopy({{"0"}, 0, 0}), HasSubstr("offset is 0"));
+  EXPECT_THAT(JudgeCopy({{"0"}, 1, 2}), HasSubstr("is lost"));
+}
+
 }  // namespace
 }  // namespace synod::testing

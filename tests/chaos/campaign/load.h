@@ -58,6 +58,7 @@ struct LoadOptions {
   std::vector<int> zookeeper;      // the ports for ZooKeeper's clients
   std::string brokers;             // host:port,... if there are any
   std::string topic = "numbers";   // that MessageLoad creates
+  std::string directory;           // for the logs of clients that are processes
   absl::Duration length;           // of the campaign
   absl::Duration session_timeout;  // that the servers grant as it is
   uint64_t seed = 1;
@@ -106,5 +107,7 @@ std::unique_ptr<Load> AppendLoad(const LoadOptions& options);
 std::unique_ptr<Load> QueueLoad(const LoadOptions& options);
 // Produced and consumed through the brokers: what was acknowledged is in the log, and what was read stays.
 std::unique_ptr<Load> MessageLoad(const LoadOptions& options);
+// A process that copies MessageLoad's topic in transactions, aborts some and is killed: each input is copied once.
+std::unique_ptr<Load> CopyLoad(const LoadOptions& options);
 
 }  // namespace synod::testing

@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "tests/chaos/campaign/campaign.h"
+#include "tests/chaos/campaign/copier.h"
 
 namespace {
 
@@ -29,6 +30,7 @@ bool ParseFaults(const std::string& names, synod::testing::CampaignOptions* opti
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (argc > 1 && argv[1] == synod::testing::kCopierMode) synod::testing::RunCopier({argv + 2, argv + argc});
   synod::testing::CampaignOptions options;
   double minutes = 1;
   std::string faults;

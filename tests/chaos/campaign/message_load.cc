@@ -5,31 +5,19 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "broker/tools/cli/kafka_topics.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/status_macros.h"
 #include "tests/chaos/campaign/judges.h"
+#include "tests/chaos/campaign/kafka_clients.h"
 #include "tests/chaos/campaign/load.h"
 #include "tests/support/eventually.h"
 
 namespace synod::testing {
 namespace {
 
-constexpr int kPartitions = 6;
 constexpr absl::Duration kBetweenMessages = absl::Milliseconds(2);
 constexpr absl::Duration kReadOn = absl::Seconds(5);
 constexpr int kProducer = 1, kConsumer = 2;
-
-std::unique_ptr<cli::KafkaClient> KafkaOf(rd_kafka_type_t type, const LoadOptions& load,
-                                          cli::KafkaOptions options = {}) {
-  options.brokers = load.brokers;
-  options.properties.insert(load.kafka.begin(), load.kafka.end());
-  // By default it stays away from a broker that refused it for up to ten seconds.
-  options.properties["reconnect.backoff.max.ms"] = "200";
-  options.properties["topic.metadata.refresh.fast.interval.ms"] = "100";
-  auto client = cli::KafkaClient::Create(type, std::move(options));
-  SYNOD_CHECK(client.ok()) << client.status();
-  return *std::move(client);
-}
 
 // Reads all partitions from their beginning.
 class LogReader {
@@ -85,17 +73,7 @@ class Messages final : public Load {
   int clients() const override { return 2; }
 
   absl::Status Start() override {
-    const auto admin = KafkaOf(RD_KAFKA_PRODUCER, options_);
-    absl::Status created;
-    Eventually([&] {
-      created = cli::CreateTopic(*admin, {.name = options_.topic,
-                                          .partitions = kPartitions,
-                                          .replication_factor = 3,
-                                          // Every few seconds one: bits flip in closed ones too.
-                                          .settings = {{"segment.bytes", "65536"}}});
-      return created.ok() || absl::IsAlreadyExists(created);
-    });
-    if (!created.ok() && !absl::IsAlreadyExists(created)) return created;
+    SYNOD_RETURN_IF_ERROR(CreateLoadTopic(options_, options_.topic));
     threads_.emplace_back([this] { Produce(); });
     threads_.emplace_back([this] { Consume(); });
     return absl::OkStatus();

@@ -58,8 +58,9 @@ absl::StatusOr<std::map<std::string, std::string>> AddKafkaUser(const RealCluste
   const std::string password = "password-of-app", file = cluster.directory() + "/app.password";
   std::ofstream(file) << password << "\n";
   SYNOD_RETURN_IF_ERROR(RunUntilAccepted(cluster, {"user", "add", "app", "--password-file", file}).status());
-  const std::vector<std::string> allow = {"topic",      "acl",        "add",       "--allow-principal=User:app",
-                                          "--producer", "--consumer", "--topic=*", "--group=*"};
+  const std::vector<std::string> allow = {
+      "topic",      "acl",       "add",       "--allow-principal=User:app", "--producer",
+      "--consumer", "--topic=*", "--group=*", "--transactional-id=*"};
   SYNOD_RETURN_IF_ERROR(RunUntilAccepted(cluster, allow).status());
   return std::map<std::string, std::string>{
       {"security.protocol", "SASL_SSL"},
