@@ -20,7 +20,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 case "${1:-}" in
   zookeeper) programs=(synod-coordinator zookeeper_load bare_server) ;;
-  kafka) programs=(synod-coordinator synod-broker kafka_load kafka_driver) ;;
+  kafka) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
   sizing | accounting) programs=(synod-coordinator zookeeper_load) ;;

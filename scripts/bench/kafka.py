@@ -221,13 +221,16 @@ class Bench:
         o = self.options
         return maven_class_path("bench/apache_kafka", f"kafka-server-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
 
+    def transaction_clusters(self):
+        o = self.options
+        kafka = [] if o.only else [(f"Kafka {o.kafka}", ApacheKafka(o.data, self.kafka_class_path(), False), o.warm_up)]
+        return [*kafka, ("Synod", self.cluster, min(o.warm_up, 10))]
+
     def transactions_phase(self):
-        o, synod, columns = self.options, self.cluster, {}
+        o, columns = self.options, {}
         java = maven_class_path("interop/kafka/java", f"kafka/java-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
         clients = {f"Java {o.kafka}": ["java", "-cp", java, "synod.interop.Driver"], "librdkafka": [os.path.join(o.bin, "kafka_driver")]}
-        clusters = [("Synod", synod, min(o.warm_up, 10))]
-        if o.only is None:
-            clusters.insert(0, (f"Kafka {o.kafka}", ApacheKafka(o.data, self.kafka_class_path(), False), o.warm_up))
+        clusters = self.transaction_clusters()
         for name, self.cluster, warm_up in clusters:
             print(name, flush=True)
             columns[name] = kafka_transactions.measure_loops(self.cluster, self.load, clients, warm_up, o.seconds)
@@ -235,7 +238,12 @@ class Bench:
         return kafka_transactions.table(columns)
 
     def interval_phase(self):
-        columns = kafka_transactions.measure_throughput(self.cluster, self.load, self.options)
+        columns = {}
+        clusters = self.transaction_clusters()
+        for name, self.cluster, warm_up in clusters:
+            print(name, flush=True)
+            columns[name] = kafka_transactions.measure_throughput(self.cluster, self.load, self.options, warm_up)
+            self.cluster.stop()
         self.cluster.prepare()
         return kafka_transactions.table(columns)
 
@@ -302,7 +310,7 @@ def parse(arguments):
     parser.add_argument("--sized-partitions", type=int, default=10_000, help="partitions in the row partitions (%(default)s)")
     parser.add_argument("--aborted", type=int, default=100_000, help="transactions in the row aborted (%(default)s)")
     parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka to compare with (%(default)s)")
-    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the rows compare and transactions")
+    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the rows compare, transactions and interval")
     parser.add_argument("--shapes", type=lambda text: text.split(","), default=[], metavar="LIST",
                         help=f"limit the row compare to producing and consuming these records ({','.join(kafka_comparison.SHAPE_NAMES)})")
     parser.add_argument("--warm-up", type=float, help="seconds of load before Apache Kafka is measured (60; --quick: 10)")

@@ -1,5 +1,6 @@
 """Measures the rate of transactions and their cost in throughput. docs/benchmarks.md describes the method."""
 import argparse
+import os
 import statistics
 import subprocess
 import tempfile
@@ -17,6 +18,14 @@ Load = Callable[..., dict[str, Any]]
 # More than one loop can consume in a second.
 INPUT_PER_SECOND = 5000
 INPUT_BYTES = 100
+PRODUCER_PROPERTIES = {
+    "enable.idempotence": "true",
+    # A commit waits for the client's queue, which by default takes longer than 100 ms to send.
+    "queue.buffering.max.messages": 10_000,
+    # librdkafka has only one large idempotent batch per partition in flight. Its sticky partitioner would refill the queue after a commit
+    # with records for one or two partitions, and the others would stay idle.
+    "sticky.partitioning.linger.ms": 0,
+}
 
 
 def commit_rate(command: list[str], warm_up: float, seconds: float) -> float:
@@ -54,20 +63,39 @@ def measure_loops(cluster: Cluster, load: Load, clients: dict[str, list[str]], w
     return results
 
 
-def measure_throughput(cluster: Cluster, load: Load, options: argparse.Namespace) -> dict[str, dict[str, float]]:
-    """Alternates the two producers, each time on a fresh cluster."""
-    kinds: dict[str, list[object]] = {"idempotent": [], "commit every 100 ms": ["--commit-ms", 100]}
-    runs: dict[str, list[dict[str, Any]]] = {name: [] for name in kinds}
+def measure_throughput(cluster: Cluster, load: Load, options: argparse.Namespace, warm_up: float) -> dict[str, float]:
+    """Alternates the two producers on one warm cluster, each time with a new topic."""
+    properties = [word for pair in PRODUCER_PROPERTIES.items() for word in ("--property", *pair)]
+
+    def produce(topic: str, *arguments: object) -> dict[str, Any]:
+        load("topic", "--partitions", options.partitions, topic=topic)
+        os.sync()  # what Kafka has left in the page cache must not slow this run
+        result = load("produce", *properties, *arguments, topic=topic)
+        deleted = subprocess.run([os.path.join(options.bin, "synod"), "--brokers", cluster.brokers(), "topic", "delete", "--force", topic],
+                                 capture_output=True, text=True, check=False)
+        if deleted.returncode != 0:
+            raise BenchError(f"cannot delete the topic {topic}: {deleted.stderr.strip()}")
+        return result
+
+    kafka_comparison.start(cluster)
+    produce("warm", "--commit-ms", 100, "--rate", kafka_comparison.WARM_UP_MEGABYTES_PER_SECOND, "--warm-up", 0, "--seconds", warm_up)
+    runs: dict[int, list[dict[str, Any]]] = {0: [], 100: []}  # by the interval; 0: no transactions
     for number in range(options.rounds):
-        for name in reversed(kinds) if number % 2 else kinds:
-            cluster.start_fresh()
-            load("topic", "--partitions", options.partitions)
-            # A commit waits for the client's queue, which by default takes longer than 100 ms to send.
-            runs[name].append(load("produce", "--property", "enable.idempotence", "true", "--property", "queue.buffering.max.messages",
-                                   10_000, "--seconds", options.seconds, *kinds[name]))
-    titles = {"megabytes_per_second": "produce 1 KB, MB/s", "server_ms_per_megabyte": "  server CPU ms/MB",
-              "commits_per_second": "  commits per second"}
-    return {name: {title: statistics.median(run[key] for run in runs[name]) for key, title in titles.items()} for name in kinds}
+        for interval in reversed(runs) if number % 2 else runs:
+            runs[interval].append(produce(f"load-{number}-{interval}", "--seconds", options.seconds, "--commit-ms", interval))
+
+    def median(interval: int, key: str = "megabytes_per_second") -> float:
+        return float(statistics.median(run[key] for run in runs[interval]))
+    if median(0) == 0:
+        raise BenchError(f"the idempotent producer got no acknowledgement in {options.seconds} s; raise --seconds")
+    return {"idempotent, 1 KB, MB/s": median(0),
+            "idempotent, server CPU ms/MB": median(0, "server_ms_per_megabyte"),
+            "commit every 100 ms, MB/s": median(100),
+            "  % of the idempotent rate": 100 * median(100) / median(0),
+            "  server CPU ms/MB": median(100, "server_ms_per_megabyte"),
+            "  commits per second": median(100, "commits_per_second"),
+            "  draining the client's queue, ms per commit": median(100, "drain_ms"),
+            "  EndTxn, ms per commit": median(100, "end_ms")}
 
 
 def table(columns: dict[str, dict[str, float]]) -> list[list[str]]:

@@ -54,6 +54,11 @@ void CheckTransactionStep(const rd_kafka_error_t* error) {
   if (error != nullptr) Fail(absl::StrCat("a transaction failed: ", rd_kafka_error_string(error)));
 }
 
+void Flush(rd_kafka_t* producer) {
+  if (rd_kafka_flush(producer, 60'000) != RD_KAFKA_RESP_ERR_NO_ERROR)
+    Fail("messages were not acknowledged within 60 s");
+}
+
 }  // namespace
 
 void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
@@ -79,8 +84,9 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
                             : 0;
   double server_cpu = 0, own_cpu = 0;
   bool warm = false;
-  int64_t last_commit = begun;
-  double commits = 0;
+  const int64_t interval = options.commit_ms * kNanosecondsPerMillisecond;
+  int64_t next_commit = begun + interval;
+  double commits = 0, drain_ms = 0, end_ms = 0;
   for (uint64_t sent = 0;; ++sent) {
     int64_t now = NowNanoseconds();
     if (!warm && now >= acknowledged.count_from) {
@@ -89,11 +95,20 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
       own_cpu = OwnCpuSeconds();
     }
     if (now >= acknowledged.count_until) break;
-    if (options.commit_ms > 0 && now - last_commit >= options.commit_ms * kNanosecondsPerMillisecond) {
-      last_commit = now;
+    if (options.commit_ms > 0 && now >= next_commit) {
+      const int64_t started = now;
+      Flush(producer.get());  // which the commit would do itself
+      const int64_t drained = NowNanoseconds();
       CheckTransactionStep(rd_kafka_commit_transaction(producer.get(), -1));
       CheckTransactionStep(rd_kafka_begin_transaction(producer.get()));
-      if (warm) ++commits;
+      now = NowNanoseconds();
+      // Otherwise a commit that outlasts the interval would leave the next transaction a single record.
+      next_commit = std::max(started + interval, now + interval / 4);
+      if (warm) {
+        ++commits;
+        drain_ms += static_cast<double>(drained - started) / 1e6;
+        end_ms += static_cast<double>(now - drained) / 1e6;
+      }
     }
     for (const int64_t due = begun + static_cast<int64_t>(period * static_cast<double>(sent)); now < due;
          now = NowNanoseconds()) {
@@ -109,8 +124,7 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
   }
   server_cpu = CpuSeconds(cluster.processes) - server_cpu;
   own_cpu = OwnCpuSeconds() - own_cpu;
-  if (rd_kafka_flush(producer.get(), 60'000) != RD_KAFKA_RESP_ERR_NO_ERROR)
-    Fail("messages were not acknowledged within 60 s");
+  Flush(producer.get());
   if (options.commit_ms > 0) CheckTransactionStep(rd_kafka_commit_transaction(producer.get(), -1));
 
   const double megabytes = static_cast<double>(acknowledged.messages * options.message_bytes) / 1e6;
@@ -119,6 +133,8 @@ void RunProduce(const Cluster& cluster, const ProduceOptions& options) {
       .Add("codec", options.codec)
       .Add("megabytes_per_second", megabytes / options.seconds)
       .Add("commits_per_second", commits / options.seconds)
+      .Add("drain_ms", drain_ms / std::max(commits, 1.0))
+      .Add("end_ms", end_ms / std::max(commits, 1.0))
       .Add("p50_ms", acknowledged.latencies.Microseconds(0.5) / 1e3)
       .Add("p99_ms", acknowledged.latencies.Microseconds(0.99) / 1e3)
       .Add("server_ms_per_megabyte", server_cpu * 1e3 / std::max(megabytes, 1e-9))
