@@ -11,6 +11,25 @@
 
 namespace synod::broker {
 
+// A setting of consumer groups (KIP-848) that each group may override within bounds.
+struct GroupDuration {
+  absl::Duration value;
+  absl::Duration min;
+  absl::Duration max;
+};
+
+struct ConsumerGroupOptions {
+  // group.consumer.[min.|max.]session.timeout.ms, ...heartbeat.interval.ms and ...assignment.interval.ms
+  GroupDuration session_timeout{absl::Seconds(45), absl::Seconds(45), absl::Seconds(60)};
+  GroupDuration heartbeat_interval{absl::Seconds(5), absl::Seconds(5), absl::Seconds(15)};
+  GroupDuration assignment_interval{absl::Seconds(1), absl::ZeroDuration(), absl::Seconds(15)};
+  int32_t max_size = INT32_MAX;                               // group.consumer.max.size
+  std::vector<std::string> assignors = {"uniform", "range"};  // group.consumer.assignors; the first is the default
+  // group.consumer.migration.policy
+  bool upgrade = true;
+  bool downgrade = true;
+};
+
 struct BrokerOptions {
   BrokerId id{1};       // broker.id
   std::string rack;     // broker.rack
@@ -54,6 +73,7 @@ struct BrokerOptions {
   int32_t offset_metadata_max_bytes = 4096;                                // offset.metadata.max.bytes
   absl::Duration offset_commit_interval =
       absl::Milliseconds(5);  // commits within it are one write to the ensemble (B8)
+  ConsumerGroupOptions consumer_groups;
   // ---- transactions ----
   absl::Duration transaction_timeout_max = absl::Hours(1);           // transaction.max.timeout.ms
   absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
