@@ -19,7 +19,7 @@ Participants ParticipantOf(const Step& step) {
 
 Reply AsReply(StepReply reply) {
   return [reply = std::move(reply)](const Outcome& outcome) mutable {
-    reply({outcome.error, outcome.number, outcome.znode_version});
+    reply({outcome.error, outcome.number, outcome.znode_version, outcome.history});
   };
 }
 

@@ -138,7 +138,8 @@ void LiveId::OnWritten(ErrorCode error, std::optional<Record> next) {
     FollowState();
   }
   for (const auto& open : std::exchange(writing_, {})) {
-    open->outcome = {error == ErrorCode::kNone ? open->verdict : error, record_.producer, record_.number, version_};
+    open->outcome = {error == ErrorCode::kNone ? open->verdict : error, record_.producer, record_.number, version_,
+                     record_.history};
     if (open->outcome.error != ErrorCode::kNone || !record_.decided()) {
       Answer(open.get(), open->outcome.error);
       continue;

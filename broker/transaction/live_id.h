@@ -22,6 +22,7 @@ struct Outcome {
   Producer producer = {};  // after the operation
   int32_t number = 0;
   int32_t znode_version = 0;
+  int64_t history = 0;
 };
 using Reply = absl::AnyInvocable<void(const Outcome&)>;
 

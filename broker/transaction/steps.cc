@@ -76,7 +76,7 @@ void StepChannel::Flush(LaneKey key) {
         if (result.error_code == Code(ErrorCode::kRequestTimedOut) && !key.slow) {
           Enqueue({key.broker, key.kind, true}, std::move(steps[i]), std::move(replies[i]));
         } else {
-          replies[i]({static_cast<ErrorCode>(result.error_code), result.number, result.znode_version});
+          replies[i]({static_cast<ErrorCode>(result.error_code), result.number, result.znode_version, result.history});
         }
       }
     };
@@ -122,7 +122,7 @@ void StepChannel::Serve(const protocol::TransactionStepsRequest& request,
   open->deadline = parts_.deadlines->After(request.slow ? kSlowStepWaitMax : kStepWaitMax, [open] { open->Respond(); });
   for (size_t i = 0; i < request.steps.size(); ++i) {
     parts_.execute(request.steps[i], scope_.Bind([this, open, i](const StepResult& result) {
-      open->response.results[i] = {Code(result.error), result.number, result.znode_version};
+      open->response.results[i] = {Code(result.error), result.number, result.znode_version, result.history};
       if (--open->steps > 0) return;
       parts_.deadlines->Cancel(open->deadline);
       open->Respond();

@@ -39,6 +39,7 @@ struct StepResult {
   ErrorCode error = ErrorCode::kNone;
   int32_t number = 0;  // of the transaction that has admitted the participant
   int32_t znode_version = 0;
+  int64_t history = 0;  // after a restore, a znode that is created again repeats its versions
 };
 using StepReply = absl::AnyInvocable<void(const StepResult&)>;
 
