@@ -14,6 +14,8 @@ namespace synod::broker::cluster {
 inline constexpr std::string_view kPurgedOffsetFeature = "purged.offset";
 // Producers may begin transactions.
 inline constexpr std::string_view kTransactionsFeature = "transactions";
+// Consumers may use the protocol of KIP-848, and read __consumer_offsets.
+inline constexpr std::string_view kConsumerGroupsFeature = "consumer.groups";
 
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});

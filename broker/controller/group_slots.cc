@@ -54,12 +54,14 @@ std::map<int32_t, GroupSlot> ReassignSlots(const std::vector<GroupSlot>& now, co
 
 namespace {
 
-// A broker that was rolled back would finish no transaction of its slots, and ignore pending offsets.
+// A broker that was rolled back would finish no transaction of its slots, ignore pending offsets, and refuse the
+// members of consumer groups.
 Brokers SlotCandidates(const cluster::ClusterImage& image) {
   Brokers candidates = image.brokers();
-  if (!image.features().enabled.contains(cluster::kTransactionsFeature)) return candidates;
-  std::erase_if(candidates,
-                [](const auto& entry) { return !entry.second.features.contains(cluster::kTransactionsFeature); });
+  for (const std::string_view feature : {cluster::kTransactionsFeature, cluster::kConsumerGroupsFeature}) {
+    if (image.features().enabled.contains(feature))
+      std::erase_if(candidates, [feature](const auto& entry) { return !entry.second.features.contains(feature); });
+  }
   return candidates.empty() ? image.brokers() : candidates;
 }
 

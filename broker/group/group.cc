@@ -37,6 +37,7 @@ Group::Group(const BrokerOptions* options, Random* random, Generation stored, ab
     const absl::Duration expires = now + facts.session_timeout;
     members_.Add({.facts = std::move(facts), .expires = expires});
   }
+  if (leader_.empty() && !members_.empty()) Rebalance("the group became classic", members_.by_id().begin()->first, now);
 }
 
 void Group::Sync(SyncRequest request, absl::Duration now, SyncReply reply) {
@@ -45,11 +46,11 @@ void Group::Sync(SyncRequest request, absl::Duration now, SyncReply reply) {
   if (error == ErrorCode::kNone) {
     if (request.generation != generation_) {
       error = ErrorCode::kIllegalGeneration;
+    } else if (state_ == GroupState::kPreparingRebalance) {
+      error = ErrorCode::kRebalanceInProgress;  // first: before a conversion, each member had its own protocol
     } else if (request.protocol_type.value_or(protocol_type_) != protocol_type_ ||
                request.protocol.value_or(protocol_) != protocol_) {
       error = ErrorCode::kInconsistentGroupProtocol;
-    } else if (state_ == GroupState::kPreparingRebalance) {
-      error = ErrorCode::kRebalanceInProgress;
     }
   }
   if (error != ErrorCode::kNone) return reply({.error = error});
@@ -181,6 +182,10 @@ void Group::Save(Saving saving) {
 
 std::optional<Generation> Group::TakeUnsaved() {
   if (!std::exchange(unsaved_, false)) return std::nullopt;
+  return Snapshot();
+}
+
+Generation Group::Snapshot() const {
   Generation stored{.number = generation_, .protocol_type = protocol_type_, .protocol = protocol_, .leader = leader_};
   for (const auto& [id, member] : members_.by_id()) stored.members.push_back(member.facts);
   return stored;

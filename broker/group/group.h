@@ -32,6 +32,10 @@ enum class GroupState : uint8_t { kEmpty, kPreparingRebalance, kCompletingRebala
 // As Kafka's tools print them: "PreparingRebalance".
 std::string_view GroupStateName(GroupState state);
 
+// What is wrong with the request in any group: kInvalidSessionTimeout or kInconsistentGroupProtocol.
+ErrorCode CheckJoin(const BrokerOptions& options, const JoinRequest& request);
+std::string NewMemberId(const JoinRequest& request, Random* random);
+
 // Pure: the same calls give the same answers. Times are monotonic and never go back. Replies come inside any of the
 // calls and must not call the group. After each call but Heartbeat and MayCommit its owner asks for unsaved(), writes
 // it if there is one, and looks at next_tick().
@@ -39,7 +43,8 @@ class Group {
  public:
   // A group that nobody heard of. Both must outlive it.
   Group(const BrokerOptions* options, Random* random) : options_(options), random_(random) {}
-  // Goes on where another coordinator left off: everybody has a full session timeout to be heard.
+  // Goes on where another coordinator left off: everybody has a full session timeout to be heard. Without a
+  // leader, a rebalance starts.
   Group(const BrokerOptions* options, Random* random, Generation stored, absl::Duration now);
 
   // Answered at once, or when the round is complete. Errors: kInvalidSessionTimeout; kInconsistentGroupProtocol
@@ -69,6 +74,8 @@ class Group {
 
   // What is to be stored now, once; nullopt: nothing new. Saved answers the takes in their order.
   std::optional<Generation> TakeUnsaved();
+  void MarkUnsaved() { Save({}); }
+  Generation Snapshot() const;
   // kNone: durable. Otherwise it is not, and those who wait for it are told `error`.
   void Saved(ErrorCode error, absl::Duration now);
 
@@ -114,7 +121,6 @@ class Group {
   void LookAtRound(absl::Duration now);
   void CompleteRound(absl::Duration now);
   JoinAnswer AnswerFor(const Member& member) const;
-  std::string NewMemberId(const JoinRequest& request);
 
   void TakeAssignment(const SyncRequest& request);
   void AnswerSyncs(ErrorCode error, absl::Duration now);

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/znodes.h"
 
@@ -33,7 +34,8 @@ GroupCoordinator::GroupCoordinator(const BrokerOptions* options, const cluster::
       owned_({"group", options, image, store, clock, executor, options->offset_commit_interval,
               [this](const Tenure& tenure) { slots_.OnConfirmed(tenure); },
               [this](int32_t slot, ErrorCode error) { slots_.OnReleased(slot, error); }}),
-      world_{options, image, clock, executor, &random_, owned_.queue(), &events_},
+      world_{options,  image,          clock,    executor,
+             &random_, owned_.queue(), &events_, [this](const std::string& group) { ReloadLater(group); }},
       slots_(store, &owned_, &world_) {
   ExpireLater();
 }
@@ -45,14 +47,37 @@ void GroupCoordinator::ExpireLater() {
   }));
 }
 
+void GroupCoordinator::ReloadLater(const std::string& group) {
+  executor_->PostAfter(kPatience, scope_.Bind([this, group] { slots_.With(group, [](ErrorCode, LiveGroup*) {}); }));
+}
+
 // ---- members ----
+
+void GroupCoordinator::Heartbeat(const std::string& group, ConsumerHeartbeat request, HeartbeatReply reply) {
+  if (group.empty() || group.size() > kMaxGroupBytes)
+    return reply({ErrorCode::kInvalidRequest, absl::StrCat("group.id must have 1 to ", kMaxGroupBytes, " bytes")});
+  // Once it is enabled, only brokers with the feature get slots (B20).
+  if (!world_.image->features().enabled.contains(cluster::kConsumerGroupsFeature)) {
+    if (cluster::FeaturesToEnable(*world_.image).contains(cluster::kConsumerGroupsFeature))
+      return reply({ErrorCode::kCoordinatorLoadInProgress});
+    // On this code franz-go falls back to the classic protocol.
+    return reply({ErrorCode::kUnsupportedVersion,
+                  "group.protocol=consumer needs the feature consumer.groups on every broker: finish the upgrade, or "
+                  "set group.protocol=classic"});
+  }
+  slots_.With(group,
+              [request = std::move(request), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
+                if (live == nullptr) return reply({error});
+                live->members().Heartbeat(std::move(request), std::move(reply));
+              });
+}
 
 void GroupCoordinator::Join(const std::string& group, JoinRequest request, JoinReply reply) {
   if (group.empty() || group.size() > kMaxGroupBytes) return reply({.error = ErrorCode::kInvalidGroupId});
   slots_.With(group,
               [request = std::move(request), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
                 if (live == nullptr) return reply({.error = error, .member_id = request.member.member_id});
-                live->Join(std::move(request), std::move(reply));
+                live->members().Join(std::move(request), std::move(reply));
               });
 }
 
@@ -63,7 +88,7 @@ void GroupCoordinator::Sync(const std::string& group, SyncRequest request, SyncR
                 // Older clients do not know this answer to a SyncGroup; joining again is right in any case.
                 if (error == ErrorCode::kCoordinatorLoadInProgress) error = ErrorCode::kRebalanceInProgress;
                 if (live == nullptr) return reply({.error = error});
-                live->Sync(std::move(request), std::move(reply));
+                live->members().Sync(std::move(request), std::move(reply));
               });
 }
 
@@ -74,7 +99,7 @@ void GroupCoordinator::Heartbeat(const std::string& group, MemberIdentity member
                                                                                         LiveGroup* live) mutable {
     // Whoever is in the group has a full session timeout once it is read.
     if (error == ErrorCode::kCoordinatorLoadInProgress) error = ErrorCode::kNone;
-    reply(live == nullptr ? error : live->Heartbeat(member, generation));
+    reply(live == nullptr ? error : live->members().Heartbeat(member, generation));
   });
 }
 
@@ -83,7 +108,7 @@ void GroupCoordinator::Leave(const std::string& group, std::vector<MemberIdentit
   slots_.With(group,
               [members = std::move(members), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
                 if (live == nullptr) return reply(error, {});
-                reply(ErrorCode::kNone, live->Leave(members));
+                reply(ErrorCode::kNone, live->members().Leave(members));
               });
 }
 
@@ -108,7 +133,7 @@ void GroupCoordinator::EndTransaction(const std::string& group, TransactionKey t
   });
 }
 
-void GroupCoordinator::FetchOffsets(const std::string& group, OffsetsReply reply) {
+void GroupCoordinator::FetchOffsets(const std::string& group, OffsetsReply reply, std::optional<Fetcher> fetcher) {
   SlotClaim claim;
   if (const ErrorCode error = slots_.Locate(group, &claim); error != ErrorCode::kNone) return reply(error, nullptr);
   auto open = std::make_shared<OffsetsReply>(std::move(reply));
@@ -117,17 +142,19 @@ void GroupCoordinator::FetchOffsets(const std::string& group, OffsetsReply reply
   }));
   // Another broker may have the slot already, and have acknowledged commits that are not here, while this image stands
   // still (counterexample 13).
-  store_->Read({cluster::GroupSlotPath(claim.slot)},
-               scope_.Bind([this, claim, group, open](const cluster::Store::Values& values) {
-                 if (!*open) return;
-                 OffsetsReply reply = std::exchange(*open, nullptr);
-                 if (!values) return reply(ErrorCode::kCoordinatorNotAvailable, nullptr);
-                 if (!values->front() || values->front()->version != claim.version)
-                   return reply(ErrorCode::kNotCoordinator, nullptr);
-                 slots_.With(group, [reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
-                   reply(error, live == nullptr ? nullptr : &live->offsets());
-                 });
-               }));
+  store_->Read(
+      {cluster::GroupSlotPath(claim.slot)},
+      scope_.Bind([this, claim, group, open, fetcher = std::move(fetcher)](const cluster::Store::Values& values) {
+        if (!*open) return;
+        OffsetsReply reply = std::exchange(*open, nullptr);
+        if (!values) return reply(ErrorCode::kCoordinatorNotAvailable, nullptr);
+        if (!values->front() || values->front()->version != claim.version)
+          return reply(ErrorCode::kNotCoordinator, nullptr);
+        slots_.With(group, [fetcher, reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
+          if (live != nullptr && fetcher) error = live->members().MayFetch(fetcher->member_id, fetcher->epoch);
+          reply(error, error != ErrorCode::kNone ? nullptr : &live->offsets());
+        });
+      }));
 }
 
 void GroupCoordinator::RemoveOffsets(const std::string& group, std::vector<TopicPartition> partitions,

@@ -63,6 +63,8 @@ class GroupCoordinator {
   // One error for all, or else one for each.
   using ErrorsReply = absl::AnyInvocable<void(ErrorCode, const std::vector<ErrorCode>&)>;
   void Leave(const std::string& group, std::vector<MemberIdentity> members, ErrorsReply reply);
+  // Of the consumer protocol.
+  void Heartbeat(const std::string& group, ConsumerHeartbeat request, HeartbeatReply reply);
 
   // ---- offsets ----
   // Answered when durable. Errors: live_group.h.
@@ -72,7 +74,12 @@ class GroupCoordinator {
   // Everything that was acknowledged to anybody before the call, by whatever coordinator. The offsets are there until
   // the reply returns; null: an error.
   using OffsetsReply = absl::AnyInvocable<void(ErrorCode, const Offsets*)>;
-  void FetchOffsets(const std::string& group, OffsetsReply reply);
+  // A member of a consumer group, which is checked.
+  struct Fetcher {
+    std::string member_id;
+    int32_t epoch = -1;
+  };
+  void FetchOffsets(const std::string& group, OffsetsReply reply, std::optional<Fetcher> fetcher = std::nullopt);
   // One error for all (kGroupIdNotFound, kNonEmptyGroup), or else one for each.
   void RemoveOffsets(const std::string& group, std::vector<TopicPartition> partitions, ErrorsReply reply);
 
@@ -85,6 +92,9 @@ class GroupCoordinator {
   // All that this broker coordinates, by slot and name, until the next call of anything. kCoordinatorLoadInProgress:
   // some are missing.
   ErrorCode List(std::vector<LiveGroup*>* groups) const { return slots_.All(groups); }
+  ErrorCode ListSlot(int32_t slot, std::vector<LiveGroup*>* groups) const { return slots_.OfSlot(slot, groups); }
+  void SetListener(ChangeListener listener) { world_.listener = std::move(listener); }
+  OwnedSlots* owned() { return &owned_; }
 
   // ---- for operators ----
   size_t owned_slots() const { return owned_.size(); }
@@ -92,13 +102,14 @@ class GroupCoordinator {
 
  private:
   void ExpireLater();
+  void ReloadLater(const std::string& group);
 
   cluster::Store* const store_;
   Executor* const executor_;
   Random random_;
   EventLog events_;
   OwnedSlots owned_;
-  const GroupWorld world_;
+  GroupWorld world_;
   Slots slots_;
   TaskScope scope_;
 };

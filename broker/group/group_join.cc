@@ -60,13 +60,18 @@ void Group::Join(JoinRequest request, absl::Duration now, JoinReply reply) {
   reply({.error = error, .member_id = member_id});
 }
 
-ErrorCode Group::Acceptable(const JoinRequest& request) {
-  if (state_ == GroupState::kDead) return ended_;
-  if (request.session_timeout < options_->group_session_timeout_min ||
-      request.session_timeout > options_->group_session_timeout_max)
+ErrorCode CheckJoin(const BrokerOptions& options, const JoinRequest& request) {
+  if (request.session_timeout < options.group_session_timeout_min ||
+      request.session_timeout > options.group_session_timeout_max)
     return ErrorCode::kInvalidSessionTimeout;
   if (request.protocol_type.empty() || request.protocols.empty() || request.protocols.size() > kProtocolsMax)
     return ErrorCode::kInconsistentGroupProtocol;
+  return ErrorCode::kNone;
+}
+
+ErrorCode Group::Acceptable(const JoinRequest& request) {
+  if (state_ == GroupState::kDead) return ended_;
+  if (const ErrorCode error = CheckJoin(*options_, request); error != ErrorCode::kNone) return error;
   if (members_.empty()) return ErrorCode::kNone;
   const Member* const self = request.member.member_id.empty() && request.member.instance_id
                                  ? members_.FindStatic(*request.member.instance_id)
@@ -82,7 +87,7 @@ void Group::JoinAsNew(JoinRequest request, absl::Duration now, JoinReply reply) 
   }
   if (members_.size() >= static_cast<size_t>(options_->group_max_size))
     return reply({.error = ErrorCode::kGroupMaxSizeReached});
-  std::string id = NewMemberId(request);
+  std::string id = NewMemberId(request, random_);
   if (request.takes_id_first && !request.member.instance_id) {
     members_.Promise(id, now + request.session_timeout);
     return reply({.error = ErrorCode::kMemberIdRequired, .member_id = std::move(id)});
@@ -125,7 +130,7 @@ void Group::ReplaceStatic(Member* member, JoinRequest request, absl::Duration no
   if (member->sync) std::exchange(member->sync, nullptr)({.error = ErrorCode::kFencedInstanceId});
   const bool was_leader = leader_ == old_id;
   const bool can_skip = request.can_skip_assignment;
-  member = members_.Rename(old_id, NewMemberId(request));
+  member = members_.Rename(old_id, NewMemberId(request, random_));
   if (was_leader) leader_ = member->facts.identity.member_id;
   const std::string metadata = MetadataFor(member->facts, protocol_);
   TakeFacts(std::move(request), &member->facts);
@@ -226,9 +231,9 @@ JoinAnswer Group::AnswerFor(const Member& member) const {
   return answer;
 }
 
-std::string Group::NewMemberId(const JoinRequest& request) {
-  const uint64_t high = (random_->Next() & ~uint64_t{0xf000}) | 0x4000;        // a UUID of version 4,
-  const uint64_t low = (random_->Next() & ~(uint64_t{3} << 62)) | 1ull << 63;  // variant 1
+std::string NewMemberId(const JoinRequest& request, Random* random) {
+  const uint64_t high = (random->Next() & ~uint64_t{0xf000}) | 0x4000;        // a UUID of version 4,
+  const uint64_t low = (random->Next() & ~(uint64_t{3} << 62)) | 1ull << 63;  // variant 1
   return absl::StrFormat("%s-%08x-%04x-%04x-%04x-%012x", request.member.instance_id.value_or(request.client_id),
                          high >> 32, high >> 16 & 0xffff, high & 0xffff, low >> 48, low & 0xffffffffffff);
 }

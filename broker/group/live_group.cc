@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "broker/cluster/offsets_topic.h"
+#include "broker/group/consumer/conversion.h"
 #include "broker/group/subscription.h"
 #include "coordinator/base/log.h"
 
@@ -15,23 +17,18 @@ namespace {
 constexpr size_t kStepWrites = WriteQueue::kMaxWrites - 4 - PendingOffsets::kProducersMax;
 constexpr size_t kStepBytes = cluster::Store::kMaxBytes / 4;
 
-Group MakeGroup(const GroupWorld* world, std::optional<Generation>& stored) {
-  if (!stored) return Group(world->options, world->random);
-  // A generation from before a restore: its members may have had later ones, so all of them rejoin (K13).
-  if (const int32_t floor = world->image->history().CounterFloor(); stored->number < floor) {
-    if (!stored->members.empty()) stored->empty_since_ms = world->clock->WallMillis();
-    stored->number = floor;
-    stored->members.clear();
-    stored->leader.clear();
-    stored->protocol.clear();
-  }
-  return Group(world->options, world->random, *stored, world->clock->Monotonic());
-}
-
 // The topic as it lives now; null: there is none, or it is about to go.
 const cluster::TopicInfo* Living(const cluster::ClusterImage& image, const std::string& topic) {
-  const cluster::TopicInfo* const info = image.topic(topic);
+  const cluster::TopicInfo* const info = cluster::ReadableTopic(image, topic);
   return info == nullptr || info->deleting ? nullptr : info;
+}
+
+// The same for a topic of a commit, whose name or id it fills in.
+const cluster::TopicInfo* Living(const cluster::ClusterImage& image, bool by_id, Commit::Topic* topic) {
+  if (by_id && cluster::ReadableTopic(image, topic->id, &topic->name) == nullptr) return nullptr;
+  const cluster::TopicInfo* const info = Living(image, topic->name);
+  if (info != nullptr) topic->id = info->id;
+  return info;
 }
 
 PendingOffsets::Pending PendingOf(const Commit& commit, const Commit::Topic& topic,
@@ -48,30 +45,22 @@ ErrorCode FirstError(const Commit& commit) {
   return ErrorCode::kNone;
 }
 
-// Answers in a turn of the loop of its own: the connection may then begin the next request while the state is whole.
-template <typename Answer>
-absl::AnyInvocable<void(Answer)> Later(Executor* executor, absl::AnyInvocable<void(Answer)> reply) {
-  return [executor, reply = std::move(reply)](Answer answer) mutable {
-    executor->Post([reply = std::move(reply), answer = std::move(answer)]() mutable { reply(std::move(answer)); });
-  };
-}
-
 }  // namespace
 
 LiveGroup::LiveGroup(const GroupWorld* world, std::string name, SlotClaim claim, StoredGroup stored)
     : world_(world),
       name_(std::move(name)),
       claim_(claim),
-      group_(MakeGroup(world, stored.generation)),
-      offsets_(std::move(stored.offsets)),
-      parts_(std::move(stored.parts)),
-      empty_since_ms_(stored.generation ? stored.generation->empty_since_ms : 0) {
-  group_.SetGenerationFloor(world->image->history().CounterFloor());
-}
+      members_(world, name_,
+               {std::bind_front(&LiveGroup::Write, this), [this] { Notify({}); },
+                [this] { Doubt("the ensemble did not store its members"); }},
+               &stored),
+      offsets_(std::move(stored.offsets)) {}
 
 void LiveGroup::Begin() {
   LookAtTopics();
-  SetTimer();
+  members_.Begin();
+  Notify({});
 }
 
 void LiveGroup::Write(std::vector<cluster::Write> writes, WriteQueue::Done done, size_t removes) {
@@ -85,84 +74,27 @@ void LiveGroup::Write(std::vector<cluster::Write> writes, WriteQueue::Done done,
       removes);
 }
 
-void LiveGroup::Settle() {
-  for (LogEvent& event : group_.TakeEvents()) {
-    event.subject = "group " + name_;
-    world_->events->Add(event);
-  }
-  if (std::optional<Generation> stored = group_.TakeUnsaved()) {
-    empty_since_ms_ = stored->members.empty() ? world_->clock->WallMillis() : 0;
-    stored->empty_since_ms = empty_since_ms_;
-    Save(*std::move(stored));
-  }
-  SetTimer();
+void LiveGroup::Notify(const Change& change) const {
+  if (world_->listener) world_->listener(*this, change);
 }
 
-void LiveGroup::Save(Generation generation) {
-  const size_t members = generation.members.size();
-  std::string state = EncodeForStorage(std::move(generation));
-  auto first_error = std::make_shared<ErrorCode>(ErrorCode::kNone);
-  StateParts::Plan plan;
-  if (state.size() > kMaxStateBytes) {
-    SLOG_WARN_LIMITED(
-        "group {}: the subscriptions and assignments of its {} members take {} bytes, and the limit is {}: split the "
-        "group, or subscribe to fewer topics",
-        name_, members, state.size(), kMaxStateBytes);
-    *first_error = ErrorCode::kGroupMaxSizeReached;
-  } else {
-    plan = parts_.Replace(name_, std::move(state));
-  }
-  // When the ensemble does not take a part, the queue also fails the writes behind it: the old state stays whole.
-  for (cluster::Write& part : plan.parts) {
-    Write({std::move(part)}, [first_error](ErrorCode error) {
-      if (*first_error == ErrorCode::kNone) *first_error = error;
-    });
-  }
-  // Queued even if it is empty, because Group::Saved is called in the order of the saves.
-  Write(
-      std::move(plan.last),
-      [this, first_error, deleted = std::move(plan.deleted_sets)](ErrorCode error) {
-        if (error == ErrorCode::kNone) parts_.OnDeleted(deleted);
-        group_.Saved(*first_error == ErrorCode::kNone ? error : *first_error, now());
-        Settle();
-      },
-      plan.deleted_nodes);
+bool LiveGroup::exists() const {
+  return classic() == nullptr || !classic()->IsFresh() || offsets_.size() > 0 || !offsets_.pending().empty() ||
+         open_writes_ > 0;
 }
 
-void LiveGroup::SetTimer() {
-  const absl::Duration next = group_.next_tick();
-  if (next >= timer_at_) return;  // heartbeats only move it away: then the timer looks, and is set again
-  timer_at_ = next;
-  world_->executor->PostAfter(std::max(next - now(), absl::ZeroDuration()), [weak = weak_from_this(), next] {
-    const auto self = weak.lock();
-    if (self == nullptr || self->timer_at_ != next) return;
-    self->timer_at_ = absl::InfiniteDuration();
-    self->group_.Tick(self->now());
-    self->Settle();
-  });
+std::string_view LiveGroup::state_name() const {
+  return classic() != nullptr ? GroupStateName(classic()->state()) : consumer()->state_name();
 }
 
-void LiveGroup::Join(JoinRequest request, JoinReply reply) {
-  group_.Join(std::move(request), now(), Later<JoinAnswer>(world_->executor, std::move(reply)));
-  Settle();
+std::string_view LiveGroup::protocol_type() const {
+  return classic() != nullptr ? classic()->protocol_type() : kConsumerProtocolType;
 }
 
-void LiveGroup::Sync(SyncRequest request, SyncReply reply) {
-  group_.Sync(std::move(request), now(), Later<SyncAnswer>(world_->executor, std::move(reply)));
-  Settle();
-}
-
-ErrorCode LiveGroup::Heartbeat(const MemberIdentity& member, int32_t generation) {
-  return group_.Heartbeat(member, generation, now());
-}
-
-std::vector<ErrorCode> LiveGroup::Leave(const std::vector<MemberIdentity>& members) {
-  std::vector<ErrorCode> errors;
-  for (const MemberIdentity& member : members) {
-    errors.push_back(group_.Leave(member, now()));
-    Settle();
-  }
-  return errors;
+Generation LiveGroup::ClassicView() const {
+  Generation view = classic() != nullptr ? classic()->Snapshot() : DescribeAsClassic(*consumer());
+  view.empty_since_ms = members_.empty_since_ms();
+  return view;
 }
 
 // ---- offsets ----
@@ -186,20 +118,20 @@ ErrorCode LiveGroup::CheckOffset(const cluster::TopicInfo* info, const Commit::P
 
 void LiveGroup::CommitOffsets(Commit commit, CommitReply reply) {
   const bool transactional = commit.admission.has_value();
-  const ErrorCode refusal = transactional ? group_.MayCommitInTransaction(commit.member, commit.generation, now())
-                                          : group_.MayCommit(commit.member, commit.generation, now());
   for (Commit::Topic& topic : commit.topics) {
-    const cluster::TopicInfo* const info = Living(*world_->image, topic.name);
-    if (info != nullptr) topic.id = info->id;
+    const cluster::TopicInfo* const info = Living(*world_->image, commit.by_id, &topic);
     for (Commit::Partition& partition : topic.partitions)
-      partition.error = refusal != ErrorCode::kNone ? refusal : CheckOffset(info, partition);
+      partition.error = info == nullptr && commit.by_id ? ErrorCode::kUnknownTopicId : CheckOffset(info, partition);
   }
+  if (const ErrorCode refusal = members_.MayCommit(commit); refusal != ErrorCode::kNone) commit.Fail(refusal);
+  if (transactional && commit.admission->history != world_->image->history().id)
+    commit.Fail(ErrorCode::kConcurrentTransactions);
   WriteCommit(std::make_shared<OpenCommit>(OpenCommit{std::move(commit), std::move(reply)}));
   if (transactional) world_->queue->Hurry();
 }
 
 void LiveGroup::EndTransaction(TransactionKey transaction, bool commit, absl::AnyInvocable<void(ErrorCode)> reply) {
-  if (group_.state() == GroupState::kDead) return reply(ErrorCode::kCoordinatorNotAvailable);
+  if (members_.ended()) return reply(ErrorCode::kCoordinatorNotAvailable);
   std::optional<std::vector<PendingOffsets::Pending>> offsets = offsets_.pending().Of(transaction);
   if (!offsets) {
     Write({}, [this, transaction, commit, reply = std::move(reply)](ErrorCode error) mutable {
@@ -272,7 +204,8 @@ void LiveGroup::WriteCommit(const std::shared_ptr<OpenCommit>& open) {
 void LiveGroup::SettleCommit(OpenCommit* open, int32_t step, ErrorCode error) {
   // Only the check of the transaction's znode can fail in a write of pending offsets.
   if (error == ErrorCode::kUnknownServerError)
-    error = open->commit.admission ? ErrorCode::kConcurrentTransactions : Doubt();
+    error = open->commit.admission ? ErrorCode::kConcurrentTransactions
+                                   : Doubt("its znodes were changed by another writer");
   const bool done = error == ErrorCode::kNone;
   for (Commit::Topic& topic : open->commit.topics) {
     for (Commit::Partition& partition : topic.partitions) {
@@ -284,17 +217,19 @@ void LiveGroup::SettleCommit(OpenCommit* open, int32_t step, ErrorCode error) {
         offsets_.pending().SettleRemoval({topic.name, partition.partition}, open->producer_id, done);
       } else {
         offsets_.Settle(topic, &partition, done);
+        if (done && world_->listener) Notify({{{topic.name, partition.partition}}});
       }
     }
   }
   if (--open->open == 0) open->reply(open->commit);
 }
 
-// Somebody else changed our znodes. Those who wait come again, and then the group is read anew.
-ErrorCode LiveGroup::Doubt() {
-  SLOG_WARN_LIMITED("group {}: its znodes were changed by another writer; reloading the group", name_);
+// Those who wait come again, and then the group is read anew.
+ErrorCode LiveGroup::Doubt(const char* cause) {
+  SLOG_WARN_LIMITED("group {}: {}; reloading the group", name_, cause);
   End(ErrorCode::kCoordinatorNotAvailable);
   standing_ = Standing::kDoubtful;
+  world_->reload(name_);
   return ErrorCode::kCoordinatorNotAvailable;
 }
 
@@ -306,9 +241,9 @@ struct LiveGroup::OpenRemoval {
 };
 
 void LiveGroup::RemoveOffsets(std::vector<TopicPartition> partitions, RemovalReply reply) {
-  const bool is_empty = group_.members().empty();
-  if (!is_empty && group_.protocol_type() != kConsumerProtocolType) return reply(ErrorCode::kNonEmptyGroup, {});
-  const std::optional<std::set<std::string>> subscribed = group_.SubscribedTopics();
+  const bool is_empty = member_count() == 0;
+  if (!is_empty && protocol_type() != kConsumerProtocolType) return reply(ErrorCode::kNonEmptyGroup, {});
+  const std::optional<std::set<std::string>> subscribed = members_.SubscribedTopics();
   std::vector<ErrorCode> errors;
   for (const TopicPartition& partition : partitions) {
     if (Living(*world_->image, partition.topic) == nullptr) {
@@ -336,6 +271,7 @@ void LiveGroup::Remove(OpenRemoval removal) {
           for (const size_t i : step) {
             open->errors[i] = error;
             offsets_.SettleRemoval(open->partitions[i], error == ErrorCode::kNone);
+            if (error == ErrorCode::kNone) Notify({open->partitions[i]});
           }
           if (--open->open == 0 && open->reply) open->reply(ErrorCode::kNone, open->errors);
         },
@@ -350,11 +286,9 @@ void LiveGroup::Remove(OpenRemoval removal) {
 }
 
 void LiveGroup::Delete(absl::AnyInvocable<void(ErrorCode)> reply) {
-  if (group_.state() != GroupState::kEmpty || !offsets_.pending().empty()) {
-    const bool is_dead = group_.state() == GroupState::kDead;
-    return reply(is_dead ? ErrorCode::kCoordinatorNotAvailable : ErrorCode::kNonEmptyGroup);
-  }
-  group_.End(ErrorCode::kCoordinatorNotAvailable);
+  if (!members_.empty() || !offsets_.pending().empty())
+    return reply(members_.ended() ? ErrorCode::kCoordinatorNotAvailable : ErrorCode::kNonEmptyGroup);
+  End(ErrorCode::kCoordinatorNotAvailable);
   struct Open {
     absl::AnyInvocable<void(ErrorCode)> reply;
     size_t steps = 0;
@@ -367,6 +301,7 @@ void LiveGroup::Delete(absl::AnyInvocable<void(ErrorCode)> reply) {
       if (error != ErrorCode::kNone) open->error = error;
       if (--open->steps > 0) return;
       standing_ = open->error == ErrorCode::kNone ? Standing::kDeleted : Standing::kDoubtful;
+      standing_ == Standing::kDeleted ? Notify({}) : world_->reload(name_);
       open->reply(open->error);
     };
     Write(std::move(removal.writes), done, removal.nodes);
@@ -376,7 +311,7 @@ void LiveGroup::Delete(absl::AnyInvocable<void(ErrorCode)> reply) {
 void LiveGroup::LookAtTopics() {
   for (const std::string& topic : offsets_.Topics()) {
     // A deletion that was only asked for may not come about.
-    const cluster::TopicInfo* const info = world_->image->topic(topic);
+    const cluster::TopicInfo* const info = cluster::ReadableTopic(*world_->image, topic);
     // A topic that is missing without a tombstone may return (B9).
     if (info == nullptr && !world_->image->deleted(offsets_.IdOf(topic))) continue;
     std::vector<cluster::Write> writes;
@@ -387,6 +322,7 @@ void LiveGroup::LookAtTopics() {
     for (Offsets::Removal& removal : offsets_.RemoveTopic(topic))
       Write(
           std::move(removal.writes), [](ErrorCode) {}, removal.nodes);
+    Notify({});
   }
 }
 
@@ -394,23 +330,21 @@ void LiveGroup::Expire() {
   if (standing_ != Standing::kGood || open_writes_ > 0 || !exists() || !offsets_.pending().empty()) return;
   const int64_t retention_ms = absl::ToInt64Milliseconds(world_->options->offsets_retention);
   const int64_t expired_ms = world_->clock->WallMillis() - retention_ms;
-  const bool is_empty = group_.state() == GroupState::kEmpty;
-  if (!is_empty && group_.state() != GroupState::kStable) return;
-  const std::optional<std::set<std::string>> subscribed = group_.SubscribedTopics();
+  const bool is_empty = members_.empty();
+  if (!is_empty && classic() != nullptr && classic()->state() != GroupState::kStable) return;
+  const std::optional<std::set<std::string>> subscribed = members_.SubscribedTopics();
   OpenRemoval removal;
   for (const Offsets::Line& line : offsets_.All()) {
     if (!is_empty && (!subscribed || subscribed->count(line.partition.topic) > 0)) continue;
-    const int64_t needed_ms = std::max(line.value->commit_ms, is_empty ? empty_since_ms_ : 0);
+    const int64_t needed_ms = std::max(line.value->commit_ms, is_empty ? members_.empty_since_ms() : 0);
     if (needed_ms <= expired_ms) removal.partitions.push_back(line.partition);
   }
   if (is_empty && removal.partitions.size() == offsets_.size()) {
-    if (!group_.members().any_promised()) Delete([](ErrorCode) {});
+    if (classic() == nullptr || !classic()->members().any_promised()) Delete([](ErrorCode) {});
     return;
   }
   removal.errors.resize(removal.partitions.size(), ErrorCode::kNone);
   if (!removal.partitions.empty()) Remove(std::move(removal));
 }
-
-void LiveGroup::End(ErrorCode error) { group_.End(error); }
 
 }  // namespace synod::broker::group

@@ -1,4 +1,4 @@
-// A group that this broker coordinates now: the pure parts (Group, Offsets) with their clock, timers and writes.
+// A group that this broker coordinates now: its members, and its offsets with their writes.
 #pragma once
 
 #include <cstdint>
@@ -7,36 +7,15 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "absl/time/time.h"
-#include "broker/cluster/cluster_image.h"
-#include "broker/group/group.h"
+#include "broker/group/membership.h"
 #include "broker/group/offsets.h"
 #include "broker/group/requests.h"
-#include "broker/group/state_parts.h"
 #include "broker/group/stored_group.h"
-#include "broker/group/write_queue.h"
-#include "broker/model/error_code.h"
-#include "broker/model/event_log.h"
-#include "broker/model/options.h"
-#include "coordinator/base/clock.h"
-#include "coordinator/base/executor.h"
-#include "coordinator/base/random.h"
+#include "broker/group/world.h"
 
 namespace synod::broker::group {
 
-// What all groups of a broker share.
-struct GroupWorld {
-  const BrokerOptions* options;
-  const cluster::ClusterImage* image;
-  const Clock* clock;
-  Executor* executor;
-  Random* random;
-  WriteQueue* queue;
-  EventLog* events;
-};
-
-// Loop thread only. Replies of Join and Sync come in a turn of the loop of their own, others may come inside the call.
-// Owned by shared_ptr: writes and timers outlive the slot.
+// Loop thread only. Replies may come inside the call. Owned by shared_ptr: writes outlive the slot.
 class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
  public:
   LiveGroup(const GroupWorld* world, std::string name, SlotClaim claim, StoredGroup stored);
@@ -44,10 +23,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   // Once, after it was made of what was stored: its members' time runs, and offsets of topics that went meanwhile go.
   void Begin();
 
-  void Join(JoinRequest request, JoinReply reply);
-  void Sync(SyncRequest request, SyncReply reply);
-  ErrorCode Heartbeat(const MemberIdentity& member, int32_t generation);
-  std::vector<ErrorCode> Leave(const std::vector<MemberIdentity>& members);
+  Membership& members() { return members_; }
 
   // Answered when all of it is durable. Errors of a partition: as Group::MayCommit and WriteQueue,
   // kUnknownTopicOrPartition, kOffsetMetadataTooLarge. With an admission also kConcurrentTransactions: ask for a new
@@ -68,7 +44,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   void Expire();
 
   // This broker is not in charge any more, or does not trust what it believes: who waits is told `error`.
-  void End(ErrorCode error);
+  void End(ErrorCode error) { members_.End(error); }
 
   enum class Standing : uint8_t {
     kGood,
@@ -77,26 +53,30 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   };
   Standing standing() const { return standing_; }
   // Whether there is anything to keep.
-  bool exists() const {
-    return !group_.IsFresh() || offsets_.size() > 0 || !offsets_.pending().empty() || open_writes_ > 0;
-  }
+  bool exists() const;
 
   const std::string& name() const { return name_; }
   SlotClaim claim() const { return claim_; }
-  const Group& group() const { return group_; }
+  // Exactly one of them is not null.
+  const Group* classic() const { return members_.classic(); }
+  const ConsumerGroup* consumer() const { return members_.consumer(); }
+  std::string_view state_name() const;
+  std::string_view protocol_type() const;
+  size_t member_count() const {
+    return classic() != nullptr ? classic()->members().size() : consumer()->roster().size();
+  }
+  int32_t epoch() const { return classic() != nullptr ? classic()->generation() : consumer()->epoch(); }
+  // A group of either kind, as tools for classic groups expect it.
+  Generation ClassicView() const;
   const Offsets& offsets() const { return offsets_; }
 
  private:
   struct OpenCommit;
   struct OpenRemoval;
 
-  absl::Duration now() const { return world_->clock->Monotonic(); }
   // Counts the write as open until `done` ran, and keeps this alive.
   void Write(std::vector<cluster::Write> writes, WriteQueue::Done done, size_t removes = 0);
-  // After whatever may have changed the state machine: stores it, and sets the timer.
-  void Settle();
-  void Save(Generation generation);
-  void SetTimer();
+  void Notify(const Change& change) const;
   ErrorCode CheckOffset(const cluster::TopicInfo* info, const Commit::Partition& partition) const;
   // Writes the partitions of the commit that have no error, in as many steps as it takes.
   void WriteCommit(const std::shared_ptr<OpenCommit>& open);
@@ -104,18 +84,15 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
                    std::vector<cluster::Write>* writes);
   void SettleCommit(OpenCommit* open, int32_t step, ErrorCode error);
   void Remove(OpenRemoval removal);
-  ErrorCode Doubt();
+  ErrorCode Doubt(const char* cause);
 
   const GroupWorld* const world_;
   const std::string name_;
   const SlotClaim claim_;
-  Group group_;
+  Membership members_;
   Offsets offsets_;
-  StateParts parts_;
-  int64_t empty_since_ms_ = 0;
   Standing standing_ = Standing::kGood;
   int32_t open_writes_ = 0;
-  absl::Duration timer_at_ = absl::InfiniteDuration();
 };
 
 }  // namespace synod::broker::group

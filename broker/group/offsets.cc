@@ -149,7 +149,7 @@ std::vector<Offsets::Removal> Offsets::RemoveGroup() const {
   for (const auto& [name, topic] : topics_) Dismantle(topic, &removals);
   if (removals.empty()) removals.emplace_back();
   removals.back().writes.push_back(Write::DeleteTree(group_path_));
-  removals.back().nodes += 4;  // it, its state, "offsets", "pending"
+  removals.back().nodes += 5;  // it, its state, "offsets", "pending", "members"
   return removals;
 }
 

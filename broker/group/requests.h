@@ -17,6 +17,7 @@ namespace synod::broker::group {
 struct MemberIdentity {
   std::string member_id;                   // empty: has none
   std::optional<std::string> instance_id;  // group.instance.id: a static member (KIP-345)
+  bool operator==(const MemberIdentity&) const = default;
 };
 
 // A way of dividing the work that a member knows ("range"), with what it tells the leader about itself for it.
@@ -36,6 +37,7 @@ struct JoinRequest {
   absl::Duration rebalance_timeout;
   bool takes_id_first = false;       // JoinGroup 4 and later: a new member is told its id and comes again with it
   bool can_skip_assignment = false;  // JoinGroup 9 and later: a leader can be told that there is nothing to assign
+  std::string principal = {};
 };
 
 struct JoinAnswer {
@@ -117,8 +119,11 @@ struct Commit {
     TransactionKey transaction;
     std::string znode;
     int32_t znode_version = 0;
+    int64_t history = 0;  // in which it had that version
   };
   std::optional<Admission> admission = std::nullopt;
+  bool by_id = false;               // the topics come with their ids, and the coordinator fills in the names
+  bool knows_member_epochs = true;  // OffsetCommit 9 and later
 
   void Fail(ErrorCode error) {
     for (Topic& topic : topics) {

@@ -17,10 +17,13 @@ constexpr absl::Duration kSlotPatience = absl::Seconds(1);
 }  // namespace
 
 void Slots::OnImage(const cluster::ImageDelta& delta) {
-  if (delta.topics.empty() && !delta.quarantine) return;
+  if (delta.topics.empty() && !delta.quarantine && !delta.acls) return;
   std::vector<LiveGroup*> groups;
   All(&groups);
-  for (LiveGroup* const group : groups) group->LookAtTopics();
+  for (LiveGroup* const group : groups) {
+    group->LookAtTopics();
+    group->members().OnImage(delta);
+  }
 }
 
 void Slots::OnReleased(int32_t number, ErrorCode error) {
@@ -206,17 +209,23 @@ ErrorCode Slots::All(std::vector<LiveGroup*>* groups) const {
   if (!owned_->registered()) return ErrorCode::kCoordinatorNotAvailable;
   ErrorCode error = ErrorCode::kNone;
   for (int32_t i = 0; i < cluster::kGroupSlots; ++i) {
-    const Slot& slot = slots_[static_cast<size_t>(i)];
-    if (owned_->tenure(i) && !slot.is_listed) error = ErrorCode::kCoordinatorLoadInProgress;
-    for (const auto& [name, seat] : slot.seats) {
-      if (seat.group == nullptr) {
-        error = ErrorCode::kCoordinatorLoadInProgress;
-      } else if (seat.group->exists() && seat.group->standing() == LiveGroup::Standing::kGood) {
-        groups->push_back(seat.group.get());
-      }
-    }
+    if (owned_->tenure(i) && OfSlot(i, groups) != ErrorCode::kNone) error = ErrorCode::kCoordinatorLoadInProgress;
   }
   return error;
+}
+
+ErrorCode Slots::OfSlot(int32_t number, std::vector<LiveGroup*>* groups) const {
+  if (const ErrorCode error = owned_->Check(number); error != ErrorCode::kNone) return error;
+  const Slot& slot = slots_[static_cast<size_t>(number)];
+  bool complete = slot.is_listed;
+  for (const auto& [name, seat] : slot.seats) {
+    if (seat.group == nullptr || seat.group->standing() == LiveGroup::Standing::kDoubtful) {
+      complete = false;
+    } else if (seat.group->exists() && seat.group->standing() == LiveGroup::Standing::kGood) {
+      groups->push_back(seat.group.get());
+    }
+  }
+  return complete ? ErrorCode::kNone : ErrorCode::kCoordinatorLoadInProgress;
 }
 
 }  // namespace synod::broker::group

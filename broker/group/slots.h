@@ -54,6 +54,8 @@ class Slots {
 
   // All that are read, by slot and name. kCoordinatorLoadInProgress: some are not yet.
   ErrorCode All(std::vector<LiveGroup*>* groups) const;
+  // Those of one slot. Also the errors of Locate.
+  ErrorCode OfSlot(int32_t number, std::vector<LiveGroup*>* groups) const;
   // Removes offsets and groups that nobody needed for long. Now and then.
   void Expire();
 

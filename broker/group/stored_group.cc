@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/model/ids.h"
 #include "coordinator/base/log.h"
@@ -36,6 +37,10 @@ void TakeGeneration(const ReadingPtr& reading, absl::StatusOr<Generation> genera
 }
 
 void TakeState(const ReadingPtr& reading, const std::string& state) {
+  if (const absl::StatusOr<ConsumerState> consumer = DecodeConsumerState(state); consumer.ok()) {
+    reading->stored->consumer = *consumer;
+    return;
+  }
   const std::optional<PartsIndex> index = DecodePartsIndex(state);
   if (!index) return TakeGeneration(reading, DecodeGeneration(state));
   ++reading->open;
@@ -47,6 +52,15 @@ void TakeState(const ReadingPtr& reading, const std::string& state) {
                          }
                          Answered(reading, parts.has_value());
                        });
+}
+
+void TakeMember(const ReadingPtr& reading, const std::string& name, const std::string& data) {
+  uint64_t number = 0;
+  if (!absl::SimpleAtoi(name, &number)) return;
+  absl::StatusOr<MemberRecord> member = DecodeMember(data);
+  if (!member.ok())
+    SLOG_WARN_LIMITED("group {}: the znode of member {} is malformed, so it must rejoin", reading->group, name);
+  reading->stored->members[number] = member.ok() ? std::optional(*std::move(member)) : std::nullopt;
 }
 
 void ReadTopic(const ReadingPtr& reading, const std::string& topic, const std::string& id_text) {
@@ -71,7 +85,13 @@ void ReadGroup(cluster::Store* store, const std::string& group,
   reading->group = group;
   reading->done = std::move(done);
   reading->stored.reset(new StoredGroup{std::nullopt, Offsets(group)});
-  reading->open = 4;
+  reading->open = 5;
+  store->List(MembersPath(group), true, [reading](const cluster::Store::Children& members) {
+    if (members) {
+      for (const auto& [name, value] : *members) TakeMember(reading, name, value.data);
+    }
+    Answered(reading, members.has_value());
+  });
   store->List(reading->stored->offsets.pending().path(), true, [reading](const cluster::Store::Children& pending) {
     if (pending) {
       for (const auto& [name, value] : *pending) {

@@ -7,6 +7,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "broker/cluster/store.h"
+#include "broker/group/consumer/records.h"
 #include "broker/group/offsets.h"
 #include "broker/group/state_parts.h"
 #include "broker/group/znodes.h"
@@ -17,6 +18,8 @@ struct StoredGroup {
   std::optional<Generation> generation;  // nullopt: it never had members
   Offsets offsets;
   StateParts parts = {};
+  std::optional<ConsumerState> consumer = std::nullopt;          // instead of `generation`
+  std::map<uint64_t, std::optional<MemberRecord>> members = {};  // of all sets; nullopt: malformed
 };
 
 // Reads all of it; `done` gets null if the ensemble could not answer. Nobody else may write it meanwhile: the reads are

@@ -59,6 +59,39 @@ bool DecodeDetails(std::string_view data, CommittedOffset* value) {
   return true;
 }
 
+void WriteFacts(const MemberFacts& member, ByteWriter* out) {
+  out->Blob(member.identity.member_id);
+  out->Bool(member.identity.instance_id.has_value());
+  if (member.identity.instance_id) out->Blob(*member.identity.instance_id);
+  out->Blob(member.client_id);
+  out->Blob(member.client_host);
+  out->Varint(static_cast<uint64_t>(absl::ToInt64Milliseconds(member.session_timeout)));
+  out->Varint(static_cast<uint64_t>(absl::ToInt64Milliseconds(member.rebalance_timeout)));
+  out->Varint(member.protocols.size());
+  for (const Protocol& protocol : member.protocols) {
+    out->Blob(protocol.name);
+    out->Blob(protocol.metadata);
+  }
+  out->Blob(member.assignment);
+}
+
+MemberFacts ReadFacts(ByteReader* in) {
+  MemberFacts member;
+  member.identity.member_id = in->Blob();
+  if (in->Bool()) member.identity.instance_id = in->Blob();
+  member.client_id = in->Blob();
+  member.client_host = in->Blob();
+  member.session_timeout = absl::Milliseconds(in->Varint());
+  member.rebalance_timeout = absl::Milliseconds(in->Varint());
+  for (uint64_t protocols = in->Varint(); protocols > 0 && in->ok(); --protocols) {
+    Protocol& protocol = member.protocols.emplace_back();
+    protocol.name = in->Blob();
+    protocol.metadata = in->Blob();
+  }
+  member.assignment = in->Blob();
+  return member;
+}
+
 std::string EncodeGeneration(const Generation& generation) {
   ByteWriter out;
   out.U8(kVersion);
@@ -68,21 +101,7 @@ std::string EncodeGeneration(const Generation& generation) {
   out.Blob(generation.leader);
   out.SignedVarint(generation.empty_since_ms);
   out.Varint(generation.members.size());
-  for (const MemberFacts& member : generation.members) {
-    out.Blob(member.identity.member_id);
-    out.Bool(member.identity.instance_id.has_value());
-    if (member.identity.instance_id) out.Blob(*member.identity.instance_id);
-    out.Blob(member.client_id);
-    out.Blob(member.client_host);
-    out.Varint(static_cast<uint64_t>(absl::ToInt64Milliseconds(member.session_timeout)));
-    out.Varint(static_cast<uint64_t>(absl::ToInt64Milliseconds(member.rebalance_timeout)));
-    out.Varint(member.protocols.size());
-    for (const Protocol& protocol : member.protocols) {
-      out.Blob(protocol.name);
-      out.Blob(protocol.metadata);
-    }
-    out.Blob(member.assignment);
-  }
+  for (const MemberFacts& member : generation.members) WriteFacts(member, &out);
   return out.Take();
 }
 
@@ -96,21 +115,7 @@ absl::StatusOr<Generation> DecodeGeneration(std::string_view data) {
   generation.protocol = in.Blob();
   generation.leader = in.Blob();
   generation.empty_since_ms = in.SignedVarint();
-  for (uint64_t members = in.Varint(); members > 0 && in.ok(); --members) {
-    MemberFacts& member = generation.members.emplace_back();
-    member.identity.member_id = in.Blob();
-    if (in.Bool()) member.identity.instance_id = in.Blob();
-    member.client_id = in.Blob();
-    member.client_host = in.Blob();
-    member.session_timeout = absl::Milliseconds(in.Varint());
-    member.rebalance_timeout = absl::Milliseconds(in.Varint());
-    for (uint64_t protocols = in.Varint(); protocols > 0 && in.ok(); --protocols) {
-      Protocol& protocol = member.protocols.emplace_back();
-      protocol.name = in.Blob();
-      protocol.metadata = in.Blob();
-    }
-    member.assignment = in.Blob();
-  }
+  for (uint64_t members = in.Varint(); members > 0 && in.ok(); --members) generation.members.push_back(ReadFacts(&in));
   if (absl::Status status = in.Finish("group generation"); !status.ok()) return status;
   std::set<std::string_view> members;
   std::set<std::string_view> instances;

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/group/requests.h"
+#include "coordinator/base/bytes.h"
 
 namespace synod::broker::group {
 
@@ -31,7 +32,10 @@ struct MemberFacts {
   absl::Duration rebalance_timeout;
   std::vector<Protocol> protocols;
   std::string assignment;
+  bool operator==(const MemberFacts&) const = default;
 };
+void WriteFacts(const MemberFacts& member, ByteWriter* out);
+MemberFacts ReadFacts(ByteReader* in);
 
 // A group as its last completed round left it: what a new coordinator goes on with (B8).
 struct Generation {

@@ -19,6 +19,7 @@ void HideOffsets(Caller& caller, bool by_name, std::vector<Topic>* topics) {
     return;
   }
   for (Topic& topic : *topics) {
+    if (topic.name.empty()) continue;  // an unknown topic id
     if (caller.Require(AclOperation::kDescribe, ResourceType::kTopic, topic.name)) continue;
     for (auto& partition : topic.partitions)
       partition = {partition.partition_index, -1, -1, "", DenialCode(ResourceType::kTopic)};
@@ -53,6 +54,20 @@ std::vector<Entry> TakeDeniedGroups(Caller& caller, AclOperation operation, std:
     auto entry = Failure<Entry>(DenialCode(ResourceType::kGroup));
     entry.group_id = group;
     return entry;
+  });
+}
+
+template <typename Request>
+void AuthorizeDescription(Caller& caller, Call<Request>& call, std::vector<std::string>* names) {
+  using Response = typename Request::Response;
+  auto refused = TakeDeniedGroups<typename Response::Groups>(caller, AclOperation::kDescribe, names);
+  Proceed(call, [caller, with_operations = call.request.include_authorized_operations,
+                 refused = std::move(refused)](Response& response) {
+    for (auto& group : response.groups) {
+      if (with_operations && group.error_code == 0)
+        group.authorized_operations &= caller.Granted(ResourceType::kGroup, group.group_id);
+    }
+    AddRefused(refused, &response.groups);
   });
 }
 
@@ -115,15 +130,26 @@ void Authorize(Caller& caller, Call<protocol::OffsetDeleteRequest>& call) {
 }
 
 void Authorize(Caller& caller, Call<protocol::DescribeGroupsRequest>& call) {
-  using Response = protocol::DescribeGroupsResponse;
-  auto refused = TakeDeniedGroups<Response::Groups>(caller, AclOperation::kDescribe, &call.request.groups);
-  Proceed(call, [caller, with_operations = call.request.include_authorized_operations,
-                 refused = std::move(refused)](Response& response) {
-    for (auto& group : response.groups) {
-      if (with_operations) group.authorized_operations &= caller.Granted(ResourceType::kGroup, group.group_id);
-    }
-    AddRefused(refused, &response.groups);
-  });
+  AuthorizeDescription(caller, call, &call.request.groups);
+}
+
+// The handler checks the topics, which only the group knows.
+void Authorize(Caller& caller, Call<protocol::ConsumerGroupDescribeRequest>& call) {
+  AuthorizeDescription(caller, call, &call.request.group_ids);
+}
+
+// The topics of a regex are filtered when the target assignment is computed (G8).
+void Authorize(Caller& caller, Call<protocol::ConsumerGroupHeartbeatRequest>& call) {
+  using Response = protocol::ConsumerGroupHeartbeatResponse;
+  if (!caller.Require(AclOperation::kRead, ResourceType::kGroup, call.request.group_id))
+    return call.respond(Failure<Response>(DenialCode(ResourceType::kGroup)));
+  if (!call.request.subscribed_topic_names) return Proceed(call);
+  for (const std::string& topic : *call.request.subscribed_topic_names) {
+    if (!caller.Require(AclOperation::kDescribe, ResourceType::kTopic, topic))
+      return call.respond(
+          Failure<Response>(DenialCode(ResourceType::kTopic), "not authorized to describe topic " + topic));
+  }
+  Proceed(call);
 }
 
 void Authorize(Caller& caller, Call<protocol::ListGroupsRequest>& call) {

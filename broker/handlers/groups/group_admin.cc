@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,14 +11,12 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/gathering.h"
+#include "broker/handlers/groups/consumer_groups.h"
 #include "broker/handlers/metadata_view.h"
 #include "broker/handlers/unsupported.h"
 
 namespace synod::broker::handlers {
 namespace {
-
-// Read, delete, describe, as bits by Kafka's numbers of operations. The authorizer removes those that are denied.
-constexpr int32_t kGroupOperations = 1 << 3 | 1 << 6 | 1 << 8;
 
 // A transactional id is looked up like a group: both hash to the same slots.
 constexpr int8_t kTransactionKey = 1;
@@ -33,7 +30,7 @@ Coordinator Find(const cluster::ClusterImage& image, const RequestInfo& info, in
   found.port = -1;
   if (key_type > kTransactionKey) {
     found.error_code = Code(ErrorCode::kInvalidRequest);
-    found.error_message = "only group and transaction coordinators are supported";
+    found.error_message = "only group and transaction coordinators exist; Synod does not support share groups";
   } else if (key_type == kTransactionKey && !OffersTransactions(image) && RefusesTransactionsAtLookup(info)) {
     found.error_code = Code(ErrorCode::kUnsupportedVersion);
     found.error_message = kNoTransactions;
@@ -55,21 +52,25 @@ Coordinator Find(const cluster::ClusterImage& image, const RequestInfo& info, in
 
 using DescribedGroup = protocol::DescribeGroupsResponse::Groups;
 
-void Fill(const group::Group& group, DescribedGroup* out) {
-  const bool is_stable = group.state() == group::GroupState::kStable;
-  out->group_state = group::GroupStateName(group.state());
-  out->protocol_type = group.protocol_type();
-  if (is_stable) out->protocol_data = group.protocol();
-  for (const auto& [id, member] : group.members().by_id()) {
-    const group::MemberFacts& facts = member.facts;
+void Fill(const group::LiveGroup& live, const RequestInfo& info, DescribedGroup* out) {
+  const group::Generation view = live.ClassicView();
+  out->group_state = live.state_name();
+  out->protocol_type = view.protocol_type;
+  bool is_stable = out->group_state == group::GroupStateName(group::GroupState::kStable);
+  if (live.consumer() != nullptr && !view.members.empty()) {
+    if (!is_stable) out->group_state = group::GroupStateName(group::GroupState::kCompletingRebalance);
+    is_stable = MaySeeTopics(*live.consumer(), info);  // its assignments are always valid
+  }
+  if (is_stable) out->protocol_data = view.protocol;
+  for (const group::MemberFacts& facts : view.members) {
     auto& line = out->members.emplace_back();
-    line.member_id = id;
+    line.member_id = facts.identity.member_id;
     line.group_instance_id = facts.identity.instance_id;
     line.client_id = facts.client_id;
     line.client_host = absl::StrCat("/", facts.client_host);
     // In between nobody can tell who has what.
     if (!is_stable) continue;
-    line.member_metadata = group::MetadataFor(facts, group.protocol());
+    line.member_metadata = group::MetadataFor(facts, view.protocol);
     line.member_assignment = facts.assignment;
   }
 }
@@ -99,9 +100,9 @@ void GroupAdmin::FindCoordinator(const RequestInfo& info, const protocol::FindCo
   respond(response);
 }
 
-void GroupAdmin::Describe(const RequestInfo&, const protocol::DescribeGroupsRequest& request,
+void GroupAdmin::Describe(const RequestInfo& info, const protocol::DescribeGroupsRequest& request,
                           Respond<protocol::DescribeGroupsResponse> respond) {
-  const std::set<std::string> names(request.groups.begin(), request.groups.end());
+  const std::vector<std::string> names = LimitRepeats(request.groups);
   auto all = std::make_shared<Gathering<protocol::DescribeGroupsResponse>>(std::move(respond));
   all->response.groups.resize(names.size());
   size_t i = 0;
@@ -110,13 +111,21 @@ void GroupAdmin::Describe(const RequestInfo&, const protocol::DescribeGroupsRequ
     group.group_id = name;
     all->Open();
     if (request.include_authorized_operations) group.authorized_operations = kGroupOperations;
-    coordinator_->Describe(name, [all, i](ErrorCode error, const group::LiveGroup* live) {
+    coordinator_->Describe(name, [all, i, info](ErrorCode error, const group::LiveGroup* live) {
       DescribedGroup& group = all->response.groups[i];
       group.error_code = Code(error);
-      if (live != nullptr) {
-        Fill(live->group(), &group);
+      // Clients of older versions may not know ConsumerGroupDescribe, so they get consumer groups here.
+      const bool reports_missing = info.version >= 6;
+      if (live != nullptr && (live->classic() != nullptr || !reports_missing)) {
+        Fill(*live, info, &group);
       } else if (error == ErrorCode::kNone) {
-        group.group_state = group::GroupStateName(group::GroupState::kDead);  // nobody has heard of it
+        group.group_state = group::GroupStateName(group::GroupState::kDead);
+        if (reports_missing) {
+          group.error_code = Code(ErrorCode::kGroupIdNotFound);
+          group.error_message =
+              absl::StrCat("group ", group.group_id, live == nullptr ? " not found" : " is not a classic group");
+          group.authorized_operations = INT32_MIN;
+        }
       }
       all->Close();
     });
@@ -127,15 +136,16 @@ void GroupAdmin::Describe(const RequestInfo&, const protocol::DescribeGroupsRequ
 
 void GroupAdmin::List(const RequestInfo&, const protocol::ListGroupsRequest& request,
                       Respond<protocol::ListGroupsResponse> respond) {
-  constexpr std::string_view kType = "classic";
   protocol::ListGroupsResponse response;
   std::vector<group::LiveGroup*> groups;
   response.error_code = Code(coordinator_->List(&groups));
   for (const group::LiveGroup* const live : groups) {
-    const std::string_view state = group::GroupStateName(live->group().state());
+    const std::string_view state = live->state_name();
+    const std::string_view type = live->classic() != nullptr ? "classic" : "consumer";
     if (!request.states_filter.empty() && !Contains(request.states_filter, state)) continue;
-    if (!request.types_filter.empty() && !Contains(request.types_filter, kType)) continue;
-    response.groups.push_back({live->name(), live->group().protocol_type(), std::string(state), std::string(kType)});
+    if (!request.types_filter.empty() && !Contains(request.types_filter, type)) continue;
+    response.groups.push_back(
+        {live->name(), std::string(live->protocol_type()), std::string(state), std::string(type)});
   }
   respond(response);
 }

@@ -40,6 +40,7 @@ void GroupMembers::Join(const RequestInfo& info, const protocol::JoinGroupReques
   join.member = {request.member_id, request.group_instance_id};
   join.client_id = info.client_id;
   join.client_host = info.client_host;
+  join.principal = info.principal;
   join.protocol_type = request.protocol_type;
   for (const auto& protocol : request.protocols) join.protocols.push_back({protocol.name, protocol.metadata});
   join.session_timeout = absl::Milliseconds(request.session_timeout_ms);

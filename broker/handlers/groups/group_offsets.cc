@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/offsets_topic.h"
 #include "broker/handlers/gathering.h"
 #include "broker/handlers/groups/commit_messages.h"
 
@@ -44,20 +45,40 @@ std::vector<AnswerTopic> Committed(const group::Offsets& offsets, const std::opt
   return topics;
 }
 
+constexpr int16_t kOffsetsByTopicId = 10;
+using OffsetsOfTopic = protocol::OffsetFetchResponse::Groups::Topics;
+
+// The same for topics named by id. The names stay in the answer, for the authorizer.
+std::vector<OffsetsOfTopic> CommittedById(
+    const cluster::ClusterImage& image, const group::Offsets& offsets,
+    std::optional<std::vector<protocol::OffsetFetchRequest::Groups::Topics>> asked, bool stable) {
+  if (asked) {
+    for (auto& topic : *asked) cluster::ReadableTopic(image, topic.topic_id, &topic.name);
+  }
+  std::vector<OffsetsOfTopic> topics = Committed<OffsetsOfTopic>(offsets, asked, stable);
+  for (size_t i = 0; i < topics.size(); ++i) {
+    topics[i].topic_id = asked ? (*asked)[i].topic_id : offsets.IdOf(topics[i].name);
+    if (!topics[i].name.empty()) continue;
+    for (auto& partition : topics[i].partitions) partition.error_code = Code(ErrorCode::kUnknownTopicId);
+  }
+  return topics;
+}
+
 }  // namespace
 
-void GroupOffsets::Commit(const RequestInfo&, protocol::OffsetCommitRequest& request,
+void GroupOffsets::Commit(const RequestInfo& info, protocol::OffsetCommitRequest& request,
                           Respond<protocol::OffsetCommitResponse> respond) {
   const int32_t generation = request.generation_id_or_member_epoch;
-  coordinator_->CommitOffsets(ToCommit(std::move(request), generation),
-                              [respond = std::move(respond)](const group::Commit& commit) mutable {
-                                respond(CommitResponse<protocol::OffsetCommitResponse>(commit));
-                              });
+  group::Commit asked = ToCommit(std::move(request), generation, info.version >= kOffsetsByTopicId);
+  asked.knows_member_epochs = info.version >= 9;
+  coordinator_->CommitOffsets(std::move(asked), [respond = std::move(respond)](const group::Commit& commit) mutable {
+    respond(CommitResponse<protocol::OffsetCommitResponse>(commit));
+  });
 }
 
 void GroupOffsets::Fetch(const RequestInfo& info, const protocol::OffsetFetchRequest& request,
                          Respond<protocol::OffsetFetchResponse> respond) {
-  if (info.version >= 8) return FetchGroups(request, std::move(respond));
+  if (info.version >= 8) return FetchGroups(request, info.version >= kOffsetsByTopicId, std::move(respond));
   // A list without entries is nothing; version 1 knows no null, and asks for nothing either.
   coordinator_->FetchOffsets(
       request.group_id, [version = info.version, asked = request.topics, stable = request.require_stable,
@@ -78,7 +99,7 @@ void GroupOffsets::Fetch(const RequestInfo& info, const protocol::OffsetFetchReq
       });
 }
 
-void GroupOffsets::FetchGroups(const protocol::OffsetFetchRequest& request,
+void GroupOffsets::FetchGroups(const protocol::OffsetFetchRequest& request, bool by_id,
                                Respond<protocol::OffsetFetchResponse> respond) {
   auto answer = std::make_shared<Gathering<protocol::OffsetFetchResponse>>(std::move(respond));
   answer->response.groups.resize(request.groups.size());
@@ -86,14 +107,21 @@ void GroupOffsets::FetchGroups(const protocol::OffsetFetchRequest& request,
     const auto& group = request.groups[i];
     answer->response.groups[i].group_id = group.group_id;
     answer->Open();
-    coordinator_->FetchOffsets(group.group_id, [answer, i, asked = group.topics, stable = request.require_stable](
-                                                   ErrorCode error, const group::Offsets* offsets) {
-      auto& out = answer->response.groups[i];
-      out.error_code = Code(error);
-      if (offsets != nullptr)
-        out.topics = Committed<protocol::OffsetFetchResponse::Groups::Topics>(*offsets, asked, stable);
-      answer->Close();
-    });
+    std::optional<group::GroupCoordinator::Fetcher> fetcher;
+    if (!group.member_id.value_or("").empty() || group.member_epoch >= 0)
+      fetcher = {group.member_id.value_or(""), group.member_epoch};
+    coordinator_->FetchOffsets(
+        group.group_id,
+        [image = image_, by_id, answer, i, asked = group.topics, stable = request.require_stable](
+            ErrorCode error, const group::Offsets* offsets) {
+          auto& out = answer->response.groups[i];
+          out.error_code = Code(error);
+          if (offsets != nullptr)
+            out.topics = by_id ? CommittedById(*image, *offsets, asked, stable)
+                               : Committed<OffsetsOfTopic>(*offsets, asked, stable);
+          answer->Close();
+        },
+        std::move(fetcher));
   }
   answer->Close();
 }

@@ -7,10 +7,11 @@
 
 namespace synod::broker::handlers {
 
-// Loop thread only. The coordinator outlives it.
+// Loop thread only. Both outlive it.
 class GroupOffsets {
  public:
-  explicit GroupOffsets(group::GroupCoordinator* coordinator) : coordinator_(coordinator) {}
+  GroupOffsets(const cluster::ClusterImage* image, group::GroupCoordinator* coordinator)
+      : image_(image), coordinator_(coordinator) {}
 
   // Answered when the offsets are durable. Takes the strings of the request: there may be 20,000 of them a second.
   void Commit(const RequestInfo& info, protocol::OffsetCommitRequest& request,
@@ -22,8 +23,10 @@ class GroupOffsets {
 
  private:
   // Version 8 and later: several groups in one request.
-  void FetchGroups(const protocol::OffsetFetchRequest& request, Respond<protocol::OffsetFetchResponse> respond);
+  void FetchGroups(const protocol::OffsetFetchRequest& request, bool by_id,
+                   Respond<protocol::OffsetFetchResponse> respond);
 
+  const cluster::ClusterImage* const image_;
   group::GroupCoordinator* const coordinator_;
 };
 

@@ -4,6 +4,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/group/group_coordinator.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/handlers/groups/consumer_groups.h"
 #include "broker/handlers/groups/group_admin.h"
 #include "broker/handlers/groups/group_members.h"
 #include "broker/handlers/groups/group_offsets.h"
@@ -14,7 +15,7 @@ namespace synod::broker::handlers {
 class Groups {
  public:
   Groups(const cluster::ClusterImage* image, group::GroupCoordinator* coordinator)
-      : members(coordinator), offsets(coordinator), admin(image, coordinator) {}
+      : members(coordinator), offsets(image, coordinator), admin(image, coordinator), consumers(coordinator) {}
   Groups(const Groups&) = delete;
 
   // Puts all of this into the table of handlers, which must not outlive it.
@@ -23,6 +24,7 @@ class Groups {
   GroupMembers members;
   GroupOffsets offsets;
   GroupAdmin admin;
+  ConsumerGroups consumers;
 };
 
 }  // namespace synod::broker::handlers

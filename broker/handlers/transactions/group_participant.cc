@@ -13,11 +13,9 @@
 namespace synod::broker::handlers {
 namespace {
 
-bool NeedsNewAdmission(const group::Commit& commit) {
-  return std::ranges::any_of(commit.topics, [](const group::Commit::Topic& topic) {
-    return std::ranges::any_of(topic.partitions, [](const group::Commit::Partition& partition) {
-      return partition.error == ErrorCode::kConcurrentTransactions;
-    });
+bool HasCommitError(const group::Commit& commit, ErrorCode error) {
+  return std::ranges::any_of(commit.topics, [error](const group::Commit::Topic& topic) {
+    return std::ranges::count(topic.partitions, error, &group::Commit::Partition::error) > 0;
   });
 }
 
@@ -42,13 +40,14 @@ struct GroupParticipant::OpenCommit {
 void GroupParticipant::CommitOffsets(const RequestInfo& info, const protocol::TxnOffsetCommitRequest& request,
                                      Respond<protocol::TxnOffsetCommitResponse> respond) {
   constexpr int16_t kAddsGroup = 5;
+  constexpr int16_t kHasTopicIds = 6;
   Stage(std::make_shared<OpenCommit>(
       OpenCommit{{.kind = info.version >= kAddsGroup ? transaction::kAddStep : transaction::kVerifyStep,
                   .transactional_id = request.transactional_id,
                   .producer_id = request.producer_id,
                   .producer_epoch = request.producer_epoch,
                   .group_id = request.group_id},
-                 ToCommit(request, request.generation_id),
+                 ToCommit(request, request.generation_id, info.version >= kHasTopicIds),
                  parts_.clock->Monotonic() + transaction::kHoldMax,
                  std::move(respond)}));
 }
@@ -61,9 +60,14 @@ void GroupParticipant::Stage(const std::shared_ptr<OpenCommit>& open) {
       return open->Refuse(ErrorCode::kConcurrentTransactions);
     open->commit.admission = {{open->step.producer_id, result.number},
                               transaction::TransactionPath(open->step.transactional_id),
-                              result.znode_version};
+                              result.znode_version,
+                              result.history};
     groups_->CommitOffsets(open->commit, scope_.Bind([this, open](const group::Commit& commit) {
-      if (!NeedsNewAdmission(commit)) return open->respond(CommitResponse<protocol::TxnOffsetCommitResponse>(commit));
+      // Versions without topic ids do not know this error either.
+      if (!commit.by_id && HasCommitError(commit, ErrorCode::kStaleMemberEpoch))
+        return open->Refuse(ErrorCode::kIllegalGeneration);
+      if (!HasCommitError(commit, ErrorCode::kConcurrentTransactions))
+        return open->respond(CommitResponse<protocol::TxnOffsetCommitResponse>(commit));
       if (parts_.clock->Monotonic() >= open->until) return open->Refuse(ErrorCode::kConcurrentTransactions);
       // Usually a partition was added meanwhile.
       if (open->conflicts++ == 0) return Stage(open);

@@ -1,0 +1,54 @@
+#include "broker/group/consumer/journal.h"
+
+namespace synod::broker::group {
+
+void Journal::WhenDurable(WriteQueue::Done done) {
+  if (failure_ != ErrorCode::kNone || idle()) return done(failure_);
+  waiting_.empty() ? sent_.push_back(std::move(done)) : WhenConfirmed(std::move(done));
+}
+
+void Journal::WhenConfirmed(WriteQueue::Done done) {
+  if (failure_ != ErrorCode::kNone) return done(failure_);
+  waiting_.push_back({std::nullopt, 0, std::move(done)});
+}
+
+void Journal::Flush() {
+  if (busy_ || waiting_.empty() || failure_ != ErrorCode::kNone) return;
+  std::vector<cluster::Write> writes;
+  size_t bytes = 0;
+  size_t removes = 0;
+  for (; !waiting_.empty() && writes.size() < WriteQueue::kMaxWrites; waiting_.pop_front()) {
+    Item& item = waiting_.front();
+    if (!item.write) {
+      sent_.push_back(std::move(item.done));
+      continue;
+    }
+    bytes += item.write->path.size() + item.write->data.size();
+    if (bytes > cluster::Store::kMaxBytes / 2 && !writes.empty()) break;
+    removes += item.removes;
+    writes.push_back(*std::move(item.write));
+  }
+  busy_ = true;
+  WriteQueue::Done done = [this, wrote = !writes.empty()](ErrorCode error) { Finish(error, wrote); };
+  writer_(std::move(writes), std::move(done), removes);
+}
+
+void Journal::Finish(ErrorCode error, bool wrote) {
+  busy_ = false;
+  if (error == ErrorCode::kNone) {
+    for (WriteQueue::Done& done : std::exchange(sent_, {})) done(error);
+  }
+  on_batch_(error, wrote);
+  error == ErrorCode::kNone ? Flush() : Fail(error);
+}
+
+void Journal::Fail(ErrorCode error) {
+  if (failure_ != ErrorCode::kNone) return;
+  failure_ = error;
+  for (WriteQueue::Done& done : std::exchange(sent_, {})) done(error);
+  for (Item& item : std::exchange(waiting_, {})) {
+    if (item.done) item.done(error);
+  }
+}
+
+}  // namespace synod::broker::group
