@@ -17,23 +17,25 @@ synod_library(log log DEPS compression model coordinator_storage_files LIBS sodi
 synod_library(access access DEPS model)
 synod_library(cluster cluster DEPS access model LIBS nlohmann_json::nlohmann_json)
 synod_library(replication replication DEPS protocol log cluster model coordinator_storage_files)
-synod_library(group group DEPS cluster model)
+synod_library(group group DEPS protocol cluster access model LIBS re2)
 synod_library(transaction transaction DEPS group replication protocol cluster model)
 synod_library(controller controller DEPS cluster model)
 synod_library(coordination coordination DEPS cluster model coordinator_client)
 synod_library(peers peers DEPS protocol replication model coordinator_auth coordinator_tls coordinator_net coordinator_process)
 synod_library(handlers handlers
   DEPS protocol transaction group controller replication log cluster access model coordinator_audit coordinator_storage_files LIBS re2)
+synod_library(offsets_topic offsets_topic DEPS handlers group protocol cluster model)
 synod_library(users users DEPS handlers protocol cluster access model coordinator_auth)
 synod_library(frontdoor frontdoor
   DEPS handlers protocol access model coordinator_audit coordinator_tls coordinator_auth coordinator_net coordinator_process)
 synod_library(node node
-  DEPS users handlers protocol transaction group controller replication log cluster access model coordinator_audit coordinator_storage_files)
+  DEPS offsets_topic users handlers protocol transaction group controller replication log cluster access model coordinator_audit
+       coordinator_storage_files)
 synod_library(server server
   DEPS node frontdoor users handlers peers coordination controller group replication cluster access log protocol model coordinator_client
        coordinator_runtime coordinator_http coordinator_audit coordinator_auth coordinator_net coordinator_storage_files coordinator_process
        coordinator_tls
-  LIBS nlohmann_json::nlohmann_json re2)
+  LIBS nlohmann_json::nlohmann_json re2 sodium)
 synod_binary(synod-broker server)
 target_link_libraries(synod-broker PRIVATE synod_allocator)
 
