@@ -282,7 +282,7 @@ def test_lag_rises_and_falls(state):
         kcat(state, "orders", numbers(30), "-p", "0")
         until(state, "/group", lambda body: body["history"][-1]["lag"] == 140, name=HTML_GROUP)
         commit(client, "orders", {0: 130, 1: 100})
-        summary = {"name": HTML_GROUP, "state": "Stable", "members": 1, "topics": ["orders"], "lag": 0,
+        summary = {"name": HTML_GROUP, "state": "Stable", "group_protocol": "classic", "members": 1, "topics": ["orders"], "lag": 0,
                    "lag_details": dict.fromkeys(group["lag_details"], 0)}
         until(state, "/groups", lambda body: body == {"groups": [summary], "complete": True})
     history = until(state, "/group", lambda body: body["history"][-1]["lag"] == 0, name=HTML_GROUP)["history"]

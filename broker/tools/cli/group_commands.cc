@@ -35,11 +35,16 @@ int ListGroups(Environment& env) {
   if (access.client == nullptr) return access.code;
   auto list = ListGroups(*access.client);
   if (!list.ok()) return FailBrokers(env, list.status());
-  std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE", "TYPE"}};
-  for (const GroupListing& group : list->groups) {
-    if (env.settings.json)
-      env.io.out << JsonText({{"group", group.name}, {"state", group.state}, {"type", group.type}}) << "\n";
-    rows.push_back({group.name, group.state, group.type});
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE", "TYPE", "PROTOCOL"}};
+  for (const auto& [name, group] : list->groups) {
+    if (env.settings.json) {
+      env.io.out << JsonText({{"group", name},
+                              {"state", group.state},
+                              {"type", group.protocol_type},
+                              {"group_protocol", group.group_protocol}})
+                 << "\n";
+    }
+    rows.push_back({name, group.state, group.protocol_type, group.group_protocol});
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
   env.io.out.flush();
@@ -76,7 +81,16 @@ absl::StatusOr<kafka::ListedOffsets> OffsetsFromLeaders(BrokerConnections& broke
   return all;
 }
 
-absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, const GroupDescription& group, const Offsets& committed) {
+// librdkafka describes every group in the classic form. The protocol stays unknown while the coordinator loads groups.
+void AddGroupProtocol(BrokerConnections& brokers, const std::string& name, GroupDescription* group) {
+  const auto listed = brokers.Ask(group->coordinator, &kafka::ListGroups);
+  if (!listed.ok() || !listed->contains(name)) return;
+  group->group_protocol = listed->at(name).group_protocol;
+  if (group->group_protocol != kafka::kClassicProtocol) group->state = listed->at(name).state;
+}
+
+absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, BrokerConnections& brokers, const GroupDescription& group,
+                                         const Offsets& committed) {
   GroupProgress progress;
   for (const auto& [partition, offset] : committed) progress.rows[partition].committed = offset;
   for (const GroupMember& member : group.members) {
@@ -88,7 +102,6 @@ absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, const GroupDescrip
     partitions.push_back(partition);
     topics.insert(partition.topic);
   }
-  SYNOD_ASSIGN_OR_RETURN(BrokerConnections brokers, BrokerConnections::Create(client));
   SYNOD_ASSIGN_OR_RETURN(const auto starts, OffsetsFromLeaders(brokers, partitions, kafka::kEarliest));
   SYNOD_ASSIGN_OR_RETURN(const auto ends, OffsetsFromLeaders(brokers, partitions, kafka::kLatest));
   std::set<std::string> deleted;
@@ -133,6 +146,7 @@ std::string DescriptionJson(const std::string& name, const GroupDescription& gro
                    {"state", group.state},
                    {"assignor", group.assignor},
                    {"type", group.type},
+                   {"group_protocol", group.group_protocol.empty() ? JsonValue() : JsonValue(group.group_protocol)},
                    {"coordinator", group.coordinator},
                    {"partitions", partitions},
                    {"members", members},
@@ -180,7 +194,7 @@ void PrintDescription(Environment& env, const std::string& name, const GroupDesc
   env.io.out << LagNotes(progress.lag) << env.Shown(name) << ": " << group.state << ", " << group.members.size()
              << (group.members.size() == 1 ? " member" : " members");
   if (!group.assignor.empty()) env.io.out << " (" << env.Shown(group.assignor) << ")";
-  env.io.out << ", ";
+  env.io.out << (group.group_protocol == kafka::kConsumerProtocol ? ", group.protocol=consumer, " : ", ");
   if (group.type != kConsumerGroupType) {
     env.io.out << "protocol type " << env.Shown(group.type);
   } else if (rows.empty()) {
@@ -202,8 +216,11 @@ int Describe(Environment& env, const std::string& name) {
   auto committed = CommittedOffsets(*access.client, name);
   if (!committed.ok()) return FailBrokers(env, committed.status());
   if (group->state == kNobody && committed->empty()) return NoSuchGroup(env, name);
-  const auto progress = ProgressOf(*access.client, *group, *committed);
+  auto brokers = BrokerConnections::Create(*access.client);
+  if (!brokers.ok()) return FailBrokers(env, brokers.status());
+  const auto progress = ProgressOf(*access.client, *brokers, *group, *committed);
   if (!progress.ok()) return FailBrokers(env, progress.status());
+  AddGroupProtocol(*brokers, name, &*group);
   if (env.settings.json) {
     env.io.out << DescriptionJson(name, *group, *progress) << std::endl;
   } else {

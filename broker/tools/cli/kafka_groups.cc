@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/tools/cli/broker_connections.h"
+#include "coordinator/base/status_macros.h"
 
 namespace synod::cli {
 namespace {
@@ -40,7 +42,7 @@ void SortMembers(GroupDescription* group) {
             [](const auto& a, const auto& b) { return std::tie(a.client_id, a.id) < std::tie(b.client_id, b.id); });
 }
 
-// librdkafka's admin API hides groups of other protocol types; only its older call shows them. `name` may be null.
+// librdkafka's admin API hides groups of other protocol types; only its older call shows them.
 absl::StatusOr<std::map<std::string, GroupDescription>> NonConsumerGroups(KafkaClient& client, const char* name) {
   const rd_kafka_group_list* answer = nullptr;
   const auto error = rd_kafka_list_groups(client.handle(), name, &answer, client.timeout_ms());
@@ -74,29 +76,19 @@ absl::StatusOr<GroupDescription> DescribeNonConsumerGroup(KafkaClient& client, c
 }  // namespace
 
 absl::StatusOr<GroupList> ListGroups(KafkaClient& client) {
-  auto event = client.Ask([](rd_kafka_t* rk, const rd_kafka_AdminOptions_t* options, rd_kafka_queue_t* queue) {
-    rd_kafka_ListConsumerGroups(rk, options, queue);
-  });
-  if (!event.ok()) return event.status();
-  const auto* answer = rd_kafka_event_ListConsumerGroups_result(event->get());
+  SYNOD_ASSIGN_OR_RETURN(BrokerConnections brokers, BrokerConnections::Create(client));
   GroupList out;
-  size_t count = 0;
-  const rd_kafka_ConsumerGroupListing_t** groups = rd_kafka_ListConsumerGroups_result_valid(answer, &count);
-  for (size_t i = 0; i < count; ++i) {
-    out.groups.push_back({rd_kafka_ConsumerGroupListing_group_id(groups[i]),
-                          rd_kafka_consumer_group_state_name(rd_kafka_ConsumerGroupListing_state(groups[i]))});
-  }
-  const rd_kafka_error_t** errors = rd_kafka_ListConsumerGroups_result_errors(answer, &count);
-  for (size_t i = 0; i < count; ++i) out.failures.push_back(rd_kafka_error_string(errors[i]));
-  if (out.failures.empty()) {
-    const auto others = NonConsumerGroups(client, nullptr);
-    if (others.ok()) {
-      for (const auto& [name, group] : *others) out.groups.push_back({name, group.state, group.type});
+  for (const KafkaBroker& broker : brokers.brokers()) {
+    auto groups = brokers.Ask(broker.id, &kafka::ListGroups);
+    if (groups.ok()) {
+      out.groups.merge(*groups);
     } else {
-      out.failures.emplace_back(others.status().message());
+      out.failures.emplace_back(groups.status().message());
     }
   }
-  std::sort(out.groups.begin(), out.groups.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+  for (auto& [name, group] : out.groups) {
+    if (group.protocol_type.empty()) group.protocol_type = kConsumerGroupType;
+  }
   return out;
 }
 

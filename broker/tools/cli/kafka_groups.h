@@ -7,18 +7,15 @@
 
 #include "absl/status/statusor.h"
 #include "broker/tools/cli/kafka_client.h"
+#include "broker/tools/client/list_groups.h"
 
 namespace synod::cli {
 
 // The protocol type of ordinary groups. Others, such as Kafka Connect's "connect", are not assigned partitions.
 inline constexpr char kConsumerGroupType[] = "consumer";
 
-struct GroupListing {
-  std::string name, state;
-  std::string type = kConsumerGroupType;
-};
 struct GroupList {
-  std::vector<GroupListing> groups;   // by name
+  kafka::ListedGroups groups;
   std::vector<std::string> failures;  // of brokers whose groups are missing
 };
 absl::StatusOr<GroupList> ListGroups(KafkaClient& client);
@@ -33,6 +30,7 @@ struct GroupDescription {
   std::string type = kConsumerGroupType;
   int32_t coordinator = -1;
   std::vector<GroupMember> members;  // by client id and id
+  std::string group_protocol = {};   // empty: unknown
 };
 absl::StatusOr<GroupDescription> DescribeGroup(KafkaClient& client, const std::string& group);
 

@@ -105,12 +105,12 @@ Shared<Groups::Listing> Groups::List(const Metadata& metadata, std::chrono::mill
   if (metadata.has_brokers && metadata.brokers.empty())
     return absl::UnavailableError("no broker is online; start the brokers to see their groups");
   const auto load = [&] {
-    std::map<int32_t, Pending<GroupStates>> asked;
+    std::map<int32_t, Pending<kafka::ListedGroups>> asked;
     for (const auto& [id, broker] : metadata.brokers)
-      asked.emplace(id, cluster_.links().Submit<GroupStates>(broker.address, ListGroups));
+      asked.emplace(id, cluster_.links().Submit<kafka::ListedGroups>(broker.address, kafka::ListGroups));
     Listing listing;
     for (auto& [id, pending] : asked) {
-      absl::StatusOr<GroupStates> groups = pending.Take();
+      absl::StatusOr<kafka::ListedGroups> groups = pending.Take();
       listing.complete = listing.complete && groups.ok();
       if (groups.ok()) listing.by_coordinator[id] = *std::move(groups);
     }
@@ -131,8 +131,9 @@ absl::StatusOr<GroupSummaries> Groups::LoadSummaries() {
   std::map<std::string, std::vector<std::string>> by_address;
   for (const auto& [id, states] : listing->by_coordinator) {
     const auto broker = metadata->brokers.find(id);
-    for (const auto& [name, state] : states) {
-      all.groups[name].state = state;
+    for (const auto& [name, listed] : states) {
+      all.groups[name].state = listed.state;
+      all.groups[name].group_protocol = listed.group_protocol;
       if (broker != metadata->brokers.end()) by_address[broker->second.address].push_back(name);
     }
   }
@@ -155,6 +156,7 @@ absl::StatusOr<GroupSummaries> Groups::LoadSummaries() {
     for (auto& [name, group] : pending.Take().value_or(GroupSummaryMap())) {
       AddSample(name, group.lag.total());
       group.state = all.groups[name].state;
+      group.group_protocol = all.groups[name].group_protocol;
       all.groups[name] = std::move(group);
       ++described;
     }
@@ -164,12 +166,15 @@ absl::StatusOr<GroupSummaries> Groups::LoadSummaries() {
 }
 
 // The name is compared with the brokers' own, byte for byte, so one that does not exist is never sent to them.
-absl::StatusOr<int32_t> Groups::CoordinatorOf(const Metadata& metadata, const std::string& name) {
+absl::StatusOr<int32_t> Groups::CoordinatorOf(const Metadata& metadata, const std::string& name,
+                                              kafka::ListedGroup* listed) {
   bool complete = true;
   for (const auto max_age : {kCacheTime, std::chrono::milliseconds(0)}) {
     SYNOD_ASSIGN_OR_RETURN(const auto listing, List(metadata, max_age));
     for (const auto& [id, states] : listing->by_coordinator) {
-      if (states.contains(name) && metadata.brokers.contains(id)) return id;
+      if (!states.contains(name) || !metadata.brokers.contains(id)) continue;
+      *listed = states.at(name);
+      return id;
     }
     complete = listing->complete;
   }
@@ -184,7 +189,8 @@ Shared<GroupDetails> Groups::Details(const std::string& name) {
 
 absl::StatusOr<GroupDetails> Groups::LoadDetails(const std::string& name) {
   SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster_.GetMetadata());
-  SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, CoordinatorOf(*metadata, name));
+  kafka::ListedGroup listed;
+  SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, CoordinatorOf(*metadata, name, &listed));
   const Query<GroupDetails> query = [name](KafkaConnection& broker) { return DescribeOne(broker, name); };
   auto details = cluster_.links().Submit(metadata->brokers.at(coordinator).address, query).Take();
   if (!details.ok()) {
@@ -192,6 +198,9 @@ absl::StatusOr<GroupDetails> Groups::LoadDetails(const std::string& name) {
                                                details.status().message(), "); try again"));
   }
   details->coordinator = coordinator;
+  details->group_protocol = listed.group_protocol;
+  // DescribeGroups knows only the states of classic groups.
+  if (listed.group_protocol != kafka::kClassicProtocol) details->description.state = listed.state;
   std::set<TopicPartition> partitions;
   for (const auto& [partition, offset] : details->committed) partitions.insert(partition);
   AddAssigned(details->description, &partitions);

@@ -11,12 +11,13 @@
 #include <vector>
 
 #include "broker/model/group_lag.h"
+#include "broker/tools/client/list_groups.h"
 #include "broker/tools/console/cluster.h"
 
 namespace synod::console::topics {
 
 struct GroupSummary {
-  std::string state;
+  std::string state, group_protocol;
   size_t members = 0;
   std::set<std::string> topics;
   broker::GroupLag lag;
@@ -38,6 +39,7 @@ struct LogBounds {
 
 struct GroupDetails {
   GroupDescription description;
+  std::string group_protocol;
   int32_t coordinator = -1;
   Offsets committed;
   LogBounds logs;
@@ -62,7 +64,7 @@ class Groups {
 
  private:
   struct Listing {
-    std::map<int32_t, GroupStates> by_coordinator;
+    std::map<int32_t, kafka::ListedGroups> by_coordinator;
     bool complete = true;
   };
 
@@ -70,7 +72,7 @@ class Groups {
   absl::StatusOr<GroupSummaries> LoadSummaries();
   Shared<GroupDetails> Details(const std::string& name);
   absl::StatusOr<GroupDetails> LoadDetails(const std::string& name);
-  absl::StatusOr<int32_t> CoordinatorOf(const Metadata& metadata, const std::string& name);
+  absl::StatusOr<int32_t> CoordinatorOf(const Metadata& metadata, const std::string& name, kafka::ListedGroup* listed);
   LogBounds BoundsOf(const Metadata& metadata, const std::vector<TopicPartition>& partitions);
   void AddSample(const std::string& name, std::optional<int64_t> lag);
 

@@ -75,15 +75,6 @@ absl::StatusOr<Settings> DescribeTopicSettings(KafkaConnection& connection, cons
   return settings;
 }
 
-absl::StatusOr<GroupStates> ListGroups(KafkaConnection& connection) {
-  SYNOD_ASSIGN_OR_RETURN(const auto response,
-                         kafka::Call(connection, protocol::ListGroupsRequest(), 4, kMaxResponseBytes));
-  SYNOD_RETURN_IF_ERROR(BrokerError(response.error_code));
-  GroupStates groups;
-  for (const auto& group : response.groups) groups[group.group_id] = group.group_state;
-  return groups;
-}
-
 absl::Status DescribeGroups(KafkaConnection& connection, std::span<const std::string> groups,
                             const std::function<void(const std::string&, GroupDescription)>& visit) {
   protocol::DescribeGroupsRequest request;

@@ -59,10 +59,6 @@ struct Setting {
 using Settings = std::map<std::string, Setting>;
 absl::StatusOr<Settings> DescribeTopicSettings(KafkaConnection& connection, const std::string& topic);
 
-// The states of the groups that this broker coordinates, by name.
-using GroupStates = std::map<std::string, std::string>;
-absl::StatusOr<GroupStates> ListGroups(KafkaConnection& connection);
-
 struct Member {
   std::string id, client_id, host;
   std::vector<TopicPartition> partitions;

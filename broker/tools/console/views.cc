@@ -178,6 +178,7 @@ absl::StatusOr<Json> GroupsView(Groups& groups) {
   for (const auto& [name, group] : all->groups) {
     list.push_back({{"name", name},
                     {"state", group.state},
+                    {"group_protocol", group.group_protocol},
                     {"members", group.members},
                     {"topics", group.topics},
                     {"lag", OrNull(group.lag.total())},
@@ -217,6 +218,7 @@ absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
     history.push_back({{"time_ms", sample.time_ms}, {"lag", sample.lag}});
   return Json{{"name", name},
               {"state", group->description.state},
+              {"group_protocol", group->group_protocol},
               {"assignor", group->description.assignor},
               {"coordinator_id", NullIfNegative(group->coordinator)},
               {"lag", OrNull(group->lag.total())},

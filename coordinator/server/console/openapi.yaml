@@ -711,10 +711,11 @@ components:
         complete: {type: boolean, description: "False if a broker did not answer, so that groups or their members may be missing"}
     GroupSummary:
       type: object
-      required: [name, state, members, topics, lag, lag_details]
+      required: [name, state, group_protocol, members, topics, lag, lag_details]
       properties:
         name: {type: string}
         state: {type: string}
+        group_protocol: {type: string, description: As in Group}
         members: {type: integer}
         topics: {type: array, items: {type: string}}
         lag: {type: [integer, "null"], description: As in Group}
@@ -730,10 +731,11 @@ components:
         unassigned_partitions: {type: integer, description: "Of the group's topics, with neither a commit nor a member; they do not count"}
     Group:
       type: object
-      required: [name, state, assignor, coordinator_id, lag, lag_details, members, offsets, history]
+      required: [name, state, group_protocol, assignor, coordinator_id, lag, lag_details, members, offsets, history]
       properties:
         name: {type: string}
         state: {type: string}
+        group_protocol: {type: string, description: "classic, or consumer for KIP-848"}
         assignor: {type: string}
         coordinator_id: {type: [integer, "null"]}
         lag: {type: [integer, "null"], description: "The sum over the partitions with a commit or a member; null if there is none, or one is unknown"}

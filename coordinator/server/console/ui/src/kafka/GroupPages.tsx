@@ -16,7 +16,7 @@ import { PagedTable, useNameFilter } from "./PagedTable";
 const LISTED_TOPICS = 5;
 
 function State({ state }: { state: string }): JSX.Element {
-  return <Badge tone={state === "Stable" ? "ok" : state.includes("Rebalance") ? "warning" : "neutral"}><Text value={state} /></Badge>;
+  return <Badge tone={state === "Stable" ? "ok" : /Rebalance|Assigning|Reconciling/.test(state) ? "warning" : "neutral"}><Text value={state} /></Badge>;
 }
 
 function TopicList({ topics }: { topics: string[] }): JSX.Element {
@@ -56,6 +56,7 @@ function SummaryLag({ lag, lag_details }: Schemas["GroupSummary"]): JSX.Element 
 const GROUP_COLUMNS: Column<Schemas["GroupSummary"]>[] = [
   { title: "Group", cell: ({ name }) => <GroupLink name={name} /> },
   { title: "State", cell: ({ state }) => <span class="nowrap"><State state={state} /></span> },
+  { title: "Protocol", optional: true, cell: ({ group_protocol }) => <Text value={group_protocol} /> },
   { title: "Topics", optional: true, cell: ({ topics }) => <TopicList topics={topics} /> },
   { title: "Members", numeric: true, optional: true, cell: ({ members }) => format.count(members) },
   { title: "Lag", numeric: true, cell: (group) => <SummaryLag {...group} /> },
@@ -112,11 +113,12 @@ export function GroupPage(): JSX.Element {
         {polled.data && <State state={polled.data.state} />}
       </PageHeader>
       <Loaded of={polled}>
-        {({ lag, lag_details, members, assignor, coordinator_id, history, offsets }) => (
+        {({ lag, lag_details, members, group_protocol, assignor, coordinator_id, history, offsets }) => (
           <>
             <Stats items={[
               ["Lag in records", totalLag(lag, lag_details)],
               ["Members", format.count(members.length)],
+              ["Protocol", <Text key="protocol" value={group_protocol} />],
               ["Assignor", <Text key="assignor" value={assignor || "–"} />],
               ["Group coordinator", coordinator_id === null ? "–" : `broker ${String(coordinator_id)}`],
             ]} />
