@@ -14,6 +14,7 @@
 #include "tests/sim/brokers/administrator.h"
 #include "tests/sim/brokers/faults.h"
 #include "tests/sim/brokers/group_member.h"
+#include "tests/sim/brokers/groups/workload.h"
 #include "tests/sim/brokers/memory_below.h"
 #include "tests/sim/brokers/producer.h"
 #include "tests/sim/brokers/synod_below.h"
@@ -48,6 +49,10 @@ broker::BrokerOptions Options(Random* random) {
   options.high_watermark_checkpoint_interval = absl::Seconds(1);
   options.transaction_sweep_interval = absl::Milliseconds(random->Between(200, 1500));
   if (random->OneIn(4)) options.transactional_id_expiration = absl::Seconds(1);
+  options.consumer_groups.session_timeout = {absl::Seconds(2), absl::Seconds(2), absl::Seconds(2)};
+  options.consumer_groups.heartbeat_interval = {absl::Milliseconds(200), absl::Milliseconds(200), absl::Seconds(1)};
+  options.consumer_groups.assignment_interval.value = absl::Milliseconds(random->Below(3) * 150);
+  options.rack_aware_fetch = random->OneIn(2);
   return options;
 }
 
@@ -106,7 +111,13 @@ class Cluster {
     transactions_ = std::make_unique<TransactionWorkload>(
         TransactionWorkload::Parts{&world_, &network_, NextClient(), below_.get(), &judge_, &brokers_, &truth_,
                                    &counts_, common.transaction_sweep_interval});
-    if (restores_ != nullptr) restores_->Observe([this](const auto& nodes) { transactions_->OnRestore(nodes); });
+    groups_ = std::make_unique<GroupWorkload>(&world_, &network_, NextClient(), brokers,
+                                              tenant_ != nullptr ? tenant_->client() : nullptr, &group_checker_);
+    if (restores_ == nullptr) return;
+    restores_->Observe([this](const auto& nodes) {
+      transactions_->OnRestore(nodes);
+      group_checker_.OnRestore();
+    });
   }
 
   RunResult Run() {
@@ -121,6 +132,7 @@ class Cluster {
     for (const auto& producer : producers_) producer->Start();
     for (const auto& member : members_) member->Start();
     admin_->Start();
+    groups_->Start();
     if (failure_.empty()) transactions_->Start();
     if (tenant_ != nullptr) tenant_->Start();
     if (restores_ != nullptr) restores_->BackUp();
@@ -135,6 +147,7 @@ class Cluster {
     if (failure_.empty() && !WhyNotQuiet().empty()) Fail("not quiet long after the faults ended: " + WhyNotQuiet());
     if (failure_.empty()) judge_.JudgeLogs();
     if (failure_.empty()) transactions_->Finish();
+    groups_->Stop();
     if (tenant_ != nullptr) JudgeAcls();
     LookForViolations();
     if (failure_.empty() && restores_ == nullptr) RemoveAndRestoreZnodes();
@@ -204,6 +217,7 @@ class Cluster {
     faults_.End();
     admin_->Stop();
     transactions_->Calm();
+    groups_->Calm();
     if (tenant_ != nullptr) tenant_->Stop();
     for (const auto& producer : producers_) producer->Drain();
   }
@@ -238,6 +252,7 @@ class Cluster {
     if (restores_ == nullptr && judge_.Quarantined() > 0)
       return "a replica of a topic that was deleted in order is in quarantine (B9)";
     if (std::string why = transactions_->WhyNotQuiet(); !why.empty()) return why;
+    if (std::string why = groups_->WhyNotQuiet(); !why.empty()) return why;
     const std::map<TopicPartition, int64_t> ends = judge_.Ends();
     size_t read = 0;
     for (const auto& member : members_) {
@@ -356,6 +371,8 @@ class Cluster {
   std::vector<std::unique_ptr<SimProducer>> producers_;
   std::vector<std::unique_ptr<GroupMember>> members_;
   std::unique_ptr<TransactionWorkload> transactions_;
+  GroupChecker group_checker_{absl::StrCat("mixed-", random_.Below(100)), below_.get(), &truth_, &counts_};
+  std::unique_ptr<GroupWorkload> groups_;
   std::map<std::string, std::string> backup_;  // the last content of the znodes of kRemovedTopic
   bool calm_ = false;
   std::string failure_;

@@ -66,6 +66,12 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
         "producer epochs exhausted"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
+  for (const std::string must :
+       {"running groups converted to the consumer protocol", "running groups converted to the classic protocol",
+        "revocations", "commits with an older epoch accepted", "commits with an older epoch refused",
+        "partitions assigned to the tenant", "fetches served by a follower"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
   if (seeds < 100) return;
   for (const std::string must : {"stored commits retried", "aborts by an operator", "transactional ids expired",
                                  "transactional batches in a passing topic", "unfinished transactions restored",

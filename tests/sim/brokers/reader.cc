@@ -15,6 +15,7 @@ using broker::protocol::FetchRequest;
 using broker::protocol::FetchResponse;
 
 void PartitionReader::ReadLater() {
+  replica_.reset();
   client_->After(absl::Milliseconds(client_->random().Between(10, 60)), [this, alive = std::weak_ptr<bool>(alive_)] {
     if (alive.expired()) return;
     client_->Refresh([this, alive] {
@@ -29,6 +30,7 @@ void PartitionReader::Read() {
   FetchRequest request;
   request.max_wait_ms = 400;
   request.min_bytes = 1;
+  request.rack_id = rack_;
   request.max_bytes = 1 << 20;
   FetchRequest::Topics::Partitions wish;
   wish.partition = partition_.partition;
@@ -39,8 +41,8 @@ void PartitionReader::Read() {
   auto& topic = request.topics.emplace_back();
   topic.topic = partition_.topic;
   topic.partitions.push_back(wish);
-  client_->calls().Call(leader->broker, client_->calls().IdleLane(leader->broker, kFetchLanes), request, 12,
-                        absl::Seconds(2),
+  const NodeNumber replica = replica_.value_or(leader->broker);
+  client_->calls().Call(replica, client_->calls().IdleLane(replica, kFetchLanes), request, 12, absl::Seconds(2),
                         [this, alive = std::weak_ptr<bool>(alive_)](absl::StatusOr<const FetchResponse*> answer) {
                           if (!alive.expired()) OnAnswer(answer);
                         });
@@ -60,7 +62,11 @@ void PartitionReader::OnAnswer(absl::StatusOr<const FetchResponse*> answer) {
         absl::StrCat("a consumer of ", partition_.ToString(), " at ", offset_, " read what the leader does not have"));
     return;
   }
+  if (entry.preferred_read_replica >= 0) replica_ = static_cast<NodeNumber>(entry.preferred_read_replica);
+  const int64_t from = offset_;
   if (entry.records.has_value()) Take(*entry.records);
+  if (offset_ > from && offset_ > entry.high_watermark)
+    truth_->Violated(absl::StrCat(partition_.ToString(), " was read to ", offset_, ", beyond its high watermark"));
   Read();
 }
 

@@ -11,6 +11,7 @@
 #include "broker/log/shortage.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/absl_view.h"
+#include "tests/sim/brokers/reader.h"
 
 namespace synod::sim {
 
@@ -111,6 +112,7 @@ SimBroker::SimBroker(World* world, BrokerNetwork* network, EnsembleBelow* below,
       log_dir_id_(absl::StrCat("disk-", id, "-0")) {
   options_.id = BrokerId(id);
   options_.log_dir = kLogDir;
+  if (options_.rack_aware_fetch) options_.rack = RackOf(id);
 }
 
 SimBroker::~SimBroker() {
@@ -168,6 +170,7 @@ void SimBroker::Register() {
   network_->Listen(id_, [this](const std::shared_ptr<Wire>& wire) { Accept(wire); });
   broker::coordination::RegistrarOptions options;
   options.broker.id = BrokerId(id_);
+  options.broker.rack = options_.rack;
   options.broker.registration.log_dir_id = log_dir_id_;
   options.broker.endpoints = {{"PLAINTEXT", absl::StrCat("b", id_), 9092}};
   options.broker.features = broker::cluster::SupportedFeatures(options_.features_held_back);

@@ -38,6 +38,8 @@ void Tenant::Change() {
   request.creations = {{kTopicResource, "beta", kLiteralPattern, user, "*", kAllOperations, kAllowed},
                        {kTopicResource, "beta", kLiteralPattern, "User:tenant", "*", kAllOperations, kDenied},
                        {kTopicResource, "*", kLiteralPattern, "User:tenant", "*", kAllOperations, kAllowed}};
+  request.creations.push_back({static_cast<int8_t>(broker::access::ResourceType::kGroup), "*", kLiteralPattern,
+                               "User:tenant", "*", kAllOperations, kAllowed});
   calls.Call(broker, kWorkLane, request, 3, kTenantTimeout,
              [this, user](const absl::StatusOr<const CreateAclsResponse*>& answer) {
                if (answer.ok() && !(*answer)->HasError()) acknowledged_.insert(user);

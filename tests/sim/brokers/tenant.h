@@ -28,6 +28,7 @@ class Tenant {
   uint64_t changes() const { return acknowledged_.size(); }
   uint64_t allowed() const { return allowed_; }
   uint64_t denied() const { return denied_; }
+  KafkaClient* client() { return &tenant_; }
 
  private:
   void Change();

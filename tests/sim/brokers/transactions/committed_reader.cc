@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/model/record_batch.h"
+#include "tests/sim/brokers/reader.h"
 
 namespace synod::sim {
 
@@ -29,12 +30,19 @@ void CommittedReader::Read(const TopicPartition& partition, bool again) {
        .current_leader_epoch = leader->epoch,
        .fetch_offset = from,
        .partition_max_bytes = static_cast<int32_t>(random.Between(1, again ? 1000 : 8000))});
+  // Any broker must answer correctly, whether or not the leader would have sent this consumer there.
+  const NodeNumber replica = again && random.OneIn(2) ? client_->AnyBroker() : leader->broker;
+  const bool follower = replica != leader->broker;
+  request.rack_id = RackOf(replica);
   client_->calls().Call(
-      leader->broker, client_->calls().IdleLane(leader->broker, kWorkLane), request, 12, absl::Milliseconds(500),
-      [this, partition, from](const absl::StatusOr<const FetchResponse*>& answer) {
+      replica, client_->calls().IdleLane(replica, kWorkLane), request, 12, absl::Milliseconds(500),
+      [this, partition, from, follower](const absl::StatusOr<const FetchResponse*>& answer) {
         if (!answer.ok() || (*answer)->responses.empty() || (*answer)->responses[0].partitions.at(0).error_code != 0)
           return client_->Refresh([] {});
-        OnFetched(partition, from, (*answer)->responses[0].partitions[0]);
+        const auto& entry = (*answer)->responses[0].partitions[0];
+        if (entry.preferred_read_replica >= 0) return;
+        if (follower) truth_->Count("fetches served by a follower");
+        OnFetched(partition, from, entry);
       });
 }
 
