@@ -184,16 +184,34 @@ std::string_view ErrorCodeName(ErrorCode code) {
       return "UNACCEPTABLE_CREDENTIAL";
     case ErrorCode::kUnknownTopicId:
       return "UNKNOWN_TOPIC_ID";
+    case ErrorCode::kBrokerIdNotRegistered:
+      return "BROKER_ID_NOT_REGISTERED";
+    case ErrorCode::kInconsistentTopicId:
+      return "INCONSISTENT_TOPIC_ID";
     case ErrorCode::kInconsistentClusterId:
       return "INCONSISTENT_CLUSTER_ID";
     case ErrorCode::kTransactionalIdNotFound:
       return "TRANSACTIONAL_ID_NOT_FOUND";
     case ErrorCode::kFetchSessionTopicIdError:
       return "FETCH_SESSION_TOPIC_ID_ERROR";
+    case ErrorCode::kFencedMemberEpoch:
+      return "FENCED_MEMBER_EPOCH";
+    case ErrorCode::kUnreleasedInstanceId:
+      return "UNRELEASED_INSTANCE_ID";
+    case ErrorCode::kUnsupportedAssignor:
+      return "UNSUPPORTED_ASSIGNOR";
+    case ErrorCode::kStaleMemberEpoch:
+      return "STALE_MEMBER_EPOCH";
+    case ErrorCode::kMismatchedEndpointType:
+      return "MISMATCHED_ENDPOINT_TYPE";
+    case ErrorCode::kUnsupportedEndpointType:
+      return "UNSUPPORTED_ENDPOINT_TYPE";
     case ErrorCode::kTransactionAbortable:
       return "TRANSACTION_ABORTABLE";
     case ErrorCode::kInvalidRegularExpression:
       return "INVALID_REGULAR_EXPRESSION";
+    case ErrorCode::kRebootstrapRequired:
+      return "REBOOTSTRAP_REQUIRED";
   }
   return "UNKNOWN";
 }

@@ -98,11 +98,20 @@ enum class ErrorCode : int16_t {
   kDuplicateResource = 92,
   kUnacceptableCredential = 93,
   kUnknownTopicId = 100,
+  kBrokerIdNotRegistered = 102,
+  kInconsistentTopicId = 103,
   kInconsistentClusterId = 104,
   kTransactionalIdNotFound = 105,
   kFetchSessionTopicIdError = 106,
+  kFencedMemberEpoch = 110,
+  kUnreleasedInstanceId = 111,
+  kUnsupportedAssignor = 112,
+  kStaleMemberEpoch = 113,
+  kMismatchedEndpointType = 114,
+  kUnsupportedEndpointType = 115,
   kTransactionAbortable = 120,
   kInvalidRegularExpression = 128,
+  kRebootstrapRequired = 129,
 };
 
 // As responses carry it.

@@ -12,8 +12,8 @@ SCALARS = {  # type: (C++ type, function of Reader and Writer)
     "bool": ("bool", "Bool"), "i8": ("int8_t", "I8"), "i16": ("int16_t", "I16"), "i32": ("int32_t", "I32"), "i64": ("int64_t", "I64"),
     "f64": ("double", "F64"), "uuid": ("TopicId", "Uuid"), "str": ("std::string", "String"), "bytes": ("std::string", "Bytes"),
     "records": ("std::string_view", "Bytes")}
-LISTS = ("i32", "i64", "str")
-FIELD = re.compile(r"(?P<name>\w+)(?::(?P<list>\[\])?(?P<type>\w+)|(?P<structs>\[\])?)(?P<null>\?(?:(?P<null_from>\d+)\+)?)?"
+LISTS = ("i8", "i32", "i64", "str")
+FIELD = re.compile(r"(?P<trailing>~)?(?P<name>\w+)(?::(?P<list>\[\])?(?P<type>\w+)|(?P<structs>\[\])?)(?P<null>\?(?:(?P<null_from>\d+)\+)?)?"
                    r"(?:#(?P<tag>\d+))?(?:@(?P<from>\d+)(?P<to>\+|-\d+)?)?(?:=(?P<default>[-\w]+))?$")
 API = re.compile(r"api (\w+) key=(\d+) versions=(\d+)-(\d+) flexible=(\d+|never)$")
 
@@ -25,6 +25,7 @@ class Field:
             raise ValueError(f"not a field: {text}")
         self.name, self.type, self.default = found["name"], found["type"], found["default"]
         self.list = bool(found["list"] or found["structs"])
+        self.trailing = bool(found["trailing"])
         self.tag = None if found["tag"] is None else int(found["tag"])
         self.first, self.last = first, last
         if found["from"]:
@@ -40,7 +41,7 @@ class Field:
 
     def cpp_type(self):
         inner = f"std::vector<{self.element()}>" if self.list else self.element()
-        optional = self.null_from is not None or (self.struct and not self.list)
+        optional = self.null_from is not None or (self.struct and not self.list and self.tag is not None)
         return f"std::optional<{inner}>" if optional else inner
 
     def nullable_now(self, first):
@@ -84,8 +85,8 @@ def parse_fields(tokens, struct):
             name = "".join(part.capitalize() for part in field.name.split("_"))
             field.struct = Struct(name, f"{struct.path}::{name}", field.first, field.last)
             parse_fields(tokens, field.struct)
-        if (field.struct is None) != (field.type is not None) or (field.struct and not field.list and field.tag is None):
-            raise ValueError(f"{struct.path}: {token} is neither a value nor a list of structs nor a tagged struct")
+        if (field.struct is None) != (field.type is not None):
+            raise ValueError(f"{struct.path}: {token} is neither a value nor a struct")
         struct.fields.append(field)
 
 
@@ -119,9 +120,9 @@ def declare_struct(struct, indent, extra):
     for field in struct.fields:
         if field.struct:
             lines += declare_struct(field.struct, indent + 1, ([], []))
-    for field in struct.fields:
+    for field in sorted(struct.fields, key=lambda field: field.trailing):
         number = not field.list and field.type and SCALARS[field.type][0] not in ("TopicId", "std::string", "std::string_view")
-        default = f" = {field.default or ('false' if field.type == 'bool' else '0')}" if number else ""
+        default = f" = {field.default or ('false' if field.type == 'bool' else '0')}" if number else " = {}" * field.trailing
         lines.append(f"{pad}  {field.cpp_type()} {field.name}{default};")
     lines += [f"{pad}  {line}" for line in extra[1]]
     lines.append(f"{pad}  bool operator==(const {struct.name}&) const = default;")
@@ -180,7 +181,9 @@ def condition(field, first, last):
 def read_field(field):
     target = f"m.{field.name}"
     if field.struct and not field.list:
-        return f"Read(in, version, Present(&{target}));"
+        if field.null_from is not None:
+            return f"if (in.I8() >= 0) Read(in, version, Present(&{target}));"
+        return f"Read(in, version, &{target});" if field.tag is None else f"Read(in, version, Present(&{target}));"
     allowed = None if field.null_from is None else field.nullable_now(field.first)
     if field.struct:
         return f"ReadStructs(in, version, {allowed or 'true'}, &{target});" if field.null_from is not None else f"ReadStructs(in, version, &{target});"
@@ -193,7 +196,9 @@ def read_field(field):
 def write_field(field):
     source = f"m.{field.name}"
     if field.struct and not field.list:
-        return f"Write(out, version, *{source});"
+        if field.null_from is not None:
+            return f"WriteNullableStruct(out, version, {source});"
+        return f"Write(out, version, {'*' * (field.tag is not None)}{source});"
     allowed = None if field.null_from is None else field.nullable_now(field.first)
     if field.struct:
         return f"WriteStructs(out, version, {allowed or 'true'}, {source});" if field.null_from is not None else f"WriteStructs(out, version, {source});"
@@ -241,7 +246,7 @@ def write_struct(struct, flexible):
     for field in tagged:
         needed = condition(field, max(struct.first, flexible), struct.last)
         given = (f"!m.{field.name}.empty()" if field.list else f"m.{field.name}.has_value()" if "optional" in field.cpp_type()
-                 else f"m.{field.name} != {field.default or 0}")
+                 else f"m.{field.name} != {field.default or field.cpp_type() + '()'}")
         lines.append(f"  const bool has{field.tag} = {f'{needed} && ' if needed else ''}{given};")
     lines.append(f"  out.TagCount(0u + {' + '.join(f'has{field.tag}' for field in tagged)});")
     for field in tagged:

@@ -50,6 +50,12 @@ void WriteStructs(Writer& out, int16_t version, bool null_allowed, const std::op
   elements ? WriteStructs(out, version, *elements) : out.Null(null_allowed, /*string=*/false);
 }
 
+template <typename T>
+void WriteNullableStruct(Writer& out, int16_t version, const std::optional<T>& value) {
+  out.I8(value ? 1 : -1);
+  if (value) Write(out, version, *value);
+}
+
 // Lists of values that may be null.
 template <typename T>
 void ReadList(Reader& in, std::optional<std::vector<T>>* out) {

@@ -76,6 +76,10 @@ bool ReadValues(Reader& in, bool null_allowed, std::vector<T>* out, Next next) {
 
 }  // namespace
 
+bool Reader::List(std::vector<int8_t>* out, bool null_allowed) {
+  return ReadValues(*this, null_allowed, out, [this] { return I8(); });
+}
+
 bool Reader::List(std::vector<int32_t>* out, bool null_allowed) {
   return ReadValues(*this, null_allowed, out, [this] { return I32(); });
 }
@@ -163,6 +167,11 @@ void Writer::Null(bool allowed, bool string) {
 
 void Writer::Count(size_t elements) {
   flexible_ ? Uvarint(static_cast<uint32_t>(elements + 1)) : I32(static_cast<int32_t>(elements));
+}
+
+void Writer::List(const std::vector<int8_t>& values) {
+  Count(values.size());
+  for (const int8_t value : values) I8(value);
 }
 
 void Writer::List(const std::vector<int32_t>& values) {

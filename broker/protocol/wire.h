@@ -53,6 +53,7 @@ class Reader {
   // memory; more than the input or the limits allow fails, and the answer is 0.
   int32_t Count(size_t element_bytes, bool null_allowed);
   // A list of values; false: it is null, and `out` empty.
+  bool List(std::vector<int8_t>* out, bool null_allowed = false);
   bool List(std::vector<int32_t>* out, bool null_allowed = false);
   bool List(std::vector<int64_t>* out, bool null_allowed = false);
   bool List(std::vector<std::string>* out, bool null_allowed = false);
@@ -138,6 +139,7 @@ class Writer {
   }
 
   void Count(size_t elements);
+  void List(const std::vector<int8_t>& values);
   void List(const std::vector<int32_t>& values);
   void List(const std::vector<int64_t>& values);
   void List(const std::vector<std::string>& values);

@@ -106,10 +106,12 @@ def kafka(api, message, version):
         value = (kafka(api, field.struct, version) if field.struct else b"\1" * width if width
                  else length(1, ">h" if field.type == "str" else ">i") + b"x")
         value = length(1, ">i") + value if field.list else value
+        if field.struct and not field.list and field.null_from is not None:
+            value = b"\1" + value
         if field.tag is None:
             body += value
         else:
-            tags[field.tag] = bytes([field.tag, len(value)]) + value
+            tags[field.tag] = bytes([*([field.tag] if field.tag < 128 else [field.tag % 128 + 128, field.tag // 128]), len(value)]) + value
     return body + (bytes([len(tags)]) + b"".join(tags[tag] for tag in sorted(tags)) if flexible else b"")
 
 

@@ -26,6 +26,10 @@ def default_of(field):
     return [] if field.list else EMPTY.get(field.type, 0)
 
 
+def is_nullable_struct(field):
+    return field.struct and not field.list and field.null_from is not None
+
+
 class Codec:
     """For one version of one API."""
 
@@ -40,6 +44,8 @@ class Codec:
         return varint(size + 1) if self.flexible else struct.pack(">h" if kind == "str" else ">i", size)
 
     def write_one(self, field, value):
+        if is_nullable_struct(field):
+            return b"\xff" if value is None else b"\1" + self.write(field.struct, value)
         if field.struct:
             return self.write(field.struct, value)
         if field.type in FORMATS:
@@ -75,7 +81,7 @@ class Codec:
 
     def read_one(self, field):
         if field.struct:
-            return self.read(field.struct)
+            return None if is_nullable_struct(field) and self.unpack(">b") < 0 else self.read(field.struct)
         if field.type in FORMATS:
             return self.unpack(FORMATS[field.type])
         size = self.read_length(field.type)

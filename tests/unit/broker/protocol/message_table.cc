@@ -18,7 +18,7 @@ int NumberOr(const std::string& text, int otherwise) { return text.empty() ? oth
 // name, (type | struct), null, tag, versions, default
 TableField ParseField(const std::string& text) {
   static const std::regex kField(
-      R"re((\w+)(?::(\[\])?(\w+)|(\[\])?)(\?(?:(\d+)\+)?)?(?:#(\d+))?(?:@(\d+)(\+|-(\d+))?)?(?:=([-\w]+))?)re");
+      R"re(~?(\w+)(?::(\[\])?(\w+)|(\[\])?)(\?(?:(\d+)\+)?)?(?:#(\d+))?(?:@(\d+)(\+|-(\d+))?)?(?:=([-\w]+))?)re");
   std::smatch part;
   SYNOD_CHECK(std::regex_match(text, part, kField)) << text;
   TableField field;
@@ -75,6 +75,11 @@ class BodyWriter {
   // `present`: neither null nor empty nor 0, as it would not stand there then.
   void Value(const TableField& field, bool present, std::string* out) {
     const bool nullable = version_ >= field.null_from;
+    if (nullable && !field.list && !field.fields.empty()) {
+      const bool null = random_->OneIn(4);
+      out->push_back(static_cast<char>(null ? -1 : 1));
+      return null ? void() : Struct(field.fields, out);
+    }
     if (nullable && !present && random_->OneIn(4)) return Length(-1, field.list || field.type != "str" ? 4 : 2, out);
     if (!field.list) return field.fields.empty() ? Scalar(field.type, present, out) : Struct(field.fields, out);
     const int64_t count = static_cast<int64_t>(random_->Below(3)) + (present ? 1 : 0);
