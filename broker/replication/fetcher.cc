@@ -144,6 +144,7 @@ protocol::FetchRequest Fetcher::BuildRequest() {
   request.max_wait_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(options.replica_fetch_wait_max));
   request.min_bytes = 1;
   request.knows_transactions = true;
+  request.serves_consumers = options.rack_aware_fetch && !options.rack.empty();
   request.max_bytes = options.replica_fetch_response_max_bytes;
   request.session_id = session_id_;
   request.session_epoch = session_epoch_;

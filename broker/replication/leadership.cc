@@ -65,6 +65,19 @@ void Leadership::OnFetched(BrokerId id, int64_t czxid, int64_t offset, int64_t l
   Advance();
 }
 
+void Leadership::OnServesConsumers(BrokerId id, int64_t czxid) {
+  Follower& follower = followers_[id];
+  follower.serves_consumers |= follower.czxid == czxid;
+}
+
+bool Leadership::CanServe(BrokerId id, int64_t offset) const {
+  const auto found = followers_.find(id);
+  if (found == followers_.end() || !Contains(state_.isr, id) || !IsThere(id)) return false;
+  const Follower& follower = found->second;
+  return follower.serves_consumers && RegisteredNow(id, follower.czxid) && follower.log_start_offset <= offset &&
+         follower.synced_offset >= std::max(offset, high_watermark_);
+}
+
 void Leadership::SetAssignment(Assignment assignment) {
   assignment_ = std::move(assignment);
   Advance();

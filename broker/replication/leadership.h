@@ -49,6 +49,8 @@ class Leadership {
   // there. Ignored from an earlier life than one that has fetched.
   void OnFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset, int64_t leader_end,
                  absl::Duration now);
+  // After OnFetched: that incarnation of the follower accepts consumers.
+  void OnServesConsumers(BrokerId follower, int64_t czxid);
   void SetAssignment(Assignment assignment);
   // The image shows another state of the same epoch. Older ones than what is known are ignored.
   void OnState(const cluster::PartitionState& state);
@@ -72,6 +74,8 @@ class Leadership {
   const cluster::PartitionState& state() const { return state_; }
   // In the present in-sync set, or in the one that is being written.
   bool InMaximalSet(BrokerId id) const;
+  // Whether a consumer at `offset` may be sent to this follower: it accepts consumers, is in sync and has that offset.
+  bool CanServe(BrokerId id, int64_t offset) const;
   int64_t epoch_start() const { return epoch_start_; }
   // The smallest log start of all replicas that are registered, `own_start` among them; -1 while one of them has not
   // said.
@@ -111,6 +115,7 @@ class Leadership {
     absl::Duration caught_up_at = -absl::InfiniteDuration();
     absl::Duration fetched_at = -absl::InfiniteDuration();
     int64_t end_at_fetch = INT64_MAX;
+    bool serves_consumers = false;
   };
   std::optional<cluster::PartitionState> Wanted(int64_t leader_end, absl::Duration now) const;
   // Without this replica, and without a leader: the controller chooses among the others.

@@ -219,7 +219,11 @@ void Partition::Retain() {
             absl::StrCat(deleted->count, " segments, ", deleted->bytes, " bytes; the log starts at offset ",
                          log_->start_offset()));
   }
-  if (log_->start_offset() != start) Notify(PartitionObserver::Change::kStart);
+  if (log_->start_offset() != start) {
+    Notify(PartitionObserver::Change::kStart);
+    // Otherwise the leader would go on sending consumers here for the deleted records.
+    if (role_ == Role::kFollower && surroundings_->options->rack_aware_fetch) surroundings_->on_moved(this);
+  }
   if (std::exchange(checkpointed_end_, log_->end_offset()) == log_->end_offset()) return;
   log_->WantCheckpoint();
   Sync([this] { OnSynced(); });
@@ -286,11 +290,13 @@ void Partition::Notify(PartitionObserver::Change change) {
 
 // ---- leading: followers ----
 
-void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset) {
+void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset,
+                                  bool serves_consumers) {
   if (!leadership_.has_value()) return;
   const bool lost_some = offset < high_watermark_;
   leadership_->OnFetched(follower, czxid, offset, log_start_offset, log_->end_offset(),
                          surroundings_->clock->Monotonic());
+  if (serves_consumers) leadership_->OnServesConsumers(follower, czxid);
   Settle();
   if (leadership_.has_value() && (lost_some || leadership_->under_replicated())) MaybeWantChange();
 }

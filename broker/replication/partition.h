@@ -153,7 +153,8 @@ class Partition {
 
   // ---- leading: followers ----
   // A follower's log agrees with this one up to `offset`, and it asks for more: it has everything below.
-  void OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset);
+  void OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset,
+                         bool serves_consumers = false);
   // Looks after followers that stay behind, and after damage that somebody met in this log. Called by a timer.
   void CheckInSync();
   // The state to write over leadership()->state(); nullopt: none.
@@ -166,6 +167,10 @@ class Partition {
   // Where to go on, as the next Fetch tells it. Only when the log is synced to its end (IsSynced).
   protocol::FetchRequest::Topics::Partitions NextFetch() const;
   bool IsSynced() const { return own_offset() == log_->end_offset(); }
+  // It is in sync and undamaged, and the leader of this epoch has confirmed that their logs agree.
+  bool IsReadableFollower() const {
+    return role_ == Role::kFollower && listed_in_sync_ && agreed_in_ == epoch_ && log_->damaged_from() < 0;
+  }
   enum class Taken : uint8_t {
     kNothing,   // nothing new
     kAppended,  // sync, then tell the new end
@@ -223,7 +228,8 @@ class Partition {
   Role role_ = Role::kNone;
   BrokerId leader_ = kNoBroker;
   LeaderEpoch epoch_ = kNoEpoch;
-  bool listed_in_sync_ = false;  // following: the state counts on this replica
+  bool listed_in_sync_ = false;       // following: the state counts on this replica
+  LeaderEpoch agreed_in_ = kNoEpoch;  // following: the last epoch whose leader accepted its offset
   std::optional<Leadership> leadership_;
   int64_t high_watermark_;
   int64_t leader_high_watermark_ = 0;  // as last fetched in this epoch

@@ -78,6 +78,8 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   }
   high_watermark_ = std::max(high_watermark_, std::min(answer.high_watermark, log_->end_offset()));
   log_->SettleMarkers(high_watermark_);
+  agreed_in_ = epoch_;
+  Notify(PartitionObserver::Change::kHighWatermark);
   return taken;
 }
 

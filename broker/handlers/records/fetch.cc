@@ -16,7 +16,10 @@ Reader ReaderOf(const RequestInfo& info, const protocol::FetchRequest& request) 
   if (id < 0) return {.kind = id == kDebuggingConsumer ? Reader::Kind::kDebugger : Reader::Kind::kConsumer};
   // A replica that does not say which life of its broker it belongs to proves nothing (B3), and is only a reader.
   if (!names_registration) return {.kind = Reader::Kind::kVerifier};
-  return {.kind = Reader::Kind::kFollower, .broker = BrokerId(id), .czxid = request.replica_state->replica_epoch};
+  return {.kind = Reader::Kind::kFollower,
+          .broker = BrokerId(id),
+          .czxid = request.replica_state->replica_epoch,
+          .serves_consumers = request.serves_consumers};
 }
 
 void Refuse(ErrorCode error, Respond<protocol::FetchResponse> respond) {

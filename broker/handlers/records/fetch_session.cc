@@ -5,11 +5,13 @@
 
 #include "broker/handlers/leaders.h"
 #include "broker/handlers/records/load_missing.h"
+#include "broker/handlers/records/read_replica.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::handlers {
 namespace {
 
+constexpr int16_t kFetchByTopicId = 13;
 constexpr int16_t kFetchTakesHints = 12;
 // What a consumer gets while memory is short; the first batch is given whole all the same.
 constexpr int32_t kShortBytes = 64 << 10;
@@ -36,6 +38,7 @@ void FetchSession::Handle(const RequestInfo& info, const protocol::FetchRequest&
   min_bytes_ = std::min(static_cast<size_t>(std::max(request.min_bytes, 0)), max_bytes_);
   isolation_ = replication::IsolationOf(reader_.reads_to_end(), request.isolation_level);
   knows_transactions_ = request.knows_transactions;
+  if (reader_.kind == Reader::Kind::kConsumer && parts_.options->rack_aware_fetch) rack_ = request.rack_id;
   loading_rounds_ = 0;
   AcceptAll();
   const bool nothing_asked = id_ == 0 && entries_.empty();
@@ -67,6 +70,8 @@ void FetchSession::Put(const TopicId& topic_id, const std::string& topic, const 
     entry->topic = topic;
     if (id_ == 0) order_.push_back(entry.get());
   }
+  // A follower that asks again unprompted discards the answer that is on its way.
+  if (reader_.serves_consumers && !entry->satisfied) entry->told_high_watermark = -1;
   entry->wish = wish;
   entry->accepted = false;
   entry->satisfied = false;
@@ -110,8 +115,8 @@ void FetchSession::OnChange(Entry* entry, replication::PartitionObserver::Change
       if (!reads_to_end || entry->satisfied) return;
       break;
     case Change::kHighWatermark:
-      // A follower hears of it with whatever comes next.
-      if (reads_to_end) return entry->satisfied ? void() : MarkDirty(entry);
+      // A follower hears of it with whatever comes next, unless its consumers wait for it.
+      if (reads_to_end && !reader_.serves_consumers) return entry->satisfied ? void() : MarkDirty(entry);
       break;
     case Change::kStart:
       break;
@@ -140,14 +145,15 @@ void FetchSession::AcceptAll() {
   // Accepting a follower's offset may move the high watermark, and so make entries dirty.
   for (size_t i = 0; i < candidates()->size(); ++i) {
     Entry* const entry = (*candidates())[i];
-    if (!entry->accepted && !entry->satisfied) Accept(entry);
+    // A follower's log may be truncated without a change of role.
+    if ((!entry->accepted && !entry->satisfied) || entry->on_follower) Accept(entry);
   }
 }
 
 ErrorCode FetchSession::Locate(Entry* entry) {
   const int32_t partition = entry->wish.partition;
   if (entry->partition == nullptr) {
-    const bool by_id = !entry->topic_id.empty();
+    const bool by_id = !entry->topic_id.empty() || (info_.version >= kFetchByTopicId && entry->topic.empty());
     entry->partition =
         by_id ? parts_.replicas->Find(entry->topic_id, partition) : parts_.replicas->Find(entry->topic, partition);
     if (entry->partition == nullptr) {
@@ -164,7 +170,12 @@ ErrorCode FetchSession::Locate(Entry* entry) {
 void FetchSession::Accept(Entry* entry) {
   entry->diverging = {};
   entry->doubtful = false;
+  entry->sent_to = kNoBroker;
   entry->error = Locate(entry);
+  entry->on_follower = entry->error == ErrorCode::kNotLeaderOrFollower && !rack_.empty() &&
+                       rack_ == parts_.options->rack && entry->partition != nullptr &&
+                       entry->partition->role() == replication::Partition::Role::kFollower;
+  if (entry->on_follower) entry->error = ErrorCode::kNone;
   if (id_ != 0 && (entry->error == ErrorCode::kUnknownLeaderEpoch || entry->error == ErrorCode::kFencedLeaderEpoch)) {
     // One of the two brokers has not heard of the present leader epoch yet. When it has, this is looked at again or
     // asked anew.
@@ -178,6 +189,11 @@ void FetchSession::Accept(Entry* entry) {
   const log::PartitionLog& log = *entry->partition->log();
   const int64_t offset = entry->wish.fetch_offset;
   const bool beyond = entry->diverging.end_offset >= 0 || offset > log.end_offset();
+  if (entry->on_follower) {
+    if (beyond || !FollowerCanServe(parts_, *entry->partition, offset)) entry->sent_to = entry->partition->leader();
+    entry->diverging = {};
+    return;
+  }
   if (beyond && reader_.kind == Reader::Kind::kConsumer && !LeadsForCertain(*entry->partition)) {
     // Another may lead by now, and have what this consumer read there. Told that it is lost, many begin all over again.
     entry->diverging = {};
@@ -189,7 +205,10 @@ void FetchSession::Accept(Entry* entry) {
   if (offset < log.start_offset() || offset > log.end_offset()) {
     entry->error = ErrorCode::kOffsetOutOfRange;
   } else if (reader_.kind == Reader::Kind::kFollower) {
-    entry->partition->OnFollowerFetched(reader_.broker, reader_.czxid, offset, entry->wish.log_start_offset);
+    entry->partition->OnFollowerFetched(reader_.broker, reader_.czxid, offset, entry->wish.log_start_offset,
+                                        reader_.serves_consumers);
+  } else if (!rack_.empty()) {
+    entry->sent_to = FollowerInRack(parts_, *entry->partition, rack_, info_.listener, offset);
   }
 }
 
@@ -247,6 +266,7 @@ int64_t FetchSession::LimitOf(const Entry& entry) const { return entry.partition
 size_t FetchSession::ReadableBytes(const Entry& entry) const {
   if (!entry.accepted || entry.satisfied || entry.error != ErrorCode::kNone || entry.diverging.end_offset >= 0)
     return 0;
+  if (entry.sent_to != kNoBroker) return 0;
   const int64_t limit = LimitOf(entry);
   return entry.wish.fetch_offset < limit ? entry.partition->log()->ReadableBytes(entry.wish.fetch_offset, limit) : 0;
 }
@@ -274,6 +294,9 @@ bool FetchSession::IsReady() {
   for (const Entry* entry : *candidates()) {
     if (!entry->accepted || entry->satisfied) continue;
     if (entry->error != ErrorCode::kNone || entry->diverging.end_offset >= 0) return true;
+    // A follower sends a consumer back only when the wait is over, so that it cannot bounce between the two.
+    if (entry->sent_to != kNoBroker && !entry->on_follower) return true;
+    if (reader_.serves_consumers && entry->partition->high_watermark() != entry->told_high_watermark) return true;
     // A follower is to drop what was deleted here without delay: somebody may wait for it.
     const int64_t start = entry->partition->log()->start_offset();
     if (id_ != 0 && start > entry->wish.log_start_offset && start != entry->told_start) return true;
@@ -334,10 +357,7 @@ void FetchSession::AnswerNow() {
     Answer answer;
     if (!Fill(entry, &answer, &left, &found)) continue;
     refused |= answer.error_code != 0 || answer.diverging_epoch.has_value();
-    if (answer.error_code == static_cast<int16_t>(ErrorCode::kNotLeaderOrFollower) &&
-        info_.version >= kFetchTakesHints) {
-      HintLeader(*parts_.image, info_.listener, {entry->topic, entry->wish.partition}, &answer, &response);
-    }
+    Hint(*entry, &answer, &response);
     auto& topics = response.responses;
     if (topics.empty() || topics.back().topic_id != entry->topic_id || topics.back().topic != entry->topic) {
       topics.emplace_back().topic_id = entry->topic_id;
@@ -422,6 +442,14 @@ absl::StatusOr<size_t> FetchSession::ReadRecords(const Entry& entry, size_t max_
   return log->Read(offset, LimitOf(entry), max_bytes, at_least_one, records_.get());
 }
 
+void FetchSession::Hint(const Entry& entry, Answer* answer, protocol::FetchResponse* response) const {
+  const bool moved = entry.error == ErrorCode::kNotLeaderOrFollower || entry.error == ErrorCode::kFencedLeaderEpoch;
+  if (!moved || id_ != 0 || info_.version < kFetchTakesHints) return;
+  TopicPartition name{entry.topic, entry.wish.partition};
+  if (entry.topic_id.empty() || parts_.image->topic(entry.topic_id, &name.topic) != nullptr)
+    HintLeader(*parts_.image, info_.listener, name, answer, response);
+}
+
 void FetchSession::Describe(const Entry& entry, Answer* answer) const {
   constexpr int16_t kKnowsStorageError = 6;
   answer->partition_index = entry.wish.partition;
@@ -439,6 +467,7 @@ void FetchSession::Describe(const Entry& entry, Answer* answer) const {
     answer->diverging_epoch->end_offset = entry.diverging.end_offset;
   }
   answer->high_watermark = entry.partition->high_watermark();
+  answer->preferred_read_replica = entry.sent_to.value();
   answer->last_stable_offset = entry.partition->last_stable_offset();
   answer->log_start_offset = entry.partition->log()->start_offset();
   if (reader_.kind == Reader::Kind::kFollower) {

@@ -24,7 +24,7 @@ namespace synod::broker::handlers {
 // Who reads, and how far.
 struct Reader {
   enum class Kind : uint8_t {
-    kConsumer,  // as far as its isolation level allows, from the leader
+    kConsumer,  // as far as its isolation level allows, from the leader or a follower in its rack
     kFollower,  // up to the end; its offsets say what it has
     kDebugger,  // the same, from any replica
     kVerifier   // up to the end, from any replica; it names a broker id, and so needs a replica's permission
@@ -33,8 +33,9 @@ struct Reader {
   bool needs_leader() const { return kind == Kind::kConsumer || kind == Kind::kFollower; }
 
   Kind kind = Kind::kConsumer;
-  BrokerId broker = kNoBroker;  // kFollower
-  int64_t czxid = 0;            // kFollower: of its registration
+  BrokerId broker = kNoBroker;    // kFollower
+  int64_t czxid = 0;              // kFollower: of its registration
+  bool serves_consumers = false;  // kFollower
 };
 
 // Loop thread only. Held by shared_ptr: a request that waits keeps it alive.
@@ -69,9 +70,11 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
     bool watching = false;
     bool accepted =
         false;  // where it goes on was found good, and a follower's offset was noted; or an error says why not
-    bool satisfied = false;  // it has an answer, and has not said where it goes on
-    bool dirty = false;      // in dirty_
-    bool doubtful = false;   // a consumer is beyond our log, but another broker may lead by now
+    bool satisfied = false;        // it has an answer, and has not said where it goes on
+    bool dirty = false;            // in dirty_
+    bool doubtful = false;         // a consumer is beyond our log, but another broker may lead by now
+    bool on_follower = false;      // a consumer reads from this broker, which does not lead
+    BrokerId sent_to = kNoBroker;  // the replica that the consumer is to read from instead
     ErrorCode error = ErrorCode::kNone;
     log::EpochEnd diverging;  // end_offset -1: its log agrees with ours
     int64_t told_high_watermark = -1;
@@ -115,6 +118,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   bool Fill(Entry* entry, Answer* answer, size_t* left, bool* found);
   // Into records_, or, if they can stay in their file, into `answer`. As PartitionLog::Read.
   absl::StatusOr<size_t> ReadRecords(const Entry& entry, size_t max_bytes, bool at_least_one, Answer* answer);
+  void Hint(const Entry& entry, Answer* answer, protocol::FetchResponse* response) const;
   void Describe(const Entry& entry, Answer* answer) const;
 
   const DataParts parts_;
@@ -132,6 +136,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   size_t min_bytes_ = 0;
   size_t max_bytes_ = 0;
   replication::Isolation isolation_ = replication::Isolation::kReadUncommitted;
+  std::string rack_;  // of a consumer, if replicas are selected by rack
   bool knows_transactions_ = false;
   replication::Deadlines::Id deadline_;
   bool looking_soon_ = false;

@@ -92,6 +92,7 @@ ReplicaCluster::Process::Process(ReplicaCluster* cluster, BrokerId id)
     : cluster(cluster), loop(&cluster->loop), syncs(&loop), store(cluster->ensemble.NewClient()) {
   auto* own = new BrokerOptions(cluster->options);
   own->id = id;
+  own->rack = absl::StrCat("rack", id.value());
   options.reset(own);
   config = std::make_unique<cluster::TopicConfig>(options.get(), &image);
   replicas = std::make_unique<replication::Replicas>(replication::Replicas::Parts{
@@ -132,6 +133,7 @@ void ReplicaCluster::Start(int32_t number) {
                         [broker](const cluster::ImageDelta& delta) { broker->replicas->OnImage(delta); });
   cluster::BrokerInfo info{
       .id = id, .registration = {0, absl::StrCat("disk", number)}, .endpoints = {{"PLAINTEXT", "h", 1}}};
+  info.rack = broker->options->rack;
   info.features = cluster::SupportedFeatures(options.features_held_back);
   cluster::Write write = cluster::Write::Put(cluster::BrokerPath(id), cluster::EncodeBroker(info, 0));
   write.ephemeral = true;
