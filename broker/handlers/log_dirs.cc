@@ -34,6 +34,8 @@ void DescribeLogDirs(const DataParts& parts, const protocol::DescribeLogDirsRequ
   if (absl::StatusOr<uint64_t> free = parts.files->FreeSpace(directory.log_dir); free.ok()) {
     directory.usable_bytes = static_cast<int64_t>(*free);
   }
+  if (const uint64_t capacity = parts.files->Capacity(directory.log_dir).value_or(0); capacity > 0)
+    directory.total_bytes = static_cast<int64_t>(capacity);
   respond(response);
 }
 

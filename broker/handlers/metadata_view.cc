@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/cluster/offsets_topic.h"
 #include "broker/handlers/live_leader.h"
 #include "broker/handlers/topic_name.h"
 
@@ -46,6 +47,7 @@ protocol::MetadataResponse MetadataView::Cluster() const {
 }
 
 MetadataTopic MetadataView::Topic(const std::string& name, const cluster::TopicInfo& topic) const {
+  if (&topic == &cluster::OffsetsTopic()) return Topic(name, cluster::OffsetsTopicWithLeaders(image_));
   MetadataTopic out;
   out.name = name;
   out.topic_id = topic.id;

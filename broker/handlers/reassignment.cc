@@ -56,10 +56,18 @@ EntryResult CheckCopyStays(const cluster::ClusterImage& image, const cluster::Pa
                        ToString(dropped))};
 }
 
+// During a move, the replication factor is that of its target.
+EntryResult CheckSameFactor(const cluster::PartitionInfo& partition, size_t wanted) {
+  const size_t factor = Less(partition.replicas, partition.removing).size();
+  if (factor == wanted) return {};
+  return {ErrorCode::kInvalidReplicationFactor, absl::StrCat("the replication factor would change from ", factor,
+                                                             " to ", wanted, ", which the request does not allow")};
+}
+
 using TopicRequest = AlterPartitionReassignmentsRequest::Topics;
 
 // Each partition for itself: one that is refused does not hold up the others.
-void Edit(const AdminParts& parts, const TopicRequest& request, cluster::TopicInfo* topic,
+void Edit(const AdminParts& parts, const TopicRequest& request, bool may_resize, cluster::TopicInfo* topic,
           std::vector<EntryResult>* outcomes) {
   const bool unclean = parts.config->Settings(request.name).unclean_leader_election;
   std::set<int32_t> seen;
@@ -77,6 +85,7 @@ void Edit(const AdminParts& parts, const TopicRequest& request, cluster::TopicIn
       const auto& target = request.partitions[i].replicas;
       outcome = target ? BeginReassignment(*parts.image, Replicas(target->begin(), target->end()), &next)
                        : CancelReassignment(&next);
+      if (outcome.ok() && target && !may_resize) outcome = CheckSameFactor(partition, target->size());
       if (outcome.ok() && !unclean) outcome = CheckCopyStays(*parts.image, partition, next.replicas);
       if (outcome.ok()) partition = std::move(next);
     }
@@ -112,6 +121,8 @@ void Reassignments::Alter(const RequestInfo& /*info*/, const AlterPartitionReass
   for (const auto& topic : request.topics) names.push_back(topic.name);
   WhenCurrent(parts_, names, false, [this, request, respond = std::move(respond)]() mutable {
     auto answer = std::make_shared<Gathering<AlterPartitionReassignmentsResponse>>(std::move(respond));
+    const bool may_resize = request.allow_replication_factor_change;
+    answer->response.allow_replication_factor_change = may_resize;
     answer->response.responses.resize(request.topics.size());
     for (size_t i = 0; i < request.topics.size(); ++i) {
       const TopicRequest& topic = request.topics[i];
@@ -128,8 +139,8 @@ void Reassignments::Alter(const RequestInfo& /*info*/, const AlterPartitionReass
         }
         answer->Close();
       });
-      const auto edit = [parts = parts_, topic, outcomes](cluster::TopicInfo* info) -> EntryResult {
-        Edit(parts, topic, info, outcomes.get());
+      const auto edit = [parts = parts_, topic, may_resize, outcomes](cluster::TopicInfo* info) -> EntryResult {
+        Edit(parts, topic, may_resize, info, outcomes.get());
         return {};
       };
       ChangeTopic(parts_, topic.name, edit, std::move(done));

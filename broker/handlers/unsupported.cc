@@ -19,9 +19,6 @@ struct UnsupportedFeature {
 
 constexpr UnsupportedFeature kSaslFeature = {ErrorCode::kUnsupportedSaslMechanism,
                                              "this listener does not use SASL: check the port and security.protocol"};
-// On UNSUPPORTED_VERSION franz-go falls back to the classic protocol.
-constexpr UnsupportedFeature kConsumerProtocolFeature = {
-    ErrorCode::kUnsupportedVersion, "Synod does not support group.protocol=consumer: set group.protocol=classic"};
 constexpr UnsupportedFeature kShareGroupFeature = {ErrorCode::kUnsupportedVersion,
                                                    "Synod does not support share groups: use a consumer group"};
 
@@ -55,10 +52,12 @@ bool IsLibrdkafka(const RequestInfo& info) {
 
 void ServeUnsupported(Dispatch* dispatch) {
   // Announced, because clients that miss them in ApiVersions wait in silence or blame the broker's age.
-  ServeRefusal<protocol::ConsumerGroupHeartbeatRequest>(dispatch, kConsumerProtocolFeature);
   ServeRefusal<protocol::ShareGroupHeartbeatRequest>(dispatch, kShareGroupFeature);
   ServeRefusal<protocol::SaslHandshakeRequest>(dispatch, kSaslFeature);
   ServeRefusal<protocol::SaslAuthenticateRequest>(dispatch, kSaslFeature);
+  dispatch->Serve<protocol::DescribeDelegationTokenRequest>(
+      {1, 3},
+      [](const RequestInfo&, const auto&, Respond<protocol::DescribeDelegationTokenResponse> respond) { respond({}); });
 }
 
 bool OffersTransactions(const cluster::ClusterImage& image) {

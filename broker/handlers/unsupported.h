@@ -10,7 +10,7 @@
 
 namespace synod::broker::handlers {
 
-// Registers the refusals of SASL on other listeners, and of the group protocols of KIP-848 and KIP-932.
+// Registers the refusals of SASL on other listeners and of share groups, and the empty list of delegation tokens.
 void ServeUnsupported(Dispatch* dispatch);
 
 inline constexpr char kNoTransactions[] =

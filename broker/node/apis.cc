@@ -18,7 +18,8 @@ Apis::Apis(const handlers::DataParts& data, handlers::Admin* admin, group::Group
       log_offsets_(data),
       producer_ids_(data),
       groups_(data.image, groups),
-      transactions_(data, peers, groups, &producer_ids_) {
+      transactions_(data, peers, groups, &producer_ids_),
+      offsets_topic_({data.options, data.image, data.store, data.clock, data.loop, groups}) {
   produce_.SetTransactions(transactions_.partitions());
   transactions_.Serve(dispatch);
   ServeRecords(throttler, dispatch);
@@ -56,12 +57,10 @@ auto To(Object* object,
 
 }  // namespace
 
-// Versions: the specification's table (section 5). Above what is announced stand versions that name topics by id, which
-// brokers use among themselves.
 void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatch) {
   using namespace protocol;
   dispatch->Serve<ProduceRequest>(
-      {3, 12}, {0, 12},
+      {3, 13}, {0, 13},
       [this, throttler](const RequestInfo& info, const ProduceRequest& request, Respond<ProduceResponse> respond) {
         throttler->MeterProduce(info, &respond);
         produce_.Handle(info, request, std::move(respond));
@@ -69,14 +68,17 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
   dispatch->SetProduceBacklog([this] { return produce_.backlogged(); });
   dispatch->SetDiskReads(data_.disk_reads);
   dispatch->Serve<FetchRequest>(
-      {4, 16}, {4, 12},
-      [this, throttler](const RequestInfo& info, FetchRequest& request, Respond<FetchResponse> respond) {
-        if (throttler->MeterFetch(info, &request, &respond)) fetch_.Handle(info, request, std::move(respond));
+      {4, 18}, [this, throttler](const RequestInfo& info, FetchRequest& request, Respond<FetchResponse> respond) {
+        if (throttler->MeterFetch(info, &request, &respond) && offsets_topic_.Intercept(info, &request, &respond))
+          fetch_.Handle(info, request, std::move(respond));
       });
-  dispatch->Serve<ListOffsetsRequest>({0, 8}, To(&log_offsets_, &handlers::LogOffsets::List));
+  dispatch->Serve<ListOffsetsRequest>(
+      {0, 11}, [this](const RequestInfo& info, ListOffsetsRequest& request, Respond<ListOffsetsResponse> respond) {
+        if (offsets_topic_.Intercept(info, &request, &respond)) log_offsets_.List(info, request, std::move(respond));
+      });
   dispatch->Serve<OffsetForLeaderEpochRequest>({0, 4}, To(&log_offsets_, &handlers::LogOffsets::FindEpochEnds));
   dispatch->Serve<DeleteRecordsRequest>({0, 2}, To(&log_offsets_, &handlers::LogOffsets::DeleteRecords));
-  dispatch->Serve<DescribeLogDirsRequest>({0, 4}, [this](const RequestInfo&, const DescribeLogDirsRequest& request,
+  dispatch->Serve<DescribeLogDirsRequest>({0, 5}, [this](const RequestInfo&, const DescribeLogDirsRequest& request,
                                                          Respond<DescribeLogDirsResponse> respond) {
     handlers::DescribeLogDirs(data_, request, std::move(respond));
   });

@@ -13,6 +13,7 @@
 #include "broker/handlers/records/producer_ids.h"
 #include "broker/handlers/transactions/transactions.h"
 #include "broker/node/figures.h"
+#include "broker/offsets_topic/requests.h"
 #include "broker/users/throttler.h"
 
 namespace synod::broker::node {
@@ -41,6 +42,7 @@ class Apis {
   handlers::ProducerIds producer_ids_;
   handlers::Groups groups_;
   handlers::Transactions transactions_;
+  offsets_topic::Requests offsets_topic_;
 };
 
 }  // namespace synod::broker::node

@@ -24,11 +24,9 @@ from tests.security.kafka_acl_site import (
 )
 from tests.security.kafka_wire import APIS, batch, errors
 
-OPEN = {"ApiVersions", "SaslHandshake", "SaslAuthenticate"}
+OPEN = {"ApiVersions", "SaslHandshake", "SaslAuthenticate", "DescribeDelegationToken"}
 # These filter their answers and deny nothing; the tests of filtering cover them.
 FILTERED = {"ListGroups", "DescribeCluster", "ListTransactions"}
-# The newest served version, where the codec has a newer one.
-NEWEST = {"ListOffsets": 8}
 # What a permission also allows.
 IMPLIED_BY = {"Describe": {"Read", "Write", "Delete", "Alter"}, "DescribeConfigs": {"AlterConfigs"}}
 TOPIC, CLUSTER = DENIALS["Topic"], DENIALS["Cluster"]
@@ -44,8 +42,11 @@ def cases(topic_id):
     replica = {"error": TOPIC}
     transaction, added = {"transactional_id": "x"}, [{"name": "t", "partitions": [0]}]
     markers = {"markers": [{"topics": offsets}]}
+    commits, committed, records = ([{**entries[0], "topic_id": topic_id}]
+                                   for entries in (partitions, offsets, produce_request("t")["topic_data"]))
     return [
-        ("Produce", produce_request("t"), ["Write Topic t"], {"first": 3}),
+        ("Produce", {**produce_request(), "topic_data": records}, ["Write Topic t"]),
+        ("Fetch", fetch_request("__consumer_offsets", b"consumer_offsets"), ["Read Topic __consumer_offsets"]),
         ("Fetch", fetch_request("t", topic_id), ["Read Topic t"]),
         ("Fetch", fetch_request("t", topic_id, replica_id=2), ["ClusterAction Cluster"], {**replica, "last": 14}),
         ("ListOffsets", {"topics": partitions}, ["Describe Topic t"], {"or": "ClusterAction Cluster"}),
@@ -59,7 +60,7 @@ def cases(topic_id):
         ("AddPartitionsToTxn", {**transaction, "topics": added}, ["Write TransactionalId x", "Write Topic t"], {"last": 3}),
         ("AddPartitionsToTxn", {"transactions": [{**transaction, "topics": added}]}, ["ClusterAction Cluster"], {"first": 4}),
         ("AddOffsetsToTxn", {**transaction, "group_id": "g"}, ["Write TransactionalId x", "Read Group g"]),
-        ("TxnOffsetCommit", {**transaction, "group_id": "g", "topics": partitions},
+        ("TxnOffsetCommit", {**transaction, "group_id": "g", "topics": commits},
          ["Write TransactionalId x", "Read Group g", "Read Topic t"]),
         ("EndTxn", transaction, ["Write TransactionalId x"]),
         ("WriteTxnMarkers", markers, ["Alter Cluster"], {"or": "ClusterAction Cluster"}),
@@ -71,14 +72,18 @@ def cases(topic_id):
         ("FindCoordinator", {"key": "x", "coordinator_keys": ["x"], "key_type": 1}, ["Describe TransactionalId x"], {"first": 1}),
         *((api, {"group_id": "g"}, ["Read Group g"])
           for api in ("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat")),
-        ("OffsetCommit", {"group_id": "g", "topics": partitions}, ["Read Group g", "Read Topic t"]),
-        ("OffsetFetch", {"group_id": "g", "topics": offsets, "groups": [{"group_id": "g", "topics": offsets}]},
+        ("OffsetCommit", {"group_id": "g", "topics": commits}, ["Read Group g", "Read Topic t"]),
+        ("OffsetFetch", {"group_id": "g", "topics": offsets, "groups": [{"group_id": "g", "topics": committed}]},
          ["Describe Group g", "Describe Topic t"]),
         ("OffsetDelete", {"group_id": "g", "topics": partitions}, ["Delete Group g", "Read Topic t"]),
         ("DescribeGroups", {"groups": ["g"]}, ["Describe Group g"]),
+        ("ConsumerGroupHeartbeat", {"group_id": "g", "subscribed_topic_names": ["t"]}, ["Read Group g", "Describe Topic t"]),
+        ("ConsumerGroupDescribe", {"group_ids": ["g"]}, ["Describe Group g"]),
         ("DeleteGroups", {"groups_names": ["g"]}, ["Delete Group g"]),
         ("Metadata", {"topics": [{"name": "t"}]}, ["Describe Topic t"]),
         ("Metadata", {"topics": [{"topic_id": topic_id}]}, ["Describe Topic t"], {"first": 12}),
+        ("Metadata", {"topics": [{"name": "__consumer_offsets"}]}, ["Describe Topic __consumer_offsets"]),
+        ("DescribeTopicPartitions", {"topics": [{"name": "t"}]}, ["Describe Topic t"]),
         ("CreateTopics", new_topic, ["Create Topic new"], {"or": "Create Cluster"}),
         ("CreateTopics", new_topic, ["Create Cluster"], {"or": "Create Topic new", "error": TOPIC}),
         ("DeleteTopics", {"topics": [{"name": "new"}], "topic_names": ["new"], "timeout_ms": 60000}, ["Delete Topic new"]),
@@ -87,6 +92,8 @@ def cases(topic_id):
         ("DescribeConfigs", broker_config, ["DescribeConfigs Cluster"]),
         *((api, request, [need]) for api in ("AlterConfigs", "IncrementalAlterConfigs")
           for request, need in ((topic_config, "AlterConfigs Topic t"), (broker_config, "AlterConfigs Cluster"))),
+        ("ListConfigResources", {}, ["DescribeConfigs Cluster"]),
+        ("UnregisterBroker", {"broker_id": 9}, ["Alter Cluster"]),
         ("DescribeLogDirs", {}, ["Describe Cluster"], {"first": 3}),
         ("ElectLeaders", {"topic_partitions": [{"topic": "t", "partitions": [0]}]}, ["Alter Cluster"]),
         ("AlterPartitionReassignments", {"topics": partitions}, ["Alter Cluster"]),
@@ -124,13 +131,15 @@ def test_every_api_needs_its_permissions(site):
     admin, alice, bob, anonymous = (connect(broker, user) for user in ("admin", "alice", "bob", None))
     table = cases(create_topics(admin, "t", "other")[0])
     wait_for_coordinator(admin, "g")
-    equal(errors(admin.ask("OffsetCommit", group_id="g", topics=[{"name": "other", "partitions": [{}]}])), set())
+    equal(errors(admin.ask("OffsetCommit", 9, group_id="g", topics=[{"name": "other", "partitions": [{}]}])), set())
+    eventually(lambda: not errors(admin.ask("Metadata", topics=[{"name": "__consumer_offsets"}])),
+               "the new cluster has enabled its features", DEADLINE_SECONDS)
     equal(served_apis(broker), {case[0] for case in table} | OPEN | FILTERED, "the served APIs and those of this test")
     for name in OPEN:
-        check(not errors(connect(broker).ask(name, 0)) & set(DENIALS.values()), f"{name} is open")
+        check(not errors(connect(broker).ask(name, APIS[name].first)) & set(DENIALS.values()), f"{name} is open")
     for name, request, needs, *rest in table:
         more = rest[0] if rest else {}
-        versions = range(more.get("first", APIS[name].first), more.get("last", NEWEST.get(name, APIS[name].last)) + 1)
+        versions = range(more.get("first", APIS[name].first), more.get("last", APIS[name].last) + 1)
         for need in needs:
             revoke(admin)
             grant(admin, *(f"Allow alice {text}" for text in needs), *(f"Allow bob {text}" for text in all_but(need, more.get("or"))))
@@ -157,7 +166,7 @@ def test_answers_are_filtered(site):
     for group in ("mine", "theirs"):
         wait_for_coordinator(admin, group)
         topics = [{"name": name, "partitions": [{"committed_offset": 5}]} for name in ("seen", "hidden")]
-        equal(errors(admin.ask("OffsetCommit", group_id=group, topics=topics)), set())
+        equal(errors(admin.ask("OffsetCommit", 9, group_id=group, topics=topics)), set())
     grant(admin, "Allow alice Write Topic seen", "Allow alice Read Group mine", "Allow alice Create Topic made*",
           "Allow alice Describe Topic ma*")
 
@@ -178,7 +187,7 @@ def test_answers_are_filtered(site):
 
     equal([group["group_id"] for group in alice.ask("ListGroups")["groups"]], ["mine"])
     equal([topic["name"] for topic in alice.ask("OffsetFetch", 7, group_id="mine")["topics"]], ["seen"])
-    groups = alice.ask("OffsetFetch", groups=[{"group_id": "theirs"}, {"group_id": "mine"}])["groups"]
+    groups = alice.ask("OffsetFetch", 9, groups=[{"group_id": "theirs"}, {"group_id": "mine"}])["groups"]
     equal({group["group_id"]: [topic["name"] for topic in group["topics"]] for group in groups}, {"mine": ["seen"], "theirs": []})
     named = alice.ask("OffsetFetch", 7, group_id="mine", topics=[{"name": "hidden", "partition_indexes": [0]}])
     equal(named["topics"][0]["partitions"][0]["committed_offset"], -1)

@@ -68,11 +68,12 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     RuleOf<protocol::DescribeGroupsRequest>(),
     RuleOf<protocol::ListGroupsRequest>(),
     RuleOf<protocol::DeleteGroupsRequest>(),
+    RuleOf<protocol::ConsumerGroupHeartbeatRequest>(),
+    RuleOf<protocol::ConsumerGroupDescribeRequest>(),
     GroupMemberRow<protocol::JoinGroupRequest>(),
     GroupMemberRow<protocol::SyncGroupRequest>(),
     GroupMemberRow<protocol::HeartbeatRequest>(),
     GroupMemberRow<protocol::LeaveGroupRequest>(),
-    GroupMemberRow<protocol::ConsumerGroupHeartbeatRequest>(),
     GroupMemberRow<protocol::ShareGroupHeartbeatRequest>(),
 
     RuleOf<protocol::AddPartitionsToTxnRequest>(),
@@ -92,8 +93,11 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     RuleOf<protocol::DescribeConfigsRequest>(),
     RuleOf<protocol::AlterConfigsRequest>(),
     RuleOf<protocol::IncrementalAlterConfigsRequest>(),
+    RuleOf<protocol::ListConfigResourcesRequest>(),
 
     RuleOf<protocol::DescribeClusterRequest>(),
+    RuleOf<protocol::DescribeTopicPartitionsRequest>(),
+    RuleOf<protocol::UnregisterBrokerRequest>(),
     RuleOf<protocol::ElectLeadersRequest>(),
     RuleOf<protocol::AlterPartitionReassignmentsRequest>(),
     RuleOf<protocol::CreateAclsRequest>(),
@@ -107,6 +111,7 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     ClusterRow<protocol::DescribeClientQuotasRequest, AclOperation::kDescribeConfigs>(),
 
     OpenRow<protocol::ApiVersionsRequest>(),
+    OpenRow<protocol::DescribeDelegationTokenRequest>(),
     OpenRow<protocol::SaslHandshakeRequest>(),
     OpenRow<protocol::SaslAuthenticateRequest>(),
 };

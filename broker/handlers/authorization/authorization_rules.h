@@ -29,6 +29,8 @@ void Authorize(Caller& caller, Call<protocol::OffsetDeleteRequest>& call);
 void Authorize(Caller& caller, Call<protocol::DescribeGroupsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::ListGroupsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::DeleteGroupsRequest>& call);
+void Authorize(Caller& caller, Call<protocol::ConsumerGroupHeartbeatRequest>& call);
+void Authorize(Caller& caller, Call<protocol::ConsumerGroupDescribeRequest>& call);
 // authorize_transactions.cc
 void Authorize(Caller& caller, Call<protocol::AddPartitionsToTxnRequest>& call);
 void Authorize(Caller& caller, Call<protocol::AddOffsetsToTxnRequest>& call);
@@ -47,8 +49,11 @@ void Authorize(Caller& caller, Call<protocol::CreatePartitionsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::DescribeConfigsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::AlterConfigsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::IncrementalAlterConfigsRequest>& call);
+void Authorize(Caller& caller, Call<protocol::ListConfigResourcesRequest>& call);
 // authorize_cluster.cc
 void Authorize(Caller& caller, Call<protocol::DescribeClusterRequest>& call);
+void Authorize(Caller& caller, Call<protocol::DescribeTopicPartitionsRequest>& call);
+void Authorize(Caller& caller, Call<protocol::UnregisterBrokerRequest>& call);
 void Authorize(Caller& caller, Call<protocol::ElectLeadersRequest>& call);
 void Authorize(Caller& caller, Call<protocol::AlterPartitionReassignmentsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::CreateAclsRequest>& call);
@@ -110,24 +115,33 @@ void Proceed(Call<Request>& call, std::vector<Entry> refused, std::vector<Entry>
   Proceed(call, [refused = std::move(refused), list](auto& response) { AddRefused(refused, &(response.*list)); });
 }
 
-// The denial of all partitions of a topic, for the APIs whose entries have a name and partition indexes.
+// One error for all partitions of a topic, for the APIs whose entries have a name and partition indexes.
 template <typename Topic, typename Asked>
-Topic DeniedPartitions(const Asked& asked, ResourceType type = ResourceType::kTopic) {
+Topic FailedPartitions(const Asked& asked, int16_t error_code) {
   Topic topic;
   topic.name = asked.name;
+  if constexpr (requires { asked.topic_id; }) topic.topic_id = asked.topic_id;
   for (const auto& partition : asked.partitions) {
     topic.partitions.emplace_back().partition_index = partition.partition_index;
-    topic.partitions.back().error_code = DenialCode(type);
+    topic.partitions.back().error_code = error_code;
   }
   return topic;
+}
+
+template <typename Topic, typename Asked>
+Topic DeniedPartitions(const Asked& asked, ResourceType type = ResourceType::kTopic) {
+  return FailedPartitions<Topic>(asked, DenialCode(type));
 }
 
 // Takes the topics of such an API on which the caller may not do `operation`.
 template <typename Topic, typename Asked>
 std::vector<Topic> TakeDeniedTopics(Caller& caller, AclOperation operation, std::vector<Asked>* topics) {
   return TakeRefused(topics, [&](const Asked& topic) -> std::optional<Topic> {
-    if (caller.Require(operation, ResourceType::kTopic, topic.name)) return std::nullopt;
-    return DeniedPartitions<Topic>(topic);
+    TopicId id;
+    if constexpr (requires { topic.topic_id; }) id = topic.topic_id;
+    const int16_t error = caller.TopicError(operation, topic.name, id);
+    if (error == 0) return std::nullopt;
+    return FailedPartitions<Topic>(topic, error);
   });
 }
 

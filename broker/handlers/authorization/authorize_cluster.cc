@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/acls.h"
 #include "broker/handlers/authorization/authorization_rules.h"
+#include "broker/handlers/topic_partitions.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -73,6 +74,40 @@ void Authorize(Caller& caller, Call<protocol::DescribeClusterRequest>& call) {
   if (!call.request.include_cluster_authorized_operations) return Proceed(call);
   Proceed(call, [caller](protocol::DescribeClusterResponse& response) {
     if (response.error_code == 0) LimitClusterOperations(caller, &response.cluster_authorized_operations);
+  });
+}
+
+// Topics are filtered before the page is cut, so that its cursor cannot name a hidden one.
+void Authorize(Caller& caller, Call<protocol::DescribeTopicPartitionsRequest>& call) {
+  using Response = protocol::DescribeTopicPartitionsResponse;
+  auto& request = call.request;
+  const auto names = TopicsFromCursor(caller.image(), request);
+  if (!names) return Proceed(call);
+  const bool all = std::exchange(request.topics, {}).empty();
+  Response denied;
+  for (const std::string& name : *names) {
+    if (all && !caller.May(AclOperation::kDescribe, ResourceType::kTopic, name)) continue;
+    if (caller.Require(AclOperation::kDescribe, ResourceType::kTopic, name)) {
+      request.topics.push_back({name});
+    } else {
+      denied.topics.push_back({DenialCode(ResourceType::kTopic), name});
+    }
+  }
+  if (request.topics.empty()) return call.respond(denied);
+  if (request.cursor && request.cursor->topic_name != request.topics[0].name) request.cursor.reset();
+  Proceed(call, [caller, denied = std::move(denied)](Response& response) {
+    for (auto& topic : response.topics)
+      topic.topic_authorized_operations &= caller.Granted(ResourceType::kTopic, *topic.name);
+    AddRefused(denied.topics, &response.topics);
+  });
+}
+
+void Authorize(Caller& caller, Call<protocol::UnregisterBrokerRequest>& call) {
+  using Response = protocol::UnregisterBrokerResponse;
+  if (!caller.Require(AclOperation::kAlter, ResourceType::kCluster))
+    return call.respond(Failure<Response>(DenialCode(ResourceType::kCluster)));
+  Proceed(call, [caller, id = call.request.broker_id](const Response& response) {
+    caller.Audit(ResourceText(ResourceType::kCluster), response.error_code, absl::StrCat("broker ", id));
   });
 }
 

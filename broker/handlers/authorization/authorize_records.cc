@@ -45,30 +45,21 @@ bool MayAskOffsets(Caller& caller, OffsetAccess access, const std::string& topic
   return caller.Require(AclOperation::kDescribe, ResourceType::kTopic, topic);
 }
 
-using FetchedTopic = protocol::FetchResponse::Responses;
+using TopicOfFetch = protocol::FetchResponse::Responses;
 
-FetchedTopic::Partitions UnfetchedPartition(int32_t index, int16_t error_code) {
-  auto partition = Failure<FetchedTopic::Partitions>(error_code);
+TopicOfFetch::Partitions UnfetchedPartition(int32_t index, int16_t error_code) {
+  auto partition = Failure<TopicOfFetch::Partitions>(error_code);
   partition.partition_index = index;
   partition.high_watermark = -1;
   partition.records = "";
   return partition;
 }
 
-FetchedTopic UnfetchedTopic(const protocol::FetchRequest::Topics& asked, int16_t error_code) {
-  FetchedTopic topic{asked.topic, asked.topic_id};
+TopicOfFetch UnfetchedTopic(const protocol::FetchRequest::Topics& asked, int16_t error_code) {
+  TopicOfFetch topic{asked.topic, asked.topic_id};
   for (const auto& partition : asked.partitions)
     topic.partitions.push_back(UnfetchedPartition(partition.partition, error_code));
   return topic;
-}
-
-// 0, or why the caller cannot read the topic of this name or, in newer versions, id.
-int16_t FetchError(Caller& caller, const std::string& name, const TopicId& id) {
-  std::string resolved;
-  if (!id.empty() && caller.image().topic(id, &resolved) == nullptr)
-    return caller.options().authorizer ? Code(ErrorCode::kUnknownTopicId) : 0;
-  const bool allowed = caller.Require(AclOperation::kRead, ResourceType::kTopic, id.empty() ? name : resolved);
-  return allowed ? 0 : DenialCode(ResourceType::kTopic);
 }
 
 // Takes the records that the caller may no longer read out of a response that has waited.
@@ -78,8 +69,8 @@ void Reauthorize(Caller& caller, bool as_replica, protocol::FetchResponse* respo
       *response = Failure<protocol::FetchResponse>(DenialCode(ResourceType::kCluster));
     return;
   }
-  for (FetchedTopic& topic : response->responses) {
-    const int16_t error = FetchError(caller, topic.topic, topic.topic_id);
+  for (TopicOfFetch& topic : response->responses) {
+    const int16_t error = caller.TopicError(AclOperation::kRead, topic.topic, topic.topic_id);
     if (error == 0) continue;
     for (auto& partition : topic.partitions) partition = UnfetchedPartition(partition.partition_index, error);
   }
@@ -92,12 +83,12 @@ void Authorize(Caller& caller, Call<protocol::ProduceRequest>& call) {
   const bool whole = caller.options().authorizer && HasTransactionalBatch(call.request) &&
                      !RequireTransactionalId(caller, call.request.transactional_id);
   auto refused = TakeRefused(&call.request.topic_data, [&](const auto& asked) -> std::optional<Topic> {
-    if (!whole && caller.Require(AclOperation::kWrite, ResourceType::kTopic, asked.name)) return std::nullopt;
-    Topic topic{asked.name};
-    for (const auto& partition : asked.partition_data) {
-      topic.partition_responses.push_back(
-          {partition.index, DenialCode(whole ? ResourceType::kTransactionalId : ResourceType::kTopic), -1});
-    }
+    const int16_t error = whole ? DenialCode(ResourceType::kTransactionalId)
+                                : caller.TopicError(AclOperation::kWrite, asked.name, asked.topic_id);
+    if (error == 0) return std::nullopt;
+    Topic topic{asked.name, {}, asked.topic_id};
+    for (const auto& partition : asked.partition_data)
+      topic.partition_responses.push_back({partition.index, error, -1});
     return topic;
   });
   Proceed(call, std::move(refused), &protocol::ProduceResponse::responses);
@@ -117,8 +108,8 @@ void Authorize(Caller& caller, Call<protocol::FetchRequest>& call) {
       response.responses.push_back(UnfetchedTopic(topic, DenialCode(ResourceType::kTopic)));
     return call.respond(response);
   }
-  auto refused = TakeRefused(&request.topics, [&](const auto& asked) -> std::optional<FetchedTopic> {
-    const int16_t error = as_replica ? 0 : FetchError(caller, asked.topic, asked.topic_id);
+  auto refused = TakeRefused(&request.topics, [&](const auto& asked) -> std::optional<TopicOfFetch> {
+    const int16_t error = as_replica ? 0 : caller.TopicError(AclOperation::kRead, asked.topic, asked.topic_id);
     if (error == 0) return std::nullopt;
     return UnfetchedTopic(asked, error);
   });

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/offsets_topic.h"
 #include "broker/model/error_code.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
@@ -38,6 +39,13 @@ bool Caller::Require(AclOperation operation, ResourceType type, std::string_view
   constexpr size_t kShownBytes = 255;
   Deny(ResourceText(type, name.substr(0, kShownBytes)), absl::StrCat("no ", Sv(NameOf(operation)), " permission"));
   return false;
+}
+
+int16_t Caller::TopicError(AclOperation operation, const std::string& name, const TopicId& id) {
+  std::string resolved;
+  if (!id.empty() && cluster::ReadableTopic(image(), id, &resolved) == nullptr)
+    return options().authorizer ? Code(ErrorCode::kUnknownTopicId) : 0;
+  return Require(operation, ResourceType::kTopic, id.empty() ? name : resolved) ? 0 : DenialCode(ResourceType::kTopic);
 }
 
 void Caller::Deny(std::string resource, std::string_view why) {

@@ -45,6 +45,8 @@ class Caller {
   access::Operations Granted(ResourceType type, std::string_view name = access::kClusterName) const;
   // For what the client has asked for: a refusal is counted, logged and audited.
   bool Require(AclOperation operation, ResourceType type, std::string_view name = access::kClusterName);
+  // The same for a topic that a request names or, in newer versions, identifies by id. Returns 0 or the error code.
+  int16_t TopicError(AclOperation operation, const std::string& name, const TopicId& id);
   // Counts, logs and audits a denial.
   void Deny(std::string resource, std::string_view why);
 

@@ -2,7 +2,6 @@
 
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,6 +22,7 @@ constexpr int64_t kEarliest = -2;
 constexpr int64_t kLargestTimestamp = -3;
 constexpr int64_t kEarliestLocal = -4;
 constexpr int64_t kLatestTiered = -5;
+constexpr int64_t kEarliestPendingUpload = -6;
 
 constexpr int16_t kKnowsOffsetNotAvailable = 5;
 
@@ -30,7 +30,8 @@ int16_t SinceVersion(int64_t timestamp) {
   if (timestamp >= kEarliest) return 0;
   if (timestamp == kLargestTimestamp) return 7;
   if (timestamp == kEarliestLocal) return 8;
-  return timestamp == kLatestTiered ? 9 : INT16_MAX;
+  if (timestamp == kLatestTiered) return 9;
+  return timestamp == kEarliestPendingUpload ? 11 : INT16_MAX;
 }
 
 }  // namespace
@@ -43,15 +44,20 @@ void LogOffsets::List(const RequestInfo& info, const protocol::ListOffsetsReques
 void LogOffsets::List(const RequestInfo& info, const protocol::ListOffsetsRequest& request, int round,
                       Respond<protocol::ListOffsetsResponse> respond) {
   protocol::ListOffsetsResponse response;
-  std::set<TopicPartition> seen;
+  std::map<TopicPartition, int> mentions;
+  for (const auto& topic : request.topics) {
+    for (const auto& asked : topic.partitions) ++mentions[{topic.name, asked.partition_index}];
+  }
   for (const auto& topic : request.topics) {
     auto& out = response.topics.emplace_back();
     out.name = topic.name;
     for (const auto& asked : topic.partitions) {
+      const int times = std::exchange(mentions[{topic.name, asked.partition_index}], 0);
+      if (times == 0) continue;
       Found& found = out.partitions.emplace_back();
       found.partition_index = asked.partition_index;
       std::optional<ErrorCode> error = ErrorCode::kInvalidRequest;  // the same partition twice
-      if (seen.insert({topic.name, asked.partition_index}).second) {
+      if (times == 1) {
         const Led led = FindLed(parts_, topic.name, asked.partition_index, asked.current_leader_epoch);
         const Question question{
             asked.timestamp, replication::IsolationOf(request.replica_id != -1, request.isolation_level), info.version};
@@ -80,7 +86,8 @@ std::optional<ErrorCode> LogOffsets::Answer(const Question& question, const repl
     found->leader_epoch = log.EpochAt(found->offset).value();
     return ErrorCode::kNone;
   }
-  if (question.timestamp == kLatestTiered) return ErrorCode::kNone;  // nothing is tiered: -1
+  if (question.timestamp == kLatestTiered || question.timestamp == kEarliestPendingUpload)
+    return ErrorCode::kNone;  // nothing is tiered: -1
   // A new leader does not know at once how far the old one had acknowledged. "Latest" must not go back (KIP-207).
   if (question.isolation != replication::Isolation::kReplica &&
       partition.high_watermark() < partition.leadership()->epoch_start()) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/offsets_topic.h"
 #include "broker/handlers/leaders.h"
 #include "broker/handlers/topic_name.h"
 #include "broker/handlers/transactions/partition_participant.h"
@@ -19,6 +20,9 @@ constexpr int16_t kKnowsStorageError = 4;
 constexpr int16_t kKnowsZstd = 7;
 constexpr int16_t kProduceTakesHints = 10;
 constexpr int16_t kProduceAddsPartition = 12;
+constexpr int16_t kProduceByTopicId = 13;
+// For requests without a timeout. Kafka acknowledges those on a single replica, where it has no sync to wait for.
+constexpr absl::Duration kDefaultProduceTimeout = absl::Seconds(30);
 // How much of one request is validated on the loop. Up to here reading a batch costs less than copying it for the
 // validation thread.
 constexpr int64_t kLoopBytesMax = 2 << 20;
@@ -108,23 +112,28 @@ void Produce::Handle(const RequestInfo& info, const protocol::ProduceRequest& re
   answer->info = info;
   answer->transactional_id = request.transactional_id.value_or("");
   answer->acks = request.acks;
-  answer->timeout = absl::Milliseconds(request.timeout_ms);
+  answer->timeout = request.timeout_ms > 0 ? absl::Milliseconds(request.timeout_ms) : kDefaultProduceTimeout;
   answer->respond = std::move(respond);
   answer->deadlines = parts_.replicas->deadlines();
   answer->response.responses.reserve(request.topic_data.size());
   for (const auto& topic : request.topic_data) {
     auto& out = answer->response.responses.emplace_back();
     out.name = topic.name;
+    out.topic_id = topic.topic_id;
+    const bool known =
+        info.version < kProduceByTopicId || cluster::ReadableTopic(*parts_.image, topic.topic_id, &out.name) != nullptr;
     out.partition_responses.resize(topic.partition_data.size());  // entries stay where they are from here on
-    for (size_t i = 0; i < topic.partition_data.size(); ++i)
-      Begin(answer, topic.name, topic.partition_data[i], &out.partition_responses[i]);
+    for (size_t i = 0; i < topic.partition_data.size(); ++i) {
+      Entry* const entry = &out.partition_responses[i];
+      entry->index = topic.partition_data[i].index;
+      known ? Begin(answer, out.name, topic.partition_data[i], entry) : answer->Fail(entry, ErrorCode::kUnknownTopicId);
+    }
   }
   answer->OnAppended();
 }
 
 void Produce::Begin(const std::shared_ptr<Answer>& answer, const std::string& topic, const Records& records,
                     Entry* entry) {
-  entry->index = records.index;
   if (answer->acks < kAcksAll || answer->acks > 1) return answer->Fail(entry, ErrorCode::kInvalidRequiredAcks);
   if (IsInternalTopic(topic)) return answer->Fail(entry, ErrorCode::kInvalidTopicException);
   const Led led = FindLed(parts_, topic, records.index);
@@ -224,11 +233,11 @@ void Produce::AppendAdmitted(const std::shared_ptr<Answer>& answer, replication:
   if (answer->acks == kAcksAll && partition->leadership()->under_min_insync())
     return answer->Fail(entry, ErrorCode::kNotEnoughReplicas);
   const log::Appended appended = partition->Append(batch);
+  entry->log_start_offset = partition->log()->start_offset();
   if (appended.error != ErrorCode::kNone) return answer->Fail(entry, appended.error, appended.message);
   starts_.Appended(*partition, header);
   entry->base_offset = appended.base_offset;
   entry->log_append_time_ms = appended.append_time_ms;
-  entry->log_start_offset = partition->log()->start_offset();
   if (answer->acks == kAcksAll) answer->AwaitReplicas(partition, appended.last_offset + 1, entry);
 }
 

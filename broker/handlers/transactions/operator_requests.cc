@@ -134,7 +134,7 @@ void ServeOperatorRequests(const DataParts& parts, const transaction::Coordinato
   dispatch->Serve<protocol::DescribeTransactionsRequest>({0, 0},
                                                          std::bind_front(DescribeTransactions, parts, coordinator));
   dispatch->Serve<protocol::DescribeProducersRequest>({0, 0}, std::bind_front(DescribeProducers, parts));
-  dispatch->Serve<protocol::WriteTxnMarkersRequest>({0, 1}, std::bind_front(WriteTxnMarkers, parts, partitions));
+  dispatch->Serve<protocol::WriteTxnMarkersRequest>({0, 2}, std::bind_front(WriteTxnMarkers, parts, partitions));
 }
 
 }  // namespace synod::broker::handlers

@@ -3,7 +3,6 @@
 #include <functional>
 #include <utility>
 
-#include "broker/cluster/features.h"
 #include "broker/handlers/transactions/operator_requests.h"
 #include "broker/handlers/transactions/producer_requests.h"
 
@@ -25,20 +24,12 @@ Transactions::Transactions(const DataParts& parts, replication::FetchSource* pee
 void Transactions::Serve(Dispatch* dispatch) {
   ServeProducerRequests(parts_.image, &coordinator_, producer_ids_, dispatch);
   ServeOperatorRequests(parts_, &coordinator_, &partitions_, dispatch);
-  dispatch->Serve<protocol::TxnOffsetCommitRequest>({0, 5},
+  dispatch->Serve<protocol::TxnOffsetCommitRequest>({0, 6},
                                                     std::bind_front(&GroupParticipant::CommitOffsets, &groups_));
   dispatch->Serve<protocol::TransactionStepsRequest>(
       {0, 0},
       [this](const RequestInfo&, const auto& request, auto respond) { channel_.Serve(request, std::move(respond)); });
   dispatch->Hide(protocol::ApiKey::kTransactionSteps);
-  // Level 2 makes Java 4 and franz-go use the protocol of KIP-890.
-  dispatch->SetFeatures([image = parts_.image](protocol::ApiVersionsResponse* response) {
-    if (!image->features().enabled.contains(cluster::kTransactionsFeature)) return;
-    constexpr char kName[] = "transaction.version";
-    response->supported_features = {{kName, 1, 2}};  // clients before 3.9 reject a minimum of 0
-    response->finalized_features = {{kName, 2, 2}};
-    response->finalized_features_epoch = image->features().mzxid;
-  });
 }
 
 void Transactions::Execute(const transaction::Step& step, transaction::StepReply reply) {

@@ -152,7 +152,7 @@ TEST_F(ClientsTest, JavaToolsAdminister) {
   EXPECT_EQ(cluster.cluster_id, "abcdefghijklmnopqrstuv");
   protocol::DescribeClusterRequest controllers;
   controllers.endpoint_type = 2;
-  EXPECT_EQ(Send(1, controllers).error_code, Code(ErrorCode::kInvalidRequest));
+  EXPECT_EQ(Send(1, controllers).error_code, Code(ErrorCode::kMismatchedEndpointType));
 
   protocol::DeleteTopicsRequest deletion;
   deletion.topics.push_back({"t", {}});

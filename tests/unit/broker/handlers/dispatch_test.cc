@@ -125,12 +125,12 @@ TEST_F(DispatchTest, ApiVersionsAnnouncesWhatIsServedByKey) {
   const auto response = Decoded<ApiVersionsResponse>(*Ask(ApiVersionsRequest{"kafka-python", "2.0.2"}, 3), 3);
   EXPECT_EQ(response.error_code, 0);
   using Row = ApiVersionsResponse::ApiKeys;
-  EXPECT_THAT(response.api_keys, ElementsAre(Row{0, 0, 9}, Row{12, 0, 4}, Row{18, 0, 4}));
+  EXPECT_THAT(response.api_keys, ElementsAre(Row{0, 0, 9}, Row{12, 0, 4}, Row{18, 0, 5}));
 }
 
 TEST_F(DispatchTest, AnUnknownVersionOfApiVersionsIsAnsweredInTheOldest) {
   const auto outcome = AskFrame(absl::HexStringToBytes("0012000900000001ffffffffff"));
-  EXPECT_EQ((*outcome)->text, absl::HexStringToBytes("0000001000000001002300000001001200000004"));
+  EXPECT_EQ((*outcome)->text, absl::HexStringToBytes("0000001000000001002300000001001200000005"));
 }
 
 TEST_F(DispatchTest, ApiVersionsWantsANameFromNewClients) {

@@ -105,12 +105,7 @@ TEST_F(ApisTest, ProducerIdsAreOfferedToEverybody) {
     EXPECT_TRUE(Announces(protocol::ApiKey::kInitProducerId, version)) << version;
 }
 
-// Versions that name topics by id alone are for brokers.
-TEST_F(ApisTest, WhatClientsHadBetterNotUseIsNotAnnounced) {
-  EXPECT_FALSE(Announces(protocol::ApiKey::kFetch, 13));
-  EXPECT_FALSE(Announces(protocol::ApiKey::kProduce, 13));
-  EXPECT_FALSE(Announces(protocol::ApiKey::kTransactionSteps, 0));
-}
+TEST_F(ApisTest, TheBrokersOwnApiIsNotAnnounced) { EXPECT_FALSE(Announces(protocol::ApiKey::kTransactionSteps, 0)); }
 
 }  // namespace
 }  // namespace synod::broker::node
