@@ -12,6 +12,7 @@ import urllib.request
 import kafka_aborted
 import kafka_comparison
 import kafka_floors
+import kafka_join
 import kafka_partitions
 import kafka_transactions
 import machine
@@ -19,7 +20,7 @@ from apache_kafka import ApacheKafka
 from ensembles import maven_class_path
 from machine import BenchError
 
-ROWS = ["produce", "latency", "commits", "idle", "partitions", "failover", "controller", "compare", "transactions", "interval", "aborted"]
+ROWS = ["produce", "latency", "commits", "idle", "partitions", "failover", "controller", "compare", "transactions", "interval", "aborted", "join"]
 
 
 class Cluster:
@@ -234,6 +235,19 @@ class Bench:
             self.cluster.stop()
         return kafka_transactions.table(columns)
 
+    def join_phase(self):
+        o, synod, columns = self.options, self.cluster, {}
+        clusters = [("Synod", synod)]
+        if o.only is None:
+            clusters.insert(0, (f"Kafka {o.kafka}", ApacheKafka(o.data, self.kafka_class_path(), False)))
+        for name, self.cluster in clusters:
+            print(name, flush=True)
+            kafka_comparison.start(self.cluster)
+            ensemble = synod.call("zookeeper").strip().split(",")[0] if self.cluster is synod else None
+            columns[name] = kafka_join.measure(self.cluster.brokers(), self.load, o.members, o.rounds, ensemble)
+            self.cluster.stop()
+        return kafka_transactions.table(columns)
+
     def interval_phase(self):
         columns = kafka_transactions.measure_throughput(self.cluster, self.load, self.options)
         self.cluster.prepare()
@@ -293,7 +307,7 @@ def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh kafka", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="a shorter run with less precise results")
     parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
-    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency and interval; the median is reported (3; --quick: 1)")
+    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, interval and join; the median is reported (3; --quick: 1)")
     parser.add_argument("--codecs", default="lz4,zstd", help="compression codecs to measure besides uncompressed batches (%(default)s)")
     parser.add_argument("--trials", type=int, help="how often to kill the leader (10; --quick: 2)")
     parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")
@@ -301,8 +315,9 @@ def parse(arguments):
     parser.add_argument("--failover-partitions", type=int, default=1000, help="partitions that the killed broker leads (%(default)s)")
     parser.add_argument("--sized-partitions", type=int, default=10_000, help="partitions in the row partitions (%(default)s)")
     parser.add_argument("--aborted", type=int, default=100_000, help="transactions in the row aborted (%(default)s)")
+    parser.add_argument("--members", type=int, default=1000, help="members in the row join, each with ten partitions (%(default)s)")
     parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka to compare with (%(default)s)")
-    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the rows compare and transactions")
+    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the rows compare, transactions and join")
     parser.add_argument("--shapes", type=lambda text: text.split(","), default=[], metavar="LIST",
                         help=f"limit the row compare to producing and consuming these records ({','.join(kafka_comparison.SHAPE_NAMES)})")
     parser.add_argument("--warm-up", type=float, help="seconds of load before Apache Kafka is measured (60; --quick: 10)")
@@ -337,7 +352,7 @@ def main():
         if kills := [row for row in ("failover", "controller") if row in o.rows]:
             bench.failover_phase(kills)
         phases = {"transactions": bench.transactions_phase, "aborted": bench.aborted_phase, "interval": bench.interval_phase,
-                  "compare": bench.comparison_phase}
+                  "join": bench.join_phase, "compare": bench.comparison_phase}
         tables = [phase() for row, phase in phases.items() if row in o.rows]
     finally:
         bench.cluster.stop()

@@ -103,7 +103,9 @@ def measure(cluster: Cluster, load: Callable[..., dict[str, Any]], options: argp
     return results
 
 
-def cell(value: float) -> str:
+def cell(value: float | None) -> str:
+    if value is None:
+        return "-"
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
 
