@@ -1,4 +1,4 @@
-// Keys and values of __consumer_offsets, in the versions that Kafka 2.3 to 3.9 write and that all monitors read.
+// Keys and values of __consumer_offsets, in the versions that Kafka 2.3 to 3.9 write.
 #pragma once
 
 #include <cstdint>
