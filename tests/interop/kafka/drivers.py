@@ -15,7 +15,8 @@ number of the error (negative: the client's own). The commands, with what they t
     list_groups                                              describe_group group: {state, members}
     group_offsets group topic partitions                     delete_group group
 
-Only librdkafka and Java take `isolation` in consume, and the command `transact`, which TransactionalProducer sends.
+Only librdkafka and Java take `isolation` in consume, and the command `transact`, which TransactionalProducer sends. Only Java takes
+the commands of Members.java.
 """
 import json
 import os

@@ -24,6 +24,7 @@ public final class Driver {
     ObjectMapper json = new ObjectMapper();
     PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
     Records records = new Records(words[0], json);
+    Members members = new Members(words[0], json);
     try (Administration administration = new Administration(words[0], json);
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
       for (String line = in.readLine(); line != null; line = in.readLine()) {
@@ -31,6 +32,7 @@ public final class Driver {
         ObjectNode answer = json.createObjectNode();
         try {
           JsonNode result = records.answer(command);
+          if (result == null) result = members.answer(command);
           answer.set("result", result != null ? result : administration.answer(command));
         } catch (ExecutionException | RuntimeException e) {
           Throwable cause = e instanceof ExecutionException ? e.getCause() : e;
