@@ -10,7 +10,6 @@
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/utf8.h"
-#include "coordinator/base/znode_path.h"
 
 namespace synod::broker::access {
 namespace {
@@ -56,11 +55,6 @@ std::optional<std::string> ProblemOfResource(const ResourcePattern& resource) {
   if (resource.name.empty()) return "the resource name is empty; use * for all resources";
   if (resource.type == ResourceType::kCluster && resource.name != kClusterName)
     return absl::StrCat("the only valid name of the cluster resource is ", Sv(kClusterName));
-  if (absl::StrContains(resource.name, '/') || !IsValidPath("/" + resource.name)) {
-    return absl::StrCat(
-        "the resource name '", Printable(resource.name),
-        "' is not a valid znode name: it must not be '.' or '..', or contain '/' or control characters");
-  }
   return std::nullopt;
 }
 
@@ -140,6 +134,7 @@ std::optional<std::string> ProblemOfAcl(const ResourcePattern& resource, const A
   if (std::optional<std::string> problem = ProblemOfResource(resource)) return problem;
   if (!IsPrincipal(entry.principal))
     return absl::StrCat("the principal '", Printable(entry.principal), "' must have the form User:NAME");
+  if (entry.host.empty()) return "the host is empty; use * for all hosts";
   if (NameOf(entry.operation).empty())
     return absl::StrCat("operation ", static_cast<int>(entry.operation), " is not valid in an ACL");
   if (NameOf(entry.permission).empty()) return "the permission type of an ACL must be ALLOW or DENY";

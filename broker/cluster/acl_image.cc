@@ -26,13 +26,19 @@ void AclImage::Apply(const ZnodeChange& change) {
   std::string problem;
   forbidden_directories_.erase(change.path);
   if (const std::optional<access::ResourcePattern> resource = ParseAclPath(change.path)) {
-    absl::StatusOr<access::AclEntries> entries = access::AclEntries();
-    if (change.data.has_value()) entries = DecodeAcls(*change.data);
+    absl::StatusOr<AclsByResource> entries = AclsByResource();
+    if (change.data.has_value()) entries = DecodeAcls(*resource, *change.data);
     if (!entries.ok()) {
       problem = absl::StrCat(change.forbidden ? kForbidden : entries.status().message(),
                              "; only super users can access ", resource->ToString(), " until it is repaired");
     }
-    table_.Set(*resource, entries.ok() ? std::optional(*std::move(entries)) : std::nullopt);
+    for (auto [at, end] = held_.equal_range(change.path); at != end; ++at) table_.Set(at->second, access::AclEntries());
+    held_.erase(change.path);
+    table_.Set(*resource, entries.ok() ? std::optional(access::AclEntries()) : std::nullopt);
+    for (const auto& [pattern, of_pattern] : std::move(entries).value_or(AclsByResource())) {
+      table_.Set(pattern, of_pattern);
+      if (pattern != *resource) held_.emplace(change.path, pattern);
+    }
   } else if (change.forbidden && IsAclDirectory(change.path)) {
     forbidden_directories_.insert(change.path);
     problem = absl::StrCat(kForbidden, "; only super users have access until that is changed and the broker restarted");

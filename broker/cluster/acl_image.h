@@ -25,6 +25,7 @@ class AclImage {
   void Apply(const ZnodeChange& change);
 
   std::map<std::string, ZnodeChange> pending_;
+  std::multimap<std::string, access::ResourcePattern> held_;  // by the path of their AclHolder, if that is another
   std::set<std::string> forbidden_directories_;
   std::map<std::string, std::string> problems_;
   access::AclTable table_;

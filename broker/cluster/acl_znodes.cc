@@ -1,5 +1,6 @@
 #include "broker/cluster/acl_znodes.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -7,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/znode_layout.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/znode_path.h"
 
 namespace synod::broker::cluster {
 namespace {
@@ -21,6 +23,15 @@ std::string AclField(const nlohmann::json& entry, const char* name) {
 }
 
 }  // namespace
+
+access::ResourcePattern AclHolder(const access::ResourcePattern& resource) {
+  const std::string& name = resource.name;
+  if (!absl::StrContains(name, '/') && IsValidPath("/" + name)) return resource;
+  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '/'; };
+  std::string prefix(name.begin(), std::find_if_not(name.begin(), name.end(), is_plain));
+  if (prefix.empty() || prefix == "." || prefix == "..") return {resource.type, access::PatternType::kLiteral, "*"};
+  return {resource.type, access::PatternType::kPrefixed, std::move(prefix)};
+}
 
 std::string AclPath(const access::ResourcePattern& resource) {
   const bool literal = resource.pattern == access::PatternType::kLiteral;
@@ -46,27 +57,35 @@ bool IsAclDirectory(std::string_view path) {
          ParseAclPath(absl::StrCat(Sv(path), "/*")).has_value();
 }
 
-std::string EncodeAcls(const access::AclEntries& entries) {
+std::string EncodeAcls(const access::AclEntries& entries, const AclsByResource& held) {
   nlohmann::ordered_json list = nlohmann::ordered_json::array();
-  for (const access::AclEntry& entry : entries) {
+  const auto add = [&list](const access::AclEntry& entry) {
     nlohmann::ordered_json& out = list.emplace_back();
     out["principal"] = entry.principal;
     out["permissionType"] = std::string(NameOf(entry.permission));
     out["operation"] = std::string(NameOf(entry.operation));
     out["host"] = entry.host;
+  };
+  for (const access::AclEntry& entry : entries) add(entry);
+  for (const auto& [resource, of_resource] : held) {
+    for (const access::AclEntry& entry : of_resource) {
+      add(entry);
+      list.back()[resource.pattern == access::PatternType::kLiteral ? "literal" : "prefixed"] = resource.name;
+    }
   }
-  return absl::StrCat(R"({"version":1,"acls":)",
+  return absl::StrCat(R"({"version":)", list.size() == entries.size() ? 1 : 2, R"(,"acls":)",
                       list.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace), "}");
 }
 
-absl::StatusOr<access::AclEntries> DecodeAcls(std::string_view data) {
+absl::StatusOr<AclsByResource> DecodeAcls(const access::ResourcePattern& holder, std::string_view data) {
   const nlohmann::json json = nlohmann::json::parse(data.begin(), data.end(), nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) return absl::InvalidArgumentError("the data is not a JSON object");
   const auto version = json.find("version");
-  if (version == json.end() || *version != 1) return absl::InvalidArgumentError("\"version\" is missing or not 1");
+  if (version == json.end() || (*version != 1 && *version != 2))
+    return absl::InvalidArgumentError("\"version\" is missing or not 1 or 2");
   const auto list = json.find("acls");
   if (list == json.end() || !list->is_array()) return absl::InvalidArgumentError("\"acls\" is missing or not an array");
-  access::AclEntries entries;
+  AclsByResource entries;
   for (const nlohmann::json& item : *list) {
     std::string principal = AclField(item, "principal");
     const auto operation = access::OperationNamed(AclField(item, "operation"));
@@ -74,7 +93,14 @@ absl::StatusOr<access::AclEntries> DecodeAcls(std::string_view data) {
     const auto host = item.find("host");
     if (!absl::StrContains(principal, ':') || !operation || !permission || host == item.end() || !host->is_string())
       return absl::InvalidArgumentError("an entry lacks a valid principal, host, operation or permissionType");
-    entries.insert({std::move(principal), AclField(item, "host"), *operation, *permission});
+    access::ResourcePattern resource = holder;
+    if (*version == 2 && item.contains("literal"))
+      resource = {holder.type, access::PatternType::kLiteral, AclField(item, "literal")};
+    if (*version == 2 && item.contains("prefixed"))
+      resource = {holder.type, access::PatternType::kPrefixed, AclField(item, "prefixed")};
+    if (resource != holder && AclHolder(resource) != holder)
+      return absl::InvalidArgumentError("an entry names a resource that belongs in another znode");
+    entries[resource].insert({std::move(principal), AclField(item, "host"), *operation, *permission});
   }
   return entries;
 }

@@ -11,7 +11,7 @@
 namespace synod::broker::handlers {
 namespace {
 
-constexpr size_t kResourcesPerTransaction = 200;
+constexpr size_t kAclZnodesPerTransaction = 200;
 
 EntryResult EnsembleSilent() { return {ErrorCode::kRequestTimedOut, "the ensemble did not respond"}; }
 
@@ -26,7 +26,31 @@ std::vector<access::ResourcePattern> ResourcesOf(const AclChange& change, const 
   return resources;
 }
 
+void ChangeAclEntries(const AclChange& change, const access::ResourcePattern& resource, access::AclEntries* entries,
+                      std::vector<AclChange::Removed>* removed) {
+  for (size_t i = 0; i < change.removals.size(); ++i) {
+    if (!change.removals[i].Matches(resource)) continue;
+    std::erase_if(*entries, [&](const access::AclEntry& entry) {
+      if (!change.removals[i].Matches(entry)) return false;
+      removed->push_back({i, resource, entry});
+      return true;
+    });
+  }
+  if (const auto added = change.additions.find(resource); added != change.additions.end())
+    entries->insert(added->second.begin(), added->second.end());
+}
+
 }  // namespace
+
+std::vector<AclWriter::Znode> AclWriter::ZnodesOf(const AclChange& change) const {
+  std::map<access::ResourcePattern, std::vector<access::ResourcePattern>> by_holder;
+  for (const auto& resource : ResourcesOf(change, parts_.image->acls()))
+    by_holder[cluster::AclHolder(resource)].push_back(resource);
+  std::vector<Znode> znodes;
+  znodes.reserve(by_holder.size());
+  for (auto& [holder, resources] : by_holder) znodes.push_back({holder, std::move(resources)});
+  return znodes;
+}
 
 void AclWriter::Write(std::shared_ptr<AclChange> change, Done done) {
   if (jobs_.size() >= kQueuedMax)
@@ -58,8 +82,8 @@ void AclWriter::Begin() {
     if (!root.has_value() || *job.answered) return End(EnsembleSilent());
     if (parts_.image->cluster_id_lost())
       return End({ErrorCode::kRequestTimedOut, "ACLs cannot change while /cluster/id is missing or wrong"});
-    if (job.written == 0) job.resources = ResourcesOf(*job.change, parts_.image->acls());
-    if (job.resources.empty()) return End({});
+    if (job.written == 0) job.znodes = ZnodesOf(*job.change);
+    if (job.znodes.empty()) return End({});
     Read(root->has_value() ? (*root)->version : -1);
   });
 }
@@ -67,8 +91,8 @@ void AclWriter::Begin() {
 void AclWriter::Read(int32_t root_version) {
   const Job& job = jobs_.front();
   std::vector<std::string> paths;
-  for (size_t i = job.written; i < job.resources.size() && paths.size() < kResourcesPerTransaction; ++i)
-    paths.push_back(cluster::AclPath(job.resources[i]));
+  for (size_t i = job.written; i < job.znodes.size() && paths.size() < kAclZnodesPerTransaction; ++i)
+    paths.push_back(cluster::AclPath(job.znodes[i].holder));
   parts_.store->Read(std::move(paths), [this, root_version](const cluster::Store::Values& values) {
     if (!values.has_value() || *jobs_.front().answered) return End(EnsembleSilent());
     Commit(root_version, *values);
@@ -81,11 +105,11 @@ void AclWriter::Commit(int32_t root_version, const std::vector<std::optional<clu
   Transaction transaction;
   transaction.writes = {root_version < 0 ? cluster::Write::Create(root, "")
                                          : cluster::Write::Set(root, "", root_version)};
-  while (transaction.resources < values.size() &&
-         Plan(job.resources[job.written + transaction.resources], values[transaction.resources], &transaction))
-    ++transaction.resources;
+  while (transaction.znodes < values.size() &&
+         Plan(job.znodes[job.written + transaction.znodes], values[transaction.znodes], &transaction))
+    ++transaction.znodes;
   parts_.store->Commit(std::move(transaction.writes),
-                       [this, count = transaction.resources,
+                       [this, count = transaction.znodes,
                         removed = std::move(transaction.removed)](const cluster::WriteOutcome& outcome) {
                          if (outcome.result == cluster::WriteResult::kConflict) return Begin();
                          if (outcome.result != cluster::WriteResult::kDone) return End(NotWritten(outcome));
@@ -93,55 +117,48 @@ void AclWriter::Commit(int32_t root_version, const std::vector<std::optional<clu
                          current.change->removed.insert(current.change->removed.end(), removed.begin(), removed.end());
                          current.written += count;
                          current.zxid = outcome.zxid;
-                         current.written < current.resources.size() ? Begin() : End({});
+                         current.written < current.znodes.size() ? Begin() : End({});
                        });
 }
 
-bool AclWriter::Plan(const access::ResourcePattern& resource, const std::optional<cluster::Value>& value,
-                     Transaction* out) {
+bool AclWriter::Plan(const Znode& znode, const std::optional<cluster::Value>& value, Transaction* out) {
   AclChange& change = *jobs_.front().change;
-  change.refused.erase(resource);  // by an attempt that met a conflict
-  const std::string path = cluster::AclPath(resource);
-  std::vector<size_t> filters;
-  bool removes_all = false;
-  for (size_t i = 0; i < change.removals.size(); ++i) {
-    if (!change.removals[i].Matches(resource)) continue;
-    filters.push_back(i);
-    removes_all |= change.removals[i].MatchesEveryEntry();
-  }
-  absl::StatusOr<access::AclEntries> before = access::AclEntries();
-  if (value.has_value()) before = cluster::DecodeAcls(value->data);
+  for (const auto& resource : znode.resources) change.refused.erase(resource);  // by an attempt that met a conflict
+  const auto refuse = [&](const EntryResult& why) {
+    for (const auto& resource : znode.resources) change.refused[resource] = why;
+    return true;
+  };
+  const std::string path = cluster::AclPath(znode.holder);
+  absl::StatusOr<cluster::AclsByResource> before = cluster::AclsByResource();
+  if (value.has_value()) before = cluster::DecodeAcls(znode.holder, value->data);
   if (!before.ok()) {
     // Writing over it would drop entries that nobody has seen.
-    if (removes_all) {
-      out->writes.push_back(cluster::Write::Delete(path, value->version));
-    } else {
-      change.refused[resource] = {ErrorCode::kUnknownServerError,
-                                  absl::StrCat("the znode ", path, " is unreadable (", before.status().message(),
-                                               "); repair it, or remove all ACLs of this resource")};
+    const auto removes_all = [&](const access::AclFilter& filter) {
+      return filter.Matches(znode.holder) && filter.MatchesEveryEntry();
+    };
+    if (std::none_of(change.removals.begin(), change.removals.end(), removes_all)) {
+      return refuse({ErrorCode::kUnknownServerError,
+                     absl::StrCat("the znode ", path, " is unreadable (", before.status().message(),
+                                  "); repair it, or remove all ACLs of this resource")});
     }
+    out->writes.push_back(cluster::Write::Delete(path, value->version));
     return true;
   }
-  access::AclEntries after;
+  cluster::AclsByResource after = *before;
   std::vector<AclChange::Removed> removed;
-  for (const access::AclEntry& entry : *before) {
-    const auto filter =
-        std::find_if(filters.begin(), filters.end(), [&](size_t i) { return change.removals[i].Matches(entry); });
-    if (filter == filters.end()) {
-      after.insert(entry);
-    } else {
-      removed.push_back({*filter, resource, entry});
-    }
+  for (const auto& resource : znode.resources) {
+    ChangeAclEntries(change, resource, &after[resource], &removed);
+    if (after[resource].empty()) after.erase(resource);
   }
-  if (const auto added = change.additions.find(resource); added != change.additions.end())
-    after.insert(added->second.begin(), added->second.end());
   if (after == *before) return true;
-  std::string data = cluster::EncodeAcls(after);
-  if (data.size() > kZnodeBytesMax && after.size() > before->size()) {
-    change.refused[resource] = {ErrorCode::kPolicyViolation,
-                                absl::StrCat("the ACLs of ", resource.ToString(), " would exceed the limit of ",
-                                             kZnodeBytesMax, " bytes for one resource pattern")};
-    return true;
+  const bool emptied = after.empty();
+  const access::AclEntries own = std::move(after[znode.holder]);
+  after.erase(znode.holder);
+  std::string data = cluster::EncodeAcls(own, after);
+  if (data.size() > kZnodeBytesMax && removed.empty()) {
+    return refuse({ErrorCode::kPolicyViolation,
+                   absl::StrCat("the ACLs of ", znode.holder.ToString(), " would exceed the limit of ", kZnodeBytesMax,
+                                " bytes for one resource pattern")});
   }
   const size_t bytes = path.size() + data.size();
   if (out->bytes > 0 && out->bytes + bytes > cluster::Store::kMaxBytes) return false;
@@ -150,7 +167,7 @@ bool AclWriter::Plan(const access::ResourcePattern& resource, const std::optiona
   if (!value.has_value()) {
     out->writes.push_back(cluster::Write::Create(path, std::move(data)));
     out->writes.back().make_parents = true;
-  } else if (after.empty()) {
+  } else if (emptied) {
     out->writes.push_back(cluster::Write::Delete(path, value->version));
   } else {
     out->writes.push_back(cluster::Write::Set(path, std::move(data), value->version));

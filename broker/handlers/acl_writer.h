@@ -50,28 +50,34 @@ class AclWriter {
   void WhenImageIsCurrent(absl::AnyInvocable<void(const Root&)> then);
 
  private:
+  // One znode, and the resources in it that a change may affect.
+  struct Znode {
+    access::ResourcePattern holder;
+    std::vector<access::ResourcePattern> resources;
+  };
   struct Job {
     std::shared_ptr<AclChange> change;
     Done done;
     std::shared_ptr<bool> answered;
-    std::vector<access::ResourcePattern> resources;
+    std::vector<Znode> znodes;
     size_t written = 0;  // of them
     int64_t zxid = 0;    // of the last transaction
   };
   struct Transaction {
     std::vector<cluster::Write> writes;
     std::vector<AclChange::Removed> removed;
-    size_t resources = 0;
+    size_t znodes = 0;
     size_t bytes = 0;
   };
 
+  std::vector<Znode> ZnodesOf(const AclChange& change) const;
   // The steps of the first job.
   void Begin();
   void Read(int32_t root_version);
   void Commit(int32_t root_version, const std::vector<std::optional<cluster::Value>>& values);
   void End(EntryResult result);
-  // Adds the write for one resource, if it needs one. False: it does not fit into this transaction.
-  bool Plan(const access::ResourcePattern& resource, const std::optional<cluster::Value>& value, Transaction* out);
+  // Adds the write for one znode, if it needs one. False: it does not fit into this transaction.
+  bool Plan(const Znode& znode, const std::optional<cluster::Value>& value, Transaction* out);
 
   const AdminParts parts_;
   std::deque<Job> jobs_;

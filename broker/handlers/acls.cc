@@ -7,8 +7,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/acl_table.h"
+#include "broker/cluster/acl_znodes.h"
+#include "broker/cluster/features.h"
 #include "broker/handlers/acl_writer.h"
 #include "broker/protocol/messages.h"
+#include "coordinator/base/printable.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -77,6 +80,13 @@ void AclRequests::Handle(const CreateAclsRequest& request, Respond<CreateAclsRes
     auto& result = response.results[resources.size()];
     const access::ResourcePattern& resource = resources.emplace_back(AclResourceOf(acl, acl.resource_pattern_type));
     result.error_message = access::ProblemOfAcl(resource, AclEntryOf(acl));
+    // A broker without this feature could not read the znode, and would lock out the clients of similar names.
+    if (!result.error_message.has_value() && cluster::AclHolder(resource) != resource &&
+        !cluster::IsInForce(*parts_.image, cluster::kConsumerGroupsFeature)) {
+      result.error_message = absl::StrCat(
+          "the resource name '", Printable(resource.name),
+          "' is not a valid znode name, so it needs the feature consumer.groups on every broker: finish the upgrade");
+    }
     if (result.error_message.has_value()) {
       result.error_code = Code(ErrorCode::kInvalidRequest);
     } else {
@@ -170,8 +180,6 @@ void ServeAcls(const AdminParts& parts, Dispatch* dispatch) {
   ServeAclRequest<CreateAclsRequest>(requests, dispatch);
   ServeAclRequest<DeleteAclsRequest>(requests, dispatch);
   ServeAclRequest<DescribeAclsRequest>(requests, dispatch);
-  // librdkafka would ignore the error of this response and report an empty list; it does report a missing API.
-  if (!parts.options->authorizer) dispatch->Hide(DescribeAclsRequest::kKey);
 }
 
 }  // namespace synod::broker::handlers

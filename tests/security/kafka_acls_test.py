@@ -79,7 +79,7 @@ def test_concurrent_changes_through_different_brokers_lose_nothing(site):
 def test_limits_and_invalid_acls(site):
     (broker,) = start(site)
     admin, good = connect(broker, "admin"), creation("Deny alice Read Topic t")
-    bad = [{"resource_name": name} for name in ("", "a/b", "..", "a\nb", "x" * 5000)] + [
+    bad = [{"resource_name": name} for name in ("", "x" * 5000)] + [{"host": "", "permission_type": 3}] + [
         {"resource_type": 4}, {"resource_type": 1}, {"resource_pattern_type": 2}, {"operation": 1}, {"operation": 99},
         {"permission_type": 0}, {"principal": "alice"}, {"host": "10.0.0.0/8"}, {"host": "example"},
         {"principal": "user:alice"}, {"resource_name": "t*"}, {"resource_name": "*", "resource_pattern_type": 4}]
@@ -155,10 +155,32 @@ def test_an_unreadable_znode_denies(site):
         equal(produce(connect(broker, "alice"), topic), DENIED, f"{path} is closed to the broker")
 
 
+def test_names_that_no_znode_can_have(site):
+    (broker,) = start(site)
+    admin, alice = connect(broker, "admin"), connect(broker, "alice")
+    eventually(lambda: not errors(admin.ask("Metadata", topics=[{"name": "__consumer_offsets"}])),
+               "the feature consumer.groups is in force", DEADLINE_SECONDS)
+
+    def allowed():
+        names = ("team/a", "team/secret", "team%2Fa", "team", "..", "\U0001F600")
+        response = alice.ask("DescribeConfigs", resources=[{"resource_type": 32, "resource_name": name} for name in names])
+        equal(errors(response), {DENIALS["Group"]})
+        return [result["resource_name"] for result in response["results"] if not result["error_code"]]
+
+    acls = [f"Allow alice All Group {name}" for name in ("team/*", "..", "\U0001F600")] + ["Deny alice All Group team/secret"]
+    grant(admin, *acls, "Allow bob Read Group team*")
+    equal(allowed(), ["team/a", "..", "\U0001F600"])
+    equal(listed(admin, resource_name_filter="team/a", pattern_type_filter=2), [("team", "User:bob"), ("team/", "User:alice")])
+    equal(revoke(admin, *acls), 4)
+    equal(allowed(), [])
+    equal(json.loads(site.synod("get", "/kafka-acl-extended/prefixed/Group/team").stdout)["version"], 1)
+
+
 def test_a15_without_an_authorizer(site):
     (broker,) = start(site, {"authorizer.class.name": None})
     kafka_site.wait_for_log(broker, "there is no authorizer, so every client .* can fetch as a follower")
     client = connect(broker)
+    check(29 in [api["api_key"] for api in client.ask("ApiVersions", 0)["api_keys"]], "DescribeAcls is announced")
     for version in range(4):
         for name, request in (("CreateAcls", {"creations": [{}]}), ("DeleteAcls", {"filters": [{}]}), ("DescribeAcls", {})):
             equal(errors(client.ask(name, version, **request)), {SECURITY_DISABLED})
@@ -176,4 +198,4 @@ if __name__ == "__main__":
     sys.exit(main("kafka_acls", [
         test_cve_2024_27309_removing_one_acl_keeps_the_others, test_concurrent_changes_through_different_brokers_lose_nothing,
         test_limits_and_invalid_acls, test_acls_hold_from_the_start_and_through_outages, test_an_unreadable_znode_denies,
-        test_a15_without_an_authorizer]))
+        test_names_that_no_znode_can_have, test_a15_without_an_authorizer]))

@@ -24,9 +24,30 @@ TEST(AclImage, A14KeepsTheAclsWhenOneTransactionDeletesThemAndTheClusterId) {
 
 TEST(AclImage, RefusesAZnodeWithAnyEntryThatItCannotRead) {
   for (const char* data :
-       {"null", R"({"version":2,"acls":[]})", R"({"version":1})", R"({"version":1,"acls":[1]})",
+       {"null", R"({"version":3,"acls":[]})", R"({"version":1})", R"({"version":1,"acls":[1]})",
         R"({"version":1,"acls":[{"principal":"User:a","operation":"Read","permissionType":"Deny"}]})"})
-    EXPECT_FALSE(DecodeAcls(data).ok()) << data;
+    EXPECT_FALSE(DecodeAcls(*ParseAclPath("/kafka-acl/Topic/t"), data).ok()) << data;
+}
+
+TEST(AclImage, A14ANameThatNoZnodeCanHaveIsStoredWhereOlderBrokersDenyIt) {
+  const auto group = [](const char* name) {
+    return access::ResourcePattern{access::ResourceType::kGroup, access::PatternType::kLiteral, name};
+  };
+  EXPECT_EQ(AclPath(AclHolder(group("a%2Fb"))), "/kafka-acl/Group/a%2Fb");
+  for (const char* name : {"/a", ".", "../a", "\n"}) EXPECT_EQ(AclPath(AclHolder(group(name))), "/kafka-acl/Group/*");
+  const access::ResourcePattern holder = AclHolder(group("team/a"));
+  const std::string path = AclPath(holder);
+  EXPECT_EQ(path, "/kafka-acl-extended/prefixed/Group/team");
+  const access::AclEntries entries = {{"User:a", "*"}};
+  const std::string data = EncodeAcls(entries, {{group("team/a"), entries}});
+  EXPECT_TRUE(data.starts_with(R"({"version":2,)")) << data;
+  EXPECT_FALSE(DecodeAcls(group("other"), data).ok());
+
+  ClusterImage image;
+  image.Replace({{"/cluster/id", EncodeClusterId("id"), 0, 1, 1}, {path, data, 0, 2, 2}}, 2);
+  EXPECT_EQ(image.acls().Resources(), (std::vector{group("team/a"), holder}));
+  image.Apply({{path, EncodeAcls(entries), 1, 2, 3}}, 3);
+  EXPECT_EQ(image.acls().Resources(), std::vector{holder});
 }
 
 }  // namespace
