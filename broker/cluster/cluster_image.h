@@ -208,7 +208,8 @@ class ClusterImage {
   // Overrides as text. Of a topic; of a broker ("1") or all of them ("<default>").
   const std::map<std::string, std::string>& topic_config(const std::string& topic) const;
   const std::map<std::string, std::string>& broker_config(const std::string& entity) const;
-  // Credentials and quotas, by the path below /config: "users/alice", "users/<default>/clients/app", "clients/app".
+  // Credentials and quotas, by the path below /config: "users/alice", "users/<default>/clients/app", "clients/app",
+  // "ips/10.0.0.1". Also the settings of groups: "groups/G".
   const std::map<std::string, std::map<std::string, std::string>>& client_configs() const;
   // Kafka's ACLs. They do not change while cluster_id_lost() (A14).
   const access::AclTable& acls() const;

@@ -169,7 +169,8 @@ std::optional<std::string> ProblemOfBrokerConfig(const ConfigText& config) {
     const TopicSetting* const setting = FindTopicSettingOfBroker(name);
     if (setting == nullptr) {
       return absl::StrCat("'", name,
-                          "' cannot be changed at run time: only topic defaults can, such as log.retention.ms");
+                          "' cannot be changed at run time: only topic defaults, replication throttles, connection "
+                          "limits and the stores of a listener (listener.name.NAME.ssl.*) can");
     }
     if (auto problem = ProblemOfValue(*setting, name, value)) return problem;
     // As a default it has no stored form under which brokers of Synod 0.1 keep the records of every topic.

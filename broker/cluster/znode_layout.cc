@@ -55,7 +55,8 @@ ImagePath Numbered(Kind kind, std::string_view number) {
 
 bool IsClientConfig(const std::vector<std::string_view>& parts) {
   if (parts.size() < 3 || parts[0] != "config" || parts.back().empty()) return false;
-  if (parts.size() == 3) return parts[1] == "users" || parts[1] == "clients";
+  if (parts.size() == 3)
+    return parts[1] == "users" || parts[1] == "clients" || parts[1] == "ips" || parts[1] == "groups";
   return parts.size() == 5 && parts[1] == "users" && parts[3] == "clients";
 }
 

@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/host_address.h"
 #include "broker/access/principal.h"
 #include "broker/frontdoor/socket.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/runtime/auth/runner.h"
 #include "coordinator/runtime/net/acceptor.h"
 #include "coordinator/runtime/net/connection_set.h"
@@ -48,25 +50,30 @@ struct Arrival {
   handlers::Client client;
   std::unique_ptr<Admission::Ticket> ticket = nullptr;  // null on a PLAINTEXT listener
   absl::Duration login_deadline = absl::InfiniteDuration();
+  ConnectionQuotas::Grant grant = {};
 };
 
 class ListenersImpl final : public Listeners {
  public:
   ListenersImpl(const ListenersConfig& config, process::Loop* loop, handlers::Dispatch* dispatch, const Clock* clock)
       : config_(config),
-        connections_max_(std::min<size_t>(config.connections_max, ShareOfDescriptors(4))),
+        connections_max_(ShareOfDescriptors(4)),
         broker_connections_max_(ShareOfDescriptors(5)),
         loop_(loop),
         dispatch_(dispatch),
         clock_(clock),
         logins_(config.audit),
+        quotas_(std::make_shared<ConnectionQuotas>(config.rate_window)),
         open_(config.addresses.size()),
-        sockets_(loop, clock, SweepInterval(config)) {}
+        sockets_(loop, clock, SweepInterval(config)) {
+    quotas_->SetPolicy(config.policy);
+  }
   ~ListenersImpl() override { Stop(); }
 
   absl::Status Open();
 
   // Listeners
+  void SetPolicy(ConnectionPolicy policy) override { quotas_->SetPolicy(std::move(policy)); }
   uint16_t port(std::string_view listener) const override;
   void Stop() override;
   size_t open_connections() const override { return sockets_.size(); }
@@ -82,6 +89,7 @@ class ListenersImpl final : public Listeners {
   void PrepareLogins(size_t listener);
   absl::Status Admit(Arrival* arrival);
   void Adopt(size_t listener, net::AcceptedSocket socket);
+  void Begin(Arrival arrival, net::AcceptedSocket socket);
   void OnHandshake(Arrival arrival, absl::StatusOr<net::SecuredStream> secured);
   void Serve(Arrival arrival, std::unique_ptr<net::ByteStream> stream);
 
@@ -92,12 +100,14 @@ class ListenersImpl final : public Listeners {
   handlers::Dispatch* const dispatch_;
   const Clock* const clock_;
   LoginLog logins_;
+  const std::shared_ptr<ConnectionQuotas> quotas_;
   std::array<LoginResources, 2> resources_;
   std::vector<size_t> open_;  // in the order of config_.addresses
   uint64_t refused_ = 0;
   bool stopped_ = false;
   net::ConnectionSet<Socket> sockets_;
   std::vector<std::unique_ptr<net::Acceptor>> acceptors_;  // in the order of config_.addresses
+  TaskScope scope_;
 };
 
 absl::Status ListenersImpl::Open() {
@@ -148,18 +158,21 @@ void ListenersImpl::PrepareLogins(size_t listener) {
 }
 
 absl::Status ListenersImpl::Admit(Arrival* arrival) {
-  size_t connections = sockets_.size();
-  for (const LoginResources& resources : resources_)
-    connections += resources.handshaker ? resources.handshaker->pending() : 0;
+  const size_t connections = quotas_->size();
   // Clients that leak connections must not lock out the brokers that replicate, if those have a listener of their own.
   if (connections >= (IsForBrokers(arrival->listener) ? broker_connections_max_ : connections_max_)) {
-    return absl::ResourceExhaustedError(absl::StrCat(
-        "this broker has ", connections, " connections; raise max.connections or the limit on open files (ulimit -n)"));
+    return absl::ResourceExhaustedError(
+        absl::StrCat("this broker has ", connections, " connections; raise the limit on open files (ulimit -n)"));
   }
   const ListenerAddress& at = config_.addresses[arrival->listener];
-  if (at.tls == nullptr && at.sasl.mechanisms.empty()) return absl::OkStatus();
-  SYNOD_ASSIGN_OR_RETURN(arrival->ticket, ResourcesOf(arrival->listener).admission->Admit(arrival->client.host));
-  arrival->login_deadline = clock_->Monotonic() + config_.admission.timeout;
+  const std::string& host = arrival->client.host;
+  if (at.tls != nullptr || !at.sasl.mechanisms.empty()) {
+    SYNOD_ASSIGN_OR_RETURN(arrival->ticket, ResourcesOf(arrival->listener).admission->Admit(host));
+  }
+  const absl::Duration now = clock_->Monotonic();
+  SYNOD_ASSIGN_OR_RETURN(arrival->grant, quotas_->Admit(at.name, IsForBrokers(arrival->listener),
+                                                        access::CanonicalAddress(host).value_or(host), now));
+  if (arrival->ticket != nullptr) arrival->login_deadline = now + arrival->grant.delay + config_.admission.timeout;
   return absl::OkStatus();
 }
 
@@ -171,6 +184,16 @@ void ListenersImpl::Adopt(size_t listener, net::AcceptedSocket socket) {
     SLOG_WARN_LIMITED("refused a connection from {}: {}", arrival.client.host, std::string(admitted.message()));
     return;
   }
+  const absl::Duration delay = arrival.grant.delay;
+  if (delay == absl::ZeroDuration()) return Begin(std::move(arrival), std::move(socket));
+  loop_->PostAfter(delay, scope_.Bind([this, arrival = std::move(arrival), socket = std::move(socket)]() mutable {
+    Begin(std::move(arrival), std::move(socket));
+  }));
+}
+
+void ListenersImpl::Begin(Arrival arrival, net::AcceptedSocket socket) {
+  const size_t listener = arrival.listener;
+  const ListenerAddress& at = config_.addresses[listener];
   // A client whose machine is gone may have a request in progress, for which nothing else would end the connection.
   auto stream = net::MakeTcpStream(&loop_->context(), std::move(socket), {.keep_alive = true});
   if (stream == nullptr) return;
@@ -213,7 +236,13 @@ void ListenersImpl::Serve(Arrival arrival, std::unique_ptr<net::ByteStream> stre
     sasl = std::make_unique<SaslAuthenticator>(parts, arrival.client, std::move(arrival.ticket));
     timeout = std::min(timeout, arrival.login_deadline - clock_->Monotonic());
   }
-  const Socket::Parts parts{loop_, clock_, config_.idle_max, &config_.limits, dispatch_, &open_[arrival.listener]};
+  const Socket::Parts parts{loop_,
+                            clock_,
+                            config_.idle_max,
+                            &config_.limits,
+                            dispatch_,
+                            &open_[arrival.listener],
+                            std::move(arrival.grant.place)};
   sockets_.Add(std::make_shared<Socket>(std::move(stream), parts, std::move(arrival.client), std::move(sasl),
                                         arrival.login_deadline),
                timeout);
@@ -221,6 +250,7 @@ void ListenersImpl::Serve(Arrival arrival, std::unique_ptr<net::ByteStream> stre
 
 void ListenersImpl::Stop() {
   stopped_ = true;
+  scope_.Cancel();
   for (const auto& acceptor : acceptors_) acceptor->Close();
   sockets_.Stop();
 }

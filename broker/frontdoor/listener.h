@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "broker/frontdoor/admission.h"
 #include "broker/frontdoor/connection.h"
+#include "broker/frontdoor/connection_quotas.h"
 #include "broker/frontdoor/login_log.h"
 #include "broker/frontdoor/sasl_session.h"
 #include "broker/handlers/dispatch.h"
@@ -33,9 +34,9 @@ struct ListenerAddress {
 
 struct ListenersConfig {
   std::vector<ListenerAddress> addresses;  // the inter-broker listener is the first
-  // max.connections, of all listeners together; further ones are closed at once. Never more than half the files that
-  // the process may open, so that the broker's own are not refused.
-  uint32_t connections_max = 100'000;
+  // Whatever it allows, clients never get more than half the files that the process may open.
+  ConnectionPolicy policy;
+  absl::Duration rate_window = absl::Seconds(10);
   absl::Duration idle_max = absl::Minutes(10);  // connections.max.idle.ms: no byte moved, and no request is in progress
   ConnectionLimits limits;
   // They apply to the inter-broker listener, and separately to all other listeners together.
@@ -51,6 +52,8 @@ class Listeners {
   static absl::StatusOr<std::unique_ptr<Listeners>> Start(const ListenersConfig& config, process::Loop* loop,
                                                           handlers::Dispatch* dispatch, const Clock* clock);
   virtual ~Listeners() = default;
+  // Applies to new connections.
+  virtual void SetPolicy(ConnectionPolicy policy) = 0;
   // 0: there is no listener of that name.
   virtual uint16_t port(std::string_view listener) const = 0;
   // Accepts nobody any more and closes what is open; what was answered is written as far as the kernel takes it at

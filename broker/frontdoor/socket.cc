@@ -29,6 +29,7 @@ Socket::Socket(std::unique_ptr<net::ByteStream> stream, const Parts& parts, hand
       clock_(parts.clock),
       idle_max_(parts.idle_max),
       open_count_(parts.open_count),
+      place_(parts.place),
       login_deadline_(login_deadline),
       active_at_(clock_->Monotonic()),
       sasl_(std::move(sasl)),
@@ -143,6 +144,7 @@ void Socket::OnDeadline(absl::Duration now) {
 
 void Socket::OnClosed(std::error_code) {
   --*open_count_;
+  place_.reset();
   if (sasl_ != nullptr) sasl_->Stop();
   if (connection_.why().empty()) return;
   SLOG_WARN_LIMITED("closed the connection from {}: {}", stream().PeerName(), Printable(connection_.why()));

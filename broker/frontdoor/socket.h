@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "broker/frontdoor/connection.h"
+#include "broker/frontdoor/connection_quotas.h"
 #include "broker/frontdoor/sasl_authenticator.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/runtime/net/buffered_connection.h"
@@ -28,7 +29,8 @@ class Socket final : public net::BufferedConnection, public ConnectionHost {
     absl::Duration idle_max;
     const ConnectionLimits* limits;
     handlers::Dispatch* dispatch;
-    size_t* open_count;  // of its listener; includes this connection until it is closed
+    size_t* open_count;             // of its listener; includes this connection until it is closed
+    ConnectionQuotas::Place place;  // held until then
   };
 
   // `sasl` is null on a listener without SASL. Otherwise the client must authenticate by `login_deadline`.
@@ -65,6 +67,7 @@ class Socket final : public net::BufferedConnection, public ConnectionHost {
   const Clock* const clock_;
   const absl::Duration idle_max_;
   size_t* const open_count_;
+  ConnectionQuotas::Place place_;
   const absl::Duration login_deadline_;
   absl::Duration active_at_;  // when bytes last moved, either way, or an answer came
   const std::unique_ptr<SaslAuthenticator> sasl_;

@@ -1,10 +1,13 @@
 #include "broker/handlers/admin.h"
 
+#include <functional>
 #include <utility>
 
 #include "broker/handlers/acls.h"
 #include "broker/handlers/authorization/authorization.h"
 #include "broker/handlers/describe_cluster.h"
+#include "broker/handlers/topic_partitions.h"
+#include "broker/handlers/unregister_broker.h"
 #include "broker/handlers/unsupported.h"
 
 namespace synod::broker::handlers {
@@ -23,23 +26,29 @@ void ServeBy(Dispatch* dispatch, VersionRange versions, Handler* handler, Method
 
 }  // namespace
 
-// The versions are those of specification section 5.
 void Admin::Serve(Dispatch* dispatch) {
-  ServeBy<protocol::MetadataRequest>(dispatch, {0, 12}, &metadata, &Metadata::Handle);
+  ServeBy<protocol::MetadataRequest>(dispatch, {0, 13}, &metadata, &Metadata::Handle);
   ServeBy<protocol::CreateTopicsRequest>(dispatch, {0, 7}, &topics, &Topics::Create);
   ServeBy<protocol::DeleteTopicsRequest>(dispatch, {0, 6}, &topics, &Topics::Delete);
   ServeBy<protocol::CreatePartitionsRequest>(dispatch, {0, 3}, &topics, &Topics::AddPartitions);
+  ServeBy<protocol::ListConfigResourcesRequest>(dispatch, {0, 1}, &configs, &Configs::List);
   ServeBy<protocol::DescribeConfigsRequest>(dispatch, {0, 4}, &configs, &Configs::Describe);
   ServeBy<protocol::AlterConfigsRequest>(dispatch, {0, 2}, &configs, &Configs::Replace);
   ServeBy<protocol::IncrementalAlterConfigsRequest>(dispatch, {0, 1}, &configs, &Configs::Change);
   ServeBy<protocol::ElectLeadersRequest>(dispatch, {0, 2}, &elections, &Elections::Elect);
-  ServeBy<protocol::AlterPartitionReassignmentsRequest>(dispatch, {0, 0}, &reassignments, &Reassignments::Alter);
+  ServeBy<protocol::AlterPartitionReassignmentsRequest>(dispatch, {0, 1}, &reassignments, &Reassignments::Alter);
   ServeBy<protocol::ListPartitionReassignmentsRequest>(dispatch, {0, 0}, &reassignments, &Reassignments::List);
   dispatch->Serve<protocol::DescribeClusterRequest>(
-      {0, 1}, [this](const RequestInfo& info, const protocol::DescribeClusterRequest& request,
+      {0, 2}, [this](const RequestInfo& info, const protocol::DescribeClusterRequest& request,
                      Respond<protocol::DescribeClusterResponse> respond) {
         respond(DescribeCluster(*parts_.image, info, request));
       });
+  dispatch->Serve<protocol::DescribeTopicPartitionsRequest>(
+      {0, 0}, std::bind_front(DescribeTopicPartitions, parts_.image, &metadata));
+  dispatch->Serve<protocol::UnregisterBrokerRequest>({0, 0}, std::bind_front(UnregisterBroker, parts_));
+  dispatch->SetFeatures([this](const protocol::ApiVersionsRequest& request, protocol::ApiVersionsResponse* response) {
+    CompleteApiVersions(*parts_.image, parts_.options->id, request, response);
+  });
   ServeUnsupported(dispatch);
   ServeAcls(parts_, dispatch);
   InstallAuthorization(parts_, dispatch);

@@ -1,9 +1,12 @@
 #include "broker/handlers/broker_settings.h"
 
 #include <functional>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "broker/cluster/group_settings.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -45,11 +48,15 @@ const std::vector<Row>& Rows() {
       Plain("default.replication.factor", kInt, &Options::default_replication_factor),
       Plain("delete.topic.enable", kBoolean, &Options::delete_topics),
       Plain("fetch.max.bytes", kInt, &Options::fetch_max_bytes),
+      {"group.consumer.assignors", kList,
+       [](const Options& o) { return absl::StrJoin(o.consumer_groups.assignors, ","); }},
+      {"group.consumer.max.size", kInt, [](const Options& o) { return Text(o.consumer_groups.max_size); }},
       Time("group.initial.rebalance.delay.ms", kInt, ms, &Options::group_initial_rebalance_delay),
       Time("group.max.session.timeout.ms", kInt, ms, &Options::group_session_timeout_max),
       Plain("group.max.size", kInt, &Options::group_max_size),
       Time("group.min.session.timeout.ms", kInt, ms, &Options::group_session_timeout_min),
       Time("leader.imbalance.check.interval.seconds", kLong, absl::Seconds(1), &Options::leader_rebalance_interval),
+      Time("log.cleaner.backoff.ms", kLong, ms, &Options::cleaner_backoff),
       Plain("log.dirs", kString, &Options::log_dir),
       Time("log.retention.check.interval.ms", kLong, ms, &Options::retention_check_interval),
       Plain("max.broker.partitions", kInt, &Options::max_broker_partitions),
@@ -77,7 +84,17 @@ std::vector<BrokerSetting> BrokerSettings(const BrokerOptions& options) {
   for (const Row& row : Rows()) {
     std::string value = row.text(options);
     const bool is_default = value == row.text(defaults);
-    settings.push_back({row.name, row.type, std::move(value), is_default});
+    settings.push_back({std::string(row.name), row.type, std::move(value), is_default});
+  }
+  for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
+    const auto add = [&](const char* bound, absl::Duration GroupDuration::*field) {
+      const absl::Duration value = options.consumer_groups.*setting.of_broker.*field;
+      settings.push_back({setting.BrokerKey(bound), kInt, absl::StrCat(absl::ToInt64Milliseconds(value)),
+                          value == defaults.consumer_groups.*setting.of_broker.*field});
+    };
+    add("", &GroupDuration::value);
+    add("min.", &GroupDuration::min);
+    add("max.", &GroupDuration::max);
   }
   return settings;
 }

@@ -2,8 +2,8 @@
 // Defaults for topics, which can, are in cluster/topic_setting_table.h.
 #pragma once
 
+#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "broker/cluster/topic_setting_table.h"
@@ -12,13 +12,12 @@
 namespace synod::broker::handlers {
 
 struct BrokerSetting {
-  std::string_view name;
+  std::string name;
   cluster::ConfigType type = cluster::ConfigType::kInt;
-  std::string value;
-  bool is_default = false;  // it is what it would be without a word in the file
+  std::optional<std::string> value;  // nullopt: a secret
+  bool is_default = false;           // it is what it would be without a word in the file
 };
 
-// In the order of the names.
 std::vector<BrokerSetting> BrokerSettings(const BrokerOptions& options);
 
 }  // namespace synod::broker::handlers

@@ -12,17 +12,20 @@
 namespace synod::broker::handlers {
 
 struct ConfigResource {
-  // Kafka's numbers. Others exist (loggers, clients' metrics, groups), and have no settings here.
-  enum class Type : int8_t { kTopic = 2, kBroker = 4 };
+  // Kafka's numbers. There are no resources of the type kClientMetrics.
+  enum class Type : int8_t { kTopic = 2, kBroker = 4, kLogger = 8, kClientMetrics = 16, kGroup = 32 };
   Type type = Type::kTopic;
-  std::string name;  // of the topic; id of the broker, empty for all brokers
+  std::string name;  // of the topic or group; id of the broker, empty for all brokers
 
   bool is_topic() const { return type == Type::kTopic; }
-  // Where its settings are: /config/topics/T, /config/brokers/1, /config/brokers/<default>.
+  // It names one broker, and not this one.
+  bool IsOfOtherBroker(BrokerId self) const;
+  // Where its settings are: /config/topics/T, /config/brokers/1, /config/brokers/<default>, /config/groups/G. Those of
+  // loggers are not stored.
   std::string Path() const;
   // What the image has there.
   const cluster::ConfigText& Own(const cluster::ClusterImage& image) const;
-  std::optional<std::string> ProblemOf(const cluster::ConfigText& config) const;
+  std::optional<std::string> ProblemOf(const BrokerOptions& options, const cluster::ConfigText& config) const;
   auto operator<=>(const ConfigResource&) const = default;
 };
 

@@ -6,9 +6,12 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "broker/cluster/config_text.h"
+#include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -16,6 +19,7 @@
 #include "broker/handlers/gathering.h"
 #include "broker/handlers/topic_change.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/log_control.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -45,11 +49,13 @@ EntryResult EditList(const std::string& name, const std::string& items, bool app
             absl::StrCat(name, " is not a list, so APPEND and SUBTRACT do not apply: use SET")};
   }
   const auto at = config->find(name);
-  std::vector<std::string> list =
-      absl::StrSplit(at == config->end() ? std::string(setting->default_value) : at->second, ',', absl::SkipEmpty());
-  for (const std::string& item : std::vector<std::string>(absl::StrSplit(items, ',', absl::SkipEmpty()))) {
-    std::erase(list, item);
-    if (append) list.push_back(item);
+  const auto split = [](absl::string_view text) -> std::vector<std::string> {
+    return absl::StrSplit(cluster::NormalizedValue(cluster::ConfigType::kList, text), ',', absl::SkipEmpty());
+  };
+  std::vector<std::string> list = split(at == config->end() ? setting->default_value : absl::string_view(at->second));
+  for (const std::string& item : split(items)) {
+    if (!append) std::erase(list, item);
+    if (append && std::find(list.begin(), list.end(), item) == list.end()) list.push_back(item);
   }
   (*config)[name] = absl::StrJoin(list, ",");
   return {};
@@ -85,16 +91,53 @@ bool NamesTwice(const Changes& changes) {
 }
 
 // What others once wrote and nobody touches now does not stand in the way of a good change.
-EntryResult Check(const ConfigResource& resource, const ConfigText& before, ConfigText after) {
+EntryResult Check(const BrokerOptions& options, const ConfigResource& resource, const ConfigText& before,
+                  ConfigText after) {
+  if (!resource.ProblemOf(options, after)) return {};
   std::erase_if(after, [&](const auto& entry) {
     const auto at = before.find(entry.first);
-    return at != before.end() && at->second == entry.second && resource.ProblemOf({entry}).has_value();
+    return at != before.end() && at->second == entry.second && resource.ProblemOf(options, {entry}).has_value();
   });
-  if (auto problem = resource.ProblemOf(after)) return {ErrorCode::kInvalidConfig, *std::move(problem)};
+  // Kafka uses another code for a broker.
+  const ErrorCode code =
+      resource.type == ConfigResource::Type::kBroker ? ErrorCode::kInvalidRequest : ErrorCode::kInvalidConfig;
+  if (auto problem = resource.ProblemOf(options, after)) return {code, *std::move(problem)};
+  return {};
+}
+
+// Whether `config` has a setting of the process that `base` lacks, or has with another value.
+bool HasOtherProcessSetting(const ConfigText& config, const ConfigText& base) {
+  return std::any_of(config.begin(), config.end(), [&](const auto& entry) {
+    const auto at = base.find(entry.first);
+    return (at == base.end() || at->second != entry.second) && ProcessKey::Parse(entry.first).has_value();
+  });
+}
+
+// As in Kafka, the level lasts until the broker stops.
+EntryResult AlterLogger(const std::function<EntryResult(ConfigText*)>& edit, bool validate_only) {
+  ConfigText loggers = {{"root", absl::AsciiStrToUpper(std::string(GetLogLevel()))}};
+  if (EntryResult refused = edit(&loggers); !refused.ok()) return refused;
+  const auto root = loggers.extract("root");
+  if (!loggers.empty())
+    return {ErrorCode::kInvalidConfig,
+            absl::StrCat("logger '", loggers.begin()->first, "' does not exist: the only one is root")};
+  if (root.empty()) return {ErrorCode::kInvalidRequest, "the level of the root logger cannot be removed: set another"};
+  const std::string& level = root.mapped();
+  constexpr const char* kLevels[] = {"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"};
+  if (std::find(std::begin(kLevels), std::end(kLevels), level) == std::end(kLevels))
+    return {ErrorCode::kInvalidConfig,
+            absl::StrCat("the log level must be one of ", absl::StrJoin(kLevels, ", "), ", got '", level, "'")};
+  if (!validate_only && SetLogLevel(level == "FATAL" ? "error" : absl::AsciiStrToLower(level)))
+    SLOG_WARN_LIMITED("a client set the log level to {}", level);
   return {};
 }
 
 }  // namespace
+
+void Configs::List(const RequestInfo& info, const protocol::ListConfigResourcesRequest& request,
+                   Respond<protocol::ListConfigResourcesResponse> respond) {
+  respond(ListConfigResources(*parts_.image, info.version, request));
+}
 
 void Configs::Describe(const RequestInfo& /*info*/, const protocol::DescribeConfigsRequest& request,
                        Respond<protocol::DescribeConfigsResponse> respond) {
@@ -108,15 +151,14 @@ void Configs::Describe(const RequestInfo& /*info*/, const protocol::DescribeConf
       out.resource_name = resource.resource_name;
       const ConfigResource named{static_cast<ConfigResource::Type>(resource.resource_type), resource.resource_name};
       EntryResult outcome = CheckResource(parts_, resource.resource_type, resource.resource_name);
-      if (outcome.ok() && !named.is_topic() && !named.name.empty() &&
-          named.name != absl::StrCat(parts_.options->id.value())) {
+      if (outcome.ok() && named.IsOfOtherBroker(parts_.options->id)) {
         outcome = {ErrorCode::kInvalidRequest, absl::StrCat("this is broker ", parts_.options->id.value(),
                                                             ": ask broker ", named.name, " for its settings")};
       }
       out.error_code = outcome.code();
       out.error_message = outcome.text();
       if (!outcome.ok()) continue;
-      out.configs = DescribeResource(parts_, named);
+      out.configs = DescribeResource(parts_, process_, named);
       const auto& keys = resource.configuration_keys;
       std::erase_if(out.configs, [&](const DescribedConfig& config) {
         return keys && !keys->empty() && std::find(keys->begin(), keys->end(), config.name) == keys->end();
@@ -194,6 +236,9 @@ void Configs::AlterAll(const Request& request, Respond<typename Request::Respons
 }
 
 void Configs::Alter(const ConfigResource& resource, bool validate_only, Edit edit, Done done) {
+  if (resource.type == ConfigResource::Type::kLogger) return done(AlterLogger(edit, validate_only));
+  if (resource.is_topic() && cluster::ReadableTopic(*parts_.image, resource.name) == &cluster::OffsetsTopic())
+    return done({ErrorCode::kInvalidRequest, "__consumer_offsets is a read-only view, so its settings cannot change"});
   parts_.store->Read({resource.Path()}, [this, resource, validate_only, edit = std::move(edit),
                                          done = std::move(done)](const cluster::Store::Values& values) mutable {
     if (!values) return done({ErrorCode::kRequestTimedOut, "the ensemble did not respond"});
@@ -203,10 +248,29 @@ void Configs::Alter(const ConfigResource& resource, bool validate_only, Edit edi
         value ? cluster::FromStoredConfig(cluster::DecodeConfig(value->data).value_or(ConfigText())) : ConfigText();
     ConfigText after = before;
     EntryResult outcome = edit(&after);
-    if (outcome.ok()) outcome = Check(resource, before, after);
-    if (!outcome.ok() || validate_only || after == before) return done(std::move(outcome));
-    Write(resource, after, value ? value->version : -1, std::move(edit), std::move(done));
+    if (outcome.ok()) outcome = Check(*parts_.options, resource, before, after);
+    if (!outcome.ok() || after == before) return done(std::move(outcome));
+    Prepare(resource, before, after,
+            [this, resource, validate_only, version = value ? value->version : -1, edit = std::move(edit),
+             done = std::move(done)](const absl::StatusOr<ConfigText>& config) mutable {
+              if (!config.ok()) return done({ErrorCode::kInvalidRequest, std::string(config.status().message())});
+              if (validate_only) return done({});
+              Write(resource, *config, version, std::move(edit), std::move(done));
+            });
   });
+}
+
+void Configs::Prepare(const ConfigResource& resource, const ConfigText& before, const ConfigText& after,
+                      ProcessSettings::Prepared done) {
+  const bool sets = HasOtherProcessSetting(after, before);
+  if (resource.type != ConfigResource::Type::kBroker || (!sets && !HasOtherProcessSetting(before, after)))
+    return done(after);
+  if (process_ != nullptr && !resource.IsOfOtherBroker(parts_.options->id))
+    return process_->Prepare(resource.name.empty(), before, after, std::move(done));
+  // Any broker may remove a limit that has made another unreachable.
+  if (!sets) return done(after);
+  done(absl::InvalidArgumentError(
+      absl::StrCat("send changes of connection limits and TLS stores to broker ", resource.name, " itself")));
 }
 
 void Configs::Write(const ConfigResource& resource, const ConfigText& config, int32_t version, Edit edit, Done done) {

@@ -1,4 +1,4 @@
-// DescribeConfigs, AlterConfigs and IncrementalAlterConfigs (specification section 8.2).
+// ListConfigResources, DescribeConfigs, AlterConfigs and IncrementalAlterConfigs (specification section 8.2).
 #pragma once
 
 #include <functional>
@@ -10,6 +10,7 @@
 #include "broker/handlers/config_resource.h"
 #include "broker/handlers/entry_result.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/process_settings.h"
 #include "broker/protocol/messages.h"
 
 namespace synod::broker::handlers {
@@ -19,6 +20,11 @@ class Configs {
  public:
   explicit Configs(const AdminParts& parts) : parts_(parts) {}
 
+  // It outlives this object. Without one, connection limits and TLS stores cannot be changed.
+  void SetProcess(ProcessSettings* process) { process_ = process; }
+
+  void List(const RequestInfo& info, const protocol::ListConfigResourcesRequest& request,
+            Respond<protocol::ListConfigResourcesResponse> respond);
   void Describe(const RequestInfo& info, const protocol::DescribeConfigsRequest& request,
                 Respond<protocol::DescribeConfigsResponse> respond);
   // The request names all that the resource is to have; what it does not name is at its default again.
@@ -34,9 +40,13 @@ class Configs {
   template <typename Request, typename MakeEdit>
   void AlterAll(const Request& request, Respond<typename Request::Response> respond, MakeEdit make_edit);
   void Alter(const ConfigResource& resource, bool validate_only, Edit edit, Done done);
+  // Lets the process check and encrypt its part of a change.
+  void Prepare(const ConfigResource& resource, const cluster::ConfigText& before, const cluster::ConfigText& after,
+               ProcessSettings::Prepared done);
   void Write(const ConfigResource& resource, const cluster::ConfigText& config, int32_t version, Edit edit, Done done);
 
   const AdminParts parts_;
+  ProcessSettings* process_ = nullptr;
 };
 
 }  // namespace synod::broker::handlers

@@ -13,17 +13,24 @@ using protocol::ApiVersionsResponse;
 // ---- Exchange ----
 
 Exchange::Exchange(ApiFigures* figures, const Clock* clock, const protocol::RequestHeader& header, bool silent,
-                   Answer answer)
+                   std::shared_ptr<RequestQuota> quota, Answer answer)
     : figures_(figures),
       clock_(clock),
       begun_(clock->Monotonic()),
       version_(header.api_version),
       correlation_id_(header.correlation_id),
       silent_(silent),
+      quota_(std::move(quota)),
       answer_(std::move(answer)) {}
 
 Exchange::~Exchange() {
   if (answer_ != nullptr) answer_({Outcome::Kind::kClose, "a request was abandoned without a response"});
+}
+
+int32_t Exchange::BeginAnswer() {
+  if (quota_ == nullptr) return 0;
+  quota_->BeginWork();
+  return quota_->ThrottleMs();
 }
 
 void Exchange::Encode(const protocol::FetchResponse& response, std::string* frame) {
@@ -35,6 +42,7 @@ void Exchange::Encode(const protocol::FetchResponse& response, std::string* fram
 
 void Exchange::End(bool error, std::string frame, absl::Duration mute) {
   SYNOD_CHECK(answer_ != nullptr) << "a request was answered twice";
+  if (quota_ != nullptr) quota_->EndWork();
   figures_->errors += error ? 1 : 0;
   figures_->bytes_out += frame.size();
   for (const FilePart& part : file_parts_) figures_->bytes_out += part.records->bytes().size();
@@ -52,7 +60,7 @@ Dispatch::Dispatch(const Clock* clock, audit::Sink* audit) : clock_(clock), audi
   Serve<ApiVersionsRequest>(
       kAll, [this](const RequestInfo& info, const ApiVersionsRequest& request, Respond<ApiVersionsResponse> respond) {
         ApiVersionsResponse response = AnswerApiVersions(request, info.version, announced_);
-        if (features_ != nullptr && response.error_code == 0) features_(&response);
+        if (features_ != nullptr && response.error_code == 0) features_(request, &response);
         respond(response);
       });
 }
@@ -85,7 +93,17 @@ void Dispatch::Handle(std::string_view frame, const Client& client, Answer answe
   Api& api = found->second;
   ++api.figures->requests;
   api.figures->bytes_in += frame.size();
-  if (api.served.Contains(header->api_version)) return api.decode(*header, client, std::move(answer));
+  if (api.served.Contains(header->api_version)) {
+    // It precedes every login, so strangers could otherwise slow down all users.
+    const bool exempt = header->api_key == static_cast<int16_t>(protocol::ApiKey::kApiVersions) &&
+                        client.principal == access::kAnonymous;
+    const std::shared_ptr<RequestQuota> quota =
+        find_quota_ == nullptr || exempt ? nullptr : find_quota_(client, header->client_id);
+    if (quota != nullptr) quota->BeginWork();
+    api.decode(*header, client, quota, std::move(answer));
+    if (quota != nullptr) quota->EndWork();
+    return;
+  }
   ++api.figures->errors;
   if (header->api_key != static_cast<int16_t>(protocol::ApiKey::kApiVersions)) {
     return Close(absl::StrCat("unsupported version ", header->api_version, " of API key ", header->api_key),

@@ -69,23 +69,35 @@ struct ApiFigures {
 class Exchange {
  public:
   // `silent`: a good answer is not sent.
-  Exchange(ApiFigures* figures, const Clock* clock, const protocol::RequestHeader& header, bool silent, Answer answer);
+  Exchange(ApiFigures* figures, const Clock* clock, const protocol::RequestHeader& header, bool silent,
+           std::shared_ptr<RequestQuota> quota, Answer answer);
   ~Exchange();
   Exchange(const Exchange&) = delete;
 
   template <typename Response>
   void Finish(const Response& response) {
-    const bool error = response.HasError();
-    std::string frame;
-    if (!silent_) Encode(response, &frame);
-    int32_t throttle_ms = 0;
-    if constexpr (requires { response.throttle_time_ms; }) throttle_ms = response.throttle_time_ms;
-    End(error, std::move(frame), absl::Milliseconds(throttle_ms));
+    const int32_t throttle_ms = BeginAnswer();
+    if constexpr (requires { response.throttle_time_ms; }) {
+      if (throttle_ms <= response.throttle_time_ms) return Send(response, response.throttle_time_ms);
+      Response throttled = response;
+      throttled.throttle_time_ms = throttle_ms;
+      Send(throttled, throttle_ms);
+    } else {
+      Send(response, throttle_ms);
+    }
   }
   // See RequestInfo::file_records.
   std::shared_ptr<FileRecordsList> AllowFileRecords() { return file_records_ = std::make_shared<FileRecordsList>(); }
 
  private:
+  // Returns the throttle time that the quota asks for.
+  int32_t BeginAnswer();
+  template <typename Response>
+  void Send(const Response& response, int32_t throttle_ms) {
+    std::string frame;
+    if (!silent_) Encode(response, &frame);
+    End(response.HasError(), std::move(frame), absl::Milliseconds(throttle_ms));
+  }
   template <typename Response>
   void Encode(const Response& response, std::string* frame) {
     protocol::AppendResponse(response, version_, correlation_id_, frame);
@@ -99,6 +111,7 @@ class Exchange {
   const int16_t version_;
   const int32_t correlation_id_;
   const bool silent_;
+  const std::shared_ptr<RequestQuota> quota_;
   Answer answer_;
   std::shared_ptr<FileRecordsList> file_records_;
   std::vector<FilePart> file_parts_;
@@ -129,9 +142,12 @@ class Dispatch {
   void SetGate(std::unique_ptr<Gate> gate) { gate_ = std::move(gate); }
   uint64_t NextConnection() { return ++connections_; }
   // `describe` adds the cluster's features to every ApiVersions response.
-  void SetFeatures(absl::AnyInvocable<void(protocol::ApiVersionsResponse*)> describe) {
-    features_ = std::move(describe);
-  }
+  using DescribeFeatures =
+      absl::AnyInvocable<void(const protocol::ApiVersionsRequest&, protocol::ApiVersionsResponse*)>;
+  void SetFeatures(DescribeFeatures describe) { features_ = std::move(describe); }
+  // `find` is asked for every request, and returns null for one without a quota.
+  using FindQuota = absl::AnyInvocable<std::shared_ptr<RequestQuota>(const Client&, std::string_view client_id)>;
+  void SetQuotas(FindQuota find) { find_quota_ = std::move(find); }
   void CountDenial(std::string_view api) { ++figures_.at(api).denials; }
   audit::Sink* audit() const { return audit_; }
 
@@ -153,7 +169,8 @@ class Dispatch {
   const std::map<std::string_view, ApiFigures>& figures() const { return figures_; }
 
  private:
-  using Decoder = absl::AnyInvocable<void(const protocol::RequestHeader&, const Client&, Answer)>;
+  using Decoder = absl::AnyInvocable<void(const protocol::RequestHeader&, const Client&,
+                                          const std::shared_ptr<RequestQuota>&, Answer)>;
   struct Api {
     VersionRange served;
     ApiFigures* figures = nullptr;
@@ -171,7 +188,8 @@ class Dispatch {
   Executor* disk_reads_ = nullptr;
   size_t unsent_bytes_ = 0;
   uint64_t connections_ = 0;
-  absl::AnyInvocable<void(protocol::ApiVersionsResponse*)> features_;
+  DescribeFeatures features_;
+  FindQuota find_quota_;
   absl::AnyInvocable<bool() const> produce_backlogged_;
   std::map<std::string_view, ApiFigures> figures_;
   std::map<int16_t, Api> apis_;
@@ -185,7 +203,7 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
   ApiFigures* const figures = &figures_[Request::kName];
   Add(kKnown, served, announced,
       [this, figures, handler = std::move(handler)](const protocol::RequestHeader& header, const Client& client,
-                                                    Answer answer) mutable {
+                                                    const std::shared_ptr<RequestQuota>& quota, Answer answer) mutable {
         absl::StatusOr<Request> request = Request::Decode(header.body, header.api_version);
         if (!request.ok()) {
           ++figures->errors;
@@ -193,7 +211,7 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
         }
         bool silent = false;
         if constexpr (std::is_same_v<Request, protocol::ProduceRequest>) silent = request->acks == 0;
-        auto exchange = std::make_unique<Exchange>(figures, clock_, header, silent, std::move(answer));
+        auto exchange = std::make_unique<Exchange>(figures, clock_, header, silent, quota, std::move(answer));
         const bool from_files =
             std::is_same_v<Request, protocol::FetchRequest> && client.takes_files && disk_reads_ != nullptr;
         const RequestInfo info = {header.api_version,
@@ -205,7 +223,8 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
                                   client.principal,
                                   header.body.size(),
                                   from_files ? exchange->AllowFileRecords() : nullptr,
-                                  client.connection};
+                                  client.connection,
+                                  quota};
         Call<Request> call = {{Request::kKey, Request::kName, info},
                               *request,
                               [exchange = std::move(exchange)](const auto& response) { exchange->Finish(response); },

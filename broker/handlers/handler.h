@@ -13,6 +13,19 @@
 
 namespace synod::broker::handlers {
 
+// What one request may use of its client's request_percentage and controller_mutation_rate.
+class RequestQuota {
+ public:
+  virtual ~RequestQuota() = default;
+  // The loop works on the request between these two calls. Pairs may nest.
+  virtual void BeginWork() = 0;
+  virtual void EndWork() = 0;
+  // For partitions that are to be created or deleted. False, only if `may_refuse`: the client is over its quota.
+  virtual bool ChargeMutations(size_t partitions, bool may_refuse) = 0;
+  // For the response. Zero if the client is within both quotas.
+  virtual int32_t ThrottleMs() = 0;
+};
+
 // Who asks, and how.
 struct RequestInfo {
   int16_t version = 0;
@@ -26,7 +39,8 @@ struct RequestInfo {
   // For a Fetch on a connection that can send from files. Records of the response that are the bytes() of something in
   // this list are not copied. The response empties it.
   std::shared_ptr<FileRecordsList> file_records = nullptr;
-  uint64_t connection = 0;  // as Client::connection
+  uint64_t connection = 0;                        // as Client::connection
+  std::shared_ptr<RequestQuota> quota = nullptr;  // null: the client has none
 };
 
 // Answers a request. Called once, on the loop, inside the handler or any time later. The response is encoded before the

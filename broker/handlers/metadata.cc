@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/offsets_topic.h"
 #include "broker/handlers/live_leader.h"
 #include "broker/handlers/metadata_view.h"
 #include "broker/handlers/topic_name.h"
@@ -144,6 +145,10 @@ void Metadata::CreateIfMissing(const std::string& name, Question* question) {
     }
     return;
   }
+  // The client is told to ask again, and is throttled.
+  if (question->info.quota != nullptr &&
+      !question->info.quota->ChargeMutations(plan.topic.partitions.size(), /*may_refuse=*/true))
+    return;
   creating_.insert(name);
   // Whoever else creates it at the same time does as well. If nobody could, clients are told to come again.
   parts_.store->Commit(CreationOf(plan), [this, name](const cluster::WriteOutcome& outcome) {
@@ -179,7 +184,7 @@ protocol::MetadataResponse Metadata::Answer(const Question& question) const {
     for (const auto& wanted : *question.request.topics) {
       if (!seen.insert(wanted.topic_id).second) continue;  // the answer to a small request stays small
       std::string name;
-      const cluster::TopicInfo* const topic = parts_.image->topic(wanted.topic_id, &name);
+      const cluster::TopicInfo* const topic = cluster::ReadableTopic(*parts_.image, wanted.topic_id, &name);
       const bool there = topic != nullptr && !topic->deleting;
       response.topics.push_back(there ? view.Topic(name, *topic)
                                       : MetadataView::Refusal(std::nullopt, ErrorCode::kUnknownTopicId));
@@ -192,14 +197,14 @@ protocol::MetadataResponse Metadata::Answer(const Question& question) const {
     }
   }
   for (const std::string& name : question.names) {
-    const cluster::TopicInfo* const topic = parts_.image->topic(name);
+    const cluster::TopicInfo* const topic = cluster::ReadableTopic(*parts_.image, name);
     const bool there = topic != nullptr && !topic->deleting;
     response.topics.push_back(there ? view.Topic(name, *topic)
                                     : MetadataView::Refusal(name, WhyMissing(question, name)));
   }
   if (question.request.include_topic_authorized_operations) {
     for (auto& topic : response.topics) {
-      if (topic.error_code == 0) topic.topic_authorized_operations = kTopicOperations;
+      if (topic.error_code == 0 || !question.names.empty()) topic.topic_authorized_operations = kTopicOperations;
     }
   }
   if (question.request.include_cluster_authorized_operations)

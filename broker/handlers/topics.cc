@@ -24,6 +24,17 @@ using protocol::DeleteTopicsResponse;
 
 constexpr int16_t kKnowsDeletionDisabled = 3;  // first version of DeleteTopics that may be told so
 
+// The first versions that know THROTTLING_QUOTA_EXCEEDED. Older ones are served, and throttled afterwards.
+constexpr int16_t kCreateTopicsKnowsQuota = 6;
+constexpr int16_t kDeleteTopicsKnowsQuota = 5;
+constexpr int16_t kCreatePartitionsKnowsQuota = 3;
+
+EntryResult ChargeMutations(const RequestInfo& info, int16_t knows_quota, size_t partitions) {
+  if (info.quota == nullptr || info.quota->ChargeMutations(partitions, info.version >= knows_quota)) return {};
+  return {ErrorCode::kThrottlingQuotaExceeded,
+          "the client is over its controller_mutation_rate; retry after the throttle time"};
+}
+
 std::vector<BrokerId> Ids(const std::vector<int32_t>& numbers) {
   std::vector<BrokerId> ids;
   for (const int32_t number : numbers) ids.emplace_back(number);
@@ -58,28 +69,32 @@ void Describe(const AdminParts& parts, const TopicPlan& plan, CreateTopicsRespon
 
 }  // namespace
 
-void Topics::Create(const RequestInfo& /*info*/, const CreateTopicsRequest& request,
+void Topics::Create(const RequestInfo& info, const CreateTopicsRequest& request,
                     Respond<CreateTopicsResponse> respond) {
   std::vector<std::string> names;
   for (const auto& topic : request.topics) names.push_back(topic.name);
-  WhenCurrent(parts_, names, true,
-              [this, request, respond = std::move(respond)]() mutable { CreateAll(request, std::move(respond)); });
+  WhenCurrent(parts_, names, true, [this, info, request, respond = std::move(respond)]() mutable {
+    CreateAll(info, request, std::move(respond));
+  });
 }
 
-void Topics::CreateAll(const CreateTopicsRequest& request, Respond<CreateTopicsResponse> respond) {
+void Topics::CreateAll(const RequestInfo& info, const CreateTopicsRequest& request,
+                       Respond<CreateTopicsResponse> respond) {
   auto answer = std::make_shared<Gathering<CreateTopicsResponse>>(std::move(respond));
-  answer->response.topics.resize(request.topics.size());
   std::map<std::string, int> times;
   for (const auto& topic : request.topics) ++times[topic.name];
   PartitionBudget budget(parts_);
-  for (size_t i = 0; i < request.topics.size(); ++i) {
-    const auto& topic = request.topics[i];
-    auto& out = answer->response.topics[i];
+  for (const auto& topic : request.topics) {
+    const int count = std::exchange(times[topic.name], 0);
+    if (count == 0) continue;  // a repeated name gets one entry
+    const size_t i = answer->response.topics.size();
+    auto& out = answer->response.topics.emplace_back();
     out.name = topic.name;
-    const TopicPlan plan =
-        times[topic.name] > 1
-            ? TopicPlan{{ErrorCode::kInvalidRequest, "the topic appears more than once in the request"}}
-            : Plan(parts_, topic, &budget);
+    TopicPlan plan = count > 1
+                         ? TopicPlan{{ErrorCode::kInvalidRequest, "the topic appears more than once in the request"}}
+                         : Plan(parts_, topic, &budget);
+    if (plan.outcome.ok() && !request.validate_only)
+      plan.outcome = ChargeMutations(info, kCreateTopicsKnowsQuota, plan.topic.partitions.size());
     if (plan.outcome.ok()) Describe(parts_, plan, &out);
     if (!plan.outcome.ok() || request.validate_only) {
       out.error_code = plan.outcome.code();
@@ -134,10 +149,12 @@ void Topics::Delete(const RequestInfo& info, const DeleteTopicsRequest& request,
     }
     return answer->Close();
   }
-  WhenCurrent(parts_, names, false, [this, answer, timeout_ms = request.timeout_ms] { DeleteAll(answer, timeout_ms); });
+  WhenCurrent(parts_, names, false,
+              [this, info, answer, timeout_ms = request.timeout_ms] { DeleteAll(info, answer, timeout_ms); });
 }
 
-void Topics::DeleteAll(const std::shared_ptr<Gathering<DeleteTopicsResponse>>& answer, int32_t timeout_ms) {
+void Topics::DeleteAll(const RequestInfo& info, const std::shared_ptr<Gathering<DeleteTopicsResponse>>& answer,
+                       int32_t timeout_ms) {
   for (size_t i = 0; i < answer->response.responses.size(); ++i) {
     auto& out = answer->response.responses[i];
     answer->Open();
@@ -158,6 +175,11 @@ void Topics::DeleteAll(const std::shared_ptr<Gathering<DeleteTopicsResponse>>& a
     if (topic != nullptr) {
       out.name = name;
       out.topic_id = topic->id;
+      if (EntryResult refused = ChargeMutations(info, kDeleteTopicsKnowsQuota, topic->partitions.size());
+          !refused.ok()) {
+        done(std::move(refused));
+        continue;
+      }
     }
     DeleteOne(name_given, id_given, std::move(done));
   }
@@ -206,11 +228,11 @@ void Topics::AwaitEnd(const std::string& name, const TopicId& id, Done done) {
   parts_.waits->EndWhen(name, is_gone, std::move(done));
 }
 
-void Topics::AddPartitions(const RequestInfo& /*info*/, const CreatePartitionsRequest& request,
+void Topics::AddPartitions(const RequestInfo& info, const CreatePartitionsRequest& request,
                            Respond<CreatePartitionsResponse> respond) {
   std::vector<std::string> names;
   for (const auto& topic : request.topics) names.push_back(topic.name);
-  WhenCurrent(parts_, names, false, [this, request, names, respond = std::move(respond)]() mutable {
+  WhenCurrent(parts_, names, false, [this, info, request, names, respond = std::move(respond)]() mutable {
     auto answer = std::make_shared<Gathering<CreatePartitionsResponse>>(std::move(respond));
     answer->response.results.resize(request.topics.size());
     std::map<std::string, int> times;
@@ -226,14 +248,15 @@ void Topics::AddPartitions(const RequestInfo& /*info*/, const CreatePartitionsRe
       if (times[names[i]] > 1) {
         done({ErrorCode::kInvalidRequest, "the topic appears more than once in the request"});
       } else {
-        AddTo(request.topics[i], request.validate_only, std::move(done));
+        AddTo(info, request.topics[i], request.validate_only, std::move(done));
       }
     }
     answer->Close();
   });
 }
 
-void Topics::AddTo(const CreatePartitionsRequest::Topics& wish, bool validate_only, Done done) {
+void Topics::AddTo(const RequestInfo& info, const CreatePartitionsRequest::Topics& wish, bool validate_only,
+                   Done done) {
   std::optional<std::vector<controller::Replicas>> places;
   if (wish.assignments) {
     places.emplace();
@@ -243,9 +266,12 @@ void Topics::AddTo(const CreatePartitionsRequest::Topics& wish, bool validate_on
     return GrowTopic(parts, count, places, topic);
   };
   const cluster::TopicInfo* const topic = parts_.image->topic(wish.name);
-  if (validate_only && topic != nullptr) {
+  if ((validate_only || info.quota != nullptr) && topic != nullptr) {
     cluster::TopicInfo trial = *topic;
-    return done(edit(&trial));
+    EntryResult outcome = edit(&trial);
+    if (outcome.ok() && !validate_only)
+      outcome = ChargeMutations(info, kCreatePartitionsKnowsQuota, trial.partitions.size() - topic->partitions.size());
+    if (!outcome.ok() || validate_only) return done(std::move(outcome));
   }
   ChangeTopic(parts_, wish.name, edit, [this, name = wish.name, done = std::move(done)](EntryResult outcome) mutable {
     if (!outcome.ok()) return done(std::move(outcome));

@@ -28,13 +28,16 @@ class Topics {
                      Respond<protocol::CreatePartitionsResponse> respond);
 
  private:
-  void CreateAll(const protocol::CreateTopicsRequest& request, Respond<protocol::CreateTopicsResponse> respond);
+  void CreateAll(const RequestInfo& info, const protocol::CreateTopicsRequest& request,
+                 Respond<protocol::CreateTopicsResponse> respond);
   void CreateOne(const TopicPlan& plan, Done done);
-  void DeleteAll(const std::shared_ptr<Gathering<protocol::DeleteTopicsResponse>>& answer, int32_t timeout_ms);
+  void DeleteAll(const RequestInfo& info, const std::shared_ptr<Gathering<protocol::DeleteTopicsResponse>>& answer,
+                 int32_t timeout_ms);
   // By its name, or if that is not given by its id.
   void DeleteOne(const std::optional<std::string>& name, const TopicId& id, Done done);
   void AwaitEnd(const std::string& name, const TopicId& id, Done done);
-  void AddTo(const protocol::CreatePartitionsRequest::Topics& wish, bool validate_only, Done done);
+  void AddTo(const RequestInfo& info, const protocol::CreatePartitionsRequest::Topics& wish, bool validate_only,
+             Done done);
 
   const AdminParts parts_;
 };

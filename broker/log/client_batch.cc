@@ -37,14 +37,14 @@ std::optional<Appended> RefuseSize(size_t size, const TopicSettings& settings) {
 }
 
 // Step 7, and what we do not offer.
-std::optional<Appended> RefuseHeader(const BatchHeader& batch) {
+std::optional<Appended> RefuseHeader(const BatchHeader& batch, const TopicSettings& settings) {
   if ((batch.attributes & BatchHeader::kControl) != 0)
     return Refuse(ErrorCode::kInvalidRecord, "clients must not write control batches");
   if (batch.transactional() && batch.producer_id < 0)
     return Refuse(ErrorCode::kInvalidRecord, "a transactional batch must have a producer id");
   if ((batch.attributes & BatchHeader::kDeleteHorizon) != 0)
     return Refuse(ErrorCode::kInvalidRecord, "clients must not set a delete horizon");
-  if (batch.append_time())
+  if (batch.append_time() && settings.log_append_time)
     return Refuse(ErrorCode::kInvalidTimestamp, "clients must not set the timestamp type LogAppendTime");
   if (batch.base_offset != 0) return Refuse(ErrorCode::kInvalidRecord, "the base offset of a produced batch must be 0");
   if (batch.record_count < 1 || batch.record_count != batch.last_offset_delta + int64_t{1}) {
@@ -188,7 +188,7 @@ std::optional<int> LevelOf(Codec codec, const TopicSettings& settings, size_t by
 
 std::optional<Appended> RefuseClientBatch(std::string_view bytes, const TopicSettings& settings) {
   if (std::optional<Appended> refused = RefuseFraming(bytes, settings)) return refused;
-  return RefuseHeader(BatchHeader::Decode(bytes));
+  return RefuseHeader(BatchHeader::Decode(bytes), settings);
 }
 
 ValidatedBatch BatchValidator::Validate(std::string_view bytes, const TopicPartition& partition,
@@ -196,7 +196,7 @@ ValidatedBatch BatchValidator::Validate(std::string_view bytes, const TopicParti
   if (auto refused = RefuseFraming(bytes, settings)) return Invalid(refused->error, std::move(refused->message));
   if (!ChecksumMatches(bytes)) return Invalid(ErrorCode::kCorruptMessage, "the batch checksum does not match");
   const BatchHeader batch = BatchHeader::Decode(bytes);
-  if (auto refused = RefuseHeader(batch)) return Invalid(refused->error, std::move(refused->message));
+  if (auto refused = RefuseHeader(batch, settings)) return Invalid(refused->error, std::move(refused->message));
   const std::string_view body = bytes.substr(kBatchHeaderBytes);
   if (batch.codec() == Codec::kNone) return ValidateRecords(bytes, body, partition, settings, now_ms);
 
@@ -220,7 +220,10 @@ ValidatedBatch BatchValidator::Validate(std::string_view bytes, const TopicParti
 ValidatedBatch BatchValidator::ValidateRecords(std::string_view bytes, std::string_view records,
                                                const TopicPartition& partition, const TopicSettings& settings,
                                                int64_t now_ms) {
-  const BatchHeader batch = BatchHeader::Decode(bytes);
+  BatchHeader batch = BatchHeader::Decode(bytes);
+  // The topic decides the timestamp type.
+  const bool marked = batch.append_time();
+  batch.attributes = static_cast<int16_t>(batch.attributes & ~BatchHeader::kAppendTime);
   RecordScan scan(batch, partition, settings, now_ms);
   ValidatedBatch result = scan.Run(records);
   result.bytes_read = records.size();
@@ -231,7 +234,7 @@ ValidatedBatch BatchValidator::ValidateRecords(std::string_view bytes, std::stri
   if (!settings.log_append_time) fields.max_timestamp = scan.max_timestamp();
   const Codec codec = settings.compression.value_or(batch.codec());
   if (codec == batch.codec() && scan.numbered()) {
-    if (fields.max_timestamp != batch.max_timestamp)
+    if (marked || fields.max_timestamp != batch.max_timestamp)
       result.rewritten = EncodeBatch(fields, bytes.substr(kBatchHeaderBytes));
     return result;
   }

@@ -60,6 +60,7 @@ struct BrokerOptions {
   // ---- requests ----
   int32_t fetch_max_bytes = 57671680;            // fetch.max.bytes
   int32_t socket_request_max_bytes = 104857600;  // socket.request.max.bytes
+  bool rack_aware_fetch = false;                 // replica.selector.class is RackAwareReplicaSelector
   // ---- authorization (A14) ----
   bool authorizer = false;                // authorizer.class.name is set
   std::vector<std::string> super_users;   // super.users
@@ -83,6 +84,7 @@ struct BrokerOptions {
 
   // ---- upkeep ----
   absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
+  absl::Duration cleaner_backoff = absl::Seconds(15);          // log.cleaner.backoff.ms
   absl::Duration high_watermark_checkpoint_interval =
       absl::Seconds(5);  // replica.high.watermark.checkpoint.interval.ms
 };

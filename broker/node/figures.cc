@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -62,10 +63,11 @@ std::map<TopicPartition, std::optional<int64_t>> PositionsOf(const group::LiveGr
                                                              const cluster::ClusterImage& image) {
   std::map<TopicPartition, std::optional<int64_t>> positions;
   for (const group::Offsets::Line& line : live.offsets().All()) positions[line.partition] = line.value->offset;
-  if (live.group().protocol_type() != "consumer") return positions;
-  for (const auto& [id, member] : live.group().members().by_id()) {
+  if (live.protocol_type() != "consumer") return positions;
+  const group::Generation view = live.ClassicView();
+  for (const group::MemberFacts& member : view.members) {
     for (const TopicPartition& partition :
-         protocol::ReadConsumerAssignment(member.facts.assignment, kAssignedPartitionsMax)) {
+         protocol::ReadConsumerAssignment(member.assignment, kAssignedPartitionsMax)) {
       if (image.partition(partition) != nullptr) positions.try_emplace(partition);
     }
   }
@@ -89,6 +91,7 @@ Figures Node::GetFigures() const {
   };
   figures.produce_quotas = quota_counts(users_.throttler().produce());
   figures.fetch_quotas = quota_counts(users_.throttler().fetch());
+  figures.request_quotas = quota_counts(users_.throttler().requests());
   for (const auto& [id, broker] : image.brokers()) {
     const cluster::Endpoint& endpoint = broker.endpoints.front();
     figures.brokers.push_back({id, absl::StrCat(endpoint.host, ":", endpoint.port), broker.rack, broker.leaving});
@@ -166,10 +169,8 @@ void Node::CountGroups(Figures* figures) const {
   groups_.List(&groups);
   for (const group::LiveGroup* group : groups) {
     ++figures->groups.coordinated;
-    figures->groups.members += static_cast<int32_t>(group->group().members().size());
-    const group::GroupState state = group->group().state();
-    if (state == group::GroupState::kPreparingRebalance || state == group::GroupState::kCompletingRebalance)
-      ++figures->groups.rebalancing;
+    figures->groups.members += static_cast<int32_t>(group->member_count());
+    if (group->member_count() > 0 && std::string_view(group->state_name()) != "Stable") ++figures->groups.rebalancing;
     for (const auto& [name, committed] : PositionsOf(*group, *parts_.image)) {
       figures->group_offsets.push_back({group->name(), name, committed, std::nullopt});
       const replication::Partition* const partition = replicas_.Find(name.topic, name.partition);

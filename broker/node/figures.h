@@ -147,6 +147,7 @@ struct Figures {
   uint64_t acls = 0;
   QuotaCounts produce_quotas;
   QuotaCounts fetch_quotas;
+  QuotaCounts request_quotas;  // request_percentage and controller_mutation_rate
 
   GroupCounts groups;
   TransactionCounts transactions;

@@ -11,7 +11,8 @@ Node::Node(Parts parts)
       config_(parts_.options, parts_.image),
       random_(parts_.seed),
       dispatch_(parts_.clock, parts_.audit),
-      users_({parts_.image, parts_.store, parts_.loop, parts_.clock, parts_.scram_users, parts_.quota_window},
+      users_({parts_.image, parts_.store, parts_.loop, parts_.clock, parts_.scram_users, parts_.quota_window,
+              parts_.options},
              &dispatch_),
       lost_leaders_(parts_.fetches, parts_.loop, [this] { admin_.OnImage({}); }),
       replicas_({parts_.options, parts_.clock, parts_.loop, parts_.worker, parts_.files, parts_.sync_runner,
@@ -24,6 +25,7 @@ Node::Node(Parts parts)
             &admin_, &groups_, parts_.fetches, users_.throttler(), &dispatch_),
       waits_(parts_.loop) {
   admin_.metadata.SetLostLeaders(&lost_leaders_.brokers());
+  admin_.configs.SetProcess(parts_.process_settings);
 }
 
 void Node::OnRegistered(const Registration& registration) {

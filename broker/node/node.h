@@ -56,6 +56,7 @@ class Node {
     audit::Sink* audit = nullptr;                // null while auditing is off
     auth::ScramUsers* scram_users = nullptr;     // filled from the image; may be null
     users::QuotaWindow quota_window = {};
+    handlers::ProcessSettings* process_settings = nullptr;  // may be null
   };
   explicit Node(Parts parts);
   Node(const Node&) = delete;

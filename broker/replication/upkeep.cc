@@ -1,5 +1,6 @@
 #include "broker/replication/upkeep.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/cluster/features.h"
@@ -14,6 +15,7 @@ void Upkeep::Start() {
   Every(parts_.options->replica_lag_time_max / 2, &Upkeep::CheckInSync);
   Every(parts_.options->high_watermark_checkpoint_interval, &Upkeep::CheckpointHighWatermarks);
   Every(parts_.options->retention_check_interval, &Upkeep::Retain);
+  Every(std::max(parts_.options->cleaner_backoff, absl::Milliseconds(10)), &Upkeep::Compact);
 }
 
 void Upkeep::Every(absl::Duration interval, void (Upkeep::*work)()) {

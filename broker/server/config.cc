@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
@@ -25,9 +26,12 @@
 namespace synod::broker::server {
 namespace {
 
-// Synod 0.1 started with any value of these keys, and its files keep working.
+// Earlier releases started with any value of these keys, and their files keep working.
 bool StartsDespiteBadValue(std::string_view key) {
-  return key.starts_with("compression.") || key == "log.roll.jitter.ms" || key == "max.decompressed.message.bytes";
+  return key.starts_with("compression.") || key == "log.roll.jitter.ms" || key == "max.decompressed.message.bytes" ||
+         key.starts_with("group.consumer.") || key.starts_with("controller.quota.") ||
+         key == "log.cleaner.backoff.ms" || key == "replica.selector.class" ||
+         (IsConnectionKey(key) && key != "max.connections");
 }
 
 class Parser {
@@ -66,10 +70,12 @@ class Parser {
     SYNOD_RETURN_IF_ERROR(CompleteConfig(host_name, &raw_));
     SYNOD_RETURN_IF_ERROR(CompleteAuthorizer(&raw_));
     SYNOD_RETURN_IF_ERROR(CompleteAdminSecurity(&raw_));
+    for (const auto& [key, property] : raw_.given) NoteEffective(property);
     for (const auto& [why, properties] : without_effect_) {
       std::vector<std::string> unused;
       for (const Property* property : properties) {
         if (raw_.used.contains(property->key)) continue;
+        raw_.config.effective.erase(property->key);
         // An ignored key may hold a plugin's secret under any name. A topic setting is no secret.
         if (cluster::FindTopicSettingOfBroker(property->key) == nullptr && !StartsDespiteBadValue(property->key))
           runtime::MarkUnknownKey(&raw_.given.at(property->key));
@@ -85,13 +91,21 @@ class Parser {
   }
 
  private:
+  void NoteEffective(const Property& property) {
+    if (property.hide_key || property.value.empty()) return;
+    // Kafka does not show the super users either.
+    const bool secret = runtime::RedactedValue(property) != property.value || property.key == "super.users";
+    raw_.config.effective[property.key] = secret ? std::nullopt : std::optional(property.value);
+  }
+
   // A18: decides what messages may show of the line.
   absl::Status Mark(Property* property) const {
     const std::string& key = property->key;
     const bool security = key.starts_with("ssl.") || key.starts_with("synod.admin.ssl.") || key.starts_with("sasl.") ||
                           key.starts_with("listener.name.") || key.starts_with("zookeeper.ssl.");
     if (IsCompleted(key) || IsAuthorizerKey(key) || key == "config.providers" || (security && !property->hide_key) ||
-        keys_.HasSetter(key) || !cluster::ReadTopicDefaults({{key, property->value}}).used.empty())
+        keys_.HasSetter(key) || IsConnectionKey(key) ||
+        !cluster::ReadTopicDefaults({{key, property->value}}).used.empty())
       return runtime::MarkKnownKey(property);
     if (keys_.Classify(key, property->value).kind == runtime::KeyVerdict::Kind::kUnknown)
       runtime::MarkUnknownKey(property);
@@ -100,12 +114,33 @@ class Parser {
 
   absl::Status Take(const Property& property) {
     if (IsCompleted(property.key)) return absl::OkStatus();
-    if (keys_.HasSetter(property.key)) return keys_.Set(property.key, property);
+    if (keys_.HasSetter(property.key)) return TakeWithSetter(property);
+    if (IsConnectionKey(property.key)) return TakeConnectionLimit(property);
     const cluster::TopicDefaults topics = cluster::ReadTopicDefaults({{property.key, property.value}});
     if (!topics.used.empty()) return TakeTopicDefault(property, topics);
     const auto [verdict, reason] = keys_.Classify(property.key, property.value);
     if (verdict == runtime::KeyVerdict::Kind::kRefused) return InvalidProperty(property, reason);
     if (verdict != runtime::KeyVerdict::Kind::kHarmless) WithoutEffect(property, reason);
+    return absl::OkStatus();
+  }
+
+  absl::Status TakeWithSetter(const Property& property) {
+    absl::Status status = keys_.Set(property.key, property);
+    if (status.ok() || !StartsDespiteBadValue(property.key)) return status;
+    WithoutEffect(property, absl::StripPrefix(status.message(), Describe(property) + ": "));
+    return absl::OkStatus();
+  }
+
+  absl::Status TakeConnectionLimit(const Property& property) {
+    if (property.value.empty()) return absl::OkStatus();
+    const absl::Status status = raw_.config.connections.Set(property.key, property.value);
+    if (status.ok()) return absl::OkStatus();
+    // Ignoring a list that shuts an address out would let it in.
+    for (const std::string& item : runtime::SplitList(property.value)) {
+      if (int limit = -1; absl::SimpleAtoi(item.substr(item.rfind(':') + 1), &limit) && limit == 0)
+        return InvalidProperty(property, status.message());
+    }
+    WithoutEffect(property, status.message());
     return absl::OkStatus();
   }
 

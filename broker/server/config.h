@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/options.h"
 #include "broker/server/config_surroundings.h"
+#include "broker/server/connection_settings.h"
 #include "broker/server/security_config.h"
 #include "broker/users/quota_window.h"
 #include "coordinator/base/secret.h"
@@ -40,9 +42,10 @@ struct BrokerConfig {
   // What is told to clients, and written into the ensemble. [0] is for the other brokers. A port of 0 stands for the
   // one that its listener got.
   std::vector<cluster::Endpoint> endpoints;
-  uint32_t max_connections = INT32_MAX;                     // max.connections
+  ConnectionSettings connections;
   absl::Duration connections_max_idle = absl::Minutes(10);  // connections.max.idle.ms
   SecurityConfig security;
+  Secret password_encoder_secret;   // password.encoder.secret
   users::QuotaWindow quota_window;  // quota.window.*
   // ---- the ensemble ----
   std::string ensemble;                                // zookeeper.connect without the chroot: "host:2181,host:2181"
@@ -70,6 +73,8 @@ struct BrokerConfig {
   std::string audit_file;               // synod.audit.file; empty: in the log directory
   // Keys and values in force, by key; secrets are left out. For operators.
   std::vector<std::pair<std::string, std::string>> given;
+  // Those of them that have an effect, with nullopt for a secret. For DescribeConfigs.
+  std::map<std::string, std::optional<std::string>> effective;
   // For the log at the start.
   std::vector<std::string> warnings;
 };

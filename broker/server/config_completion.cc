@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "broker/cluster/group_settings.h"
 #include "broker/server/config_authorizer.h"
 #include "broker/server/config_security.h"
 #include "broker/server/ensemble_security.h"
@@ -51,6 +52,7 @@ class Completion {
     SYNOD_RETURN_IF_ERROR(CompleteListeners(host_name_, &raw_));
     SYNOD_RETURN_IF_ERROR(CompleteSecurity(&raw_));
     SYNOD_RETURN_IF_ERROR(CompleteEnsembleSecurity(&raw_));
+    ReconcileConsumerGroups();
     return CheckTogether();
   }
 
@@ -64,21 +66,30 @@ class Completion {
                            "controller among themselves");
   }
 
-  // In Kafka a limit of 0 shuts addresses out: all but the overrides, or one of the overrides.
   absl::Status CheckAddressFilter() const {
-    for (const char* key : {"max.connections.per.ip", "max.connections.per.ip.overrides"}) {
-      const Property* property = raw_.Find(key);
-      if (property == nullptr) continue;
-      for (const absl::string_view item : absl::StrSplit(property->value, ',')) {
-        int64_t limit = -1;
-        if (!absl::SimpleAtoi(item.substr(item.rfind(':') + 1), &limit) || limit != 0) continue;
-        return InvalidProperty(
-            *property,
-            "connections are not filtered by address, so every host could connect: use a firewall, and "
-            "remove the key");
-      }
+    const absl::Status status = config_.connections.CheckSomeAddressIsAllowed();
+    return status.ok() ? absl::OkStatus() : InvalidProperty(*raw_.Find("max.connections.per.ip"), status.message());
+  }
+
+  // Kafka refuses these contradictions, but earlier releases of Synod started with them.
+  void ReconcileConsumerGroups() {
+    ConsumerGroupOptions& options = config_.options.consumer_groups;
+    if (options.heartbeat_interval.value >= options.session_timeout.value) {
+      config_.warnings.emplace_back(
+          "group.consumer.heartbeat.interval.ms must be less than group.consumer.session.timeout.ms; both have their "
+          "defaults");
+      options.heartbeat_interval = ConsumerGroupOptions().heartbeat_interval;
+      options.session_timeout = ConsumerGroupOptions().session_timeout;
     }
-    return absl::OkStatus();
+    for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
+      GroupDuration& duration = options.*setting.of_broker;
+      if (duration.min <= duration.value && duration.value <= duration.max) continue;
+      config_.warnings.push_back(absl::StrCat(setting.BrokerKey(), " (", absl::FormatDuration(duration.value),
+                                              ") is not between ", setting.BrokerKey("min."), " and ",
+                                              setting.BrokerKey("max."), "; the bounds are widened to include it"));
+      duration.min = std::min(duration.min, duration.value);
+      duration.max = std::max(duration.max, duration.value);
+    }
   }
 
   absl::Status TakeId() {

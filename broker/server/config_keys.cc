@@ -4,9 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "broker/cluster/features.h"
+#include "broker/cluster/group_settings.h"
 #include "broker/cluster/topic_config.h"
 #include "broker/server/ineffective_keys.h"
 #include "coordinator/runtime/program/config_file.h"
@@ -46,6 +48,50 @@ runtime::Setter FeatureNames(std::vector<std::string>* out) {
   };
 }
 
+runtime::Setter SecretText(Secret* out) {
+  return [=](const Property& property, runtime::Dialect /*dialect*/) {
+    *out = Secret(property.value);
+    return absl::OkStatus();
+  };
+}
+
+runtime::Setter ReplicaSelector(bool* rack_aware) {
+  return [=](const Property& property, runtime::Dialect /*dialect*/) {
+    const std::string known = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+    *rack_aware = property.value == known;
+    return *rack_aware ? absl::OkStatus() : InvalidProperty(property, "Java classes are not loaded; use " + known);
+  };
+}
+
+runtime::Setter AssignorNames(std::vector<std::string>* out) {
+  return [=](const Property& property, runtime::Dialect /*dialect*/) {
+    const std::string package = "org.apache.kafka.coordinator.group.assignor.";
+    std::vector<std::string> names = runtime::SplitList(property.value);
+    bool known = !names.empty();
+    for (std::string& name : names) {
+      if (name == package + "UniformAssignor") name = "uniform";
+      if (name == package + "RangeAssignor") name = "range";
+      known &= name == "uniform" || name == "range";
+    }
+    if (!known) return InvalidProperty(property, "must list uniform, range or both");
+    *out = std::move(names);
+    return absl::OkStatus();
+  };
+}
+
+runtime::Setter MigrationPolicy(ConsumerGroupOptions* out) {
+  return [=](const Property& property, runtime::Dialect /*dialect*/) {
+    const std::string policy = absl::AsciiStrToLower(property.value);
+    const bool upgrade = policy == "bidirectional" || policy == "upgrade";
+    const bool downgrade = policy == "bidirectional" || policy == "downgrade";
+    if (!upgrade && !downgrade && policy != "disabled")
+      return InvalidProperty(property, "must be bidirectional, upgrade, downgrade or disabled");
+    out->upgrade = upgrade;
+    out->downgrade = downgrade;
+    return absl::OkStatus();
+  };
+}
+
 void AddTopics(BrokerOptions* o, Setters* setters) {
   setters->merge(Setters{
       {"num.partitions", Integer(&o->num_partitions, 1, kInt32Max)},
@@ -71,6 +117,8 @@ void AddReplication(BrokerOptions* o, Setters* setters) {
       {"replica.fetch.response.max.bytes", Integer(&o->replica_fetch_response_max_bytes, 0, kInt32Max)},
       {"synod.isr.change.interval.ms", Millis(&o->isr_change_interval, 1, 60000)},
       {"replica.high.watermark.checkpoint.interval.ms", Millis(&o->high_watermark_checkpoint_interval, 1)},
+      {"replica.selector.class", ReplicaSelector(&o->rack_aware_fetch)},
+      {"log.cleaner.backoff.ms", Millis(&o->cleaner_backoff, 0, kInt64Max / 1000000)},
       {"log.retention.check.interval.ms", Millis(&o->retention_check_interval, 1, kInt64Max / 1000000)},
   });
 }
@@ -87,6 +135,21 @@ void AddGroups(BrokerOptions* o, Setters* setters) {
   });
 }
 
+void AddConsumerGroups(ConsumerGroupOptions* o, Setters* setters) {
+  setters->merge(Setters{
+      {"group.consumer.max.size", Integer(&o->max_size, 1, kInt32Max)},
+      {"group.consumer.assignors", AssignorNames(&o->assignors)},
+      {"group.consumer.migration.policy", MigrationPolicy(o)},
+  });
+  for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
+    GroupDuration* const duration = &(o->*setting.of_broker);
+    const int64_t least = duration == &o->assignment_interval ? 0 : 1;
+    setters->emplace(setting.BrokerKey(), Millis(&duration->value, least));
+    setters->emplace(setting.BrokerKey("min."), Millis(&duration->min, least));
+    setters->emplace(setting.BrokerKey("max."), Millis(&duration->max, least));
+  }
+}
+
 void AddTransactions(BrokerOptions* o, Setters* setters) {
   setters->merge(Setters{
       {"transaction.max.timeout.ms", Millis(&o->transaction_timeout_max, 1)},
@@ -101,7 +164,7 @@ void AddDoors(BrokerConfig* c, Setters* setters) {
       {"broker.rack", Text(&c->options.rack)},
       {"fetch.max.bytes", Integer(&c->options.fetch_max_bytes, 1024, kInt32Max)},
       {"socket.request.max.bytes", Integer(&c->options.socket_request_max_bytes, 1, kRequestMax)},
-      {"max.connections", Integer(&c->max_connections, 0, kInt32Max)},
+      {"max.connections", Integer(&c->connections.policy.broker.connections, 0, kInt32Max)},
       {"connections.max.idle.ms", IdleLimit(&c->connections_max_idle)},
       {"synod.authentication.timeout.ms", Millis(&c->security.authentication_timeout, 1)},
       {"synod.max.unauthenticated.connections", Integer(&c->security.unauthenticated_max, 1, kInt32Max)},
@@ -109,6 +172,10 @@ void AddDoors(BrokerConfig* c, Setters* setters) {
        Integer(&c->security.unauthenticated_per_address_max, 1, kInt32Max)},
       {"quota.window.num", Integer(&c->quota_window.samples, 1, kInt32Max)},
       {"quota.window.size.seconds", runtime::Duration(&c->quota_window.sample, absl::Seconds(1), 1, kInt32Max)},
+      {"controller.quota.window.num", Integer(&c->quota_window.mutation_samples, 1, kInt32Max)},
+      {"controller.quota.window.size.seconds",
+       runtime::Duration(&c->quota_window.mutation_sample, absl::Seconds(1), 1, kInt32Max)},
+      {"password.encoder.secret", SecretText(&c->password_encoder_secret)},
       {"zookeeper.session.timeout.ms", Millis(&c->session_timeout, 1)},
       {"zookeeper.connection.timeout.ms", Millis(&c->ensemble_within, 1)},
       {"synod.zookeeper.auth.file", Text(&c->ensemble_auth_file)},
@@ -142,11 +209,14 @@ runtime::KeyTable MakeKeyTable(BrokerConfig* config) {
   AddTopics(&config->options, &setters);
   AddReplication(&config->options, &setters);
   AddGroups(&config->options, &setters);
+  AddConsumerGroups(&config->options.consumer_groups, &setters);
   AddTransactions(&config->options, &setters);
   AddDoors(config, &setters);
   std::vector<std::string> other_keys = {"broker.id", "listeners",         "advertised.listeners",
                                          "log.dirs",  "zookeeper.connect", "log.retention.hours"};
   other_keys.insert(other_keys.end(), {"authorizer.class.name", "super.users", "allow.everyone.if.no.acl.found"});
+  other_keys.insert(other_keys.end(),
+                    {"max.connections.per.ip", "max.connections.per.ip.overrides", "max.connection.creation.rate"});
   for (const cluster::TopicSetting& setting : cluster::TopicSettingTable()) other_keys.emplace_back(setting.broker_key);
   return {kDialect, std::move(setters), IneffectiveKeys(), std::move(other_keys)};
 }

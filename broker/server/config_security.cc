@@ -131,10 +131,6 @@ class SecurityCompletion {
 
   absl::Status TakeListener(const Listener& listener) {
     if (!UsesTls(listener)) SYNOD_RETURN_IF_ERROR(CheckNoCertificateRequired(listener));
-    if (const Property* limit = raw_.Find(PrefixOf(listener) + "max.connections");
-        limit != nullptr && limit->value == "0")
-      return InvalidProperty(*limit,
-                             "a listener has no limit of its own, so this one would be open; remove the listener");
     const ScopedKeys keys(&raw_, {PrefixOf(listener), ""});
     const bool secured = UsesTls(listener) || UsesSasl(listener);
     if (secured || raw_.Find("authorizer.class.name") != nullptr)

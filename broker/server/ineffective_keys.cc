@@ -20,11 +20,9 @@ constexpr std::string_view kPolicy =
 constexpr std::string_view kNoJava = "Java classes are not loaded";
 constexpr std::string_view kMetrics = "metrics are served at /metrics on the admin server (synod.admin.port)";
 constexpr std::string_view kOffsets =
-    "committed offsets are stored in the ensemble; there is no __consumer_offsets topic";
+    "committed offsets are stored in the ensemble; __consumer_offsets is a read-only view of them";
 constexpr std::string_view kTransactions = "transactions are stored in the ensemble, and always verified";
-constexpr std::string_view kNewGroups =
-    "only the classic group protocol is supported, not those of KIP-848 and KIP-932";
-constexpr std::string_view kQuotas = "the only client quotas are producer_byte_rate and consumer_byte_rate";
+constexpr std::string_view kNewGroups = "share groups and streams groups are not supported";
 constexpr std::string_view kDynamic = "set replication throttles on the running cluster, with kafka-configs";
 constexpr std::string_view kTiered =
     "tiered storage is not supported, so records in remote storage would be unreadable; remove this key if there are "
@@ -35,14 +33,12 @@ constexpr std::string_view kNoControllerRequests =
 constexpr std::string_view kWaiting = "delayed requests need no periodic purge";
 constexpr std::string_view kCompaction =
     "the log cleaner is not configurable; it compacts one partition at a time with a fixed amount of memory";
-constexpr std::string_view kConnections =
-    "the only connection limit is max.connections, which applies to all addresses together";
 constexpr std::string_view kSockets = "the operating system sizes socket buffers automatically";
 constexpr std::string_view kPeers =
     "inter-broker connections are not configurable; brokers reconnect within milliseconds";
 constexpr std::string_view kSynced = "records are synced before they are acknowledged, unless synod.log.sync=false";
 constexpr std::string_view kFormat = "only record format version 2 is supported";
-constexpr std::string_view kPasswords = "no passwords are stored in the cluster";
+constexpr std::string_view kPasswords = "only password.encoder.secret is used; the cipher is not configurable";
 constexpr std::string_view kRemoved = "this key was removed in Kafka 3.0; use listeners and advertised.listeners";
 
 constexpr runtime::IneffectiveKey kTable[] = {
@@ -62,7 +58,7 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"sasl.*", "", kSasl},
     {"java.security.*", "", kSasl},
     {"listener.name.*", "",
-     "only the TLS and SASL settings that a listener uses can be set for it; all listeners have the same limits"},
+     "only connection limits, and the TLS and SASL settings that a listener uses, can be set for it"},
     {"connections.max.reauth.ms", "0", kSasl},
     {"connection.failed.authentication.delay.ms", "", kSasl},
     {"delegation.token.*", "", kTokens},
@@ -90,7 +86,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
      "controlled shutdown needs no retries; leadership moves as soon as the broker announces its shutdown"},
     {"inter.broker.protocol.version", "",
      "the protocol version is not configurable; a cluster can run two consecutive Synod versions"},
-    {"replica.selector.class", "", "consumers always fetch from the leader"},
 
     // replication
     {"num.replica.fetchers", "", kOneLoop},
@@ -125,8 +120,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"socket.send.buffer.bytes", "-1", kSockets},
     {"socket.receive.buffer.bytes", "-1", kSockets},
     {"socket.listen.backlog.size", "", "the operating system's limit applies (net.core.somaxconn)"},
-    {"max.connection.creation.rate", "", kConnections},
-    {"max.connections.per.ip*", "", kConnections},
     {"max.request.partition.size.limit", "", "only the response size limits the number of partitions in a response"},
     {"max.incremental.fetch.session.cache.slots", "", "every connection may have a fetch session"},
     {"delete.records.purgatory.purge.interval.requests", "", kWaiting},
@@ -139,9 +132,10 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"offsets.load.buffer.size", "", kOffsets},
     {"offsets.retention.check.interval.ms", "",
      "the check interval is fixed; offsets.retention.minutes controls when offsets expire"},
-    {"group.coordinator.rebalance.protocols", "classic", kNewGroups},
+    {"group.coordinator.rebalance.protocols", "classic,consumer|consumer,classic",
+     "the classic and consumer protocols are always served, and no others"},
     {"group.coordinator.*", "", kOneLoop},
-    {"group.consumer.*", "", kNewGroups},
+    {"group.consumer.*", "", "consumer groups have no such setting in Synod"},
     {"group.share.*", "", kNewGroups},
     {"group.streams.*", "", kNewGroups},
     {"share.*", "", kNewGroups},
@@ -150,13 +144,12 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"transaction.*", "", kTransactions},
 
     // quotas, metrics
-    {"controller.quota.*", "", kQuotas},
     {"replication.quota.*", "", "replication throttles average over one second"},
     {"leader.replication.throttled.*", "", kDynamic},
     {"follower.replication.throttled.*", "", kDynamic},
     {"replica.alter.log.dirs.io.max.bytes.per.second", "", "a broker has one log directory"},
     {"alter.log.dirs.replication.quota.*", "", "a broker has one log directory"},
-    {"client.quota.callback.class", "", kQuotas},
+    {"client.quota.callback.class", "", kNoJava},
     {"kafka.metrics.*", "", kMetrics},
     {"metric.reporters", "", kMetrics},
     {"metrics.*", "", kMetrics},

@@ -184,12 +184,15 @@ void Transactions(const node::TransactionCounts& counts, PrometheusText* out) {
 void Quotas(const node::Figures& f, PrometheusText* out) {
   const Labels produce = {{"api", "Produce"}};
   const Labels fetch = {{"api", "Fetch"}};
+  const Labels any = {{"api", "any"}};
   out->Counter("synod_broker_throttled_responses_total", "Responses that told a client that it is over its quota");
   out->Add(f.produce_quotas.throttled_responses, produce);
   out->Add(f.fetch_quotas.throttled_responses, fetch);
+  out->Add(f.request_quotas.throttled_responses, any);
   out->Counter("synod_broker_throttle_seconds_total", "Sum of the throttle times in those responses");
   out->Add(static_cast<double>(f.produce_quotas.throttled_ms) / 1000, produce);
   out->Add(static_cast<double>(f.fetch_quotas.throttled_ms) / 1000, fetch);
+  out->Add(static_cast<double>(f.request_quotas.throttled_ms) / 1000, any);
   out->Gauge("synod_broker_quota_meters", "Users and client IDs whose byte rate is being measured");
   out->Add(f.produce_quotas.meters, produce);
   out->Add(f.fetch_quotas.meters, fetch);

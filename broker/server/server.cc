@@ -22,6 +22,7 @@
 #include "broker/server/admin.h"
 #include "broker/server/advertised.h"
 #include "broker/server/audit_log.h"
+#include "broker/server/dynamic_settings.h"
 #include "broker/server/ensemble_security.h"
 #include "broker/server/listener_security.h"
 #include "broker/server/log_directory.h"
@@ -143,6 +144,7 @@ struct Server::Impl {
   std::unique_ptr<coordination::Ensemble> ensemble;
   std::unique_ptr<cluster::GuardedStore> guarded_store;
   std::unique_ptr<peers::PeerFetches> fetches;
+  std::unique_ptr<DynamicSettings> settings;
   std::unique_ptr<node::Node> node;
   std::unique_ptr<coordination::ImageWatcher> watcher;
   std::unique_ptr<frontdoor::Listeners> listeners;
@@ -280,6 +282,8 @@ void Server::Impl::BuildNode() {
   parts.on_fatal = hooks.fatal;
   parts.scram_users = scram_users.get();
   parts.quota_window = config.quota_window;
+  settings = std::make_unique<DynamicSettings>(&config, options.id, security, &image, &loop);
+  parts.process_settings = settings.get();
   node = std::make_unique<node::Node>(std::move(parts));
 }
 
@@ -305,10 +309,11 @@ absl::Status Server::Impl::Listen() {
   how.admission = {config.security.authentication_timeout, config.security.unauthenticated_max,
                    config.security.unauthenticated_per_address_max};
   how.audit = node->dispatch()->audit();
-  how.connections_max = config.max_connections;
+  how.rate_window = config.quota_window.sample * std::max(config.quota_window.samples - 1, 1);
   how.idle_max = config.connections_max_idle;
   how.limits.request_bytes_max = static_cast<size_t>(options.socket_request_max_bytes);
   SYNOD_ASSIGN_OR_RETURN(listeners, frontdoor::Listeners::Start(how, &loop, node->dispatch(), &clock));
+  SYNOD_RETURN_IF_ERROR(settings->Start(listeners.get()));
   endpoints = config.endpoints;
   for (cluster::Endpoint& endpoint : endpoints) {
     if (endpoint.port == 0) endpoint.port = listeners->port(endpoint.listener);
@@ -363,6 +368,7 @@ void Server::Impl::OnRegistered(const Registration& registration) {
 }
 
 void Server::Impl::OnImage(const cluster::ImageDelta& delta) {
+  settings->OnImage(delta);
   node->OnImage(delta);
   if (registrar == nullptr) return;
   registrar->OnImage(image);

@@ -2,6 +2,7 @@
 
 #include <cmath>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -11,7 +12,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/host_address.h"
+#include "broker/cluster/config_text.h"
 #include "broker/handlers/gathering.h"
+#include "broker/users/quota_keys.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/runtime/auth/kafka_entity.h"
 
@@ -25,6 +29,7 @@ using QuotaFilter = protocol::DescribeClientQuotasRequest::Components;
 constexpr char kUserType[] = "user";
 constexpr char kClientType[] = "client-id";
 constexpr char kIpType[] = "ip";
+constexpr char kAddressAlone[] = "the entity type ip cannot be combined with user or client-id";
 constexpr int8_t kMatchExact = 0;
 constexpr int8_t kMatchDefault = 1;
 constexpr int8_t kMatchAny = 2;
@@ -37,53 +42,82 @@ EntryResult CheckFilters(const std::vector<QuotaFilter>& filters) {
   for (const QuotaFilter& filter : filters) {
     const std::string& type = filter.entity_type;
     if (type != kUserType && type != kClientType && type != kIpType)
-      return {ErrorCode::kUnsupportedVersion, "unknown entity type " + QuotedWord(type) + "; use user or client-id"};
+      return {ErrorCode::kUnsupportedVersion,
+              "unknown entity type " + QuotedWord(type) + "; use user, client-id or ip"};
     if (!types.insert(type).second) return InvalidQuota("the filter names the entity type " + type + " twice");
     if (filter.match_type < kMatchExact || filter.match_type > kMatchAny ||
         (filter.match_type == kMatchExact && !filter.match))
       return InvalidQuota("the filter for the entity type " + type + " has an unknown match type, or lacks its name");
   }
-  return {};
+  return types.contains(kIpType) && types.size() > 1 ? InvalidQuota(kAddressAlone) : EntryResult();
 }
 
-bool Matches(const auth::KafkaEntity& entity, const protocol::DescribeClientQuotasRequest& request) {
-  for (const QuotaFilter& filter : request.components) {
-    const std::string& part = filter.entity_type == kUserType ? entity.user : entity.client;
-    if (filter.entity_type == kIpType || part.empty()) return false;
-    if (filter.match_type == kMatchDefault && part != auth::kDefaultEntity) return false;
-    if (filter.match_type == kMatchExact && auth::EntityName(part) != filter.match) return false;
+// The parts of an entity, as names of znodes, by their type. In descending order, so that the user comes first.
+using QuotaEntity = std::map<std::string, std::string, std::greater<>>;
+
+// Empty: the path names no entity with quotas.
+QuotaEntity ParseQuotaEntity(const std::string& path) {
+  QuotaEntity parts;
+  if (path.starts_with(kAddressEntityPrefix)) {
+    const std::string node = path.substr(kAddressEntityPrefix.size());
+    if (node == auth::kDefaultEntity || auth::EntityName(node)) parts[kIpType] = node;
+  } else if (const std::optional<auth::KafkaEntity> entity = auth::KafkaEntity::Parse(path)) {
+    if (!entity->user.empty()) parts[kUserType] = entity->user;
+    if (!entity->client.empty()) parts[kClientType] = entity->client;
   }
-  const size_t parts = (entity.user.empty() ? 0 : 1) + (entity.client.empty() ? 0 : 1);
-  return !request.strict || parts == request.components.size();
+  return parts;
 }
 
-EntryResult ReadEntity(const QuotaChange& change, auth::KafkaEntity* entity) {
-  if (change.entity.empty()) return InvalidQuota("the quota names neither a user nor a client id");
+std::string PathOfEntity(QuotaEntity entity) {
+  if (entity.contains(kIpType)) return std::string(kAddressEntityPrefix) + entity[kIpType];
+  return auth::KafkaEntity{entity[kUserType], entity[kClientType]}.Path();
+}
+
+bool Matches(const QuotaEntity& entity, const protocol::DescribeClientQuotasRequest& request) {
+  for (const QuotaFilter& filter : request.components) {
+    const auto part = entity.find(filter.entity_type);
+    if (part == entity.end()) return false;
+    if (filter.match_type == kMatchDefault && part->second != auth::kDefaultEntity) return false;
+    if (filter.match_type == kMatchExact && auth::EntityName(part->second) != filter.match) return false;
+  }
+  return !request.strict || entity.size() == request.components.size();
+}
+
+EntryResult ReadEntity(const QuotaChange& change, QuotaEntity* entity) {
+  if (change.entity.empty()) return InvalidQuota("the quota names no user, client id or IP address");
   for (const auto& [type, name] : change.entity) {
-    if (type != kUserType && type != kClientType)
-      return InvalidQuota("quotas for the entity type " + QuotedWord(type) +
-                          " are not supported; use user or client-id");
-    std::string& part = type == kUserType ? entity->user : entity->client;
-    if (!part.empty()) return InvalidQuota("the entity type " + type + " appears twice in one entity");
+    if (type != kUserType && type != kClientType && type != kIpType)
+      return InvalidQuota("unknown entity type " + QuotedWord(type) + "; use user, client-id or ip");
     if (name && (name->empty() || name->size() > kNameBytesMax))
       return InvalidQuota(absl::StrCat("the name of a ", type, " must have 1 to ", kNameBytesMax, " bytes"));
-    part = name ? auth::EntityNode(*name) : auth::kDefaultEntity;
+    if (type == kIpType && name && !access::CanonicalAddress(*name))
+      return InvalidQuota(QuotedWord(*name) + " is not an IP address; host names and ranges are not supported");
+    if (!entity->emplace(type, name ? auth::EntityNode(*name) : auth::kDefaultEntity).second)
+      return InvalidQuota("the entity type " + type + " appears twice in one entity");
   }
-  return {};
+  return entity->contains(kIpType) && entity->size() > 1 ? InvalidQuota(kAddressAlone) : EntryResult();
 }
 
-EntryResult CheckOperations(const QuotaChange& change) {
+bool AllowsFractions(const std::string& key) { return key == kRequestPercentage || key == kMutationRate; }
+
+EntryResult CheckOperations(const QuotaChange& change, bool of_address) {
   std::set<std::string> keys;
   for (const auto& [key, value, remove] : change.ops) {
     if (!keys.insert(key).second) return InvalidQuota("the quota " + QuotedWord(key) + " appears twice");
-    // A tree that was imported from Kafka may have these.
-    if (remove && (key == "request_percentage" || key == "controller_mutation_rate")) continue;
-    if (key != auth::kProducerByteRate && key != auth::kConsumerByteRate) {
-      return InvalidQuota("the quota " + QuotedWord(key) +
-                          " is not supported; Synod enforces producer_byte_rate and consumer_byte_rate");
+    if (!IsQuotaKey(key, of_address)) {
+      return InvalidQuota(absl::StrCat(
+          "the quota ", QuotedWord(key), " is not supported for this entity; use ",
+          of_address ? kConnectionRate
+                     : "producer_byte_rate, consumer_byte_rate, request_percentage or controller_mutation_rate"));
     }
-    if (!remove && !(value >= 1 && value <= 0x1p63 && value == std::floor(value)))
-      return InvalidQuota(absl::StrCat(key, "=", value, ": expected a whole number of bytes per second, 1 or more"));
+    if (remove) continue;
+    if (AllowsFractions(key)) {
+      if (!(value > 0 && std::isfinite(value)))
+        return InvalidQuota(absl::StrCat(key, "=", value, ": expected a number above 0"));
+    } else if (!(value >= 1 && value <= (of_address ? INT32_MAX : 0x1p63) && value == std::floor(value))) {
+      return InvalidQuota(absl::StrCat(key, "=", value, ": expected a whole number of ",
+                                       of_address ? "connections" : "bytes", " per second, 1 or more"));
+    }
   }
   return {};
 }
@@ -93,6 +127,8 @@ EntityStore::Edit QuotaEdit(const QuotaChange& change) {
     for (const auto& [key, value, remove] : operations) {
       if (remove) {
         config->erase(key);
+      } else if (AllowsFractions(key)) {
+        (*config)[key] = cluster::DoubleText(value);
       } else {
         (*config)[key] = absl::StrCat(value < 0x1p63 ? static_cast<int64_t>(value) : INT64_MAX);
       }
@@ -112,17 +148,15 @@ protocol::DescribeClientQuotasResponse DescribeQuotas(const EntityStore& store,
   if (!checked.ok()) return response;
   response.entries.emplace();
   for (const auto& [path, config] : store.configs()) {
-    const std::optional<auth::KafkaEntity> entity = auth::KafkaEntity::Parse(path);
-    if (!entity || !Matches(*entity, request)) continue;
+    const QuotaEntity entity = ParseQuotaEntity(path);
+    if (entity.empty() || !Matches(entity, request)) continue;
     protocol::DescribeClientQuotasResponse::Entries entry;
-    for (const char* key : {auth::kConsumerByteRate, auth::kProducerByteRate}) {
-      const auto text = config.find(key);
-      if (text == config.end()) continue;
-      if (const std::optional<double> rate = auth::ParseByteRate(text->second)) entry.values.push_back({key, *rate});
+    for (const auto& [key, text] : config) {
+      if (!IsQuotaKey(key, entity.contains(kIpType))) continue;
+      if (const std::optional<double> rate = ParseQuota(key, text)) entry.values.push_back({key, *rate});
     }
     if (entry.values.empty()) continue;
-    if (!entity->user.empty()) entry.entity.push_back({kUserType, auth::EntityName(entity->user)});
-    if (!entity->client.empty()) entry.entity.push_back({kClientType, auth::EntityName(entity->client)});
+    for (const auto& [type, node] : entity) entry.entity.push_back({type, auth::EntityName(node)});
     response.entries->push_back(std::move(entry));
   }
   return response;
@@ -132,7 +166,7 @@ void AlterQuotas(EntityStore* store, const protocol::AlterClientQuotasRequest& r
                  handlers::Respond<protocol::AlterClientQuotasResponse> respond) {
   std::map<std::string, int> times;
   for (const QuotaChange& change : request.entries) {
-    if (auth::KafkaEntity entity; ReadEntity(change, &entity).ok()) ++times[entity.Path()];
+    if (QuotaEntity entity; ReadEntity(change, &entity).ok()) ++times[PathOfEntity(entity)];
   }
   auto answer = std::make_shared<handlers::Gathering<protocol::AlterClientQuotasResponse>>(std::move(respond));
   answer->response.entries.resize(request.entries.size());
@@ -145,14 +179,15 @@ void AlterQuotas(EntityStore* store, const protocol::AlterClientQuotasRequest& r
       answer->response.entries[i].error_message = outcome.text();
       answer->Close();
     };
-    auth::KafkaEntity entity;
+    QuotaEntity entity;
     EntryResult checked = ReadEntity(change, &entity);
-    if (checked.ok()) checked = CheckOperations(change);
-    if (checked.ok() && times[entity.Path()] > 1) checked = InvalidQuota("the entity appears twice in the request");
+    if (checked.ok()) checked = CheckOperations(change, entity.contains(kIpType));
+    if (checked.ok() && times[PathOfEntity(entity)] > 1)
+      checked = InvalidQuota("the entity appears twice in the request");
     if (!checked.ok() || request.validate_only) {
       done(std::move(checked));
     } else {
-      store->Alter(entity.Path(), QuotaEdit(change), std::move(done));
+      store->Alter(PathOfEntity(entity), QuotaEdit(change), std::move(done));
     }
   }
   answer->Close();

@@ -1,13 +1,16 @@
-// Enforces producer_byte_rate and consumer_byte_rate. A client over its quota is told so in throttle_time_ms, and its
+// Enforces the quotas of users and client ids. A client over its quota is told so in throttle_time_ms, and its
 // connection is muted for that long (KIP-219).
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
+#include <string_view>
 
 #include "broker/handlers/handler.h"
+#include "broker/model/token_buckets.h"
 #include "broker/protocol/messages.h"
 #include "broker/users/quota_table.h"
 #include "broker/users/quota_window.h"
@@ -30,7 +33,13 @@ class Throttler {
   };
   static constexpr size_t kMetersMax = 50'000;
 
-  Throttler(const Clock* clock, QuotaWindow window) : clock_(clock), produce_(window), fetch_(window) {}
+  Throttler(const Clock* clock, QuotaWindow window)
+      : clock_(clock),
+        request_throttle_max_(window.sample),
+        produce_(window),
+        fetch_(window),
+        requests_(window),
+        mutations_(window.mutation_sample * window.mutation_samples) {}
 
   // Takes the quotas among an entity's settings.
   void Configure(const auth::KafkaEntity& entity, const std::map<std::string, std::string>& config);
@@ -42,16 +51,27 @@ class Throttler {
   bool MeterFetch(const handlers::RequestInfo& info, protocol::FetchRequest* request,
                   handlers::Respond<protocol::FetchResponse>* respond);
 
+  // Null if the client has neither a request_percentage nor a controller_mutation_rate.
+  std::shared_ptr<handlers::RequestQuota> QuotaOfRequest(std::string_view principal, std::string_view client_id);
+
+  // Counts the throttling by both of those quotas.
+  const Direction& requests() const { return requests_; }
   const Direction& produce() const { return produce_; }
   const Direction& fetch() const { return fetch_; }
 
  private:
+  class MeteredRequest;
+
   template <typename Response, typename BytesOf>
   void Meter(Direction* direction, const Quota& quota, BytesOf bytes_of, handlers::Respond<Response>* respond);
 
   const Clock* const clock_;
+  const absl::Duration request_throttle_max_;
   Direction produce_;
   Direction fetch_;
+  Direction requests_;  // its meters count nanoseconds
+  QuotaTable mutation_quotas_;
+  TokenBuckets mutations_;
 };
 
 }  // namespace synod::broker::users

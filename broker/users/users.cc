@@ -1,10 +1,14 @@
 #include "broker/users/users.h"
 
+#include <memory>
 #include <optional>
 #include <utility>
 
+#include "broker/access/authorizer.h"
+#include "broker/cluster/group_settings.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/users/quota_keys.h"
 #include "broker/users/quota_requests.h"
 #include "broker/users/scram_requests.h"
 #include "coordinator/base/log.h"
@@ -21,8 +25,8 @@ constexpr absl::Duration kDecoyKeyRetry = absl::Seconds(10);
 void WarnOfUnusedSettings(const std::string& path, const EntityConfig& config) {
   for (const auto& [key, value] : config) {
     const std::optional<auth::ScramHash> hash = auth::ScramHashOf(key);
-    const bool is_rate = key == auth::kProducerByteRate || key == auth::kConsumerByteRate;
-    if ((hash && auth::ParseScramCredential(*hash, value)) || (is_rate && auth::ParseByteRate(value))) continue;
+    const bool is_rate = IsQuotaKey(key, path.starts_with(kAddressEntityPrefix));
+    if ((hash && auth::ParseScramCredential(*hash, value)) || (is_rate && ParseQuota(key, value))) continue;
     SLOG_WARN_LIMITED("/config/{}: {} has no effect: {}", path, Printable(key),
                       hash || is_rate ? "its value is invalid; set it again" : "it is not supported");
   }
@@ -48,7 +52,21 @@ Users::Users(const Parts& parts, handlers::Dispatch* dispatch)
       {0, 0}, [this](const RequestInfo&, const auto& request, auto respond) {
         AlterCredentials(&entities_, request, std::move(respond));
       });
+  dispatch->SetQuotas([this](const handlers::Client& client, std::string_view client_id) {
+    std::shared_ptr<handlers::RequestQuota> quota = throttler_.QuotaOfRequest(client.principal, client_id);
+    if (quota != nullptr && IsBroker(client, client_id)) quota.reset();
+    return quota;
+  });
   for (const auto& [path, config] : entities_.configs()) Load(path);
+}
+
+// Without an authorizer anybody can claim to be one, but could also remove the quota.
+bool Users::IsBroker(const handlers::Client& client, std::string_view client_id) const {
+  if (client_id != "replica") return false;
+  const access::Operations granted = access::Authorizer(parts_.options, &parts_.image->acls())
+                                         .Granted(access::Subject::Of(client.principal, client.host),
+                                                  access::ResourceType::kCluster, access::kClusterName);
+  return (granted & access::Bit(access::AclOperation::kClusterAction)) != 0;
 }
 
 void Users::OnImage(const cluster::ImageDelta& delta) {
@@ -58,8 +76,10 @@ void Users::OnImage(const cluster::ImageDelta& delta) {
 }
 
 void Users::Load(const std::string& path) {
+  if (path.starts_with(cluster::kGroupEntityPrefix)) return;
   const auto found = entities_.configs().find(path);
   EntityConfig config = found == entities_.configs().end() ? EntityConfig() : found->second;
+  if (path.starts_with(kAddressEntityPrefix)) return WarnOfUnusedSettings(path, config);
   if (path == auth::kDecoyKeyEntity) {
     if (parts_.scram_users != nullptr && !config[kDecoyKeyName].empty())
       parts_.scram_users->SetDecoyKey(Secret(config[kDecoyKeyName]));

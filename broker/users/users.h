@@ -3,10 +3,12 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "broker/handlers/dispatch.h"
+#include "broker/model/options.h"
 #include "broker/users/entity_store.h"
 #include "broker/users/quota_window.h"
 #include "broker/users/throttler.h"
@@ -31,6 +33,7 @@ class Users {
     const Clock* clock = nullptr;
     auth::ScramUsers* scram_users = nullptr;  // filled from the image; may be null
     QuotaWindow quota_window;
+    const BrokerOptions* options = nullptr;
   };
   Users(const Parts& parts, handlers::Dispatch* dispatch);
   Users(const Users&) = delete;
@@ -40,6 +43,7 @@ class Users {
   const Throttler& throttler() const { return throttler_; }
 
  private:
+  bool IsBroker(const handlers::Client& client, std::string_view client_id) const;
   void Load(const std::string& path);
   void CreateDecoyKeyIfMissing();
 

@@ -78,7 +78,14 @@ log.roll.ms=100000 zookeeper.set.acl=false zookeeper.ssl.client.enable=false
 """, """
 node.id=1 zookeeper.connect=127.0.0.1:12700 log.dir=@DIR@ log.retention.minutes=10 log.roll.hours=1 security.inter.broker.protocol=PLAINTEXT
 synod.zookeeper.auth.file=@DIR@/auth compression.gzip.level=1 compression.lz4.level=1 compression.zstd.level=1
-max.decompressed.message.bytes=1000000
+max.decompressed.message.bytes=1000000 log.cleaner.backoff.ms=1000 password.encoder.secret=encoder-secret
+max.connections.per.ip=50 max.connections.per.ip.overrides=127.0.0.1:100 max.connection.creation.rate=100
+controller.quota.window.num=5 controller.quota.window.size.seconds=2
+replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector
+group.consumer.max.size=10 group.consumer.assignors=range group.consumer.migration.policy=upgrade
+group.consumer.session.timeout.ms=9000 group.consumer.min.session.timeout.ms=6000 group.consumer.max.session.timeout.ms=90000
+group.consumer.heartbeat.interval.ms=900 group.consumer.min.heartbeat.interval.ms=500 group.consumer.max.heartbeat.interval.ms=2000
+group.consumer.assignment.interval.ms=100 group.consumer.min.assignment.interval.ms=10 group.consumer.max.assignment.interval.ms=2000
 """, """
 broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ log.retention.hours=1 synod.admin.ssl.enable=true
 synod.admin.ssl.keystore.location=@DIR@/tls.pem synod.admin.ssl.client.auth=none synod.admin.users=CN=admin

@@ -60,8 +60,8 @@ public class UsersProbe {
     quota("validate", true, produce, 1005.0, "client-id", "dry");
     quota("add", false, produce, 1006.0, "client-id", "gone");
     quota("remove", false, produce, null, "client-id", "gone");
-    quota("percentage", false, "request_percentage", 50.0, "user", user);
-    quota("ip", false, "connection_creation_rate", 5.0, "ip", "127.0.0.1");
+    quota("percentage", true, "request_percentage", 50.0, "user", user);
+    quota("ip", true, "connection_creation_rate", 5.0, "ip", "127.0.0.1");
     quota("zero", false, produce, 0.0, "user", user);
     quota("credential", false, "SCRAM-SHA-512", null, "user", user);
     rates("all", ClientQuotaFilter.all());

@@ -172,7 +172,7 @@ def the_admin_client_manages_users(site):
     broker = start_broker(site)
     user, password, invalid = "CN=java, O=a/b*", "java-secret-90b2", "InvalidRequestException"
     expected = {**dict.fromkeys(("create", "delete", "user", "both", "default", "named default", "validate", "add", "remove"), "ok"),
-                **dict.fromkeys(("percentage", "ip", "zero", "credential"), invalid),
+                **dict.fromkeys(("percentage", "ip"), "ok"), **dict.fromkeys(("zero", "credential"), invalid),
                 **dict.fromkeys(("delete again", "unknown"), "ResourceNotFoundException"),
                 "few iterations": "UnacceptableCredentialException", "twice": "DuplicateResourceException", "users": f"[{user}]",
                 "iterations": "[8192]", "all": "[1001, 1002, 1003, 1004]", "of user": "[1001, 1002]", "only users": "[1001, 1003]",

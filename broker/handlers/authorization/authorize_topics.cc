@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/offsets_topic.h"
 #include "broker/handlers/authorization/authorization_rules.h"
 #include "broker/handlers/config_resource.h"
 #include "broker/handlers/metadata_view.h"
@@ -45,7 +46,7 @@ void TakeDeniedNames(Caller& caller, protocol::MetadataRequest* request, Metadat
   const bool creates = caller.options().auto_create_topics && request->allow_auto_topic_creation;
   std::erase_if(*request->topics, [&](const auto& topic) {
     if (!topic.name.has_value()) return false;
-    const bool missing = creates && caller.image().topic(*topic.name) == nullptr;
+    const bool missing = creates && cluster::ReadableTopic(caller.image(), *topic.name) == nullptr;
     const bool allowed = caller.Require(AclOperation::kDescribe, ResourceType::kTopic, *topic.name) &&
                          (!missing || RequireTopicCreation(caller, *topic.name));
     if (!allowed) scope->refused.insert(*topic.name);
@@ -74,7 +75,7 @@ void AmendMetadata(Caller& caller, const MetadataScope& scope, protocol::Metadat
     }
     if (scope.created.contains(*topic.name) && caller.image().topic(*topic.name) != nullptr)
       caller.Audit(ResourceText(ResourceType::kTopic, *topic.name), 0, "created automatically");
-    if (scope.topic_operations && topic.error_code == 0)
+    if (scope.topic_operations && topic.topic_authorized_operations >= 0)
       topic.topic_authorized_operations &= caller.Granted(ResourceType::kTopic, *topic.name);
   }
   for (const std::string& name : scope.refused) response->topics.push_back(DeniedTopic<MetadataTopic>(name));
@@ -103,15 +104,19 @@ std::optional<DeletedTopic> RefusalOfDeletion(Caller& caller, const std::optiona
   return refusal;
 }
 
-// The configs of everything but a topic belong to the cluster.
-bool IsTopicConfig(int8_t resource_type) { return resource_type == static_cast<int8_t>(ConfigResource::Type::kTopic); }
+// The configs of everything but a topic or group belong to the cluster.
+ResourceType OwnerOfConfig(int8_t resource_type) {
+  const auto type = static_cast<ConfigResource::Type>(resource_type);
+  if (type == ConfigResource::Type::kTopic) return ResourceType::kTopic;
+  return type == ConfigResource::Type::kGroup ? ResourceType::kGroup : ResourceType::kCluster;
+}
 
 template <typename Entry, typename Asked>
 std::vector<Entry> TakeDeniedConfigs(Caller& caller, AclOperation operation, std::vector<Asked>* resources) {
   return TakeRefused(resources, [&](const Asked& asked) -> std::optional<Entry> {
-    const bool topic = IsTopicConfig(asked.resource_type);
-    const ResourceType type = topic ? ResourceType::kTopic : ResourceType::kCluster;
-    if (caller.Require(operation, type, topic ? std::string_view(asked.resource_name) : access::kClusterName))
+    const ResourceType type = OwnerOfConfig(asked.resource_type);
+    if (caller.Require(operation, type,
+                       type != ResourceType::kCluster ? std::string_view(asked.resource_name) : access::kClusterName))
       return std::nullopt;
     auto entry = Failure<Entry>(DenialCode(type));
     entry.resource_type = asked.resource_type;
@@ -127,8 +132,10 @@ void AuthorizeConfigChange(Caller& caller, Call<Request>& call) {
       TakeDeniedConfigs<typename Response::Responses>(caller, AclOperation::kAlterConfigs, &call.request.resources);
   Proceed(call, [caller, writes = !call.request.validate_only, refused = std::move(refused)](Response& response) {
     for (const auto& entry : response.responses) {
-      const char* const type = IsTopicConfig(entry.resource_type) ? "Topic:" : "Broker:";
-      if (writes) caller.Audit(type + entry.resource_name, entry.error_code);
+      const ResourceType type = OwnerOfConfig(entry.resource_type);
+      const std::string& name = entry.resource_name;
+      if (writes)
+        caller.Audit(type == ResourceType::kCluster ? "Broker:" + name : ResourceText(type, name), entry.error_code);
     }
     AddRefused(refused, &response.responses);
   });
@@ -206,6 +213,11 @@ void Authorize(Caller& caller, Call<protocol::DescribeConfigsRequest>& call) {
   using Response = protocol::DescribeConfigsResponse;
   auto refused = TakeDeniedConfigs<Response::Results>(caller, AclOperation::kDescribeConfigs, &call.request.resources);
   Proceed(call, std::move(refused), &Response::results);
+}
+
+void Authorize(Caller& caller, Call<protocol::ListConfigResourcesRequest>& call) {
+  if (caller.Require(AclOperation::kDescribeConfigs, ResourceType::kCluster)) return Proceed(call);
+  call.respond(Failure<protocol::ListConfigResourcesResponse>(DenialCode(ResourceType::kCluster)));
 }
 
 void Authorize(Caller& caller, Call<protocol::AlterConfigsRequest>& call) { AuthorizeConfigChange(caller, call); }

@@ -288,7 +288,7 @@ TEST_F(ListenerTest, WhatIsNoRequestClosesTheConnection) {
 
 TEST_F(ListenerTest, ConnectionsHaveALimit) {
   ServeHeartbeats();
-  config_.connections_max = 1;
+  config_.policy.broker.connections = 1;
   Start();
   Client first(&loop_, listeners_->port("PLAINTEXT"));
   first.Ask(HeartbeatRequest{}, 4);

@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 
 #include <algorithm>
+#include <tuple>
 
+#include "broker/cluster/group_settings.h"
 #include "tests/unit/broker/handlers/admin_fixture.h"
 
 namespace synod::broker::handlers {
@@ -12,6 +14,7 @@ namespace {
 
 constexpr int8_t kTopic = 2;
 constexpr int8_t kBroker = 4;
+constexpr int8_t kGroupConfig = 32;
 constexpr int8_t kSet = 0;
 constexpr int8_t kDelete = 1;
 constexpr int8_t kAppend = 2;
@@ -121,7 +124,7 @@ TEST_F(ConfigsTest, AnEmptyCleanupPolicyIsStoredSoThatOlderBrokersKeepTheRecords
   ASSERT_EQ(ChangeIt(kTopic, "altered", {{"cleanup.policy", kAppend, "compact"}}), 0);
   EXPECT_THAT(broker().image.topic_config("altered"),
               testing::ElementsAre(Pair("cleanup.policy", "compact"), Pair("retention.ms", "5")));
-  EXPECT_EQ(ChangeIt(kBroker, "", {{"log.cleanup.policy", kSet, ""}}), Code(ErrorCode::kInvalidConfig));
+  EXPECT_EQ(ChangeIt(kBroker, "", {{"log.cleanup.policy", kSet, ""}}), Code(ErrorCode::kInvalidRequest));
 
   // An older broker changes what it sees, and keeps the names that it does not know.
   cluster::ConfigText stored = broker().image.topic_config("created");
@@ -145,7 +148,7 @@ TEST_F(ConfigsTest, ErrorsOfChanges) {
   MustCreate("t");
   EXPECT_EQ(ChangeIt(kTopic, "none", {}), Code(ErrorCode::kUnknownTopicOrPartition));
   EXPECT_EQ(ChangeIt(kTopic, "a b", {}), Code(ErrorCode::kInvalidTopicException));
-  EXPECT_EQ(ChangeIt(8, "1", {}), Code(ErrorCode::kInvalidRequest)) << "loggers";
+  EXPECT_EQ(ChangeIt(8, "2", {}), Code(ErrorCode::kInvalidRequest)) << "the loggers of another broker";
   EXPECT_EQ(ChangeIt(kBroker, "9", {}), Code(ErrorCode::kInvalidRequest));
   EXPECT_EQ(ChangeIt(kBroker, "one", {}), Code(ErrorCode::kInvalidRequest));
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"no.such", kSet, "1"}}), Code(ErrorCode::kInvalidConfig));
@@ -181,12 +184,12 @@ TEST_F(ConfigsTest, ThrottlesAreSetDescribedAndRemoved) {
     for (const char* good : {"*", "", "0:1, 12:2"}) EXPECT_EQ(ChangeIt(kTopic, "t", {{key, kSet, good}}), 0) << good;
     for (const char* bad : {"1", "0:x", "0:1,*", "-1:1", "0:1:2"})
       EXPECT_EQ(ChangeIt(kTopic, "t", {{key, kSet, bad}}), Code(ErrorCode::kInvalidConfig)) << bad;
-    EXPECT_EQ(DescribeOne(kTopic, "t", key).value, "0:1, 12:2");
+    EXPECT_EQ(DescribeOne(kTopic, "t", key).value, "0:1,12:2");
   }
   for (const char* key : {"leader.replication.throttled.rate", "follower.replication.throttled.rate",
                           "replica.alter.log.dirs.io.max.bytes.per.second"}) {
     for (const char* bad : {"-1", "50MB", ""})
-      EXPECT_EQ(ChangeIt(kBroker, "1", {{key, kSet, bad}}), Code(ErrorCode::kInvalidConfig)) << bad;
+      EXPECT_EQ(ChangeIt(kBroker, "1", {{key, kSet, bad}}), Code(ErrorCode::kInvalidRequest)) << bad;
     EXPECT_EQ(ChangeIt(kBroker, "", {{key, kSet, "7"}}), 0);
     EXPECT_EQ(ChangeIt(kBroker, "1", {{key, kSet, "50000000000"}}), 0);
     EXPECT_EQ(DescribeOne(kBroker, "1", key).value, "50000000000");
@@ -246,7 +249,7 @@ TEST_F(ConfigsTest, BrokersGiveDefaultsToTopics) {
   EXPECT_EQ(Settings("own", 2).retention_ms, 1);
   EXPECT_EQ(DescribeOne(kTopic, "t", "retention.ms").config_source, 3);
   EXPECT_EQ(Describe(kBroker, "").configs.size(), 1u) << "only what is set for all";
-  EXPECT_EQ(ChangeIt(kBroker, "1", {{"num.partitions", kSet, "7"}}), Code(ErrorCode::kInvalidConfig))
+  EXPECT_EQ(ChangeIt(kBroker, "1", {{"num.partitions", kSet, "7"}}), Code(ErrorCode::kInvalidRequest))
       << "only in the file";
 }
 
@@ -277,6 +280,57 @@ TEST_F(ConfigsTest, WithoutTheEnsembleChangesAreToBeTriedAgain) {
   broker().store->refuse_one_in = 1;
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"retention.ms", kSet, "1"}}), Code(ErrorCode::kRequestTimedOut));
   EXPECT_EQ(Describe(kTopic, "t").error_code, 0) << "what is known is told";
+}
+
+TEST_F(ConfigsTest, ValuesAreDescribedInKafkasForm) {
+  MustCreate("t");
+  for (const auto& [key, given, shown] : {std::tuple{"retention.ms", " +05", "5"},
+                                          {"unclean.leader.election.enable", "TRUE", "true"},
+                                          {"min.cleanable.dirty.ratio", "1", "1.0"},
+                                          {"min.cleanable.dirty.ratio", "0.0001", "1.0E-4"},
+                                          {"cleanup.policy", "compact , delete", "compact,delete"}}) {
+    ASSERT_EQ(ChangeIt(kTopic, "t", {{key, kSet, given}}), 0) << key;
+    EXPECT_EQ(DescribeOne(kTopic, "t", key).value, shown);
+  }
+  ASSERT_EQ(ChangeIt(kTopic, "t", {{"cleanup.policy", kSubtract, "delete"}}), 0);
+  EXPECT_FALSE(Settings("t").delete_old);
+}
+
+TEST_F(ConfigsTest, AGroupOverridesTheBrokersSettingsWithinTheirBounds) {
+  const std::string key = "consumer.session.timeout.ms";
+  const auto timeout = [&](const char* group) {
+    return cluster::SettingsOfGroup(broker().options, broker().image, group).session_timeout;
+  };
+  for (const char* bad : {"44999", "60001", "x"})
+    EXPECT_EQ(ChangeIt(kGroupConfig, "a/b", {{key, kSet, bad}}), Code(ErrorCode::kInvalidConfig)) << bad;
+  EXPECT_EQ(ChangeIt(kGroupConfig, "a/b", {{"no.such", kSet, "1"}}), Code(ErrorCode::kInvalidConfig));
+  EXPECT_EQ(ChangeIt(kGroupConfig, "", {}), Code(ErrorCode::kInvalidRequest));
+  ASSERT_EQ(ChangeIt(kGroupConfig, "a/b", {{key, kSet, "55000"}}), 0);
+  EXPECT_EQ(timeout("a/b"), absl::Seconds(55));
+  EXPECT_EQ(timeout("other"), absl::Seconds(45));
+  EXPECT_EQ(DescribeOne(kGroupConfig, "a/b", key).config_source, 8);
+  broker().options.consumer_groups.session_timeout = {absl::Seconds(45), absl::Seconds(1), absl::Seconds(50)};
+  EXPECT_EQ(timeout("a/b"), absl::Seconds(50));
+  EXPECT_EQ(ChangeIt(kGroupConfig, "a/b", {{key, kSet, "5000"}}), Code(ErrorCode::kInvalidConfig))
+      << "the heartbeat interval";
+  ASSERT_EQ(Replace(kGroupConfig, "a/b", {}), 0);
+  EXPECT_EQ(DescribeOne(kGroupConfig, "a/b", key).value, "45000");
+}
+
+TEST_F(ConfigsTest, ResourcesAreListedByType) {
+  MustCreate("t");
+  ASSERT_EQ(Replace(kGroupConfig, "a/b", {{"consumer.assignment.interval.ms", "0"}}), 0);
+  const auto list = [&](const std::vector<int8_t>& types, int16_t version) {
+    const auto response =
+        Ask(broker().admin.configs, &Configs::List, protocol::ListConfigResourcesRequest{types}, version);
+    std::string text = std::to_string(response.error_code);
+    for (const auto& resource : response.config_resources) text.append(" ").append(resource.resource_name);
+    return text;
+  };
+  EXPECT_EQ(list({}, 1), "0 t 1 2 3 1 2 3 a/b");
+  EXPECT_EQ(list({kGroupConfig, kGroupConfig, 16}, 1), "0 a/b");
+  EXPECT_EQ(list({}, 0), "0");
+  EXPECT_EQ(list({kTopic, 3}, 1), "35");
 }
 
 }  // namespace

@@ -46,8 +46,6 @@ TEST(ClientBatch, Section11EveryFaultHasItsError) {
   EXPECT_EQ(Refusal(Changed([](BatchHeader* h) { h->attributes = BatchHeader::kControl; })), ErrorCode::kInvalidRecord);
   EXPECT_EQ(Refusal(Changed([](BatchHeader* h) { h->attributes = BatchHeader::kTransactional; })),
             ErrorCode::kInvalidRecord);
-  EXPECT_EQ(Refusal(Changed([](BatchHeader* h) { h->attributes = BatchHeader::kAppendTime; })),
-            ErrorCode::kInvalidTimestamp);
   EXPECT_EQ(Refusal(Changed([](BatchHeader* h) { h->attributes = BatchHeader::kDeleteHorizon; })),
             ErrorCode::kInvalidRecord);
   EXPECT_EQ(Refusal(Changed([](BatchHeader* h) { h->producer_id = 4; })), ErrorCode::kInvalidRecord);
@@ -215,6 +213,12 @@ TEST(Idempotence, SilentProducersAreForgotten) {
   EXPECT_TRUE(h.Append(MakeBatch(1, "v", kNow, From(9, 0, 0))).duplicate);
   ASSERT_TRUE(h.log->Retain(1, kNow + 1001).ok());
   EXPECT_FALSE(h.Append(MakeBatch(1, "v", kNow, From(9, 0, 0))).duplicate);
+}
+
+TEST(ClientBatch, TheTopicDecidesTheTimestampType) {
+  const std::string marked = Changed([](BatchHeader* h) { h->attributes = BatchHeader::kAppendTime; });
+  EXPECT_EQ(Validated(marked).rewritten, MakeBatch(3));
+  EXPECT_EQ(Refusal(marked, {.log_append_time = true}), ErrorCode::kInvalidTimestamp);
 }
 
 }  // namespace

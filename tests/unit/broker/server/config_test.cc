@@ -78,7 +78,7 @@ TEST(BrokerConfig, EveryDocumentedKeyIsHonouredOrHasAReason) {
   for (absl::string_view name : absl::StrSplit(absl::string_view(kKafkaKeys.data(), kKafkaKeys.size()),
                                                absl::ByAnyChar(" \n"), absl::SkipEmpty())) {
     const std::string key(name);
-    const bool known = IsCompleted(key) || keys.HasSetter(key) ||
+    const bool known = IsCompleted(key) || IsConnectionKey(key) || keys.HasSetter(key) ||
                        !cluster::ReadTopicDefaults({{key, "1"}}).used.empty() ||
                        keys.Classify(key, "a value").kind != runtime::KeyVerdict::Kind::kUnknown;
     if (!known) unknown.push_back(key);
@@ -177,7 +177,7 @@ TEST(BrokerConfig, EveryHonouredKeyChangesItsOption) {
       {"offset.metadata.max.bytes=9", [](const BrokerConfig& c) { return c.options.offset_metadata_max_bytes == 9; }},
       {"synod.offset.commit.interval.ms=9",
        [](const BrokerConfig& c) { return c.options.offset_commit_interval == absl::Milliseconds(9); }},
-      {"max.connections=9", [](const BrokerConfig& c) { return c.max_connections == 9; }},
+      {"max.connections=9", [](const BrokerConfig& c) { return c.connections.policy.broker.connections == 9; }},
       {"connections.max.idle.ms=9000",
        [](const BrokerConfig& c) { return c.connections_max_idle == absl::Seconds(9); }},
       {"connections.max.idle.ms=-1",
@@ -332,8 +332,8 @@ TEST(BrokerConfig, ProtectingZnodesNeedsAnIdentity) {
 TEST(BrokerConfig, KeysThatShutClientsOutStopTheStart) {
   for (const char* line :
        {"ssl.client.auth=required", "listener.name.plaintext.ssl.client.auth=required", "security.protocol=SASL_SSL",
-        "max.connections.per.ip=0", "max.connections.per.ip.overrides=a:5,10.0.0.9:0",
-        "listener.name.plaintext.max.connections=0", "authorizer.zookeeper.ssl.client.enable=true"}) {
+        "max.connections.per.ip=0", "max.connections.per.ip.overrides=a:x,10.0.0.9:0",
+        "max.connections.per.ip.overrides=name:0", "authorizer.zookeeper.ssl.client.enable=true"}) {
     EXPECT_THAT(ErrorOf(line), StartsWith(absl::StrCat("line 5: ", line, ": "))) << line;
   }
   EXPECT_THAT(ErrorOf("controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:SSL\n"),
@@ -342,6 +342,37 @@ TEST(BrokerConfig, KeysThatShutClientsOutStopTheStart) {
                             "ssl.client.auth=required\nlistener.name.plaintext.ssl.client.auth=none",
                             "security.protocol=PLAINTEXT", "max.connections.per.ip=100"}) {
     EXPECT_EQ(ErrorOf(lines), "") << lines;
+  }
+}
+
+TEST(BrokerConfig, ReadsConsumerGroupsAndConnectionLimits) {
+  const absl::StatusOr<BrokerConfig> config = Parse(R"(
+group.consumer.min.session.timeout.ms=6000
+group.consumer.session.timeout.ms=7000
+group.consumer.assignors=org.apache.kafka.coordinator.group.assignor.RangeAssignor
+group.consumer.migration.policy=UPGRADE
+replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector
+max.connections.per.ip.overrides=[::1]:0, name:4
+listener.name.plaintext.max.connection.creation.rate=5
+)");
+  ASSERT_TRUE(config.ok()) << config.status();
+  EXPECT_THAT(config->warnings, IsEmpty());
+  const ConsumerGroupOptions& groups = config->options.consumer_groups;
+  EXPECT_EQ(groups.session_timeout.value, absl::Seconds(7));
+  EXPECT_THAT(groups.assignors, ElementsAre("range"));
+  EXPECT_TRUE(groups.upgrade && !groups.downgrade && config->options.rack_aware_fetch);
+  EXPECT_THAT(config->connections.policy.overrides, ElementsAre(Pair("0:0:0:0:0:0:0:1", 0)));
+  EXPECT_THAT(config->connections.named_overrides, ElementsAre(Pair("name", 4)));
+  EXPECT_EQ(config->connections.policy.listeners.at("PLAINTEXT").rate, 5);
+}
+
+TEST(BrokerConfig, BadValuesThatEarlierReleasesIgnoredOnlyWarn) {
+  for (const std::string line :
+       {"group.consumer.assignors=a.B", "replica.selector.class=a.B", "max.connections.per.ip=x",
+        "group.consumer.max.session.timeout.ms=1", "group.consumer.heartbeat.interval.ms=50000"}) {
+    const absl::StatusOr<BrokerConfig> config = Parse(line);
+    ASSERT_TRUE(config.ok()) << config.status();
+    EXPECT_THAT(config->warnings, ElementsAre(HasSubstr(line.substr(0, line.find('=')))));
   }
 }
 

@@ -2,9 +2,13 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
+#include "broker/model/token_buckets.h"
 #include "broker/users/quota_table.h"
 #include "broker/users/rate_meters.h"
+#include "broker/users/throttler.h"
+#include "coordinator/base/clock.h"
 
 namespace synod::broker::users {
 namespace {
@@ -80,6 +84,58 @@ TEST(QuotaTable, FollowsKafkasPrecedence) {
     table.Set(auth::KafkaEntity::Parse(level.path).value(), std::nullopt);
   }
   EXPECT_TRUE(table.empty());
+}
+
+TEST(TokenBuckets, StayBounded) {
+  TokenBuckets buckets(Seconds(1));
+  for (size_t key = 0; key <= TokenBuckets::kKeysMax; ++key) buckets.Take(std::to_string(key), 1, 1, Seconds(0));
+  EXPECT_LE(buckets.size(), TokenBuckets::kKeysMax);
+}
+
+class ManualClock final : public Clock {
+ public:
+  absl::Duration Monotonic() const override { return now_; }
+  int64_t WallMillis() const override { return 0; }
+  void Advance(absl::Duration time) { now_ += time; }
+
+ private:
+  absl::Duration now_;
+};
+
+TEST(Throttler, RequestTimeIsChargedOnceAndThrottledForAtMostOneSample) {
+  ManualClock clock;
+  Throttler throttler(&clock, {});
+  throttler.Configure({"a", ""}, {{"request_percentage", "10"}});
+  EXPECT_EQ(throttler.QuotaOfRequest("User:b", "c"), nullptr);
+  const auto quota = throttler.QuotaOfRequest("User:a", "c");
+  const auto work = [&](absl::Duration time) {
+    quota->BeginWork();
+    quota->BeginWork();
+    clock.Advance(time);
+    quota->EndWork();
+    quota->EndWork();
+    return quota->ThrottleMs();
+  };
+  EXPECT_EQ(work(Seconds(1)), 0);
+  clock.Advance(Seconds(2));  // waiting costs nothing
+  EXPECT_EQ(work(Milliseconds(50)), 450);
+  EXPECT_EQ(work(Seconds(3)), 1000);
+}
+
+TEST(Throttler, MutationsMayOverdrawTheBucketOnce) {
+  ManualClock clock;
+  Throttler throttler(&clock, {});
+  throttler.Configure({"a", ""}, {{"controller_mutation_rate", "2"}});
+  const auto mutate = [&](size_t partitions, bool may_refuse) {
+    const auto quota = throttler.QuotaOfRequest("User:a", "c");
+    const bool accepted = quota->ChargeMutations(partitions, may_refuse);
+    return std::pair(accepted, quota->ThrottleMs());
+  };
+  EXPECT_EQ(mutate(30, true), std::pair(true, 0));
+  EXPECT_EQ(mutate(1, true), std::pair(false, 4000));
+  EXPECT_EQ(mutate(2, false), std::pair(true, 5000));
+  clock.Advance(Seconds(5));
+  EXPECT_EQ(mutate(1, true), std::pair(true, 0));
 }
 
 }  // namespace
