@@ -1,4 +1,4 @@
-"""Three Apache Kafka nodes on loopback, each a broker and a KRaft controller."""
+"""Apache Kafka nodes on loopback, each a broker and a KRaft controller."""
 import base64
 import json
 import os
@@ -9,7 +9,6 @@ import uuid
 import ensembles
 from machine import BenchError
 
-NODES = (1, 2, 3)
 # The heap and the collector of kafka-server-start.sh.
 JAVA = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
 
@@ -17,7 +16,9 @@ JAVA = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "
 class ApacheKafka:
     """With `flush`, every append is synced, as in Synod. Without it, Kafka acknowledges from the page cache."""
 
-    def __init__(self, data: str, class_path: str, flush: bool, base_port: int = 25_300) -> None:
+    def __init__(self, data: str, class_path: str, flush: bool, base_port: int = 25_300,
+                 nodes: tuple[int, ...] = (1, 2, 3), settings: dict[str, object] | None = None) -> None:
+        self._nodes, self._more_settings = nodes, settings or {}
         self.directory = os.path.join(data, "apache-kafka")
         self._java, self._flush, self._base_port = [*JAVA, "-cp", class_path], flush, base_port
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
@@ -27,7 +28,7 @@ class ApacheKafka:
         self.stop()
         shutil.rmtree(self.directory, ignore_errors=True)
         cluster_id = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
-        for node in NODES:
+        for node in self._nodes:
             os.makedirs(self._path(node, ""))
             with open(self._path(node, "server.properties"), "w", encoding="utf-8") as file:
                 file.writelines(f"{key}={value}\n" for key, value in self._settings(node).items())
@@ -39,7 +40,7 @@ class ApacheKafka:
 
     def start_fresh(self) -> None:
         """Starts the prepared nodes, and does not wait for them."""
-        for node in NODES:
+        for node in self._nodes:
             with open(self._path(node, "log"), "ab") as log:
                 self._processes[node] = subprocess.Popen([*self._java, "kafka.Kafka", self._path(node, "server.properties")], stdout=log,
                                                          stderr=log, stdin=subprocess.DEVNULL, preexec_fn=ensembles.die_with_parent)
@@ -49,11 +50,11 @@ class ApacheKafka:
             process.kill()
             process.wait()
         self._processes.clear()
-        for node in NODES:
+        for node in self._nodes:
             shutil.rmtree(self._path(node, "data"), ignore_errors=True)  # gigabytes; the logs stay
 
     def brokers(self) -> str:
-        return ",".join(f"127.0.0.1:{self._base_port + node}" for node in NODES)
+        return ",".join(f"127.0.0.1:{self._base_port + node}" for node in self._nodes)
 
     def pids(self) -> list[int]:
         return [process.pid for process in self._processes.values()]
@@ -61,16 +62,16 @@ class ApacheKafka:
     def victim(self) -> tuple[int, int]:
         """The id and the process of a node that does not lead the controllers."""
         with open(self._path(1, "data/__cluster_metadata-0/quorum-state"), encoding="utf-8") as file:
-            node: int = json.load(file)["leaderId"] % len(NODES) + 1
+            node: int = json.load(file)["leaderId"] % len(self._nodes) + 1
         return node, self._processes[node].pid
 
     def _path(self, node: int, name: str) -> str:
         return os.path.join(self.directory, f"node-{node}", name)
 
     def _settings(self, node: int) -> dict[str, object]:
-        controller = {each: f"127.0.0.1:{self._base_port + 10 + each}" for each in NODES}
+        controller = {each: f"127.0.0.1:{self._base_port + 10 + each}" for each in self._nodes}
         return {"process.roles": "broker,controller", "node.id": node, "log.dirs": self._path(node, "data"),
                 "listeners": f"PLAINTEXT://127.0.0.1:{self._base_port + node},CONTROLLER://{controller[node]}",
                 "controller.listener.names": "CONTROLLER",
                 "controller.quorum.voters": ",".join(f"{each}@{address}" for each, address in controller.items()),
-                **({"log.flush.interval.messages": 1} if self._flush else {})}
+                **({"log.flush.interval.messages": 1} if self._flush else {}), **self._more_settings}
