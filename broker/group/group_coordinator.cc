@@ -40,6 +40,17 @@ GroupCoordinator::GroupCoordinator(const BrokerOptions* options, const cluster::
   ExpireLater();
 }
 
+void GroupCoordinator::OnImage(const cluster::ImageDelta& delta) {
+  // Loading a group again makes the members of an earlier history rejoin (K13).
+  if (const int64_t history = world_.image->history().id; std::exchange(history_, history) != history) {
+    for (int32_t slot = 0; slot < cluster::kGroupSlots; ++slot) {
+      if (owned_.confirmed(slot)) owned_.Reload(*owned_.tenure(slot));
+    }
+  }
+  owned_.Reconcile();
+  slots_.OnImage(delta);
+}
+
 void GroupCoordinator::ExpireLater() {
   executor_->PostAfter(kExpiryInterval, scope_.Bind([this] {
     slots_.Expire();

@@ -50,10 +50,7 @@ class GroupCoordinator {
   void OnRegistered(const Registration& registration) { owned_.SetRegistration(registration); }
   // B7: the role ends at once, and whoever waits is told.
   void OnSessionLost() { owned_.SetRegistration(std::nullopt); }
-  void OnImage(const cluster::ImageDelta& delta) {
-    owned_.Reconcile();
-    slots_.OnImage(delta);
-  }
+  void OnImage(const cluster::ImageDelta& delta);
 
   // ---- members; kInvalidGroupId for an empty name. Errors: group.h ----
   void Join(const std::string& group, JoinRequest request, JoinReply reply);
@@ -111,6 +108,7 @@ class GroupCoordinator {
   OwnedSlots owned_;
   GroupWorld world_;
   Slots slots_;
+  int64_t history_ = 0;
   TaskScope scope_;
 };
 

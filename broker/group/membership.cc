@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "broker/group/consumer/classic_members.h"
 #include "broker/group/consumer/conversion.h"
-#include "broker/group/consumer/targets.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -199,11 +198,7 @@ void Membership::End(ErrorCode error) {
 }
 
 std::optional<std::set<std::string>> Membership::SubscribedTopics() const {
-  if (classic_) return classic_->SubscribedTopics();
-  std::set<std::string> topics = ResolveTopics(*world_->options, *world_->image, consumer_->roster());
-  for (const auto& [number, member] : consumer_->roster().all())
-    topics.insert(member.subscription.topics.begin(), member.subscription.topics.end());
-  return topics;
+  return classic_ ? classic_->SubscribedTopics() : consumer_->SubscribedTopics();
 }
 
 // ---- storing ----

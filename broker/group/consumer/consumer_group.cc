@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "broker/group/consumer/targets.h"
 
 namespace synod::broker::group {
 namespace {
@@ -106,14 +105,16 @@ void ConsumerGroup::Remove(ConsumerMember* member, const char* cause) {
 void ConsumerGroup::RaiseEpoch() {
   ++epoch_;
   target_outdated_ = roster_.size() > 0;
-  if (!target_outdated_) target_epoch_ = epoch_;
+  if (target_outdated_) return;
+  target_epoch_ = epoch_;
+  matches_.Prune(roster_);
 }
 
 void ConsumerGroup::AssignIfDue(absl::Duration now) {
   if (!target_outdated_ || now < next_assignment_) return;
   target_outdated_ = false;
   next_assignment_ = now + settings().assignment_interval;
-  if (ComputeTargets(*options_, *image_, &roster_)) {
+  if (ComputeTargets(*options_, *image_, &matches_, &roster_)) {
     if (epoch_ == target_epoch_) ++epoch_;
     events_.push_back({.kind = "target assignment changed",
                        .detail = absl::StrCat("epoch ", epoch_, ", ", roster_.size(), " members, assignor ",
@@ -128,8 +129,8 @@ ErrorCode ConsumerGroup::MayCommit(const Commit& commit) {
   ConsumerMember* const member = roster_.Find(commit.member.member_id);
   if (member == nullptr) {
     // A replaced classic member would answer UNKNOWN_MEMBER_ID by replacing its successor.
-    const ConsumerMember* const successor = roster_.FindStatic(commit.member.instance_id);
-    return successor != nullptr && successor->classic() ? ErrorCode::kFencedInstanceId : ErrorCode::kUnknownMemberId;
+    const bool replaced = roster_.FindStatic(commit.member.instance_id) != nullptr;
+    return replaced ? ErrorCode::kFencedInstanceId : ErrorCode::kUnknownMemberId;
   }
   if (!member->classic() && !commit.knows_member_epochs) return ErrorCode::kUnsupportedVersion;
   member->Recall(commit.generation);
@@ -152,6 +153,7 @@ ErrorCode ConsumerGroup::MayFetch(std::string_view member_id, int32_t epoch) {
 }
 
 void ConsumerGroup::OnImage(const cluster::ImageDelta& delta) {
+  matches_.OnTopics(delta.topics);
   if (delta.acls) next_assignment_ = -absl::InfiniteDuration();  // G8
   target_outdated_ |= std::ranges::any_of(roster_.all(), [&delta](const auto& entry) {
     const Subscription& subscription = entry.second.subscription;
@@ -185,6 +187,17 @@ absl::Duration ConsumerGroup::next_tick() const {
 bool ConsumerGroup::HasReachedTarget(const ConsumerMember& member) const {
   return std::max(member.epoch, member.unstored_epoch) == target_epoch_ && member.revoking.empty() &&
          member.assigned.size() == member.target.size();
+}
+
+std::set<std::string> ConsumerGroup::SubscribedTopics() {
+  std::set<std::string> topics;
+  std::set<std::string_view> regexes;
+  for (const auto& [number, member] : roster_.all()) {
+    topics.insert(member.subscription.topics.begin(), member.subscription.topics.end());
+    if (regexes.insert(member.subscription.regex).second)
+      topics.merge(std::set(matches_.Of(*image_, member.subscription.regex)));
+  }
+  return topics;
 }
 
 bool ConsumerGroup::stable() const {

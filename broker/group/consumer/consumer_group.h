@@ -14,6 +14,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/group_settings.h"
 #include "broker/group/consumer/roster.h"
+#include "broker/group/consumer/targets.h"
 #include "broker/group/requests.h"
 #include "broker/model/event_log.h"
 #include "broker/model/options.h"
@@ -65,6 +66,7 @@ class ConsumerGroup {
   uint64_t set() const { return set_; }
   bool HasReachedTarget(const ConsumerMember& member) const;
   bool stable() const;
+  std::set<std::string> SubscribedTopics();
   // Empty, Assigning, Reconciling or Stable.
   std::string_view state_name() const;
   Roster& roster() { return roster_; }
@@ -86,6 +88,7 @@ class ConsumerGroup {
   int32_t epoch_;
   int32_t target_epoch_;
   Roster roster_;
+  RegexMatches matches_;
   bool target_outdated_ = false;
   absl::Duration next_assignment_ = -absl::InfiniteDuration();  // at the earliest
   absl::Duration first_deadline_ = absl::InfiniteDuration();    // no member has an earlier one

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -37,7 +36,8 @@ bool MayDescribe(const BrokerOptions& options, const cluster::ClusterImage& imag
 // Numbers the topics and the distinct sets of them that members may read.
 class TopicResolver {
  public:
-  TopicResolver(const BrokerOptions* options, const cluster::ClusterImage* image) : options_(options), image_(image) {}
+  TopicResolver(const BrokerOptions* options, const cluster::ClusterImage* image, RegexMatches* matches)
+      : options_(options), image_(image), matches_(matches) {}
 
   // An index of `subscriptions`.
   size_t Resolve(const MemberProfile& member) {
@@ -52,7 +52,7 @@ class TopicResolver {
     return last_index_ = it->second;
   }
 
-  std::vector<std::pair<std::string, const cluster::TopicInfo*>> topics;
+  std::vector<const cluster::TopicInfo*> topics;
   std::map<TopicId, size_t> topic_indexes;
   std::vector<std::vector<size_t>> subscriptions;
 
@@ -60,33 +60,22 @@ class TopicResolver {
   std::vector<size_t> TopicsOf(const MemberProfile& member) {
     const access::Subject subject = access::Subject::Of(member.principal, member.facts.client_host);
     std::set<size_t> indexes;
-    for (const auto* names : {&member.subscription.topics, &Matches(member.subscription.regex)}) {
+    for (const auto* names : {&member.subscription.topics, &matches_->Of(*image_, member.subscription.regex)}) {
       for (const std::string& name : *names) {
         const cluster::TopicInfo* const info = cluster::ReadableTopic(*image_, name);
         if (info == nullptr || info->deleting) continue;
         if (!member.principal.empty() && !MayDescribe(*options_, *image_, subject, name)) continue;
         const auto [it, is_new] = topic_indexes.try_emplace(info->id, topics.size());
-        if (is_new) topics.emplace_back(name, info);
+        if (is_new) topics.push_back(info);
         indexes.insert(it->second);
       }
     }
     return {indexes.begin(), indexes.end()};
   }
 
-  const std::set<std::string>& Matches(const std::string& regex) {
-    const auto [it, is_new] = matches_.try_emplace(regex);
-    if (is_new && !regex.empty()) {
-      const RE2 compiled(regex, RegexOptions());
-      for (const auto& [name, info] : image_->topics()) {
-        if (RE2::FullMatch(name, compiled)) it->second.insert(name);
-      }
-    }
-    return it->second;
-  }
-
   const BrokerOptions* const options_;
   const cluster::ClusterImage* const image_;
-  std::map<std::string, std::set<std::string>> matches_;
+  RegexMatches* const matches_;
   std::map<std::vector<size_t>, size_t> subscription_indexes_;
   const MemberProfile* last_ = nullptr;
   size_t last_index_ = 0;
@@ -119,16 +108,37 @@ const std::string& ChooseAssignor(const BrokerOptions& options, const Roster& ro
   });
 }
 
-std::set<std::string> ResolveTopics(const BrokerOptions& options, const cluster::ClusterImage& image,
-                                    const Roster& roster) {
-  TopicResolver resolver(&options, &image);
-  for (const auto& [number, member] : roster.all()) resolver.Resolve(member);
-  std::set<std::string> names;
-  for (const auto& [name, info] : resolver.topics) names.insert(name);
-  return names;
+const std::set<std::string>& RegexMatches::Of(const cluster::ClusterImage& image, const std::string& regex) {
+  const auto [it, is_new] = entries_.try_emplace(regex);
+  Entry& entry = it->second;
+  if (is_new && !regex.empty()) {
+    for (const auto& [name, info] : image.topics()) entry.untested.insert(entry.untested.end(), name);
+  }
+  if (entry.untested.empty()) return entry.matches;
+  const RE2 compiled(regex, RegexOptions());
+  for (const std::string& name : std::exchange(entry.untested, {})) {
+    entry.matches.erase(name);
+    if (image.topic(name) != nullptr && RE2::FullMatch(name, compiled)) entry.matches.insert(name);
+  }
+  return entry.matches;
 }
 
-bool ComputeTargets(const BrokerOptions& options, const cluster::ClusterImage& image, Roster* roster) {
+void RegexMatches::OnTopics(const std::set<std::string>& names) {
+  for (auto& [regex, entry] : entries_) {
+    if (!regex.empty()) entry.untested.insert(names.begin(), names.end());
+  }
+}
+
+void RegexMatches::Prune(const Roster& roster) {
+  std::erase_if(entries_, [&roster](const auto& entry) {
+    return std::ranges::none_of(roster.all(),
+                                [&](const auto& one) { return one.second.subscription.regex == entry.first; });
+  });
+}
+
+bool ComputeTargets(const BrokerOptions& options, const cluster::ClusterImage& image, RegexMatches* matches,
+                    Roster* roster) {
+  matches->Prune(*roster);
   std::vector<ConsumerMember*> members;
   members.reserve(roster->size());
   for (auto& [number, member] : roster->all()) members.push_back(&member);
@@ -138,11 +148,11 @@ bool ComputeTargets(const BrokerOptions& options, const cluster::ClusterImage& i
     return std::pair(!instance, std::string_view(instance ? *instance : member->id()));
   });
 
-  TopicResolver resolver(&options, &image);
+  TopicResolver resolver(&options, &image, matches);
   AssignmentProblem problem;
   for (const ConsumerMember* member : members) problem.members.push_back(resolver.Resolve(*member));
   problem.subscriptions = resolver.subscriptions;
-  for (const auto& [name, info] : resolver.topics) problem.owners.emplace_back(info->partitions.size(), kNoOwner);
+  for (const cluster::TopicInfo* info : resolver.topics) problem.owners.emplace_back(info->partitions.size(), kNoOwner);
   bool changed = false;
   for (size_t index = 0; index < members.size(); ++index) {
     changed |= 0 < std::erase_if(members[index]->target, [&](const PartitionId& one) {
@@ -162,7 +172,7 @@ bool ComputeTargets(const BrokerOptions& options, const cluster::ClusterImage& i
       const size_t from = before[topic][partition];
       const size_t to = problem.owners[topic][partition];
       if (from == to) continue;
-      const PartitionId moved{resolver.topics[topic].second->id, static_cast<int32_t>(partition)};
+      const PartitionId moved{resolver.topics[topic]->id, static_cast<int32_t>(partition)};
       if (from != kNoOwner) members[from]->target.erase(moved);
       members[to]->target.insert(moved);
       changed = true;

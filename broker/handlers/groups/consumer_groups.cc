@@ -130,7 +130,11 @@ void ConsumerGroups::Heartbeat(const RequestInfo& info, const protocol::Consumer
   }
   coordinator_->Heartbeat(
       request.group_id, ToHeartbeat(info, request),
-      [respond = std::move(respond)](const group::HeartbeatAnswer& answer) mutable { respond(ToResponse(answer)); });
+      [knows_id = info.version >= 1, respond = std::move(respond)](group::HeartbeatAnswer answer) mutable {
+        // librdkafka reads the id up to the next zero byte, which is the epoch's first only until a restore (K13).
+        if (knows_id && answer.epoch >= 1 << 24) answer.member_id.clear();
+        respond(ToResponse(answer));
+      });
 }
 
 void ConsumerGroups::Describe(const RequestInfo& info, const protocol::ConsumerGroupDescribeRequest& request,

@@ -8,8 +8,9 @@
 
 namespace synod::broker::handlers {
 
-// Read, delete, describe, as bits by Kafka's numbers of operations. The authorizer removes those that are denied.
-inline constexpr int32_t kGroupOperations = 1 << 3 | 1 << 6 | 1 << 8;
+// Read, Delete, Describe, DescribeConfigs and AlterConfigs, as bits by Kafka's numbers of operations. The authorizer
+// removes those that are denied.
+inline constexpr int32_t kGroupOperations = 1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
 
 // Loop thread only. Both outlive it.
 class GroupAdmin {

@@ -147,6 +147,7 @@ TEST_F(ConsumerGroups, G5AStaticMemberKeepsItsPartitionsAndItsRetryDoesNotFenceI
   EXPECT_EQ(next.assignment, a.assignment);
   EXPECT_EQ(next.request.epoch, a.request.epoch);
   EXPECT_EQ(Send(a.request).error, ErrorCode::kFencedInstanceId);
+  EXPECT_EQ(CommitAs(a, a.request.epoch, 0), ErrorCode::kFencedInstanceId);
   EXPECT_EQ(StoredMembers(), 2u);
 }
 
@@ -176,6 +177,10 @@ TEST_F(ConsumerGroups, Kafka19899ARegexFollowsTopicsUntilItIsCleared) {
   Run(absl::Milliseconds(50));
   Converge({&a});
   EXPECT_EQ(a.assignment.size(), 6u);
+  Awaited<std::vector<ErrorCode>> removed;
+  coordinator().groups->RemoveOffsets("g", {{"u1", 0}, {"u33", 0}},
+                                      [reply = removed.Reply()](ErrorCode, const auto& errors) { reply(errors); });
+  EXPECT_THAT(Await(removed), testing::ElementsAre(ErrorCode::kGroupSubscribedToTopic, ErrorCode::kNone));
   DeleteTopic("u1");
   Run(absl::Milliseconds(50));
   Converge({&a});
@@ -232,7 +237,6 @@ TEST_F(ConsumerGroups, B20NeedsTheFeature) {
 TEST_F(ConsumerGroups, K13MembersOfAnotherHistoryRejoinInAHigherEpoch) {
   Beat(&a);
   Put(std::string(cluster::kClusterIdPath), cluster::EncodeClusterId("test"));
-  FailOver();
   EXPECT_EQ(Send(a.request).error, ErrorCode::kUnknownMemberId);
   EXPECT_GT(live().epoch(), a.request.epoch);
   EXPECT_EQ(StoredMembers(), 0u);

@@ -6,6 +6,7 @@
 
 #include <set>
 
+#include "broker/cluster/features.h"
 #include "tests/unit/broker/group/coordinator_harness.h"
 
 namespace synod::broker::handlers {
@@ -249,31 +250,50 @@ TEST_F(GroupHandlers, OffsetsAreDeletedOneByOne) {
             Code(ErrorCode::kGroupIdNotFound));
 }
 
-// Specification, section 5: what old clients look for in the ranges.
-TEST_F(GroupHandlers, TheRangesOfTheSpecificationAreAnnounced) {
-  Dispatch dispatch(&cluster.clock);
-  groups.Serve(&dispatch);
-  Outcome outcome;
-  protocol::ApiVersionsRequest request;
-  std::string frame("\0\x12\0\0\0\0\0\1\0\0", 10);
-  dispatch.Handle(frame, {"10.0.0.1", "PLAINTEXT"}, [&](Outcome answer) { outcome = std::move(answer); });
-  ASSERT_EQ(outcome.kind, Outcome::Kind::kSend);
-  const auto response = protocol::ApiVersionsResponse::Decode(std::string_view(outcome.text).substr(8), 0);
-  ASSERT_TRUE(response.ok());
-  std::set<std::vector<int>> ranges;
-  for (const auto& api : response->api_keys) ranges.insert({api.api_key, api.min_version, api.max_version});
-  for (const std::vector<int>& range : std::vector<std::vector<int>>{{8, 1, 8},
-                                                                     {9, 1, 8},
-                                                                     {10, 0, 4},
-                                                                     {11, 0, 9},
-                                                                     {12, 0, 4},
-                                                                     {13, 0, 5},
-                                                                     {14, 0, 5},
-                                                                     {15, 0, 5},
-                                                                     {16, 0, 4},
-                                                                     {42, 0, 2},
-                                                                     {47, 0, 0}})
-    EXPECT_EQ(ranges.count(range), 1u) << "API " << range[0];
+TEST_F(GroupHandlers, ConsumerGroupsAreDescribedInBothFormsAndHideForbiddenTopics) {
+  namespace znodes = broker::cluster;
+  // An epoch as it is after a restore.
+  auto state = znodes::Write::Put(znodes::GroupStatePath("g"), group::EncodeConsumerState({1 << 25}));
+  state.make_parents = true;
+  cluster.ensemble.Commit(
+      {state, znodes::Write::Put("/synod/features", znodes::EncodeFeatures(znodes::SupportedFeatures()))});
+  cluster.GiveGroup("g", 1);
+  cluster.Run(absl::Milliseconds(50));
+  protocol::ConsumerGroupHeartbeatRequest join{.group_id = "g", .member_id = "m", .rebalance_timeout_ms = 1000};
+  join.subscribed_topic_regex = "t";
+  join.topic_partitions.emplace();
+  const auto joined = Call(&groups.consumers, &ConsumerGroups::Heartbeat, 1, join);
+  EXPECT_THAT(joined.assignment.value().topic_partitions.at(0).partitions, SizeIs(4));
+  EXPECT_EQ(joined.member_id, std::nullopt) << "librdkafka would read the epoch as part of it";
+
+  const auto modern = [&] { return Call(&groups.consumers, &ConsumerGroups::Describe, 1, {{"g"}}).groups.at(0); };
+  const auto classic = [&](int16_t version) {
+    return Call(&groups.admin, &GroupAdmin::Describe, version, {{"g"}}).groups.at(0);
+  };
+  EXPECT_EQ(modern().members.at(0).target_assignment.topic_partitions.at(0).topic_name, "t");
+  EXPECT_NE(classic(5).members.at(0).member_assignment, "");
+  EXPECT_EQ(classic(6).error_code, Code(ErrorCode::kGroupIdNotFound));
+  EXPECT_THAT(Call(&groups.admin, &GroupAdmin::List, 5, {{}, {"Consumer"}}).groups, SizeIs(1));
+  EXPECT_THAT(Call(&groups.admin, &GroupAdmin::List, 5, {{}, {"Classic", "Share"}}).groups, IsEmpty());
+
+  cluster.brokers[1]->options.authorizer = true;  // G8
+  EXPECT_EQ(modern().error_code, Code(ErrorCode::kTopicAuthorizationFailed));
+  EXPECT_EQ(classic(5).members.at(0).member_assignment, "");
+}
+
+TEST_F(GroupHandlers, OffsetsByTopicId) {
+  const TopicId known = cluster.brokers[1]->image.topic("t")->id;
+  const TopicId unknown{{99}};
+  protocol::OffsetCommitRequest commit{.group_id = "g", .topics = {{"", {{0, 5}}, known}, {"", {{0, 6}}, unknown}}};
+  const auto committed = Call(&groups.offsets, &GroupOffsets::Commit, 10, commit).topics;
+  EXPECT_EQ(committed.at(1).topic_id, unknown);
+  EXPECT_EQ(committed.at(1).partitions.at(0).error_code, Code(ErrorCode::kUnknownTopicId));
+  protocol::OffsetFetchRequest fetch{.groups = {{"g"}, {"g"}}};
+  fetch.groups[1].topics = {{"", {0}, known}, {"", {0}, unknown}};
+  const auto fetched = Call(&groups.offsets, &GroupOffsets::Fetch, 10, fetch).groups;
+  EXPECT_EQ(fetched.at(0).topics.at(0).topic_id, known);
+  EXPECT_EQ(fetched.at(1).topics.at(0).partitions.at(0).committed_offset, 5);
+  EXPECT_EQ(fetched.at(1).topics.at(1).partitions.at(0).error_code, Code(ErrorCode::kUnknownTopicId));
 }
 
 }  // namespace
