@@ -367,7 +367,9 @@ TEST(Transactions, B20TheyAreRefusedWhileTheFeatureIsHeldBack) {
   TransactionCluster c({.features_held_back = {"transactions"}});
   Producer p;
   EXPECT_EQ(c.Init(&p), kUnsupportedVersion);
-  EXPECT_TRUE(c.Ask(1, protocol::ApiVersionsRequest{"a", "1"}, 3).finalized_features.empty());
+  const auto features = c.Ask(1, protocol::ApiVersionsRequest{"a", "1"}, 3).finalized_features;
+  ASSERT_EQ(features.size(), 1u);
+  EXPECT_EQ(features[0].name, "group.version");
 }
 
 }  // namespace
