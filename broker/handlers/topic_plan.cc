@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -31,7 +32,7 @@ TopicId DrawId(Random* random) {
 EntryResult CheckName(const AdminParts& parts, const std::string& name) {
   if (auto problem = ProblemOfTopicName(name)) return {ErrorCode::kInvalidTopicException, *std::move(problem)};
   const bool ending = parts.image->deletions().contains(name);
-  if (ending || parts.image->topic(name) != nullptr) {
+  if (ending || cluster::ReadableTopic(*parts.image, name) != nullptr) {
     return {ErrorCode::kTopicAlreadyExists,
             absl::StrCat("topic '", name, ending ? "' is still being deleted" : "' already exists")};
   }
