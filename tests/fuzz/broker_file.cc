@@ -7,10 +7,13 @@
 #include <vector>
 
 #include "broker/cluster/znode_codec.h"
+#include "broker/group/consumer/records.h"
+#include "broker/group/pending_offsets.h"
 #include "broker/group/znodes.h"
 #include "broker/log/log_state.h"
 #include "broker/replication/high_watermarks.h"
 #include "broker/server/log_directory.h"
+#include "broker/transaction/record.h"
 #include "coordinator/base/crc32c.h"
 #include "tests/fuzz/again.h"
 #include "tests/fuzz/one_of.h"
@@ -100,7 +103,13 @@ void CheckDetails(std::string_view bytes) {
   CheckCodec(bytes, decode, group::EncodeDetails);
 }
 
-constexpr std::array<Check, 15> kZnodes = {
+void CheckPendingOffset(std::string_view bytes) {
+  group::PendingOffsets offsets("g");
+  const bool loaded = offsets.Load(bytes);
+  SYNOD_CHECK(offsets.Transactions().size() == (loaded ? 1 : 0));
+}
+
+constexpr std::array<Check, 19> kZnodes = {
     CheckZnode<cluster::DecodeClusterId, cluster::EncodeClusterId>,
     CheckBroker,
     CheckZnode<cluster::DecodeTopic, cluster::EncodeTopic>,
@@ -116,6 +125,10 @@ constexpr std::array<Check, 15> kZnodes = {
     CheckZnode<cluster::DecodeKnownBroker, cluster::EncodeKnownBroker>,
     CheckZnode<cluster::DecodeTombstone, cluster::EncodeTombstone>,
     CheckZnode<cluster::DecodeQuarantineReport, cluster::EncodeQuarantineReport>,
+    CheckZnode<group::DecodeConsumerState, group::EncodeConsumerState>,
+    CheckZnode<group::DecodeMember, group::EncodeMember>,
+    CheckZnode<broker::transaction::DecodeRecord, broker::transaction::EncodeRecord>,
+    CheckPendingOffset,
 };
 
 // ---- examples ----
@@ -183,6 +196,13 @@ std::vector<Seed> ZnodeSeeds() {
   const cluster::BrokerInfo broker{BrokerId(1), registration, {{"PLAINTEXT", "::1", 9092}, {"OUT", "host", 1}}, "rack"};
   const cluster::PartitionState state{
       BrokerId(1), broker::LeaderEpoch(3), 2, {BrokerId(1), BrokerId(2)}, {{BrokerId(1), registration}}};
+  const broker::TopicId id = ExampleTopic().id;
+  group::MemberRecord member{{ExampleGeneration().members[0], "User:a", "rack", {{"t"}, "u.*", "range"}}, 1, 3, 2};
+  member.assigned = {{{id, 0}, 2}, {{id, 1}, 3}};
+  broker::transaction::Record transaction{.producer = {50, 1}, .timeout_ms = 1000};
+  transaction.state = broker::transaction::State::kOngoing;
+  transaction.participants = {{{id, {0, 1}}}, {"g"}};
+  group::PendingOffsets::Pending pending{{50, 1}, {"t", 0}, id, {5, 3, "metadata"}};
   return InOrder(
       {{"cluster_id", cluster::EncodeClusterId("cluster")},
        {"broker", cluster::EncodeBroker(broker, 1)},
@@ -198,7 +218,11 @@ std::vector<Seed> ZnodeSeeds() {
        {"generation", group::EncodeGeneration(ExampleGeneration())},
        {"known_broker", cluster::EncodeKnownBroker({"rack"})},
        {"tombstone", cluster::EncodeTombstone({"t", 1})},
-       {"quarantine_report", cluster::EncodeQuarantineReport({"t", "dir", {{0, {broker::LeaderEpoch(3), 10, 100}}}})}});
+       {"quarantine_report", cluster::EncodeQuarantineReport({"t", "dir", {{0, {broker::LeaderEpoch(3), 10, 100}}}})},
+       {"consumer_state", group::EncodeConsumerState({3, 1})},
+       {"member", group::EncodeMember(member)},
+       {"transaction", EncodeRecord(transaction)},
+       {"pending_offset", group::PendingOffsets("g").Put(&pending)->data}});
 }
 
 }  // namespace synod::fuzz
