@@ -11,6 +11,25 @@
 
 namespace synod::broker {
 
+// A setting of consumer groups (KIP-848) that each group may override within bounds.
+struct GroupDuration {
+  absl::Duration value;
+  absl::Duration min;
+  absl::Duration max;
+};
+
+struct ConsumerGroupOptions {
+  // group.consumer.[min.|max.]session.timeout.ms, ...heartbeat.interval.ms and ...assignment.interval.ms
+  GroupDuration session_timeout{absl::Seconds(45), absl::Seconds(45), absl::Seconds(60)};
+  GroupDuration heartbeat_interval{absl::Seconds(5), absl::Seconds(5), absl::Seconds(15)};
+  GroupDuration assignment_interval{absl::Seconds(1), absl::ZeroDuration(), absl::Seconds(15)};
+  int32_t max_size = INT32_MAX;                               // group.consumer.max.size
+  std::vector<std::string> assignors = {"uniform", "range"};  // group.consumer.assignors; the first is the default
+  // group.consumer.migration.policy
+  bool upgrade = true;
+  bool downgrade = true;
+};
+
 struct BrokerOptions {
   BrokerId id{1};       // broker.id
   std::string rack;     // broker.rack
@@ -41,6 +60,7 @@ struct BrokerOptions {
   // ---- requests ----
   int32_t fetch_max_bytes = 57671680;            // fetch.max.bytes
   int32_t socket_request_max_bytes = 104857600;  // socket.request.max.bytes
+  bool rack_aware_fetch = false;                 // replica.selector.class is RackAwareReplicaSelector
   // ---- authorization (A14) ----
   bool authorizer = false;                // authorizer.class.name is set
   std::vector<std::string> super_users;   // super.users
@@ -54,6 +74,7 @@ struct BrokerOptions {
   int32_t offset_metadata_max_bytes = 4096;                                // offset.metadata.max.bytes
   absl::Duration offset_commit_interval =
       absl::Milliseconds(5);  // commits within it are one write to the ensemble (B8)
+  ConsumerGroupOptions consumer_groups;
   // ---- transactions ----
   absl::Duration transaction_timeout_max = absl::Hours(1);           // transaction.max.timeout.ms
   absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
@@ -63,6 +84,7 @@ struct BrokerOptions {
 
   // ---- upkeep ----
   absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
+  absl::Duration cleaner_backoff = absl::Seconds(15);          // log.cleaner.backoff.ms
   absl::Duration high_watermark_checkpoint_interval =
       absl::Seconds(5);  // replica.high.watermark.checkpoint.interval.ms
 };
