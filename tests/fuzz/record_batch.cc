@@ -95,8 +95,11 @@ std::optional<std::string> Unpacked(std::string_view batch) {
 }
 
 // What is stored has the records that were sent, numbered from 0, under a header that tells the truth about them.
-void CheckStored(const BatchHeader& sent, std::string_view sent_records, std::string_view stored) {
+void CheckStored(BatchHeader sent, std::string_view sent_records, std::string_view stored) {
   const BatchHeader header = BatchHeader::Decode(stored);
+  // The topic decides the timestamp type, so the records keep their own timestamps whatever the client has marked.
+  SYNOD_CHECK(!header.append_time());
+  sent.attributes = static_cast<int16_t>(sent.attributes & ~BatchHeader::kAppendTime);
   SYNOD_CHECK(header.producer_id == sent.producer_id && header.last_sequence() == sent.last_sequence());
   std::string buffer;
   std::string_view records;
