@@ -13,6 +13,9 @@ EVERYTHING = {"backup.enabled": True, "backup.existingClaim": "backups", "monito
               "monitoring.prometheusRule": True, "monitoring.labels.release": "prometheus", "broker.antiAffinity": "preferred",
               "coordinator.config.snapCount": 10000000, "coordinator.podAnnotations.team": "core", "broker.storage.className": "fast"}
 REPLICATION_FACTOR = r"broker.config.default\.replication\.factor"
+BALANCED = {"type": "LoadBalancer", "protocol": "PLAINTEXT", "host": "127.0.2.{id}"}
+ON_NODES = {"type": "NodePort", "protocol": "PLAINTEXT", "port": 9096, "nodePort": 30090}
+LISTED = {"type": "LoadBalancer", "protocol": "PLAINTEXT", "port": 9097, "hosts": ["127.0.2.1", "127.0.2.2", "127.0.2.3"]}
 NO_ENSEMBLE = "0" * 16
 
 
@@ -55,6 +58,90 @@ def bad_values_are_refused_by_name(_):
                                 ("broker.replicas", 2, "default.replication.factor"), ("backup.enabled", True, "backup.existingClaim")):
         error = helm("template", values={key: value}, code=1)
         check(message in error, f"{key}={value}: {error}")
+
+
+def only_updates_and_evictions_wait_for_a_broker_to_catch_up(_):
+    def probes(values):
+        container, = render(values)["StatefulSet", "synod-broker"]["spec"]["template"]["spec"]["containers"]
+        return [container[f"{kind}Probe"]["httpGet"]["path"] for kind in ("startup", "liveness", "readiness")]
+
+    older_release = dict.fromkeys(("broker.waitForCatchUp", "broker.extraVolumes", "broker.externalListeners", "networkPolicy"))
+    equal(probes(older_release), ["/live", "/live", "/caught-up"])
+    equal(probes({"broker.waitForCatchUp": False}), ["/live", "/live", "/ready"])
+    manifests = render({"broker.externalListeners.public": BALANCED})
+    equal([name for (kind, name), each in manifests.items() if kind == "Service" and not each["spec"].get("publishNotReadyAddresses")],
+          ["synod-coordinator"])
+
+
+def extra_volumes_leave_the_first_claim_as_it_was_released(_):
+    def claims(values):
+        return render(values)["StatefulSet", "synod-broker"]["spec"]["volumeClaimTemplates"]
+
+    def claim(name, size, **more):
+        return {"metadata": {"name": name},
+                "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}, **more}}
+
+    equal(claims({}), [claim("data", "50Gi")])
+    equal(claims({"broker.extraVolumes": [{"name": "b", "size": "1Ti", "className": "local"}, {"name": "c"}]}),
+          [claim("data", "50Gi"), claim("data-b", "1Ti", storageClassName="local"), claim("data-c", "50Gi")])
+    check("names b, b" in helm("template", values={"broker.extraVolumes": [{"name": "b"}] * 2}, code=1), "a name is accepted twice")
+
+
+def an_external_listener_has_a_service_for_each_broker(_):
+    values = {"broker.externalListeners": {"public": {**BALANCED, "annotations": {"dns": "{host}"}}, "nodes": ON_NODES}}
+    manifests = render(values)
+    services = [manifests["Service", f"synod-broker{pod}-nodes"]["spec"] for pod in ("", "-0", "-1", "-2")]
+    equal([(each["selector"].get("statefulset.kubernetes.io/pod-name"), each["ports"][0]["nodePort"]) for each in services],
+          [(None, 30090), ("synod-broker-0", 30091), ("synod-broker-1", 30092), ("synod-broker-2", 30093)])
+    equal(manifests["Service", "synod-broker-1-public"]["metadata"]["annotations"], {"dns": "127.0.2.2"})
+    pod = manifests["StatefulSet", "synod-broker"]["spec"]["template"]
+    check({"name": services[1]["ports"][0]["targetPort"], "containerPort": 9096} in pod["spec"]["containers"][0]["ports"], "no such port")
+    equal(render({**values, "broker.replicas": 4})["StatefulSet", "synod-broker"]["spec"]["template"], pod, "the pod after growth")
+    for listener, message in (({**BALANCED, "protocol": "SSL"}, "tls.existingSecret"), ({**BALANCED, "host": "localhost"}, "{id}"),
+                              ({**BALANCED, "host": "kafka-{id}:9095"}, "host"), ({**BALANCED, "port": 9092}, "port 9092"),
+                              ({**LISTED, "hosts": ["localhost"]}, "one for each broker"), ({**BALANCED, "type": "NodePort"}, "nodePort"),
+                              ({**ON_NODES, "port": 9095, "nodePort": 30093}, "node port 30093"),
+                              ({**BALANCED, "allowFrom": [{"podSelector": {}}]}, "networkPolicy.enabled")):
+        error = helm("template", values={"broker.externalListeners": {"nodes": ON_NODES, "wrong": listener}}, code=1)
+        check(message in error, f"{listener}: {error}")
+
+
+def the_network_policy_admits_only_those_named(_):
+    def rules(role):
+        return [(rule.get("from"), [port["port"] for port in rule.get("ports", [])])
+                for rule in manifests["NetworkPolicy", f"synod-{role}"]["spec"]["ingress"]]
+
+    own = [{"podSelector": {"matchLabels": {"app.kubernetes.io/name": "synod", "app.kubernetes.io/instance": "synod"}}}], []
+    namespace, team = [{"podSelector": {}}], [{"namespaceSelector": {"matchLabels": {"team": "core"}}}]
+    manifests = render({"networkPolicy.enabled": True})
+    equal((rules("coordinator"), rules("broker")), ([own, (namespace, [2181, 2281])], [own, (namespace, [9092])]))
+    manifests = render({"networkPolicy": {"enabled": True, "coordinatorClients": [], "brokerClients": team, "monitoring": team},
+                        "broker.externalListeners": {"nodes": {**ON_NODES, "allowFrom": team}, "public": BALANCED}})
+    equal(rules("coordinator"), [own, (team, [8080])])
+    equal(rules("broker"), [own, (team, [9092]), (team, [8090]), (team, [9096]), (None, [9095])])
+    error = helm("template", values={"networkPolicy.enabled": True, "monitoring.serviceMonitor": True}, code=1)
+    check("networkPolicy.monitoring" in error, error)
+
+
+def running_brokers_get_listeners_and_a_volume_and_start_cold(site):
+    release = Release(site)
+    release.upgrade({"coordinator.replicas": 1, "broker.replicas": 2, REPLICATION_FACTOR: 2})
+    for pod in release.pods.values():
+        pod.wait()
+    release.synod("topic", "create", "orders", "--partitions", 2)
+    release.synod("produce", "orders", "kept")
+    equal(release.upgrade({"broker.extraVolumes": [{"name": "b"}],
+                           "broker.externalListeners": {"public": BALANCED, "nodes": ON_NODES, "listed": LISTED}}),
+          ["synod-broker-1", "synod-broker-0"])
+    equal(json.loads(release.synod("get", "/brokers/ids/2"))["endpoints"][1:],
+          ["LISTED://127.0.2.2:9097", "NODES://[::1]:30092", "PUBLIC://127.0.2.2:9095"])
+    brokers = [release.pods[f"synod-broker-{ordinal}"] for ordinal in range(2)]
+    for pod in brokers:
+        check((pod.directory / "data-b/broker/meta.properties").exists(), f"{pod.name} does not use its second volume")
+        pod.stop(signal.SIGTERM)
+    for pod in brokers:  # the first is out of sync, and has no leader to catch up with
+        pod.start().wait()
+    equal(release.synod("consume", "orders", "--until-end").split(), ["kept"])
 
 
 def replicas_grow_and_shrink_the_ensemble_without_restarts(site):
@@ -190,6 +277,11 @@ if __name__ == "__main__":
     sys.exit(main("helm", [
         the_chart_renders_consistent_and_restricted_objects,
         bad_values_are_refused_by_name,
+        only_updates_and_evictions_wait_for_a_broker_to_catch_up,
+        extra_volumes_leave_the_first_claim_as_it_was_released,
+        an_external_listener_has_a_service_for_each_broker,
+        the_network_policy_admits_only_those_named,
+        running_brokers_get_listeners_and_a_volume_and_start_cold,
         replicas_grow_and_shrink_the_ensemble_without_restarts,
         a_change_of_the_coordinators_that_fails_half_way_is_rolled_back_or_repeated,
         the_first_pod_of_a_grown_ensemble_loses_its_volume_and_never_forms_another,

@@ -78,13 +78,14 @@ def a_release_with_tls_scales_backs_up_and_follows_its_secret(site):
                                                b'user_alice="wonderland"; };'})
     release.upgrade({**TLS, **BROKERS, "coordinator.replicas": 1, "backup.enabled": True, "backup.existingClaim": "backups",
                      "broker.secrets": ["jaas"], "broker.saslListener": True, r"broker.config.sasl\.enabled\.mechanisms": "PLAIN",
+                     "broker.externalListeners.public": {"type": "NodePort", "nodePort": 30090},
                      r"broker.config.java\.security\.auth\.login\.config": "/run/synod-secrets/jaas/jaas.conf"})
     ensemble = release.wait_for_voters(1)
     for pod in release.pods.values():
         pod.wait("startup").wait().wait("liveness")
     coordinator, broker = release.coordinator(0), release.pods["synod-broker-0"]
     check_no_plaintext(release)
-    for pod, port in ((coordinator, 2181), (coordinator, 2281), (coordinator, 2888), (broker, 9093)):
+    for pod, port in ((coordinator, 2181), (coordinator, 2281), (coordinator, 2888), (broker, 9093), (broker, 9095)):
         check(refuses_without_certificate(pod, port, authority), f"port {port} needs no client certificate")
     release.synod("topic", "create", "orders", "--partitions", 2)
     coordinator.execute("tee", "/run/synod/alice", stdin="security.protocol=SASL_SSL\nssl.ca.location=/run/synod-tls/ca.crt\n"
@@ -116,7 +117,7 @@ def a_running_release_turns_tls_on_and_serves_after_every_restart(site):
     written = []
 
     def write():
-        wait_until_in_sync(release)  # what broker.minReadySeconds is for
+        wait_until_in_sync(release)
         release.synod("produce", "orders", len(written))
         written.append(len(written))
 

@@ -50,7 +50,7 @@ def set_up_system(addresses):
     enter_namespace()
     os.umask(0o022)
     mount("-t", "tmpfs", "-o", "mode=755", "tmpfs", "/run")
-    for name in ("bin", "synod", "synod-chart", "synod-admin", "synod-tls", "synod-secrets/jaas",
+    for name in ("bin", "synod", "synod-chart", "synod-admin", "synod-tls", "synod-secrets/jaas", "layer/var/lib/synod-b",
                  *(f"layer/{path}" for path in MOUNT_POINTS)):
         os.makedirs(f"/run/{name}")
     mount_programs(BIN, "/run/programs")

@@ -18,6 +18,7 @@ from tests.operations.machines import PATH, command_on, helm
 DOMAIN = "prod.svc.cluster.local"
 ADDRESSES = {f"synod-{role}-{ordinal}": f"127.0.{net}.{ordinal + 1}" for net, role in ((1, "coordinator"), (2, "broker"))
              for ordinal in range(5)}
+NODE_ADDRESS = "::1"
 NAMES = [*((f"{pod}.{pod[:-2]}-headless.{DOMAIN}", address) for pod, address in ADDRESSES.items()),
          *((f"{pod[:-2]}.{DOMAIN}", address) for pod, address in ADDRESSES.items())]
 # The pods share one network, so each listens on its own address.
@@ -63,7 +64,8 @@ class Pod:
         return directory
 
     def _command(self, words):
-        fields, variables = {"metadata.name": self.name, "status.podIP": self.address}, {"PATH": PATH}
+        fields = {"metadata.name": self.name, "status.podIP": self.address, "status.hostIP": NODE_ADDRESS}
+        variables = {"PATH": PATH}
         for entry in self.container["env"]:
             value = entry["value"] if "value" in entry else fields[entry["valueFrom"]["fieldRef"]["fieldPath"]]
             variables[entry["name"]] = re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], value)

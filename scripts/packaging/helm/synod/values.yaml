@@ -66,11 +66,20 @@ broker:
   secrets: []
   # Adds a SASL_SSL listener on port 9094. Set sasl.enabled.mechanisms in `config`.
   saslListener: false
-  # The time that a restarted broker gets to rejoin the in-sync replicas before the next one is updated or evicted.
+  # Listeners for clients outside the cluster, by name. Each has a Service for every broker, and one to bootstrap from.
+  externalListeners: {}
+  #   public: {type: LoadBalancer, protocol: SSL, port: 9095, host: "kafka-{id}.example.com"}
+  #   office: {type: NodePort, protocol: SASL_SSL, port: 9096, nodePort: 30010}
+  # A broker counts as ready only when its replicas are in sync. Set it to false for an image without /caught-up.
+  waitForCatchUp: true
+  # How long it must have been so before the next broker is updated or evicted.
   minReadySeconds: 30
   storage:
     size: 50Gi
     className: ""
+  # More log directories, each on a volume of its own. size and className default to those of `storage`.
+  extraVolumes: []
+  #   - {name: b, size: 500Gi, className: local}
   resources:
     requests: {cpu: 500m, memory: 2Gi}
     limits: {memory: 2Gi}
@@ -80,6 +89,14 @@ broker:
   tolerations: []
   priorityClassName: ""
   podAnnotations: {}
+
+# Limits who may connect to the pods. Each list holds entries of a NetworkPolicy's `from`; an empty one admits only this release.
+networkPolicy:
+  enabled: false
+  coordinatorClients: [{podSelector: {}}]  # every pod of the namespace
+  brokerClients: [{podSelector: {}}]
+  # For the admin ports: metrics and the console.
+  monitoring: []
 
 # For the Jobs that remove servers and take backups. Verifying a backup needs about as much memory as a coordinator uses.
 jobs:

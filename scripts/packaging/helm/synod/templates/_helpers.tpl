@@ -88,6 +88,7 @@ tolerations: {{ toJson (last .).tolerations }}
 {{/* The fields that all containers share; `env` is last, so that a caller can add to it. Takes (list $ VALUES). */}}
 {{- define "synod.container" -}}
 {{- $secrets := (last .).secrets -}}
+{{- $volumes := (last .).extraVolumes -}}
 {{- with first . -}}
 {{- $mode := include "synod.tls.mode" . -}}
 {{- $repository := required "set image.repository to an image built from scripts/packaging/Containerfile" .Values.image.repository -}}
@@ -100,6 +101,9 @@ securityContext:
   capabilities: {drop: [ALL]}
 volumeMounts:
   - {name: data, mountPath: /var/lib/synod}
+  {{- range $volumes }}
+  - {name: data-{{ .name }}, mountPath: /var/lib/synod-{{ .name }}}
+  {{- end }}
   - {name: scratch, mountPath: /run/synod}
   - {name: chart, mountPath: /run/synod-chart, readOnly: true}
   - {name: admin, mountPath: /run/synod-admin, readOnly: true}
@@ -130,7 +134,34 @@ env:
 {{- end }}
 {{- end }}
 
-{{/* All volumes except `data`. Takes (list $ VALUES OPTIONAL); a hook runs before the release's objects are created. */}}
+{{/* The volumeClaimTemplates of a StatefulSet. Takes (list $ NAME VALUES). */}}
+{{- define "synod.claims" -}}
+{{- $storage := (last .).storage -}}
+{{- $claims := list (merge (dict "name" "data") $storage) -}}
+{{- range (last .).extraVolumes }}{{ $claims = append $claims (merge (dict "name" (print "data-" .name)) . $storage) }}{{ end -}}
+{{- $wanted := list -}}
+{{- range $claims }}
+{{- $wanted = append $wanted .name }}
+- metadata: {name: {{ .name }}}
+  spec:
+    accessModes: [ReadWriteOnce]
+    {{- with .className }}
+    storageClassName: {{ quote . }}
+    {{- end }}
+    resources:
+      requests: {storage: {{ quote .size }}}
+{{- end }}
+{{- /* Kubernetes would refuse the change too, but only after the hook has run and other objects have changed. */}}
+{{- $present := list }}
+{{- range lookup "apps/v1" "StatefulSet" (first .).Release.Namespace (index . 1) | dig "spec" "volumeClaimTemplates" list }}
+{{- $present = append $present .metadata.name }}
+{{- end }}
+{{- if and $present (not (deepEqual $present $wanted)) }}
+{{- fail (printf "Kubernetes cannot change the volumes of the StatefulSet %s from %v to %v; follow \"Several volumes\" in kubernetes.md" (index . 1) $present $wanted) }}
+{{- end }}
+{{- end }}
+
+{{/* All volumes except the claims. Takes (list $ VALUES OPTIONAL); a hook runs before the release's objects are created. */}}
 {{- define "synod.volumes" -}}
 {{- $root := first . -}}
 - name: scratch

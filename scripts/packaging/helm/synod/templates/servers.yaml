@@ -88,30 +88,30 @@ spec:
             {{- if $values.saslListener }}
             - {name: SASL_LISTENER, value: "true"}
             {{- end }}
+            {{- if eq $role "broker" }}{{ include "synod.broker.env" $ | trim | nindent 12 }}{{ end }}
           resources: {{- toYaml $values.resources | nindent 12 }}
           ports:
             {{- range $port, $number := get $ports $role }}
             - {name: {{ $port }}, containerPort: {{ $number }}}
             {{- end }}
-          # Up to 15 minutes to load the data. Liveness never depends on a quorum.
+            {{- if eq $role "broker" }}
+            {{- range $listener, $_ := include "synod.externalListeners" $ | fromYaml }}
+            - {name: ext-{{ $listener }}, containerPort: {{ int .port }}}
+            {{- end }}
+            {{- end }}
+          # Up to 15 minutes to load the data. Liveness never depends on a quorum or on catching up.
           startupProbe: {httpGet: {path: /live, {{ $probe }}}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 450}
           livenessProbe: {httpGet: {path: /live, {{ $probe }}}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe:
-            httpGet: {path: /ready, {{ $probe }}}
+            {{- /* All Services of the brokers list pods that are not ready, so this holds up only updates and evictions. */}}
+            {{- $catchUp := and (eq $role "broker") (dig "waitForCatchUp" true $values) }}
+            httpGet: {path: {{ ternary "/caught-up" "/ready" $catchUp }}, {{ $probe }}}
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 2
             # In place of the StatefulSet's minReadySeconds, which parallel pods and disruption budgets ignore.
             successThreshold: {{ div (add (int $values.minReadySeconds) 5) 3 }}
       volumes: {{- include "synod.volumes" (list $ $values false) | nindent 8 }}
-  volumeClaimTemplates:
-    - metadata: {name: data}
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with $values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests: {storage: {{ quote $values.storage.size }}}
+  volumeClaimTemplates: {{- include "synod.claims" (list $ $name $values) | trim | nindent 4 }}
 {{- end }}
 {{- end }}
