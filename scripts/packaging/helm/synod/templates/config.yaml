@@ -17,6 +17,10 @@ data:
   tls-mode: {{ include "synod.tls.mode" . | quote }}
   kafka-client.properties: |
     security.protocol=SSL
+    {{- /* From the registrations, `synod` would choose an external SSL listener before the inter-broker one. */}}
+    {{- if include "synod.externalListeners" . }}
+    bootstrap.servers={{ $name }}-broker.{{ include "synod.domain" . }}:9093
+    {{- end }}
     ssl.ca.location=/run/synod-tls/ca.crt
     ssl.certificate.location=/run/synod-tls/tls.crt
     ssl.key.location=/run/synod-tls/tls.key
