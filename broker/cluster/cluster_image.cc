@@ -1,6 +1,7 @@
 #include "broker/cluster/cluster_image.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
@@ -47,6 +48,7 @@ struct ClusterImage::Parts {
   std::string cluster_id;
   std::string expected_cluster_id;
   std::map<BrokerId, BrokerInfo> brokers;
+  std::set<BrokerId> reporting;  // those of `brokers` that have a disk report
   std::map<BrokerId, KnownBroker> known_brokers;
   EnabledFeatures features;
   std::map<TopicId, Tombstone> tombstones;
@@ -78,6 +80,10 @@ struct ClusterImage::Parts {
   template <typename T>
   std::optional<T> ValueOf(const ZnodeChange& change, absl::StatusOr<T> decoded);
   void TakeBroker(const ZnodeChange& change, BrokerId id, ImageDelta* delta);
+  void TakeMaintenance(const ZnodeChange& change, BrokerId id, ImageDelta* delta);
+  // Derives the partition's slow and offline replicas from the brokers' reports. Returns whether they changed.
+  bool ApplyDiskReports(const TopicId& topic, int32_t index, PartitionInfo* partition) const;
+  void ApplyDiskReports(const DiskReport::Replicas& concerned, ImageDelta* delta);
   void TakeTopic(const ZnodeChange& change, const std::string& name, ImageDelta* delta);
   void TakeState(const ZnodeChange& change, const TopicPartition& partition, ImageDelta* delta);
   // Whether it changed.
@@ -105,10 +111,49 @@ std::optional<T> ClusterImage::Parts::ValueOf(const ZnodeChange& change, absl::S
 
 void ClusterImage::Parts::TakeBroker(const ZnodeChange& change, BrokerId id, ImageDelta* delta) {
   std::optional<BrokerInfo> broker = ValueOf(change, DecodeBroker(change.data.value_or(""), id, change.czxid));
+  if (broker.has_value()) broker->maintenance = mzxids.contains(MaintenancePath(id));
   const BrokerInfo* known = Find(brokers, id);
   if (broker.has_value() ? known != nullptr && *known == *broker : known == nullptr) return;
   delta->brokers.insert(id);
+  const std::array reports = {known == nullptr ? DiskReport() : known->disks, broker ? broker->disks : DiskReport()};
   SetOrErase(&brokers, id, std::move(broker));
+  reporting.erase(id);
+  if (reports[1] != DiskReport()) reporting.insert(id);
+  for (const DiskReport& report : reports) {
+    ApplyDiskReports(report.slow, delta);
+    ApplyDiskReports(report.offline, delta);
+  }
+}
+
+void ClusterImage::Parts::TakeMaintenance(const ZnodeChange& change, BrokerId id, ImageDelta* delta) {
+  const auto broker = brokers.find(id);
+  const bool wanted = change.data.has_value();
+  if (broker != brokers.end() && std::exchange(broker->second.maintenance, wanted) != wanted) delta->brokers.insert(id);
+}
+
+bool ClusterImage::Parts::ApplyDiskReports(const TopicId& topic, int32_t index, PartitionInfo* partition) const {
+  const auto apply = [&](DiskReport::Replicas DiskReport::*list, std::vector<BrokerId>* ids) {
+    const std::vector<BrokerId> before = std::exchange(*ids, {});
+    for (const BrokerId id : reporting) {
+      const std::set<int32_t>* listed = Find(brokers.at(id).disks.*list, topic);
+      if (listed != nullptr && listed->contains(index)) ids->push_back(id);
+    }
+    return *ids != before;
+  };
+  const bool changed = apply(&DiskReport::slow, &partition->slow);
+  return apply(&DiskReport::offline, &partition->offline) || changed;
+}
+
+void ClusterImage::Parts::ApplyDiskReports(const DiskReport::Replicas& concerned, ImageDelta* delta) {
+  for (const auto& [id, indexes] : concerned) {
+    const std::string* name = Find(names, id);
+    if (name == nullptr) continue;
+    std::vector<PartitionInfo>& partitions = topics.at(*name).partitions;
+    for (const int32_t index : indexes) {
+      if (index < std::ssize(partitions) && ApplyDiskReports(id, index, &partitions[index]))
+        delta->partitions.insert({*name, index});
+    }
+  }
 }
 
 void ClusterImage::Parts::RemoveTopic(const std::string& name, ImageDelta* delta) {
@@ -146,6 +191,7 @@ void ClusterImage::Parts::TakeTopic(const ZnodeChange& change, const std::string
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     const TopicPartition partition{name, static_cast<int32_t>(i)};
     PartitionInfo& now = topic->partitions[i];
+    ApplyDiskReports(topic->id, partition.partition, &now);
     if (known != nullptr && i < known->partitions.size()) {
       now.state = known->partitions[i].state;
       if (now == known->partitions[i]) continue;
@@ -310,6 +356,8 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       SetOrErase(&known_brokers, BrokerId(path.number), ValueOf(change, DecodeKnownBroker(change.data.value_or(""))));
       delta->features = true;
       break;
+    case Kind::kMaintenance:
+      return TakeMaintenance(change, BrokerId(path.number), delta);
     case Kind::kFeatures:
       features = {ValueOf(change, DecodeFeatures(change.data.value_or(""))).value_or(Features()), VersionOf(change),
                   change.mzxid};

@@ -34,6 +34,15 @@ struct Endpoint {
 
 using Features = std::set<std::string, std::less<>>;  // features.h
 
+// What is wrong with a broker's disks (B23).
+struct DiskReport {
+  using Replicas = std::map<TopicId, std::set<int32_t>>;
+  std::map<std::string, std::string> directories;  // by path, those that are "slow" or "offline"
+  Replicas slow;
+  Replicas offline;
+  bool operator==(const DiskReport&) const = default;
+};
+
 // /brokers/ids/N
 struct BrokerInfo {
   BrokerId id;
@@ -43,6 +52,8 @@ struct BrokerInfo {
   bool leaving = false;                // asks the controller to take its leaderships (controlled shutdown)
   std::string ensemble_identity = {};  // as which it is known to the ensemble; empty: it has not authenticated (A16)
   Features features = {};              // that it supports
+  DiskReport disks = {};
+  bool maintenance = false;  // /synod/maintenance/N exists: it leads only what no other in-sync replica can
   bool operator==(const BrokerInfo&) const = default;
 };
 
@@ -81,6 +92,9 @@ struct PartitionInfo {
   std::vector<BrokerId> adding;         // of `replicas`: still to join the in-sync set (reassignment)
   std::vector<BrokerId> removing;       // of `replicas`: to go when all others are in it
   std::optional<PartitionState> state;  // nullopt: created, and the controller has not come to it yet
+  // From the brokers' disk reports. For this partition, a broker in `offline` counts as not registered.
+  std::vector<BrokerId> slow = {};
+  std::vector<BrokerId> offline = {};
   // Whether it lacks a replica of `before` that no reassignment was removing.
   bool Unassigns(const PartitionInfo& before) const {
     return std::any_of(before.replicas.begin(), before.replicas.end(),

@@ -16,6 +16,8 @@ inline constexpr std::string_view kPurgedOffsetFeature = "purged.offset";
 inline constexpr std::string_view kTransactionsFeature = "transactions";
 // Consumers may use the protocol of KIP-848, and read __consumer_offsets.
 inline constexpr std::string_view kConsumerGroupsFeature = "consumer.groups";
+// A broker may use several log directories, and report replicas as slow or offline (B23).
+inline constexpr std::string_view kLogDirsFeature = "log.dirs";
 
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});

@@ -16,12 +16,12 @@ namespace synod::broker::cluster {
 inline constexpr absl::string_view kLeaderThrottledReplicas = "leader.replication.throttled.replicas";
 inline constexpr absl::string_view kFollowerThrottledReplicas = "follower.replication.throttled.replicas";
 
-// Dynamic settings of a broker, in bytes per second. The third limits moves between the log directories of one broker;
-// a broker has one directory, so there is nothing for it to limit.
+// Dynamic settings of a broker, in bytes per second. The third limits moves between the log directories of one broker.
 inline constexpr absl::string_view kLeaderThrottledRate = "leader.replication.throttled.rate";
 inline constexpr absl::string_view kFollowerThrottledRate = "follower.replication.throttled.rate";
+inline constexpr absl::string_view kLogDirMoveRate = "replica.alter.log.dirs.io.max.bytes.per.second";
 inline constexpr std::array<absl::string_view, 3> kThrottleRates = {kFollowerThrottledRate, kLeaderThrottledRate,
-                                                                    "replica.alter.log.dirs.io.max.bytes.per.second"};
+                                                                    kLogDirMoveRate};
 
 bool IsThrottleRate(absl::string_view key);
 // Nullopt: not a whole number of at least 0.

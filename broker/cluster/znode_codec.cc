@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/compact_state.h"
+#include "broker/cluster/disk_report.h"
 #include "broker/cluster/znode_json.h"
 #include "coordinator/base/status_macros.h"
 
@@ -147,6 +148,7 @@ std::string EncodeBroker(const BrokerInfo& broker, int64_t timestamp_ms) {
   if (!broker.ensemble_identity.empty()) json["ensemble_identity"] = broker.ensemble_identity;
   if (!broker.features.empty()) json["supported_features"] = broker.features;
   if (broker.leaving) json["leaving"] = true;
+  if (broker.disks != DiskReport()) json["disks"] = EncodeDiskReport(broker.disks);
   return Text(json);
 }
 
@@ -162,6 +164,7 @@ absl::StatusOr<BrokerInfo> DecodeBroker(std::string_view data, BrokerId id, int6
   broker.features = ReadNames(json, "supported_features");
   const Parsed* leaving = Member(json, "leaving");
   broker.leaving = leaving != nullptr && *leaving == true;
+  if (const Parsed* disks = Member(json, "disks")) broker.disks = DecodeDiskReport(*disks);
   return broker;
 }
 

@@ -84,6 +84,8 @@ std::string GroupSlotPath(int32_t slot) { return absl::StrCat(Sv(kGroupSlotsPath
 
 std::string KnownBrokerPath(BrokerId id) { return absl::StrCat(Sv(kKnownBrokersPath), "/", id.value()); }
 
+std::string MaintenancePath(BrokerId id) { return absl::StrCat(Sv(kMaintenancePath), "/", id.value()); }
+
 std::string TombstonePath(const TopicId& id) { return absl::StrCat(Sv(kTombstonesPath), "/", id.ToString()); }
 
 std::string RecoveryReportPath(BrokerId broker, std::string_view topic) {
@@ -177,6 +179,7 @@ ImagePath ParseImagePath(std::string_view path) {
   if (below("synod", "recovery")) return Named(Kind::kRecoveryStatus, parts[2]);
   if (below("synod", "group_slots")) return Numbered(Kind::kGroupSlot, parts[2]);
   if (below("synod", "known_brokers")) return Numbered(Kind::kKnownBroker, parts[2]);
+  if (below("synod", "maintenance")) return Numbered(Kind::kMaintenance, parts[2]);
   if (below("synod", "deleted_topics")) return Named(Kind::kTombstone, parts[2]);
   return {};
 }

@@ -21,6 +21,7 @@ inline constexpr std::string_view kPreferredElectionPath = "/admin/preferred_rep
 inline constexpr std::string_view kDeleteTopicsPath = "/admin/delete_topics";
 inline constexpr std::string_view kGroupSlotsPath = "/synod/group_slots";
 inline constexpr std::string_view kKnownBrokersPath = "/synod/known_brokers";
+inline constexpr std::string_view kMaintenancePath = "/synod/maintenance";
 inline constexpr std::string_view kFeaturesPath = "/synod/features";
 inline constexpr std::string_view kTombstonesPath = "/synod/deleted_topics";
 inline constexpr std::string_view kRecoveryStatusesPath = "/synod/recovery";
@@ -39,6 +40,7 @@ std::string ClientConfigPath(std::string_view entity);            // /config/ + 
 std::string DeleteTopicPath(std::string_view topic);              // /admin/delete_topics/T
 std::string GroupSlotPath(int32_t slot);                          // /synod/group_slots/7
 std::string KnownBrokerPath(BrokerId id);                         // /synod/known_brokers/1
+std::string MaintenancePath(BrokerId id);                         // /synod/maintenance/1
 std::string TombstonePath(const TopicId& id);                     // /synod/deleted_topics/TOPIC_ID
 std::string RecoveryReportPath(BrokerId broker, std::string_view topic);  // /synod/reports/1/T
 std::string RecoveryStatusPath(std::string_view topic);                   // /synod/recovery/T
@@ -82,6 +84,7 @@ struct ImagePath {
     kEpochFloor,
     kFeatures,
     kKnownBroker,      // number
+    kMaintenance,      // number
     kTombstone,        // name: the topic id
     kRecoveryReport,   // number: the broker; name
     kRecoveryStatus,   // name

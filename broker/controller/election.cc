@@ -11,6 +11,12 @@ using cluster::PartitionState;
 
 namespace {
 
+// Null: the broker is not registered, or its replica is offline (B23).
+const BrokerInfo* HostOf(const PartitionInfo& partition, const Brokers& brokers, BrokerId id) {
+  const auto found = brokers.find(id);
+  return found == brokers.end() || Contains(partition.offline, id) ? nullptr : &found->second;
+}
+
 // What an election knows of each broker of one partition.
 class Candidates {
  public:
@@ -19,7 +25,7 @@ class Candidates {
 
   BrokerId ChooseLeader() const {
     const BrokerId first = partition_.replicas.front();
-    if (rules_.preferred && InSync(first) && Unchanged(first) && !Leaving(first)) return first;
+    if (rules_.preferred && InSync(first) && Unchanged(first) && Reluctance(first) == 0) return first;
     const BrokerId now = state_.leader;
     const bool stays = InSync(now) && Unchanged(now);
     BrokerId best = stays ? now : kNoBroker;
@@ -55,10 +61,7 @@ class Candidates {
     return members.size() == 1 ? WithTheAbsent(leader) : members;
   }
 
-  const BrokerInfo* Registered(BrokerId id) const {
-    const auto found = brokers_.find(id);
-    return found == brokers_.end() ? nullptr : &found->second;
-  }
+  const BrokerInfo* Registered(BrokerId id) const { return HostOf(partition_, brokers_, id); }
   bool Unchanged(BrokerId id) const {
     const BrokerInfo* broker = Registered(id);
     const auto then = state_.registrations.find(id);
@@ -88,7 +91,11 @@ class Candidates {
     const BrokerInfo* broker = Registered(id);
     return broker != nullptr && broker->leaving;
   }
-  int Reluctance(BrokerId id) const { return (Assigned(id) ? 0 : 4) + (Leaving(id) ? 2 : 0) + (Unchanged(id) ? 0 : 1); }
+  // Of a registered broker. Among equals the leader stays, so nothing moves while all disks are slow.
+  int Reluctance(BrokerId id) const {
+    return (Assigned(id) ? 0 : 16) + (Leaving(id) ? 8 : 0) + (Contains(partition_.slow, id) ? 4 : 0) +
+           (Unchanged(id) ? 0 : 2) + (Registered(id)->maintenance ? 1 : 0);
+  }
   // The replicas by preference, then those in sync that are none any more (a reassignment was cancelled).
   std::vector<BrokerId> InOrder() const {
     std::vector<BrokerId> order = partition_.replicas;
@@ -117,13 +124,14 @@ std::optional<PartitionState> FirstState(const PartitionInfo& partition, const B
   state.leader_epoch = epoch;
   bool leader_leaves = true;
   for (const BrokerId id : partition.replicas) {
-    const auto broker = brokers.find(id);
-    if (broker == brokers.end()) continue;
+    const BrokerInfo* const broker = HostOf(partition, brokers, id);
+    if (broker == nullptr) continue;
+    const bool leaves = broker->leaving || broker->maintenance;
     state.isr.push_back(id);
-    state.registrations[id] = broker->second.registration;
-    if (state.leader == kNoBroker || (leader_leaves && !broker->second.leaving)) {
+    state.registrations[id] = broker->registration;
+    if (state.leader == kNoBroker || (leader_leaves && !leaves)) {
       state.leader = id;
-      leader_leaves = broker->second.leaving;
+      leader_leaves = leaves;
     }
   }
   if (state.isr.empty()) return std::nullopt;
@@ -186,6 +194,7 @@ std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, 
 
 bool InSyncNow(const PartitionInfo& partition, const BrokerInfo& broker) {
   if (!partition.state.has_value() || !Contains(partition.state->isr, broker.id)) return false;
+  if (Contains(partition.offline, broker.id)) return false;
   const auto then = partition.state->registrations.find(broker.id);
   return then != partition.state->registrations.end() && then->second == broker.registration;
 }

@@ -32,8 +32,9 @@ std::optional<cluster::PartitionState> FirstState(const cluster::PartitionInfo& 
 
 // What follows for a partition that has a state. nullopt: it is good as it is. The leader stays if it can. The next one
 // is the first in the order of the assignment that is in the in-sync set, registered, and has the log directory named
-// there; brokers that restarted since, are leaving, or are no replicas any more, come last. Without any the partition
-// has no leader and keeps its in-sync set. Epoch + 1 in every case; version and controller epoch are as before.
+// there; brokers that restarted since, are in maintenance, slow, leaving, or no replicas any more, come last. Without
+// any the partition has no leader and keeps its in-sync set. Epoch + 1 in every case; version and controller epoch are
+// as before.
 std::optional<cluster::PartitionState> NextState(const cluster::PartitionInfo& partition, const Brokers& brokers,
                                                  const ElectionRules& rules);
 
@@ -42,7 +43,7 @@ std::optional<cluster::PartitionState> NextState(const cluster::PartitionInfo& p
 std::optional<cluster::PartitionInfo> FinishReassignment(const cluster::PartitionInfo& partition,
                                                          const Brokers& brokers);
 
-// Whether `broker` is in the partition's in-sync set with its present registration.
+// Whether `broker` is in the partition's in-sync set with its present registration, and its replica is not offline.
 bool InSyncNow(const cluster::PartitionInfo& partition, const cluster::BrokerInfo& broker);
 
 }  // namespace synod::broker::controller

@@ -27,6 +27,7 @@ void LeaderBalance::GiveBack(const cluster::BrokerInfo& broker) {
     const cluster::PartitionInfo& partition = *image_->partition(name);
     // Without a leader there is nobody to catch up with: that may last, and is no reason to wait.
     if (!partition.state.has_value() || partition.state->leader == kNoBroker) continue;
+    if (Contains(partition.offline, broker.id) || Contains(partition.slow, broker.id)) continue;
     if (!InSyncNow(partition, broker)) return;
     if (partition.replicas.front() == broker.id && partition.state->leader != broker.id) wanted.push_back(name);
   }

@@ -12,9 +12,12 @@ std::string CauseOfRemoval(BrokerId id, const cluster::PartitionInfo& partition,
                            const char* otherwise) {
   const auto broker = brokers.find(id);
   if (broker == brokers.end()) return absl::StrCat("broker ", id.value(), " lost");
+  if (Contains(partition.offline, id)) return absl::StrCat("offline log directory of broker ", id.value());
   if (!InSyncNow(partition, broker->second)) return absl::StrCat("broker ", id.value(), " restarted");
   if (broker->second.leaving) return absl::StrCat("controlled shutdown of broker ", id.value());
-  return Contains(partition.replicas, id) ? otherwise : "reassignment";
+  if (!Contains(partition.replicas, id)) return "reassignment";
+  if (Contains(partition.slow, id)) return absl::StrCat("slow log directory of broker ", id.value());
+  return broker->second.maintenance ? absl::StrCat("maintenance of broker ", id.value()) : otherwise;
 }
 
 std::string LeaderName(BrokerId id) { return id == kNoBroker ? "none" : absl::StrCat(id.value()); }

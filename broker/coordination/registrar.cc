@@ -55,6 +55,7 @@ void Registrar::OnSessionEnded() { Begin(); }
 void Registrar::Begin() {
   ++attempt_;
   registration_.reset();
+  rewriting_ = false;
   Look();
 }
 
@@ -101,7 +102,7 @@ void Registrar::FoundStranger(const cluster::BrokerInfo& other, const cluster::V
 // With its own stale node it is one transaction: nobody sees the broker gone, everybody sees it born anew.
 void Registrar::Create(std::optional<int32_t> stale_version) {
   if (suspended_) return After(kStrangerInterval, &Registrar::Look);
-  told_leaving_ = options_.broker.leaving;
+  written_ = options_.broker;
   std::vector<Write> writes;
   if (stale_version.has_value()) writes.push_back(Write::Delete(path_, *stale_version));
   Write create = Write::Create(path_, Content());
@@ -125,7 +126,7 @@ void Registrar::Created(const cluster::WriteOutcome& outcome) {
   version_ = 0;
   registration_ = Registration{outcome.zxid, options_.broker.registration.log_dir_id};
   SLOG_INFO("registered as broker {}, epoch {}", options_.broker.id.value(), outcome.zxid);
-  if (options_.broker.leaving && !told_leaving_) WriteLeaving();  // asked for meanwhile
+  Rewrite();  // it may have changed meanwhile
   if (callbacks_.registered != nullptr) callbacks_.registered(*registration_);
 }
 
@@ -147,23 +148,32 @@ void Registrar::OnImage(const cluster::ClusterImage& image) {
   Begin();
 }
 
-// ---- leaving ----
+// ---- changing the registration ----
 
 void Registrar::Leave() {
-  if (std::exchange(options_.broker.leaving, true)) return;
-  if (registration_.has_value()) WriteLeaving();
+  options_.broker.leaving = true;
+  Rewrite();
 }
 
-void Registrar::WriteLeaving() {
-  if (suspended_) return After(kRetry, &Registrar::WriteLeaving);
+void Registrar::SetDisks(const cluster::DiskReport& report) {
+  options_.broker.disks = report;
+  Rewrite();
+}
+
+void Registrar::Rewrite() {
+  if (!registration_.has_value() || rewriting_ || written_ == options_.broker) return;
+  if (suspended_) return After(kRetry, &Registrar::Rewrite);
+  rewriting_ = true;
   store_->Commit({Write::Set(path_, Content(), version_)},
-                 IfCurrent<cluster::WriteOutcome>([this](const cluster::WriteOutcome& outcome) {
+                 IfCurrent<cluster::WriteOutcome>([this, sent = options_.broker](const cluster::WriteOutcome& outcome) {
+                   rewriting_ = false;
                    switch (outcome.result) {
                      case WriteResult::kDone:
                        version_ = outcome.versions[0];
-                       return;
+                       written_ = sent;
+                       return Rewrite();
                      case WriteResult::kNotDone:
-                       return After(kRetry, &Registrar::WriteLeaving);
+                       return After(kRetry, &Registrar::Rewrite);
                      case WriteResult::kConflict:
                      case WriteResult::kMayBeDone:
                        return Begin();  // the node is not what we made, or we do not know

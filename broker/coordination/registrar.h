@@ -49,6 +49,8 @@ class Registrar {
   void OnImage(const cluster::ClusterImage& image);
   // Asks the controller to take this broker's leaderships (controlled shutdown). Holds for later registrations too.
   void Leave();
+  // Publishes the report in this and later registrations.
+  void SetDisks(const cluster::DiskReport& report);
 
   // nullopt: not registered now, as far as is known.
   const std::optional<Registration>& registration() const { return registration_; }
@@ -67,7 +69,8 @@ class Registrar {
   void FoundStranger(const cluster::BrokerInfo& other, const cluster::Value& node);
   void Create(std::optional<int32_t> stale_version);
   void Created(const cluster::WriteOutcome& outcome);
-  void WriteLeaving();
+  // Brings the znode up to date, one write at a time.
+  void Rewrite();
   void After(absl::Duration delay, void (Registrar::*step)());
   std::string Content() const;
   // `step`, unless another attempt began or this object is gone by then.
@@ -82,10 +85,11 @@ class Registrar {
   const std::string path_;
   std::optional<Registration> registration_;
   std::optional<Stranger> stranger_;
-  int32_t version_ = 0;        // of the node, while registered
-  bool told_leaving_ = false;  // the node was made with `leaving`
-  bool suspended_ = false;     // /cluster/id is lost
-  uint64_t attempt_ = 0;       // answers to earlier ones are void
+  int32_t version_ = 0;          // of the node, while registered
+  cluster::BrokerInfo written_;  // what the znode holds, while registered
+  bool rewriting_ = false;
+  bool suspended_ = false;  // /cluster/id is lost
+  uint64_t attempt_ = 0;    // answers to earlier ones are void
   TaskScope scope_;
 };
 

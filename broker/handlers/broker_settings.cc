@@ -20,6 +20,7 @@ struct Row {
 };
 
 std::string Text(const std::string& value) { return value; }
+std::string Text(const std::vector<std::string>& values) { return absl::StrJoin(values, ","); }
 std::string Text(bool value) { return value ? "true" : "false"; }
 std::string Text(int16_t value) { return absl::StrCat(value); }
 std::string Text(int32_t value) { return absl::StrCat(value); }
@@ -45,6 +46,7 @@ const std::vector<Row>& Rows() {
       Plain("auto.leader.rebalance.enable", kBoolean, &Options::auto_leader_rebalance),
       Plain("broker.id", kInt, &Options::id),
       Plain("broker.rack", kString, &Options::rack),
+      Plain("cordoned.log.dirs", kList, &Options::cordoned_log_dirs),
       Plain("default.replication.factor", kInt, &Options::default_replication_factor),
       Plain("delete.topic.enable", kBoolean, &Options::delete_topics),
       Plain("fetch.max.bytes", kInt, &Options::fetch_max_bytes),
@@ -57,7 +59,7 @@ const std::vector<Row>& Rows() {
       Time("group.min.session.timeout.ms", kInt, ms, &Options::group_session_timeout_min),
       Time("leader.imbalance.check.interval.seconds", kLong, absl::Seconds(1), &Options::leader_rebalance_interval),
       Time("log.cleaner.backoff.ms", kLong, ms, &Options::cleaner_backoff),
-      Plain("log.dirs", kString, &Options::log_dir),
+      Plain("log.dirs", kString, &Options::log_dirs),
       Time("log.retention.check.interval.ms", kLong, ms, &Options::retention_check_interval),
       Plain("max.broker.partitions", kInt, &Options::max_broker_partitions),
       Plain("num.partitions", kInt, &Options::num_partitions),

@@ -9,7 +9,6 @@
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
-#include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::handlers {
 
@@ -20,7 +19,6 @@ struct DataParts {
   const cluster::TopicConfig* config = nullptr;
   cluster::Store* store = nullptr;
   replication::Replicas* replicas = nullptr;
-  storage::FileSystem* files = nullptr;
   Executor* loop = nullptr;
   Executor* disk_reads = nullptr;  // a thread that may wait for the disk
   Random* random = nullptr;

@@ -15,28 +15,56 @@ void DescribeLogDirs(const DataParts& parts, const protocol::DescribeLogDirsRequ
       asked[topic.topic].insert(topic.partitions.begin(), topic.partitions.end());
   }
   protocol::DescribeLogDirsResponse response;
-  auto& directory = response.results.emplace_back();
-  directory.log_dir = parts.options->log_dir;
-  parts.replicas->ForEach([&](replication::Partition* partition) {
-    const TopicPartition& name = partition->name();
-    if (request.topics.has_value()) {
-      auto topic = asked.find(name.topic);
-      if (topic == asked.end() || !topic->second.contains(name.partition)) return;
+  for (const auto& directory : parts.replicas->directories()) {
+    auto& result = response.results.emplace_back();
+    result.log_dir = directory->path();
+    result.is_cordoned = directory->cordoned();
+    if (!directory->open()) {
+      result.error_code = static_cast<int16_t>(ErrorCode::kKafkaStorageError);
+      continue;
     }
-    if (directory.topics.empty() || directory.topics.back().name != name.topic) {
-      directory.topics.emplace_back().name = name.topic;
+    parts.replicas->ForEach([&](replication::Partition* partition) {
+      const TopicPartition& name = partition->name();
+      if (request.topics.has_value() && !(asked.contains(name.topic) && asked[name.topic].contains(name.partition)))
+        return;
+      const auto move = parts.replicas->moves().all().find(name);
+      const bool future = move != parts.replicas->moves().all().end() && move->second.target == directory.get();
+      if (!future && partition->directory() != directory.get()) return;
+      if (result.topics.empty() || result.topics.back().name != name.topic)
+        result.topics.emplace_back().name = name.topic;
+      const log::PartitionLog& log = *partition->log();
+      const int64_t bytes = future ? move->second.copied_bytes : log.size_bytes();
+      // Files are copied, not records, so the lag is estimated from the bytes.
+      const double missing =
+          bytes < log.size_bytes() ? 1 - static_cast<double>(bytes) / static_cast<double>(log.size_bytes()) : 0;
+      const auto lag = static_cast<int64_t>(missing * static_cast<double>(log.end_offset() - log.start_offset()));
+      result.topics.back().partitions.push_back({name.partition, bytes, lag, future});
+    });
+    if (const log::DiskSpace& space = *directory->log_files()->space(); space.total_bytes() > 0) {
+      result.usable_bytes = static_cast<int64_t>(space.free_bytes());
+      result.total_bytes = static_cast<int64_t>(space.total_bytes());
     }
-    auto& out = directory.topics.back().partitions.emplace_back();
-    out.partition_index = name.partition;
-    out.partition_size = partition->log()->size_bytes();
-    out.offset_lag = std::max<int64_t>(partition->high_watermark() - partition->log()->end_offset(), 0);
-  });
-  if (absl::StatusOr<uint64_t> free = parts.files->FreeSpace(directory.log_dir); free.ok()) {
-    directory.usable_bytes = static_cast<int64_t>(*free);
   }
-  if (const uint64_t capacity = parts.files->Capacity(directory.log_dir).value_or(0); capacity > 0)
-    directory.total_bytes = static_cast<int64_t>(capacity);
   respond(response);
+}
+
+protocol::AlterReplicaLogDirsResponse AlterReplicaLogDirs(
+    const protocol::AlterReplicaLogDirsRequest& request,
+    const std::function<ErrorCode(const TopicPartition&, const std::string&)>& move) {
+  std::map<std::string, std::map<int32_t, const std::string*>> wanted;  // as in Kafka, the last mention counts
+  for (const auto& directory : request.dirs) {
+    for (const auto& topic : directory.topics) {
+      auto& partitions = wanted[topic.name];
+      for (const int32_t partition : topic.partitions) partitions[partition] = &directory.path;
+    }
+  }
+  protocol::AlterReplicaLogDirsResponse response;
+  for (const auto& [topic, partitions] : wanted) {
+    response.results.emplace_back().topic_name = topic;
+    for (const auto& [partition, path] : partitions)
+      response.results.back().partitions.push_back({partition, static_cast<int16_t>(move({topic, partition}, *path))});
+  }
+  return response;
 }
 
 }  // namespace synod::broker::handlers

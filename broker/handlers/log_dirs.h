@@ -1,4 +1,4 @@
-// DescribeLogDirs: what this broker has on its disk.
+// DescribeLogDirs and AlterReplicaLogDirs: which replicas this broker has in which log directory.
 #pragma once
 
 #include "broker/handlers/data_parts.h"
@@ -7,8 +7,13 @@
 
 namespace synod::broker::handlers {
 
-// Answers within the call. There is one log directory; unknown partitions are left out, as Kafka does.
+// Answers within the call. Unknown partitions are left out, as Kafka does.
 void DescribeLogDirs(const DataParts& parts, const protocol::DescribeLogDirsRequest& request,
                      Respond<protocol::DescribeLogDirsResponse> respond);
+
+// Calls `move` for each partition and its new directory, and collects the results.
+protocol::AlterReplicaLogDirsResponse AlterReplicaLogDirs(
+    const protocol::AlterReplicaLogDirsRequest& request,
+    const std::function<ErrorCode(const TopicPartition&, const std::string&)>& move);
 
 }  // namespace synod::broker::handlers

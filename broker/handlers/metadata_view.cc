@@ -73,7 +73,9 @@ MetadataTopic MetadataView::Refusal(std::optional<std::string> name, ErrorCode e
 }
 
 MetadataView::Partition MetadataView::Describe(int32_t index, const cluster::PartitionInfo& partition) const {
-  const auto is_dead = [this](int32_t id) { return image_.broker(BrokerId(id)) == nullptr; };
+  const auto is_dead = [&](int32_t id) {
+    return image_.broker(BrokerId(id)) == nullptr || Contains(partition.offline, BrokerId(id));
+  };
   Partition out;
   out.partition_index = index;
   out.replica_nodes = Numbers(partition.replicas);

@@ -39,7 +39,8 @@ void UnregisterBroker(const AdminParts& parts, const RequestInfo& /*info*/,
   auto retire = [parts, id, done = std::move(done)](const cluster::Store::Values& znodes) mutable {
     if (EntryResult refused = CheckRetirable(*parts.image, id, znodes); !refused.ok()) return done(std::move(refused));
     // A broker that starts meanwhile changes the version.
-    parts.store->Commit({cluster::Write::Delete(cluster::KnownBrokerPath(id), (*znodes)[1]->version)},
+    parts.store->Commit({cluster::Write::Delete(cluster::KnownBrokerPath(id), (*znodes)[1]->version),
+                         cluster::Write::DeleteTree(cluster::MaintenancePath(id))},
                         [id, done = std::move(done)](const cluster::WriteOutcome& outcome) mutable {
                           if (outcome.result != cluster::WriteResult::kDone) return done(NotWritten(outcome));
                           SLOG_INFO("unregistered broker {}", id.value());

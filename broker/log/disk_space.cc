@@ -27,6 +27,7 @@ bool DiskSpace::Measure() {
   const absl::StatusOr<uint64_t> available = capacity == 0 ? uint64_t{0} : file_system_->FreeSpace(directory_);
   const bool known = capacity > 0 && available.ok();
   free_bytes_ = known ? *available : 0;
+  total_bytes_ = known ? capacity : 0;
   reserve_bytes_ = known ? std::min(capacity / 16, kMaxReserveBytes) : 0;
   const uint64_t usable = free_bytes_ - std::min(free_bytes_, reserve_bytes_);
   allowance_bytes_ = known ? std::min(usable, kMaxAllowanceBytes) : kMaxAllowanceBytes;

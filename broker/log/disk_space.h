@@ -39,6 +39,7 @@ class DiskSpace {
   bool full() const { return full_; }
   // As last measured; 0 if the file system reports no size.
   uint64_t free_bytes() const { return free_bytes_; }
+  uint64_t total_bytes() const { return total_bytes_; }
   uint64_t refused_appends() const { return refused_appends_; }
 
  private:
@@ -51,6 +52,7 @@ class DiskSpace {
   storage::FileSystem* const file_system_;
   std::string directory_;
   uint64_t free_bytes_ = 0;
+  uint64_t total_bytes_ = 0;
   uint64_t reserve_bytes_ = 0;
   uint64_t allowance_bytes_ = 0;  // may be appended before the next measurement
   uint64_t refused_appends_ = 0;

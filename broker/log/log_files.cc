@@ -70,12 +70,17 @@ void LogFiles::Drop(uint64_t id) {
   by_id_.erase(known);
 }
 
-absl::Status LogFiles::Discard(const std::string& directory) {
-  // Short: a topic's own name may be as long as names can be.
+// Short: a topic's own name may be as long as names can be.
+std::string LogFiles::NewDiscardedPath(const std::string& parent) {
   std::string discarded;
   do {
-    discarded = absl::StrCat(storage::DirectoryOf(directory), "/~", NewId());
+    discarded = absl::StrCat(parent, "/~", NewId());
   } while (file_system_->Exists(discarded));
+  return discarded;
+}
+
+absl::Status LogFiles::Discard(const std::string& directory) {
+  std::string discarded = NewDiscardedPath(storage::DirectoryOf(directory));
   const absl::Status renamed = file_system_->Rename(directory, discarded);
   // A full disk may have no room for the new name.
   if (absl::IsResourceExhausted(renamed)) return RemoveTree(&loop_file_system_, directory);

@@ -1,5 +1,5 @@
-// What the partition logs of a broker share: the bound on open files, the free space, and the thread that removes what
-// is no longer needed.
+// What the partition logs of a log directory share: the bound on open files, the free space, and the thread that
+// removes what is no longer needed.
 #pragma once
 
 #include <atomic>
@@ -71,6 +71,7 @@ class LogFiles {
   // A partition directory goes; its name is free when this returns. What a stop left of it has a name that IsDiscarded
   // knows, which is no topic's.
   absl::Status Discard(const std::string& directory);
+  std::string NewDiscardedPath(const std::string& parent);
   static bool IsDiscarded(std::string_view name) { return !name.empty() && name[0] == '~'; }
   // A file or a whole directory goes, soon. What cannot be removed is met again by the next start, and removed then.
   void RemoveLater(std::string path);

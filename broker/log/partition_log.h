@@ -84,7 +84,7 @@ struct ProducerStatus {
 
 class LogFiles;
 
-// Loop thread only, except where said. After an error of a write or sync the object is dead and the broker ends (D12):
+// Loop thread only, except where said. After an error of a write or sync the object is dead and must be closed (B23):
 // every absl::Status returned here is such an error unless a method says otherwise; each names the path.
 // The exception is a shortage (shortage.h): the log is intact, and the call can be repeated later (B12).
 class PartitionLog {
@@ -223,7 +223,7 @@ class PartitionLog {
   virtual int64_t purged_offset() const = 0;
   // For a follower, before it appends what it fetched. Durable when it returns.
   virtual absl::Status SetPurgedOffset(int64_t offset) = 0;
-  // Writes what makes the next Open quick; after it only the destructor.
+  // Syncs the log and writes what makes the next Open quick, unless the log changes again.
   virtual absl::Status CloseCleanly() = 0;
   // The directory goes (its topic was deleted); after it only the destructor.
   virtual absl::Status Delete() = 0;

@@ -41,6 +41,12 @@ void SyncQueue::Forget(PartitionLog* log) {
   for (Round& round : running_) forget(&round);
 }
 
+void SyncQueue::Resume() {
+  running_.clear();
+  failed_ = false;
+  ++resumptions_;
+}
+
 void SyncQueue::BeginRounds() {
   while (!failed_ && running_.size() < kRoundsAtOnce) {
     Round round = TakeShare();
@@ -125,8 +131,8 @@ void SyncQueue::Finish(std::list<Round>::iterator round, absl::Status status, bo
   if (failed_) return;
   if (!status.ok()) return Fail(std::move(status));
   if (incomplete) {
-    return loop_->PostAfter(kShortagePause, scope_.Bind([this, round] {
-      if (!failed_) Run(round);
+    return loop_->PostAfter(kShortagePause, scope_.Bind([this, round, resumptions = resumptions_] {
+      if (!failed_ && resumptions == resumptions_) Run(round);
     }));
   }
   for (Entry& entry : *round) {

@@ -38,6 +38,10 @@ class SyncQueue {
   void Sync(PartitionLog* log, absl::AnyInvocable<void()> done);
   // What was asked for `log` is dropped; its `done` never runs.
   void Forget(PartitionLog* log);
+  // As after a failed sync: nothing is counted as synced until Resume.
+  void Suspend() { failed_ = true; }
+  // REQUIRES: all logs are forgotten, and the runner has finished.
+  void Resume();
   // Rounds run and files synced since the start.
   uint64_t rounds() const { return rounds_; }
   uint64_t files() const { return files_; }
@@ -70,6 +74,7 @@ class SyncQueue {
   std::list<Round> running_;
   absl::flat_hash_set<PartitionLog*> syncing_;  // those in running_
   bool failed_ = false;
+  uint64_t resumptions_ = 0;
   uint64_t rounds_ = 0;
   uint64_t files_ = 0;
   TaskScope scope_;

@@ -31,9 +31,15 @@ struct ConsumerGroupOptions {
 };
 
 struct BrokerOptions {
-  BrokerId id{1};       // broker.id
-  std::string rack;     // broker.rack
-  std::string log_dir;  // log.dirs: one directory
+  BrokerId id{1};    // broker.id
+  std::string rack;  // broker.rack
+  // ---- log directories ----
+  std::vector<std::string> log_dirs;           // log.dirs
+  std::vector<std::string> cordoned_log_dirs;  // cordoned.log.dirs: of those, they get no new replicas
+  // synod.log.dir.slow.ms: a directory is slow once a sync has taken this long (B23)
+  absl::Duration log_dir_slow = absl::Seconds(5);
+  // synod.log.dir.stall.ms: how long the loop waits for one of several directories; for a single one, log_dir_slow
+  absl::Duration log_dir_stall = absl::Milliseconds(500);
   // ---- topics ----
   int32_t num_partitions = 1;              // num.partitions
   int16_t default_replication_factor = 1;  // default.replication.factor

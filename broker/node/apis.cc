@@ -78,6 +78,11 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
       });
   dispatch->Serve<OffsetForLeaderEpochRequest>({0, 4}, To(&log_offsets_, &handlers::LogOffsets::FindEpochEnds));
   dispatch->Serve<DeleteRecordsRequest>({0, 2}, To(&log_offsets_, &handlers::LogOffsets::DeleteRecords));
+  dispatch->Serve<AlterReplicaLogDirsRequest>(
+      {0, 2}, [this](const RequestInfo&, const AlterReplicaLogDirsRequest& request,
+                     Respond<AlterReplicaLogDirsResponse> respond) {
+        respond(handlers::AlterReplicaLogDirs(request, std::bind_front(&replication::Replicas::Move, data_.replicas)));
+      });
   dispatch->Serve<DescribeLogDirsRequest>({0, 5}, [this](const RequestInfo&, const DescribeLogDirsRequest& request,
                                                          Respond<DescribeLogDirsResponse> respond) {
     handlers::DescribeLogDirs(data_, request, std::move(respond));

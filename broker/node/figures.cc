@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/access/acl_table.h"
+#include "broker/controller/election.h"
 #include "broker/handlers/live_leader.h"
 #include "broker/node/node.h"
 #include "broker/protocol/consumer_assignment.h"
@@ -95,7 +96,9 @@ Figures Node::GetFigures() const {
   for (const auto& [id, broker] : image.brokers()) {
     const cluster::Endpoint& endpoint = broker.endpoints.front();
     figures.brokers.push_back({id, absl::StrCat(endpoint.host, ":", endpoint.port), broker.rack, broker.leaving});
-    if (id == parts_.options->id) figures.readiness.leaving = broker.leaving;
+    if (id != parts_.options->id) continue;
+    figures.readiness.leaving = broker.leaving;
+    figures.readiness.maintenance = broker.maintenance;
   }
   CountPartitions(&figures);
   figures.partitions.quarantined = static_cast<int32_t>(replicas_.quarantined().size());
@@ -113,19 +116,37 @@ Figures Node::GetFigures() const {
   figures.isr_shrinks = counts.in_sync_shrinks;
   figures.isr_expands = counts.in_sync_expands;
   figures.leader_changes = counts.leaderships;
-  figures.sync_rounds = replicas_.syncs().rounds();
-  figures.synced_files = replicas_.syncs().files();
-  const log::LogFiles& log_files = replicas_.log_files();
-  figures.disk_full = log_files.space().full();
-  figures.disk_free_bytes = log_files.space().free_bytes();
-  figures.disk_full_refusals = log_files.space().refused_appends();
-  figures.descriptor_shortages = log_files.descriptor_shortages();
+  CountLogDirs(&figures);
   figures.fetch_sessions = static_cast<int32_t>(apis_.fetch_sessions());
   figures.problems = image.problems();
   return figures;
 }
 
+void Node::CountLogDirs(Figures* figures) const {
+  std::optional<uint64_t> least_free;
+  for (const auto& directory : replicas_.directories()) {
+    const log::DiskSpace& space = *directory->log_files()->space();
+    LogDirFigures line{directory->path(), directory->state(), directory->problem(),
+                       space.full(),      space.free_bytes(), space.total_bytes()};
+    line.failures = directory->failures();
+    replicas_.ForEach([&](const replication::Partition* partition) {
+      line.replicas += partition->directory() == directory.get() ? 1 : 0;
+    });
+    for (const auto& [name, move] : replicas_.moves().all()) line.moving_in += move.target == directory.get() ? 1 : 0;
+    figures->log_dirs.push_back(std::move(line));
+    figures->sync_rounds += directory->syncs()->rounds();
+    figures->synced_files += directory->syncs()->files();
+    figures->disk_full |= space.full();
+    figures->disk_full_refusals += space.refused_appends();
+    figures->descriptor_shortages += directory->log_files()->descriptor_shortages();
+    if (directory->open()) least_free = std::min(least_free.value_or(UINT64_MAX), space.free_bytes());
+  }
+  figures->disk_free_bytes = least_free.value_or(0);
+  figures->readiness.replicas_offline = static_cast<int32_t>(replicas_.offline().all().size());
+}
+
 void Node::CountPartitions(Figures* figures) const {
+  const cluster::BrokerInfo self{.id = parts_.options->id, .registration = registration_};
   std::map<BrokerId, int32_t> leads;
   for (const auto& [topic, info] : parts_.image->topics()) {
     TopicPartition name{topic, -1};
@@ -141,9 +162,10 @@ void Node::CountPartitions(Figures* figures) const {
       } else {
         ++figures->partitions.offline;
       }
-      const auto& replicas = partition.replicas;
-      if (led && std::find(replicas.begin(), replicas.end(), parts_.options->id) != replicas.end())
-        ++figures->readiness.replicas_assigned;
+      if (!led || !Contains(partition.replicas, self.id) || replicas_.offline().all().contains(name)) continue;
+      ++figures->readiness.replicas_assigned;
+      if (!Contains(partition.adding, self.id) && !controller::InSyncNow(partition, self))
+        ++figures->readiness.replicas_behind;
     }
   }
   for (BrokerLine& broker : figures->brokers) broker.leads = leads[broker.id];

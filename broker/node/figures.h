@@ -18,8 +18,13 @@ struct Readiness {
   bool registered = false;      // /brokers/ids/N is there, and of this process
   bool image_complete = false;  // the cluster was read once, and is followed
   int32_t replicas_assigned = 0;
-  int32_t replicas_open = 0;  // of them: their logs are open, and they lead or follow
-  bool leaving = false;       // controlled shutdown has begun
+  int32_t replicas_open = 0;     // of them: their logs are open, and they lead or follow
+  int32_t replicas_offline = 0;  // in an offline log directory; not counted above
+  // Assigned here, other than by an unfinished move, and not in the ISR under the present registration. Partitions
+  // without a leader are left out: this broker cannot catch up with them.
+  int32_t replicas_behind = 0;
+  bool maintenance = false;
+  bool leaving = false;  // controlled shutdown has begun
 };
 
 struct PartitionCounts {
@@ -112,6 +117,18 @@ struct QuotaCounts {
   uint64_t meters = 0;
 };
 
+struct LogDirFigures {
+  std::string path;
+  std::string state;    // "online", "slow" or "offline"
+  std::string problem;  // why it is not online
+  bool full = false;
+  uint64_t free_bytes = 0;
+  uint64_t total_bytes = 0;
+  int32_t replicas = 0;   // open ones
+  int32_t moving_in = 0;  // replicas that are being copied from another directory
+  uint64_t failures = 0;  // how often it went offline
+};
+
 struct Figures {
   BrokerId broker = kNoBroker;  // kNoBroker: the ensemble has not given it an id yet
   Readiness readiness;
@@ -135,8 +152,9 @@ struct Figures {
   uint64_t replicated_records_bytes = 0;  // appended as follower
   uint64_t sync_rounds = 0;               // log/sync_queue.h
   uint64_t synced_files = 0;
-  bool disk_full = false;  // log/disk_space.h
-  uint64_t disk_free_bytes = 0;
+  std::vector<LogDirFigures> log_dirs;
+  bool disk_full = false;        // any log directory (log/disk_space.h)
+  uint64_t disk_free_bytes = 0;  // the least of the open log directories
   uint64_t disk_full_refusals = 0;
   uint64_t descriptor_shortages = 0;
   uint64_t isr_shrinks = 0;

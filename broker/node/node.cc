@@ -15,13 +15,13 @@ Node::Node(Parts parts)
               parts_.options},
              &dispatch_),
       lost_leaders_(parts_.fetches, parts_.loop, [this] { admin_.OnImage({}); }),
-      replicas_({parts_.options, parts_.clock, parts_.loop, parts_.worker, parts_.files, parts_.sync_runner,
-                 parts_.store, parts_.image, &lost_leaders_, parts_.on_fatal}),
+      replicas_({parts_.options, parts_.clock, parts_.loop, parts_.volumes, parts_.store, parts_.image, &lost_leaders_,
+                 parts_.on_fatal, parts_.on_disk_report}),
       controller_({parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop, random_.Fork()}),
       groups_(parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop, random_.Fork()),
       admin_(parts_.options, parts_.image, parts_.store, parts_.loop, random_.Fork()),
-      apis_({parts_.options, parts_.image, &config_, parts_.store, &replicas_, parts_.files, parts_.loop,
-             parts_.disk_reads, &random_, parts_.clock, parts_.validation},
+      apis_({parts_.options, parts_.image, &config_, parts_.store, &replicas_, parts_.loop, parts_.disk_reads, &random_,
+             parts_.clock, parts_.validation},
             &admin_, &groups_, parts_.fetches, users_.throttler(), &dispatch_),
       waits_(parts_.loop) {
   admin_.metadata.SetLostLeaders(&lost_leaders_.brokers());

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -20,6 +21,7 @@
 #include "broker/handlers/admin.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/image_waits.h"
+#include "broker/log/volume.h"
 #include "broker/model/options.h"
 #include "broker/node/apis.h"
 #include "broker/node/figures.h"
@@ -43,16 +45,16 @@ class Node {
     const BrokerOptions* options = nullptr;
     const Clock* clock = nullptr;
     Executor* loop = nullptr;
-    Executor* worker = nullptr;      // one task at a time: removes directories, compacts
-    Executor* disk_reads = nullptr;  // the same: waits for the disk when old records are read
+    Executor* disk_reads = nullptr;  // one task at a time: reads records that left the page cache while being sent
     Executor* validation = nullptr;  // the same: reads large and compressed batches of producers
-    storage::FileSystem* files = nullptr;
-    storage::SyncRunner* sync_runner = nullptr;
+    // One for each log directory. Only the first gets replicas until the feature log.dirs is in force.
+    std::vector<log::Volume> volumes;
+    std::function<void(const cluster::DiskReport&)> on_disk_report;  // for Registrar::SetDisks
     cluster::Store* store = nullptr;
     const cluster::ClusterImage* image = nullptr;
     replication::FetchSource* fetches = nullptr;
     uint64_t seed = 0;                           // of placement, member ids, jitter
-    std::function<void(absl::Status)> on_fatal;  // the disk failed: the process must end (D12)
+    std::function<void(absl::Status)> on_fatal;  // a disk failed without the feature log.dirs: the process must end
     audit::Sink* audit = nullptr;                // null while auditing is off
     auth::ScramUsers* scram_users = nullptr;     // filled from the image; may be null
     users::QuotaWindow quota_window = {};
@@ -80,6 +82,7 @@ class Node {
 
   handlers::Dispatch* dispatch() { return &dispatch_; }
   replication::Replicas* replicas() { return &replicas_; }
+  cluster::DiskReport disk_report() const { return replicas_.offline().Report(); }
   // What the node knows of itself; connections, session and process are for its owner to fill in.
   Figures GetFigures() const;
   // With the end offsets that only other brokers know, as far as they tell them soon. `done` runs on the loop.
@@ -89,6 +92,7 @@ class Node {
   void BeginCoordinating();
   bool LeadsWhatOthersCould() const;
   void CountPartitions(Figures* figures) const;
+  void CountLogDirs(Figures* figures) const;
   void CountGroups(Figures* figures) const;
 
   const Parts parts_;

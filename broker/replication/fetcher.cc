@@ -14,6 +14,7 @@ constexpr absl::Duration kPause = absl::Milliseconds(100);
 constexpr absl::Duration kNoRoomPause = absl::Seconds(1);
 // Two requests go over two connections. The first is surely there when the second comes so much later.
 constexpr absl::Duration kOvertakingGap = absl::Milliseconds(10);
+constexpr absl::Duration kSyncWait = absl::Milliseconds(200);
 constexpr absl::Duration kAnswerTimeout = absl::Seconds(5);  // beyond the time that the leader may wait
 
 }  // namespace
@@ -44,7 +45,7 @@ void Fetcher::Enter(const Key& key, Followed* followed, Phase phase) {
   if (followed->phase == Phase::kSyncing && --syncing_ == 0) SendSoon();
   followed->phase = phase;
   followed->turn = ++turns_;
-  if (phase == Phase::kSyncing) ++syncing_;
+  if (phase == Phase::kSyncing && syncing_++ == 0) syncing_since_ = parts_.clock->Monotonic();
   if (phase == Phase::kToTell) {
     to_tell_.insert(key);
     SendSoon();
@@ -111,7 +112,8 @@ void Fetcher::SendSoon() {
 
 void Fetcher::MaybeSend() {
   // What came together is synced together, and then told at once.
-  if (followed_.empty() || syncing_ > 0) return;
+  if (followed_.empty()) return;
+  if (syncing_ > 0) return LimitSyncWait();
   const absl::Duration now = parts_.clock->Monotonic();
   absl::Duration earliest = not_before_;
   if (in_flight_ > 0) {
@@ -121,6 +123,23 @@ void Fetcher::MaybeSend() {
   if (now >= earliest) return Send();
   parts_.deadlines->Cancel(wake_);
   wake_ = parts_.deadlines->After(earliest - now, scope_.Bind([this] { SendSoon(); }));
+}
+
+// A slow disk must not hold up the partitions of the other log directories (B23).
+void Fetcher::LimitSyncWait() {
+  const absl::Duration left = syncing_since_ + kSyncWait - parts_.clock->Monotonic();
+  if (left <= absl::ZeroDuration()) {
+    for (auto& [key, followed] : followed_) {
+      if (followed.phase == Phase::kSyncing) followed.phase = Phase::kPaused;  // the same turn: its sync still tells it
+    }
+    syncing_ = 0;
+    return SendSoon();
+  }
+  if (std::exchange(limiting_sync_wait_, true)) return;
+  parts_.deadlines->After(left, scope_.Bind([this] {
+    limiting_sync_wait_ = false;
+    SendSoon();
+  }));
 }
 
 void Fetcher::Send() {

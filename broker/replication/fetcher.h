@@ -53,7 +53,7 @@ class Fetcher {
     kToTell,   // the next request says where it is
     kTold,     // the leader knows, and will send what comes
     kSyncing,  // has records that are on their way to the disk
-    kPaused    // was refused or is throttled; is told again in a while
+    kPaused    // was refused, is throttled or syncs slowly; is told again in a while
   };
   struct Followed {
     Partition* partition = nullptr;
@@ -67,6 +67,7 @@ class Fetcher {
 
   void SendSoon();
   void MaybeSend();
+  void LimitSyncWait();
   void Send();
   protocol::FetchRequest BuildRequest();
   void OnAnswer(uint64_t number, uint64_t session, const FetchSource::Answer& answer);
@@ -90,6 +91,8 @@ class Fetcher {
   absl::btree_set<Key> to_tell_;    // those in kToTell
   absl::btree_set<Key> to_forget_;  // the leader's session has them still
   int syncing_ = 0;                 // those in kSyncing
+  absl::Duration syncing_since_;
+  bool limiting_sync_wait_ = false;  // a timer is set
   // Those that wait for the throttle, oldest first, each with its turn. A timer is set while there are any.
   std::vector<std::pair<Key, uint64_t>> throttled_;
 

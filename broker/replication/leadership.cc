@@ -163,7 +163,7 @@ void Leadership::Advance() {
   // Who has nearly caught up is waited for; else it would run after a moving mark for ever (specification 15.3).
   for (const auto& [id, follower] : followers_) {
     if (InMaximalSet(id) || !IsReplica(id) || Contains(assignment_.leaving, id)) continue;
-    if (!RegisteredNow(id, follower.czxid)) continue;
+    if (!RegisteredNow(id, follower.czxid) || IsSlower(id)) continue;
     if (now_ - follower.caught_up_at <= lag_time_max_) offset = std::min(offset, follower.synced_offset);
   }
   high_watermark_ = std::max(high_watermark_, offset);
@@ -183,7 +183,24 @@ bool Leadership::FellBehind(BrokerId id, int64_t leader_end, absl::Duration now)
   // It had what was acknowledged and has it no more: a damaged disk, or one that did not sync.
   if (follower.synced_offset >= 0 && follower.synced_offset < high_watermark_) return true;
   if (follower.synced_offset >= leader_end) return false;
-  return now - follower.caught_up_at > lag_time_max_;
+  return now - follower.caught_up_at > lag_time_max_ && !(Contains(assignment_.slow, id) && IsThere(id));
+}
+
+void Leadership::DropSlow(int64_t leader_end, absl::Duration now, cluster::PartitionState* wanted) const {
+  if (assignment_.slow.empty() || damaged_) return;
+  std::vector<BrokerId> slow = assignment_.slow;
+  // One that would join must not displace a member.
+  std::stable_partition(slow.begin(), slow.end(), [this](BrokerId id) { return !Contains(state_.isr, id); });
+  for (const BrokerId id : slow) {
+    const auto follower = followers_.find(id);
+    const bool lags = follower != followers_.end() && follower->second.synced_offset < leader_end &&
+                      now - follower->second.caught_up_at > lag_time_max_;
+    const auto others = std::ranges::count_if(
+        wanted->isr, [&](BrokerId other) { return other != id && (IsThere(other) || !Contains(state_.isr, other)); });
+    if (!(IsSlower(id) || lags) || others < assignment_.min_insync_replicas) continue;
+    std::erase(wanted->isr, id);
+    wanted->registrations.erase(id);
+  }
 }
 
 bool Leadership::IsThere(BrokerId id) const {
@@ -250,6 +267,7 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
     }
     wanted.isr.push_back(id);
   }
+  DropSlow(leader_end, now, &wanted);
   const bool same = wanted.isr.size() == state_.isr.size() &&
                     std::is_permutation(wanted.isr.begin(), wanted.isr.end(), state_.isr.begin());
   wanted.unused = false;
@@ -271,6 +289,7 @@ Leadership::Removal Leadership::ExplainRemoval(BrokerId id, int64_t leader_end, 
   if (!assignment_.registered.contains(id)) return {"is offline", ""};
   if (Contains(assignment_.leaving, id)) return {"is shutting down", ""};
   if (!IsReplica(id)) return {"was reassigned", ""};
+  if (Contains(assignment_.slow, id)) return {"has a slow disk", ""};
   const auto member = state_.registrations.find(id);
   if (member == state_.registrations.end() || member->second.czxid == 0) return {"is not confirmed in sync", ""};
   const auto found = followers_.find(id);

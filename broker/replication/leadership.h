@@ -27,6 +27,7 @@ struct Assignment {
   int32_t min_insync_replicas = 1;  // effective: never more than there are replicas
   // False: this epoch is not yet in the journal on the disk, so neither high watermark nor in-sync set may move (K10).
   bool journaled = true;
+  std::vector<BrokerId> slow = {};  // whose log directory is slow (B23)
 };
 
 class Leadership {
@@ -131,6 +132,10 @@ class Leadership {
   int64_t CountedOffset(BrokerId id, const Registration& registration) const;
   bool RegisteredNow(BrokerId id, int64_t czxid) const;
   bool IsReplica(BrokerId id) const;
+  // Its disk is slow, and this replica's is not.
+  bool IsSlower(BrokerId id) const { return Contains(assignment_.slow, id) && !Contains(assignment_.slow, self_); }
+  // Removes slow replicas from `wanted`, as long as min.insync.replicas stay.
+  void DropSlow(int64_t leader_end, absl::Duration now, cluster::PartitionState* wanted) const;
   bool MayJoin(BrokerId id, const Follower& follower) const;
   bool FellBehind(BrokerId id, int64_t leader_end, absl::Duration now) const;
   Removal ExplainRemoval(BrokerId id, int64_t leader_end, absl::Duration now) const;

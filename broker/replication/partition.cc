@@ -14,10 +14,11 @@ constexpr size_t kProvenAtOnce = 1 << 20;  // bytes
 
 }  // namespace
 
-Partition::Partition(Surroundings* surroundings, TopicPartition name, std::unique_ptr<log::PartitionLog> log,
-                     int64_t high_watermark)
+Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicPartition name,
+                     std::unique_ptr<log::PartitionLog> log, int64_t high_watermark)
     : surroundings_(surroundings),
       name_(std::move(name)),
+      directory_(directory),
       log_(std::move(log)),
       high_watermark_(
           std::clamp(std::max(high_watermark, log_->settled_offset()), log_->start_offset(), log_->end_offset())),
@@ -32,7 +33,17 @@ void Partition::Retire() {
   Rest();
   Notify(PartitionObserver::Change::kGone);
   observers_.clear();
-  surroundings_->syncs->Forget(log_.get());
+  directory_->syncs()->Forget(log_.get());
+}
+
+void Partition::ReplaceLog(LogDirectory* directory, std::unique_ptr<log::PartitionLog> log) {
+  directory_ = directory;
+  log_ = std::move(log);
+  log_->SettleMarkers(high_watermark_);
+  if (role_ == Role::kLeader && log_->last_epoch() < epoch_) log_->BeginEpoch(epoch_);
+  // Whoever waited for a sync of the old log is not called.
+  if (role_ == Role::kFollower) surroundings_->on_moved(this);
+  Sync([this] { OnSynced(); });
 }
 
 int64_t Partition::own_offset() const {
@@ -45,8 +56,9 @@ int64_t Partition::ReadLimit(Isolation isolation) const {
 }
 
 void Partition::FatalUnlessShortage(absl::Status status) {
+  ++rewrites_;
   if (log::IsShortage(status)) return;
-  surroundings_->on_fatal(absl::Status(status.code(), absl::StrCat(name_.ToString(), ": ", status.message())));
+  directory_->Fail(absl::Status(status.code(), absl::StrCat(name_.ToString(), ": ", status.message())));
 }
 
 void Partition::LogInfo(std::string kind, std::string detail) {
@@ -138,16 +150,18 @@ void Partition::StopLeading() {
 ErrorCode Partition::CheckLeader(int32_t asked) const {
   if (asked >= 0 && asked < epoch_.value()) return ErrorCode::kFencedLeaderEpoch;
   if (asked > epoch_.value()) return ErrorCode::kUnknownLeaderEpoch;
-  return role_ == Role::kLeader ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
+  return role_ == Role::kLeader && directory_->open() ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
 }
 
 log::Appended Partition::Append(std::string_view batch) {
   SYNOD_CHECK(role_ == Role::kLeader);
+  if (!directory_->open()) return {.error = ErrorCode::kKafkaStorageError};
   return FinishAppend(log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.size());
 }
 
 log::Appended Partition::AppendMarker(const TransactionMarker& marker) {
   SYNOD_CHECK(role_ == Role::kLeader);
+  if (!directory_->open()) return {.error = ErrorCode::kKafkaStorageError};
   return FinishAppend(log_->AppendMarker(marker, epoch_, surroundings_->clock->WallMillis()), 0);
 }
 
@@ -210,6 +224,7 @@ int64_t Partition::low_watermark() const {
 }
 
 void Partition::Retain() {
+  if (!directory_->responsive()) return;
   const int64_t start = log_->start_offset();
   const absl::StatusOr<log::DeletedSegments> deleted =
       log_->Retain(high_watermark_, surroundings_->clock->WallMillis());
@@ -230,13 +245,15 @@ void Partition::Retain() {
 }
 
 std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool followers_recopy) {
-  if (!log_->settings().compact) return std::nullopt;
+  if (!log_->settings().compact || compaction_held_) return std::nullopt;
   if (leadership_.has_value()) {
     log_->KeepTombstonesFrom(leadership_->SlowestFollower(/*with_offline=*/!followers_recopy));
   } else {
     log_->KeepTombstonesFrom(followers_recopy ? INT64_MAX : leader_purged_offset_);
   }
-  return log_->BeginCompaction(high_watermark_, surroundings_->clock->WallMillis());
+  auto compaction = log_->BeginCompaction(high_watermark_, surroundings_->clock->WallMillis());
+  compacting_ = compaction.has_value();
+  return compaction;
 }
 
 // ---- who waits ----
@@ -321,7 +338,7 @@ void Partition::MaybeWantChange() {
 }
 
 std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
-  if (!leadership_.has_value()) return std::nullopt;
+  if (!leadership_.has_value() || !directory_->open()) return std::nullopt;
   const absl::Duration now = surroundings_->clock->Monotonic();
   if (leadership_->WantsToStandAlone(log_->end_offset(), now) && !ProveOldRecords()) return std::nullopt;
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log_->end_offset(), now);

@@ -17,7 +17,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/log/partition_log.h"
-#include "broker/log/sync_queue.h"
 #include "broker/model/error_code.h"
 #include "broker/model/event_log.h"
 #include "broker/model/ids.h"
@@ -25,6 +24,7 @@
 #include "broker/model/transaction_marker.h"
 #include "broker/protocol/messages.h"
 #include "broker/replication/leadership.h"
+#include "broker/replication/log_directory.h"
 #include "coordinator/base/clock.h"
 
 namespace synod::broker::replication {
@@ -69,11 +69,9 @@ class PartitionObserver {
 struct Surroundings {
   const BrokerOptions* options = nullptr;
   const Clock* clock = nullptr;
-  log::SyncQueue* syncs = nullptr;
   EventLog* events = nullptr;
   absl::AnyInvocable<void(Partition*)> on_wants_change;  // its in-sync set is to be written anew
   absl::AnyInvocable<void(Partition*)> on_moved;         // a follower: the leader is to hear anew where it stands
-  absl::AnyInvocable<void(absl::Status)> on_fatal;       // a disk failed: the broker ends (D12)
   // For the operators, since the start.
   struct Counts {
     uint64_t produced_bytes = 0;
@@ -94,14 +92,15 @@ class Partition {
   };
 
   // `high_watermark`: the last one known before the restart, or 0.
-  Partition(Surroundings* surroundings, TopicPartition name, std::unique_ptr<log::PartitionLog> log,
-            int64_t high_watermark);
+  Partition(Surroundings* surroundings, LogDirectory* directory, TopicPartition name,
+            std::unique_ptr<log::PartitionLog> log, int64_t high_watermark);
   ~Partition();
   Partition(const Partition&) = delete;
 
   const TopicPartition& name() const { return name_; }
   const TopicId& topic_id() const { return log_->topic_id(); }
   log::PartitionLog* log() const { return log_.get(); }
+  LogDirectory* directory() const { return directory_; }
   Role role() const { return role_; }
   // Of the last state under which it led or followed; kNoEpoch: none since the start.
   LeaderEpoch epoch() const { return epoch_; }
@@ -183,13 +182,22 @@ class Partition {
 
   // ---- anybody ----
   // `done` runs when everything that the log holds now is on the disk; dropped with the partition.
-  void Sync(absl::AnyInvocable<void()> done) { surroundings_->syncs->Sync(log_.get(), std::move(done)); }
+  void Sync(absl::AnyInvocable<void()> done) { directory_->syncs()->Sync(log_.get(), std::move(done)); }
   // Removes what is past retention, and makes the next start quick if the log has grown.
   void Retain();
   // `followers_recopy`: every follower copies the log again if it may have missed a tombstone (B19, B20).
   std::optional<log::PartitionLog::Compaction> BeginCompaction(bool followers_recopy);
+  void OnCompacted() { compacting_ = false; }
   void Watch(PartitionObserver* observer);
   void Unwatch(PartitionObserver* observer);
+
+  // ---- moving to another log directory ----
+  void HoldCompaction(bool held) { compaction_held_ = held; }
+  bool compacting() const { return compacting_; }
+  // Counts the occasions on which bytes of its segments may have been replaced.
+  uint64_t rewrites() const { return rewrites_; }
+  // `log` has the same records, and is synced.
+  void ReplaceLog(LogDirectory* directory, std::unique_ptr<log::PartitionLog> log);
 
  private:
   using Waits = absl::btree_map<Wait, absl::AnyInvocable<void(ErrorCode)>>;
@@ -224,7 +232,8 @@ class Partition {
 
   Surroundings* const surroundings_;
   const TopicPartition name_;
-  const std::unique_ptr<log::PartitionLog> log_;
+  LogDirectory* directory_;
+  std::unique_ptr<log::PartitionLog> log_;
   Role role_ = Role::kNone;
   BrokerId leader_ = kNoBroker;
   LeaderEpoch epoch_ = kNoEpoch;
@@ -242,6 +251,9 @@ class Partition {
   uint64_t next_wait_ = 0;
   std::vector<PartitionObserver*> observers_;
   int64_t checkpointed_end_ = -1;
+  uint64_t rewrites_ = 0;
+  bool compaction_held_ = false;
+  bool compacting_ = false;
   bool retired_ = false;
 };
 

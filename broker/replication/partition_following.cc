@@ -16,7 +16,7 @@ std::optional<int64_t> Partition::Disowned() const {
 
 void Partition::CutDamage() {
   const int64_t damaged = log_->damaged_from();
-  if (damaged < 0 || listed_in_sync_) return;
+  if (damaged < 0 || listed_in_sync_ || !directory_->open()) return;
   surroundings_->events->Add({name_.ToString(), "truncating the log (corrupt records)",
                               absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),
                               true});
@@ -25,6 +25,7 @@ void Partition::CutDamage() {
 }
 
 bool Partition::TruncateTo(int64_t offset) {
+  ++rewrites_;
   if (absl::Status status = log_->TruncateTo(offset); !status.ok())
     return FatalUnlessShortage(std::move(status)), false;
   high_watermark_ = std::min(high_watermark_, log_->end_offset());
@@ -51,6 +52,7 @@ protocol::FetchRequest::Topics::Partitions Partition::NextFetch() const {
 
 Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Partitions& answer) {
   SYNOD_CHECK(role_ == Role::kFollower);
+  if (!directory_->open()) return Taken::kRefused;
   const auto error = static_cast<ErrorCode>(answer.error_code);
   if (error == ErrorCode::kOffsetOutOfRange && answer.log_start_offset > log_->end_offset()) {
     // The leader has deleted what comes next here.
@@ -108,6 +110,7 @@ Partition::Taken Partition::TakePurgedOffset(int64_t leader_purged, int64_t lead
 }
 
 Partition::Taken Partition::StartAnewAt(int64_t offset, const char* cause) {
+  ++rewrites_;
   LogInfo(absl::StrCat("deleting the whole log (", cause, ")"),
           absl::StrCat("offsets ", log_->start_offset(), " to ", log_->end_offset(),
                        "; resuming at the leader's start offset ", offset));
@@ -124,7 +127,7 @@ Partition::Taken Partition::TakeRecords(std::string_view records) {
                       std::string(status.message()));
     return Taken::kRefused;
   }
-  if (log::IsShortage(status)) return Taken::kNoRoom;
+  if (log::IsShortage(status)) return ++rewrites_, Taken::kNoRoom;
   if (!status.ok()) return FatalUnlessShortage(std::move(status)), Taken::kRefused;
   surroundings_->counts.replicated_bytes += records.size();
   return Taken::kAppended;

@@ -6,8 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "broker/cluster/znode_codec.h"
-#include "broker/cluster/znode_layout.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "broker/model/topic_settings.h"
@@ -19,9 +17,6 @@
 
 namespace synod::broker::replication {
 namespace {
-
-constexpr absl::Duration kReportRetry = absl::Seconds(1);
-constexpr size_t kMaxReportsPerWrite = 200;
 
 std::string QuarantineRoot(const std::string& log_dir) { return absl::StrCat(log_dir, "/quarantine"); }
 
@@ -59,14 +54,12 @@ absl::Status QuarantineAllReplicas(storage::FileSystem* files, const std::string
   return files->SyncDirectory(log_dir);
 }
 
-// ---- the directory ----
-
 Quarantine::Log Quarantine::Summarize(const log::PartitionLog& log) {
   return {log.last_epoch(), log.end_offset(), log.size_bytes()};
 }
 
 std::string Quarantine::FolderOf(const TopicId& id) const {
-  return absl::StrCat(QuarantineRoot(parts_.options->log_dir), "/", id.ToString());
+  return absl::StrCat(QuarantineRoot(parts_.log_dir), "/", id.ToString());
 }
 
 Quarantine::Log Quarantine::ReadSummary(const TopicPartition& name, const TopicId& id) {
@@ -116,14 +109,16 @@ void Quarantine::RetryUnread() {
   for (const Contents::key_type& key : std::exchange(unread_, {})) {
     if (!contents_.contains(key)) continue;
     LoadReplica(key.second, key.first);
-    report_due_ = true;
+    changed_ = true;
   }
 }
 
 absl::Status Quarantine::Load() {
+  changed_ = true;
   loaded_ms_ = parts_.clock->WallMillis();
-  const std::string root = QuarantineRoot(parts_.options->log_dir);
-  if (!files_->IsDirectory(root)) return absl::OkStatus();
+  const std::string root = QuarantineRoot(parts_.log_dir);
+  if (!files_->IsDirectory(root)) return contents_.clear(), absl::OkStatus();
+  Contents gone = contents_;
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> folders, files_->List(root));
   for (const std::string& folder : folders) {
     if (log::LogFiles::IsDiscarded(folder)) parts_.log_files->RemoveLater(absl::StrCat(root, "/", folder));
@@ -132,9 +127,12 @@ absl::Status Quarantine::Load() {
     SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> entries, files_->List(FolderOf(id)));
     for (const std::string& entry : entries) {
       const std::optional<TopicPartition> name = ParseReplicaName(entry);
-      if (name.has_value()) LoadReplica(*name, id);
+      if (!name.has_value()) continue;
+      gone.erase({id, *name});
+      LoadReplica(*name, id);
     }
   }
+  for (const auto& [key, log] : gone) contents_.erase(key);
   if (!contents_.empty()) SLOG_WARN("{} replicas are in {}: see `synod topic quarantine`", contents_.size(), root);
   return absl::OkStatus();
 }
@@ -142,14 +140,14 @@ absl::Status Quarantine::Load() {
 // The same for all partitions of a topic within one run, and different for every run and broker.
 TopicId Quarantine::MakeUpId(const std::string& topic) const {
   const uint64_t halves[] = {static_cast<uint64_t>(loaded_ms_),
-                             uint64_t{Crc32c(topic)} << 32 | static_cast<uint32_t>(parts_.options->id.value())};
+                             uint64_t{Crc32c(topic)} << 32 | static_cast<uint32_t>(parts_.self.value())};
   TopicId id;
   for (size_t i = 0; i < id.bytes.size(); ++i) id.bytes[i] = static_cast<uint8_t>(halves[i / 8] >> (56 - 8 * (i % 8)));
   return id;
 }
 
 absl::Status Quarantine::Add(const TopicPartition& name, TopicId id, std::optional<Log> summary) {
-  const std::string& log_dir = parts_.options->log_dir;
+  const std::string& log_dir = parts_.log_dir;
   if (id.empty()) {
     id = MakeUpId(name.topic);
     const std::string metadata = absl::StrCat(log_dir, "/", name.ToString(), "/", Sv(log::kMetadataName));
@@ -157,7 +155,7 @@ absl::Status Quarantine::Add(const TopicPartition& name, TopicId id, std::option
   }
   SYNOD_RETURN_IF_ERROR(MoveToQuarantine(files_, log_dir, name, id));
   contents_[{id, name}] = summary.has_value() ? *summary : ReadSummary(name, id);
-  report_due_ = true;
+  changed_ = true;
   SLOG_WARN(
       "{}: this replica is not in the cluster metadata and its topic was not deleted; moved it to {}: see `synod topic "
       "quarantine`",
@@ -169,8 +167,7 @@ absl::Status Quarantine::SetAside(const TopicPartition& name) {
   SLOG_WARN("{}: the partition was recovered without this replica, which may hold records that the leader lacks",
             name.ToString());
   // The checkpoint names the topic too.
-  const std::string checkpoint =
-      absl::StrCat(parts_.options->log_dir, "/", name.ToString(), "/", Sv(log::kCheckpointName));
+  const std::string checkpoint = absl::StrCat(parts_.log_dir, "/", name.ToString(), "/", Sv(log::kCheckpointName));
   if (files_->Exists(checkpoint)) SYNOD_RETURN_IF_ERROR(files_->Remove(checkpoint));
   return Add(name, TopicId(), std::nullopt);
 }
@@ -183,12 +180,12 @@ bool Quarantine::Has(const TopicPartition& name, const TopicId& id) const {
 }
 
 absl::Status Quarantine::Restore(const TopicPartition& name, const TopicId& id) {
-  const std::string& log_dir = parts_.options->log_dir;
+  const std::string& log_dir = parts_.log_dir;
   const std::string source = absl::StrCat(FolderOf(id), "/", name.ToString());
   SYNOD_RETURN_IF_ERROR(ReadReplicaTopicId(files_, source).status());
   SYNOD_RETURN_IF_ERROR(files_->Rename(source, absl::StrCat(log_dir, "/", name.ToString())));
   contents_.erase({id, name});
-  report_due_ = true;
+  changed_ = true;
   files_->RemoveDirectory(FolderOf(id)).IgnoreError();  // it stays while it holds anything
   SLOG_INFO("{}: restored from quarantine", name.ToString());
   return absl::OkStatus();
@@ -205,67 +202,12 @@ absl::Status Quarantine::EraseDeleted() {
     SLOG_INFO("{}: deleted from quarantine, because the topic id {} was deleted", name.ToString(), id.ToString());
     deleted.insert(id);
     entry = contents_.erase(entry);
-    report_due_ = true;
+    changed_ = true;
   }
   for (const TopicId& id : deleted) {
     if (files_->IsDirectory(FolderOf(id))) SYNOD_RETURN_IF_ERROR(parts_.log_files->Discard(FolderOf(id)));
   }
   return absl::OkStatus();
-}
-
-// ---- reports ----
-
-void Quarantine::Report(const std::string& log_dir_id, bool image_changed) {
-  log_dir_id_ = log_dir_id;
-  report_due_ = report_due_ || image_changed;
-  WriteReports();
-}
-
-cluster::QuarantineReports Quarantine::WantedReports() const {
-  cluster::QuarantineReports wanted;
-  for (const auto& [key, log] : contents_) {
-    const auto& [id, name] = key;
-    cluster::QuarantineReport& report = wanted[{parts_.options->id, id}];
-    if (report.partitions.empty()) report = {name.topic, log_dir_id_, {}};
-    if (report.topic != name.topic) continue;
-    Log& reported = report.partitions[name.partition] = log;
-    // The last leader has every acknowledged record, even if it wrote nothing in its epoch (K12).
-    const cluster::JournalEntry& entry = parts_.journal->Latest({id, name.partition});
-    if (entry.leader == parts_.options->id && log.end_offset > 0)
-      reported.last_epoch = std::max(log.last_epoch, entry.epoch);
-  }
-  return wanted;
-}
-
-void Quarantine::WriteReports() {
-  if (!report_due_ || reporting_ || parts_.image->zxid() < reported_zxid_) return;
-  const cluster::QuarantineReports wanted = WantedReports();
-  const cluster::QuarantineReports& reported = parts_.image->quarantine_reports();
-  std::vector<cluster::Write> writes;
-  for (const auto& [key, report] : reported) {
-    if (key.first == parts_.options->id && !wanted.contains(key) && writes.size() < kMaxReportsPerWrite)
-      writes.push_back(cluster::Write::DeleteTree(cluster::QuarantineReportPath(key.first, key.second)));
-  }
-  size_t bytes = 0;
-  for (const auto& [key, report] : wanted) {
-    if (const auto known = reported.find(key); known != reported.end() && known->second == report) continue;
-    std::string data = cluster::EncodeQuarantineReport(report);
-    bytes += data.size();
-    if (!writes.empty() && (writes.size() >= kMaxReportsPerWrite || bytes > cluster::Store::kMaxBytes)) break;
-    writes.push_back(cluster::Write::Put(cluster::QuarantineReportPath(key.first, key.second), std::move(data)));
-    writes.back().make_parents = true;
-  }
-  // It stays due until the image shows no difference.
-  report_due_ = reporting_ = !writes.empty();
-  if (!reporting_) return;
-  parts_.store->Commit(std::move(writes), scope_.Bind([this](const cluster::WriteOutcome& outcome) {
-    const bool done = outcome.result == cluster::WriteResult::kDone;
-    if (done) reported_zxid_ = outcome.zxid;
-    parts_.loop->PostAfter(done ? absl::ZeroDuration() : kReportRetry, scope_.Bind([this] {
-      reporting_ = false;
-      WriteReports();
-    }));
-  }));
 }
 
 }  // namespace synod::broker::replication

@@ -11,15 +11,10 @@
 
 #include "absl/status/status.h"
 #include "broker/cluster/cluster_image.h"
-#include "broker/cluster/store.h"
 #include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
 #include "broker/model/ids.h"
-#include "broker/model/options.h"
-#include "broker/replication/replica_journal.h"
 #include "coordinator/base/clock.h"
-#include "coordinator/base/executor.h"
-#include "coordinator/base/task_scope.h"
 #include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::replication {
@@ -31,20 +26,18 @@ class Quarantine {
   using Contents = std::map<std::pair<TopicId, TopicPartition>, Log>;
   // None is null; all outlive the object.
   struct Parts {
-    const BrokerOptions* options = nullptr;
+    BrokerId self;
+    std::string log_dir;
     const Clock* clock = nullptr;
-    Executor* loop = nullptr;
     log::LogFiles* log_files = nullptr;
-    cluster::Store* store = nullptr;
     const cluster::ClusterImage* image = nullptr;
-    const ReplicaJournal* journal = nullptr;
   };
   explicit Quarantine(const Parts& parts) : parts_(parts), files_(parts.log_files->loop_file_system()) {}
   Quarantine(const Quarantine&) = delete;
 
   static Log Summarize(const log::PartitionLog& log);
 
-  // Finds what earlier runs left. Once, before anything else.
+  // Finds what earlier runs left. Before anything else, and when the directory is opened again.
   absl::Status Load();
   // Moves the replica's directory here. An empty `id`: its files name no topic, and it gets an id of its own. Without
   // `summary` the log is opened to make one.
@@ -58,9 +51,8 @@ class Quarantine {
   absl::Status EraseDeleted();
   // Reads the logs again that a full disk or a lack of descriptors kept from being read.
   void RetryUnread();
-  // Brings this broker's reports in the ensemble up to date, if they may differ. Call it after each step of a complete
-  // image; `image_changed`: a report in the image may have changed.
-  void Report(const std::string& log_dir_id, bool image_changed);
+  // Whether the contents may have changed since the last call.
+  bool TakeChanged() { return std::exchange(changed_, false); }
 
   const Contents& contents() const { return contents_; }
 
@@ -70,19 +62,13 @@ class Quarantine {
   // Reads a replica's entry of contents_ from its directory.
   void LoadReplica(const TopicPartition& name, const TopicId& id);
   TopicId MakeUpId(const std::string& topic) const;
-  cluster::QuarantineReports WantedReports() const;
-  void WriteReports();
 
   const Parts parts_;
   storage::FileSystem* const files_;
   Contents contents_;
   std::set<Contents::key_type> unread_;  // for RetryUnread
   int64_t loaded_ms_ = 0;
-  std::string log_dir_id_;
-  bool report_due_ = true;
-  bool reporting_ = false;
-  int64_t reported_zxid_ = 0;  // the image shows the last write from here on
-  TaskScope scope_;
+  bool changed_ = false;
 };
 
 // Moves every replica that names its topic to quarantine. For a log directory without meta.properties: it may have

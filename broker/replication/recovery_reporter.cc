@@ -78,8 +78,8 @@ std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std:
   report.czxid = parts_.registration->czxid;
   bool needed = false;
   // The journal also knows the partitions that were added in the lost history.
-  const int32_t last =
-      std::max(static_cast<int32_t>(topic->partitions.size()) - 1, parts_.journal->LastPartition(topic->id));
+  const int32_t last = std::max(static_cast<int32_t>(topic->partitions.size()) - 1,
+                                parts_.directories->journal().LastPartition(topic->id));
   for (TopicPartition partition{name, 0}; partition.partition <= last; ++partition.partition) {
     if (parts_.image->trusted(partition)) continue;
     needed = true;
@@ -89,7 +89,7 @@ std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std:
     }
     report.zxid = std::max(report.zxid, parts_.image->untrusted_since(partition));
     cluster::ReplicaReport replica;
-    replica.entry = parts_.journal->Latest({topic->id, partition.partition});
+    replica.entry = parts_.directories->journal().Latest({topic->id, partition.partition});
     parts_.describe(partition, topic->id, &replica);
     if (replica != cluster::ReplicaReport()) report.partitions[partition.partition] = std::move(replica);
   }

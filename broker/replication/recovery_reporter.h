@@ -14,7 +14,7 @@
 #include "broker/cluster/recovery_records.h"
 #include "broker/cluster/store.h"
 #include "broker/model/ids.h"
-#include "broker/replication/replica_journal.h"
+#include "broker/replication/log_directories.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
 
@@ -29,7 +29,7 @@ class RecoveryReporter {
     Executor* loop = nullptr;
     cluster::Store* store = nullptr;
     const cluster::ClusterImage* image = nullptr;
-    const ReplicaJournal* journal = nullptr;
+    const LogDirectories* directories = nullptr;
     const Registration* registration = nullptr;
     // Whether every untrusted partition of the image is stopped, and `describe` knows every log.
     std::function<bool()> ready;

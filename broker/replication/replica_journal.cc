@@ -130,6 +130,19 @@ absl::Status ReplicaJournal::Load() {
   return absl::OkStatus();
 }
 
+void ReplicaJournal::Merge(const ReplicaJournal& other) {
+  // Within an epoch these lists only grow.
+  const auto age = [](const cluster::JournalEntry& entry) {
+    return std::pair(entry.epoch, entry.witnesses.size() + entry.in_sync.size());
+  };
+  for (const auto& [key, slot] : other.slots_) {
+    if (age(slot.latest) <= age(Latest(key))) continue;
+    slots_[key].latest = slot.latest;
+    unsynced_.insert(key);
+    FlushAfter(absl::ZeroDuration());
+  }
+}
+
 const cluster::JournalEntry& ReplicaJournal::Latest(const Key& key) const {
   const auto slot = slots_.find(key);
   return slot == slots_.end() ? none_ : slot->second.latest;

@@ -43,6 +43,13 @@ class ReplicaJournal {
 
   // Once, before anything else. A missing file is an empty journal, and damaged lines are skipped.
   absl::Status Load();
+  // Takes over the entries that are newer in another log directory's journal.
+  void Merge(const ReplicaJournal& other);
+  // Releases the file. The entries can still be read.
+  void Close() {
+    scope_.Cancel();
+    file_.reset();
+  }
 
   // The latest entry, and the latest one that this process has synced. An entry with kNoEpoch: there is none.
   const cluster::JournalEntry& Latest(const Key& key) const;
@@ -68,7 +75,7 @@ class ReplicaJournal {
   void OnFlushed(const Batch& batch, const absl::Status& status);
 
   const Parts parts_;
-  const std::shared_ptr<File> file_;  // the runner's while flushing_
+  std::shared_ptr<File> file_;  // the runner's while flushing_
   const cluster::JournalEntry none_{};
   std::map<Key, Slot> slots_;
   std::set<Key> unsynced_;

@@ -5,13 +5,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/features.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
 namespace {
-
-constexpr char kCleanMark[] = "clean-shutdown";  // there only while no broker uses the directory
 
 // The leader that the state names, alive in the life in which it was elected.
 bool LeaderIsRegistered(const cluster::ClusterImage& image, const cluster::PartitionState& state) {
@@ -30,46 +29,45 @@ bool Replicas::Names(const cluster::PartitionInfo& info, BrokerId id) {
 Replicas::Replicas(Parts parts)
     : parts_(std::move(parts)),
       config_(parts_.options, parts_.image),
-      log_files_(parts_.files, parts_.worker),
-      syncs_(parts_.sync_runner, &log_files_, parts_.loop, parts_.on_fatal),
       deadlines_(parts_.clock, parts_.loop),
       surroundings_{.options = parts_.options,
                     .clock = parts_.clock,
-                    .syncs = &syncs_,
                     .events = &events_,
                     .on_wants_change = [this](Partition* partition) { in_sync_changes_.Add(partition->name()); },
-                    .on_moved = [this](Partition* partition) { SetFetcher(partition, /*tell_anew=*/true); },
-                    .on_fatal = parts_.on_fatal},
+                    .on_moved = [this](Partition* partition) { SetFetcher(partition, /*tell_anew=*/true); }},
       in_sync_changes_(parts_.store, parts_.image, parts_.loop, parts_.options->isr_change_interval,
                        [this](const TopicPartition& name) { return Find(name.topic, name.partition); }),
-      journal_({parts_.files, parts_.sync_runner, parts_.loop,
-                [this](const ReplicaJournal::Key& key) { OnJournalSynced(key); }, parts_.on_fatal},
-               parts_.options->log_dir),
-      reporter_({parts_.options->id, parts_.loop, parts_.store, parts_.image, &journal_, &registration_,
-                 [this] { return complete_ && !closed_ && postponed_.empty() && !removal_postponed_; },
+      directories_({.options = parts_.options,
+                    .clock = parts_.clock,
+                    .loop = parts_.loop,
+                    .image = parts_.image,
+                    .on_journal_synced = std::bind_front(&Replicas::OnJournalSynced, this),
+                    .may_go_offline = std::bind_front(&Replicas::MayGoOffline, this),
+                    .on_offline = std::bind_front(&Replicas::OnOffline, this),
+                    .on_reopened =
+                        [this] {
+                          directories_.Reconcile();
+                          ReopenAfter({});
+                        },
+                    .on_speed_changed = [this] { offline_.ReportSoon(); }},
+                   parts_.volumes),
+      offline_({parts_.loop, &directories_, std::bind_front(&Replicas::ForEach, this), parts_.on_disk_report}),
+      moves_({parts_.options, parts_.clock, parts_.loop, parts_.image, &directories_,
+              [this](const TopicPartition& name) { return Find(name.topic, name.partition); },
+              [this](Partition* partition, bool failed) {
+                const TopicPartition name = partition->name();
+                if (failed) TakeOffline(partition);
+                offline_.ReportSoon();
+                Update(name);
+              }}),
+      reporter_({parts_.options->id, parts_.loop, parts_.store, parts_.image, &directories_, &registration_,
+                 [this] { return complete_ && !closed_ && KnowsAllLogs() && !removal_postponed_; },
                  std::bind_front(&Replicas::DescribeLog, this)}),
-      quarantine_({parts_.options, parts_.clock, parts_.loop, &log_files_, parts_.store, parts_.image, &journal_}),
-      lost_(parts_.options, parts_.store, parts_.image, parts_.loop,
-            [this](const TopicPartition& name) {
-              if (!closed_) Update(name);
-            }),
-      upkeep_({.options = parts_.options,
-               .clock = parts_.clock,
-               .loop = parts_.loop,
-               .worker = parts_.worker,
-               .files = parts_.files,
-               .for_each =
-                   [this](const Upkeep::Visit& visit) {
-                     for (const auto& [name, topic] : topics_) {
-                       for (const auto& partition : topic.partitions) {
-                         if (partition != nullptr) visit(partition);
-                       }
-                     }
-                   },
-               .on_fatal = parts_.on_fatal,
-               .log_files = &log_files_,
-               .open_postponed = [this] { RetryPostponed(); },
-               .image = parts_.image}) {}
+      quarantine_reporter_(
+          {parts_.options->id, parts_.loop, parts_.store, parts_.image, &directories_, &registration_}),
+      lost_(parts_.options, parts_.store, parts_.image, parts_.loop, [this](const TopicPartition& name) {
+        if (!closed_) Update(name);
+      }) {}
 
 Replicas::~Replicas() {
   closed_ = true;
@@ -77,53 +75,60 @@ Replicas::~Replicas() {
 }
 
 absl::Status Replicas::Start() {
-  SYNOD_RETURN_IF_ERROR(parts_.files->CreateDirectories(parts_.options->log_dir));
-  const std::string mark = absl::StrCat(parts_.options->log_dir, "/", kCleanMark);
-  clean_ = parts_.files->Exists(mark);
-  if (clean_) {
-    SYNOD_RETURN_IF_ERROR(parts_.files->Remove(mark));
-    SYNOD_RETURN_IF_ERROR(parts_.files->SyncDirectory(parts_.options->log_dir));
+  SYNOD_RETURN_IF_ERROR(directories_.Start());
+  for (const auto& directory : directories_) {
+    const auto for_each = [this, own = directory.get()](const Upkeep::Visit& visit) {
+      for (const auto& [name, topic] : topics_) {
+        for (const auto& partition : topic.partitions) {
+          if (partition != nullptr && partition->directory() == own) visit(partition);
+        }
+      }
+    };
+    upkeep_.push_back(std::make_unique<Upkeep>(Upkeep::Parts{parts_.options, parts_.clock, parts_.loop, directory.get(),
+                                                             for_each, [this] { RetryPostponed(); }, parts_.image}));
+    upkeep_.back()->Start();
   }
-  last_high_watermarks_ = ReadHighWatermarks(parts_.files, parts_.options->log_dir);
-  SYNOD_RETURN_IF_ERROR(journal_.Load());
-  SYNOD_RETURN_IF_ERROR(quarantine_.Load());
-  upkeep_.Start();
   return absl::OkStatus();
 }
 
 void Replicas::CloseCleanly(absl::AnyInvocable<void(absl::Status)> done) {
   closed_ = true;
+  on_closed_ = std::move(done);
   fetchers_.clear();
-  upkeep_.CheckpointHighWatermarks();
-  upkeep_.Stop();
-  auto syncing = std::make_shared<size_t>(1);
-  auto end = std::make_shared<absl::AnyInvocable<void(absl::Status)>>(std::move(done));
-  const auto synced = [this, syncing, end] {
-    if (--*syncing > 0) return;
-    deadlines_.After(absl::ZeroDuration(), [this, end] { (*end)(CloseLogs()); });
-  };
-  ForEach([&](Partition* partition) {
+  fetched_from_.clear();
+  moves_.Stop();
+  for (const auto& upkeep : upkeep_) upkeep->Stop();
+  for (const auto& directory : directories_) directory->Stop();
+  closing_.insert(nullptr);
+  ForEach([this](Partition* partition) {
     partition->Rest();
+    if (partition->directory()->slow()) return;  // it is not waited for, and the next start recovers its logs
     partition->log()->WantCheckpoint();
-    ++*syncing;
-    partition->Sync(synced);
+    closing_.insert(partition);
+    partition->Sync([this, partition] { OnSyncedForClose(partition); });
   });
-  synced();
+  OnSyncedForClose(nullptr);
+}
+
+void Replicas::OnSyncedForClose(const Partition* partition) {
+  if (closing_.erase(partition) == 0 || !closing_.empty()) return;
+  deadlines_.After(absl::ZeroDuration(), [this] { std::exchange(on_closed_, nullptr)(CloseLogs()); });
 }
 
 absl::Status Replicas::CloseLogs() {
-  absl::Status status;
-  ForEach([&status](Partition* partition) {
-    partition->Retire();
-    if (status.ok()) status = partition->log()->CloseCleanly();
-  });
-  SYNOD_RETURN_IF_ERROR(status);
-  if (!postponed_.empty()) return absl::OkStatus();  // no mark: those logs may still need recovery
-  // After a crash, a log that was not opened since has records behind its checkpoint, which a clean start would ignore.
-  if (!clean_ && !all_opened_) return absl::OkStatus();
-  const std::string mark = absl::StrCat(parts_.options->log_dir, "/", kCleanMark);
-  SYNOD_RETURN_IF_ERROR(parts_.files->Open(mark, storage::OpenMode::kCreate).status());
-  return parts_.files->SyncDirectory(parts_.options->log_dir);
+  ForEach([](Partition* partition) { partition->Retire(); });
+  absl::Status first_error;
+  for (const auto& directory : directories_) {
+    if (!directory->open() || directory->slow()) continue;
+    absl::Status status;
+    ForEach([&](Partition* partition) {
+      if (status.ok() && partition->directory() == directory.get()) status = partition->log()->CloseCleanly();
+    });
+    // Postponed logs may still need recovery.
+    if (status.ok() && postponed_.empty()) status = directory->MarkClean();
+    first_error.Update(status);
+  }
+  return first_error;
 }
 
 Partition* Replicas::Find(std::string_view topic, int32_t partition) const {
@@ -203,11 +208,16 @@ void Replicas::UpdateChanged(const cluster::ImageDelta& delta) {
 
 void Replicas::OnImageComplete() {
   complete_ = true;
+  if (!first_partition_counts_.has_value()) {
+    first_partition_counts_.emplace();
+    for (const auto& [name, topic] : parts_.image->topics())
+      first_partition_counts_->emplace(topic.id, topic.partitions.size());
+  }
   UpdateAll();
   RemoveStrayDirectories();
   UpdateQuarantine(/*image_changed=*/true);
   reporter_.ExamineAll();
-  if (postponed_.empty()) last_high_watermarks_.clear();
+  moves_.Resume();
 }
 
 void Replicas::UpdateAll() {
@@ -235,16 +245,19 @@ void Replicas::Update(const TopicPartition& name) {
   const cluster::PartitionInfo* info = parts_.image->partition(name);
   Partition* hosted = Find(name.topic, name.partition);
   const bool wanted = info != nullptr && Names(*info, parts_.options->id);
+  if (!wanted) offline_.Remove(name);
   if (hosted != nullptr && (!wanted || topic->id != hosted->topic_id())) {
     // An image that is older than this replica says nothing of it.
     if (!ImageIsComplete()) return hosted->Rest(), StopFetching(hosted);
     // The leader of this epoch may still count on what this replica has reported, and add it to the in-sync set (B21).
     const bool reported = info != nullptr && topic->id == hosted->topic_id() && parts_.image->trusted(name) &&
                           info->state.has_value() && hosted->MayJoinIn(info->state->leader_epoch);
-    if (reported) return hosted->Rest(), StopFetching(hosted);
+    if (reported || ClosedInThisEpoch(name)) return hosted->Rest(), StopFetching(hosted);
     Drop(name);
     hosted = nullptr;
   }
+  if (!wanted && ImageIsComplete() && !ClosedInThisEpoch(name) && offline_.ForgetClosed(name))
+    removal_postponed_ = true;
   const bool trusted = info != nullptr && Trusts(name, topic->id);
   if (!wanted) return lost_.Forget(name);
   if (!trusted) return Suspend(name, topic->id);
@@ -262,6 +275,9 @@ void Replicas::Update(const TopicPartition& name) {
   if (hosted == nullptr) return;
   hosted->log()->SetSettings(topics_.find(name.topic)->second.settings);
   Journal(name, topic->id);
+  // Followers may have records of this epoch that the log lost. While it is offline, the controller begins another.
+  if (ClosedInThisEpoch(name) && info->state->leader == parts_.options->id) return hosted->Rest(), StopFetching(hosted);
+  offline_.Remove(name);
   // A delayed write of the leader may bring an earlier life of this broker into the in-sync set.
   if (lost_.MustWait(name, topic->id)) return hosted->Rest(), StopFetching(hosted);
   SetRole(hosted, *info);
@@ -305,10 +321,12 @@ void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info)
 }
 
 Assignment Replicas::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {
-  Assignment assignment{.replicas = info.replicas};
+  Assignment assignment{.replicas = info.replicas, .slow = info.slow};
   auto add = [&](BrokerId id) {
     const cluster::BrokerInfo* broker = parts_.image->broker(id);
-    if (broker == nullptr || !assignment.registered.emplace(id, broker->registration).second) return;
+    if (broker == nullptr || Contains(info.offline, id) ||
+        !assignment.registered.emplace(id, broker->registration).second)
+      return;
     if (broker->leaving) assignment.leaving.push_back(id);
   };
   for (BrokerId id : info.replicas) add(id);
@@ -345,6 +363,66 @@ void Replicas::StopFetching(Partition* partition) {
   if (now == fetched_from_.end()) return;
   fetchers_[now->second]->Remove(partition);
   fetched_from_.erase(now);
+}
+
+// ---- failed log directories ----
+
+bool Replicas::MayGoOffline(const absl::Status& why) {
+  // An older controller would ignore the report, and a start that can open nothing should say so at once (D14).
+  const bool may = registration_.czxid == 0 ? directories_.open_count() > 1
+                                            : cluster::IsInForce(*parts_.image, cluster::kLogDirsFeature);
+  if (!may) parts_.on_fatal(why);
+  return may;
+}
+
+void Replicas::OnOffline(LogDirectory* directory) {
+  std::vector<Partition*> concerned;
+  ForEach([&](Partition* partition) {
+    if (partition->directory() == directory) concerned.push_back(partition);
+  });
+  for (Partition* const partition : concerned) TakeOffline(partition);
+  offline_.ReportSoon();
+}
+
+void Replicas::TakeOffline(Partition* partition) {
+  offline_.OnClosed(*partition);
+  OnSyncedForClose(partition);
+  Detach(partition->name());
+}
+
+void Replicas::ReopenAfter(const TopicPartition& previous) {
+  if (closed_) return;
+  const auto next = offline_.all().upper_bound(previous);
+  if (next == offline_.all().end()) {
+    if (complete_) OnImageComplete();
+    return offline_.ReportSoon();
+  }
+  const TopicPartition name = next->first;
+  Update(name);
+  deadlines_.After(absl::Milliseconds(1), [this, name] { ReopenAfter(name); });
+}
+
+bool Replicas::ClosedInThisEpoch(const TopicPartition& name) const {
+  const cluster::PartitionInfo* const info = parts_.image->partition(name);
+  return info != nullptr && info->state.has_value() && parts_.image->trusted(name) &&
+         info->state->leader_epoch == offline_.LastClosed(name, parts_.image->topic(name.topic)->id).epoch;
+}
+
+bool Replicas::KnowsAllLogs() const {
+  return postponed_.empty() && directories_.all_open() &&
+         std::ranges::all_of(offline_.all(), [this](const auto& replica) {
+           return Find(replica.second, replica.first.partition) != nullptr;
+         });
+}
+
+ErrorCode Replicas::Move(const TopicPartition& name, const std::string& path) {
+  LogDirectory* const target = directories_.Find(path);
+  if (target == nullptr) return ErrorCode::kLogDirNotFound;
+  if (!target->open() || offline_.all().contains(name)) return ErrorCode::kKafkaStorageError;
+  if (Partition* const partition = Find(name.topic, name.partition)) return moves_.Start(partition, target);
+  // kafka-reassign-partitions asks again until the reassignment has brought the replica here.
+  if (parts_.image->partition(name) != nullptr) directories_.Prefer(name, target);
+  return ErrorCode::kReplicaNotAvailable;
 }
 
 }  // namespace synod::broker::replication

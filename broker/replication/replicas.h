@@ -13,33 +13,30 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "broker/cluster/topic_config.h"
-#include "broker/log/log_files.h"
-#include "broker/log/sync_queue.h"
 #include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
 #include "broker/replication/deadlines.h"
+#include "broker/replication/directory_moves.h"
 #include "broker/replication/fetch_source.h"
 #include "broker/replication/fetcher.h"
-#include "broker/replication/high_watermarks.h"
 #include "broker/replication/in_sync_changes.h"
 #include "broker/replication/lost_replicas.h"
+#include "broker/replication/offline_replicas.h"
 #include "broker/replication/partition.h"
-#include "broker/replication/quarantine.h"
+#include "broker/replication/quarantine_reporter.h"
 #include "broker/replication/recovery_reporter.h"
-#include "broker/replication/replica_journal.h"
 #include "broker/replication/throttle.h"
 #include "broker/replication/upkeep.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
-#include "coordinator/runtime/files/file.h"
-#include "coordinator/runtime/files/sync_runner.h"
 
 namespace synod::broker::replication {
 
@@ -51,19 +48,18 @@ class Replicas {
     const BrokerOptions* options = nullptr;
     const Clock* clock = nullptr;
     Executor* loop = nullptr;
-    Executor* worker = nullptr;  // one task at a time: removes directories, compacts
-    storage::FileSystem* files = nullptr;
-    storage::SyncRunner* sync_runner = nullptr;
+    std::vector<log::Volume> volumes;
     cluster::Store* store = nullptr;
     const cluster::ClusterImage* image = nullptr;
     FetchSource* fetches = nullptr;
-    std::function<void(absl::Status)> on_fatal;  // the disk failed: the broker must end (D12)
+    std::function<void(absl::Status)> on_fatal;  // a disk failed, and the broker cannot go on without it (B23)
+    std::function<void(const cluster::DiskReport&)> on_disk_report = nullptr;
   };
   explicit Replicas(Parts parts);
   ~Replicas();
   Replicas(const Replicas&) = delete;
 
-  // Once, before the first image: takes over the log directory from the last run.
+  // Once, before the first image: takes over the log directories from the last run. An error: none works.
   absl::Status Start();
   // This broker is registered, anew. All that it led under an earlier registration ends (B3).
   void OnRegistered(const Registration& registration);
@@ -76,7 +72,10 @@ class Replicas {
   // need not look at the logs; only the destructor may follow.
   void CloseCleanly(absl::AnyInvocable<void(absl::Status)> done);
 
-  // Null: not hosted here.
+  // Moves a replica to the log directory `path`, with the error codes of AlterReplicaLogDirs.
+  ErrorCode Move(const TopicPartition& name, const std::string& path);
+
+  // Null: not hosted here, or offline.
   Partition* Find(std::string_view topic, int32_t partition) const;
   Partition* Find(const TopicId& topic, int32_t partition) const;
   // In the order of topic and partition. `visit` changes nothing.
@@ -85,9 +84,10 @@ class Replicas {
   const Registration& registration() const { return registration_; }  // czxid 0: none yet
   Deadlines* deadlines() { return &deadlines_; }
   Throttle* leader_throttle() { return &leader_throttle_; }
-  const log::SyncQueue& syncs() const { return syncs_; }
-  const log::LogFiles& log_files() const { return log_files_; }
-  const Quarantine::Contents& quarantined() const { return quarantine_.contents(); }
+  const LogDirectories& directories() const { return directories_; }
+  const DirectoryMoves& moves() const { return moves_; }
+  const OfflineReplicas& offline() const { return offline_; }
+  Quarantine::Contents quarantined() const { return directories_.quarantined(); }
   const Surroundings::Counts& counts() const { return surroundings_.counts; }
 
  private:
@@ -109,17 +109,22 @@ class Replicas {
   // Null: not yet, because the image is too old to tell whose data is there, or counts on records that are lost.
   Partition* Create(const TopicPartition& name, const TopicId& topic_id);
   // `suspended`: nothing may be deleted from the log.
-  Partition* Open(const TopicPartition& name, const TopicId& topic_id, bool clean, bool suspended);
-  // A full disk or a lack of descriptors postpones the replica (B12); any other error is fatal.
-  void OnNotOpened(const TopicPartition& name, absl::Status status);
+  Partition* Open(LogDirectory* directory, const TopicPartition& name, const TopicId& topic_id, bool clean,
+                  bool suspended);
+  // A full disk or a lack of descriptors postpones the replica (B12); any other error fails the directory.
+  void OnNotOpened(LogDirectory* directory, const TopicPartition& name, const absl::Status& status);
+  // Null: the replica is offline or postponed.
+  LogDirectory* Locate(const TopicPartition& name, const TopicId& topic_id);
   // Repeats what a full disk or a lack of descriptors prevented. Called every second.
   void RetryPostponed();
   enum class Found : uint8_t { kUsable, kRestored, kNotYet };
   // Makes sure that the replica's directory is its own or absent.
-  absl::StatusOr<Found> FindDirectory(const TopicPartition& name, const TopicId& topic_id);
+  absl::StatusOr<Found> FindDirectory(LogDirectory* directory, const TopicPartition& name, const TopicId& topic_id);
   // Whether the replica had records, and its directory has neither them nor a checkpoint that would show the loss.
-  absl::StatusOr<bool> WasEmptied(const TopicPartition& name, const TopicId& topic_id);
+  static absl::StatusOr<bool> WasEmptied(LogDirectory* directory, const TopicPartition& name, const TopicId& topic_id);
   TopicSettings SettingsOf(const std::string& topic) const;
+  // Closes the replica and leaves its files.
+  std::shared_ptr<Partition> Detach(const TopicPartition& name);
   void Drop(const TopicPartition& name);
   void SetRole(Partition* partition, const cluster::PartitionInfo& info);
   // Follows whom it should, or nobody.
@@ -127,14 +132,27 @@ class Replicas {
   void StopFetching(Partition* partition);
   Assignment AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const;
   void RemoveStrayDirectories();
+  void RemoveStrayDirectories(LogDirectory* directory);
+  // `partition` no longer delays CloseCleanly.
+  void OnSyncedForClose(const Partition* partition);
   absl::Status CloseLogs();
   // Erases the directory of a replica that is not hosted, given positive evidence; else moves it to quarantine (B9).
-  absl::Status EraseOrQuarantine(const TopicPartition& name, const TopicId& topic_id,
+  absl::Status EraseOrQuarantine(LogDirectory* directory, const TopicPartition& name, const TopicId& topic_id,
                                  std::optional<Quarantine::Log> summary);
   // EraseOrQuarantine failed. After a shortage the directory stays where it is until RetryPostponed.
-  void OnNotRemoved(absl::Status status);
+  void OnNotRemoved(LogDirectory* directory, const absl::Status& status);
   void UpdateQuarantine(bool image_changed);
-  std::string PathOf(const TopicPartition& name) const;
+
+  // ---- failed log directories (B23) ----
+  bool MayGoOffline(const absl::Status& why);
+  void OnOffline(LogDirectory* directory);
+  void TakeOffline(Partition* partition);
+  // Opens the offline replicas after `previous` where it can, one in each turn of the loop.
+  void ReopenAfter(const TopicPartition& previous);
+  // A failure closed the replica in the leader epoch that the image shows.
+  bool ClosedInThisEpoch(const TopicPartition& name) const;
+  // Every log that this broker has is open or in quarantine.
+  bool KnowsAllLogs() const;
 
   // ---- lost history (replicas_history.cc); the image has the partition under `topic_id` ----
   // The journal knows a later state than the image.
@@ -154,24 +172,22 @@ class Replicas {
 
   Parts parts_;
   const cluster::TopicConfig config_;
-  log::LogFiles log_files_;
-  log::SyncQueue syncs_;
   Deadlines deadlines_;
   EventLog events_{parts_.clock, parts_.loop};
   Throttle leader_throttle_{Throttle::Side::kLeader, parts_.options, parts_.image, parts_.clock};
   Throttle follower_throttle_{Throttle::Side::kFollower, parts_.options, parts_.image, parts_.clock};
   Surroundings surroundings_;
   InSyncChanges in_sync_changes_;
-  ReplicaJournal journal_;
+  LogDirectories directories_;
+  OfflineReplicas offline_;
+  DirectoryMoves moves_;
   RecoveryReporter reporter_;
-  Quarantine quarantine_;
+  QuarantineReporter quarantine_reporter_;
   LostReplicas lost_;
   Registration registration_;
-  bool all_opened_ = false;  // no replica is left in the log directory that this run has not opened
-  bool clean_ = false;       // the last run ended in order
-  bool complete_ = false;    // ImageIsComplete, and all was looked at since
+  bool complete_ = false;  // ImageIsComplete, and all was looked at since
   int64_t newest_zxid_ = 0;
-  HighWatermarks last_high_watermarks_;
+  std::optional<std::map<TopicId, int32_t>> first_partition_counts_;  // of the first complete image
   std::map<std::string, Topic, std::less<>> topics_;
   absl::flat_hash_map<std::pair<TopicId, int32_t>, Partition*> by_id_;
   std::map<BrokerId, std::unique_ptr<Fetcher>> fetchers_;
@@ -181,7 +197,9 @@ class Replicas {
   uint64_t failed_removals_ = 0;
   bool session_held_ = true;
   bool closed_ = false;
-  Upkeep upkeep_;
+  absl::flat_hash_set<const Partition*> closing_;
+  absl::AnyInvocable<void(absl::Status)> on_closed_;
+  std::vector<std::unique_ptr<Upkeep>> upkeep_;  // one for each directory
 };
 
 }  // namespace synod::broker::replication

@@ -12,7 +12,7 @@ bool Replicas::Contradicted(const TopicPartition& name, const TopicId& topic_id)
   const std::optional<cluster::PartitionState>& state = parts_.image->partition(name)->state;
   if (!state.has_value()) return false;
   if (reporter_.IsRevoking(name)) return true;
-  const cluster::JournalEntry& entry = journal_.Latest({topic_id, name.partition});
+  const cluster::JournalEntry& entry = directories_.journal().Latest({topic_id, name.partition});
   if (state->leader_epoch != entry.epoch) return state->leader_epoch < entry.epoch;
   return state->leader != kNoBroker && state->leader != entry.leader;
 }
@@ -24,7 +24,7 @@ bool Replicas::Trusts(const TopicPartition& name, const TopicId& topic_id) {
     const cluster::PartitionState& state = *parts_.image->partition(name)->state;
     events_.Add({name.ToString(), "its state znode is older than this broker's journal, so it will be recovered",
                  absl::StrCat("leader epoch ", state.leader_epoch.value(), ", but the journal has ",
-                              journal_.Latest({topic_id, name.partition}).epoch.value()),
+                              directories_.journal().Latest({topic_id, name.partition}).epoch.value()),
                  true});
     reporter_.Revoke(name, state);
   }
@@ -36,11 +36,14 @@ void Replicas::Suspend(const TopicPartition& name, const TopicId& topic_id) {
   if (hosted == nullptr) {
     // An existing log is opened for the report, but none is created.
     postponed_.erase(name);
-    const absl::StatusOr<TopicId> found = ReadReplicaTopicId(log_files_.loop_file_system(), PathOf(name));
-    if (!found.ok()) return OnNotOpened(name, found.status());
-    const absl::StatusOr<bool> emptied = WasEmptied(name, topic_id);
-    if (!emptied.ok()) return OnNotOpened(name, emptied.status());
-    if (*found == topic_id && !*emptied) Open(name, topic_id, clean_, /*suspended=*/true);
+    LogDirectory* const directory = Locate(name, topic_id);
+    if (directory == nullptr) return;
+    const absl::StatusOr<TopicId> found = ReadReplicaTopicId(directory->files(), directory->PathOf(name));
+    if (!found.ok()) return OnNotOpened(directory, name, found.status());
+    const absl::StatusOr<bool> emptied = WasEmptied(directory, name, topic_id);
+    if (!emptied.ok()) return OnNotOpened(directory, name, emptied.status());
+    if (*found != topic_id || *emptied) return offline_.Remove(name);
+    Open(directory, name, topic_id, directory->contents()->clean, /*suspended=*/true);
     return;
   }
   hosted->Rest();
@@ -58,7 +61,7 @@ bool Replicas::LeftOut(const TopicPartition& name, const TopicId& topic_id, Lead
   const std::optional<cluster::PartitionState>& state = parts_.image->partition(name)->state;
   const BrokerId self = parts_.options->id;
   if (!state.has_value() || Contains(state->isr, self) || Contains(state->recovered.brokers, self)) return false;
-  return std::max(last_epoch, journal_.Latest({topic_id, name.partition}).epoch) < state->recovered.epoch;
+  return std::max(last_epoch, directories_.journal().Latest({topic_id, name.partition}).epoch) < state->recovered.epoch;
 }
 
 void Replicas::Journal(const TopicPartition& name, const TopicId& topic_id) {
@@ -66,18 +69,23 @@ void Replicas::Journal(const TopicPartition& name, const TopicId& topic_id) {
   const auto topic = topics_.find(name.topic);
   const bool settings_known =
       topic != topics_.end() && parts_.image->has_topic_config(name.topic) && !parts_.image->cluster_id_lost();
-  journal_.Note(key, *parts_.image->partition(name),
-                settings_known ? cluster::CleanupOf(topic->second.settings) : journal_.Latest(key).cleanup);
+  const cluster::Cleanup cleanup =
+      settings_known ? cluster::CleanupOf(topic->second.settings) : directories_.journal().Latest(key).cleanup;
+  for (const auto& directory : directories_) {
+    if (directory->open()) directory->journal()->Note(key, *parts_.image->partition(name), cleanup);
+  }
 }
 
 void Replicas::OnJournalSynced(const ReplicaJournal::Key& key) {
   const Partition* const partition = Find(key.first, key.second);
-  if (closed_ || partition == nullptr || journal_.Synced(key).leader != parts_.options->id) return;
+  if (closed_ || partition == nullptr || partition->directory()->journal()->Synced(key).leader != parts_.options->id)
+    return;
   Update(TopicPartition(partition->name()));
 }
 
 void Replicas::Lead(Partition* partition, const cluster::PartitionInfo& info) {
-  const cluster::JournalEntry& synced = journal_.Synced({partition->topic_id(), partition->name().partition});
+  const cluster::JournalEntry& synced =
+      partition->directory()->journal()->Synced({partition->topic_id(), partition->name().partition});
   Assignment assignment = AssignmentOf(*partition, info);
   assignment.journaled = synced.epoch == info.state->leader_epoch && synced.leader == parts_.options->id;
   if (assignment.journaled)
@@ -90,7 +98,12 @@ void Replicas::DescribeLog(const TopicPartition& name, const TopicId& topic_id, 
     report->last_epoch = partition->log()->last_epoch();
     report->end_offset = partition->log()->end_offset();
     report->damaged = partition->log()->damaged_from() >= 0;
-  } else if (const auto log = quarantine_.contents().find({topic_id, name}); log != quarantine_.contents().end()) {
+    return;
+  }
+  for (const auto& directory : directories_) {
+    const Quarantine::Contents& quarantined = directory->quarantine()->contents();
+    const auto log = quarantined.find({topic_id, name});
+    if (log == quarantined.end()) continue;
     report->last_epoch = log->second.last_epoch;
     report->end_offset = log->second.end_offset;
     report->damaged = log->second.end_offset < 0;

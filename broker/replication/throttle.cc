@@ -1,6 +1,7 @@
 #include "broker/replication/throttle.h"
 
 #include <algorithm>
+#include <array>
 
 #include "absl/strings/str_cat.h"
 
@@ -15,7 +16,9 @@ constexpr absl::Duration kLongestThrottleDelay = absl::Milliseconds(100);
 }  // namespace
 
 std::optional<int64_t> Throttle::ReadRate() const {
-  const std::string key(side_ == Side::kLeader ? cluster::kLeaderThrottledRate : cluster::kFollowerThrottledRate);
+  constexpr std::array kKeys = {cluster::kLeaderThrottledRate, cluster::kFollowerThrottledRate,
+                                cluster::kLogDirMoveRate};
+  const std::string key(kKeys[static_cast<size_t>(side_)]);
   for (const std::string& entity : {absl::StrCat(options_->id.value()), std::string("<default>")}) {
     const auto& config = image_->broker_config(entity);
     const auto found = config.find(key);

@@ -21,7 +21,7 @@ namespace synod::broker::replication {
 // the debt is paid by waiting. Settings are read from the image. Loop thread only.
 class Throttle {
  public:
-  enum class Side : uint8_t { kLeader, kFollower };
+  enum class Side : uint8_t { kLeader, kFollower, kLogDirs };
   // All must outlive it.
   Throttle(Side side, const BrokerOptions* options, const cluster::ClusterImage* image, const Clock* clock)
       : side_(side), options_(options), image_(image), clock_(clock) {}
@@ -29,6 +29,7 @@ class Throttle {
   // Whether what `follower` copies of `partition` is limited on this side: a rate is set, the topic lists this broker's
   // replica, and `follower` is not in sync.
   bool Limits(const TopicPartition& partition, BrokerId follower);
+  bool HasRate() { return Refresh(), rate_.has_value(); }
   // How many bytes may be copied now. 0: ask again after Delay().
   size_t Allowance();
   // Short enough that a change of the settings or of an in-sync set takes effect soon.

@@ -10,7 +10,6 @@
 namespace synod::broker::replication {
 
 void Upkeep::Start() {
-  parts_.log_files->space()->Watch(parts_.options->log_dir);
   Every(absl::Seconds(1), &Upkeep::CheckDisk);
   Every(parts_.options->replica_lag_time_max / 2, &Upkeep::CheckInSync);
   Every(parts_.options->high_watermark_checkpoint_interval, &Upkeep::CheckpointHighWatermarks);
@@ -29,16 +28,36 @@ void Upkeep::CheckInSync() {
   parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->CheckInSync(); });
 }
 
-void Upkeep::CheckpointHighWatermarks() {
-  HighWatermarks marks;
+void Upkeep::Stop() {
+  scope_.Cancel();
+  const LogDirectory& directory = *parts_.directory;
+  const HighWatermarks marks = CollectHighWatermarks();
+  if (directory.responsive() && !writing_ && marks != written_)
+    WriteHighWatermarks(directory.volume().files, directory.path(), marks).IgnoreError();  // only a hint
+}
+
+HighWatermarks Upkeep::CollectHighWatermarks() const {
+  HighWatermarks marks = parts_.directory->contents()->high_watermarks;  // of logs that are not open yet
   parts_.for_each([&marks](const std::shared_ptr<Partition>& partition) {
     marks[{partition->topic_id(), partition->name().partition}] = partition->high_watermark();
   });
+  return marks;
+}
+
+void Upkeep::CheckpointHighWatermarks() {
+  LogDirectory* const directory = parts_.directory;
+  if (writing_ || !directory->open()) return;
+  const HighWatermarks marks = CollectHighWatermarks();
   if (marks == written_) return;
-  absl::Status status = WriteHighWatermarks(parts_.files, parts_.options->log_dir, marks);
-  if (log::IsShortage(status)) return;  // the old ones stay valid
-  if (!status.ok()) return parts_.on_fatal(std::move(status));
-  written_ = std::move(marks);
+  writing_ = true;
+  directory->runner()->Run([files = directory->volume().files, path = directory->path(),
+                            marks] { return WriteHighWatermarks(files, path, marks); },
+                           scope_.Bind([this, marks](const absl::Status& status) {
+                             writing_ = false;
+                             if (status.ok()) written_ = marks;
+                             // After a shortage the old ones stay valid.
+                             if (!status.ok() && !log::IsShortage(status)) parts_.directory->Fail(status);
+                           }));
 }
 
 void Upkeep::Retain() {
@@ -47,9 +66,10 @@ void Upkeep::Retain() {
 }
 
 void Upkeep::CheckDisk() {
-  const bool was_full = parts_.log_files->space()->full();
-  parts_.log_files->Poll();
-  if (parts_.log_files->space()->full()) {
+  if (!parts_.directory->responsive()) return;
+  const bool was_full = parts_.directory->log_files()->space()->full();
+  parts_.directory->log_files()->Poll();
+  if (parts_.directory->log_files()->space()->full()) {
     // Whoever lowers retention to free the disk does not wait for the next regular check.
     parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->Retain(); });
   } else if (was_full) {
@@ -60,7 +80,7 @@ void Upkeep::CheckDisk() {
 }
 
 void Upkeep::Compact() {
-  if (running_.has_value()) return;
+  if (running_.has_value() || !parts_.directory->responsive()) return;
   const bool followers_recopy = cluster::IsInForce(*parts_.image, cluster::kPurgedOffsetFeature);
   std::optional<log::PartitionLog::Compaction> compaction;
   parts_.for_each([&](const std::shared_ptr<Partition>& partition) {
@@ -69,18 +89,20 @@ void Upkeep::Compact() {
     if (compaction.has_value()) running_ = Running{partition, std::move(compaction->finish)};
   });
   if (!compaction.has_value()) return;
-  parts_.worker->Post([this, loop = parts_.loop, run = std::move(compaction->run), token = scope_.token()]() mutable {
-    loop->Post([this, status = run(), token = std::move(token)]() mutable {
-      if (!token.cancelled()) Compacted(std::move(status));
-    });
-  });
+  parts_.directory->volume().worker->Post(
+      [this, loop = parts_.loop, run = std::move(compaction->run), token = scope_.token()]() mutable {
+        loop->Post([this, status = run(), token = std::move(token)]() mutable {
+          if (!token.cancelled()) Compacted(std::move(status));
+        });
+      });
 }
 
 void Upkeep::Compacted(absl::Status status) {
   Running ran = *std::exchange(running_, std::nullopt);
-  if (!ran.partition->retired()) {
+  ran.partition->OnCompacted();
+  if (!ran.partition->retired() && parts_.directory->open()) {
     status = ran.finish(std::move(status));
-    if (!status.ok()) return parts_.on_fatal(std::move(status));
+    if (!status.ok()) return parts_.directory->Fail(status);
   }
   Compact();
 }

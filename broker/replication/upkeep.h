@@ -1,5 +1,5 @@
-// What is done for replicas from time to time: followers that stay behind, high watermarks to the disk, retention,
-// compaction, free space.
+// What is done for the replicas of a log directory from time to time: followers that stay behind, high watermarks to
+// the disk, retention, compaction, free space.
 #pragma once
 
 #include <functional>
@@ -30,24 +30,22 @@ class Upkeep {
     const BrokerOptions* options = nullptr;
     const Clock* clock = nullptr;
     Executor* loop = nullptr;
-    Executor* worker = nullptr;
-    storage::FileSystem* files = nullptr;
-    std::function<void(const Visit&)> for_each;  // calls it with every replica
-    std::function<void(absl::Status)> on_fatal;
-    log::LogFiles* log_files = nullptr;
-    std::function<void()> open_postponed;  // opens the replicas that met a shortage
+    LogDirectory* directory = nullptr;
+    std::function<void(const Visit&)> for_each;  // calls it with every replica of the directory
+    std::function<void()> open_postponed;        // opens the replicas that met a shortage
     const cluster::ClusterImage* image = nullptr;
   };
   explicit Upkeep(Parts parts) : parts_(std::move(parts)) {}
   Upkeep(const Upkeep&) = delete;
 
   void Start();
-  void Stop() { scope_.Cancel(); }
-  // Writes the high watermarks if one has moved since.
-  void CheckpointHighWatermarks();
+  // Also writes the high watermarks.
+  void Stop();
 
  private:
   void Every(absl::Duration interval, void (Upkeep::*work)());
+  HighWatermarks CollectHighWatermarks() const;
+  void CheckpointHighWatermarks();
   void CheckInSync();
   void Retain();
   void CheckDisk();
@@ -57,6 +55,7 @@ class Upkeep {
 
   const Parts parts_;
   HighWatermarks written_;
+  bool writing_ = false;
   // What the worker compacts. The log is not destroyed meanwhile, whatever becomes of the replica.
   struct Running {
     std::shared_ptr<Partition> partition;

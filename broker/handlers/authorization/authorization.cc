@@ -100,6 +100,7 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     RuleOf<protocol::UnregisterBrokerRequest>(),
     RuleOf<protocol::ElectLeadersRequest>(),
     RuleOf<protocol::AlterPartitionReassignmentsRequest>(),
+    RuleOf<protocol::AlterReplicaLogDirsRequest>(),
     RuleOf<protocol::CreateAclsRequest>(),
     RuleOf<protocol::DeleteAclsRequest>(),
     RuleOf<protocol::AlterClientQuotasRequest>(),

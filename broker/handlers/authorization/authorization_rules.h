@@ -54,6 +54,7 @@ void Authorize(Caller& caller, Call<protocol::ListConfigResourcesRequest>& call)
 void Authorize(Caller& caller, Call<protocol::DescribeClusterRequest>& call);
 void Authorize(Caller& caller, Call<protocol::DescribeTopicPartitionsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::UnregisterBrokerRequest>& call);
+void Authorize(Caller& caller, Call<protocol::AlterReplicaLogDirsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::ElectLeadersRequest>& call);
 void Authorize(Caller& caller, Call<protocol::AlterPartitionReassignmentsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::CreateAclsRequest>& call);

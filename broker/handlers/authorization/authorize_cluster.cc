@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/acls.h"
 #include "broker/handlers/authorization/authorization_rules.h"
+#include "broker/handlers/log_dirs.h"
 #include "broker/handlers/topic_partitions.h"
 
 namespace synod::broker::handlers {
@@ -108,6 +109,17 @@ void Authorize(Caller& caller, Call<protocol::UnregisterBrokerRequest>& call) {
     return call.respond(Failure<Response>(DenialCode(ResourceType::kCluster)));
   Proceed(call, [caller, id = call.request.broker_id](const Response& response) {
     caller.Audit(ResourceText(ResourceType::kCluster), response.error_code, absl::StrCat("broker ", id));
+  });
+}
+
+void Authorize(Caller& caller, Call<protocol::AlterReplicaLogDirsRequest>& call) {
+  if (!caller.Require(AclOperation::kAlter, ResourceType::kCluster)) {
+    return call.respond(AlterReplicaLogDirs(
+        call.request, [](const auto&, const auto&) { return ErrorCode::kClusterAuthorizationFailed; }));
+  }
+  Proceed(call, [caller](const protocol::AlterReplicaLogDirsResponse& response) {
+    for (const auto& topic : response.results)
+      caller.Audit(ResourceText(ResourceType::kTopic, topic.topic_name), FirstError(topic.partitions));
   });
 }
 

@@ -322,9 +322,9 @@ void FetchSession::AnswerEmpty() {
 }
 
 // One thing at a time. Whoever is not waited for any more finds it in memory with the next request.
-void FetchSession::Load(log::PartitionLog* log) {
+void FetchSession::Load(const replication::Partition& partition) {
   if (std::exchange(loading_, true)) return;
-  LoadMissing(parts_, log, loading_rounds_++, [self = shared_from_this()] {
+  LoadMissing(parts_, partition, loading_rounds_++, [self = shared_from_this()] {
     self->loading_ = false;
     if (self->respond_) self->AnswerNow();
   });
@@ -393,7 +393,7 @@ bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found)
     if (read.ok()) {
       bytes = *read;
     } else if (absl::IsUnavailable(read.status())) {
-      Load(entry->partition->log());
+      Load(*entry->partition);
     } else {
       entry->error = ErrorCode::kKafkaStorageError;
       if (!absl::IsDataLoss(read.status()))

@@ -113,7 +113,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   // Asks the ensemble about the doubtful entries, once for each request. True until it has answered.
   bool AwaitsLeaderCheck();
   bool LeadsForCertain(const replication::Partition& partition) const;
-  void Load(log::PartitionLog* log);
+  void Load(const replication::Partition& partition);
   // Whether the entry belongs in the answer. `left`: bytes that there is room for; `found`: one partition had records.
   bool Fill(Entry* entry, Answer* answer, size_t* left, bool* found);
   // Into records_, or, if they can stay in their file, into `answer`. As PartitionLog::Read.

@@ -10,14 +10,16 @@
 
 namespace synod::broker::handlers {
 
-// After `log` said Unavailable: loads what it missed and runs `then` on the loop, where it is worth asking again. A
+// After the log said Unavailable: loads what it missed and runs `then` on the loop, where it is worth asking again. A
 // search may miss something many times; `round` counts them, from 0, and each loads twice as much ahead.
-inline void LoadMissing(const DataParts& parts, log::PartitionLog* log, int round, absl::AnyInvocable<void()> then) {
+inline void LoadMissing(const DataParts& parts, const replication::Partition& partition, int round,
+                        absl::AnyInvocable<void()> then) {
   const size_t ahead = size_t{1 << 20} << std::min(round, 8);
-  parts.disk_reads->Post([load = log->LoadMissing(ahead), loop = parts.loop, then = std::move(then)]() mutable {
-    load();
-    loop->Post(std::move(then));
-  });
+  partition.directory()->volume().reads->Post(
+      [load = partition.log()->LoadMissing(ahead), loop = parts.loop, then = std::move(then)]() mutable {
+        load();
+        loop->Post(std::move(then));
+      });
 }
 
 }  // namespace synod::broker::handlers

@@ -64,7 +64,7 @@ void LogOffsets::List(const RequestInfo& info, const protocol::ListOffsetsReques
         error = led.error == ErrorCode::kNone ? Answer(question, *led.partition, &found) : led.error;
         if (!error.has_value()) {
           // By then the broker may lead other partitions: everything is asked again.
-          return LoadMissing(parts_, led.partition->log(), round,
+          return LoadMissing(parts_, *led.partition, round,
                              scope_.Bind([this, info, request, round, respond = std::move(respond)]() mutable {
                                List(info, request, round + 1, std::move(respond));
                              }));

@@ -1,0 +1,44 @@
+// What the process provides for one entry of log.dirs. Each has threads of its own, so a disk that hangs blocks no
+// other.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "coordinator/base/executor.h"
+#include "coordinator/runtime/files/file.h"
+#include "coordinator/runtime/files/sync_runner.h"
+
+namespace synod::broker::log {
+
+// Bounds how long the loop waits in a call of a volume's file system (B23). Loop thread only.
+class StallGuard {
+ public:
+  virtual ~StallGuard() = default;
+  // A call that takes longer is abandoned and returns DeadlineExceeded. Infinite at first.
+  virtual void SetTimeout(absl::Duration timeout) = 0;
+  // The disk is behind with a call of the loop. Work that can wait should not start now.
+  virtual bool busy() const = 0;
+  // Not OK: a call was abandoned, or a write failed after it had returned. Until Reset, every change and every sync
+  // fails, on any thread, so the files are as after a crash.
+  virtual absl::Status status() const = 0;
+  // Clears the status. REQUIRES: !busy(), and no file that was opened before is written again.
+  virtual void Reset() = 0;
+};
+
+// All pointers outlive the node.
+struct Volume {
+  std::string path;
+  storage::FileSystem* files = nullptr;
+  storage::SyncRunner* syncs = nullptr;
+  Executor* worker = nullptr;   // one task at a time: removes, compacts, copies
+  Executor* reads = nullptr;    // the same: reads old records
+  StallGuard* guard = nullptr;  // null: calls are not bounded
+  // Whether `path` holds the directory that belongs there: it may be unmounted or exchanged (B24). The error tells the
+  // operator what to do. Any thread, also several at once; waits for the disk.
+  std::function<absl::Status()> verify = [] { return absl::OkStatus(); };
+};
+
+}  // namespace synod::broker::log

@@ -1,0 +1,199 @@
+#include "broker/replication/log_directory.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/cluster/features.h"
+#include "broker/log/shortage.h"
+#include "broker/replication/replica_directory.h"
+#include "coordinator/base/log.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::broker::replication {
+namespace {
+
+constexpr char kCleanMark[] = "/clean-shutdown";  // there only while no broker uses the directory
+
+absl::StatusOr<std::set<TopicPartition>> ListReplicas(storage::FileSystem* files, const std::string& path) {
+  std::set<TopicPartition> names;
+  const absl::StatusOr<std::vector<std::string>> entries = files->List(path);
+  if (absl::IsNotFound(entries.status())) return names;
+  SYNOD_RETURN_IF_ERROR(entries.status());
+  for (const std::string& entry : *entries) {
+    if (std::optional<TopicPartition> name = ParseReplicaName(entry)) names.insert(*std::move(name));
+  }
+  return names;
+}
+
+absl::Status WriteProbe(const log::Volume& volume) {
+  const std::string path = volume.path + "/.probe";
+  const absl::Status written = log::WriteFile(volume.files, path, "probe\n");
+  if (absl::IsResourceExhausted(written)) return absl::OkStatus();  // a full disk works (B12)
+  return written.ok() ? log::SyncPath(volume.files, path) : written;
+}
+
+}  // namespace
+
+LogDirectory::LogDirectory(Parts parts, log::Volume volume, size_t count)
+    : parts_(std::move(parts)),
+      volume_(std::move(volume)),
+      alone_(count == 1),
+      monitor_(volume_.syncs, parts_.options->log_dir_slow),
+      log_files_(volume_.files, volume_.worker,
+                 std::clamp<uint64_t>(volume_.files->MaxOpenFiles() / 8 / count, 1, log::LogFiles::kMaxOpen)),
+      syncs_(&monitor_, &log_files_, parts_.loop, [this](const absl::Status& why) { Fail(why); }),
+      journal_(NewJournal()),
+      quarantine_({parts_.options->id, path(), parts_.clock, &log_files_, parts_.image}) {}
+
+std::unique_ptr<ReplicaJournal> LogDirectory::NewJournal() {
+  return std::make_unique<ReplicaJournal>(
+      ReplicaJournal::Parts{volume_.files, &monitor_, parts_.loop, parts_.on_journal_synced,
+                            [this](const absl::Status& why) { Fail(why); }},
+      path());
+}
+
+std::string LogDirectory::PathOf(const TopicPartition& name, const char* folder) const {
+  return absl::StrCat(path(), folder, "/", name.ToString());
+}
+
+bool LogDirectory::cordoned() const { return std::ranges::count(parts_.options->cordoned_log_dirs, path()) > 0; }
+
+const char* LogDirectory::state() const {
+  if (!open()) return "offline";
+  return slow() ? "slow" : "online";
+}
+
+std::string LogDirectory::problem() const {
+  if (!slow()) return std::string(failure_.message());
+  return absl::StrCat("a sync took more than ", absl::ToInt64Milliseconds(parts_.options->log_dir_slow),
+                      " ms (synod.log.dir.slow.ms)");
+}
+
+absl::Status LogDirectory::Start() {
+  failure_ = volume_.verify();
+  if (failure_.ok()) failure_ = Open();
+  if (!open() && !alone_) SLOG_ERROR("log directory {} is offline: {}", path(), problem());
+  parts_.loop->PostAfter(monitor_.interval(), scope_.Bind([this] { Tick(); }));
+  return failure_;
+}
+
+absl::Status LogDirectory::Open() {
+  SYNOD_RETURN_IF_ERROR(files()->CreateDirectories(path()));
+  Contents found{.known = true, .clean = files()->Exists(path() + kCleanMark)};
+  if (found.clean) {
+    SYNOD_RETURN_IF_ERROR(files()->Remove(path() + kCleanMark));
+    SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path()));
+  }
+  SYNOD_ASSIGN_OR_RETURN(const std::set<TopicPartition> names, ListReplicas(files(), path()));
+  for (const TopicPartition& name : names) found.replicas[name] = TopicId();
+  SYNOD_ASSIGN_OR_RETURN(found.copies, ListReplicas(files(), path() + kCopyFolder));
+  SYNOD_ASSIGN_OR_RETURN(found.ready, ListReplicas(files(), path() + kReadyFolder));
+  // A move may have ended between a rename and its sync. What was seen here must not be undone by a power cut.
+  if (files()->IsDirectory(path() + kReadyFolder)) {
+    SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path() + kReadyFolder));
+    SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path()));
+  }
+  found.high_watermarks = ReadHighWatermarks(files(), path());
+  std::unique_ptr<ReplicaJournal> journal = NewJournal();
+  SYNOD_RETURN_IF_ERROR(journal->Load());
+  SYNOD_RETURN_IF_ERROR(quarantine_.Load());
+  journal->Merge(*journal_);
+  journal_ = std::move(journal);
+  contents_ = std::move(found);
+  syncs_.Resume();
+  log_files_.space()->Watch(path());
+  return absl::OkStatus();
+}
+
+absl::Status LogDirectory::MarkClean() {
+  // After a crash, a log that was not opened since has records behind its checkpoint, which a clean start would ignore.
+  if (!contents_.clean && !contents_.all_opened) return absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(volume_.files->Open(path() + kCleanMark, storage::OpenMode::kCreate).status());
+  return volume_.files->SyncDirectory(path());
+}
+
+void LogDirectory::Fail(const absl::Status& why) {
+  if (!open() || !parts_.may_go_offline(why)) return;
+  failure_ = why;
+  ++failures_;
+  failed_at_ = monitor_.now();
+  reopen_at_ = failed_at_ + monitor_.interval() * monitor_.NextBackOff();
+  draining_ = true;
+  syncs_.Suspend();
+  SLOG_ERROR("log directory {} is offline until its disk works again: {}. See docs/disks.md", path(), problem());
+  parts_.loop->Post(scope_.Bind([this] {
+    parts_.on_offline(this);
+    log_files_.DropAll();
+    journal_->Close();
+    volume_.worker->Post(
+        [loop = parts_.loop, drained = scope_.Bind([this] { draining_ = false; })] { loop->Post(drained); });
+  }));
+}
+
+void LogDirectory::Tick() {
+  if (stopped_) return;
+  const bool was_slow = slow();
+  monitor_.Tick();
+  if (slow() != was_slow) {
+    if (was_slow) {
+      SLOG_INFO("log directory {} is no longer slow", path());
+    } else {
+      SLOG_WARN("log directory {} is slow: {}. Other replicas take over where they can; check its disk", path(),
+                problem());
+    }
+    parts_.on_speed_changed();
+  }
+  if (volume_.guard != nullptr) UpdateGuard();
+  if (!probing_) Probe();
+  parts_.loop->PostAfter(monitor_.interval(), scope_.Bind([this] { Tick(); }));
+}
+
+void LogDirectory::UpdateGuard() {
+  if (const absl::Status status = volume_.guard->status(); !status.ok()) Fail(status);
+  const BrokerOptions& options = *parts_.options;
+  const bool patient = alone_ || monitor_.now() < patient_until_;
+  // A disk that answers, however slowly, must be able to open its logs.
+  const absl::Duration timeout =
+      std::max({options.log_dir_stall, patient ? options.log_dir_slow : absl::ZeroDuration(), 4 * probe_time_});
+  volume_.guard->SetTimeout(cluster::IsInForce(*parts_.image, cluster::kLogDirsFeature) ? timeout
+                                                                                        : absl::InfiniteDuration());
+}
+
+void LogDirectory::Probe() {
+  if (!open()) {
+    log::StallGuard* const guard = volume_.guard;
+    if (draining_ || !monitor_.idle() || monitor_.now() < reopen_at_ || (guard != nullptr && guard->busy())) return;
+    // Recovering the logs costs more than a brief stall, so the next ones are waited for.
+    if (absl::IsDeadlineExceeded(failure_) && monitor_.now() - failed_at_ < parts_.options->log_dir_slow)
+      patient_until_ = monitor_.now() + absl::Hours(1);
+    if (guard != nullptr) guard->Reset();
+  }
+  probing_ = true;
+  monitor_.Run(
+      [volume = volume_, write = slow() || !responsive()] {
+        const absl::Status status = volume.verify();
+        return status.ok() && write ? WriteProbe(volume) : status;
+      },
+      [this, failures = failures_, began = monitor_.now()](absl::Status status) {
+        probing_ = false;
+        probe_time_ = monitor_.now() - began;
+        if (failures == failures_ && !stopped_) OnProbed(std::move(status));
+      });
+}
+
+void LogDirectory::OnProbed(absl::Status status) {
+  if (log::IsShortage(status)) return;
+  if (open()) {
+    if (!status.ok()) Fail(status);
+    return;
+  }
+  if (volume_.guard != nullptr) UpdateGuard();
+  failure_ = status.ok() ? Open() : std::move(status);
+  if (!open()) return;
+  SLOG_INFO("log directory {} is online again; opening its logs", path());
+  parts_.on_reopened();
+}
+
+}  // namespace synod::broker::replication

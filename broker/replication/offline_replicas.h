@@ -1,0 +1,56 @@
+// The replicas that this broker cannot serve because of a disk, and what it must remember of them (B23).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+
+#include "broker/cluster/cluster_image.h"
+#include "broker/replication/log_directories.h"
+#include "broker/replication/partition.h"
+
+namespace synod::broker::replication {
+
+// Loop thread only.
+class OfflineReplicas {
+ public:
+  // A replica at the moment when a failure closed it.
+  struct Closed {
+    TopicId id;
+    LeaderEpoch epoch = kNoEpoch;
+    int64_t high_watermark = 0;
+    bool must_exist = false;  // it has reported records, and was not opened since
+  };
+  // None is null but `on_report`; all outlive the object.
+  struct Parts {
+    Executor* loop = nullptr;
+    const LogDirectories* directories = nullptr;
+    std::function<void(const std::function<void(Partition*)>&)> for_each;
+    std::function<void(const cluster::DiskReport&)> on_report;
+  };
+  explicit OfflineReplicas(Parts parts) : parts_(std::move(parts)) {}
+
+  void OnClosed(const Partition& partition);
+  void OnOpened(const TopicPartition& name);
+  // The defaults if it was never closed.
+  Closed LastClosed(const TopicPartition& name, const TopicId& id) const;
+  // False: there was nothing to forget.
+  bool ForgetClosed(const TopicPartition& name) { return closed_.erase(name) > 0; }
+
+  void Add(const TopicPartition& name, const TopicId& id);
+  void Remove(const TopicPartition& name);
+  const std::map<TopicPartition, TopicId>& all() const { return offline_; }
+
+  cluster::DiskReport Report() const;
+  // Calls `on_report` in a moment, once for many changes.
+  void ReportSoon();
+
+ private:
+  const Parts parts_;
+  std::map<TopicPartition, Closed> closed_;
+  std::map<TopicPartition, TopicId> offline_;
+  bool report_due_ = false;
+  TaskScope scope_;
+};
+
+}  // namespace synod::broker::replication
