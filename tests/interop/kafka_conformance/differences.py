@@ -10,11 +10,11 @@ class Difference(NamedTuple):
 
 
 DIFFERENCES = [
-    Difference("Versions that Kafka 4 has removed", "refused", "still served for 12 APIs",
-               [r"ApiVersions, .*/api_keys/(2|8|19|20|23|27|29|30|31|32|35|76)/min_version: (1, 0|2, [01])"]),
-    Difference("The APIs of share and streams groups, delegation tokens and KRaft; UpdateFeatures; AlterReplicaLogDirs", "served",
+    Difference("Versions that Kafka 4 has removed", "refused", "still served for 13 APIs",
+               [r"ApiVersions, .*/api_keys/(2|8|19|20|23|27|29|30|31|32|34|35|76)/min_version: (1, 0|2, [01])"]),
+    Difference("The APIs of share and streams groups, delegation tokens and KRaft; UpdateFeatures", "served",
                "[not supported](#unsupported-features)",
-               [r"ApiVersions, .*/api_keys/(34|38|39|40|55|57|7[789]|8[013-9]|9[0-4]): present, absent",
+               [r"ApiVersions, .*/api_keys/(38|39|40|55|57|7[789]|8[013-9]|9[0-4]): present, absent",
                 r"ShareGroupHeartbeat, .*/error_code: 69, 35"]),
     Difference("Listing delegation tokens on a plaintext listener", "`DELEGATION_TOKEN_REQUEST_NOT_ALLOWED`", "an empty list",
                [r"DescribeDelegationToken, all: /error_code: 64, 0"]),

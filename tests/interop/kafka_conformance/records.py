@@ -29,7 +29,7 @@ def writing(s):
         s.produce(case, topic, batch(1, (producer, epoch, sequence)))
 
 
-@covers("Fetch", "ListOffsets", "OffsetForLeaderEpoch", "DeleteRecords", "DescribeLogDirs")
+@covers("Fetch", "ListOffsets", "OffsetForLeaderEpoch", "DeleteRecords", "DescribeLogDirs", "AlterReplicaLogDirs")
 def reading(s):
     topic = s.topic()
     for count in (2, 3):
@@ -55,6 +55,7 @@ def reading(s):
     for epoch in (0, 9):
         s.ask("OffsetForLeaderEpoch", f"epoch {epoch}",
               topics=[{"topic": s.name, "partitions": [{"partition": i, "leader_epoch": epoch} for i in (0, 1, 9)]}])
+    s.ask("AlterReplicaLogDirs", "unknown directory", dirs=[{"path": "/absent", "topics": [{"name": s.name, "partitions": [0]}]}])
     s.ask("DescribeLogDirs", "two topics", topics=[{"topic": name, "partitions": [0, 1]} for name in (s.name, "absent")])
     for offset in (2, 1, 9, -1):
         s.ask("DeleteRecords", f"offset {offset}", timeout_ms=30000,
