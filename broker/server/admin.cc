@@ -61,6 +61,7 @@ http::Routes AdminRoutes(FiguresSource figures, const std::optional<std::vector<
   http::Routes routes;
   routes.fixed = {{"/live", PageOf(now, live)},
                   {"/ready", PageOf(now, ReadyPage)},
+                  {"/caught-up", PageOf(now, CaughtUpPage)},
                   {"/status", PageOf(now, status)},
                   {"/ui", console},
                   {"/metrics", PageOf(std::move(figures.complete), metrics)},

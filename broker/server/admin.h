@@ -2,6 +2,7 @@
 //
 //   /live     200 while the process and its loop work, 503 otherwise
 //   /ready    200 when the broker is registered, knows the cluster, and its replicas are open; 503 and why, otherwise
+//   /caught-up  200 when it is ready and its replicas are online and in sync; 503 and why, otherwise
 //   /status   the broker and the cluster as it sees it, JSON
 //   /metrics  Prometheus text
 //   /log/level  the log level; PUT changes it

@@ -23,6 +23,26 @@ Json Brokers(const node::Figures& figures) {
   return brokers;
 }
 
+Json LogDirsJson(const node::Figures& figures) {
+  Json directories = Json::array();
+  for (const node::LogDirFigures& directory : figures.log_dirs) {
+    directories.push_back(Json{{"path", directory.path},
+                               {"state", directory.state},
+                               {"problem", directory.problem},
+                               {"full", directory.full},
+                               {"free_bytes", directory.free_bytes},
+                               {"total_bytes", directory.total_bytes},
+                               {"replicas", directory.replicas},
+                               {"moving_in", directory.moving_in}});
+  }
+  return directories;
+}
+
+http::Response ProbePage(const char* name, BrokerId broker, const std::vector<std::string>& why) {
+  if (why.empty()) return http::JsonResponse(200, Json{{name, true}, {"broker", OrNull(broker)}});
+  return http::JsonResponse(503, Json{{name, false}, {"broker", OrNull(broker)}, {"reasons", why}});
+}
+
 }  // namespace
 
 std::vector<std::string> WhyNotReady(const node::Readiness& readiness) {
@@ -37,15 +57,29 @@ std::vector<std::string> WhyNotReady(const node::Readiness& readiness) {
 }
 
 http::Response ReadyPage(const node::Figures& figures) {
-  const std::vector<std::string> why = WhyNotReady(figures.readiness);
-  if (why.empty()) return http::JsonResponse(200, Json{{"ready", true}, {"broker", OrNull(figures.broker)}});
-  return http::JsonResponse(503, Json{{"ready", false}, {"broker", OrNull(figures.broker)}, {"reasons", why}});
+  return ProbePage("ready", figures.broker, WhyNotReady(figures.readiness));
+}
+
+std::vector<std::string> WhyNotCaughtUp(const node::Readiness& readiness) {
+  std::vector<std::string> why = WhyNotReady(readiness);
+  const auto add = [&why](int32_t count, const char* state) {
+    if (count > 0) why.push_back(absl::StrCat(count, count == 1 ? " replica is " : " replicas are ", state));
+  };
+  add(readiness.replicas_behind, "not in sync");
+  add(readiness.replicas_offline, "in an offline log directory");
+  return why;
+}
+
+http::Response CaughtUpPage(const node::Figures& figures) {
+  return ProbePage("caught_up", figures.broker, WhyNotCaughtUp(figures.readiness));
 }
 
 http::Response StatusPage(const node::Figures& f, const process::ProcessUse& process) {
   const node::PartitionCounts& p = f.partitions;
   return http::JsonResponse(200, Json{{"broker", OrNull(f.broker)},
                                       {"ready", WhyNotReady(f.readiness).empty()},
+                                      {"caught_up", WhyNotCaughtUp(f.readiness).empty()},
+                                      {"maintenance", f.readiness.maintenance},
                                       {"cluster_id", f.cluster_id},
                                       {"broker_epoch", f.broker_epoch},
                                       {"ensemble", f.ensemble},
@@ -60,6 +94,9 @@ http::Response StatusPage(const node::Figures& f, const process::ProcessUse& pro
                                         {"followed", p.followed},
                                         {"under_replicated", p.under_replicated},
                                         {"under_min_isr", p.under_min_isr}}},
+                                      {"replicas_behind", f.readiness.replicas_behind},
+                                      {"replicas_offline", f.readiness.replicas_offline},
+                                      {"log_dirs", LogDirsJson(f)},
                                       {"groups",
                                        {{"slots", f.groups.slots},
                                         {"coordinated", f.groups.coordinated},

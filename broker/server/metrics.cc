@@ -69,8 +69,8 @@ void Records(const node::Figures& f, PrometheusText* out) {
       .Add(f.replicated_records_bytes);
   out->Counter("synod_broker_syncs_total", "Batches of files synced to disk").Add(f.sync_rounds);
   out->Counter("synod_broker_synced_files_total", "Files synced to disk").Add(f.synced_files);
-  out->Gauge("synod_broker_disk_full", "1 while writes are rejected because the disk is full").Add(f.disk_full ? 1 : 0);
-  out->Gauge("synod_broker_disk_free_bytes", "Free space on the disk of the log directory, in bytes")
+  out->Gauge("synod_broker_disk_full", "1 while writes are rejected because a disk is full").Add(f.disk_full ? 1 : 0);
+  out->Gauge("synod_broker_disk_free_bytes", "Least free space of any open log directory, in bytes")
       .Add(f.disk_free_bytes);
   out->Counter("synod_broker_disk_full_refusals_total", "Appends rejected because the disk was full")
       .Add(f.disk_full_refusals);
@@ -80,9 +80,44 @@ void Records(const node::Figures& f, PrometheusText* out) {
   out->Gauge("synod_broker_fetch_sessions", "Open fetch sessions").Add(f.fetch_sessions);
 }
 
+void LogDirMetrics(const node::Figures& f, PrometheusText* out) {
+  using Directory = node::LogDirFigures;
+  const auto each = [&](auto value) {
+    for (const Directory& directory : f.log_dirs) out->Add(value(directory), {{"path", directory.path}});
+  };
+  const auto each_open = [&](uint64_t Directory::*bytes) {
+    for (const Directory& directory : f.log_dirs) {
+      if (directory.state != "offline") out->Add(directory.*bytes, {{"path", directory.path}});
+    }
+  };
+  out->Gauge("synod_broker_log_dir_slow", "1 while the log directory is slow");
+  each([](const Directory& d) { return d.state == "slow" ? 1 : 0; });
+  out->Gauge("synod_broker_log_dir_offline", "1 while the log directory is offline");
+  each([](const Directory& d) { return d.state == "offline" ? 1 : 0; });
+  out->Gauge("synod_broker_log_dir_full", "1 while the log directory rejects writes because its disk is full");
+  each([](const Directory& d) { return d.full ? 1 : 0; });
+  out->Counter("synod_broker_log_dir_failures_total", "Times the log directory went offline");
+  each([](const Directory& d) { return d.failures; });
+  out->Gauge("synod_broker_log_dir_replicas", "Open replicas in the log directory");
+  each([](const Directory& d) { return d.replicas; });
+  out->Gauge("synod_broker_log_dir_incoming_replicas", "Replicas being copied to the log directory from another one");
+  each([](const Directory& d) { return d.moving_in; });
+  out->Gauge("synod_broker_log_dir_free_bytes", "Free space on the log directory's disk; absent while it is offline");
+  each_open(&Directory::free_bytes);
+  out->Gauge("synod_broker_log_dir_capacity_bytes", "Size of the log directory's disk; absent while it is offline");
+  each_open(&Directory::total_bytes);
+}
+
 void Cluster(const node::Figures& f, PrometheusText* out) {
   out->Gauge("synod_broker_ready", "1 if the broker is ready to serve clients")
       .Add(WhyNotReady(f.readiness).empty() ? 1 : 0);
+  out->Gauge("synod_broker_caught_up", "1 if the broker is ready and its replicas are online and in sync")
+      .Add(WhyNotCaughtUp(f.readiness).empty() ? 1 : 0);
+  out->Gauge("synod_broker_maintenance", "1 while the broker is in maintenance").Add(f.readiness.maintenance ? 1 : 0);
+  out->Gauge("synod_broker_replicas_behind", "Replicas on this broker that have a leader and are not in sync")
+      .Add(f.readiness.replicas_behind);
+  out->Gauge("synod_broker_replicas_offline", "Replicas in this broker's offline log directories")
+      .Add(f.readiness.replicas_offline);
   out->Gauge("synod_broker_controller", "ID of the controller; -1 if unknown").Add(f.controller.value());
   out->Gauge("synod_broker_controller_epoch", "Current controller epoch").Add(f.controller_epoch);
   out->Gauge("synod_broker_brokers", "Registered brokers").Add(f.brokers.size());
@@ -212,6 +247,7 @@ std::string MetricsText(const node::Figures& figures, const process::ProcessUse&
   Requests(figures, &out);
   Logins(figures, &out);
   Records(figures, &out);
+  LogDirMetrics(figures, &out);
   Partitions(figures, &out);
   Groups(figures, &out);
   Transactions(figures.transactions, &out);

@@ -74,6 +74,10 @@ CASES = [
     ("", "broker", {"synod_partition_last_stable_offset": "0+9x90", "synod_partition_high_watermark": "5+9x90"}),  # busy
     ("", "broker", {"synod_partition_high_watermark": "0x85 1x4"}),  # a new transaction in an idle partition
     ("TransactionsBlocked", "broker", {"synod_broker_transactions_blocked/1": 1}),
+    ("LogDirectoryOffline", "broker", {"synod_broker_log_dir_offline/1": 1}),
+    ("LogDirectorySlow", "broker", {"synod_broker_log_dir_slow/1": "0x80 1 0 1 0 1 0 1 0 1 0"}),
+    ("", "broker", {"synod_broker_log_dir_slow/1": "0x87 1 0 0", "synod_broker_maintenance/2": "0x80 1x9"}),  # both are brief
+    ("BrokerInMaintenance", "broker", {"synod_broker_maintenance/2": 1}),
     ("BrokerDiskFull", "broker", {"synod_broker_disk_full/1": 1}),
     ("BrokerDiskLow", "broker", {"synod_broker_disk_free_bytes/1": 10**9}),
     ("BrokerDiskLow", "broker", {"synod_broker_disk_free_bytes/1": f"{10**11}-{5 * 10**8}x90"}),
@@ -181,8 +185,8 @@ def prometheus_answers_every_query_from_a_running_cluster(site):
         equal(api(f"label/{label}/values", **{"match[]": selector}), ["main"])
 
         # These depend on the machine that runs the test.
-        eventually(lambda: alerts() <= {"SynodSlowSyncs", "SynodBrokerDiskLow", "SynodCoordinatorDiskLow", "SynodFrequentElections"},
-                   "no alert is pending", DEADLINE_SECONDS)
+        eventually(lambda: alerts() <= {"SynodSlowSyncs", "SynodBrokerDiskLow", "SynodCoordinatorDiskLow", "SynodFrequentElections",
+                                        "SynodLogDirectorySlow"}, "no alert is pending", DEADLINE_SECONDS)
         equal({rule["name"]: rule["lastError"] for group in api("rules")["groups"] for rule in group["rules"] if rule.get("lastError")}, {})
         for host, expected in ((brokers[1], {"SynodBrokerDown", "SynodUnderReplicated"}),
                                (servers[0], {"SynodCoordinatorDown", "SynodQuorumAtRisk"}), (servers[1], {"SynodNoQuorum"})):

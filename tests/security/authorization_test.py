@@ -119,7 +119,7 @@ COMMANDS = rows(
 WORDS = rows(
     {NOBODY: "conf dirs envi isro mntr ruok srvr stat wchs", USER: "crst srst", ADMIN: "cons dump wchc wchp", UNSUPPORTED: "gtmk stmk hash"}
 )
-BROKER_ROUTES = rows({NOBODY: "/live /ready /metrics /status /log/level /ui"})
+BROKER_ROUTES = rows({NOBODY: "/live /ready /caught-up /metrics /status /log/level /ui"})
 
 
 def source(path, pattern):
@@ -278,7 +278,7 @@ def the_admin_routes_of_a_broker(site):
     kafka_site.wait_for_log(broker.start(), "admin https://")
     for name in (None, "eve", "ops"):
         caller = Caller(authority=authority, certificate=name and authority.issue(name))
-        for path in BROKER_ROUTES.keys() - {"/ready"}:
+        for path in BROKER_ROUTES.keys() - {"/ready", "/caught-up"}:
             equal(fetch(broker.admin_port, path, caller)[0], 200, path)
         equal(fetch(broker.admin_port, "/log/level", caller, "PUT", '{"level": "info"}')[0], 200 if name == "ops" else 403, name)
 

@@ -23,7 +23,7 @@ using Json = nlohmann::json;
 node::Figures Ready() {
   node::Figures figures;
   figures.broker = BrokerId(2);
-  figures.readiness = {true, true, 5, 5, false};
+  figures.readiness = {true, true, 5, 5};
   return figures;
 }
 
@@ -49,7 +49,31 @@ TEST(AdminPages, ABrokerThatLeavesIsNotReady) {
   EXPECT_THAT(WhyNotReady(leaving.readiness), ElementsAre("the broker is shutting down"));
 }
 
+TEST(AdminPages, AReadyBrokerHasCaughtUpOnlyWithAllReplicasOnlineAndInSync) {
+  node::Figures figures = Ready();
+  figures.readiness.maintenance = true;
+  EXPECT_EQ(CaughtUpPage(figures).status, 200);
+  figures.readiness.replicas_behind = 2;
+  figures.readiness.replicas_offline = 1;
+  EXPECT_THAT(WhyNotCaughtUp(figures.readiness),
+              ElementsAre("2 replicas are not in sync", "1 replica is in an offline log directory"));
+  EXPECT_EQ(CaughtUpPage(figures).status, 503);
+  EXPECT_EQ(ReadyPage(figures).status, 200);
+  EXPECT_EQ(CaughtUpPage(node::Figures()).status, 503) << "it does not know its replicas yet";
+}
+
 // ---- /status ----
+
+TEST(AdminPages, StatusAndMetricsShowEachLogDirectory) {
+  node::Figures figures = Ready();
+  figures.log_dirs = {{"/a", "slow", "a sync hangs", false, 70, 100}, {"/b", "offline", "I/O error"}};
+  EXPECT_EQ(Json::parse(StatusPage(figures, {}).body)["log_dirs"][1]["problem"], "I/O error");
+  const std::string text = MetricsText(figures, {});
+  for (const std::string line :
+       {R"(slow{path="/a"} 1)", R"(slow{path="/b"} 0)", R"(offline{path="/b"} 1)", R"(free_bytes{path="/a"} 70)"})
+    EXPECT_THAT(text, HasSubstr("synod_broker_log_dir_" + line));
+  EXPECT_THAT(text, Not(HasSubstr(R"(free_bytes{path="/b"})")));
+}
 
 TEST(AdminPages, StatusShowsTheClusterAsTheBrokerSeesIt) {
   node::Figures figures = Ready();
@@ -140,6 +164,7 @@ class AdminDoorTest : public ::testing::Test {
 TEST_F(AdminDoorTest, AnswersItsPages) {
   EXPECT_EQ(Get("/live"), 200);
   EXPECT_EQ(Get("/ready"), 200);
+  EXPECT_EQ(Get("/caught-up"), 200);
   std::string body;
   EXPECT_EQ(Get("/status", &body), 200);
   EXPECT_EQ(Json::parse(body)["broker"], 2);

@@ -201,6 +201,27 @@ groups:
         annotations:
           summary: "Broker {{ $labels.instance }} has {{ $value }} replicas in quarantine"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#quarantine
+      - alert: SynodLogDirectoryOffline
+        expr: avg_over_time(synod_broker_log_dir_offline{job="synod-broker"}[5m]) > 0.25
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Log directory {{ $labels.path }} of broker {{ $labels.instance }} is offline, or keeps failing"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#slow-or-offline-log-directory
+      - alert: SynodLogDirectorySlow
+        expr: avg_over_time(synod_broker_log_dir_slow{job="synod-broker"}[10m]) > 0.25
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Log directory {{ $labels.path }} of broker {{ $labels.instance }} is slow"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#slow-or-offline-log-directory
+      - alert: SynodBrokerInMaintenance
+        expr: synod_broker_maintenance{job="synod-broker"} == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has been in maintenance for an hour"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#rolling-restart
       - alert: SynodBrokerDiskFull
         expr: synod_broker_disk_full{job="synod-broker"} == 1
         for: 1m
