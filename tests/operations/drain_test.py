@@ -1,4 +1,4 @@
-"""`synod broker drain` and `synod topic rebalance` against real brokers, while kafka-python produces."""
+"""`synod broker drain`, `maintenance` and `disks`, and `synod topic rebalance`, against real brokers, while kafka-python produces."""
 import collections
 import contextlib
 import functools
@@ -258,7 +258,64 @@ def drain_does_not_release_a_broker_whose_records_a_backup_lacks(site):
     eventually(lambda: "can be stopped" in site.synod("broker", "drain", 2, code=None).stdout, "broker 2 is released", DEADLINE_SECONDS)
 
 
+@with_cluster(dict.fromkeys([1, 2]), 2)
+def maintenance_moves_leadership_and_says_whether_a_stop_is_safe(site, cluster):
+    def maintenance(*words, code=0):
+        return json.loads(site.synod("--json", "broker", "maintenance", *words, code=code).stdout)
+
+    def reasons(*words):
+        return {risk["reason"] for risk in maintenance(*words, code=1)["at_risk"]}
+
+    check("no broker 7" in site.synod("broker", "maintenance", 7, code=1).stderr, "an unknown broker is refused")
+    equal((maintenance(1, "--check")["leads"], cluster.zk.exists("/synod/maintenance/1")), (1, None), "after --check")
+    equal(maintenance(1)["leads"], 0)
+    equal(reasons(2, "--check"), {"broker 1 is in maintenance"})
+    for words, text in ((["health"], "Broker 1 is in maintenance"), (["broker", "list"], "up, maintenance"),
+                        (["topic", "describe", "orders"], "maintenance: 1"), (["topic", "rebalance"], "are balanced")):
+        check(text in site.synod(*words, code=None).stdout, f"{words} does not say {text!r}")
+
+    first = site.broker(1)
+    first.stop(signal.SIGTERM)
+    first.lose_disk()
+    site.start_brokers([1], {"min.insync.replicas": 2})
+    eventually(lambda: first.page("/caught-up"), "the wiped broker catches up", DEADLINE_SECONDS)
+    equal((first.status()["maintenance"], maintenance(1, "--end")["leads"]), (True, 1))
+    equal(reasons(2, "--check"), {"the replication factor is 2"}, "broker 1's file asks for both replicas")
+
+
+def a_directory_is_emptied_and_bytes_are_rebalanced(site):
+    def disks(number):
+        return [json.loads(line) for line in site.synod("--json", "broker", "disks", number).stdout.splitlines()]
+
+    site.start_ensemble(1)
+    old, new = (os.path.join(site.path, name) for name in ("old", "new"))
+    broker, = site.start_brokers([1], {"log.dirs": f"{old},{new}"})
+    eventually(lambda: "log.dirs" in site.synod("get", "/synod/features", code=None).stdout, "the feature is enabled", DEADLINE_SECONDS)
+    sizes = {"large": 300_000, "a": 100_000, "b": 100_000, "c": 100_000}
+    for name, size in sizes.items():
+        site.synod("topic", "create", name)
+        site.synod("produce", name, stdin="x" * size)
+    check("no log directory" in site.synod("broker", "disks", 1, "--empty", site.path, code=1).stderr, "an unknown path is refused")
+    for source, target in ((new, old), (old, new)):
+        site.synod("broker", "disks", 1, "--empty", source, "--throttle", "10M")
+        equal({disk["path"]: disk["replicas"] for disk in disks(1)}, {source: 0, target: 4})
+    check(str(10 << 20) in site.synod("get", "/config/brokers/1").stdout, "the throttle is set")
+
+    site.start_brokers([2])
+    site.synod("topic", "rebalance", "--by", "bytes")
+    equal([(disk["replicas"], disk["size_bytes"] // 100_000) for disk in disks(2)], [(1, 3)])
+    equal({name: len(site.synod("consume", name, "--until-end").stdout.strip()) for name in sizes}, sizes)
+
+    check("offline" in site.synod("broker", "maintenance", 1, code=1).stdout, "the only replicas are at risk")
+    site.synod("broker", "drain", 1)
+    broker.stop(signal.SIGTERM)
+    eventually(lambda: "is down" in site.synod("broker", "drain", 1).stdout, "the broker has left", DEADLINE_SECONDS)
+    site.synod("get", "/synod/maintenance/1", code=1)
+
+
 if __name__ == "__main__":
     sys.exit(main("drain", [drain_is_throttled_and_resumes_after_an_interrupt, rebalance_stalls_is_cancelled_and_fills_a_new_broker,
                             dead_broker_is_drained_within_its_rack, drain_waits_for_the_only_copy_but_not_for_a_stopped_replica_that_stays,
-                            drain_does_not_release_a_broker_whose_records_a_backup_lacks]))
+                            drain_does_not_release_a_broker_whose_records_a_backup_lacks,
+                            maintenance_moves_leadership_and_says_whether_a_stop_is_safe,
+                            a_directory_is_emptied_and_bytes_are_rebalanced]))

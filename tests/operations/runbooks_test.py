@@ -104,6 +104,8 @@ def an_upgrade_restarts_every_process_and_keeps_sessions_and_records(site):
     for number in (1, 2, 3):
         for unit in ("synod-coordinator", "synod-broker"):
             equal(fleet[number].program(unit), f"/run/programs/{unit}")
+    equal(fleet.follow("Rolling restart").count("It is safe to stop it now"), 3)
+    equal(fleet.follow("Slow or offline log directory").count("/var/lib/synod/broker"), 4, "directories listed")
     check_topic(fleet, "orders")
 
 

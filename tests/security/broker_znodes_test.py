@@ -59,6 +59,8 @@ def a_new_cluster_belongs_to_the_brokers_certificate(site):
         check("zookeeper." not in broker.wait_ready().log(), f"{broker.name} has no warning")
     use_cluster(stranger)
     run("synod", *owner, "broker", "drain", 2)
+    fails(1, "NoAuth", *stranger, "broker", "maintenance", 2)
+    run("synod", *owner, "broker", "maintenance", 2)
     run("synod", *owner, "user", "quota", "bob", "--produce", "1M")
     check_protected(owner, stranger, "x509:CN=broker:")
     fails(1, "NoAuth", *identity(host), "--servers", server.address, "rm", "-R", "-f", "/kafka")

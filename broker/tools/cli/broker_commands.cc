@@ -22,7 +22,14 @@ namespace {
 struct BrokerRow {
   std::optional<std::string> address;  // nullopt: it is not running
   BrokerLoad load;
+  kafka::BrokerCondition condition;
 };
+
+std::string ConditionSuffix(const kafka::BrokerCondition& condition) {
+  std::string text = condition.maintenance ? ", maintenance" : "";
+  for (const auto& [path, state] : condition.directories) absl::StrAppend(&text, ", ", path, " ", state);
+  return text;
+}
 
 void PrintBrokers(Environment& env, const std::map<int32_t, BrokerRow>& brokers, int32_t controller, bool all) {
   std::vector<std::vector<std::string>> rows = {
@@ -32,17 +39,20 @@ void PrintBrokers(Environment& env, const std::map<int32_t, BrokerRow>& brokers,
     const char* const absent = load.leads + load.follows > 0 ? "down" : "stopped";
     const char* const state = broker.address.has_value() ? "up" : absent;
     if (env.settings.json && (all || broker.address.has_value())) {
-      const JsonValue json = {{"id", id},
-                              {"address", broker.address.has_value() ? JsonValue(*broker.address) : JsonValue()},
-                              {"controller", id == controller},
-                              {"leads", load.leads},
-                              {"follows", load.follows},
-                              {"not_in_sync", load.not_in_sync},
-                              {"state", state}};
+      JsonValue json = {{"id", id},
+                        {"address", broker.address.has_value() ? JsonValue(*broker.address) : JsonValue()},
+                        {"controller", id == controller},
+                        {"leads", load.leads},
+                        {"follows", load.follows},
+                        {"not_in_sync", load.not_in_sync},
+                        {"state", state}};
+      if (broker.condition.maintenance) json["maintenance"] = true;
+      if (!broker.condition.directories.empty()) json["faulty_log_dirs"] = broker.condition.directories;
       env.io.out << JsonText(json) << "\n";
     }
     rows.push_back({absl::StrCat(id), broker.address.value_or("-"), id == controller ? "yes" : "",
-                    absl::StrCat(load.leads), absl::StrCat(load.follows), absl::StrCat(load.not_in_sync), state});
+                    absl::StrCat(load.leads), absl::StrCat(load.follows), absl::StrCat(load.not_in_sync),
+                    state + ConditionSuffix(broker.condition)});
   }
   if (!env.settings.json) env.io.out << AlignedTable(rows);
   env.io.out.flush();
@@ -54,6 +64,7 @@ int ListAbsentBrokers(Environment& env, const kafka::ClusterHealth& health, bool
   for (const int32_t id : health.known) brokers[id] = {};
   for (const auto& [id, duties] : health.duties)
     brokers[id].load = {0, static_cast<int>(duties.replicas), static_cast<int>(duties.replicas)};
+  for (const auto& [id, condition] : health.conditions) brokers[id].condition = condition;
   PrintBrokers(env, brokers, -1, all);
   const kafka::HealthVerdict verdict = health.Assess();
   return env.Refuse(verdict.summary + (verdict.advice.empty() ? "" : " ") + verdict.advice);
@@ -83,6 +94,8 @@ int ListLiveBrokers(Environment& env, KafkaOptions options, const kafka::Cluster
     health.duties[id].replicas = duties.replicas;
     brokers[id].load = {0, static_cast<int>(duties.replicas), static_cast<int>(duties.replicas)};
   }
+  health.conditions = stored.conditions;
+  for (const auto& [id, condition] : health.conditions) brokers[id].condition = condition;
   PrintBrokers(env, brokers, cluster->controller, all);
   if (env.settings.json) return kExitOk;
   env.io.out << "Cluster " << env.Shown(cluster->id) << ". " << HealthText(CountReplicas(cluster->topics)) << "\n";
@@ -120,17 +133,20 @@ int ListBrokers(Environment& env, bool all) {
 }  // namespace
 
 void AddBroker(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("broker", "List and drain the Kafka-protocol brokers");
+  CLI::App* group = app.add_subcommand("broker", "List, drain and maintain the Kafka-protocol brokers");
   group->require_subcommand(1);
   group->footer(
       "Examples:\n  synod broker list\n  synod --brokers 10.0.0.5:9092 broker list\n  synod --json broker list\n"
-      "  synod broker drain 3 --throttle 20M");
+      "  synod broker drain 3 --throttle 20M\n  synod broker maintenance 3\n  synod broker disks 3 --empty "
+      "/disk2/synod");
   auto all = std::make_shared<bool>(false);
   CLI::App* list =
       group->add_subcommand("list", "List the brokers, their states, and how many partitions each leads and follows");
   list->add_flag("--all", *all, "With --json, also list the brokers that are not running, as the table always does");
   list->callback([all, &env, &run] { run = [all, &env] { return ListBrokers(env, *all); }; });
   AddDrain(*group, env, run);
+  AddMaintenanceVerb(*group, env, run);
+  AddDisksVerb(*group, env, run);
 }
 
 }  // namespace synod::cli

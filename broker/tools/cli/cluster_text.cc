@@ -53,6 +53,11 @@ std::map<int32_t, BrokerLoad> CountLoads(const std::vector<KafkaTopic>& topics) 
 
 std::string IdList(const std::vector<int32_t>& ids) { return ids.empty() ? "-" : absl::StrJoin(ids, ","); }
 
+std::string NotAThrottle(const std::string& text) {
+  return "--throttle " + text +
+         " is not a rate; give bytes per second, such as 1000000, 512K or 50M, or 0 for no limit";
+}
+
 absl::StatusOr<TopicChoice> ParseTopicChoice(const std::string& text) {
   TopicChoice choice{text.substr(0, text.find(':')), {}};
   const absl::Status wrong = absl::InvalidArgumentError("--topic must be TOPIC or TOPIC:0,2, got \"" + text + "\"");

@@ -33,6 +33,9 @@ std::map<int32_t, BrokerLoad> CountLoads(const std::vector<KafkaTopic>& topics);
 // "1,2,3"; "-" for none.
 std::string IdList(const std::vector<int32_t>& ids);
 
+// The message for a --throttle that does not parse.
+std::string NotAThrottle(const std::string& text);
+
 struct TopicChoice {
   std::string topic;
   std::set<int32_t> partitions;  // empty: all of them

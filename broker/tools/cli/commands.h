@@ -21,6 +21,10 @@ void AddConsume(CLI::App& app, Environment& env, Run& run);      // consume_comm
 void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run);
 void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run);
 
+// Verbs of `broker`.
+void AddMaintenanceVerb(CLI::App& broker, Environment& env, Run& run);  // maintenance_command.cc
+void AddDisksVerb(CLI::App& broker, Environment& env, Run& run);        // disks_command.cc
+
 // All of them, in the order of the help text.
 inline void AddBrokerVerbs(CLI::App& app, Environment& env, Run& run) {
   env.monitor_brokers = &MonitorBrokers;

@@ -33,7 +33,7 @@ struct MoveArguments {
   bool rebalance = false, dry_run = false, cancel = false;
   std::vector<int32_t> brokers;
   std::vector<std::string> topics;
-  std::string throttle = "50M", stall_timeout = "2m";
+  std::string throttle = "50M", stall_timeout = "2m", by = "replicas";
   size_t max_moves = 10;
 };
 
@@ -197,8 +197,10 @@ class MoveCommand {
 
   int Conclude() {
     if (options_.cancel || options_.goal.rebalance) {
-      Print(MoveTotalsJson("done", run_.Totals()),
-            options_.cancel ? "The throttles are removed." : "Replicas and preferred leaders are balanced.");
+      const char* const balanced =
+          options_.goal.by_bytes ? "Bytes and preferred leaders are as even as moves of single replicas make them."
+                                 : "Replicas and preferred leaders are balanced.";
+      Print(MoveTotalsJson("done", run_.Totals()), options_.cancel ? "The throttles are removed." : balanced);
       return kExitOk;
     }
     for (const int32_t id : options_.goal.leaving) {
@@ -213,6 +215,9 @@ class MoveCommand {
         if (live) return env_.Refuse(kept + ". Adopt or purge them, then run the drain again");
         env_.Notice(kept);
       }
+      // The id is about to be retired, and a later broker with it must not start in maintenance.
+      if (const absl::Status ended = live ? absl::OkStatus() : store_.SetMaintenance(id, false); !ended.ok())
+        return env_.Fail(ended);
       std::string text = absl::StrCat("Broker ", id, " has no replicas and ", live ? "can be stopped." : "is down.");
       if (live) {
         absl::StrAppend(&text, " Use SIGTERM, which hands over its ", roles->group_slots, " group coordinator slots",
@@ -244,10 +249,7 @@ class MoveCommand {
 
 int MoveReplicas(Environment& env, const MoveArguments& arguments) {
   const std::optional<int64_t> throttle = ParseByteRate(arguments.throttle);
-  if (!throttle.has_value()) {
-    return env.UsageError("--throttle " + arguments.throttle +
-                          " is not a rate; give bytes per second, such as 1000000, 512K or 50M, or 0 for no limit");
-  }
+  if (!throttle.has_value()) return env.UsageError(NotAThrottle(arguments.throttle));
   const std::optional<absl::Duration> stall_timeout = ParseTime(arguments.stall_timeout);
   if (!stall_timeout.has_value()) return env.UsageError("--stall-timeout: " + NotATime(arguments.stall_timeout));
   if (!env.settings.brokers.empty())
@@ -260,6 +262,7 @@ int MoveReplicas(Environment& env, const MoveArguments& arguments) {
   if (options.security == nullptr) return code;
   options.goal.leaving.insert(arguments.brokers.begin(), arguments.brokers.end());
   options.goal.rebalance = arguments.rebalance;
+  options.goal.by_bytes = arguments.by == "bytes";
   options.goal.topics.insert(arguments.topics.begin(), arguments.topics.end());
   options.throttle = *throttle;
   options.max_moves = arguments.max_moves;
@@ -299,6 +302,8 @@ void AddRebalance(CLI::App& topic, Environment& env, Run& run) {
   arguments->rebalance = true;
   CLI::App* verb = topic.add_subcommand("rebalance", "Spread replicas and preferred leaders evenly over the brokers");
   verb->add_option("TOPIC", arguments->topics, "Topics to spread (default: all)");
+  verb->add_option("--by", arguments->by, "What to even out: replicas (default) or bytes")
+      ->check(CLI::IsMember({"replicas", "bytes"}));
   verb->add_option("--exclude", arguments->brokers, "Leave this broker without replicas of the topics; repeatable")
       ->allow_extra_args(false)
       ->check(CLI::Range(0, INT32_MAX));

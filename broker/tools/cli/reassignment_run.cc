@@ -37,8 +37,25 @@ ReassignmentRun::ReassignmentRun(ReassignmentStore* store, ReassignmentOptions o
 
 absl::Status ReassignmentRun::Prepare() {
   SYNOD_ASSIGN_OR_RETURN(owned_, store_->ReadOwnedPartitions());
+  if (options_.goal.by_bytes && !options_.cancel) SYNOD_RETURN_IF_ERROR(MeasurePartitions());
   SYNOD_RETURN_IF_ERROR(Observe());
   return plan_status_;
+}
+
+absl::Status ReassignmentRun::MeasurePartitions() {
+  SYNOD_ASSIGN_OR_RETURN(layout_, store_->ReadLayout());
+  for (const auto& [id, address] : layout_.addresses) {
+    const auto usage = kafka::DescribeLogDirs(address, *options_.security, options_.broker_timeout);
+    if (!usage.ok()) {
+      return absl::UnavailableError(absl::StrCat("--by bytes needs the log sizes of broker ", id, " (",
+                                                 usage.status().message(),
+                                                 "); check that broker, and --command-config"));
+    }
+    for (const kafka::LogDir& directory : usage->directories) {
+      for (const auto& [name, bytes] : directory.replicas) sizes_[name] = std::max(sizes_[name], bytes);
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status ReassignmentRun::Step() {
@@ -104,7 +121,7 @@ void ReassignmentRun::Plan() {
   if (targets == planned_for_ && layout_.racks == planned_racks_) return;
   planned_for_ = std::move(targets);
   planned_racks_ = layout_.racks;
-  auto plan = PlanReplicas(planned_for_, layout_.racks, options_.goal);
+  auto plan = PlanReplicas(planned_for_, layout_.racks, options_.goal, sizes_);
   plan_status_ = plan.status();
   waiting_ = plan.ok() ? *std::move(plan) : Assignment();
 }
@@ -217,6 +234,7 @@ absl::Status ReassignmentRun::ElectLeaders() {
   std::vector<TopicPartition> misplaced;
   for (const auto& [name, state] : states_) {
     const int32_t preferred = layout_.partitions.at(name).replicas.front();
+    if (layout_.reluctant.contains(preferred)) continue;
     if (state.leader != preferred && IsLive(preferred) && HasBroker(state.in_sync, preferred))
       misplaced.push_back(name);
   }
@@ -238,8 +256,8 @@ void ReassignmentRun::Finish(const PartitionMove& move) {
 int64_t ReassignmentRun::SizeOn(int32_t broker, const TopicPartition& name) const {
   const auto usage = usage_.find(broker);
   if (usage == usage_.end() || !usage->second.ok()) return 0;
-  const auto size = usage->second->sizes.find(name);
-  return size == usage->second->sizes.end() ? 0 : size->second;
+  const kafka::LogDir* const directory = usage->second->Holding(name);
+  return directory == nullptr ? 0 : directory->replicas.at(name);
 }
 
 PartitionMove ReassignmentRun::MoveTo(const TopicPartition& name, const std::vector<int32_t>& target) const {
@@ -305,7 +323,11 @@ std::string ReassignmentRun::WhySlow(const RunningMove& running) const {
   const int32_t id = lagging.front();
   const int64_t lag = std::max<int64_t>(SizeOn(state.leader, name) - SizeOn(id, name), 0);
   const std::string behind = absl::StrCat("broker ", id, " is ", HumanBytes(static_cast<uint64_t>(lag)), " behind");
-  const int64_t free = usage_.contains(id) ? usage_.at(id)->free_bytes : -1;
+  const kafka::LogDir* const directory = usage_.contains(id) ? usage_.at(id)->Holding(name) : nullptr;
+  if (usage_.contains(id) && directory == nullptr &&
+      std::ranges::any_of(usage_.at(id)->directories, &kafka::LogDir::offline))
+    return absl::StrCat("broker ", id, " has an offline log directory; see `synod broker disks ", id, "` and its log");
+  const int64_t free = directory == nullptr ? -1 : directory->free_bytes;
   if (free >= 0 && free < lag)
     return absl::StrCat(behind, " and has only ", HumanBytes(static_cast<uint64_t>(free)), " of free disk space");
   return absl::StrCat(behind, " and is not catching up; the throttle (--throttle, or a lower rate in the brokers' ",

@@ -70,6 +70,7 @@ class ReassignmentRun {
   };
 
   absl::Status Observe();
+  absl::Status MeasurePartitions();
   void Plan();
   void TrackMoves();
   void MeasureMoves();
@@ -95,6 +96,7 @@ class ReassignmentRun {
   std::map<int32_t, absl::StatusOr<kafka::LogDirUsage>> usage_;
 
   // What the plan assumes, including the moves started since.
+  PartitionSizes sizes_;  // measured once, so that growing logs cannot keep a rebalance going
   Assignment planned_for_;
   std::optional<std::map<int32_t, std::string>> planned_racks_;
   absl::Status plan_status_;

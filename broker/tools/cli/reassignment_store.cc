@@ -131,10 +131,23 @@ ReassignmentStore::~ReassignmentStore() {
   if (locked_) (void)client_->Delete(kMovesLockPath);
 }
 
-absl::Status ReassignmentStore::Lock(const std::string& command) {
+absl::Status ReassignmentStore::ReadAcl() {
   const client::Result<ClusterAcl> acl = ClusterAcl::Read(*client_);
   if (!acl.ok()) return EnsembleFailure(acl.error(), "/synod");
   acl_ = *acl;
+  return absl::OkStatus();
+}
+
+absl::Status ReassignmentStore::SetMaintenance(int32_t broker, bool on) {
+  SYNOD_RETURN_IF_ERROR(ReadAcl());
+  const std::string path = cluster::MaintenancePath(broker::BrokerId(broker));
+  if (on) return Commit({}, {EnsureZnode(std::string(cluster::kMaintenancePath)), EnsureZnode(path)}, path);
+  const absl::Status status = Commit({client::Compare::Exists(path)}, {client::Operation::Delete(path)}, path);
+  return absl::IsAborted(status) ? absl::OkStatus() : status;
+}
+
+absl::Status ReassignmentStore::Lock(const std::string& command) {
+  SYNOD_RETURN_IF_ERROR(ReadAcl());
   const auto outcome = client_->Multi(acl_.Apply(
       {EnsureZnode("/synod"), client::Operation::Create(kMovesLockPath, command, client::CreateMode::kEphemeral)}));
   const client::Error error = outcome.ok() ? outcome->error : outcome.error();
@@ -201,6 +214,12 @@ absl::StatusOr<ClusterLayout> ReassignmentStore::ReadLayout() {
     if (!absl::SimpleAtoi(broker.name, &id) || !location.ok()) continue;
     layout.racks[id] = location->rack;
     layout.addresses[id] = ClientAddress(broker.data.value_or(""), listener_).value_or("");
+    const auto info = cluster::DecodeBroker(broker.data.value_or(""), broker::BrokerId(id), 0);
+    if (info.ok() && !info->disks.directories.empty()) layout.reluctant.insert(id);
+  }
+  SYNOD_ASSIGN_OR_RETURN(const auto marks, ReadChildren(std::string(cluster::kMaintenancePath)));
+  for (const client::ListEntry& mark : marks) {
+    if (int32_t id = 0; absl::SimpleAtoi(mark.name, &id)) layout.reluctant.insert(id);
   }
   // Before the topics: a recovery that ends in between has then written its replica lists.
   SYNOD_ASSIGN_OR_RETURN(const auto recoveries, ReadChildren(std::string(cluster::kRecoveryStatusesPath)));

@@ -1,4 +1,4 @@
-// The brokers' znodes, as `broker drain` and `topic rebalance` read and write them
+// The brokers' znodes, as `broker drain`, `broker maintenance` and `topic rebalance` read and write them
 // (docs/internals/formats/cluster_znodes.md).
 //
 // The commands use the ensemble instead of Kafka's admin requests because one transaction can then set a throttle and
@@ -39,6 +39,7 @@ struct ClusterLayout {
     int64_t mzxid = 0;
   };
   std::map<int32_t, std::string> racks, addresses;  // of the live brokers
+  std::set<int32_t> reluctant;  // brokers in maintenance or with a faulty disk, which may not get leadership back
   std::map<TopicPartition, PartitionReplicas> partitions;
   std::map<std::string, TopicZnode> topics;
   std::set<std::string> unreadable_topics;
@@ -95,8 +96,11 @@ class ReassignmentStore {
   absl::Status Reassign(const ClusterLayout& layout, const Leaderships& states, const Assignment& targets);
   // Does nothing while the controller works on an earlier request.
   absl::Status RequestPreferredLeaders(const std::vector<TopicPartition>& partitions);
+  // Idempotent. It needs no lock, and after it neither does RequestPreferredLeaders.
+  absl::Status SetMaintenance(int32_t broker, bool on);
 
  private:
+  absl::Status ReadAcl();
   // With stat and data. A missing parent has no children.
   absl::StatusOr<std::vector<client::ListEntry>> ReadChildren(const std::string& path);
   // A missing znode has no stat.
@@ -106,7 +110,7 @@ class ReassignmentStore {
 
   client::BlockingClient* const client_;
   const ListenerChoice listener_;
-  ClusterAcl acl_;  // read by Lock
+  ClusterAcl acl_;  // read by Lock and SetMaintenance
   bool locked_ = false;
 };
 

@@ -1,6 +1,7 @@
 #include "broker/tools/cli/replica_plan.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -13,7 +14,8 @@ namespace {
 
 class ReplicaPlanner {
  public:
-  ReplicaPlanner(const Assignment& current, const std::map<int32_t, std::string>& racks, const PlacementGoal& goal)
+  ReplicaPlanner(const Assignment& current, const std::map<int32_t, std::string>& racks, const PlacementGoal& goal,
+                 const PartitionSizes& sizes)
       : goal_(goal) {
     std::map<std::string, int> rack_numbers;
     for (const auto& [id, rack] : racks) {
@@ -28,12 +30,14 @@ class ReplicaPlanner {
       const size_t index = partitions_.size();
       if (covered) {
         if (index == 0 || partitions_.back().name->topic != name.topic) ++topics_;
-        partitions_.push_back({&name, &replicas, replicas, topics_ - 1});
+        partitions_.push_back(
+            {&name, &replicas, replicas, topics_ - 1, goal.by_bytes && sizes.contains(name) ? sizes.at(name) : 0});
       }
       for (const int32_t id : replicas) {
         if (!brokers_.contains(id)) continue;
         if (covered) {
           brokers_[id].held.insert(index);
+          brokers_[id].bytes += partitions_[index].bytes;
         } else {
           ++brokers_[id].other_replicas;
         }
@@ -49,7 +53,7 @@ class ReplicaPlanner {
     for (size_t index = 0; index < partitions_.size(); ++index) SYNOD_RETURN_IF_ERROR(Evacuate(index));
     if (goal_.rebalance) {
       for (size_t index = 0; index < partitions_.size(); ++index) SpreadOverRacks(index);
-      for (bool moved = true; moved;) moved = MoveOneReplica();
+      for (bool moved = true; moved;) moved = goal_.by_bytes ? MoveBytes() : MoveOneReplica();
     }
     BalanceLeaders();
     Assignment changes;
@@ -65,12 +69,14 @@ class ReplicaPlanner {
     const std::vector<int32_t>* before;
     std::vector<int32_t> replicas;
     size_t topic;
+    int64_t bytes;  // 0 unless the goal is by bytes
   };
   struct Broker {
     int rack = 0;
     std::set<size_t> held;      // indexes of partitions_
     std::vector<int> of_topic;  // how many of them each topic has
     size_t other_replicas = 0;  // of topics that the goal does not cover
+    int64_t bytes = 0;          // of those held
     size_t leads = 0;
     std::set<size_t> reorderable;  // those that it leads and whose order may change
   };
@@ -87,20 +93,22 @@ class ReplicaPlanner {
     std::replace(partition.replicas.begin(), partition.replicas.end(), from, to);
     if (const auto source = brokers_.find(from); source != brokers_.end()) {
       source->second.held.erase(index);
+      source->second.bytes -= partition.bytes;
       --source->second.of_topic[partition.topic];
     }
     brokers_[to].held.insert(index);
+    brokers_[to].bytes += partition.bytes;
     ++brokers_[to].of_topic[partition.topic];
   }
 
   // The best broker for one more replica; nullopt if all have one.
   std::optional<int32_t> Destination(const Partition& partition) const {
     std::optional<int32_t> best;
-    std::tuple<int64_t, size_t, int, size_t> best_cost;
+    std::tuple<int64_t, int64_t, size_t, int, size_t> best_cost;
     for (const auto& [id, broker] : brokers_) {
       if (HasBroker(partition.replicas, id)) continue;
-      const std::tuple cost(InRack(partition, broker.rack), broker.held.size(), broker.of_topic[partition.topic],
-                            broker.other_replicas);
+      const std::tuple cost(InRack(partition, broker.rack), partition.bytes > 0 ? broker.bytes : 0, broker.held.size(),
+                            broker.of_topic[partition.topic], broker.other_replicas);
       if (best.has_value() && cost >= best_cost) continue;
       best = id;
       best_cost = cost;
@@ -144,6 +152,12 @@ class ReplicaPlanner {
     }
   }
 
+  bool MayMove(const Partition& partition, int32_t from, int32_t to) const {
+    const int source = brokers_.at(from).rack, target = brokers_.at(to).rack;
+    return !HasBroker(partition.replicas, to) &&
+           (source == target || InRack(partition, target) < InRack(partition, source));
+  }
+
   // The best replica to move between two brokers: one that saves a copy or moves anyway, then one of the topic that is
   // most uneven between them.
   std::optional<size_t> ReplicaToMove(int32_t from, int32_t to) const {
@@ -155,8 +169,7 @@ class ReplicaPlanner {
       const Partition& partition = partitions_[index];
       const std::pair cost((HasBroker(*partition.before, from) ? 1 : 0) - (HasBroker(*partition.before, to) ? 1 : 0),
                            target.of_topic[partition.topic] - source.of_topic[partition.topic]);
-      if ((best.has_value() && cost >= best_cost) || HasBroker(partition.replicas, to)) continue;
-      if (source.rack != target.rack && InRack(partition, target.rack) >= InRack(partition, source.rack)) continue;
+      if ((best.has_value() && cost >= best_cost) || !MayMove(partition, from, to)) continue;
       best = index;
       best_cost = cost;
     }
@@ -173,6 +186,40 @@ class ReplicaPlanner {
         if (load + 2 > std::get<0>(*full)) break;
         if (const std::optional<size_t> index = ReplicaToMove(std::get<2>(*full), to)) {
           Move(*index, std::get<2>(*full), to);
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  // The replica that leaves the smallest gap between two brokers. One that would merely reverse the gap stays.
+  std::optional<size_t> ReplicaForGap(int32_t from, int32_t to, int64_t gap) const {
+    std::optional<size_t> best;
+    int64_t best_gap = gap;
+    for (const size_t index : brokers_.at(from).held) {
+      const int64_t left = gap - 2 * partitions_[index].bytes;
+      if (left < -gap / 2 || std::abs(left) >= best_gap || !MayMove(partitions_[index], from, to)) continue;
+      best = index;
+      best_gap = std::abs(left);
+    }
+    return best;
+  }
+
+  // Each move lowers the sum of the squares of the brokers' bytes, so the moves end.
+  bool MoveBytes() {
+    std::set<std::pair<int64_t, int32_t>> by_load;
+    int64_t total = 0;
+    for (const auto& [id, broker] : brokers_) {
+      by_load.emplace(broker.bytes, id);
+      total += broker.bytes;
+    }
+    for (auto full = by_load.rbegin(); full != by_load.rend(); ++full) {
+      for (const auto& [bytes, to] : by_load) {
+        const int64_t gap = full->first - bytes;
+        if (gap <= total / std::ssize(brokers_) / 10) break;
+        if (const std::optional<size_t> index = ReplicaForGap(full->second, to, gap)) {
+          Move(*index, full->second, to);
           return true;
         }
       }
@@ -239,8 +286,8 @@ class ReplicaPlanner {
 }  // namespace
 
 absl::StatusOr<Assignment> PlanReplicas(const Assignment& current, const std::map<int32_t, std::string>& racks,
-                                        const PlacementGoal& goal) {
-  return ReplicaPlanner(current, racks, goal).Plan();
+                                        const PlacementGoal& goal, const PartitionSizes& sizes) {
+  return ReplicaPlanner(current, racks, goal, sizes).Plan();
 }
 
 bool HasBroker(const std::vector<int32_t>& brokers, int32_t broker) {

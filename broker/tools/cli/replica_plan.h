@@ -14,11 +14,13 @@ namespace synod::cli {
 
 // The replicas of each partition, with the preferred leader first.
 using Assignment = std::map<TopicPartition, std::vector<int32_t>>;
+using PartitionSizes = std::map<TopicPartition, int64_t>;  // of one replica, in bytes
 
 struct PlacementGoal {
   std::set<int32_t> leaving;     // brokers that keep no replica of the topics
   bool rebalance = false;        // also even out the other brokers
   std::set<std::string> topics;  // empty: all
+  bool by_bytes = false;         // even out bytes instead of the number of replicas
 
   bool Covers(const std::string& topic) const { return topics.empty() || topics.contains(topic); }
 };
@@ -31,9 +33,12 @@ struct PlacementGoal {
 // fullest to the emptiest brokers until they differ by at most one or racks forbid it. Preferred leaders are evened out
 // by reordering, which copies nothing.
 //
+// By bytes, it moves replicas until the brokers differ by at most a tenth of their mean, or no single move helps. A
+// partition that `sizes` lacks is empty.
+//
 // FailedPrecondition: too few brokers stay for a replication factor, or a rebalance meets a broker that is down.
 absl::StatusOr<Assignment> PlanReplicas(const Assignment& current, const std::map<int32_t, std::string>& racks,
-                                        const PlacementGoal& goal);
+                                        const PlacementGoal& goal, const PartitionSizes& sizes = {});
 
 bool HasBroker(const std::vector<int32_t>& brokers, int32_t broker);
 // Keeps the order of `brokers`.

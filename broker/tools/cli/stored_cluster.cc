@@ -106,6 +106,22 @@ class StoredClusterMonitor final : public BrokerMonitor {
 
 }  // namespace
 
+std::vector<broker::cluster::PartitionInfo> StoredCluster::PartitionsIn(const std::string& topic_znode) const {
+  auto topic = broker::cluster::DecodeTopic(topic_znode);
+  if (!topic.ok()) topic = broker::cluster::DecodeAssignment(topic_znode);
+  if (!topic.ok()) return {};
+  for (int32_t index = 0; index < std::ssize(topic->partitions); ++index) {
+    const auto listed = [&](const broker::cluster::DiskReport::Replicas& replicas) {
+      return replicas.contains(topic->id) && replicas.at(topic->id).contains(index);
+    };
+    for (const auto& [id, info] : brokers) {
+      if (listed(info.disks.slow)) topic->partitions[index].slow.push_back(id);
+      if (listed(info.disks.offline)) topic->partitions[index].offline.push_back(id);
+    }
+  }
+  return std::move(topic->partitions);
+}
+
 // A znode that does not exist is NotFound.
 template <typename T, typename Send>
 absl::StatusOr<T> StoredClusterReader::Await(const std::string& path, Send send) {
@@ -127,7 +143,7 @@ absl::StatusOr<T> StoredClusterReader::Await(const std::string& path, Send send)
 absl::StatusOr<std::vector<client::ListEntry>> StoredClusterReader::Children(const std::string& path, bool with_data) {
   std::vector<client::ListEntry> entries;
   client::ListOptions options;
-  options.with_data = with_data;
+  options.with_data = options.with_stat = with_data;
   while (true) {
     absl::StatusOr<client::Listing> page =
         Await<client::Listing>(path, [&](auto done) { client_.List(path, options, strength_, std::move(done)); });
@@ -169,14 +185,27 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadBrokers(const std::string
   SYNOD_ASSIGN_OR_RETURN(const auto online, Children(ids_path, /*with_data=*/true));
   SYNOD_ASSIGN_OR_RETURN(const auto known,
                          Children(root + std::string(broker::cluster::kKnownBrokersPath), /*with_data=*/false));
+  SYNOD_ASSIGN_OR_RETURN(const auto marks,
+                         Children(root + std::string(broker::cluster::kMaintenancePath), /*with_data=*/false));
   int32_t id = 0;
   for (const client::ListEntry& entry : online) {
     if (!absl::SimpleAtoi(entry.name, &id)) continue;
     cluster.health.online.insert(id);
     cluster.registrations[id] = entry.data.value_or("");
+    auto info = broker::cluster::DecodeBroker(cluster.registrations[id], broker::BrokerId(id), entry.stat->czxid);
+    if (!info.ok()) continue;
+    cluster.health.conditions[id].directories = info->disks.directories;
+    cluster.brokers[broker::BrokerId(id)] = *std::move(info);
   }
   for (const client::ListEntry& entry : known) {
     if (absl::SimpleAtoi(entry.name, &id)) cluster.health.known.insert(id);
+  }
+  for (const client::ListEntry& entry : marks) {
+    if (!absl::SimpleAtoi(entry.name, &id)) continue;
+    const auto running = cluster.brokers.find(broker::BrokerId(id));
+    if (running != cluster.brokers.end()) running->second.maintenance = true;
+    if (running != cluster.brokers.end() || cluster.health.known.contains(id))
+      cluster.health.conditions[id].maintenance = true;
   }
   return cluster;
 }
@@ -190,27 +219,28 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadAll(const std::string& ro
   SYNOD_ASSIGN_OR_RETURN(const auto topics, Children(root + std::string(layout::kTopicsPath), /*with_data=*/true));
   std::set<std::string> deleting;
   for (const client::ListEntry& mark : marks) deleting.insert(mark.name);
-  std::vector<std::pair<const std::string*, layout::PartitionInfo>> partitions;
-  std::vector<client::ReadOperation> reads;
   for (const client::ListEntry& topic : topics) {
+    if (deleting.contains(topic.name)) continue;
+    int32_t index = 0;
     // The brokers ignore a malformed assignment too.
-    auto stored = layout::DecodeAssignment(topic.data.value_or(""));
-    for (size_t i = 0; stored.ok() && !deleting.contains(topic.name) && i < stored->partitions.size(); ++i) {
-      partitions.emplace_back(&topic.name, std::move(stored->partitions[i]));
-      reads.push_back(
-          client::ReadOperation::Get(root + layout::PartitionStatePath({topic.name, static_cast<int32_t>(i)})));
-    }
+    for (layout::PartitionInfo& info : cluster.PartitionsIn(topic.data.value_or("")))
+      cluster.partitions[{topic.name, index++}] = std::move(info);
   }
-  reads.push_back(client::ReadOperation::Exists(root + std::string(layout::kControllerPath)));
+  std::vector<client::ReadOperation> reads;
+  reads.reserve(cluster.partitions.size() + 1);
+  for (const auto& [name, info] : cluster.partitions)
+    reads.push_back(client::ReadOperation::Get(root + layout::PartitionStatePath(name)));
+  reads.push_back(client::ReadOperation::Get(root + std::string(layout::kControllerPath)));
   SYNOD_ASSIGN_OR_RETURN(const auto results, ReadEach(reads));
-  cluster.health.has_controller = results.back().stat.has_value() || results.back().error == client::ErrorCode::kNoAuth;
-  for (size_t i = 0; i < partitions.size(); ++i) {
+  cluster.health.has_controller =
+      results.back().error == client::ErrorCode::kOk || results.back().error == client::ErrorCode::kNoAuth;
+  cluster.controller = layout::DecodeController(results.back().data.value_or("")).value_or(broker::kNoBroker);
+  size_t i = 0;
+  for (auto& [name, info] : cluster.partitions) {
     if (results[i].error == client::ErrorCode::kNoAuth) return HiddenZnode(reads[i].path);
-    const auto& [topic, info] = partitions[i];
-    const layout::PartitionState state =
-        layout::DecodePartitionState(results[i].data.value_or(""), 0).value_or(layout::PartitionState());
-    cluster.health.AddPartition(*topic, state.leader.value(), broker::Numbers(info.replicas),
-                                broker::Numbers(state.isr), broker::Numbers(info.adding));
+    info.state = layout::DecodePartitionState(results[i++].data.value_or(""), 0).value_or(layout::PartitionState());
+    cluster.health.AddPartition(name.topic, info.state->leader.value(), broker::Numbers(info.replicas),
+                                broker::Numbers(info.state->isr), broker::Numbers(info.adding));
   }
   return cluster;
 }
@@ -231,6 +261,11 @@ absl::StatusOr<std::vector<std::string>> StoredClusterReader::FindRoots() {
       roots.push_back("/" + page->entries[i].name);
   }
   return roots;
+}
+
+StoredCluster StoredBrokersIfKnown(Environment& env, const KafkaSecurity& security) {
+  if (!env.settings.brokers.empty() || !security.bootstrap_servers.empty() || env.Reader() == nullptr) return {};
+  return StoredClusterReader(env.Reader(), client::ReadStrength::kLocal).ReadBrokers().value_or(StoredCluster());
 }
 
 std::unique_ptr<BrokerMonitor> MonitorBrokers(Environment& env, bool contact) {

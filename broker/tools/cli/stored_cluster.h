@@ -11,7 +11,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "broker/cluster/cluster_image.h"
 #include "broker/tools/client/cluster_health.h"
+#include "broker/tools/client/security.h"
 #include "coordinator/cli/ensemble/broker_health.h"
 #include "coordinator/cli/environment.h"
 
@@ -21,6 +23,13 @@ struct StoredCluster {
   bool exists = false;                           // a broker has registered at some time
   std::map<int32_t, std::string> registrations;  // of the brokers that are online
   kafka::ClusterHealth health;
+  std::map<broker::BrokerId, broker::cluster::BrokerInfo> brokers;  // the registrations that are Synod's
+  // Only from ReadAll. Each partition has a state, which is empty before its first election.
+  std::map<broker::TopicPartition, broker::cluster::PartitionInfo> partitions;
+  broker::BrokerId controller = broker::kNoBroker;
+
+  // Decodes a topic's znode, and marks the replicas that `brokers` report as slow or offline. Empty if it is malformed.
+  std::vector<broker::cluster::PartitionInfo> PartitionsIn(const std::string& topic_znode) const;
 };
 
 // Every call blocks. Errors: Unavailable, PermissionDenied, and Cancelled once `cancelled` has returned true.
@@ -47,6 +56,10 @@ class StoredClusterReader {
   const client::ReadStrength strength_;
   const std::function<bool()> cancelled_;
 };
+
+// For what Kafka's protocol does not tell. Empty if the command does not find its brokers through the ensemble, or the
+// znodes cannot be read.
+StoredCluster StoredBrokersIfKnown(Environment& env, const kafka::KafkaSecurity& security);
 
 // For Environment::monitor_brokers.
 std::unique_ptr<BrokerMonitor> MonitorBrokers(Environment& env, bool contact);

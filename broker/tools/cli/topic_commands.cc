@@ -1,10 +1,12 @@
 // topic create, list, describe, delete, alter.
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/commands.h"
@@ -71,13 +73,44 @@ int ListTopics(Environment& env) {
   return kExitOk;
 }
 
+// By partition, the replicas that are "slow", "offline" or in "maintenance".
+using ReplicaNotes = std::map<int32_t, std::map<std::string, std::vector<int32_t>>>;
+
+ReplicaNotes ReadReplicaNotes(Environment& env, const KafkaSecurity& security, const std::string& topic) {
+  const StoredCluster stored = StoredBrokersIfKnown(env, security);
+  if (!stored.exists) return {};
+  const auto znode = env.Reader()->Get(broker::cluster::TopicPath(topic), client::ReadStrength::kLocal);
+  if (!znode.ok()) return {};
+  const kafka::BrokerConditions& conditions = stored.health.conditions;
+  ReplicaNotes notes;
+  int32_t index = 0;
+  for (const broker::cluster::PartitionInfo& partition : stored.PartitionsIn(znode->data.value_or(""))) {
+    if (!partition.slow.empty()) notes[index]["slow"] = broker::Numbers(partition.slow);
+    if (!partition.offline.empty()) notes[index]["offline"] = broker::Numbers(partition.offline);
+    for (const int32_t id : broker::Numbers(partition.replicas)) {
+      if (conditions.contains(id) && conditions.at(id).maintenance) notes[index]["maintenance"].push_back(id);
+    }
+    ++index;
+  }
+  return notes;
+}
+
+std::string ReplicaNotesText(const ReplicaNotes& notes, int32_t partition) {
+  std::string text;
+  if (!notes.contains(partition)) return text;
+  for (const auto& [note, ids] : notes.at(partition))
+    absl::StrAppend(&text, text.empty() ? "" : "; ", note, ": ", IdList(ids));
+  return text;
+}
+
 std::string DescriptionJson(const KafkaTopic& topic, const std::map<TopicPartition, LogRange>& logs,
-                            const std::vector<TopicSetting>& settings) {
+                            const std::vector<TopicSetting>& settings, const ReplicaNotes& notes) {
   JsonValue partitions = JsonValue::array();
   for (const KafkaPartition& p : topic.partitions) {
     JsonValue json = {{"partition", p.id}, {"leader", p.leader}, {"replicas", p.replicas}, {"in_sync", p.in_sync}};
     const auto log = logs.find({topic.name, p.id});
     if (log != logs.end()) json.update({{"first_offset", log->second.first}, {"end_offset", log->second.end}});
+    if (notes.contains(p.id)) json.update(JsonValue(notes.at(p.id)));
     partitions.push_back(std::move(json));
   }
   JsonValue values = JsonValue::object();
@@ -97,17 +130,20 @@ int Describe(Environment& env, const TopicOptions& o) {
   auto settings = SettingsOf(*access.client, o.name);
   if (!settings.ok()) return FailBrokers(env, settings.status(), o.name);
   if (!o.all_settings) std::erase_if(*settings, [](const TopicSetting& setting) { return !setting.own; });
+  const ReplicaNotes notes = ReadReplicaNotes(env, *access.client->security(), o.name);
   if (env.settings.json) {
-    env.io.out << DescriptionJson(*topic, *logs, *settings) << std::endl;
+    env.io.out << DescriptionJson(*topic, *logs, *settings, notes) << std::endl;
     return kExitOk;
   }
   std::vector<std::vector<std::string>> rows = {{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "FIRST OFFSET", "END"}};
+  if (!notes.empty()) rows[0].emplace_back("NOTES");
   for (const KafkaPartition& p : topic->partitions) {
     const auto log = logs->find({o.name, p.id});
     const bool known = log != logs->end();
     rows.push_back({absl::StrCat(p.id), p.leader < 0 ? "none" : absl::StrCat(p.leader), IdList(p.replicas),
                     IdList(p.in_sync), known ? absl::StrCat(log->second.first) : "-",
                     known ? absl::StrCat(log->second.end) : "-"});
+    if (!notes.empty()) rows.back().push_back(ReplicaNotesText(notes, p.id));
   }
   env.io.out << AlignedTable(rows);
   rows = {{"SETTING", "VALUE", "SET FOR"}};

@@ -3,11 +3,18 @@
 
 #include <string>
 
+#include "broker/model/error_code.h"
 #include "broker/protocol/headers.h"
 #include "broker/tools/client/connection.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::kafka {
+
+// FailedPrecondition, with the name of a response's error code.
+inline absl::Status Refusal(const std::string& what, int16_t error_code) {
+  return absl::FailedPreconditionError(what + ": " +
+                                       std::string(broker::ErrorCodeName(static_cast<broker::ErrorCode>(error_code))));
+}
 
 // Errors are those of KafkaConnection::Exchange. The records of a fetch response point into `*frame`.
 template <typename Request>

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "coordinator/base/printable.h"
 
 namespace synod::kafka {
 namespace {
@@ -49,6 +50,41 @@ HealthVerdict HealthyVerdict(const ClusterHealth& cluster) {
   verdict.advice = absl::StrCat("Start broker ", *stopped.begin(),
                                 ", or retire its id with `synod rm /synod/known_brokers/", *stopped.begin(), "`.");
   return verdict;
+}
+
+// Names one directory, an offline one if there is any.
+void AddLogDirFaults(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  constexpr size_t kMaxPathShown = 200;
+  std::string worst;
+  bool offline = false;
+  size_t count = 0;
+  for (const auto& [id, condition] : cluster.conditions) {
+    for (const auto& [path, state] : condition.directories) {
+      if (++count > 1 && (offline || state != "offline")) continue;
+      offline = state == "offline";
+      worst = absl::StrCat("Log directory ", Printable(path.substr(0, kMaxPathShown)), " of broker ", id, " is ",
+                           offline ? "offline" : "slow");
+    }
+  }
+  if (count == 0) return;
+  if (count > 1) absl::StrAppend(&worst, "; in all, ", count, " are slow or offline");
+  if (verdict->level == "ok") *verdict = {"warning", "All partitions have a leader.", ""};
+  absl::StrAppend(&verdict->summary, " ", worst, ".");
+  // Otherwise the advice is about replicas, which the disk explains.
+  const bool brokers_missing = !cluster.Down().empty() || !cluster.unreachable.empty() || !cluster.has_controller;
+  verdict->advice = absl::StrCat(brokers_missing ? verdict->advice + " " : "",
+                                 "Run `synod broker disks`, and see docs/runbooks.md#slow-or-offline-log-directory.");
+}
+
+void AddMaintenanceNote(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  std::set<int32_t> ids;
+  for (const auto& [id, condition] : cluster.conditions) {
+    if (condition.maintenance) ids.insert(id);
+  }
+  if (ids.empty()) return;
+  absl::StrAppend(&verdict->summary, " B", BrokersAre(ids).substr(1), " in maintenance.");
+  if (verdict->advice.empty())
+    verdict->advice = absl::StrCat("When the work is done, run `synod broker maintenance ", *ids.begin(), " --end`.");
 }
 
 }  // namespace
@@ -97,6 +133,13 @@ std::set<int32_t> ClusterHealth::Stopped() const {
 }
 
 HealthVerdict ClusterHealth::Assess() const {
+  HealthVerdict verdict = AssessReplicas();
+  AddLogDirFaults(*this, &verdict);
+  AddMaintenanceNote(*this, &verdict);
+  return verdict;
+}
+
+HealthVerdict ClusterHealth::AssessReplicas() const {
   const std::set<int32_t> down = Down();
   if (online.empty()) {
     const std::set<int32_t> wanted = down.empty() ? known : down;

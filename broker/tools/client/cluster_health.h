@@ -17,6 +17,13 @@ struct HealthVerdict {
   std::string advice;  // empty if there is nothing to do
 };
 
+// What keeps a broker from leading.
+struct BrokerCondition {
+  bool maintenance = false;
+  std::map<std::string, std::string> directories = {};  // by path, those that are "slow" or "offline"
+};
+using BrokerConditions = std::map<int32_t, BrokerCondition>;
+
 struct ClusterHealth {
   struct Duties {
     size_t leads = 0, replicas = 0;
@@ -30,13 +37,14 @@ struct ClusterHealth {
   std::set<int32_t> Down() const;
   // The known brokers that are not online and have none, such as one that was drained. They are no fault.
   std::set<int32_t> Stopped() const;
-  // Names the worst problem.
+  // Names the worst problem, then a slow or offline log directory and the brokers in maintenance.
   HealthVerdict Assess() const;
 
   std::set<int32_t> online;
   std::set<int32_t> known;                     // they have registered once, and were not retired
   std::map<int32_t, std::string> unreachable;  // online, but silent; with the reason, if one is known
   bool has_controller = true;
+  BrokerConditions conditions;
 
   // Counted by AddPartition.
   std::map<int32_t, Duties> duties;
@@ -45,6 +53,9 @@ struct ClusterHealth {
   size_t under_replicated = 0;  // as in Kafka's metrics, not those without a leader
   std::set<int32_t> awaited;    // offline brokers that can lead a partition which has no leader
   std::string stranded_topic;   // the first with a partition that has no leader, and no such broker
+
+ private:
+  HealthVerdict AssessReplicas() const;
 };
 
 // "broker 1", "brokers 1, 2".

@@ -7,15 +7,34 @@
 
 namespace synod::kafka {
 
-absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection) {
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, broker::protocol::DescribeLogDirsRequest(), 4));
-  if (response.HasError()) return absl::FailedPreconditionError("no valid response");
+const LogDir* LogDirUsage::Holding(const broker::TopicPartition& name) const {
+  for (const LogDir& directory : directories) {
+    if (directory.replicas.contains(name)) return &directory;
+  }
+  return nullptr;
+}
+
+absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection, bool with_cordons) {
+  constexpr int16_t kDescribeLogDirsKey = 35;
+  int16_t version = 4;
+  if (with_cordons) {
+    SYNOD_ASSIGN_OR_RETURN(const auto served, Call(connection, broker::protocol::ApiVersionsRequest(), 0));
+    for (const auto& api : served.api_keys) {
+      if (api.api_key == kDescribeLogDirsKey && api.max_version >= 5) version = 5;
+    }
+  }
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, broker::protocol::DescribeLogDirsRequest(), version));
+  if (response.error_code != 0) return Refusal("cannot describe the log directories", response.error_code);
   LogDirUsage usage;
-  for (const auto& directory : response.results) {
-    usage.free_bytes = directory.usable_bytes;
-    for (const auto& topic : directory.topics) {
-      for (const auto& partition : topic.partitions)
-        usage.sizes[{topic.name, partition.partition_index}] = std::max<int64_t>(partition.partition_size, 0);
+  for (const auto& result : response.results) {
+    LogDir& directory = usage.directories.emplace_back(LogDir{result.log_dir, result.usable_bytes, result.total_bytes});
+    directory.offline = result.error_code != 0;
+    directory.cordoned = result.is_cordoned;
+    for (const auto& topic : result.topics) {
+      for (const auto& partition : topic.partitions) {
+        ReplicaSizes& sizes = partition.is_future_key ? directory.incoming : directory.replicas;
+        sizes[{topic.name, partition.partition_index}] = std::max<int64_t>(partition.partition_size, 0);
+      }
     }
   }
   return usage;
@@ -27,6 +46,25 @@ absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, const Ka
   auto usage = connection.ok() ? DescribeLogDirs(**connection) : connection.status();
   if (!usage.ok()) return absl::UnavailableError(absl::StrCat(address, ": ", usage.status().message()));
   return usage;
+}
+
+absl::Status AlterReplicaLogDirs(KafkaConnection& connection, const LogDirMoves& moves) {
+  std::map<std::string, std::map<std::string, std::vector<int32_t>>> by_path;
+  for (const auto& [name, path] : moves) by_path[path][name.topic].push_back(name.partition);
+  broker::protocol::AlterReplicaLogDirsRequest request;
+  for (const auto& [path, topics] : by_path) {
+    request.dirs.emplace_back().path = path;
+    for (const auto& [topic, partitions] : topics) request.dirs.back().topics.push_back({topic, partitions});
+  }
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, 2));
+  for (const auto& topic : response.results) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != 0)
+        return Refusal(absl::StrCat("cannot move ", topic.topic_name, "/", partition.partition_index),
+                       partition.error_code);
+    }
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace synod::kafka

@@ -1,9 +1,10 @@
-// Kafka's DescribeLogDirs request, which librdkafka does not offer.
+// Kafka's requests about log directories, which librdkafka does not offer.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -12,17 +13,33 @@
 
 namespace synod::kafka {
 
-struct LogDirUsage {
-  std::map<broker::TopicPartition, int64_t> sizes;  // of each replica, in bytes
-  int64_t free_bytes = -1;                          // -1: unknown
+using ReplicaSizes = std::map<broker::TopicPartition, int64_t>;     // in bytes
+using LogDirMoves = std::map<broker::TopicPartition, std::string>;  // the path that each replica goes to
+
+struct LogDir {
+  std::string path;
+  int64_t free_bytes = -1, total_bytes = -1;  // -1: unknown
+  ReplicaSizes replicas = {};
+  ReplicaSizes incoming = {};  // Kafka's future replicas: unfinished copies from the broker's other directories
+  bool offline = false, cordoned = false;
 };
 
-// FailedPrecondition: the broker refused.
-absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection);
+struct LogDirUsage {
+  std::vector<LogDir> directories;
+
+  // Null if no online directory has the replica.
+  const LogDir* Holding(const broker::TopicPartition& name) const;
+};
+
+// FailedPrecondition: the broker refused. `with_cordons` costs another request.
+absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection, bool with_cordons = false);
 
 // Asks the broker at host:port. `timeout` limits each step: connecting, sending and every read. Unavailable on any
 // failure.
 absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, const KafkaSecurity& security,
                                             absl::Duration timeout);
+
+// Starts the moves. FailedPrecondition: the broker refused one; the others may have started.
+absl::Status AlterReplicaLogDirs(KafkaConnection& connection, const LogDirMoves& moves);
 
 }  // namespace synod::kafka

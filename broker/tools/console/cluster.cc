@@ -94,11 +94,17 @@ std::shared_ptr<const Sizes> Cluster::GetSizes(const Metadata& metadata) {
     Sizes sizes;
     for (auto& [id, pending] : asked) {
       absl::StatusOr<kafka::LogDirUsage> usage = pending.Take();
-      if (usage.ok()) sizes.replicas[id] = std::move(usage->sizes);
       if (absl::IsUnavailable(usage.status())) sizes.unreachable.insert(id);
+      if (!usage.ok()) continue;
+      Offsets& replicas = sizes.replicas[id];
+      for (kafka::LogDir& directory : usage->directories) replicas.merge(directory.replicas);
     }
     return sizes;
   });
+}
+
+std::shared_ptr<const kafka::BrokerConditions> Cluster::GetConditions(const Metadata& metadata) {
+  return *conditions_.Get([&] { return registry_.Conditions(metadata); });
 }
 
 std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name, const FoundTopic& found) {

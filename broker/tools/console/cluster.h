@@ -44,6 +44,7 @@ class Cluster {
   // Also NotFound.
   absl::StatusOr<FoundTopic> FindTopic(const std::string& name);
   std::shared_ptr<const Sizes> GetSizes(const Metadata& metadata);
+  std::shared_ptr<const kafka::BrokerConditions> GetConditions(const Metadata& metadata);
   std::shared_ptr<const TopicDetails> GetDetails(const std::string& name, const FoundTopic& found);
   // One request to each leader; `time` as for ListOffsets.
   ListedOffsets OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time,
@@ -65,6 +66,7 @@ class Cluster {
   Cached<Metadata> metadata_;
   std::string last_responder_;  // used only while metadata_ loads
   Cached<Sizes> sizes_;
+  Cached<kafka::BrokerConditions> conditions_;
   CachedByName<TopicDetails> details_;
 };
 

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -78,6 +79,29 @@ absl::StatusOr<std::vector<std::string>> Registry::PlaintextAddresses() const {
   }));
   if (addresses.empty() && secured) return NeedsKafkaConfig("no broker has a PLAINTEXT listener");
   return addresses;
+}
+
+kafka::BrokerConditions Registry::Conditions(const Metadata& metadata) const {
+  kafka::BrokerConditions conditions;
+  if (service_ == nullptr) return conditions;
+  int32_t id = 0;
+  const auto add_disks = [&](const service::ListEntry& entry) {
+    if (!absl::SimpleAtoi(entry.name, &id) || !metadata.brokers.contains(id)) return;
+    const auto stored = broker::cluster::DecodeBroker(entry.data.value_or(""), broker::BrokerId(id), 0);
+    if (!stored.ok()) return;
+    // bootstrap.servers may name another cluster with the same ids.
+    for (const broker::cluster::Endpoint& endpoint : stored->endpoints) {
+      if (AddressOf(endpoint) != metadata.brokers.at(id).address) continue;
+      conditions[id].directories = stored->disks.directories;
+      return;
+    }
+  };
+  const auto add_maintenance = [&](const service::ListEntry& entry) {
+    if (absl::SimpleAtoi(entry.name, &id) && conditions.contains(id)) conditions[id].maintenance = true;
+  };
+  if (ForEachChild(broker::cluster::kBrokerIdsPath, add_disks).ok())
+    ForEachChild(broker::cluster::kMaintenancePath, add_maintenance).IgnoreError();
+  return conditions;
 }
 
 absl::StatusOr<Metadata> Registry::Assignments() const {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "broker/tools/client/cluster_health.h"
 #include "broker/tools/console/requests.h"
 #include "coordinator/runtime/http/loop_caller.h"
 #include "coordinator/server/service/request.h"
@@ -26,6 +27,8 @@ class Registry {
   absl::StatusOr<std::vector<std::string>> PlaintextAddresses() const;
   // The topics and their replicas, for when no broker is online.
   absl::StatusOr<Metadata> Assignments() const;
+  // Of the brokers in `metadata` that are registered here, as far as their znodes can be read.
+  kafka::BrokerConditions Conditions(const Metadata& metadata) const;
 
  private:
   absl::Status ForEachChild(std::string_view path, const std::function<void(const service::ListEntry&)>& visit) const;

@@ -86,6 +86,7 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
   const Metadata& metadata = **loaded;
   kafka::ClusterHealth health;
   health.has_controller = metadata.controller >= 0;
+  health.conditions = *cluster.GetConditions(metadata);
   for (const auto& [id, broker] : metadata.brokers) {
     health.online.insert(id);
     health.duties[id] = {};

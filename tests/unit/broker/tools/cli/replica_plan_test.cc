@@ -28,6 +28,31 @@ int FewestMoves(std::vector<int> loads) {
   }
 }
 
+TEST(ReplicaPlan, BytesAreEvenedOutWithinTheRacksAndStaySo) {
+  const BrokerRacks racks = {{1, "a"}, {2, "b"}, {3, "a"}, {4, "b"}};
+  const PlacementGoal goal = {{}, true, {}, true};
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    Random random(seed);
+    Assignment before;
+    PartitionSizes sizes;
+    for (int32_t p = 0; p < 60; ++p) {
+      before[{"t", p}] = p % 2 == 0 ? std::vector{1, 2} : std::vector{3, 4};
+      sizes[{"t", p}] = static_cast<int64_t>(random.Below(p % 2 == 0 ? 1000 : 10));
+    }
+    Assignment after = PlanReplicas(before, racks, goal, sizes).value();
+    after.insert(before.begin(), before.end());
+    EXPECT_TRUE(PlanReplicas(after, racks, goal, sizes)->empty()) << seed;
+    std::vector<int64_t> bytes(racks.size());
+    for (const auto& [name, replicas] : after) {
+      EXPECT_EQ(RacksUsed(replicas, racks), 2u) << seed;
+      for (const int32_t id : replicas) bytes[id - 1] += sizes[name];
+    }
+    const auto [least, most] = std::ranges::minmax(bytes);
+    EXPECT_LE(most - least, most / 10) << seed;
+  }
+  EXPECT_TRUE(PlanReplicas({{{"t", 0}, {1}}}, racks, goal, {{{"t", 0}, 1000}})->empty()) << "a move would not help";
+}
+
 TEST(ReplicaPlan, RandomClustersKeepTheirReplicationAndRacksWithFewestMoves) {
   for (uint64_t seed = 0; seed < 600; ++seed) {
     SCOPED_TRACE(seed);
