@@ -14,6 +14,7 @@ target_include_directories(broker_protocol SYSTEM PUBLIC ${PROJECT_BINARY_DIR})
 
 synod_library(compression log/compression DEPS model LIBS snappy lz4 zstd z)
 synod_library(log log DEPS compression model coordinator_storage_files LIBS sodium)
+synod_library(disk disk DEPS log coordinator_storage_files)
 synod_library(access access DEPS model)
 synod_library(cluster cluster DEPS access model LIBS nlohmann_json::nlohmann_json)
 synod_library(replication replication DEPS protocol log cluster model coordinator_storage_files)
@@ -32,7 +33,7 @@ synod_library(node node
   DEPS offsets_topic users handlers protocol transaction group controller replication log cluster access model coordinator_audit
        coordinator_storage_files)
 synod_library(server server
-  DEPS node frontdoor users handlers peers coordination controller group replication cluster access log protocol model coordinator_client
+  DEPS node frontdoor users handlers peers coordination controller group replication cluster access disk log protocol model coordinator_client
        coordinator_runtime coordinator_http coordinator_audit coordinator_auth coordinator_net coordinator_storage_files coordinator_process
        coordinator_tls
   LIBS nlohmann_json::nlohmann_json re2 sodium)

@@ -29,7 +29,7 @@ synod_test_library(broker_test_support SOURCES support/memory_ensemble.cc suppor
 # The unit tests of every library run in release. Those of these libraries, which start threads or are called from several, also run
 # with both sanitizers, where searches get a tenth of their seeds; tests/lint checks the list.
 set(tsan_libraries base tls client recipes process storage_files net auth audit http storage transport zkobserver frontdoor_grpc
-  frontdoor_admin broker_log broker_tools_console)
+  frontdoor_admin broker_disk broker_log broker_tools_console)
 # The same in `--long` only: their tests run whole programs, so the tree would have to hold nearly everything.
 set(tsan_long_libraries server cli broker_coordination broker_server)
 # CI repeats these with the address sanitizer too, and `--long` all others. The sanitized simulators and fuzzers run most of their code.

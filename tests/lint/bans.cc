@@ -41,6 +41,7 @@ const std::vector<std::string_view> kAdapters = {
     "broker/peers/",
     "broker/frontdoor/",
     "broker/coordination/",
+    "broker/disk/",
     "broker/server/",
 };
 

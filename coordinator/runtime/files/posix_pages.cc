@@ -52,6 +52,8 @@ bool CanSendPages(const File& file) {
 // A direct write removes the page that it covers from the cache even while others refer to it, which
 // POSIX_FADV_DONTNEED does not. It writes the bytes that are there already.
 absl::Status DetachPage(File* file, const std::string& path, uint64_t size) {
+  if (auto* const wrapper = dynamic_cast<FileWrapper*>(file))
+    return wrapper->Apply([path, size](File* wrapped) { return DetachPage(wrapped, path, size); });
   if (!CanSendPages(*file)) return absl::OkStatus();
   const uint64_t position = size - size % kDirectBlockBytes;
   // A page that a socket refers to is never evicted.
@@ -72,6 +74,8 @@ absl::Status DetachPage(File* file, const std::string& path, uint64_t size) {
 }
 
 std::unique_ptr<MappedBytes> MappedBytes::Map(const File& file, uint64_t position, size_t size) {
+  const auto* const wrapper = dynamic_cast<const FileWrapper*>(&file);
+  if (wrapper != nullptr && !wrapper->FlushBefore(position + size)) return nullptr;
   const size_t skipped = position % PageBytes();
   void* const start =
       mmap(nullptr, skipped + size, PROT_READ, MAP_SHARED, DescriptorOf(file), static_cast<off_t>(position - skipped));

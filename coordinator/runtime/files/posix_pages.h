@@ -8,10 +8,21 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "coordinator/runtime/files/file.h"
 
 namespace synod::storage {
+
+// A file that passes its calls on to another, and may delay writes. The functions below work through it.
+class FileWrapper : public File {
+ public:
+  virtual const File& wrapped() const = 0;
+  // Passes on the writes before byte `end`. False: that failed, or takes too long.
+  virtual bool FlushBefore(uint64_t end) const = 0;
+  // Runs `work` on the wrapped file, after all writes. It must own what it uses: it may outlast a call that fails.
+  virtual absl::Status Apply(absl::AnyInvocable<absl::Status(File*)> work) = 0;
+};
 
 // -1 unless the file was opened by PosixFileSystem.
 int DescriptorOf(const File& file);

@@ -1,0 +1,331 @@
+#include "broker/disk/disk_queue.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "coordinator/base/check.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::broker::disk {
+namespace {
+
+constexpr absl::Duration kWaitSlice = absl::Milliseconds(10);
+// A write that takes longer is stalled.
+constexpr absl::Duration kBriefWait = absl::Milliseconds(50);
+// A file system may commit its journal several times before it reports that it is full.
+constexpr absl::Duration kRefusalWait = absl::Seconds(1);
+// How long the writer thread leaves writes to others.
+constexpr std::chrono::milliseconds kLinger(100);
+// With less free space the loop waits for each write, so that a full disk can refuse it (B12).
+constexpr uint64_t kAmpleBytes = 1 << 30;
+constexpr uint64_t kAllowanceBytes = 16 << 20;
+constexpr uint64_t kChunkOverheadBytes = 64;
+// A long backlog is written in steps, each of which makes room in the queue.
+constexpr uint64_t kStepBytes = 4 << 20;
+
+}  // namespace
+
+void DiskQueue::Start() {
+  SYNOD_CHECK(!caller_.joinable());
+  max_files_ = base_->MaxOpenFiles() / 8;
+  loop_ = std::this_thread::get_id();
+  caller_ = std::thread([this] { RunCalls(); });
+  writer_ = std::thread([this] { RunWrites(); });
+}
+
+void DiskQueue::Stop() {
+  if (!caller_.joinable()) return;
+  loop_ = std::thread::id();
+  {
+    const Lock lock(mutex_);
+    stopping_ = true;
+  }
+  wake_caller_.notify_one();
+  wake_writer_.notify_one();
+  caller_.join();
+  writer_.join();
+}
+
+// ---- failures ----
+
+absl::Status DiskQueue::StatusOf(const OpenFile* file) const {
+  return failed_ || (file != nullptr && file->failures != failures_) ? failure_ : absl::OkStatus();
+}
+
+absl::Status DiskQueue::status(const OpenFile* file) const {
+  const Lock lock(mutex_);
+  return StatusOf(file);
+}
+
+uint64_t DiskQueue::failures() const {
+  const Lock lock(mutex_);
+  return failures_;
+}
+
+void DiskQueue::Fail(absl::Status why) {
+  if (std::exchange(failed_, true)) return;
+  failure_ = std::move(why);
+  ++failures_;
+}
+
+absl::Status DiskQueue::Abandon(const std::string& path) {
+  Fail(absl::DeadlineExceededError(
+      absl::StrCat(path, ": the disk did not respond within ", absl::ToInt64Milliseconds(timeout_), " ms")));
+  return failure_;
+}
+
+bool DiskQueue::busy() const {
+  Lock lock(mutex_);
+  if (calls_.empty() && backlogs_.empty()) return false;
+  if (failed_ || stalled_) return true;
+  lock.unlock();
+  return waiters_.AnyBlocked(kBriefWait);
+}
+
+void DiskQueue::Reset() {
+  const Lock lock(mutex_);
+  // A write may have failed since the caller asked busy(). Those after it must still be dropped.
+  if (backlogs_.empty()) failed_ = false;
+}
+
+// ---- how the loop waits ----
+
+// Counts slices instead of reading a clock, so a process that was stopped loses at most one.
+bool DiskQueue::Await(Lock& lock, absl::Duration limit, absl::FunctionRef<bool()> done) {
+  while (limit > absl::ZeroDuration()) {
+    if (progress_.wait_for(lock, absl::ToChronoMicroseconds(std::min(limit, kWaitSlice)), done)) return true;
+    lock.unlock();
+    if (waiters_.AnyBlocked(absl::ZeroDuration())) limit -= kWaitSlice;
+    lock.lock();
+  }
+  return done();
+}
+
+bool DiskQueue::AwaitWriter(Lock& lock, absl::Duration limit, absl::FunctionRef<bool()> done) {
+  if (done()) return true;
+  urgent_ = true;
+  lock.unlock();
+  wake_writer_.notify_one();
+  lock.lock();
+  return Await(lock, limit, done);
+}
+
+bool DiskQueue::AwaitUnlessStalled(Lock& lock, absl::Duration limit, const After& writes) {
+  const auto written = [&] { return !IsQueued(writes); };
+  if (!stalled_ && !failed_) stalled_ = !AwaitWriter(lock, std::min(limit, timeout_), written);
+  return written();
+}
+
+bool DiskQueue::Flush(const After& writes) {
+  Lock lock(mutex_);
+  return AwaitUnlessStalled(lock, kBriefWait, writes) && StatusOf(writes.file.get()).ok();
+}
+
+// ---- calls ----
+
+absl::Status DiskQueue::Execute(const After& after, absl::FunctionRef<absl::Status()> work) {
+  SYNOD_RETURN_IF_ERROR(Drain(after));
+  absl::Status result = work();
+  if (!storage::IsOutOfDescriptors(result)) return result;
+  // Queued writes may hold the descriptors of closed files.
+  SYNOD_RETURN_IF_ERROR(Drain({.all = true}));
+  return work();
+}
+
+absl::Status DiskQueue::Call(const std::string& path, After after, Work work) {
+  // Without waiting for a write that hangs.
+  SYNOD_RETURN_IF_ERROR(status(after.file.get()));
+  if (!on_loop()) return Execute(after, [&] { return work(); });
+  Lock lock(mutex_);
+  calls_.emplace_back([this, after = std::move(after), work = std::move(work)]() mutable {
+    return Execute(after, [&] { return waiters_.Track([&] { return work(); }); });
+  });
+  lock.unlock();
+  wake_caller_.notify_one();
+  lock.lock();
+  return Await(lock, timeout_, [this] { return calls_.empty(); }) ? call_result_ : Abandon(path);
+}
+
+// The last close of a removed file writes to the disk. The loop's next call finds the descriptor free.
+void DiskQueue::Close(std::shared_ptr<OpenFile> file) {
+  {
+    const Lock lock(mutex_);
+    calls_.emplace_back([file = std::move(file)] { return absl::OkStatus(); });
+  }
+  wake_caller_.notify_one();
+}
+
+void DiskQueue::RunCalls() {
+  while (true) {
+    Lock lock(mutex_);
+    wake_caller_.wait(lock, [this] { return stopping_ || !calls_.empty(); });
+    if (calls_.empty()) return;
+    Work work = std::exchange(calls_.front(), nullptr);
+    lock.unlock();
+    absl::Status result = work();
+    waiters_.Release(std::move(work));
+    lock.lock();
+    call_result_ = std::move(result);
+    calls_.pop_front();
+    lock.unlock();
+    progress_.notify_all();
+  }
+}
+
+// ---- writes ----
+
+DiskQueue::Backlog* DiskQueue::Find(const std::string& identity) const {
+  const auto found = backlogs_.find(identity);
+  return found == backlogs_.end() ? nullptr : found->second.get();
+}
+
+bool DiskQueue::IsQueued(const After& writes) const {
+  if (writes.all) return !backlogs_.empty();
+  const Backlog* const backlog = writes.file == nullptr ? nullptr : Find(writes.file->identity);
+  return backlog != nullptr && backlog->chunks.front().offset < writes.end;
+}
+
+bool DiskQueue::HasAmpleSpace(const std::string& path, uint64_t bytes) {
+  if (space_misjudged_) return false;
+  uint64_t allowance = allowance_bytes_;
+  if (allowance >= bytes && allowance_bytes_.compare_exchange_strong(allowance, allowance - bytes)) return true;
+  const bool ample = base_->FreeSpace(storage::DirectoryOf(path)).value_or(0) >= kAmpleBytes + bytes;
+  allowance_bytes_ = ample ? kAllowanceBytes : 0;
+  return ample;
+}
+
+absl::Status DiskQueue::Write(const std::shared_ptr<OpenFile>& file, uint64_t offset,
+                              absl::Span<const std::string_view> parts) {
+  size_t size = 0;
+  for (const std::string_view part : parts) size += part.size();
+  if (size == 0) return status(file.get());
+  std::string bytes;
+  bytes.reserve(size);
+  for (const std::string_view part : parts) bytes.append(part);
+  const bool ample = HasAmpleSpace(file->path, size);
+
+  Lock lock(mutex_);
+  const auto fits = [&] {
+    if (failed_ || backlogs_.empty()) return true;
+    const Backlog* const backlog = Find(file->identity);
+    return queued_bytes_ + size <= max_bytes_ &&
+           (backlog == nullptr ? backlogs_.size() < max_files_ : backlog->chunks.back().end() == offset);
+  };
+  if (!AwaitWriter(lock, timeout_, fits)) return Abandon(file->path);
+  const bool awaited = !ample && AwaitUnlessStalled(lock, kRefusalWait, {.file = file});
+  SYNOD_RETURN_IF_ERROR(StatusOf(file.get()));
+  std::unique_ptr<Backlog>& backlog = backlogs_[file->identity];
+  if (backlog == nullptr) {
+    backlog = std::make_unique<Backlog>();
+    backlog->file = file;
+  }
+  backlog->chunks.push_back({offset, std::move(bytes), ++writes_});
+  queued_bytes_ += size + kChunkOverheadBytes;
+  if (std::exchange(writer_idle_, false)) wake_writer_.notify_one();
+  absl::Status result;
+  if (awaited) {
+    backlog->result = &result;
+    if (!AwaitUnlessStalled(lock, kRefusalWait, {.file = file})) Find(file->identity)->result = nullptr;
+  }
+  return result;
+}
+
+// Writes the file's chunks up to number `last`, or waits for the thread that does. After a failure it drops them.
+void DiskQueue::DrainFile(Lock& lock, const std::string& identity, uint64_t last) {
+  while (Backlog* const backlog = Find(identity)) {
+    std::deque<Chunk>& chunks = backlog->chunks;
+    if (chunks.front().number > last) return;
+    if (std::exchange(backlog->writing, true)) {
+      progress_.wait(lock);
+      continue;
+    }
+    const uint64_t offset = chunks.front().offset;
+    std::vector<std::string_view> parts;
+    for (const Chunk& chunk : chunks) {
+      if (chunk.offset - offset >= kStepBytes) break;
+      parts.emplace_back(chunk.bytes);
+    }
+    std::shared_ptr<OpenFile> file = backlog->file;
+    absl::Status result = StatusOf(file.get());
+    lock.unlock();
+    if (result.ok()) result = waiters_.Track([&] { return file->file->Write(offset, parts); });
+    lock.lock();
+    if (backlog->result != nullptr) {
+      *backlog->result = result;
+    } else if (!result.ok()) {
+      if (absl::IsResourceExhausted(result)) space_misjudged_ = true;
+      // With its own code, the log would take it for a refusal or for corrupt records.
+      Fail(absl::InternalError(result.message()));
+    }
+    for (const std::string_view part : parts) {
+      queued_bytes_ -= part.size() + kChunkOverheadBytes;
+      chunks.pop_front();
+    }
+    backlog->writing = false;
+    if (chunks.empty()) backlogs_.erase(identity);
+    if (backlogs_.empty()) stalled_ = false;
+    lock.unlock();
+    progress_.notify_all();
+    waiters_.Release(std::move(file));
+    lock.lock();
+  }
+}
+
+absl::Status DiskQueue::Drain(const After& after) {
+  Lock lock(mutex_);
+  const uint64_t last = writes_;
+  if (after.all) {
+    std::vector<std::string> identities;
+    identities.reserve(backlogs_.size());
+    for (const auto& [identity, backlog] : backlogs_) identities.push_back(identity);
+    for (const std::string& identity : identities) DrainFile(lock, identity, last);
+  } else if (IsQueued(after)) {
+    DrainFile(lock, after.file->identity, last);
+  }
+  return StatusOf(after.file.get());
+}
+
+void DiskQueue::RunWrites() {
+  Lock lock(mutex_);
+  while (!stopping_ || !backlogs_.empty()) {
+    wake_writer_.wait(lock, [this] { return stopping_ || !writer_idle_; });
+    const uint64_t writes = writes_;
+    const bool woken = wake_writer_.wait_for(lock, kLinger, [this] { return stopping_ || urgent_; });
+    urgent_ = false;
+    lock.unlock();
+    const auto began = std::chrono::steady_clock::now();
+    Drain({.all = true}).IgnoreError();
+    const bool quick = absl::FromChrono(std::chrono::steady_clock::now() - began) < kWaitSlice;
+    lock.lock();
+    if (woken) continue;
+    if (quick && !urgent_) stalled_ = false;
+    allowance_bytes_ = 0;  // others write to the disk too
+    writer_idle_ = writes == writes_;
+  }
+}
+
+std::optional<size_t> DiskQueue::CopyQueued(const OpenFile& file, uint64_t offset, size_t n, char* out) const {
+  const Lock lock(mutex_);
+  const Backlog* const backlog = Find(file.identity);
+  if (backlog == nullptr) return n;
+  const std::deque<Chunk>& chunks = backlog->chunks;
+  const uint64_t end = offset + n;
+  if (end > chunks.back().end()) return std::nullopt;
+  auto chunk = std::partition_point(chunks.begin(), chunks.end(), [&](const Chunk& c) { return c.end() <= offset; });
+  for (; chunk != chunks.end() && chunk->offset < end; ++chunk) {
+    const uint64_t from = std::max(offset, chunk->offset);
+    chunk->bytes.copy(out + (from - offset), end - from, from - chunk->offset);
+  }
+  return std::clamp(chunks.front().offset, offset, end) - offset;
+}
+
+uint64_t DiskQueue::QueuedEnd(const OpenFile& file) const {
+  const Lock lock(mutex_);
+  const Backlog* const backlog = Find(file.identity);
+  return backlog == nullptr ? 0 : backlog->chunks.back().end();
+}
+
+}  // namespace synod::broker::disk

@@ -1,0 +1,135 @@
+// What the loop has asked of one disk, and the threads that do it. The inner part of GuardedFileSystem.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <thread>
+
+#include "absl/container/btree_map.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "broker/disk/disk_waiters.h"
+#include "coordinator/runtime/files/file.h"
+
+namespace synod::broker::disk {
+
+// A file of the base file system.
+struct OpenFile {
+  std::unique_ptr<storage::File> file;
+  std::string path;
+  std::string identity;   // the same for all descriptors of a file
+  uint64_t failures = 0;  // DiskQueue::failures before it was opened
+};
+
+// Waking a thread costs more than a small write. So a write is left to the first thread that needs it, usually the one
+// that syncs the file. The writer thread takes the rest. Calls have a second thread, so that files can be opened and
+// read while a write hangs. Any thread, unless noted. The mutex is never held during a call of the disk.
+class DiskQueue {
+ public:
+  using Work = absl::AnyInvocable<absl::Status()>;
+  // The queued writes that must precede a call: all, or those of `file` if they begin before byte `end`.
+  struct After {
+    bool all = false;
+    std::shared_ptr<OpenFile> file = nullptr;
+    uint64_t end = UINT64_MAX;
+  };
+
+  DiskQueue(storage::FileSystem* base, uint64_t max_bytes) : base_(base), max_bytes_(max_bytes) {}
+
+  // The calling thread is the loop until Stop, which completes all work.
+  void Start();
+  void Stop();
+  bool on_loop() const { return loop_.load() == std::this_thread::get_id(); }
+
+  // `work` must own what it uses, because the loop may abandon it. `path` is for the error message.
+  absl::Status Call(const std::string& path, After after, Work work);
+  // Copies the queued bytes of a range to their place in `out`, and returns how many bytes precede them.
+  // Nothing: the range goes on after them.
+  std::optional<size_t> CopyQueued(const OpenFile& file, uint64_t offset, size_t n, char* out) const;
+  // 0 if the file has no queued writes.
+  uint64_t QueuedEnd(const OpenFile& file) const;
+  // A file that was open during a failure may lack writes, so it stays failed after Reset.
+  absl::Status status(const OpenFile* file = nullptr) const;
+  uint64_t failures() const;
+
+  // Loop thread only; see also StallGuard.
+  absl::Status Write(const std::shared_ptr<OpenFile>& file, uint64_t offset, absl::Span<const std::string_view> parts);
+  void Close(std::shared_ptr<OpenFile> file);
+  bool Flush(const After& writes);
+  void SetTimeout(absl::Duration timeout) { timeout_ = timeout; }
+  bool busy() const;
+  void Reset();
+
+ private:
+  using Lock = std::unique_lock<std::mutex>;
+  struct Chunk {
+    uint64_t offset;
+    std::string bytes;
+    uint64_t number;  // among all writes
+    uint64_t end() const { return offset + bytes.size(); }
+  };
+  // The queued writes of a file: at least one, and each begins where the previous one ends.
+  struct Backlog {
+    std::shared_ptr<OpenFile> file;
+    std::deque<Chunk> chunks;
+    bool writing = false;
+    absl::Status* result = nullptr;  // set while the loop waits for the only chunk
+  };
+
+  absl::Status Drain(const After& after);
+  absl::Status Execute(const After& after, absl::FunctionRef<absl::Status()> work);
+  bool HasAmpleSpace(const std::string& path, uint64_t bytes);
+  void RunCalls();
+  void RunWrites();
+
+  // These require the mutex. Those that take the lock release it meanwhile.
+  Backlog* Find(const std::string& identity) const;
+  bool IsQueued(const After& writes) const;
+  absl::Status StatusOf(const OpenFile* file) const;
+  void Fail(absl::Status why);
+  absl::Status Abandon(const std::string& path);
+  void DrainFile(Lock& lock, const std::string& identity, uint64_t last);
+  bool Await(Lock& lock, absl::Duration limit, absl::FunctionRef<bool()> done);
+  bool AwaitWriter(Lock& lock, absl::Duration limit, absl::FunctionRef<bool()> done);
+  bool AwaitUnlessStalled(Lock& lock, absl::Duration limit, const After& writes);
+
+  storage::FileSystem* const base_;
+  const uint64_t max_bytes_;
+  std::atomic<std::thread::id> loop_{std::thread::id()};
+  std::atomic<uint64_t> allowance_bytes_ = 0;  // may be queued before the free space is measured again
+  std::atomic<bool> space_misjudged_ = false;  // a queued write found no space, for example because of a quota
+  DiskWaiters waiters_;
+  absl::Duration timeout_ = absl::InfiniteDuration();
+  uint64_t max_files_ = 0;  // each backlog holds a descriptor
+  std::thread caller_;
+  std::thread writer_;
+
+  mutable std::mutex mutex_;  // guards the following
+  std::condition_variable wake_caller_;
+  std::condition_variable wake_writer_;
+  std::condition_variable progress_;
+  std::deque<Work> calls_;  // the first stays while it runs
+  absl::Status call_result_;
+  absl::btree_map<std::string, std::unique_ptr<Backlog>> backlogs_;  // by identity
+  uint64_t queued_bytes_ = 0;
+  uint64_t writes_ = 0;
+  absl::Status failure_;  // the latest
+  uint64_t failures_ = 0;
+  bool failed_ = false;
+  bool stalled_ = false;  // the loop gave up waiting for a write, and the disk has not caught up
+  bool urgent_ = false;   // the writer must not linger
+  bool writer_idle_ = true;
+  bool stopping_ = false;
+};
+
+}  // namespace synod::broker::disk

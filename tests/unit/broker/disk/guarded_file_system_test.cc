@@ -1,0 +1,257 @@
+// B23: a disk that hangs does not hang the loop. A timeout is set only while the disk is blocked.
+#include "broker/disk/guarded_file_system.h"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <cstdlib>
+#include <filesystem>
+#include <future>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "broker/disk/disk_waiters.h"
+#include "broker/log/log_files.h"
+#include "tests/support/eventually.h"
+#include "tests/unit/broker/disk/gated_disk.h"
+
+namespace synod::broker::disk {
+namespace {
+
+using Call = GatedDisk::Call;
+using storage::OpenMode;
+using synod::testing::Eventually;
+
+class GuardedFileSystemTest : public ::testing::Test {
+ protected:
+  static constexpr size_t kQueueBytes = 4096;
+
+  void SetUp() override {
+    ASSERT_NE(mkdtemp(directory_.data()), nullptr);
+    file_ = Open("a", OpenMode::kCreate);
+    Write(0, "old");
+    ASSERT_EQ(Stored(), "old");  // at once, because no thread is the loop yet
+    guard_->BindLoopThread();
+  }
+  void TearDown() override {
+    disk_.Thaw();
+    guard_.reset();
+    std::filesystem::remove_all(directory_);
+  }
+
+  std::string Path(const std::string& name = "a") const { return directory_ + "/" + name; }
+  std::unique_ptr<storage::File> Open(const std::string& name, OpenMode mode) {
+    return guard_->Open(Path(name), mode).value();
+  }
+  void Write(uint64_t offset, const std::string& bytes) { ASSERT_EQ(file_->WriteAt(offset, bytes), absl::OkStatus()); }
+  // What a killed process would leave.
+  std::string Stored(const std::string& name = "a") const {
+    return storage::ReadWhole(storage::PosixFileSystem().Open(Path(name), OpenMode::kRead).value().get()).value();
+  }
+  void Hang(Call call) {
+    disk_.Block(call);
+    guard_->SetTimeout(absl::Milliseconds(20));
+  }
+  void Recover() {
+    disk_.Thaw();
+    guard_->SetTimeout(absl::InfiniteDuration());
+    ASSERT_TRUE(Eventually([&] { return !guard_->busy(); }));
+    guard_->Reset();
+  }
+  static auto Elsewhere(auto work) { return std::async(std::launch::async, work); }
+
+  std::string directory_ = ::testing::TempDir() + "synod_XXXXXX";
+  GatedDisk disk_;
+  std::unique_ptr<GuardedFileSystem> guard_ = std::make_unique<GuardedFileSystem>(&disk_, kQueueBytes);
+  std::unique_ptr<storage::File> file_;
+};
+
+TEST_F(GuardedFileSystemTest, CallsOfTheLoopRunElsewhereAndKeepTheirErrors) {
+  std::thread::id opener = std::this_thread::get_id();
+  disk_.on_open = [&] { opener = std::this_thread::get_id(); };
+  EXPECT_TRUE(absl::IsNotFound(guard_->Open(Path("b"), OpenMode::kRead).status()));
+  EXPECT_NE(opener, std::this_thread::get_id());
+  EXPECT_EQ(guard_->List(directory_).value().at(0), "a");
+}
+
+TEST_F(GuardedFileSystemTest, AnAbandonedCallFailsEveryChangeUntilReset) {
+  Hang(Call::kOpen);
+  EXPECT_TRUE(absl::IsDeadlineExceeded(guard_->Open(Path("b"), OpenMode::kCreate).status()));
+  EXPECT_TRUE(guard_->busy());
+  EXPECT_TRUE(absl::IsDeadlineExceeded(guard_->status()));
+  EXPECT_FALSE(file_->WriteAt(3, "new").ok());
+  EXPECT_FALSE(Elsewhere([&] { return guard_->Remove(Path()); }).get().ok());
+  EXPECT_FALSE(Elsewhere([&] { return file_->Sync(); }).get().ok());
+  EXPECT_TRUE(guard_->Exists(Path()));
+  Recover();
+  EXPECT_EQ(disk_.open_files, 1);
+  EXPECT_FALSE(file_->Sync().ok());
+  EXPECT_TRUE(log::SyncPath(guard_.get(), Path()).ok());
+  EXPECT_EQ(Stored(), "old");
+}
+
+TEST_F(GuardedFileSystemTest, StalledWritesAreReadableThroughEveryDescriptor) {
+  disk_.Block(Call::kWrite);
+  Write(3, "12");
+  EXPECT_FALSE(guard_->Flush());
+  EXPECT_TRUE(guard_->busy());
+  Write(5, "345");
+  const auto other = Open("a", OpenMode::kRead);
+  const std::string all = "old12345";
+  EXPECT_EQ(storage::ReadWhole(other.get()).value(), all);
+  for (size_t from = 0; from < all.size(); ++from) {
+    for (size_t n = 0; from + n <= all.size(); ++n) {
+      std::string got(n + 1, '?');
+      EXPECT_EQ(other->ReadFromMemory(from, n, got.data()).value(), n);
+      EXPECT_EQ(got, all.substr(from, n) + "?");
+    }
+  }
+  disk_.Thaw();
+  EXPECT_TRUE(Eventually([&] { return guard_->Flush(); }));
+  EXPECT_EQ(Stored(), all);
+  EXPECT_FALSE(guard_->busy());
+}
+
+TEST_F(GuardedFileSystemTest, OtherThreadsWaitForAStalledWriteAlsoUnderANewName) {
+  ASSERT_TRUE(guard_->Rename(Path(), Path("b")).ok());
+  disk_.Block(Call::kWrite);
+  Write(3, "new");
+  auto synced = Elsewhere([&] { return log::SyncPath(guard_.get(), Path("b")); });
+  auto read = Elsewhere([&] { return storage::ReadWhole(file_.get()); });
+  EXPECT_TRUE(Eventually([&] { return guard_->busy(); }));
+  disk_.Thaw();
+  EXPECT_TRUE(synced.get().ok());
+  EXPECT_EQ(disk_.synced_bytes, 6U);
+  EXPECT_EQ(read.get().value(), "oldnew");
+}
+
+TEST_F(GuardedFileSystemTest, OnlyWrittenBytesAreMapped) {
+  disk_.Block(Call::kWrite);
+  Write(3, "new");
+  EXPECT_EQ(storage::MappedBytes::Map(*file_, 0, 4), nullptr);
+  EXPECT_NE(storage::MappedBytes::Map(*file_, 0, 3), nullptr);
+  Recover();
+  const auto mapped = storage::MappedBytes::Map(*file_, 0, 6);
+  ASSERT_NE(mapped, nullptr);
+  EXPECT_EQ(mapped->bytes(), "oldnew");
+}
+
+TEST_F(GuardedFileSystemTest, ChangesKeepTheirOrder) {
+  Write(3, "1234");
+  Write(2, "xy");
+  Write(4, "zzz");
+  ASSERT_TRUE(file_->Truncate(5).ok());
+  Write(5, "!");
+  Open("b", OpenMode::kCreate);
+  EXPECT_EQ(Stored(), "olxyz!");
+}
+
+TEST_F(GuardedFileSystemTest, AWriteThatNobodySyncsIsWritten) {
+  Write(3, "1");
+  EXPECT_TRUE(Eventually([&] { return Stored() == "old1"; }));
+  Write(4, "2");
+  guard_.reset();
+  EXPECT_EQ(Stored(), "old12");
+}
+
+TEST_F(GuardedFileSystemTest, AFullQueueTimesOutAndIsDropped) {
+  Hang(Call::kWrite);
+  Write(3, "1");
+  EXPECT_FALSE(guard_->Flush());
+  Write(4, "2");
+  EXPECT_TRUE(absl::IsDeadlineExceeded(file_->WriteAt(5, std::string(kQueueBytes, 'x'))));
+  Recover();
+  EXPECT_EQ(Stored(), "old1");
+}
+
+// B12
+TEST_F(GuardedFileSystemTest, ANearlyFullDiskRefusesTheWriteItself) {
+  disk_.free_bytes = 1 << 20;
+  disk_.full = true;
+  EXPECT_TRUE(absl::IsResourceExhausted(file_->WriteAt(3, "new")));
+  EXPECT_EQ(file_->Size().value(), 3U);
+  disk_.full = false;
+  Hang(Call::kWrite);
+  Write(3, "1");
+  Write(4, "2");
+  EXPECT_TRUE(guard_->status().ok());
+  Recover();
+  EXPECT_EQ(Stored(), "old12");
+}
+
+TEST_F(GuardedFileSystemTest, AWriteThatFailsLateIsNeitherARefusalNorCorruption) {
+  disk_.full = true;
+  Write(3, "new");
+  EXPECT_TRUE(absl::IsInternal(file_->Sync()));
+  EXPECT_FALSE(guard_->Flush());
+  char byte = 0;
+  EXPECT_TRUE(absl::IsInternal(file_->ReadFromMemory(3, 1, &byte).status()));
+  Recover();
+  // The reported free space is no longer trusted.
+  EXPECT_TRUE(absl::IsResourceExhausted(Open("a", OpenMode::kWrite)->WriteAt(3, "new")));
+}
+
+TEST_F(GuardedFileSystemTest, AnAbandonedReadLeavesTheBufferAlone) {
+  disk_.cached = false;
+  EXPECT_EQ(storage::ReadWhole(file_.get()).value(), "old");
+  Hang(Call::kRead);
+  char byte = '?';
+  EXPECT_TRUE(absl::IsDeadlineExceeded(file_->Read(0, 1, &byte).status()));
+  file_.reset();
+  disk_.Thaw();
+  guard_.reset();
+  EXPECT_EQ(byte, '?');
+  EXPECT_EQ(disk_.open_files, 0);
+}
+
+TEST_F(GuardedFileSystemTest, DetachPageIsBounded) {
+  Hang(Call::kApply);
+  EXPECT_TRUE(absl::IsDeadlineExceeded(storage::DetachPage(file_.get(), Path(), 1)));
+}
+
+TEST_F(GuardedFileSystemTest, TheLoopDoesNotWaitForAClose) {
+  Hang(Call::kClose);
+  file_.reset();
+  EXPECT_TRUE(Eventually([&] { return guard_->busy(); }));
+  EXPECT_TRUE(guard_->status().ok());
+  EXPECT_TRUE(absl::IsDeadlineExceeded(guard_->Remove(Path())));
+  Recover();
+  EXPECT_TRUE(guard_->Exists(Path()));
+}
+
+// B12
+TEST_F(GuardedFileSystemTest, AClosedFileFreesItsDescriptorForTheNextCall) {
+  disk_.descriptors = 1;
+  file_.reset();
+  EXPECT_TRUE(guard_->Open(Path(), OpenMode::kRead).ok());
+}
+
+TEST_F(GuardedFileSystemTest, ReadsAndSyncsSeeEveryEarlierWriteWhileOthersWriteThem) {
+  std::atomic<uint64_t> end = 3;
+  std::jthread syncer([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      const uint64_t before = end;
+      ASSERT_TRUE(log::SyncPath(guard_.get(), Path()).ok());
+      ASSERT_GE(disk_.synced_bytes, before);
+    }
+  });
+  std::string all = "old";
+  for (int i = 0; i < 2000; ++i) {
+    Write(all.size(), std::to_string(i));
+    all += std::to_string(i);
+    end = all.size();
+    ASSERT_EQ(storage::ReadWhole(file_.get()).value(), all);
+  }
+}
+
+TEST(DiskWaiters, AThreadThatCanRunIsNotBlocked) {
+  DiskWaiters waiters;
+  const auto look = [&] {
+    return waiters.AnyBlocked(absl::ZeroDuration()) ? absl::InternalError("blocked") : absl::OkStatus();
+  };
+  EXPECT_EQ(waiters.Track(look), absl::OkStatus());
+}
+
+}  // namespace
+}  // namespace synod::broker::disk
