@@ -28,7 +28,10 @@ absl::Status DowngradeGuard::Raise(storage::FileSystem* file_system, const std::
   file->reset();
   if (!absl::StrContains(text, kDowngradeNotice)) {
     SYNOD_RETURN_IF_ERROR(ReplaceFile(file_system, path, WithDowngradeGuard(text), /*durable=*/false));
-    SLOG_INFO("{}: storing transactions; releases before 0.3 cannot start on this directory any more", directory);
+    SLOG_INFO(
+        "{}: releases before 0.3 cannot start on this directory any more, because the broker stores transactions or "
+        "uses several directories",
+        directory);
   }
   // Also if it was guarded already: an earlier process may have exited before this sync.
   SYNOD_RETURN_IF_ERROR(file_system->SyncDirectory(directory));

@@ -1,4 +1,5 @@
-// Keeps releases 0.1 and 0.2, which would serve aborted records, from starting on a log directory with transactions.
+// Keeps releases 0.1 and 0.2 from starting on a log directory with transactions, whose aborted records they would
+// serve, or on one of several, where they would miss replicas.
 // They ignore the version in meta.properties, but refuse a broker.id that is not a number.
 #pragma once
 
@@ -13,7 +14,7 @@ namespace synod::broker::log {
 inline constexpr char kMetaProperties[] = "/meta.properties";
 // A guarded file has the id under this key, and the notice as the value of broker.id.
 inline constexpr char kGuardedBrokerIdKey[] = "synod.broker.id";
-inline constexpr char kDowngradeNotice[] = "this directory holds transactions and needs Synod 0.3 or later";
+inline constexpr char kDowngradeNotice[] = "this directory needs Synod 0.3 or later";
 
 // The guarded form of an unguarded meta.properties.
 std::string WithDowngradeGuard(std::string_view properties);

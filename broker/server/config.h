@@ -37,8 +37,9 @@ struct Listener {
 struct BrokerConfig {
   // options.id is kNoBroker if the ensemble is to draw one (broker.id=-1 or not there).
   BrokerOptions options;
-  int32_t reserved_broker_max_id = 1000;  // reserved.broker.max.id: drawn ids lie above it
-  std::vector<Listener> listeners;        // never empty
+  int32_t reserved_broker_max_id = 1000;      // reserved.broker.max.id: drawn ids lie above it
+  std::vector<std::string> removed_log_dirs;  // synod.log.dirs.removed: directory ids
+  std::vector<Listener> listeners;            // never empty
   // What is told to clients, and written into the ensemble. [0] is for the other brokers. A port of 0 stands for the
   // one that its listener got.
   std::vector<cluster::Endpoint> endpoints;
@@ -70,7 +71,7 @@ struct BrokerConfig {
   std::string message_format = "text";  // synod.messages.format
   std::string message_file;             // synod.messages.file; default standard error
   bool audit_enabled = false;           // synod.audit.enable
-  std::string audit_file;               // synod.audit.file; empty: in the log directory
+  std::string audit_file;               // synod.audit.file; empty: in a log directory
   // Keys and values in force, by key; secrets are left out. For operators.
   std::vector<std::pair<std::string, std::string>> given;
   // Those of them that have an effect, with nullopt for a secret. For DescribeConfigs.

@@ -29,6 +29,9 @@ class OpenAccess {
     if (config_.admin_enabled) SYNOD_RETURN_IF_ERROR(AdminPort());
     Authorization();
     SYNOD_RETURN_IF_ERROR(Ensemble());
+    report_.Section("log directories", absl::StrJoin(options_.log_dirs, ", "));
+    if (!options_.cordoned_log_dirs.empty()) report_.Fact("cordoned", absl::StrJoin(options_.cordoned_log_dirs, ", "));
+    if (!config_.removed_log_dirs.empty()) report_.Fact("removed", absl::StrJoin(config_.removed_log_dirs, ", "));
     report_.Section("audit log", config_.audit_enabled ? AuditFileOf(config_) : "off");
     if (!config_.audit_enabled) report_.Next("set synod.audit.enable=true");
     return report_.text();

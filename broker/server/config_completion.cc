@@ -13,6 +13,7 @@
 #include "absl/strings/str_split.h"
 #include "broker/cluster/group_settings.h"
 #include "broker/server/config_authorizer.h"
+#include "broker/server/config_log_dirs.h"
 #include "broker/server/config_security.h"
 #include "broker/server/ensemble_security.h"
 #include "broker/server/listeners.h"
@@ -25,6 +26,7 @@ constexpr std::string_view kCompleted[] = {"advertised.listeners",
                                            "broker.id",
                                            "broker.id.generation.enable",
                                            "controller.listener.names",
+                                           "cordoned.log.dirs",
                                            "inter.broker.listener.name",
                                            "listener.security.protocol.map",
                                            "listeners",
@@ -33,6 +35,7 @@ constexpr std::string_view kCompleted[] = {"advertised.listeners",
                                            "node.id",
                                            "reserved.broker.max.id",
                                            "security.inter.broker.protocol",
+                                           "synod.log.dirs.removed",
                                            "zookeeper.connect",
                                            "zookeeper.set.acl",
                                            "zookeeper.ssl.client.enable"};
@@ -47,7 +50,7 @@ class Completion {
     SYNOD_RETURN_IF_ERROR(CheckRoles());
     SYNOD_RETURN_IF_ERROR(CheckAddressFilter());
     SYNOD_RETURN_IF_ERROR(TakeId());
-    SYNOD_RETURN_IF_ERROR(TakeLogDirectory());
+    SYNOD_RETURN_IF_ERROR(CompleteLogDirs(&raw_));
     SYNOD_RETURN_IF_ERROR(TakeEnsemble());
     SYNOD_RETURN_IF_ERROR(CompleteListeners(host_name_, &raw_));
     SYNOD_RETURN_IF_ERROR(CompleteSecurity(&raw_));
@@ -120,24 +123,6 @@ class Completion {
           "unique, non-negative ID");
     }
     config_.options.id = BrokerId(static_cast<int32_t>(id));
-    return absl::OkStatus();
-  }
-
-  absl::Status TakeLogDirectory() {
-    const Property *many = raw_.Find("log.dirs"), *one = raw_.Find("log.dir");
-    const Property* property = many != nullptr ? many : one;
-    if (property == nullptr) {
-      return absl::InvalidArgumentError(
-          "log.dirs is missing: set it to the directory for partition data, as in log.dirs=/var/lib/synod-broker "
-          "(Kafka's default, /tmp/kafka-logs, is not used because a reboot may erase it)");
-    }
-    const std::vector<std::string> directories = runtime::SplitList(property->value);
-    if (directories.size() != 1) {
-      return InvalidProperty(*property, absl::StrCat("lists ", directories.size(),
-                                                     " directories, but a broker uses exactly one: combine the disks "
-                                                     "with RAID or LVM, or run one broker per disk"));
-    }
-    config_.options.log_dir = directories[0];
     return absl::OkStatus();
   }
 

@@ -110,6 +110,8 @@ void AddTopics(BrokerOptions* o, Setters* setters) {
 void AddReplication(BrokerOptions* o, Setters* setters) {
   setters->merge(Setters{
       {"synod.log.sync", Boolean(&o->sync_before_ack)},
+      {"synod.log.dir.slow.ms", Millis(&o->log_dir_slow, 1)},
+      {"synod.log.dir.stall.ms", Millis(&o->log_dir_stall, 1)},
       {"synod.features.hold.back", FeatureNames(&o->features_held_back)},
       {"replica.lag.time.max.ms", Millis(&o->replica_lag_time_max, 1, kInt64Max / 1000000)},
       {"replica.fetch.wait.max.ms", Millis(&o->replica_fetch_wait_max, 1)},
@@ -214,6 +216,7 @@ runtime::KeyTable MakeKeyTable(BrokerConfig* config) {
   AddDoors(config, &setters);
   std::vector<std::string> other_keys = {"broker.id", "listeners",         "advertised.listeners",
                                          "log.dirs",  "zookeeper.connect", "log.retention.hours"};
+  other_keys.insert(other_keys.end(), {"cordoned.log.dirs", "synod.log.dirs.removed"});
   other_keys.insert(other_keys.end(), {"authorizer.class.name", "super.users", "allow.everyone.if.no.acl.found"});
   other_keys.insert(other_keys.end(),
                     {"max.connections.per.ip", "max.connections.per.ip.overrides", "max.connection.creation.rate"});

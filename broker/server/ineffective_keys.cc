@@ -89,7 +89,7 @@ constexpr runtime::IneffectiveKey kTable[] = {
 
     // replication
     {"num.replica.fetchers", "", kOneLoop},
-    {"num.replica.alter.log.dirs.threads", "", "a broker has one log directory"},
+    {"num.replica.alter.log.dirs.threads", "", "each log directory has one thread that copies replicas"},
     {"replica.fetch.min.bytes", "1", "a follower's fetch returns as soon as any data is available"},
     {"replica.fetch.backoff.ms", "", kPeers},
     {"replica.socket.*", "", kPeers},
@@ -100,7 +100,7 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"log.flush.*", "", kSynced},
     {"log.message.timestamp.difference.max.ms", "",
      "log.message.timestamp.before.max.ms and log.message.timestamp.after.max.ms replace it"},
-    {"log.dir.failure.timeout.ms", "", "a broker exits immediately when its disk fails"},
+    {"log.dir.failure.timeout.ms", "", "a broker reports a failed log directory at once and keeps running"},
     {"num.recovery.threads.per.data.dir", "", "logs are recovered one at a time, each from its last synced offset"},
     {"log.cleaner.enable", "true", "topics with cleanup.policy=compact are always compacted"},
     {"log.cleaner.*", "", kCompaction},
@@ -147,8 +147,8 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"replication.quota.*", "", "replication throttles average over one second"},
     {"leader.replication.throttled.*", "", kDynamic},
     {"follower.replication.throttled.*", "", kDynamic},
-    {"replica.alter.log.dirs.io.max.bytes.per.second", "", "a broker has one log directory"},
-    {"alter.log.dirs.replication.quota.*", "", "a broker has one log directory"},
+    {"replica.alter.log.dirs.io.max.bytes.per.second", "", kDynamic},
+    {"alter.log.dirs.replication.quota.*", "", "replication throttles average over one second"},
     {"client.quota.callback.class", "", kNoJava},
     {"kafka.metrics.*", "", kMetrics},
     {"metric.reporters", "", kMetrics},

@@ -25,7 +25,7 @@
 #include "broker/server/dynamic_settings.h"
 #include "broker/server/ensemble_security.h"
 #include "broker/server/listener_security.h"
-#include "broker/server/log_directory.h"
+#include "broker/server/volumes.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -33,8 +33,6 @@
 #include "coordinator/base/system_random.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/runtime/auth/scram.h"
-#include "coordinator/runtime/files/posix_file.h"
-#include "coordinator/runtime/files/sync_pool.h"
 #include "coordinator/runtime/process/loop.h"
 #include "coordinator/runtime/process/process_info.h"
 #include "coordinator/runtime/process/stall_detector.h"
@@ -86,6 +84,7 @@ struct Server::Impl {
     admin.reset();
     if (audit != nullptr) audit->Close();
     // What runs there may use any part.
+    volumes.StopWorkers();
     worker.Stop();
     disk_reads.Stop();
     validation.Stop();
@@ -93,7 +92,7 @@ struct Server::Impl {
 
   // ---- starting ----
   absl::Status Start();
-  absl::Status OpenDirectory();
+  absl::Status OpenDirectories();
   void OpenAdmin();
   absl::Status FindCluster();
   void BuildNode();
@@ -114,6 +113,7 @@ struct Server::Impl {
   void OnImage(const cluster::ImageDelta& delta);
   void OnRegistered(const Registration& registration);
   void CheckAdvertised();
+  void KeepAuditOnWorkingDisk();
   node::Figures Figures() const;
 
   // ---- leaving ----
@@ -126,10 +126,9 @@ struct Server::Impl {
   ServerHooks hooks;
   TaskScope scope;
   SystemClock clock;
-  storage::PosixFileSystem files;
   process::Loop loop;
   StallTracker sync_stalls = process::NewSyncTracker(&clock);
-  storage::SyncPool syncs{&loop, nullptr, storage::SyncPool::kThreads, &sync_stalls};
+  Volumes volumes;
   process::WorkerThread worker;
   process::WorkerThread disk_reads;
   process::WorkerThread validation;
@@ -138,8 +137,7 @@ struct Server::Impl {
   const std::shared_ptr<auth::ScramUsers> scram_users = std::make_shared<auth::ScramUsers>();
   ListenerSecurity security;
   EnsembleAccess ensemble_access;
-  std::unique_ptr<LogDirectory> directory;
-  std::unique_ptr<audit::Log> audit;  // null while auditing is off
+  std::unique_ptr<AuditLog> audit;  // null while auditing is off
   cluster::ClusterImage image;
   std::unique_ptr<coordination::Ensemble> ensemble;
   std::unique_ptr<cluster::GuardedStore> guarded_store;
@@ -165,20 +163,21 @@ absl::Status Server::Impl::Start() {
     SYNOD_ASSIGN_OR_RETURN(admin_tls, tls_reloader.Load(*config.admin_tls, tls::Role::kServer));
   }
   SYNOD_ASSIGN_OR_RETURN(ensemble_access, LoadEnsembleAccess(config, &tls_reloader));
-  SYNOD_RETURN_IF_ERROR(OpenDirectory());
-  SYNOD_ASSIGN_OR_RETURN(audit, OpenAuditLog(config));
+  SYNOD_RETURN_IF_ERROR(OpenDirectories());
+  SYNOD_ASSIGN_OR_RETURN(audit, AuditLog::Open(config, volumes.UsablePaths()));
   // From now on /ready says what is missing.
   OpenAdmin();
   SYNOD_RETURN_IF_ERROR(FindCluster());
   SYNOD_RETURN_IF_ERROR(FollowCluster());
   SYNOD_RETURN_IF_ERROR(Listen());
   SYNOD_RETURN_IF_ERROR(Register());
+  if (audit != nullptr && options.log_dirs.size() > 1) KeepAuditOnWorkingDisk();
   return absl::OkStatus();
 }
 
-absl::Status Server::Impl::OpenDirectory() {
-  SYNOD_ASSIGN_OR_RETURN(directory, LogDirectory::Open(&files, options.log_dir, options.id, FreshId()));
-  if (options.id == kNoBroker) options.id = directory->identity().broker;
+absl::Status Server::Impl::OpenDirectories() {
+  SYNOD_RETURN_IF_ERROR(volumes.Open(config, FreshId, &loop, &sync_stalls));
+  if (options.id == kNoBroker) options.id = volumes.directories()->identity().broker;
   return absl::OkStatus();
 }
 
@@ -237,8 +236,8 @@ absl::Status Server::Impl::FindCluster() {
   SYNOD_ASSIGN_OR_RETURN(ensemble, coordination::Ensemble::Start(ensemble_access.options, &loop,
                                                                  [this](SessionState state) { OnSession(state); }));
   SYNOD_ASSIGN_OR_RETURN(std::string cluster_id, AskEnsemble<std::string>([&](auto done) {
-                           coordination::FindClusterId(ensemble.get(), directory->identity().cluster_id, FreshId(),
-                                                       std::move(done));
+                           coordination::FindClusterId(ensemble.get(), volumes.directories()->identity().cluster_id,
+                                                       FreshId(), std::move(done));
                          }));
   if (config.ensemble_set_acl) {
     SYNOD_ASSIGN_OR_RETURN(const auto warnings,
@@ -255,7 +254,7 @@ absl::Status Server::Impl::FindCluster() {
   SetLogPrefix(absl::StrCat("broker ", options.id.value()));
   if (audit != nullptr) audit->SetNode(absl::StrCat("broker ", options.id.value()));
   image.ExpectClusterId(cluster_id);
-  return directory->Save(options.id, std::move(cluster_id));
+  return volumes.directories()->Save(options.id, std::move(cluster_id));
 }
 
 void Server::Impl::BuildNode() {
@@ -268,11 +267,12 @@ void Server::Impl::BuildNode() {
   parts.options = &options;
   parts.clock = &clock;
   parts.loop = &loop;
-  parts.worker = &worker;
   parts.disk_reads = &disk_reads;
   parts.validation = &validation;
-  parts.files = &files;
-  parts.sync_runner = &syncs;
+  parts.volumes = volumes.List();
+  parts.on_disk_report = [this](const cluster::DiskReport& report) {
+    if (registrar != nullptr) registrar->SetDisks(report);
+  };
   guarded_store = std::make_unique<cluster::GuardedStore>(ensemble.get(), &image, &loop);
   parts.store = guarded_store.get();
   parts.image = &image;
@@ -324,7 +324,8 @@ absl::Status Server::Impl::Listen() {
 absl::Status Server::Impl::Register() {
   coordination::RegistrarOptions how;
   how.broker.id = options.id;
-  how.broker.registration.log_dir_id = directory->identity().directory_id;
+  how.broker.registration.log_dir_id = volumes.directories()->identity().storage_id;
+  how.broker.disks = node->disk_report();
   how.broker.endpoints = endpoints;
   how.broker.rack = options.rack;
   how.broker.ensemble_identity = ensemble_access.identity;
@@ -386,6 +387,16 @@ void Server::Impl::CheckAdvertised() {
   });
 }
 
+void Server::Impl::KeepAuditOnWorkingDisk() {
+  const auto& all = node->replicas()->directories();
+  const auto works = [](const auto& directory) { return directory->open() && !directory->slow(); };
+  const replication::LogDirectory* const used = all.Find(audit->directory());
+  if (used == nullptr) return;
+  const auto other = std::find_if(all.begin(), all.end(), works);
+  if (!works(used) && other != all.end()) audit->MoveTo((*other)->path(), (*other)->volume().reads);
+  loop.PostAfter(absl::Seconds(1), scope.Bind([this] { KeepAuditOnWorkingDisk(); }));
+}
+
 node::Figures Server::Impl::Figures() const {
   node::Figures figures = node == nullptr ? node::Figures() : node->GetFigures();
   figures.broker = options.id;
@@ -440,6 +451,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const BrokerConfig& config
 }
 
 void Server::Run() {
+  impl_->volumes.BindLoopThread();
   const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
   if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStart"});
   impl_->loop.Run();

@@ -18,13 +18,13 @@ struct ServerHooks {
   std::function<void(absl::Status)> fatal;
 };
 
-// One loop (the thread that calls Start and Run), and beside it those of the syncs, a worker, the client library's and
+// One loop (the thread that calls Start and Run), and beside it those of each disk, a worker, the client library's and
 // the admin door's.
 class Server {
  public:
-  // Takes the log directory, finds the ensemble and its cluster, listens, and registers, in this order: nobody is sent
-  // to a broker that does not listen, and whoever comes is told of the whole cluster. Returns when it serves. A taken
-  // admin port is a warning, everything else an error with a text for people: those of LogDirectory::Open;
+  // Takes the log directories, finds the ensemble and its cluster, listens, and registers, in this order: nobody is
+  // sent to a broker that does not listen, and whoever comes is told of the whole cluster. Returns when it serves. A
+  // taken admin port is a warning, everything else an error with a text for people: those of DirectorySet::Open;
   // FailedPrecondition: the log directory belongs to another cluster, or another broker has this id; Unavailable: the
   // ensemble does not answer in time, or a listener's address is taken or not ours. Ports may be 0: any free one.
   static absl::StatusOr<std::unique_ptr<Server>> Start(const BrokerConfig& config, ServerHooks hooks = {});

@@ -10,7 +10,8 @@ set(sources key_store.cc zookeeper_login.cc zookeeper_files.cc zookeeper_peer.cc
 set(wanted coordinator/raft/transport/frame.cc coordinator/raft/transport/message_codec.cc coordinator/server/config/config*.cc
   coordinator/server/config/ineffective_keys.cc coordinator/server/config/server_list.cc coordinator/runtime/program/access_report.cc
   coordinator/runtime/program/config_*.cc coordinator/runtime/program/key_table.cc broker/server/config*.cc broker/server/ensemble_security.cc
-  broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/log_directory.cc broker/frontdoor/frame_reader.cc
+  broker/server/ineffective_keys.cc broker/server/listeners.cc broker/server/directory_set.cc broker/server/meta_properties.cc
+  broker/frontdoor/frame_reader.cc
   broker/frontdoor/sasl_session.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
   broker/replication/quarantine.cc broker/replication/replica_directory.cc broker/tools/console/record_batch.cc broker/tools/console/requests.cc
   broker/group/consumer/records.cc broker/group/pending_offsets.cc broker/transaction/record.cc

@@ -12,7 +12,7 @@
 #include "broker/group/znodes.h"
 #include "broker/log/log_state.h"
 #include "broker/replication/high_watermarks.h"
-#include "broker/server/log_directory.h"
+#include "broker/server/directory_set.h"
 #include "broker/transaction/record.h"
 #include "coordinator/base/crc32c.h"
 #include "tests/fuzz/again.h"
@@ -55,9 +55,11 @@ void CheckLogDirectory(std::string_view bytes) {
   sim::SimDisk disk;
   SYNOD_CHECK(disk.CreateDirectories("/logs").ok());
   disk.Put("/logs/meta.properties", std::string(bytes));
-  const auto open = [&disk] { return broker::server::LogDirectory::Open(&disk, "/logs", broker::kNoBroker, "fresh"); };
-  const auto directory = open();
-  SYNOD_CHECK(directory.ok() || absl::IsDataLoss(directory.status())) << directory.status().ToString();
+  const auto set = broker::server::DirectorySet::Open(
+      {{{"/logs", &disk}, {"/more", &disk}}, broker::kNoBroker, {}, [] { return "fresh"; }});
+  SYNOD_CHECK(set.ok() || absl::IsDataLoss(set.status()) || absl::IsFailedPrecondition(set.status()))
+      << set.status().ToString();
+  if (set.ok()) SYNOD_CHECK(!(*set)->Verify(1).ok());
 }
 
 constexpr std::array<Check, 4> kFiles = {CheckIndex, CheckCheckpoint, CheckHighWatermarks, CheckLogDirectory};

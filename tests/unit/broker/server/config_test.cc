@@ -62,7 +62,7 @@ group.initial.rebalance.delay.ms=0
                                                     {}, "host.example");
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_EQ(config->options.id, BrokerId(0));
-  EXPECT_EQ(config->options.log_dir, "/tmp/kafka-logs");
+  EXPECT_EQ(config->options.log_dirs.at(0), "/tmp/kafka-logs");
   EXPECT_EQ(config->options.group_initial_rebalance_delay, absl::ZeroDuration());
   EXPECT_EQ(config->ensemble, "localhost:2181");
   EXPECT_THAT(config->listeners, ElementsAre(Listener{"PLAINTEXT", "127.0.0.1", 9092}));
@@ -253,11 +253,28 @@ TEST(BrokerConfig, WithoutAnIdTheEnsembleDrawsOne) {
   EXPECT_EQ(Parse("broker.id.generation.enable=false\n", {"broker.id=1001"})->options.id, BrokerId(1001));
 }
 
-TEST(BrokerConfig, ABrokerHasOneLogDirectory) {
-  EXPECT_EQ(Parse("log.dir=/other\n")->options.log_dir, "/data") << "log.dirs counts more";
-  EXPECT_EQ(Parse("log.dir=/other\n", {"log.dirs="})->options.log_dir, "/other");
-  EXPECT_THAT(ErrorOf("", {"log.dirs=/a,/b"}),
-              AllOf(StartsWith("--override log.dirs=/a,/b: lists 2 directories"), HasSubstr("RAID")));
+TEST(BrokerConfig, LogDirsAreSeparateDirectories) {
+  const absl::StatusOr<BrokerConfig> config = Parse(
+      "cordoned.log.dirs=/ab//\nsynod.log.dirs.removed=AAAAAAAAAAAAAAAAAAAAAQ\nsynod.log.dir.slow.ms=7\n"
+      "synod.log.dir.stall.ms=3\n",
+      {"log.dirs=/a/, /ab,a"});
+  ASSERT_TRUE(config.ok()) << config.status();
+  EXPECT_THAT(config->options.log_dirs, ElementsAre("/a", "/ab", "a"));
+  EXPECT_THAT(config->options.cordoned_log_dirs, ElementsAre("/ab"));
+  EXPECT_THAT(config->removed_log_dirs, ElementsAre("AAAAAAAAAAAAAAAAAAAAAQ"));
+  EXPECT_EQ(config->options.log_dir_slow, absl::Milliseconds(7));
+  EXPECT_EQ(config->options.log_dir_stall, absl::Milliseconds(3));
+  EXPECT_THAT(Parse("cordoned.log.dirs=*\n")->options.cordoned_log_dirs, ElementsAre("/data"));
+  EXPECT_THAT(ErrorOf("", {"log.dirs=/a,//a/."}), HasSubstr("lists /a twice"));
+  EXPECT_THAT(ErrorOf("", {"log.dirs=/a/b,/a"}), HasSubstr("/a/b and /a are nested"));
+  EXPECT_THAT(ErrorOf("", {"log.dirs=,"}), HasSubstr("at least one directory"));
+  EXPECT_THAT(ErrorOf("cordoned.log.dirs=/b\n"), HasSubstr("/b is not in log.dirs"));
+  EXPECT_THAT(ErrorOf("synod.log.dirs.removed=/b\n"), HasSubstr("/b is not a directory id"));
+}
+
+TEST(BrokerConfig, LogDirsOrLogDirIsRequired) {
+  EXPECT_EQ(Parse("log.dir=/other\n")->options.log_dirs.at(0), "/data") << "log.dirs counts more";
+  EXPECT_EQ(Parse("log.dir=/other\n", {"log.dirs="})->options.log_dirs.at(0), "/other");
   EXPECT_THAT(ErrorOf("", {"log.dirs="}), StartsWith("log.dirs is missing"));
 }
 

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <filesystem>
 #include <future>
 #include <thread>
 #include <utility>
@@ -93,6 +94,26 @@ TEST_F(ServerTest, B2ServesRegisteredAndLeavesInOrder) {
 
   RunningBroker again(Config());
   EXPECT_TRUE(again.status().ok()) << again.status();
+}
+
+TEST_F(ServerTest, B24ADirectoryComesOnlineWhenMountedAndTheAuditLogAvoidsAnOfflineOne) {
+  const std::string a = directory_.path() + "/a", b = directory_.path() + "/b", away = directory_.path() + "/away";
+  const BrokerConfig config = Config(absl::StrCat("log.dirs=", a, ",", b, "\nsynod.audit.enable=true\n"));
+  {
+    const RunningBroker first(config);
+    ASSERT_TRUE(first.status().ok()) << first.status();
+    ASSERT_TRUE(Eventually(
+        [&] { return coordinator_.Call(synod::server::testing::GetRequest("/kafka/synod/features")).ok(); }));
+  }
+  ASSERT_TRUE(std::filesystem::remove(a + "/audit.log"));
+  std::filesystem::rename(a, away);
+  RunningBroker broker(config);
+  ASSERT_TRUE(broker.status().ok()) << broker.status();
+  EXPECT_FALSE(std::filesystem::exists(a));
+  EXPECT_TRUE(std::filesystem::exists(b + "/audit.log"));
+  std::filesystem::rename(away, a);
+  std::filesystem::rename(b, away);
+  EXPECT_TRUE(Eventually([&] { return std::filesystem::exists(a + "/audit.log"); }));
 }
 
 TEST_F(ServerTest, AnAdvertisedAddressIsProved) {
