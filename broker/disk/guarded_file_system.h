@@ -34,7 +34,7 @@ class GuardedFileSystem final : public storage::FileSystem, public log::StallGua
   void BindLoopThread();
 
   void SetTimeout(absl::Duration timeout) override;
-  bool Flush();
+  bool Flush() override;
   bool busy() const override;
   absl::Status status() const override;
   void Reset() override;

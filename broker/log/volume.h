@@ -19,6 +19,8 @@ class StallGuard {
   virtual ~StallGuard() = default;
   // A call that takes longer is abandoned and returns DeadlineExceeded. Infinite at first.
   virtual void SetTimeout(absl::Duration timeout) = 0;
+  // Waits briefly until the kernel has all writes of the loop, so that they survive the process. False: it does not.
+  virtual bool Flush() = 0;
   // The disk is behind with a call of the loop. Work that can wait should not start now.
   virtual bool busy() const = 0;
   // Not OK: a call was abandoned, or a write failed after it had returned. Until Reset, every change and every sync

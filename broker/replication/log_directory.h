@@ -64,6 +64,8 @@ class LogDirectory {
   void Stop() { stopped_ = true; }
   // A write or sync has failed. Nothing counts as synced any more, and nobody may write until it is open again.
   void Fail(const absl::Status& why);
+  // For whoever acknowledges without a sync. False: the appends may not even survive the process, so sync after all.
+  bool Flush() const { return volume_.guard == nullptr || volume_.guard->Flush(); }
   // All its logs were closed cleanly.
   absl::Status MarkClean();
 

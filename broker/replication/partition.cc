@@ -46,9 +46,7 @@ void Partition::ReplaceLog(LogDirectory* directory, std::unique_ptr<log::Partiti
   Sync([this] { OnSynced(); });
 }
 
-int64_t Partition::own_offset() const {
-  return surroundings_->options->sync_before_ack ? log_->synced_offset() : log_->end_offset();
-}
+int64_t Partition::own_offset() const { return needs_sync_ ? log_->synced_offset() : log_->end_offset(); }
 
 int64_t Partition::ReadLimit(Isolation isolation) const {
   if (isolation == Isolation::kReplica) return log_->end_offset();
@@ -179,7 +177,8 @@ log::Appended Partition::FinishAppend(absl::StatusOr<log::Appended> appended, si
   leadership_->OnAppended(appended->base_offset, surroundings_->clock->Monotonic());
   if (leadership_->state().unused) MaybeWantChange();
   Notify(PartitionObserver::Change::kAppended);
-  if (surroundings_->options->sync_before_ack) {
+  OnAppended();
+  if (needs_sync_) {
     Sync([this] { OnSynced(); });
   } else {
     OnSynced();

@@ -211,6 +211,7 @@ class Partition {
   void LogInfo(std::string kind, std::string detail);
   // Logs how the in-sync set differs from `before`.
   void LogInSyncChange(const std::vector<BrokerId>& before);
+  void OnAppended() { needs_sync_ = surroundings_->options->sync_before_ack || !directory_->Flush(); }
   void OnSynced();
   void MaybeWantChange();
   // After a shortage the log is intact, and whoever asked tries again (B12).
@@ -254,6 +255,7 @@ class Partition {
   uint64_t rewrites_ = 0;
   bool compaction_held_ = false;
   bool compacting_ = false;
+  bool needs_sync_ = surroundings_->options->sync_before_ack;  // before own_offset() covers the last append
   bool retired_ = false;
 };
 

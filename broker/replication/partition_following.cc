@@ -122,6 +122,7 @@ Partition::Taken Partition::StartAnewAt(int64_t offset, const char* cause) {
 
 Partition::Taken Partition::TakeRecords(std::string_view records) {
   absl::Status status = log_->AppendAsFollower(records, surroundings_->clock->WallMillis());
+  OnAppended();
   if (absl::IsInvalidArgument(status)) {
     SLOG_WARN_LIMITED("{}: rejected records fetched from leader {}: {}", name_.ToString(), leader_.value(),
                       std::string(status.message()));

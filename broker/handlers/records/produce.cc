@@ -238,7 +238,8 @@ void Produce::AppendAdmitted(const std::shared_ptr<Answer>& answer, replication:
   starts_.Appended(*partition, header);
   entry->base_offset = appended.base_offset;
   entry->log_append_time_ms = appended.append_time_ms;
-  if (answer->acks == kAcksAll) answer->AwaitReplicas(partition, appended.last_offset + 1, entry);
+  if (answer->acks == kAcksAll || (answer->acks == 1 && !partition->directory()->Flush()))
+    answer->AwaitReplicas(partition, appended.last_offset + 1, entry);
 }
 
 void Produce::RefuseAsNotLed(Answer* answer, const std::string& topic, ErrorCode error, Entry* entry) const {
