@@ -54,7 +54,8 @@ class SimFile : public storage::File {
     std::string bytes;
     for (std::string_view part : parts) bytes.append(part);
     if (!fault.ok()) {
-      if (!disk_->stopped_) inode_->Put(offset, std::string_view(bytes).substr(0, bytes.size() / 2));
+      if (!disk_->stopped_ && disk_->outage_ == Outage::kNone)
+        inode_->Put(offset, std::string_view(bytes).substr(0, bytes.size() / 2));
       return fault;
     }
     uint64_t end = offset + bytes.size();
@@ -93,7 +94,7 @@ class SimFile : public storage::File {
     SYNOD_RETURN_IF_ERROR(Alive());
     ++disk_->syncs_;
     absl::Status fault = disk_->Hit(&disk_->sync_fault_, path_);
-    if (disk_->stopped_) return fault;
+    if (disk_->stopped_ || disk_->outage_ == Outage::kReadOnly) return fault;
     if (fault.ok()) {
       inode_->durable.resize(inode_->data.size(), '\0');
       for (const auto& [sector, versions] : inode_->dirty) {
@@ -176,8 +177,15 @@ class SimLock : public storage::FileLock {
 SimDisk::SimDisk() { directories_ = {"/", "."}; }
 SimDisk::~SimDisk() = default;
 
+absl::Status SimDisk::CheckOutage(const std::string& path, bool changes) const {
+  if (outage_ == Outage::kDead) return absl::DataLossError(absl::StrCat(path, ": Input/output error"));
+  if (outage_ == Outage::kNone || !changes) return absl::OkStatus();
+  return absl::PermissionDeniedError(absl::StrCat(path, ": Read-only file system"));
+}
+
 absl::Status SimDisk::Hit(Countdown* countdown, const std::string& path) {
   if (stopped_) return absl::FailedPreconditionError(absl::StrCat(path, ": the process is gone"));
+  SYNOD_RETURN_IF_ERROR(CheckOutage(path, /*changes=*/countdown != &read_fault_));
   if (!countdown->left) return absl::OkStatus();
   if (*countdown->left > 0) {
     --*countdown->left;
@@ -213,6 +221,7 @@ void SimDisk::ClearFaults() {
 }
 
 absl::Status SimDisk::MayOpen(const std::string& path) const {
+  SYNOD_RETURN_IF_ERROR(CheckOutage(path, /*changes=*/false));
   if (forbidden_.contains(path)) return absl::PermissionDeniedError(absl::StrCat("open ", path, ": Permission denied"));
   if (open_files() < max_open_files_) return absl::OkStatus();
   return storage::OutOfDescriptorsError(absl::StrCat("open ", path, ": Too many open files"));
@@ -369,6 +378,7 @@ absl::Status SimDisk::Rename(const std::string& from, const std::string& to) {
 
 absl::Status SimDisk::Remove(const std::string& path) {
   if (stopped_) return absl::FailedPreconditionError(absl::StrCat(path, ": the process is gone"));
+  SYNOD_RETURN_IF_ERROR(CheckOutage(path, /*changes=*/true));
   if (!names_.contains(path)) return absl::NotFoundError(absl::StrCat("remove ", path, ": No such file or directory"));
   NameChange change{path, "", nullptr};
   Apply(change, &names_);
@@ -391,10 +401,13 @@ absl::StatusOr<std::vector<std::string>> SimDisk::List(const std::string& direct
   return std::vector<std::string>(found.begin(), found.end());
 }
 
-bool SimDisk::Exists(const std::string& path) { return names_.contains(path) || directories_.contains(path); }
+bool SimDisk::Exists(const std::string& path) {
+  return outage_ != Outage::kDead && (names_.contains(path) || directories_.contains(path));
+}
 
 absl::Status SimDisk::CreateDirectories(const std::string& path) {
   if (names_.contains(path)) return absl::AlreadyExistsError(absl::StrCat(path, " is a file"));
+  SYNOD_RETURN_IF_ERROR(CheckOutage(path, /*changes=*/!directories_.contains(path)));
   for (std::string p = path; directories_.insert(p).second; p = DirectoryOf(p)) {
   }
   return absl::OkStatus();
@@ -402,6 +415,7 @@ absl::Status SimDisk::CreateDirectories(const std::string& path) {
 
 absl::Status SimDisk::RemoveDirectory(const std::string& path) {
   if (stopped_) return absl::FailedPreconditionError(absl::StrCat(path, ": the process is gone"));
+  SYNOD_RETURN_IF_ERROR(CheckOutage(path, /*changes=*/true));
   SYNOD_ASSIGN_OR_RETURN(std::vector<std::string> names, List(path));
   if (!names.empty()) return absl::InternalError(absl::StrCat("remove directory ", path, ": Directory not empty"));
   // Names removed from it but not yet durably would come back without it.

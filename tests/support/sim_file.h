@@ -36,6 +36,12 @@ enum class CrashKind : uint8_t {
 
 enum class Fault : uint8_t { kNoSpace, kIo };  // ResourceExhausted, DataLoss
 
+enum class Outage : uint8_t {
+  kNone,
+  kReadOnly,  // every change and every sync fails
+  kDead,      // so does everything else, and no path seems to exist
+};
+
 // One thread. Deterministic: the same calls and the same Random give the same bytes.
 class SimDisk : public storage::FileSystem {
  public:
@@ -61,6 +67,13 @@ class SimDisk : public storage::FileSystem {
   // and change nothing.
   void StopAfterSyncs(uint64_t n);
   void StopAfterWrites(uint64_t n);
+  bool stopped() const { return stopped_; }
+  // A fault of FailWrite or FailSync is not yet met.
+  bool will_fail() const {
+    return (write_fault_.left && !write_fault_.stop) || (sync_fault_.left && !sync_fault_.stop);
+  }
+  // Lasts until the next call, through crashes and ClearFaults.
+  void SetOutage(Outage outage) { outage_ = outage; }
   // The faults not yet met are forgotten.
   void ClearFaults();
   // Bytes that all files together may take; growth beyond fails with ResourceExhausted. kUnlimited to begin with.
@@ -99,7 +112,7 @@ class SimDisk : public storage::FileSystem {
   absl::Status Remove(const std::string& path) override;
   absl::StatusOr<std::vector<std::string>> List(const std::string& directory) override;
   bool Exists(const std::string& path) override;
-  bool IsDirectory(const std::string& path) override { return directories_.contains(path); }
+  bool IsDirectory(const std::string& path) override { return outage_ != Outage::kDead && directories_.contains(path); }
   // Durable at once, as PosixFileSystem makes it.
   absl::Status CreateDirectories(const std::string& path) override;
   absl::Status RemoveDirectory(const std::string& path) override;
@@ -129,6 +142,7 @@ class SimDisk : public storage::FileSystem {
 
   // Counts one call down; the error it is to fail with, if any.
   absl::Status Hit(Countdown* countdown, const std::string& path);
+  absl::Status CheckOutage(const std::string& path, bool changes) const;
   absl::Status Reserve(uint64_t bytes, const std::string& path) const;
   absl::Status MayOpen(const std::string& path) const;
   void CrashInode(Inode* inode, Random* random, CrashKind kind);
@@ -141,6 +155,7 @@ class SimDisk : public storage::FileSystem {
   std::map<std::string, uint64_t> locks_;  // path to the epoch in which it was taken
   uint64_t epoch_ = 1;                     // of the process; handles of an older one are stale
   bool stopped_ = false;
+  Outage outage_ = Outage::kNone;
   Countdown read_fault_;
   Countdown write_fault_;
   Countdown sync_fault_;

@@ -53,6 +53,8 @@ broker::BrokerOptions Options(Random* random) {
   options.consumer_groups.heartbeat_interval = {absl::Milliseconds(200), absl::Milliseconds(200), absl::Seconds(1)};
   options.consumer_groups.assignment_interval.value = absl::Milliseconds(random->Below(3) * 150);
   options.rack_aware_fetch = random->OneIn(2);
+  options.log_dir_slow = absl::Milliseconds(random->Between(300, 800));
+  if (random->OneIn(10)) options.features_held_back.emplace_back(broker::cluster::kLogDirsFeature);
   return options;
 }
 
@@ -259,6 +261,9 @@ class Cluster {
       if (!member->CaughtUp(ends)) return member->ToString();
       read += member->reading().size();
     }
+    for (const auto& broker : brokers_) {
+      if (std::string why = broker->UnsettledDirectory(); !why.empty()) return why;
+    }
     return read == steady_.size() ? judge_.Damaged() : "the group reads not each partition once";
   }
 
@@ -335,6 +340,11 @@ class Cluster {
     for (const auto& broker : brokers_) {
       add("followers diverged", broker->counts().diverged);
       add("fetches below a purged offset", broker->counts().below_purged);
+      add("directories reported slow", broker->counts().slow);
+      add("directories reported offline", broker->counts().offline);
+      add("directories reopened", broker->counts().reopened);
+      add("replicas moved between directories", broker->counts().moved);
+      add("crashes during a move", broker->counts().moves_crashed);
       add("in-sync shrinks", broker->counts().shrinks);
       add("in-sync expands", broker->counts().expands);
     }

@@ -72,6 +72,13 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
         "partitions assigned to the tenant", "fetches served by a follower"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
+  for (const std::string must :
+       {"hung directories", "frozen directories", "read-only directories", "dead directories", "unmounted directories",
+        "replaced directories", "single disk errors", "directories reported slow", "directories reported offline",
+        "directories reopened", "replicas moved between directories", "crashes during a move",
+        "brokers in maintenance"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
   if (seeds < 100) return;
   for (const std::string must : {"stored commits retried", "aborts by an operator", "transactional ids expired",
                                  "transactional batches in a passing topic", "unfinished transactions restored",

@@ -183,6 +183,7 @@ std::string ClusterJudge::Unsettled() const {
   for (const auto& each : *brokers_) {
     if (!each->up() || !each->registration().has_value())
       return absl::StrCat("broker ", each->id(), " is not registered");
+    if (!each->DirectoriesWork()) return absl::StrCat("a directory of broker ", each->id(), " does not work");
   }
   for (const auto& [name, topic] : topics_) {
     if (below_->Get(broker::cluster::DeleteTopicPath(name)).has_value()) return name + " is still to be deleted";

@@ -33,8 +33,11 @@ void BrokerFaults::Next(int number) {
 }
 
 void BrokerFaults::Strike() {
+  for (uint64_t n = mix_ == Mix::kNoDirectories ? 0 : random_.Between(1, 2); n > 0; --n) StrikeDirectory();
+  if (mix_ == Mix::kMostlyDirectories && !random_.OneIn(4)) return random_.OneIn(6) ? SpoilDisk() : void();
   SimBroker& broker = Any();
-  if (random_.OneIn(2)) Any().ForgetCache();
+  SimVolume& volume = AnyVolume(broker);
+  if (random_.OneIn(2)) AnyVolume(Any()).disk().ForgetCache();
   if (restores_ != nullptr && random_.OneIn(6)) return RestoreEnsemble();
   switch (random_.Below(18)) {
     case 0:
@@ -62,12 +65,12 @@ void BrokerFaults::Strike() {
       return broker.Leave();
     case 11:
       ++Count("slow disks");
-      broker.SetSlow(static_cast<int>(random_.Between(10, 200)));
-      return world_->At(absl::Milliseconds(random_.Between(100, 4000)), [&broker] { broker.SetSlow(1); });
+      volume.SetSlow(static_cast<int>(random_.Between(10, 200)));
+      return world_->At(absl::Milliseconds(random_.Between(100, 4000)), [&volume] { volume.SetSlow(1); });
     case 12:
       return SpoilDisk();
     case 13:
-      if (broker.up()) broker.VanishAtSync(random_.Below(40));
+      if (broker.up()) volume.disk().StopAfterSyncs(random_.Below(40));
       return;
     case 14:
       return below_->Disturb(&random_);
@@ -158,9 +161,11 @@ void BrokerFaults::Partition() {
 // B12: neither of these two may end a broker.
 void BrokerFaults::FillDisk(SimBroker& broker) {
   ++Count("full disks");
-  say_(absl::StrCat("the disk of broker ", broker.id(), " fills up"));
-  broker.FillDisk(random_.OneIn(2) ? 0 : random_.Below(30000));
-  world_->At(absl::Milliseconds(random_.Between(100, 4000)), [&broker] { broker.FreeDisk(); });
+  SimVolume& volume = AnyVolume(broker);
+  say_(volume.path() + " fills up");
+  volume.disk().SetCapacity(volume.disk().used_bytes() + (random_.OneIn(2) ? 0 : random_.Below(30000)));
+  world_->At(absl::Milliseconds(random_.Between(100, 4000)),
+             [&volume] { volume.disk().SetCapacity(SimDisk::kUnlimited); });
 }
 
 void BrokerFaults::TakeDescriptors(SimBroker& broker) {
@@ -202,6 +207,12 @@ void BrokerFaults::SpoilDisk() {
 }
 
 void BrokerFaults::Spoil(SimBroker& broker) {
+  if (broker.volumes().size() > 1 && random_.OneIn(3)) {
+    SimVolume& volume = AnyVolume(broker);
+    ++Count("replaced directories");
+    say_(volume.path() + " is replaced");
+    return broker.Replace(volume);
+  }
   if (random_.OneIn(3)) {
     for (const auto& [partition, state] : judge_->states().states()) {
       if (random_.OneIn(4) || !broker.LoseDirectory(partition)) continue;
@@ -228,9 +239,10 @@ void BrokerFaults::End() {
   network_->HealAll();
   below_->Heal();
   for (const auto& broker : *brokers_) {
-    broker->SetSlow(1);
-    broker->FreeDisk();
-    broker->LimitDescriptors(SimDisk::kUnlimited);
+    for (const auto& volume : broker->volumes()) {
+      volume->Calm();
+      broker->Heal(*volume);
+    }
     broker->SetPaused(false);
     if (broker->session() != nullptr) broker->session()->Heal();
     broker->Start();

@@ -43,6 +43,14 @@ class BrokerFaults {
   void RestoreEnsemble();
   void SpoilDisk();
   void Spoil(SimBroker& broker);
+  // faults_directories.cc
+  void StrikeDirectory();
+  void Disturb(SimBroker& broker, SimVolume& volume, SimVolume::Trouble trouble, const char* name);
+  void FailOnce(SimBroker& broker, SimVolume& volume);
+  void MoveReplicas(SimBroker& broker, SimVolume& target);
+  void Maintain(SimBroker& broker);
+
+  SimVolume& AnyVolume(SimBroker& broker) { return *broker.volumes()[random_.Below(broker.volumes().size())]; }
   void StartLater(SimBroker& broker, uint64_t most_ms);
   SimBroker& Any() { return *(*brokers_)[random_.Below(brokers_->size())]; }
   SimBroker* Controller();
@@ -56,7 +64,10 @@ class BrokerFaults {
   FaultPlan* const plan_;
   RunCounts* const counts_;
   const Say say_;
-  Random random_;                 // the dice of the fault that strikes
+  Random random_;  // the dice of the fault that strikes
+  // Frequent restarts would hide a directory that does not recover by itself, so some seeds have few other faults.
+  enum class Mix : uint8_t { kNoDirectories, kBoth, kMostlyDirectories };
+  const Mix mix_ = static_cast<Mix>(random_.Below(5) / 2);
   SimBroker* fragile_ = nullptr;  // lost something, and not everybody is in sync again
   Restores* restores_ = nullptr;
   bool ended_ = false;

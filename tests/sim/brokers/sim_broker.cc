@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
 #include "broker/log/log_state.h"
@@ -20,33 +19,6 @@ using broker::TopicPartition;
 using broker::cluster::ImageDelta;
 using broker::coordination::Registrar;
 using broker::replication::Partition;
-
-namespace {
-
-constexpr char kLogDir[] = "/logs";
-
-}  // namespace
-
-// A sync takes a while, and covers what was written when it began; the crash may come before, between or after.
-class SimBroker::Syncs final : public storage::SyncRunner {
- public:
-  Syncs(Executor* loop, Random random, const int* slow) : loop_(loop), random_(random), slow_(slow) {}
-  void Run(absl::AnyInvocable<absl::Status()> work, absl::AnyInvocable<void(absl::Status)> done) override {
-    const absl::Duration before = Delay(), after = Delay();
-    loop_->PostAfter(before, [this, after, work = std::move(work), done = std::move(done)]() mutable {
-      loop_->PostAfter(after, [status = work(), done = std::move(done)]() mutable { done(status); });
-    });
-  }
-
- private:
-  absl::Duration Delay() {
-    absl::Duration delay = absl::Microseconds(random_.Between(50, 1500)) * *slow_;
-    return random_.OneIn(300) ? delay * 100 : delay;
-  }
-  Executor* const loop_;
-  Random random_;
-  const int* const slow_;
-};
 
 // As peers::PeerFetches does it: a connection for each request that is under way.
 class SimBroker::Fetches final : public broker::replication::FetchSource {
@@ -111,7 +83,10 @@ SimBroker::SimBroker(World* world, BrokerNetwork* network, EnsembleBelow* below,
       random_(world->random().Fork()),
       log_dir_id_(absl::StrCat("disk-", id, "-0")) {
   options_.id = BrokerId(id);
-  options_.log_dir = kLogDir;
+  for (uint64_t i = 0, count = random_.Between(1, 3); i < count; ++i) {
+    options_.log_dirs.push_back(absl::StrCat("/logs-", id, "-", i));
+    volumes_.push_back(std::make_unique<SimVolume>(options_.log_dirs.back(), random_.Fork()));
+  }
   if (options_.rack_aware_fetch) options_.rack = RackOf(id);
 }
 
@@ -130,11 +105,9 @@ void SimBroker::Build() {
   process_ = std::make_unique<Process>();
   Process& process = *process_;
   process.loop = std::make_unique<SimExecutor>(world_, &pace_);
-  process.worker = std::make_unique<SimWorker>(world_, &pace_, random_.Fork());
   process.disk_reads = std::make_unique<SimExecutor>(world_, &pace_);
   process.validation = std::make_unique<SimExecutor>(world_, &pace_);
   process.clock = std::make_unique<SimClock>(world_, absl::Seconds(100 * id_));
-  process.syncs = std::make_unique<Syncs>(process.loop.get(), random_.Fork(), &slow_);
   process.session = below_->Connect(process.loop.get());
   process.session->OnChange([this](SessionChange change) { OnSession(change); });
   process.fetches = std::make_unique<Fetches>(network_, this, process.loop.get());
@@ -142,18 +115,30 @@ void SimBroker::Build() {
   parts.options = &options_;
   parts.clock = process.clock.get();
   parts.loop = process.loop.get();
-  parts.worker = process.worker.get();
   parts.disk_reads = process.disk_reads.get();
   parts.validation = process.validation.get();
-  parts.files = disk_.get();
-  parts.sync_runner = process.syncs.get();
+  for (const auto& volume : volumes_) {
+    parts.volumes.push_back(volume->Attach(world_, &pace_, process.loop.get(), [this] {
+      if (process_->closes_logs && !left_) RememberHeld();
+    }));
+  }
+  process.closes_logs = MayFail() || !targets_.empty();
+  parts.on_disk_report = [this](const broker::cluster::DiskReport& report) { OnDiskReport(report); };
   parts.store = process.session->store();
   parts.image = &process.image;
   parts.fetches = process.fetches.get();
   parts.seed = random_.Next();
-  parts.on_fatal = [this](const absl::Status& why) { Fail(why); };
+  parts.on_fatal = [this](const absl::Status& why) {
+    const bool must_survive = node()->replicas()->registration().czxid != 0 &&
+                              broker::cluster::IsInForce(process_->image, broker::cluster::kLogDirsFeature);
+    vanished_ |= MayFail() && !must_survive;
+    Fail(why);
+  };
   process.node = std::make_unique<broker::node::Node>(std::move(parts));
-  if (absl::Status status = process.node->Start(); !status.ok()) return Fail(status);
+  if (absl::Status status = process.node->Start(); !status.ok()) {
+    vanished_ = std::all_of(volumes_.begin(), volumes_.end(), [](const auto& volume) { return volume->may_fail(); });
+    return Fail(status);
+  }
   process.session->Follow(&process.image, [this](const ImageDelta& delta) { OnImage(delta); });
 }
 
@@ -174,6 +159,7 @@ void SimBroker::Register() {
   options.broker.registration.log_dir_id = log_dir_id_;
   options.broker.endpoints = {{"PLAINTEXT", absl::StrCat("b", id_), 9092}};
   options.broker.features = broker::cluster::SupportedFeatures(options_.features_held_back);
+  options.broker.disks = process_->node->disk_report();
   broker::coordination::RegistrarCallbacks callbacks;
   callbacks.registered = [this](const broker::Registration& registration) {
     process_->node->OnRegistered(registration);
@@ -217,8 +203,8 @@ void SimBroker::Leave() {
     network_->End(id_, /*silently=*/false);
     process_->served.clear();
     process_->node->CloseCleanly([this](const absl::Status& status) {
-      // After a shortage the next start recovers the logs.
-      if (!status.ok() && !broker::log::IsShortage(status)) return Fail(status);
+      // After a shortage or a disk error the next start recovers the logs.
+      if (!status.ok() && !broker::log::IsShortage(status) && !MayFail()) return Fail(status);
       RememberHeld();
       left_ = true;
     });
@@ -237,7 +223,10 @@ void SimBroker::Crash(CrashKind kind) {
   process_->served.clear();
   process_->registrar.reset();
   process_.reset();
-  disk_->Crash(&random_, kind);
+  for (const auto& volume : volumes_) {
+    counts_.moves_crashed += volume->disk().Files(volume->path() + "/moves/").empty() ? 0 : 1;
+    volume->Crash(kind);
+  }
   vanished_ = left_ = leaving_ = false;
   pace_.paused = false;
 }
@@ -247,12 +236,19 @@ void SimBroker::SetPaused(bool paused) {
   process_->session->SetPaused(paused);
 }
 
-void SimBroker::Fail(const absl::Status& why) {
-  if (absl::StrContains(why.message(), "the process is gone")) {
-    vanished_ = true;
-  } else if (!fatal_.has_value()) {
-    fatal_ = absl::StrCat("broker ", id_, ": ", why.ToString());
+void SimBroker::LimitDescriptors(uint64_t left) {
+  for (const auto& volume : volumes_) volume->disk().SetMaxOpenFiles(left);
+}
+
+bool SimBroker::vanished() const {
+  for (const auto& volume : volumes_) {
+    if (volume->disk().stopped()) return true;
   }
+  return vanished_;
+}
+
+void SimBroker::Fail(const absl::Status& why) {
+  if (!vanished() && !fatal_.has_value()) fatal_ = absl::StrCat("broker ", id_, ": ", why.ToString());
 }
 
 std::optional<broker::Registration> SimBroker::registration() const {
@@ -263,14 +259,97 @@ uint64_t SimBroker::SweptTransactions() const {
   return swept_ + (up() ? process_->node->GetFigures().transactions.orphaned : 0);
 }
 
+// ---- log directories ----
+
+void SimBroker::OnDiskReport(const broker::cluster::DiskReport& report) {
+  auto before = std::exchange(process_->report, report).directories;
+  auto after = report.directories;
+  for (const auto& volume : volumes_) {
+    const std::string &was = before[volume->path()], &is = after[volume->path()];
+    if (was == is || vanished()) continue;
+    if (is == "slow") ++counts_.slow;
+    if (is == "offline") {
+      ++counts_.offline;
+      if (!volume->may_fail()) Fail(absl::InternalError(volume->path() + " is offline without a fault (B23)"));
+    } else if (was == "offline") {
+      ++counts_.reopened;
+      volume->OnReopened();
+    }
+  }
+  if (process_->registrar != nullptr) process_->registrar->SetDisks(report);
+}
+
+bool SimBroker::MayFail() const {
+  return std::any_of(volumes_.begin(), volumes_.end(), [](const auto& volume) { return volume->may_fail(); });
+}
+
+void SimBroker::ExpectClosedLogs() {
+  if (up() && !std::exchange(process_->closes_logs, true)) RememberHeld();
+}
+
+void SimBroker::Heal(SimVolume& volume) {
+  const bool open = up() && node()->replicas()->directories().Find(volume.path())->open();
+  if (!volume.Heal(!open)) Fail(absl::InternalError(volume.path() + " was written while it was unmounted (B24)"));
+}
+
+void SimBroker::Replace(SimVolume& volume) {
+  volume.Replace();
+  std::erase_if(held_, [&](const auto& entry) { return homes_[entry.first] == volume.path(); });
+}
+
+bool SimBroker::Move(const TopicPartition& name, const SimVolume& target) {
+  const Partition* const partition = node()->replicas()->Find(name.topic, name.partition);
+  const bool elsewhere = partition != nullptr && partition->directory()->path() != target.path();
+  ExpectClosedLogs();
+  if (node()->replicas()->Move(name, target.path()) != broker::ErrorCode::kNone || !elsewhere) return false;
+  targets_[name] = target.path();
+  return true;
+}
+
+SimVolume* SimBroker::VolumeOf(const TopicPartition& partition) const {
+  for (const auto& volume : volumes_) {
+    if (volume->disk().Exists(absl::StrCat(volume->path(), "/", partition.ToString()))) return volume.get();
+  }
+  return nullptr;
+}
+
+bool SimBroker::DirectoriesWork() const {
+  return process_->node->replicas()->directories().all_open() && process_->node->replicas()->offline().all().empty() &&
+         std::all_of(volumes_.begin(), volumes_.end(),
+                     [](const auto& volume) { return volume->trouble() == SimVolume::Trouble::kNone; });
+}
+
+std::string SimBroker::UnsettledDirectory() const {
+  const broker::cluster::BrokerInfo* const self = process_->image.broker(options_.id);
+  if (self == nullptr || self->disks != broker::cluster::DiskReport())
+    return absl::StrCat("broker ", id_, " reports something slow or offline (B23)");
+  std::string why;
+  for (const auto& volume : volumes_) {
+    const auto moves = volume->disk().Files(volume->path() + "/moves/");
+    if (!moves.empty()) return moves.front() + " is left of a move (B25)";
+    process_->node->replicas()->ForEach([&](Partition* partition) {
+      const std::string path = absl::StrCat(volume->path(), "/", partition->name().ToString());
+      if (volume->disk().Exists(path) != (partition->directory()->path() == volume->path()))
+        why = path + " is missing or a second copy (B25)";
+    });
+  }
+  return process_->node->replicas()->moves().all().empty()
+             ? why
+             : absl::StrCat("a move on broker ", id_, " does not end (B25)");
+}
+
 // ---- what it holds ----
 
 void SimBroker::RememberHeld() {
-  std::map<Replica, int64_t> held = held_;
   process_->node->replicas()->ForEach([&](Partition* partition) {
-    held[{partition->topic_id(), partition->name().partition}] = HeldBy(*partition);
+    const Replica replica{partition->topic_id(), partition->name().partition};
+    held_[replica] = HeldBy(*partition);
+    homes_[replica] = partition->directory()->path();
+    const auto target = targets_.find(partition->name());
+    if (target == targets_.end() || target->second != homes_[replica]) return;
+    ++counts_.moved;
+    targets_.erase(target);
   });
-  held_ = std::move(held);
   RememberQuarantined();
 }
 
@@ -323,31 +402,37 @@ std::optional<std::string> SimBroker::Bytes(const TopicPartition& name, int64_t 
 }
 
 void SimBroker::Wipe() {
-  disk_ = std::make_unique<SimDisk>();
+  for (const auto& volume : volumes_) volume->Replace();
   held_.clear();
   log_dir_id_ = absl::StrCat("disk-", id_, "-", ++disks_);
 }
 
 bool SimBroker::LoseDirectory(const TopicPartition& partition) {
-  const std::string directory = absl::StrCat(kLogDir, "/", partition.ToString());
-  const broker::TopicId topic = broker::log::ReadTopicId(disk_.get(), directory);
-  if (topic.empty() || !disk_->Rename(directory, absl::StrCat("/removed-", ++disks_)).ok()) return false;
+  SimVolume* const volume = VolumeOf(partition);
+  if (volume == nullptr) return false;
+  SimDisk* const disk = &volume->disk();
+  const std::string directory = absl::StrCat(volume->path(), "/", partition.ToString());
+  const broker::TopicId topic = broker::log::ReadTopicId(disk, directory);
+  if (topic.empty() || !disk->Rename(directory, absl::StrCat("/removed-", ++disks_)).ok()) return false;
   held_.erase({topic, partition.partition});
   return true;
 }
 
 bool SimBroker::Damage(const TopicPartition& partition) {
-  const std::string directory = absl::StrCat(kLogDir, "/", partition.ToString(), "/");
+  SimVolume* const volume = VolumeOf(partition);
+  if (volume == nullptr) return false;
+  SimDisk* const disk = &volume->disk();
+  const std::string directory = absl::StrCat(volume->path(), "/", partition.ToString(), "/");
   const std::string checkpoint = absl::StrCat(directory, Sv(broker::log::kCheckpointName));
-  if (!disk_->Exists(checkpoint)) return false;
-  auto known = broker::log::LogState::Decode(disk_->Contents(checkpoint));
+  if (!disk->Exists(checkpoint)) return false;
+  auto known = broker::log::LogState::Decode(disk->Contents(checkpoint));
   if (!known.ok()) return false;
   std::erase_if(known->segments, [&](const broker::log::Segment& segment) {
-    return segment.bytes == 0 || !disk_->Exists(directory + segment.LogName());
+    return segment.bytes == 0 || !disk->Exists(directory + segment.LogName());
   });
   if (known->segments.empty()) return false;
   const broker::log::Segment& segment = known->segments[random_.Below(known->segments.size())];
-  disk_->FlipBit(directory + segment.LogName(), random_.Below(segment.bytes), static_cast<int>(random_.Below(8)));
+  disk->FlipBit(directory + segment.LogName(), random_.Below(segment.bytes), static_cast<int>(random_.Below(8)));
   return true;
 }
 

@@ -1,4 +1,4 @@
-// One simulated broker: a machine with a disk that outlives it, and the parts of a real broker put together anew at
+// One simulated broker: a machine with disks that outlive it, and the parts of a real broker put together anew at
 // each start.
 #pragma once
 
@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/coordination/registrar.h"
@@ -17,6 +18,7 @@
 #include "tests/sim/brokers/ensemble.h"
 #include "tests/sim/brokers/record_truth.h"
 #include "tests/sim/brokers/served.h"
+#include "tests/sim/brokers/sim_volume.h"
 #include "tests/sim/brokers/wire.h"
 #include "tests/sim/world.h"
 #include "tests/support/sim_file.h"
@@ -30,6 +32,11 @@ class SimBroker {
     uint64_t below_purged = 0;  // answers that told a follower of tombstones removed ahead of it
     uint64_t shrinks = 0;       // of in-sync sets
     uint64_t expands = 0;
+    uint64_t slow = 0;  // directories reported so
+    uint64_t offline = 0;
+    uint64_t reopened = 0;  // without a restart
+    uint64_t moved = 0;     // replicas, between directories
+    uint64_t moves_crashed = 0;
     uint64_t late = 0;  // messages to other brokers that were repeated, or whose answer was delayed
   };
   // `common`: the options of all brokers but for id and directory. All must outlive it.
@@ -39,29 +46,36 @@ class SimBroker {
   void Start();
   // Power off, or only the process: what was not synced is kept, lost or torn as `kind` says.
   void Crash(CrashKind kind);
-  // The process is gone at the n-th sync from now, in the middle of what it makes durable. Crash is to follow when
-  // vanished().
-  void VanishAtSync(uint64_t n) { disk_->StopAfterSyncs(n); }
-  bool vanished() const { return vanished_; }
+  // The process has ended: at a sync (SimDisk::StopAfterSyncs), or on a disk error that it cannot survive. Crash is to
+  // follow.
+  bool vanished() const;
   // Controlled shutdown: hands over what it leads, closes its logs, stops. Crash is to follow when left().
   void Leave();
   bool left() const { return left_; }
-  // The disk is replaced by an empty one. REQUIRES crashed.
+  // All disks are replaced by empty ones. REQUIRES crashed.
   void Wipe();
   // Somebody removes the directory of one replica. REQUIRES crashed. False: there is none.
   bool LoseDirectory(const broker::TopicPartition& partition);
   // Rot in one batch of the partition that its checkpoint knows. (Behind that a start after a crash takes it for a torn
   // tail.) REQUIRES crashed. False: there is none.
   bool Damage(const broker::TopicPartition& partition);
-  // Another program takes all but `left` bytes of the disk, and gives them back.
-  void FillDisk(uint64_t left) { disk_->SetCapacity(disk_->used_bytes() + left); }
-  void FreeDisk() { disk_->SetCapacity(SimDisk::kUnlimited); }
   // Connections take all but `left` descriptors, until the next call or the end of the process.
-  void LimitDescriptors(uint64_t left) { disk_->SetMaxOpenFiles(left); }
+  void LimitDescriptors(uint64_t left);
   void SetPaused(bool paused);
-  void SetSlow(int factor) { slow_ = factor; }
-  // The machine needed its memory for something else: old records must be read from the disk.
-  void ForgetCache() { disk_->ForgetCache(); }
+
+  // ---- log directories ----
+  const std::vector<std::unique_ptr<SimVolume>>& volumes() const { return volumes_; }
+  // This process may close logs at any moment, so HeldEnd must follow every sync.
+  void ExpectClosedLogs();
+  void Heal(SimVolume& volume);
+  // One of several directories is replaced by an empty one; the storage id stays. REQUIRES crashed.
+  void Replace(SimVolume& volume);
+  // False: refused, or the replica is there already.
+  bool Move(const broker::TopicPartition& partition, const SimVolume& target);
+  // No directory is offline or has a fault.
+  bool DirectoriesWork() const;
+  // Empty: nothing is reported slow or offline, no move is left, and each replica is in exactly one directory.
+  std::string UnsettledDirectory() const;
 
   bool up() const { return process_ != nullptr; }
   bool paused() const { return pace_.paused; }
@@ -83,21 +97,18 @@ class SimBroker {
   const Counts& counts() const { return counts_; }
   // The transactions that its sweep has aborted, in all its incarnations.
   uint64_t SweptTransactions() const;
-  // A fatal stop (D12) that no injected fault explains.
+  // A fatal stop or an offline directory that no injected fault explains.
   const std::optional<std::string>& fatal() const { return fatal_; }
 
  private:
-  class Syncs;
   class Fetches;
   using Replica = std::pair<broker::TopicId, int32_t>;
   // Torn down in the reverse order.
   struct Process {
     std::unique_ptr<SimExecutor> loop;
-    std::unique_ptr<SimWorker> worker;
     std::unique_ptr<SimExecutor> disk_reads;
     std::unique_ptr<SimExecutor> validation;
     std::unique_ptr<SimClock> clock;
-    std::unique_ptr<storage::SyncRunner> syncs;
     std::unique_ptr<EnsembleSession> session;
     broker::cluster::ClusterImage image;
     std::unique_ptr<Fetches> fetches;
@@ -106,6 +117,8 @@ class SimBroker {
     std::map<uint64_t, std::unique_ptr<Served>> served;
     uint64_t accepted = 0;
     bool session_lost = false;
+    bool closes_logs = false;
+    broker::cluster::DiskReport report;
   };
 
   void Build();
@@ -115,6 +128,9 @@ class SimBroker {
   void SessionHolds();
   void Accept(const std::shared_ptr<Wire>& wire);
   void Fail(const absl::Status& why);
+  void OnDiskReport(const broker::cluster::DiskReport& report);
+  bool MayFail() const;
+  SimVolume* VolumeOf(const broker::TopicPartition& partition) const;
   void RememberQuarantined();
   int64_t HeldBy(const broker::replication::Partition& partition) const;
 
@@ -124,15 +140,16 @@ class SimBroker {
   const int id_;
   broker::BrokerOptions options_;
   Random random_;
-  std::unique_ptr<SimDisk> disk_ = std::make_unique<SimDisk>();
+  std::vector<std::unique_ptr<SimVolume>> volumes_;
   std::string log_dir_id_;
   int disks_ = 0;
   Pace pace_;
   bool leaving_ = false;
   bool left_ = false;
   bool vanished_ = false;
-  int slow_ = 1;
-  std::map<Replica, int64_t> held_;  // when it was up last
+  std::map<Replica, int64_t> held_;                        // when it was up last
+  std::map<Replica, std::string> homes_;                   // their directories then
+  std::map<broker::TopicPartition, std::string> targets_;  // of moves
   std::unique_ptr<Process> process_;
   SimExecutor stray_loop_{world_};
   Calls stray_calls_{network_, -id_, &stray_loop_};  // repeated requests, which no fault of this broker stops

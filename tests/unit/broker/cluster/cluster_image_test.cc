@@ -36,6 +36,9 @@ class ClusterImageTest : public ::testing::Test {
     state.isr = {BrokerId(1)};
     return Node(PartitionStatePath(partition), EncodePartitionState(state), version);
   }
+  ZnodeChange Broker(const DiskReport& disks = {}) {
+    return Node(BrokerPath(BrokerId(1)), EncodeBroker({.endpoints = {{"PLAINTEXT", "h", 1}}, .disks = disks}, 0));
+  }
   ImageDelta Apply(const std::vector<ZnodeChange>& changes) { return image_.Apply(changes, zxid_); }
 
   ClusterImage image_;
@@ -151,6 +154,35 @@ TEST_F(ClusterImageTest, DeletionMarksAreKnownWithAndWithoutTopic) {
   EXPECT_THAT(image_.deletions(), ElementsAre("none", "t"));
   Apply({Gone(DeleteTopicPath("t"))});
   EXPECT_FALSE(image_.topic("t")->deleting);
+}
+
+TEST_F(ClusterImageTest, B23DiskReportMarksItsPartitionsWhileTheBrokerIsRegistered) {
+  TopicId id;
+  id.bytes.fill(1);
+  Apply({Broker({.slow = {{id, {0}}}})});
+  Apply({Topic("t", 1, 3), Topic("u", 2, 1)});
+  EXPECT_THAT(image_.partition({"t", 0})->slow, ElementsAre(BrokerId(1)));
+  EXPECT_THAT(image_.partition({"u", 0})->slow, IsEmpty());
+  EXPECT_THAT(Apply({Broker({.offline = {{id, {1, 99}}}})}).partitions,
+              ElementsAre(TopicPartition{"t", 0}, TopicPartition{"t", 1}));
+  EXPECT_THAT(image_.partition({"t", 0})->slow, IsEmpty());
+  EXPECT_THAT(image_.partition({"t", 1})->offline, ElementsAre(BrokerId(1)));
+  Apply({Gone(BrokerPath(BrokerId(1)))});
+  EXPECT_THAT(image_.partition({"t", 1})->offline, IsEmpty());
+}
+
+TEST_F(ClusterImageTest, MaintenanceHoldsAcrossRegistrationsUntilItsZnodeIsDeleted) {
+  const BrokerId id(1);
+  Apply({Broker()});
+  EXPECT_THAT(Apply({Node(MaintenancePath(id), "")}).brokers, ElementsAre(id));
+  EXPECT_TRUE(image_.broker(id)->maintenance);
+  Apply({Gone(BrokerPath(id))});
+  Apply({Broker()});
+  EXPECT_TRUE(image_.broker(id)->maintenance);
+  EXPECT_THAT(Apply({Gone(MaintenancePath(id))}).brokers, ElementsAre(id));
+  EXPECT_FALSE(image_.broker(id)->maintenance);
+  Apply({Broker()});
+  EXPECT_FALSE(image_.broker(id)->maintenance);
 }
 
 }  // namespace

@@ -146,5 +146,30 @@ TEST(ZnodeCodec, WhatIsNoneIsAnErrorAndNothingWorse) {
   EXPECT_FALSE(DecodeNumber("99999999999999999999").ok());
 }
 
+TEST(ZnodeCodec, B23DiskReportIsStoredOnlyIfSomethingIsWrong) {
+  BrokerInfo broker{.endpoints = {{"PLAINTEXT", "h", 1}}};
+  EXPECT_EQ(EncodeBroker(broker, 0).find("disks"), std::string::npos);
+  TopicId id;
+  id.bytes.fill(1);
+  broker.disks = {{{"/a", "slow"}, {"/b", "offline"}}, {{id, {0, 2}}}, {{id, {1}}}};
+  const std::string text = EncodeBroker(broker, 0);
+  EXPECT_NE(text.find(R"("disks":{"directories":{"/a":"slow","/b":"offline"},)"
+                      R"("slow":{"AQEBAQEBAQEBAQEBAQEBAQ":[0,2]},"offline":{"AQEBAQEBAQEBAQEBAQEBAQ":[1]}})"),
+            std::string::npos)
+      << text;
+  EXPECT_EQ(DecodeBroker(text, BrokerId(1), 1).value().disks, broker.disks);
+}
+
+TEST(ZnodeCodec, B23MalformedDiskReportDoesNotUnregisterTheBroker) {
+  for (const char* const disks : {"7", "[]", R"({"directories":[1],"slow":3})", R"({"directories":{"/a":1}})",
+                                  R"({"offline":{"no id":[0],"AQEBAQEBAQEBAQEBAQEBAQ":[-1,"0",4294967296]}})"}) {
+    std::string text = EncodeBroker({.endpoints = {{"PLAINTEXT", "h", 1}}}, 0);
+    text.insert(1, std::string(R"("disks":)") + disks + ",");
+    const auto broker = DecodeBroker(text, BrokerId(1), 1);
+    ASSERT_TRUE(broker.ok()) << disks;
+    EXPECT_EQ(broker->disks, DiskReport()) << disks;
+  }
+}
+
 }  // namespace
 }  // namespace synod::broker::cluster

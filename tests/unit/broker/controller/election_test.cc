@@ -256,5 +256,65 @@ TEST_F(ElectionTest, ReassignmentEndsWhenAllThatStayAreInSync) {
   EXPECT_EQ(FinishReassignment(partition_, brokers_), std::nullopt);
 }
 
+TEST_F(ElectionTest, B23OfflineLeaderIsReplacedAndLeavesTheInSyncSet) {
+  partition_.offline = {kN};
+  EXPECT_FALSE(InSyncNow(partition_, brokers_[kN]));
+  EXPECT_EQ(Next().value().leader, kM);
+  EXPECT_THAT(Next().value().isr, ElementsAre(kM, kK));
+  EXPECT_THAT(FirstState(partition_, brokers_, LeaderEpoch(0)).value().isr, ElementsAre(kM, kK));
+}
+
+TEST_F(ElectionTest, B23LastCopyStaysInSyncWhileOfflineAndThenLeadsInANewEpoch) {
+  KeepInSync({kN});
+  partition_.offline = {kN};
+  state() = Next().value();
+  EXPECT_EQ(state().leader, kNoBroker);
+  EXPECT_THAT(state().isr, ElementsAre(kN));
+  EXPECT_EQ(Next(), std::nullopt);
+  partition_.offline = {};
+  EXPECT_EQ(Next().value().leader, kN);
+  EXPECT_EQ(Next().value().leader_epoch, LeaderEpoch(7));
+}
+
+TEST_F(ElectionTest, B23SlowLeaderIsReplacedAndStaysInSync) {
+  partition_.slow = {kN, kM};
+  state() = Next().value();
+  EXPECT_EQ(state().leader, kK);
+  EXPECT_THAT(state().isr, ElementsAre(kN, kM, kK)) << "only the leader drops slow replicas";
+  rules_.preferred = true;
+  EXPECT_EQ(Next(), std::nullopt);
+  partition_.slow = {};
+  EXPECT_EQ(Next().value().leader, kN);
+}
+
+TEST_F(ElectionTest, B23LeaderStaysWhileAllDisksAreSlow) {
+  partition_.slow = {kN, kM, kK};
+  rules_.preferred = true;
+  for (const BrokerId leader : partition_.replicas) {
+    state().leader = leader;
+    EXPECT_EQ(Next(), std::nullopt) << leader;
+  }
+}
+
+TEST_F(ElectionTest, B23LastCopyLeadsAlthoughSlowAndInMaintenance) {
+  KeepInSync({kN});
+  partition_.slow = {kN};
+  brokers_[kN].maintenance = true;
+  rules_.unclean = true;
+  EXPECT_EQ(Next(), std::nullopt);
+}
+
+TEST_F(ElectionTest, BrokerInMaintenanceStaysInSyncAndLeadsOnlyIfNoHealthyReplicaCan) {
+  brokers_[kN].maintenance = true;
+  EXPECT_EQ(FirstState(partition_, brokers_, LeaderEpoch(0)).value().leader, kM);
+  state() = Next().value();
+  EXPECT_EQ(state().leader, kM);
+  EXPECT_THAT(state().isr, ElementsAre(kN, kM, kK));
+  rules_.preferred = true;
+  EXPECT_EQ(Next(), std::nullopt);
+  partition_.slow = {kM, kK};
+  EXPECT_EQ(Next().value().leader, kN);
+}
+
 }  // namespace
 }  // namespace synod::broker::controller

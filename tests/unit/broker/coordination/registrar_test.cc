@@ -235,5 +235,31 @@ TEST_F(RegistrarTest, B9NothingIsWrittenUntilTheClusterIdIsBack) {
   EXPECT_EQ(write(), cluster::WriteResult::kDone);
 }
 
+TEST_F(RegistrarTest, B23DiskReportKeepsTheRegistrationAndOutlivesTheSession) {
+  const cluster::DiskReport report{.directories = {{"/a", "offline"}}};
+  auto life = Begin("a");
+  ASSERT_TRUE(loop_.RunUntil([&] { return Holds(*life); }));
+  life->registrar->SetDisks(report);
+  ASSERT_TRUE(loop_.RunUntil([&] { return Registered()->disks == report; }));
+  EXPECT_EQ(life->registrations.size(), 1u);
+  life->client->Expire();
+  ASSERT_TRUE(loop_.RunUntil([&] { return life->registrations.size() == 2; }));
+  EXPECT_EQ(Registered()->disks, report);
+}
+
+TEST_F(RegistrarTest, B23LastDiskReportWinsWhateverWriteIsInFlight) {
+  for (int turns = 0; turns < 20; ++turns) {
+    auto life = Begin("a");
+    for (int i = 0; i < turns; ++i) loop_.RunOne();
+    life->registrar->SetDisks({.directories = {{"/a", "slow"}}});
+    loop_.RunOne();
+    life->registrar->SetDisks({});
+    Pass(absl::Seconds(2));
+    ASSERT_TRUE(Holds(*life)) << turns;
+    EXPECT_EQ(Registered()->disks, cluster::DiskReport()) << turns;
+    EXPECT_EQ(life->registrations.size(), 1u) << turns;
+  }
+}
+
 }  // namespace
 }  // namespace synod::broker::coordination

@@ -45,7 +45,7 @@ TEST_F(FullDiskTest, ALeaderRefusesWritesSurvivesARestartAndResumesAfterADeletio
   cluster_.Start(1);
   cluster_.Run(absl::Seconds(10));
   EXPECT_EQ(Write(), ErrorCode::kKafkaStorageError);
-  EXPECT_TRUE(cluster_.at(1).replicas->log_files().space().full());
+  EXPECT_TRUE(cluster_.at(1).replicas->directories().Find("/data")->log_files()->space()->full());
   EXPECT_EQ(cluster_.Log(1).size(), acknowledged);
   cluster_.DeleteTopic("t");
   cluster_.Run(absl::Seconds(2));

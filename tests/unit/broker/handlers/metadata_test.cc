@@ -71,6 +71,20 @@ TEST_F(MetadataTest, TellsPartitionsWithLeaderEpochAndReplicas) {
   }
 }
 
+TEST_F(MetadataTest, B23OnlyTheReplicasOfAFailedDirectoryAreOffline) {
+  MustCreate("t", 2, 3);
+  const cluster::TopicInfo topic = *broker().image.topic("t");
+  cluster::BrokerInfo follower = *broker().image.broker(topic.partitions[0].replicas[2]);
+  follower.disks = {.slow = {{topic.id, {1}}}, .offline = {{topic.id, {0}}}};
+  EXPECT_TRUE(AskMetadata(Named({"t"})).topics.at(0).partitions.at(0).offline_replicas.empty());
+  Put(cluster::BrokerPath(follower.id), cluster::EncodeBroker(follower, 0));
+  Settle();
+  const auto answer = AskMetadata(Named({"t"}));
+  EXPECT_EQ(answer.brokers.size(), 3u);
+  EXPECT_EQ(answer.topics.at(0).partitions.at(0).offline_replicas, std::vector<int32_t>{follower.id.value()});
+  EXPECT_TRUE(answer.topics.at(0).partitions.at(1).offline_replicas.empty());
+}
+
 TEST_F(MetadataTest, DeadBrokersAreOfflineReplicasAndUnknownToTheOldestClients) {
   MustCreate("t", 1, 3);
   const auto leader = broker().image.topic("t")->partitions[0].replicas[0];

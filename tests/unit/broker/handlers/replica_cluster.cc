@@ -19,8 +19,14 @@ constexpr absl::Duration kHop = absl::Milliseconds(1);
 }  // namespace
 
 void SlowSyncs::Run(absl::AnyInvocable<absl::Status()> work, absl::AnyInvocable<void(absl::Status)> done) {
-  if (held_) return;
-  loop_->PostAfter(absl::Milliseconds(2), [work = std::move(work), done = std::move(done)]() mutable { done(work()); });
+  Task sync = [work = std::move(work), done = std::move(done)]() mutable { done(work()); };
+  if (held_) return waiting_.push_back(std::move(sync));
+  loop_->PostAfter(absl::Milliseconds(2), std::move(sync));
+}
+
+void SlowSyncs::Release() {
+  held_ = false;
+  for (Task& sync : std::exchange(waiting_, {})) loop_->Post(std::move(sync));
 }
 
 // ---- between brokers ----
@@ -74,7 +80,7 @@ void ReplicaCluster::Process::Fetch(BrokerId leader, const protocol::FetchReques
 
 ReplicaCluster::ReplicaCluster(uint64_t seed, int32_t brokers, BrokerOptions common)
     : ensemble(&loop, &clock, seed), options(std::move(common)), random_(seed) {
-  options.log_dir = "/data";
+  if (options.log_dirs.empty()) options.log_dirs = {"/data"};
   controller_ = ensemble.NewClient();
   controller_->Follow(&truth_, [this](const cluster::ImageDelta& delta) {
     unassigned_.insert(delta.unassigned.begin(), delta.unassigned.end());
@@ -95,23 +101,29 @@ ReplicaCluster::Process::Process(ReplicaCluster* cluster, BrokerId id)
   own->rack = absl::StrCat("rack", id.value());
   options.reset(own);
   config = std::make_unique<cluster::TopicConfig>(options.get(), &image);
-  replicas = std::make_unique<replication::Replicas>(replication::Replicas::Parts{
-      .options = options.get(),
-      .clock = &cluster->clock,
-      .loop = &loop,
-      .worker = &loop,
-      .files = &cluster->disks_[id],
-      .sync_runner = &syncs,
-      .store = store.get(),
-      .image = &image,
-      .fetches = this,
-      .on_fatal = [id](const absl::Status& status) { ADD_FAILURE() << "broker " << id << ": " << status; }});
+  std::vector<log::Volume> volumes;
+  for (size_t i = 0; i < options->log_dirs.size(); ++i)
+    volumes.push_back(
+        {options->log_dirs[i], &cluster->disk(id.value(), i), i == 0 ? &syncs : &second_syncs, &loop, &loop});
+  replicas = std::make_unique<replication::Replicas>(
+      replication::Replicas::Parts{.options = options.get(),
+                                   .clock = &cluster->clock,
+                                   .loop = &loop,
+                                   .volumes = volumes,
+                                   .store = store.get(),
+                                   .image = &image,
+                                   .fetches = this,
+                                   .on_fatal = [cluster](const absl::Status& status) { cluster->on_fatal(status); },
+                                   .on_disk_report =
+                                       [this](const cluster::DiskReport& report) {
+                                         info.disks = report;
+                                         PublishDisks();
+                                       }});
   const DataParts parts{.options = options.get(),
                         .image = &image,
                         .config = config.get(),
                         .store = store.get(),
                         .replicas = replicas.get(),
-                        .files = &cluster->disks_[id],
                         .loop = &loop,
                         .disk_reads = &loop,
                         .random = &random,
@@ -120,6 +132,11 @@ ReplicaCluster::Process::Process(ReplicaCluster* cluster, BrokerId id)
   produce = std::make_unique<Produce>(parts, cluster->queue_limits);
   fetch = std::make_unique<handlers::Fetch>(parts);
   offsets = std::make_unique<LogOffsets>(parts);
+}
+
+void ReplicaCluster::Process::PublishDisks() {
+  if (registration.czxid == 0 || !cluster::IsInForce(image, cluster::kLogDirsFeature)) return;
+  cluster->ensemble.Commit({cluster::Write::Set(cluster::BrokerPath(info.id), cluster::EncodeBroker(info, 0), -1)});
 }
 
 void ReplicaCluster::Start(int32_t number) {
@@ -135,6 +152,8 @@ void ReplicaCluster::Start(int32_t number) {
       .id = id, .registration = {0, absl::StrCat("disk", number)}, .endpoints = {{"PLAINTEXT", "h", 1}}};
   info.rack = broker->options->rack;
   info.features = cluster::SupportedFeatures(options.features_held_back);
+  info.disks = broker->replicas->offline().Report();
+  broker->info = info;
   cluster::Write write = cluster::Write::Put(cluster::BrokerPath(id), cluster::EncodeBroker(info, 0));
   write.ephemeral = true;
   write.make_parents = true;
@@ -144,6 +163,7 @@ void ReplicaCluster::Start(int32_t number) {
                           broker->registration = info.registration;
                           broker->registration.czxid = ensemble.Get(cluster::BrokerPath(info.id))->czxid;
                           broker->replicas->OnRegistered(broker->registration);
+                          if (broker->info != info) broker->PublishDisks();
                         });
 }
 
@@ -155,7 +175,7 @@ void ReplicaCluster::Crash(int32_t number, sim::CrashKind kind) {
   }
   std::erase_if(calls_, [](const auto& weak) { return weak.expired(); });
   processes_.erase(id);
-  disks_[id].Crash(&random_, kind);
+  for (sim::SimDisk& each : disks_[id]) each.Crash(&random_, kind);
 }
 
 // ---- the controller, by the rules of the brief ----

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -47,10 +49,12 @@ class SlowSyncs final : public storage::SyncRunner {
   explicit SlowSyncs(Executor* loop) : loop_(loop) {}
   void Run(absl::AnyInvocable<absl::Status()> work, absl::AnyInvocable<void(absl::Status)> done) override;
   void Hold() { held_ = true; }
+  void Release();
 
  private:
   Executor* const loop_;
   bool held_ = false;
+  std::vector<Task> waiting_;
 };
 
 // A second thread, played by the loop. Its tasks wait while it is held.
@@ -73,7 +77,7 @@ class HeldThread final : public Executor {
 
 class ReplicaCluster {
  public:
-  // `options`: of all brokers, but for id and directory.
+  // `options`: of all brokers, but for the id. At most two log directories; by default "/data".
   explicit ReplicaCluster(uint64_t seed = 1, int32_t brokers = 3, BrokerOptions options = {});
   ~ReplicaCluster();
 
@@ -84,15 +88,19 @@ class ReplicaCluster {
                absl::AnyInvocable<void(Answer)> done) override;
     void Exchange(BrokerId, Encode, absl::Duration, absl::AnyInvocable<void(const Frame&)>) override {}
 
+    void PublishDisks();
+
     ReplicaCluster* const cluster;
     std::unique_ptr<const BrokerOptions> options;
     Random random{7};
     ProcessLoop loop;
     SlowSyncs syncs;
+    SlowSyncs second_syncs{&loop};  // of the second log directory
     HeldThread validation{&loop};
     cluster::ClusterImage image;
     std::unique_ptr<sim::MemoryEnsemble::Client> store;
     Registration registration;
+    cluster::BrokerInfo info;
     std::unique_ptr<replication::Replicas> replicas;
     std::unique_ptr<cluster::TopicConfig> config;
     std::unique_ptr<Produce> produce;
@@ -106,7 +114,7 @@ class ReplicaCluster {
   void Crash(int32_t id, sim::CrashKind kind = sim::CrashKind::kLoseAll);
   bool up(int32_t id) const { return processes_.contains(BrokerId(id)); }
   Process& at(int32_t id) { return *processes_.at(BrokerId(id)); }
-  sim::SimDisk& disk(int32_t id) { return disks_[BrokerId(id)]; }
+  sim::SimDisk& disk(int32_t id, size_t directory = 0) { return disks_[BrokerId(id)].at(directory); }
 
   // ---- topics ----
   void CreateTopic(const std::string& name, const std::vector<int32_t>& replicas, int32_t partitions = 1);
@@ -152,6 +160,7 @@ class ReplicaCluster {
   sim::ExecutorClock clock{&loop};
   sim::MemoryEnsemble ensemble;
   BrokerOptions options;
+  std::function<void(const absl::Status&)> on_fatal = [](const absl::Status& status) { ADD_FAILURE() << status; };
   ProduceQueueLimits queue_limits;  // of the brokers that start from now on
 
  private:
@@ -160,7 +169,7 @@ class ReplicaCluster {
   void Elect(const TopicPartition& name, const cluster::PartitionInfo& info);
 
   Random random_;
-  std::map<BrokerId, sim::SimDisk> disks_;
+  std::map<BrokerId, std::array<sim::SimDisk, 2>> disks_;
   std::map<BrokerId, std::unique_ptr<Process>> processes_;
   std::vector<std::weak_ptr<Call>> calls_;
   cluster::ClusterImage truth_;

@@ -67,9 +67,18 @@ TransactionCluster::TransactionCluster(const BrokerOptions& options) {
     Broker* const b = (brokers_[number] = std::make_unique<Broker>(this)).get();
     b->options = options;
     b->options.id = BrokerId(number);
-    b->options.log_dir = "/log";
-    b->node = std::make_unique<Node>(Node::Parts{&b->options, &clock, b, b, b, b, &b->disk, b, b->store.get(),
-                                                 &b->image, b, static_cast<uint64_t>(number),
+    b->options.log_dirs = {"/log"};
+    b->node = std::make_unique<Node>(Node::Parts{&b->options,
+                                                 &clock,
+                                                 b,
+                                                 b,
+                                                 b,
+                                                 {{"/log", &b->disk, b, b, b}},
+                                                 nullptr,
+                                                 b->store.get(),
+                                                 &b->image,
+                                                 b,
+                                                 static_cast<uint64_t>(number),
                                                  [](const absl::Status& status) { ADD_FAILURE() << status; }});
     EXPECT_TRUE(b->node->Start().ok());
     b->store->Follow(&b->image, [b](const cluster::ImageDelta& delta) { b->node->OnImage(delta); });

@@ -313,5 +313,55 @@ TEST_F(LeadershipTest, LowWatermarkIsThatOfAllRegisteredReplicas) {
   EXPECT_EQ(leadership.low_watermark(50), 45);
 }
 
+TEST_F(LeadershipTest, B23SlowFollowerIsDroppedAtOnceAndReturnsOnlyWithItsDisk) {
+  assignment_.slow = {kK};
+  Leadership leadership = Lead({kLeader, kN, kK});
+  Fetch(&leadership, kK, 100, 100);
+  leadership.OnSynced(110);
+  Fetch(&leadership, kN, 110, 110);
+  ASSERT_EQ(Isr(leadership.BeginChange(110, At(1))), (Ids{kLeader, kN}));
+  EXPECT_EQ(leadership.high_watermark(), 100) << "K counts until the change is stored";
+  leadership.OnChangeDone(7, 8);
+  EXPECT_EQ(leadership.high_watermark(), 110);
+  Fetch(&leadership, kK, 110, 110);
+  EXPECT_FALSE(leadership.WantsChange(110, At(1)));
+  assignment_.slow = {};
+  leadership.SetAssignment(assignment_);
+  EXPECT_EQ(Isr(leadership.BeginChange(110, At(1))), (Ids{kLeader, kN, kK}));
+}
+
+TEST_F(LeadershipTest, B23SlownessNeverTakesTheSetBelowMinInsync) {
+  for (const Ids& slow : {Ids{kN, kK}, Ids{kLeader, kN, kK}}) {
+    assignment_.slow = slow;
+    Leadership leadership = Lead({kLeader, kN, kK});
+    Fetch(&leadership, kN, 100, 110);
+    Fetch(&leadership, kK, 100, 110);
+    ASSERT_EQ(Isr(leadership.BeginChange(110, At(31))).size(), 2u);
+    leadership.OnChangeDone(7, 8);
+    for (const int64_t second : {31, 1000}) EXPECT_FALSE(leadership.WantsChange(110, At(second))) << second;
+  }
+}
+
+TEST_F(LeadershipTest, B23SlowFollowerIsNotDroppedInFavorOfADeadOne) {
+  assignment_.slow = {kK};
+  Leadership leadership = Lead({kLeader, kN, kK});
+  assignment_.registered.erase(kN);
+  leadership.SetAssignment(assignment_);
+  EXPECT_FALSE(leadership.WantsChange(110, At(1)));
+  EXPECT_EQ(Isr(leadership.BeginChange(110, At(31))), (Ids{kLeader, kK}));
+}
+
+TEST_F(LeadershipTest, B23SlowFollowerJoinsIfMinInsyncNeedsIt) {
+  assignment_.slow = {kK};
+  Leadership leadership = Lead({kLeader});
+  Fetch(&leadership, kK, 100, 100);
+  EXPECT_EQ(Isr(leadership.BeginChange(100, At(1))), (Ids{kLeader, kK}));
+}
+
+TEST_F(LeadershipTest, B23SlowLeaderKeepsSlowFollowersWithinTheLagTime) {
+  assignment_.slow = {kLeader, kN, kK};
+  EXPECT_FALSE(Lead({kLeader, kN, kK}).WantsChange(110, At(29)));
+}
+
 }  // namespace
 }  // namespace synod::broker::replication

@@ -1,0 +1,144 @@
+#include "tests/sim/brokers/sim_volume.h"
+
+#include <deque>
+#include <utility>
+
+#include "coordinator/base/check.h"
+
+namespace synod::sim {
+namespace {
+
+constexpr char kUnmountedPath[] = "/unmounted";
+
+}  // namespace
+
+// Its tasks wait, in order, while the disk hangs.
+class SimVolume::Thread final : public Executor {
+ public:
+  Thread(const SimVolume* volume, std::unique_ptr<Executor> inner) : volume_(volume), inner_(std::move(inner)) {}
+  void Post(Task task) override { inner_->Post(Gated(std::move(task))); }
+  void PostAfter(absl::Duration delay, Task task) override { inner_->PostAfter(delay, Gated(std::move(task))); }
+  void Resume() {
+    if (!waiting_.empty()) Post([] {});
+  }
+
+ private:
+  Task Gated(Task task) {
+    return [this, task = std::move(task)]() mutable {
+      waiting_.push_back(std::move(task));
+      for (; !volume_->hung() && !waiting_.empty(); waiting_.pop_front()) std::move(waiting_.front())();
+    };
+  }
+  const SimVolume* const volume_;
+  const std::unique_ptr<Executor> inner_;
+  std::deque<Task> waiting_;
+};
+
+struct SimVolume::Threads final : storage::SyncRunner {
+  Threads(SimVolume* owner, World* world, const Pace* pace)
+      : volume(owner),
+        syncs(owner, std::make_unique<SimExecutor>(world, pace)),
+        worker(owner, std::make_unique<SimWorker>(world, pace, owner->random_.Fork())),
+        reads(owner, std::make_unique<SimExecutor>(world, pace)) {}
+
+  // A sync takes a while, and covers what was written when it began; the crash may come before, between or after.
+  void Run(absl::AnyInvocable<absl::Status()> work, absl::AnyInvocable<void(absl::Status)> done) override {
+    syncs.PostAfter(Delay(), [this, work = std::move(work), done = std::move(done)]() mutable {
+      loop->PostAfter(Delay(), [this, status = work(), done = std::move(done)]() mutable {
+        done(status);
+        synced();
+      });
+    });
+  }
+  absl::Duration Delay() const {
+    const absl::Duration delay = absl::Microseconds(volume->random_.Between(50, 1500)) * volume->slow_;
+    return !volume->calm_ && volume->random_.OneIn(300) ? delay * 100 : delay;
+  }
+
+  SimVolume* const volume;
+  Thread syncs, worker, reads;
+  Executor* loop = nullptr;
+  std::function<void()> synced;
+};
+
+SimVolume::SimVolume(std::string path, Random random) : path_(std::move(path)), random_(random) { Replace(); }
+
+SimVolume::~SimVolume() = default;
+
+broker::log::Volume SimVolume::Attach(World* world, const Pace* pace, Executor* loop, std::function<void()> synced) {
+  threads_ = std::make_unique<Threads>(this, world, pace);
+  threads_->loop = loop;
+  threads_->synced = std::move(synced);
+  may_fail_ = failing() || disk_->will_fail();
+  return {path_, disk_.get(), threads_.get(), &threads_->worker, &threads_->reads, this, [this] { return Verify(); }};
+}
+
+void SimVolume::Crash(CrashKind kind) {
+  threads_.reset();
+  disk_->Crash(&random_, kind);
+  abandoned_ = false;
+  UpdateOutage();
+}
+
+void SimVolume::Replace() {
+  disk_ = std::make_unique<SimDisk>();
+  SYNOD_CHECK(disk_->CreateDirectories(path_).ok());
+  trouble_ = Trouble::kNone;
+}
+
+void SimVolume::Begin(Trouble trouble) {
+  trouble_ = trouble;
+  may_fail_ |= failing();
+  abandoned_ |= trouble == Trouble::kFrozen && threads_ != nullptr;
+  UpdateOutage();
+  if (trouble == Trouble::kUnmounted)
+    SYNOD_CHECK(disk_->Rename(path_, kUnmountedPath).ok() && disk_->CreateDirectories(path_).ok());
+}
+
+bool SimVolume::Heal(bool closed) {
+  const Trouble was = std::exchange(trouble_, Trouble::kNone);
+  UpdateOutage();
+  if (threads_ != nullptr) {
+    for (Thread* const thread : {&threads_->syncs, &threads_->worker, &threads_->reads}) thread->Resume();
+  }
+  if (closed && (was == Trouble::kReadOnly || was == Trouble::kDead) && !random_.OneIn(3)) disk_->Crash(&random_);
+  if (was != Trouble::kUnmounted) return true;
+  disk_->ClearFaults();
+  return disk_->RemoveDirectory(path_).ok() && disk_->Rename(kUnmountedPath, path_).ok();
+}
+
+void SimVolume::Calm() {
+  calm_ = true;
+  slow_ = 1;
+  disk_->SetCapacity(SimDisk::kUnlimited);
+  disk_->ClearFaults();
+}
+
+void SimVolume::FailOnce(uint64_t skip) {
+  may_fail_ = true;
+  random_.OneIn(2) ? disk_->FailSync(Fault::kIo, skip) : disk_->FailWrite(Fault::kIo, skip);
+}
+
+void SimVolume::OnReopened() { may_fail_ = failing() || abandoned_ || disk_->will_fail(); }
+
+absl::Status SimVolume::status() const {
+  return abandoned_ ? absl::DeadlineExceededError(path_ + ": a call was abandoned") : absl::OkStatus();
+}
+
+void SimVolume::Reset() {
+  SYNOD_CHECK(!busy());
+  abandoned_ = false;
+  UpdateOutage();
+}
+
+absl::Status SimVolume::Verify() const {
+  if (trouble_ != Trouble::kUnmounted && trouble_ != Trouble::kDead) return absl::OkStatus();
+  return absl::FailedPreconditionError(path_ + " has no readable meta.properties");
+}
+
+void SimVolume::UpdateOutage() {
+  const bool read_only = abandoned_ || trouble_ == Trouble::kReadOnly;
+  disk_->SetOutage(trouble_ == Trouble::kDead ? Outage::kDead : read_only ? Outage::kReadOnly : Outage::kNone);
+}
+
+}  // namespace synod::sim
