@@ -146,7 +146,10 @@ void DirectoryMoves::Switch(Partition* partition, LogDirectory* target) {
   moves_.erase(name);
   partition->HoldCompaction(false);
   partition->directory()->syncs()->Forget(partition->log());
-  if (!SwitchToCopy(name, partition->directory(), target)) return parts_.on_switched(partition, true);
+  if (!SwitchToCopy(name, partition->directory(), target)) {
+    target->contents()->copies.insert(name);  // for Resume
+    return parts_.on_switched(partition, true);
+  }
   SLOG_INFO("{}: moved to {}", name.ToString(), target->path());
   auto log = log::PartitionLog::Open(target->log_files(), target->PathOf(name), partition->topic_id(),
                                      partition->log()->settings(), /*clean=*/true, parts_.clock->WallMillis());
