@@ -21,7 +21,7 @@ http::Handler PageOf(FiguresSource::Async source, std::function<http::Response(c
   };
 }
 
-std::string AuditMetrics(const audit::Log* log) {
+std::string AuditMetrics(const AuditLog* log) {
   const audit::Counters counters = log == nullptr ? audit::Counters() : log->counters();
   http::PrometheusText out;
   out.Counter("synod_broker_audit_lines_total", "Lines written to the audit log").Add(counters.written);

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "broker/node/figures.h"
-#include "coordinator/runtime/audit/log.h"
+#include "broker/server/audit_log.h"
 #include "coordinator/runtime/http/server.h"
 #include "coordinator/tls/reloader.h"
 
@@ -27,7 +27,7 @@ struct FiguresSource {
   std::function<node::Figures()> now;
   // With what other brokers must be asked for; the door waits for it, but not for long.
   Async complete;
-  audit::Log* audit = nullptr;  // null while auditing is off
+  AuditLog* audit = nullptr;  // null while auditing is off
   const tls::Reloader* tls = nullptr;
 };
 

@@ -109,6 +109,28 @@ def a_frozen_broker_is_a_warning(state):
     until(state.synod, "^Health: ok", "health")
 
 
+def maintenance_and_an_offline_directory_are_named(state):
+    def console_agrees():
+        (brokers,) = json.loads(state.synod("health", "--json", code=None).stdout)["brokers"]
+        return state.api.get("/brokers")["health"] == brokers["health"]
+
+    state.synod("topic", "create", "paired", "-r", 2)
+    state.synod("produce", "paired", "record")
+    until(state.synod, "log.dirs", "get", "/synod/features")
+    until(state.synod, "It is safe", "broker", "maintenance", "2")
+    text = until(state.synod, "Broker 2 is in maintenance", "health")
+    data = state.site.broker(2).data
+    os.rename(data, f"{data}.away")
+    until(state.synod, f"{data} of broker 2 is offline. Broker 2 is in maintenance", "health", code=1)
+    eventually(console_agrees, "the console says the same", SECONDS)
+    until(state.synod, f"up, maintenance, {data} offline", "broker", "list")
+    until(state.synod, f"{data} .* offline", "broker", "disks")
+    until(state.synod, "maintenance: 2; offline: 2", "topic", "describe", "paired")
+    os.rename(f"{data}.away", data)
+    state.synod(*advised(text, "broker maintenance"))
+    check("maintenance" not in until(state.synod, "^Health: ok", "health"), "the maintenance has not ended")
+
+
 def a_lost_broker_is_drained_and_retired_under_a_chroot(site):
     state = cluster(site, 3, "/kafka")
     state.synod("topic", "create", "paired", "-p", 3, "-r", 2)
@@ -257,7 +279,7 @@ if __name__ == "__main__":
     sys.exit(main(
         "console-health",
         *alone(cluster, a_dead_broker_is_named_until_it_is_started, brokers_are_named_while_all_are_down, a_frozen_broker_is_a_warning,
-               lag_counts_what_can_still_be_read),
+               maintenance_and_an_offline_directory_are_named, lag_counts_what_can_still_be_read),
         *alone(lambda site: site, a_lost_broker_is_drained_and_retired_under_a_chroot, one_address_tells_about_all_servers,
                the_broker_with_the_newest_records_is_the_one_to_start, connection_lists_have_grpc_clients_by_their_security,
                the_log_names_its_time_zone)))

@@ -270,9 +270,7 @@ def maintenance_moves_leadership_and_says_whether_a_stop_is_safe(site, cluster):
     equal((maintenance(1, "--check")["leads"], cluster.zk.exists("/synod/maintenance/1")), (1, None), "after --check")
     equal(maintenance(1)["leads"], 0)
     equal(reasons(2, "--check"), {"broker 1 is in maintenance"})
-    for words, text in ((["health"], "Broker 1 is in maintenance"), (["broker", "list"], "up, maintenance"),
-                        (["topic", "describe", "orders"], "maintenance: 1"), (["topic", "rebalance"], "are balanced")):
-        check(text in site.synod(*words, code=None).stdout, f"{words} does not say {text!r}")
+    equal(cluster.events("topic", "rebalance")[-1]["event"], "done", "a rebalance does not wait for broker 1 to lead")
 
     first = site.broker(1)
     first.stop(signal.SIGTERM)

@@ -5,9 +5,11 @@
 #include <optional>
 #include <ostream>
 #include <set>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
+#include "broker/tools/cli/broker_connections.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/maintenance_plan.h"
 #include "broker/tools/cli/reassignment_store.h"
@@ -30,10 +32,10 @@ struct MaintenanceArguments {
 // One invocation.
 class MaintenanceCommand {
  public:
-  MaintenanceCommand(Environment& env, client::BlockingClient* client, const KafkaSecurity& security,
+  MaintenanceCommand(Environment& env, client::BlockingClient* client, std::shared_ptr<const KafkaSecurity> security,
                      const MaintenanceArguments& arguments)
       : env_(env),
-        security_(security),
+        security_(std::move(security)),
         arguments_(arguments),
         id_(arguments.id),
         reader_(client, client::ReadStrength::kLinearizable, [this] { return interrupts_.interrupted(); }),
@@ -42,10 +44,10 @@ class MaintenanceCommand {
   int Execute(absl::Duration wait) {
     absl::Status status = Prepare();
     if (status.ok() && !arguments_.check) status = Change(wait);
-    if (status.ok() && !arguments_.end && running()) status = AskOtherBrokers();
+    int code = status.ok() && !arguments_.end && running() ? AskOtherBrokers() : kExitOk;
     if (interrupts_.interrupted()) return env_.Interrupted("`synod broker list` shows the brokers in maintenance");
-    if (status.ok()) return arguments_.end ? PrintEnd() : PrintVerdict();
-    const int code = env_.Fail(status);
+    if (!status.ok()) code = env_.Fail(status);
+    if (code == kExitOk) return arguments_.end ? PrintEnd() : PrintVerdict();
     if (in_maintenance() && !arguments_.end)
       env_.Notice(absl::StrCat("broker ", id_.value(), " stays in maintenance until --end"));
     return code;
@@ -98,7 +100,8 @@ class MaintenanceCommand {
   }
 
   // Each may have another min.insync.replicas in its file. This also finds those that are dead but still registered.
-  absl::Status AskOtherBrokers() {
+  // Returns the exit code.
+  int AskOtherBrokers() {
     std::map<int32_t, std::set<std::string>> shared_topics;
     for (const auto& [name, partition] : cluster_.partitions) {
       if (!Contains(partition.state->isr, id_)) continue;
@@ -106,29 +109,27 @@ class MaintenanceCommand {
         if (other != id_ && cluster_.brokers.contains(other)) shared_topics[other.value()].insert(name.topic);
       }
     }
-    for (const auto& [other, topics] : shared_topics) {
-      if (interrupts_.interrupted()) return absl::CancelledError();
-      const absl::Status status = Ask(other, topics);
-      if (status.ok()) continue;
-      const std::string problem = absl::StrCat("broker ", other, ": ", status.message());
-      if (!absl::IsUnavailable(status)) return {status.code(), problem};
-      cluster_.health.unreachable[other] = problem;
-      env_.Notice(problem);
+    if (shared_topics.empty()) return kExitOk;
+    KafkaOptions options;
+    options.security = security_;
+    const BrokerAccess access = ConnectToBrokers(env_, RD_KAFKA_CONSUMER, options);
+    if (access.client == nullptr) return access.code;
+    auto connections = BrokerConnections::Create(*access.client);
+    if (!connections.ok()) return env_.Fail(connections.status());
+    for (const auto& entry : shared_topics) {
+      if (interrupts_.interrupted()) break;
+      const auto values =
+          connections->Ask(entry.first, [&](auto& to) { return kafka::DescribeMinInsync(to, entry.second); });
+      if (absl::IsUnavailable(values.status())) {
+        cluster_.health.unreachable[entry.first] = "";
+        env_.Notice(std::string(values.status().message()));
+        continue;
+      }
+      if (!values.ok()) return env_.Fail(values.status());
+      for (const std::string& topic : entry.second)
+        min_insync_[topic].insert(values->contains(topic) ? values->at(topic) : 0);
     }
-    return absl::OkStatus();
-  }
-
-  absl::Status Ask(int32_t other, const std::set<std::string>& topics) {
-    const auto address =
-        ClientAddress(cluster_.registrations.at(other), {security_.protocol, env_.settings.broker_listener});
-    if (!address.has_value())
-      return absl::FailedPreconditionError("no " + security_.protocol +
-                                           " listener to ask for min.insync.replicas; use --command-config");
-    SYNOD_ASSIGN_OR_RETURN(const auto connection,
-                           kafka::KafkaConnection::Open(*address, security_, env_.settings.timeout));
-    SYNOD_ASSIGN_OR_RETURN(const auto values, kafka::DescribeMinInsync(*connection, topics));
-    for (const std::string& topic : topics) min_insync_[topic].insert(values.contains(topic) ? values.at(topic) : 0);
-    return absl::OkStatus();
+    return kExitOk;
   }
 
   int PrintEnd() {
@@ -174,7 +175,7 @@ class MaintenanceCommand {
   }
 
   Environment& env_;
-  const KafkaSecurity& security_;
+  const std::shared_ptr<const KafkaSecurity> security_;
   const MaintenanceArguments& arguments_;
   const broker::BrokerId id_;
   Interrupts interrupts_;
@@ -188,13 +189,13 @@ int Maintain(Environment& env, const MaintenanceArguments& arguments) {
   const std::optional<absl::Duration> wait = ParseTime(arguments.wait);
   if (!wait.has_value()) return env.UsageError("--wait: " + NotATime(arguments.wait));
   if (!env.settings.brokers.empty())
-    env.Notice("--brokers is ignored: this command uses the ensemble at " + env.settings.servers);
+    env.Notice("--brokers does not choose the cluster: this command uses the ensemble at " + env.settings.servers);
   int code = kExitOk;
   const auto security = BrokerSecurity(env, &code);
   if (security == nullptr) return code;
   client::BlockingClient* const client = arguments.check ? env.Reader() : env.Session();
   if (client == nullptr) return kExitUsage;
-  return MaintenanceCommand(env, client, *security, arguments).Execute(*wait);
+  return MaintenanceCommand(env, client, security, arguments).Execute(*wait);
 }
 
 }  // namespace
