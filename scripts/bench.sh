@@ -14,13 +14,15 @@
 #       measures the cost of a znode, request, watch, session and observer, and ensembles across simulated regions
 #   scripts/bench.sh accounting [--rounds N] [--seconds N] [--help]
 #       compares the servers' processor time per operation with loadAccounting on and off
+#   scripts/bench.sh disks [--quick] [--rows LIST] [--help]
+#       as root: measures write gaps when a broker's disk hangs or fails and in a rolling restart, moves, cold reads and starts
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 case "${1:-}" in
   zookeeper) programs=(synod-coordinator zookeeper_load bare_server) ;;
-  kafka) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver) ;;
+  kafka | disks) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
   sizing | accounting) programs=(synod-coordinator zookeeper_load) ;;
@@ -36,5 +38,8 @@ esac
 if [[ -z $bin ]]; then
   scripts/build.sh lto "${programs[@]}" >&2
   bin=build/lto/bin
+fi
+if [[ $which == disks ]]; then  # it shares its cluster with the tests
+  SYNOD_BIN_DIR=$bin PYTHONPATH=$root exec python3 -B scripts/bench/disks.py "$@"
 fi
 exec python3 -B "scripts/bench/$which.py" --bin "$bin" "$@"

@@ -20,7 +20,7 @@ build=(
 )
 packaging=(debhelper dpkg-dev)
 tests=(
-  libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev libclang-rt-14-dev clang-14 python3-pytest iproute2 git
+  libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev libclang-rt-14-dev clang-14 python3-pytest iproute2 git e2fsprogs
   # the tests of the packages, and of compatibility
   lintian systemd logrotate man-db groff-base adduser ca-certificates procps python3-grpcio python3-protobuf python3-clang-14
   # the real ZooKeeper and its clients

@@ -95,6 +95,7 @@ def cases(topic_id):
         ("ListConfigResources", {}, ["DescribeConfigs Cluster"]),
         ("UnregisterBroker", {"broker_id": 9}, ["Alter Cluster"]),
         ("DescribeLogDirs", {}, ["Describe Cluster"], {"first": 3}),
+        ("AlterReplicaLogDirs", {"dirs": [{"path": "/absent", "topics": [{"name": "t", "partitions": [0]}]}]}, ["Alter Cluster"]),
         ("ElectLeaders", {"topic_partitions": [{"topic": "t", "partitions": [0]}]}, ["Alter Cluster"]),
         ("AlterPartitionReassignments", {"topics": partitions}, ["Alter Cluster"]),
         ("ListPartitionReassignments", {}, ["Describe Cluster"]),

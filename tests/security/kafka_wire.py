@@ -3,8 +3,6 @@ import os
 import socket
 import struct
 
-from kafka.record.default_records import DefaultRecordBatchBuilder
-
 from broker.protocol import generate
 from tests import ROOT
 from tests.security.harness import DEADLINE_SECONDS, equal
@@ -145,6 +143,8 @@ def errors(response):
 
 
 def batch(value, transactional=False, producer_id=7, sequence=0):
+    # Not at the top: scripts/bench uses the rest of this module, and has a `kafka` of its own.
+    from kafka.record.default_records import DefaultRecordBatchBuilder
     producer = (producer_id, 0, sequence) if transactional else (-1, -1, -1)
     builder = DefaultRecordBatchBuilder(2, 0, transactional, *producer, 1 << 20)
     builder.append(0, None, None, value, [])

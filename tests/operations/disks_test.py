@@ -1,0 +1,88 @@
+"""Brokers under load whose real file system hangs, fails or is not mounted, and a move with Kafka's tools (B23, B24, B25)."""
+import json
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, main
+from tests.interop.kafka import drivers
+from tests.operations.disk_cluster import TOPICS, DiskCluster, wait
+from tests.operations.machines import enter_namespace
+
+# The lag limit is beyond every deadline here, so only a broker's report of its disk can take it out of sync.
+SETTINGS = {"synod.log.dir.slow.ms": 1500, "replica.lag.time.max.ms": 600000}
+ON_THE_DISK = ["a1", "a2", "a3"]
+KAFKA_STORAGE_ERROR = 56
+
+
+def wait_for_offline_replicas(cluster, topics):
+    want = {topic: [1] if topic in topics else [] for topic in TOPICS}
+    wait(lambda: {topic: cluster.partition(topic)["offline_replicas"] for topic in TOPICS} == want, f"the offline replicas are {want}")
+
+
+def check_that_only_the_disk_is_lost(cluster):
+    broker = cluster.site.broker(1)
+    cluster.wait_until_out_of_sync(1, ON_THE_DISK)
+    cluster.wait_for_writes()
+    wait(lambda: [state == "online" for state in cluster.states(1)] == [False, True], "only the second directory is online")
+    wait(lambda: all(1 in cluster.partition(topic)["isr_nodes"] for topic in ("b1", "b2", "b3")), "the second directory is in sync")
+    wait(lambda: broker.page("/ready") and not broker.page("/caught-up"), "the broker is ready, but has not caught up")
+
+
+def a_hung_disk_costs_only_its_replicas_until_it_answers(site):
+    cluster = DiskCluster(site)
+    with cluster.loop_disk() as disk, cluster.running(SETTINGS, coordinators=1), disk.frozen():
+        check_that_only_the_disk_is_lost(cluster)
+
+
+def a_failed_or_unmounted_disk_is_offline_until_it_is_mounted_again(site):
+    cluster = DiskCluster(site)
+    with cluster.loop_disk() as disk, cluster.running(SETTINGS, coordinators=1):
+        with disk.failed():
+            check_that_only_the_disk_is_lost(cluster)
+            wait_for_offline_replicas(cluster, ON_THE_DISK)
+            equal(cluster.ask(1, "DescribeLogDirs")["results"][0]["error_code"], KAFKA_STORAGE_ERROR)
+        cluster.wait_until_healthy()
+        wait_for_offline_replicas(cluster, [])
+
+        site.broker(1).stop(signal.SIGTERM)
+        disk.unmount()
+        site.broker(1).start().wait_ready()
+        check_that_only_the_disk_is_lost(cluster)
+        wait_for_offline_replicas(cluster, ON_THE_DISK)
+        equal(list(disk.path.iterdir()), [], "files below the mount point")
+        disk.mount()
+        wait(lambda: all(cluster.is_in(1, topic, "a") for topic in ON_THE_DISK), "the replicas are back where they were")
+
+
+def kafkas_tools_move_a_replica_to_another_directory(site):
+    def tool(name, *words):
+        done = subprocess.run([*drivers.tools(drivers.JAVA_VERSIONS[-1]), f"org.apache.kafka.tools.{name}"],
+                              input="\t".join(["--bootstrap-server", cluster.bootstrap, *words]), capture_output=True, text=True,
+                              timeout=2 * DEADLINE_SECONDS, check=False)
+        equal(done.returncode, 0, f"exit code of {name} ({done.stdout}{done.stderr})")
+        return done.stdout
+
+    cluster, plan = DiskCluster(site), Path(site.path, "plan.json")
+    target = str(cluster.directory(1, "b"))
+    move = {"topic": "a1", "partition": 0, "replicas": TOPICS["a1"], "log_dirs": [target, "any", "any"]}
+    plan.write_text(json.dumps({"version": 1, "partitions": [move]}))
+    reassign = ("reassign.ReassignPartitionsCommand", "--reassignment-json-file", str(plan))
+    with cluster.running(coordinators=1):
+        tool(*reassign, "--execute", "--replica-alter-log-dirs-throttle", "1000000", "--timeout", str(1000 * DEADLINE_SECONDS))
+        wait(lambda: cluster.is_in(1, "a1", "b"), "the replica has moved")
+        verified = tool(*reassign, "--verify")
+        check("a1-0-1 completed successfully" in verified, verified)
+        lines = tool("LogDirsCommand", "--describe", "--broker-list", "1", "--topic-list", "a1").splitlines()
+        broker, = json.loads(next(line for line in lines if line.startswith("{")))["brokers"]
+        equal([directory["logDir"] for directory in broker["logDirs"] if directory["partitions"]], [target])
+
+
+if __name__ == "__main__":
+    enter_namespace()
+    sys.exit(main("disks", [
+        a_hung_disk_costs_only_its_replicas_until_it_answers,
+        a_failed_or_unmounted_disk_is_offline_until_it_is_mounted_again,
+        kafkas_tools_move_a_replica_to_another_directory,
+    ]))
