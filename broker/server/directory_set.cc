@@ -274,7 +274,7 @@ absl::Status DirectorySet::Recognize(Slot* slot, const absl::StatusOr<MetaProper
     return WrongDirectory(slot->path, " could not be added (", slot->problem.message(),
                           "): restart the broker when all its disks work, or take the path out of log.dirs");
   }
-  if (!found.ok()) return NotMounted(*slot, std::string(found.status().message()));
+  if (!found.ok()) return NotMounted(*slot, absl::StrCat(found.status().message(), " (check the disk)"));
   const std::string& id = found->directory_id;
   if (id.empty()) return NotMounted(*slot, slot->path + " has no meta.properties");
   if (found->identity != identity_ || (slot->id.empty() ? !missing_.contains(id) : id != slot->id)) {

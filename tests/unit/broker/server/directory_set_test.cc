@@ -11,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "broker/log/log_files.h"
 #include "broker/log/recovery.h"
+#include "coordinator/base/status_macros.h"
 #include "tests/support/sim_file.h"
 
 namespace synod::broker::server {
@@ -21,6 +22,26 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 constexpr char kReleasedMeta[] = "version=0\nbroker.id=1\ncluster.id=cluster\ndirectory.id=id1\n";
+
+// Like the real file system, it needs a writable file for a lock.
+class LockFileDisk : public sim::SimDisk {
+ public:
+  absl::StatusOr<std::unique_ptr<storage::File>> Open(const std::string& path, storage::OpenMode mode) override {
+    if (read_only_ && mode != storage::OpenMode::kRead) return absl::PermissionDeniedError(path + " is read-only");
+    return SimDisk::Open(path, mode);
+  }
+  absl::StatusOr<std::unique_ptr<storage::FileLock>> Lock(const std::string& path) override {
+    SYNOD_RETURN_IF_ERROR(Open(path, storage::OpenMode::kCreate).status());
+    return SimDisk::Lock(path);
+  }
+  void Fail(sim::Outage outage) {
+    SetOutage(outage);
+    read_only_ = outage == sim::Outage::kReadOnly;
+  }
+
+ private:
+  bool read_only_ = false;
+};
 
 // Each letter names a disk with one directory: 'a' has /a. Ids are drawn as id1, id2 and so on.
 class DirectorySetTest : public ::testing::Test {
@@ -66,7 +87,7 @@ class DirectorySetTest : public ::testing::Test {
     }
   }
 
-  std::map<char, sim::SimDisk> disks_;
+  std::map<char, LockFileDisk> disks_;
   sim::SimDisk* shared_ = nullptr;  // if set, Open finds all directories here
   std::unique_ptr<DirectorySet> set_;
   BrokerId broker_{1};
@@ -208,13 +229,13 @@ TEST_F(DirectorySetTest, B24RemovalsThatMembersMissedAreMerged) {
 TEST_F(DirectorySetTest, B24AFailedDiskIsOfflineAndUnlockedAndNoneJoinsMeanwhile) {
   ASSERT_EQ(Start("ab"), "ab");
   for (const sim::Outage outage : {sim::Outage::kDead, sim::Outage::kReadOnly}) {
-    disks_['a'].SetOutage(outage);
+    disks_['a'].Fail(outage);
     ASSERT_EQ(Start("abc"), "-b-");
-    disks_['a'].SetOutage(sim::Outage::kNone);
+    disks_['a'].Fail(sim::Outage::kNone);
     EXPECT_EQ(Verify(0), "OK");
-    disks_['a'].SetOutage(outage);
+    disks_['a'].Fail(outage);
     EXPECT_NE(Verify(0), "OK");
-    disks_['a'].SetOutage(sim::Outage::kNone);
+    disks_['a'].Fail(sim::Outage::kNone);
     EXPECT_TRUE(disks_['a'].Lock("/a/.lock").ok());
   }
   EXPECT_EQ(Start("abc"), "abc");
