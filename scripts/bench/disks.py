@@ -53,7 +53,7 @@ class Row:
 
     def __init__(self, options: argparse.Namespace, directory: str) -> None:
         self.options = options
-        self.cluster = DiskCluster(HOSTS.Site(directory))
+        self.cluster = DiskCluster(HOSTS.Site(directory), records_per_second=100)
 
     def measure(self, name: str) -> Lines:
         if name in FAULTS:
@@ -192,7 +192,7 @@ class Row:
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/bench.sh disks", description=__doc__,
                                      formatter_class=argparse.ArgumentDefaultsHelpFormatter)
-    parser.add_argument("--data", default="run/bench", type=os.path.realpath, help="a directory on a disk")
+    parser.add_argument("--data", default="run/bench", help="a directory on a disk")
     parser.add_argument("--rows", default=",".join(ROWS), type=lambda text: text.split(","), help="what to measure")
     parser.add_argument("--quick", action="store_true", help="one short round with little data")
     parser.add_argument("--fault-seconds", type=float, default=12, help="how long a fault lasts at least")
@@ -204,6 +204,7 @@ def parse() -> argparse.Namespace:
     if parser.parse_args().quick:
         parser.set_defaults(fault_seconds=3, megabytes=20, rounds=1, seconds=2)
     options = parser.parse_args()
+    options.data = os.path.realpath(options.data)
     if unknown := set(options.rows) - set(ROWS):
         parser.error(f"no such row: {', '.join(sorted(unknown))}; choose from {', '.join(ROWS)}")
     for name in ("fault_seconds", "megabytes", "rounds", "seconds", "rate", "throttle"):

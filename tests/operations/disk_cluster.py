@@ -16,7 +16,6 @@ from tests.security.kafka_wire import Connection, errors
 BROKERS = (1, 2, 3)
 # Topics of one partition, and their replicas. The letter is the log directory, and the digit the preferred leader.
 TOPICS = {f"{letter}{first}": [*BROKERS[first - 1:], *BROKERS[:first - 1]] for letter in "ab" for first in BROKERS}
-RECORDS_PER_SECOND = 100
 
 
 def wait(condition: Callable[[], object], what: str) -> None:
@@ -24,8 +23,9 @@ def wait(condition: Callable[[], object], what: str) -> None:
 
 
 class DiskCluster:
-    def __init__(self, site: Site) -> None:
+    def __init__(self, site: Site, records_per_second: int = 10) -> None:
         self.site: Any = site
+        self.records_per_second = records_per_second
         self.bootstrap = ",".join(site.broker(broker).address for broker in BROKERS)
         self.writers: dict[str, Any] = {}
 
@@ -90,8 +90,8 @@ class DiskCluster:
         wait(lambda: all(self.is_in(broker, topic, letter) for topic in topics), f"broker {broker} has {topics} in {letter}")
 
     def wait_for_writes(self) -> None:
-        """Until every producer has had more acknowledged than can have been on its way back."""
-        goals = {writer: writer.acked + RECORDS_PER_SECOND // 2 for writer in self.writers.values()}
+        """Until every producer has had another half second of its records acknowledged."""
+        goals = {writer: writer.acked + self.records_per_second // 2 for writer in self.writers.values()}
         for writer, goal in goals.items():
             writer.flows(goal - writer.acked, DEADLINE_SECONDS)
 
@@ -134,7 +134,7 @@ class DiskCluster:
         self.wait_until_healthy()
         self.elect_preferred_leaders()
         for topic in TOPICS:
-            self.writers[topic] = Writer([BIN / "kafka_driver"], self.bootstrap, topic, 0, RECORDS_PER_SECOND)
+            self.writers[topic] = Writer([BIN / "kafka_driver"], self.bootstrap, topic, 0, self.records_per_second)
         self.wait_for_writes()
 
     def _verify(self) -> None:

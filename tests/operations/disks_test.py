@@ -11,7 +11,8 @@ from tests.operations.disk_cluster import TOPICS, DiskCluster, wait
 from tests.operations.machines import enter_namespace
 
 # The lag limit is beyond every deadline here, so only a broker's report of its disk can take it out of sync.
-SETTINGS = {"synod.log.dir.slow.ms": 1500, "replica.lag.time.max.ms": 600000}
+SETTINGS = {"synod.log.dir.slow.ms": 1500, "synod.log.dir.stall.ms": 1500, "replica.lag.time.max.ms": 600000}
+NEVER_SLOW = {"synod.log.dir.slow.ms": 60000, "synod.log.dir.stall.ms": 60000}
 ON_THE_DISK = ["a1", "a2", "a3"]
 KAFKA_STORAGE_ERROR = 56
 
@@ -69,7 +70,7 @@ def kafkas_tools_move_a_replica_to_another_directory(site):
     move = {"topic": "a1", "partition": 0, "replicas": TOPICS["a1"], "log_dirs": [target, "any", "any"]}
     plan.write_text(json.dumps({"version": 1, "partitions": [move]}))
     reassign = ("reassign.ReassignPartitionsCommand", "--reassignment-json-file", str(plan))
-    with cluster.running(coordinators=1):
+    with cluster.running(NEVER_SLOW, coordinators=1):
         tool(*reassign, "--execute", "--replica-alter-log-dirs-throttle", "1000000", "--timeout", str(1000 * DEADLINE_SECONDS))
         wait(lambda: cluster.is_in(1, "a1", "b"), "the replica has moved")
         verified = tool(*reassign, "--verify")
