@@ -55,8 +55,9 @@ absl::StatusOr<Replicas::Found> Replicas::FindDirectory(LogDirectory* directory,
   }
   const bool quarantined = directory->quarantine()->Has(name, topic_id);
   // A power cut before the first sync leaves a directory that names no topic. Nothing in it was acknowledged.
-  const bool never_synced =
-      found.empty() && directory->files()->IsDirectory(path) && !HadRecords(directory, name, topic_id);
+  // With several disks it may be left from an earlier topic, while the replica was on one that has been replaced.
+  const bool never_synced = parts_.volumes.size() == 1 && found.empty() && directory->files()->IsDirectory(path) &&
+                            !HadRecords(directory, name, topic_id);
   const bool must_wait = !quarantined && !never_synced && lost_.OnMissing(name, topic_id);
   // Whether another topic's data stands in the way, or the cluster counts on this replica, only a complete image tells.
   if (must_wait || !ImageIsComplete()) return Found::kNotYet;
@@ -177,6 +178,8 @@ absl::Status Replicas::EraseOrQuarantine(LogDirectory* directory, const TopicPar
   const cluster::ClusterImage& image = *parts_.image;
   if (topic_id.empty()) {
     SYNOD_ASSIGN_OR_RETURN(const bool has_records, HoldsRecords(directory->files(), path));
+    // It would be in the way of a move.
+    if (!has_records && Find(name.topic, name.partition) != nullptr) return directory->log_files()->Discard(path);
     if (!has_records) return absl::OkStatus();  // not ours, or its creation was cut short
     return directory->quarantine()->Add(name, topic_id, summary);
   }

@@ -329,7 +329,8 @@ std::string SimBroker::UnsettledDirectory() const {
     if (!moves.empty()) return moves.front() + " is left of a move (B25)";
     process_->node->replicas()->ForEach([&](Partition* partition) {
       const std::string path = absl::StrCat(volume->path(), "/", partition->name().ToString());
-      if (volume->disk().Exists(path) != (partition->directory()->path() == volume->path()))
+      const bool there = broker::log::ReadTopicId(&volume->disk(), path) == partition->topic_id();
+      if (there != (partition->directory()->path() == volume->path()))
         why = path + " is missing or a second copy (B25)";
     });
   }

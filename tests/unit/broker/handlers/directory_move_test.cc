@@ -127,5 +127,16 @@ TEST(DirectoryMove, RefusesUnknownPathsUnknownReplicasAndFullDisks) {
   EXPECT_EQ(cluster.Move("/b"), ErrorCode::kKafkaStorageError);
 }
 
+TEST(DirectoryMove, EmptyLeftoverInTheTargetIsRemoved) {
+  MovingReplica cluster(1);
+  cluster.Crash(1);
+  ASSERT_TRUE(cluster.disk(1, 1).CreateDirectories("/b/t-0").ok());
+  cluster.Start(1);
+  cluster.Run(absl::Seconds(1));
+  ASSERT_EQ(cluster.Move("/b"), ErrorCode::kNone);
+  cluster.ExpectOneWholeCopy();
+  EXPECT_EQ(cluster.Home(1), "/b");
+}
+
 }  // namespace
 }  // namespace synod::broker::handlers

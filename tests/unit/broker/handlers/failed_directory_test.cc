@@ -91,6 +91,18 @@ TEST_F(FailedDirectoryTest, B23ReopenedLeaderNeverLeadsInItsOldEpoch) {
   ExpectRecovery();
 }
 
+TEST_F(FailedDirectoryTest, B24EmptyLeftoverDoesNotPassForTheReplicaOfAReplacedDisk) {
+  cluster_.SetControllerAway(true);
+  for (const int32_t id : {1, 2, 3}) cluster_.Crash(id);
+  ASSERT_TRUE(cluster_.disk(1, 0).Rename("/a", "/replaced").ok());
+  ASSERT_TRUE(cluster_.disk(1, 1).CreateDirectories("/b/t-0").ok());
+  for (const int32_t id : {1, 2, 3}) cluster_.Start(id);
+  cluster_.Run(absl::Seconds(1));
+  cluster_.SetControllerAway(false);
+  cluster_.Run(absl::Seconds(5));
+  for (const int32_t id : {1, 2, 3}) EXPECT_EQ(cluster_.Log(id), cluster_.acknowledged) << id;
+}
+
 TEST(LogDirectories, B24LastCopyInAnUnreadableDirectoryIsWaitedFor) {
   TwoDirectories cluster(1);
   cluster.Create("t", {1});
