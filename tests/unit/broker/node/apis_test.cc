@@ -56,7 +56,17 @@ class ApisTest : public ::testing::Test {
   NoFetches fetches_;
   BrokerOptions options_;
   cluster::ClusterImage image_;
-  Node node_{{&options_, &clock_, &loop_, &loop_, &loop_, &loop_, &disk_, &syncs_, store_.get(), &image_, &fetches_, 1,
+  Node node_{{&options_,
+              &clock_,
+              &loop_,
+              &loop_,
+              &loop_,
+              {{"/log", &disk_, &syncs_, &loop_, &loop_}},
+              nullptr,
+              store_.get(),
+              &image_,
+              &fetches_,
+              1,
               [](const absl::Status&) {}}};
   std::map<protocol::ApiKey, handlers::VersionRange> announced_;
 };
