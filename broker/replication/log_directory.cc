@@ -6,8 +6,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
+#include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "broker/replication/replica_directory.h"
+#include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -112,6 +114,19 @@ absl::Status LogDirectory::MarkClean() {
   if (!contents_.clean && !contents_.all_opened) return absl::OkStatus();
   SYNOD_RETURN_IF_ERROR(volume_.files->Open(path() + kCleanMark, storage::OpenMode::kCreate).status());
   return volume_.files->SyncDirectory(path());
+}
+
+bool LogDirectory::HadRecords(const TopicPartition& name, const TopicId& topic_id) {
+  const HighWatermarks& marks = contents()->high_watermarks;
+  const auto mark = marks.find({topic_id, name.partition});
+  return mark != marks.end() && mark->second > 0;
+}
+
+absl::StatusOr<bool> LogDirectory::WasEmptied(const TopicPartition& name, const TopicId& topic_id) {
+  if (!HadRecords(name, topic_id) || !files()->IsDirectory(PathOf(name))) return false;
+  if (files()->Exists(absl::StrCat(PathOf(name), "/", Sv(log::kCheckpointName)))) return false;
+  SYNOD_ASSIGN_OR_RETURN(const bool has_records, HoldsRecords(files(), PathOf(name)));
+  return !has_records;
 }
 
 void LogDirectory::Fail(const absl::Status& why) {

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/log/log_files.h"
 #include "broker/log/sync_queue.h"
@@ -68,6 +69,10 @@ class LogDirectory {
   bool Flush() const { return volume_.guard == nullptr || volume_.guard->Flush(); }
   // All its logs were closed cleanly.
   absl::Status MarkClean();
+  // By the stored high watermark of a replica that is not open yet.
+  bool HadRecords(const TopicPartition& name, const TopicId& topic_id);
+  // Whether the replica had records, and its directory has neither them nor a checkpoint that would show the loss.
+  absl::StatusOr<bool> WasEmptied(const TopicPartition& name, const TopicId& topic_id);
 
   const std::string& path() const { return volume_.path; }
   std::string PathOf(const TopicPartition& name, const char* folder = "") const;

@@ -93,42 +93,11 @@ absl::Status Replicas::Start() {
 
 void Replicas::CloseCleanly(absl::AnyInvocable<void(absl::Status)> done) {
   closed_ = true;
-  on_closed_ = std::move(done);
   fetchers_.clear();
   fetched_from_.clear();
   moves_.Stop();
   for (const auto& upkeep : upkeep_) upkeep->Stop();
-  for (const auto& directory : directories_) directory->Stop();
-  closing_.insert(nullptr);
-  ForEach([this](Partition* partition) {
-    partition->Rest();
-    if (partition->directory()->slow()) return;  // it is not waited for, and the next start recovers its logs
-    partition->log()->WantCheckpoint();
-    closing_.insert(partition);
-    partition->Sync([this, partition] { OnSyncedForClose(partition); });
-  });
-  OnSyncedForClose(nullptr);
-}
-
-void Replicas::OnSyncedForClose(const Partition* partition) {
-  if (closing_.erase(partition) == 0 || !closing_.empty()) return;
-  deadlines_.After(absl::ZeroDuration(), [this] { std::exchange(on_closed_, nullptr)(CloseLogs()); });
-}
-
-absl::Status Replicas::CloseLogs() {
-  ForEach([](Partition* partition) { partition->Retire(); });
-  absl::Status first_error;
-  for (const auto& directory : directories_) {
-    if (!directory->open() || directory->slow()) continue;
-    absl::Status status;
-    ForEach([&](Partition* partition) {
-      if (status.ok() && partition->directory() == directory.get()) status = partition->log()->CloseCleanly();
-    });
-    // Postponed logs may still need recovery.
-    if (status.ok() && postponed_.empty()) status = directory->MarkClean();
-    first_error.Update(status);
-  }
-  return first_error;
+  clean_close_.Start(std::move(done));
 }
 
 Partition* Replicas::Find(std::string_view topic, int32_t partition) const {
@@ -386,7 +355,7 @@ void Replicas::OnOffline(LogDirectory* directory) {
 
 void Replicas::TakeOffline(Partition* partition) {
   offline_.OnClosed(*partition);
-  OnSyncedForClose(partition);
+  clean_close_.StopWaitingFor(partition);
   Detach(partition->name());
 }
 

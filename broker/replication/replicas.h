@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -23,6 +22,7 @@
 #include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
+#include "broker/replication/clean_close.h"
 #include "broker/replication/deadlines.h"
 #include "broker/replication/directory_moves.h"
 #include "broker/replication/fetch_source.h"
@@ -120,8 +120,6 @@ class Replicas {
   enum class Found : uint8_t { kUsable, kRestored, kNotYet };
   // Makes sure that the replica's directory is its own or absent.
   absl::StatusOr<Found> FindDirectory(LogDirectory* directory, const TopicPartition& name, const TopicId& topic_id);
-  // Whether the replica had records, and its directory has neither them nor a checkpoint that would show the loss.
-  static absl::StatusOr<bool> WasEmptied(LogDirectory* directory, const TopicPartition& name, const TopicId& topic_id);
   TopicSettings SettingsOf(const std::string& topic) const;
   // Closes the replica and leaves its files.
   std::shared_ptr<Partition> Detach(const TopicPartition& name);
@@ -133,9 +131,6 @@ class Replicas {
   Assignment AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const;
   void RemoveStrayDirectories();
   void RemoveStrayDirectories(LogDirectory* directory);
-  // `partition` no longer delays CloseCleanly.
-  void OnSyncedForClose(const Partition* partition);
-  absl::Status CloseLogs();
   // Erases the directory of a replica that is not hosted, given positive evidence; else moves it to quarantine (B9).
   absl::Status EraseOrQuarantine(LogDirectory* directory, const TopicPartition& name, const TopicId& topic_id,
                                  std::optional<Quarantine::Log> summary);
@@ -197,8 +192,8 @@ class Replicas {
   uint64_t failed_removals_ = 0;
   bool session_held_ = true;
   bool closed_ = false;
-  absl::flat_hash_set<const Partition*> closing_;
-  absl::AnyInvocable<void(absl::Status)> on_closed_;
+  CleanClose clean_close_{
+      {&deadlines_, &directories_, std::bind_front(&Replicas::ForEach, this), [this] { return postponed_.empty(); }}};
   std::vector<std::unique_ptr<Upkeep>> upkeep_;  // one for each directory
 };
 

@@ -5,24 +5,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "broker/replication/replica_directory.h"
 #include "broker/replication/replicas.h"
-#include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
-namespace {
-
-bool HadRecords(LogDirectory* directory, const TopicPartition& name, const TopicId& topic_id) {
-  const HighWatermarks& marks = directory->contents()->high_watermarks;
-  const auto mark = marks.find({topic_id, name.partition});
-  return mark != marks.end() && mark->second > 0;
-}
-
-}  // namespace
 
 TopicSettings Replicas::SettingsOf(const std::string& topic) const {
   const TopicSettings settings = config_.Settings(topic);
@@ -31,18 +20,10 @@ TopicSettings Replicas::SettingsOf(const std::string& topic) const {
   return lost ? WithoutCleanup(settings) : settings;
 }
 
-absl::StatusOr<bool> Replicas::WasEmptied(LogDirectory* directory, const TopicPartition& name,
-                                          const TopicId& topic_id) {
-  if (!HadRecords(directory, name, topic_id) || !directory->files()->IsDirectory(directory->PathOf(name))) return false;
-  if (directory->files()->Exists(absl::StrCat(directory->PathOf(name), "/", Sv(log::kCheckpointName)))) return false;
-  SYNOD_ASSIGN_OR_RETURN(const bool has_records, HoldsRecords(directory->files(), directory->PathOf(name)));
-  return !has_records;
-}
-
 absl::StatusOr<Replicas::Found> Replicas::FindDirectory(LogDirectory* directory, const TopicPartition& name,
                                                         const TopicId& topic_id) {
   const std::string path = directory->PathOf(name);
-  SYNOD_ASSIGN_OR_RETURN(const bool emptied, WasEmptied(directory, name, topic_id));
+  SYNOD_ASSIGN_OR_RETURN(const bool emptied, directory->WasEmptied(name, topic_id));
   if (emptied) SYNOD_RETURN_IF_ERROR(directory->log_files()->Discard(path));
   SYNOD_ASSIGN_OR_RETURN(const TopicId found, ReadReplicaTopicId(directory->files(), path));
   if (found == topic_id) return Found::kUsable;
@@ -57,7 +38,7 @@ absl::StatusOr<Replicas::Found> Replicas::FindDirectory(LogDirectory* directory,
   // A power cut before the first sync leaves a directory that names no topic. Nothing in it was acknowledged.
   // With several disks it may be left from an earlier topic, while the replica was on one that has been replaced.
   const bool never_synced = parts_.volumes.size() == 1 && found.empty() && directory->files()->IsDirectory(path) &&
-                            !HadRecords(directory, name, topic_id);
+                            !directory->HadRecords(name, topic_id);
   const bool must_wait = !quarantined && !never_synced && lost_.OnMissing(name, topic_id);
   // Whether another topic's data stands in the way, or the cluster counts on this replica, only a complete image tells.
   if (must_wait || !ImageIsComplete()) return Found::kNotYet;

@@ -40,7 +40,7 @@ void Replicas::Suspend(const TopicPartition& name, const TopicId& topic_id) {
     if (directory == nullptr) return;
     const absl::StatusOr<TopicId> found = ReadReplicaTopicId(directory->files(), directory->PathOf(name));
     if (!found.ok()) return OnNotOpened(directory, name, found.status());
-    const absl::StatusOr<bool> emptied = WasEmptied(directory, name, topic_id);
+    const absl::StatusOr<bool> emptied = directory->WasEmptied(name, topic_id);
     if (!emptied.ok()) return OnNotOpened(directory, name, emptied.status());
     if (*found != topic_id || *emptied) return offline_.Remove(name);
     Open(directory, name, topic_id, directory->contents()->clean, /*suspended=*/true);
