@@ -97,6 +97,8 @@ void SimVolume::Begin(Trouble trouble) {
 
 bool SimVolume::Heal(bool closed) {
   const Trouble was = std::exchange(trouble_, Trouble::kNone);
+  // Files that were open when a device vanished stay unusable. A read error alone would count as damage (D14).
+  abandoned_ |= was == Trouble::kDead && !closed;
   UpdateOutage();
   if (threads_ != nullptr) {
     for (Thread* const thread : {&threads_->syncs, &threads_->worker, &threads_->reads}) thread->Resume();
