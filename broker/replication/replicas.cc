@@ -129,6 +129,7 @@ bool Replicas::ImageIsComplete() const {
 }
 
 void Replicas::OnRegistered(const Registration& registration) {
+  if (closed_) return;
   registration_ = registration;
   fetchers_.clear();
   fetched_from_.clear();

@@ -152,5 +152,19 @@ TEST(LogDirectories, B20WithoutTheFeatureOnlyTheFirstIsUsedAndAnErrorEndsTheBrok
   EXPECT_TRUE(ended);
 }
 
+TEST(LogDirectories, CleanCloseEndsAlthoughTheBrokerRegistersAgainWhileADiskHangs) {
+  TwoDirectories cluster(1);
+  cluster.Create("t", {1});
+  cluster.at(1).syncs.Hold();
+  EXPECT_FALSE(cluster.Write());
+  bool closed = false;
+  cluster.at(1).replicas->CloseCleanly([&closed](const absl::Status& status) { closed = status.ok(); });
+  cluster.DeleteTopic("t");
+  cluster.Run(absl::Milliseconds(100));
+  cluster.at(1).replicas->OnRegistered(cluster.at(1).registration);
+  cluster.at(1).syncs.Release();
+  EXPECT_TRUE(cluster.RunUntil([&] { return closed; }));
+}
+
 }  // namespace
 }  // namespace synod::broker::handlers
