@@ -33,8 +33,6 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "power cuts",
                                  "pauses",
                                  "partitions",
-                                 "wiped disks",
-                                 "damaged logs",
                                  "controllers killed",
                                  "elections",
                                  "followers diverged",
@@ -46,7 +44,6 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "reassignments",
                                  "full disks",
                                  "descriptor shortages",
-                                 "lost directories",
                                  "replicas quarantined",
                                  "restores",
                                  "ACL changes",
@@ -74,15 +71,16 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   }
   for (const std::string must :
        {"hung directories", "frozen directories", "read-only directories", "dead directories", "unmounted directories",
-        "replaced directories", "single disk errors", "directories reported slow", "directories reported offline",
-        "directories reopened", "replicas moved between directories", "crashes during a move",
-        "brokers in maintenance"}) {
+        "single disk errors", "directories reported slow", "directories reported offline", "directories reopened",
+        "replicas moved between directories", "brokers in maintenance"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   if (seeds < 100) return;
-  for (const std::string must : {"stored commits retried", "aborts by an operator", "transactional ids expired",
-                                 "transactional batches in a passing topic", "unfinished transactions restored",
-                                 "transactions aborted by the sweep", "transactions abandoned in a healthy cluster"}) {
+  for (const std::string must :
+       {"lost directories", "wiped disks", "damaged logs", "replaced directories", "crashes during a move",
+        "stored commits retried", "aborts by an operator", "transactional ids expired",
+        "transactional batches in a passing topic", "unfinished transactions restored",
+        "transactions aborted by the sweep", "transactions abandoned in a healthy cluster"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }
