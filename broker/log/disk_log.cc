@@ -50,6 +50,9 @@ absl::Status DiskLog::WriteAtEnd(std::optional<int64_t> roll_at, absl::Span<cons
   DiskSpace* const space = directory_.files()->space();
   // Markers may use the reserve: retention frees nothing above an open transaction.
   if (!space->full() || !AreAllMarkers(parts.front())) SYNOD_RETURN_IF_ERROR(space->Admit(bytes));
+  // Without a checkpoint, recovery would take the lost tail of the closed segment for the work of compaction.
+  if (roll_at && !segments_.empty() && settings_.compact && syncer_.checkpoint_offset() < 0)
+    SYNOD_RETURN_IF_ERROR(syncer_.Close());
   absl::Status status = roll_at ? segments_.WriteToNewSegment(*roll_at, parts) : segments_.WriteToActive(parts);
   if (absl::IsResourceExhausted(status)) space->OnAppendFailed(status);
   if (status.ok() && roll_at && segments_.size() > 1) syncer_.WantCheckpoint();

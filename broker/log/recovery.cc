@@ -372,16 +372,18 @@ class Recovery {
   // Segments behind the end.
   absl::Status DropRest() {
     LogState& state = out_.state;
-    std::optional<int64_t> empty_base;
-    if (!state.segments.empty() && state.segments.back().bytes == 0) {
+    std::vector<int64_t> empty_bases;
+    // None may stay at the end offset: the next segment would get its file.
+    while (!state.segments.empty() && state.segments.back().bytes == 0) {
       const Segment empty = state.segments.back();
+      if (!empty_bases.empty() && empty.base_offset < state.end_offset) break;  // emptied by compaction
       files_->Drop(empty.file_id);
       state.segments.pop_back();
       if (!state.segments.empty()) SYNOD_RETURN_IF_ERROR(ReopenLast());
-      empty_base = empty.base_offset;
+      empty_bases.push_back(empty.base_offset);
     }
     if (state.segments.empty()) SYNOD_RETURN_IF_ERROR(KeepEnd());
-    if (empty_base) SYNOD_RETURN_IF_ERROR(RemoveSegment(*empty_base));
+    for (const int64_t base : empty_bases) SYNOD_RETURN_IF_ERROR(RemoveSegment(base));
     SYNOD_RETURN_IF_ERROR(RemoveBelow(INT64_MAX));
     // The checkpoint that does not know them may have its name in the page cache only: together they would be back.
     return removed_ ? file_system_->SyncDirectory(path_) : absl::OkStatus();

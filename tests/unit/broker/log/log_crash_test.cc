@@ -447,15 +447,29 @@ TEST(LogCrash, MissingSegmentIsDamageAndMissingIndexIsNot) {
   EXPECT_EQ(static_cast<int64_t>(h.Ranges(0).size()), h.log->damaged_from());
 }
 
+TEST(LogCrash, UnsyncedSegmentsOfACompactedLogLeaveNoHole) {
+  for (uint64_t seed = 0; seed < 100; ++seed) {
+    LogHarness h;
+    h.settings.compact = true;
+    h.settings.segment_bytes = 100;
+    h.Open();
+    h.Sync();
+    for (int i = 0; i < 3; ++i) h.Append(MakeBatch(1));
+    h.Crash(seed, sim::CrashKind::kScatter);
+    h.Open();
+    ASSERT_EQ(static_cast<int64_t>(h.Ranges(0).size()), h.log->end_offset()) << "seed " << seed;
+  }
+}
+
 TEST(LogCrash, EmptySegmentsOfACompactedLogWithoutCheckpointDoNotCostLaterRecords) {
   LogHarness h;
-  h.settings.compact = true;
   h.settings.segment_bytes = 100;
   h.Open();
   h.Sync();
   for (int i = 0; i < 2; ++i) h.Append(MakeBatch(1));
   h.Crash(1, sim::CrashKind::kKeepAll);
   for (const std::string& file : h.disk.Files(h.path + "/0")) h.disk.Put(file, "");  // only their names survive
+  h.settings.compact = true;
   h.Open();
   ASSERT_EQ(h.log->end_offset(), 0);
   h.Append(MakeBatch(1));
