@@ -1,13 +1,13 @@
 #include "broker/cluster/cluster_image.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/acl_image.h"
+#include "broker/cluster/disk_report.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
@@ -24,6 +24,11 @@ template <typename Map, typename Key>
 const typename Map::mapped_type* Find(const Map& map, const Key& key) {
   const auto found = map.find(key);
   return found == map.end() ? nullptr : &found->second;
+}
+
+const Config& At(const std::map<std::string, Config>& configs, const std::string& name) {
+  static const auto* const kNone = new Config;
+  return configs.contains(name) ? configs.at(name) : *kNone;
 }
 
 template <typename Map>
@@ -48,7 +53,7 @@ struct ClusterImage::Parts {
   std::string cluster_id;
   std::string expected_cluster_id;
   std::map<BrokerId, BrokerInfo> brokers;
-  std::set<BrokerId> reporting;  // those of `brokers` that have a disk report
+  DiskReports disks;
   std::map<BrokerId, KnownBroker> known_brokers;
   EnabledFeatures features;
   std::map<TopicId, Tombstone> tombstones;
@@ -81,9 +86,6 @@ struct ClusterImage::Parts {
   std::optional<T> ValueOf(const ZnodeChange& change, absl::StatusOr<T> decoded);
   void TakeBroker(const ZnodeChange& change, BrokerId id, ImageDelta* delta);
   void TakeMaintenance(const ZnodeChange& change, BrokerId id, ImageDelta* delta);
-  // Derives the partition's slow and offline replicas from the brokers' reports. Returns whether they changed.
-  bool ApplyDiskReports(const TopicId& topic, int32_t index, PartitionInfo* partition) const;
-  void ApplyDiskReports(const DiskReport::Replicas& concerned, ImageDelta* delta);
   void TakeTopic(const ZnodeChange& change, const std::string& name, ImageDelta* delta);
   void TakeState(const ZnodeChange& change, const TopicPartition& partition, ImageDelta* delta);
   // Whether it changed.
@@ -115,45 +117,14 @@ void ClusterImage::Parts::TakeBroker(const ZnodeChange& change, BrokerId id, Ima
   const BrokerInfo* known = Find(brokers, id);
   if (broker.has_value() ? known != nullptr && *known == *broker : known == nullptr) return;
   delta->brokers.insert(id);
-  const std::array reports = {known == nullptr ? DiskReport() : known->disks, broker ? broker->disks : DiskReport()};
+  disks.Set(id, broker.has_value() ? broker->disks : DiskReport(), &topics, delta);
   SetOrErase(&brokers, id, std::move(broker));
-  reporting.erase(id);
-  if (reports[1] != DiskReport()) reporting.insert(id);
-  for (const DiskReport& report : reports) {
-    ApplyDiskReports(report.slow, delta);
-    ApplyDiskReports(report.offline, delta);
-  }
 }
 
 void ClusterImage::Parts::TakeMaintenance(const ZnodeChange& change, BrokerId id, ImageDelta* delta) {
   const auto broker = brokers.find(id);
   const bool wanted = change.data.has_value();
   if (broker != brokers.end() && std::exchange(broker->second.maintenance, wanted) != wanted) delta->brokers.insert(id);
-}
-
-bool ClusterImage::Parts::ApplyDiskReports(const TopicId& topic, int32_t index, PartitionInfo* partition) const {
-  const auto apply = [&](DiskReport::Replicas DiskReport::*list, std::vector<BrokerId>* ids) {
-    const std::vector<BrokerId> before = std::exchange(*ids, {});
-    for (const BrokerId id : reporting) {
-      const std::set<int32_t>* listed = Find(brokers.at(id).disks.*list, topic);
-      if (listed != nullptr && listed->contains(index)) ids->push_back(id);
-    }
-    return *ids != before;
-  };
-  const bool changed = apply(&DiskReport::slow, &partition->slow);
-  return apply(&DiskReport::offline, &partition->offline) || changed;
-}
-
-void ClusterImage::Parts::ApplyDiskReports(const DiskReport::Replicas& concerned, ImageDelta* delta) {
-  for (const auto& [id, indexes] : concerned) {
-    const std::string* name = Find(names, id);
-    if (name == nullptr) continue;
-    std::vector<PartitionInfo>& partitions = topics.at(*name).partitions;
-    for (const int32_t index : indexes) {
-      if (index < std::ssize(partitions) && ApplyDiskReports(id, index, &partitions[index]))
-        delta->partitions.insert({*name, index});
-    }
-  }
 }
 
 void ClusterImage::Parts::RemoveTopic(const std::string& name, ImageDelta* delta) {
@@ -191,7 +162,7 @@ void ClusterImage::Parts::TakeTopic(const ZnodeChange& change, const std::string
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     const TopicPartition partition{name, static_cast<int32_t>(i)};
     PartitionInfo& now = topic->partitions[i];
-    ApplyDiskReports(topic->id, partition.partition, &now);
+    disks.Apply(topic->id, partition.partition, &now);
     if (known != nullptr && i < known->partitions.size()) {
       now.state = known->partitions[i].state;
       if (now == known->partitions[i]) continue;
@@ -214,9 +185,7 @@ void ClusterImage::Parts::TakeState(const ZnodeChange& change, const TopicPartit
   const auto topic = topics.find(partition.topic);
   const bool unreadable = change.data.has_value() && !state.has_value();
   if (topic == topics.end() || partition.partition >= static_cast<int32_t>(topic->second.partitions.size())) {
-    homeless.erase(partition);
-    if (state.has_value()) homeless[partition] = *std::move(state);
-    return;
+    return SetOrErase(&homeless, partition, std::move(state));
   }
   std::optional<PartitionState>& known = topic->second.partitions[partition.partition].state;
   if (unreadable && known.has_value()) {
@@ -238,11 +207,7 @@ bool ClusterImage::Parts::TakeConfig(const ZnodeChange& change, const std::strin
     config = Config{{"cleanup.policy", "delete"}, {"retention.bytes", "-1"}, {"retention.ms", "-1"}};
   }
   if (config.has_value() ? known != nullptr && *known == *config : known == nullptr) return false;
-  if (config.has_value()) {
-    (*configs)[name] = *std::move(config);
-  } else {
-    configs->erase(name);
-  }
+  SetOrErase(configs, name, std::move(config));
   return true;
 }
 
@@ -262,12 +227,8 @@ void ClusterImage::Parts::TakeController(const ZnodeChange& change, Kind kind, I
 
 void ClusterImage::Parts::TakeDeletion(const ZnodeChange& change, const std::string& name, ImageDelta* delta) {
   const bool asked = change.data.has_value();
-  if (asked == (deletions.count(name) != 0)) return;
-  if (asked) {
-    deletions.insert(name);
-  } else {
-    deletions.erase(name);
-  }
+  const bool changed = asked ? deletions.insert(name).second : deletions.erase(name) > 0;
+  if (!changed) return;
   if (const auto topic = topics.find(name); topic != topics.end()) topic->second.deleting = asked;
   delta->topics.insert(name);
   delta->admin = true;
@@ -475,18 +436,10 @@ const GroupSlot& ClusterImage::group_slot(int32_t slot) const {
   return parts_->slots[slot];
 }
 
-const Config& ClusterImage::topic_config(const std::string& topic) const {
-  static const auto* const kNone = new Config;
-  const Config* config = Find(parts_->topic_configs, topic);
-  return config == nullptr ? *kNone : *config;
-}
-
+const Config& ClusterImage::topic_config(const std::string& topic) const { return At(parts_->topic_configs, topic); }
 const Config& ClusterImage::broker_config(const std::string& entity) const {
-  static const auto* const kNone = new Config;
-  const Config* config = Find(parts_->broker_configs, entity);
-  return config == nullptr ? *kNone : *config;
+  return At(parts_->broker_configs, entity);
 }
-
 const std::map<std::string, Config>& ClusterImage::client_configs() const { return parts_->client_configs; }
 const access::AclTable& ClusterImage::acls() const { return parts_->acls.table(); }
 bool ClusterImage::has_topic_config(const std::string& topic) const { return parts_->topic_configs.contains(topic); }

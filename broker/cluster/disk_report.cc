@@ -1,6 +1,7 @@
 #include "broker/cluster/disk_report.h"
 
 #include <string>
+#include <utility>
 
 namespace synod::broker::cluster {
 namespace {
@@ -43,6 +44,31 @@ DiskReport DecodeDiskReport(const Parsed& json) {
   report.slow = DecodeReportedReplicas(Member(json, "slow"));
   report.offline = DecodeReportedReplicas(Member(json, "offline"));
   return report;
+}
+
+void DiskReports::Set(BrokerId broker, const DiskReport& report, std::map<std::string, TopicInfo>* topics,
+                      ImageDelta* delta) {
+  const DiskReport old = std::exchange(reports_[broker], report);
+  if (report == DiskReport()) reports_.erase(broker);
+  if (report == old) return;
+  for (auto& [name, topic] : *topics) {
+    for (int32_t index = 0; index < std::ssize(topic.partitions); ++index) {
+      if (Apply(topic.id, index, &topic.partitions[index])) delta->partitions.insert({name, index});
+    }
+  }
+}
+
+bool DiskReports::Apply(const TopicId& topic, int32_t index, PartitionInfo* partition) const {
+  const auto apply = [&](DiskReport::Replicas DiskReport::*list, std::vector<BrokerId>* ids) {
+    const std::vector<BrokerId> before = std::exchange(*ids, {});
+    for (const auto& [id, report] : reports_) {
+      const auto listed = (report.*list).find(topic);
+      if (listed != (report.*list).end() && listed->second.contains(index)) ids->push_back(id);
+    }
+    return *ids != before;
+  };
+  const bool changed = apply(&DiskReport::slow, &partition->slow);
+  return apply(&DiskReport::offline, &partition->offline) || changed;
 }
 
 }  // namespace synod::broker::cluster

@@ -66,20 +66,21 @@ Controller::Controller(const Parts& parts)
 Controller::~Controller() = default;
 
 void Controller::OnImage(const cluster::ImageDelta& delta) {
+  const int64_t seen_zxid = std::exchange(seen_zxid_, parts_.image->zxid());
   const bool continues = acting();
   seat_.OnImage();
   if (!continues || !acting()) return;
-  for (const BrokerId id : delta.brokers) LogBrokerChange(id);
+  for (const BrokerId id : delta.brokers) LogBrokerChange(id, seen_zxid);
   term_->OnImage(delta);
 }
 
-void Controller::LogBrokerChange(BrokerId id) const {
+void Controller::LogBrokerChange(BrokerId id, int64_t seen_zxid) const {
   const cluster::BrokerInfo* const broker = parts_.image->broker(id);
   if (broker == nullptr) {
     SLOG_INFO("broker {} left the cluster: its registration ended", id.value());
   } else if (broker->leaving) {
     SLOG_INFO("broker {} began a controlled shutdown", id.value());
-  } else {
+  } else if (broker->registration.czxid > seen_zxid) {
     SLOG_INFO("broker {} joined the cluster, broker epoch {}", id.value(), broker->registration.czxid);
   }
 }

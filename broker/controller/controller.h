@@ -48,11 +48,12 @@ class Controller {
  private:
   struct Term;
 
-  void LogBrokerChange(BrokerId id) const;
+  void LogBrokerChange(BrokerId id, int64_t seen_zxid) const;
 
   const Parts parts_;
   EventLog events_;
   std::unique_ptr<Term> term_;  // while acting
+  int64_t seen_zxid_ = parts_.image->zxid();
   Seat seat_;
 };
 

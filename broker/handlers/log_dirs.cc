@@ -19,7 +19,7 @@ void DescribeLogDirs(const DataParts& parts, const protocol::DescribeLogDirsRequ
     auto& result = response.results.emplace_back();
     result.log_dir = directory->path();
     result.is_cordoned = directory->cordoned();
-    if (!directory->open()) {
+    if (!directory->is_open()) {
       result.error_code = static_cast<int16_t>(ErrorCode::kKafkaStorageError);
       continue;
     }

@@ -139,10 +139,12 @@ void Node::CountLogDirs(Figures* figures) const {
     figures->disk_full |= space.full();
     figures->disk_full_refusals += space.refused_appends();
     figures->descriptor_shortages += directory->log_files()->descriptor_shortages();
-    if (directory->open()) least_free = std::min(least_free.value_or(UINT64_MAX), space.free_bytes());
+    if (directory->is_open()) least_free = std::min(least_free.value_or(UINT64_MAX), space.free_bytes());
   }
   figures->disk_free_bytes = least_free.value_or(0);
   figures->readiness.replicas_offline = static_cast<int32_t>(replicas_.offline().all().size());
+  // A broker is ready without some of its directories, but not without all.
+  if (!least_free.has_value()) figures->readiness.replicas_assigned += figures->readiness.replicas_offline;
 }
 
 void Node::CountPartitions(Figures* figures) const {

@@ -8,7 +8,7 @@ import re
 import sys
 
 NEVER = 32767
-SCALARS = {  # type: (C++ type, function of Reader and Writer)
+SCALARS = {  # by type: (C++ type, function of Reader and Writer)
     "bool": ("bool", "Bool"), "i8": ("int8_t", "I8"), "i16": ("int16_t", "I16"), "i32": ("int32_t", "I32"), "i64": ("int64_t", "I64"),
     "f64": ("double", "F64"), "uuid": ("TopicId", "Uuid"), "str": ("std::string", "String"), "bytes": ("std::string", "Bytes"),
     "records": ("std::string_view", "Bytes")}

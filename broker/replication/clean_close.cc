@@ -27,7 +27,7 @@ absl::Status CleanClose::CloseLogs() {
   parts_.for_each([](Partition* partition) { partition->Retire(); });
   absl::Status first_error;
   for (const auto& directory : *parts_.directories) {
-    if (!directory->open() || directory->slow()) continue;
+    if (!directory->is_open() || directory->slow()) continue;
     absl::Status status;
     parts_.for_each([&](Partition* partition) {
       if (status.ok() && partition->directory() == directory.get()) status = partition->log()->CloseCleanly();

@@ -17,7 +17,7 @@ constexpr absl::Duration kMovePause = absl::Milliseconds(200);
 
 // On the worker, so that it follows a step of the copy that is still running, and precedes the next copy.
 void RemoveCopy(const TopicPartition& name, const LogDirectory& target) {
-  if (!target.open()) return;
+  if (!target.is_open()) return;
   target.volume().worker->Post([files = target.volume().files, path = target.PathOf(name, kCopyFolder)] {
     log::RemoveTree(files, path).IgnoreError();
   });
@@ -33,7 +33,7 @@ ErrorCode DirectoryMoves::Start(Partition* partition, LogDirectory* target) {
   if (target == partition->directory()) return Cancel(name), ErrorCode::kNone;
   if (moves_.contains(name) && moves_.at(name).target == target) return ErrorCode::kNone;
   if (target->cordoned()) return ErrorCode::kInvalidReplicaAssignment;
-  if (target->log_files()->space()->full()) return ErrorCode::kKafkaStorageError;
+  if (target->log_files()->space()->full() || !target->CheckMounted().ok()) return ErrorCode::kKafkaStorageError;
   if (!parts_.directories->Admit(target)) return ErrorCode::kUnsupportedVersion;
   Cancel(name);
   moves_[name] = {target};
@@ -56,7 +56,7 @@ void DirectoryMoves::Cancel(const TopicPartition& name) {
 
 void DirectoryMoves::Resume() {
   for (const auto& target : *parts_.directories) {
-    if (!target->open()) continue;
+    if (!target->is_open()) continue;
     for (const TopicPartition& name : std::exchange(target->contents()->copies, {})) {
       Partition* const partition = parts_.find(name);
       if (partition != nullptr && !moves_.contains(name)) Start(partition, target.get());
@@ -78,7 +78,7 @@ void DirectoryMoves::Step(LogDirectory* target) {
   }
   auto& [name, move] = *next;
   Partition* const partition = parts_.find(name);
-  if (!target->open() || target->log_files()->space()->full()) {
+  if (!target->is_open() || target->log_files()->space()->full()) {
     SLOG_ERROR("{}: cannot move to {}, which is offline or full; choose another directory", name.ToString(),
                target->path());
     Cancel(partition->name());
@@ -101,7 +101,7 @@ void DirectoryMoves::Copy(const TopicPartition& name, const Move& move, uint64_t
     throttle_.Charge(static_cast<int64_t>(bytes.value_or(0)));
     if (moves_.contains(name) && moves_.at(name).copy == move.copy)
       OnCopied(name, bytes.status(), bytes.value_or(0) < budget);
-    const bool waits = moves_.contains(name) && bytes.value_or(0) == 0;
+    const bool waits = moves_.contains(name) && bytes.value_or(0) < budget;
     StepAfter(waits ? kMovePause : absl::ZeroDuration(), move.target);
   });
   move.target->volume().worker->Post([copy = move.copy, budget, loop = parts_.loop, done = std::move(done)]() mutable {
@@ -115,8 +115,13 @@ void DirectoryMoves::OnCopied(const TopicPartition& name, const absl::Status& st
   move.copied_bytes = move.copy->bytes();
   if (move.rewrites != partition->rewrites() + move.target->failures()) return;
   if (status.ok() && !(caught_up && move.target->responsive() && partition->directory()->responsive())) return;
+  // The loop waits for the syncs of a switch, so switches need quick disks and get a tenth of its time at most.
+  const absl::Duration began = parts_.clock->Monotonic();
+  if (status.ok() && (move.target->slow() || partition->directory()->slow() || began < next_switch_at_)) return;
   const absl::Status prepared = status.ok() ? Prepare(partition, move) : status;
-  if (prepared.ok()) return Switch(partition, move.target);
+  if (prepared.ok()) Switch(partition, move.target);
+  next_switch_at_ = began + std::min(10 * (parts_.clock->Monotonic() - began), absl::Seconds(30));
+  if (prepared.ok()) return;
   if (storage::IsOutOfDescriptors(prepared)) return move.copy.reset();
   SLOG_ERROR("{}: cannot move to {}: {}. The replica stays in {}", name.ToString(), move.target->path(),
              std::string(prepared.message()), partition->directory()->path());
@@ -136,6 +141,7 @@ absl::Status DirectoryMoves::Prepare(Partition* partition, const Move& move) {
   if (!synced.ok() && !log::IsShortage(synced)) source->Fail(synced);
   SYNOD_RETURN_IF_ERROR(synced);
   SYNOD_RETURN_IF_ERROR(move.copy->Complete());
+  SYNOD_RETURN_IF_ERROR(move.target->CheckMounted());
   if (move.copy->bytes() == partition->log()->size_bytes()) return absl::OkStatus();
   return absl::DataLossError(
       absl::StrCat("the copy has ", move.copy->bytes(), " of ", partition->log()->size_bytes(), " bytes"));

@@ -58,6 +58,7 @@ class DirectoryMoves {
   Throttle throttle_;
   std::map<TopicPartition, Move> moves_;
   std::set<LogDirectory*> stepping_;
+  absl::Duration next_switch_at_ = -absl::InfiniteDuration();
   TaskScope scope_;
 };
 

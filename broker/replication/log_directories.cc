@@ -40,18 +40,25 @@ void LogDirectories::Reconcile() {
   std::map<TopicPartition, std::vector<LogDirectory*>> ready;
   for (const auto& directory : all_) {
     for (const auto& other : all_) {
-      if (directory->open() && other != directory) directory->journal()->Merge(*other->journal());
+      if (directory->is_open() && other != directory) directory->journal()->Merge(*other->journal());
     }
     for (const TopicPartition& name : directory->contents()->ready) ready[name].push_back(directory.get());
   }
   // An offline directory may have another ready copy, which must not outlast the first write to this one.
   for (const auto& [name, holders] : ready) {
-    if (all_open()) ActivateReadyCopy(name, holders);
+    if (all_open() || (holders.size() == 2 && holders[0]->is_open() && holders[1]->is_open())) {
+      ActivateReadyCopy(name, holders);
+    } else {
+      SLOG_WARN("{} was changing its log directory, and is offline until all are online or removed", name.ToString());
+    }
   }
+  // The first directory may have been unavailable when another got its first replica.
+  const auto used = [](const auto& directory) { return !directory->contents()->replicas.empty(); };
+  if (std::any_of(begin() + 1, end(), used)) PreventDowngrade();
 }
 
 size_t LogDirectories::open_count() const {
-  return static_cast<size_t>(std::count_if(begin(), end(), std::mem_fn(&LogDirectory::open)));
+  return static_cast<size_t>(std::count_if(begin(), end(), std::mem_fn(&LogDirectory::is_open)));
 }
 
 LogDirectory* LogDirectories::Find(std::string path) const {
@@ -61,7 +68,7 @@ LogDirectory* LogDirectories::Find(std::string path) const {
 }
 
 const ReplicaJournal& LogDirectories::journal() const {
-  const auto open = std::find_if(begin(), end(), std::mem_fn(&LogDirectory::open));
+  const auto open = std::find_if(begin(), end(), std::mem_fn(&LogDirectory::is_open));
   return *(open == end() ? all_.front() : *open)->journal();
 }
 
@@ -80,10 +87,11 @@ absl::StatusOr<LogDirectory*> LogDirectories::Locate(const TopicPartition& name,
     doubt = doubt || (!directory->contents()->known && !is_new);
     if (!MayHold(directory.get(), name, id)) continue;
     absl::StatusOr<TopicId> stored = id;
-    if (directory->open() && all_.size() > 1) stored = ReadReplicaTopicId(directory->files(), directory->PathOf(name));
+    if (directory->is_open() && all_.size() > 1)
+      stored = ReadReplicaTopicId(directory->files(), directory->PathOf(name));
     if (log::IsShortage(stored.status())) return stored.status();
     if (!stored.ok()) directory->Fail(stored.status());
-    if (!stored.ok() || !directory->open()) {
+    if (!stored.ok() || !directory->is_open()) {
       doubt = true;
     } else if (*stored != id) {
       if (related == nullptr || directory->quarantine()->contents().contains({id, name})) related = directory.get();
@@ -101,12 +109,18 @@ absl::StatusOr<LogDirectory*> LogDirectories::Locate(const TopicPartition& name,
 
 bool LogDirectories::Admit(LogDirectory* directory) {
   LogDirectory* const first = all_.front().get();
-  if (!directory->open() || directory == first) return directory->open();
+  if (!directory->is_open() || directory == first) return directory->is_open();
   if (!cluster::IsInForce(*image_, cluster::kLogDirsFeature)) return false;
-  if (!first->open()) return true;
+  PreventDowngrade();
+  return true;
+}
+
+// Where possible: the other disks must be usable when the first is full, slow or broken.
+void LogDirectories::PreventDowngrade() {
+  LogDirectory* const first = all_.front().get();
+  if (!first->responsive() || first->slow()) return;
   const absl::Status status = first->log_files()->PreventDowngrade(first->PathOf({"any", 0}));
   if (!status.ok() && !log::IsShortage(status)) first->Fail(status);
-  return true;  // the other disks must be usable when the first is full or broken
 }
 
 // By the free space for each replica. The free space alone would put all partitions of a new topic on one disk.
@@ -115,9 +129,10 @@ LogDirectory* LogDirectories::Place(const TopicPartition& name) {
   const auto rank = [&preferred](LogDirectory* directory) {
     const log::DiskSpace& space = *directory->log_files()->space();
     const auto replicas = static_cast<double>(directory->contents()->replicas.size() + 1);
-    return std::tuple(
-        directory->open(), !space.full(), !directory->cordoned(), !preferred.empty() && preferred.mapped() == directory,
-        directory->responsive() && !directory->slow(), (static_cast<double>(space.free_bytes()) + 1) / replicas);
+    return std::tuple(directory->is_open(), !space.full(), !directory->cordoned(),
+                      !preferred.empty() && preferred.mapped() == directory,
+                      directory->responsive() && !directory->slow(),
+                      (static_cast<double>(space.free_bytes()) + 1) / replicas);
   };
   LogDirectory* const first = all_.front().get();
   LogDirectory* best = first;
@@ -125,7 +140,7 @@ LogDirectory* LogDirectories::Place(const TopicPartition& name) {
     if (rank(directory.get()) > rank(best)) best = directory.get();
   }
   if (Admit(best)) return best;
-  return first->open() ? first : nullptr;
+  return first->is_open() ? first : nullptr;
 }
 
 }  // namespace synod::broker::replication

@@ -41,6 +41,7 @@ class LogDirectories {
   bool Admit(LogDirectory* directory);
 
  private:
+  void PreventDowngrade();
   LogDirectory* Place(const TopicPartition& name);
 
   const cluster::ClusterImage* const image_;

@@ -63,7 +63,7 @@ std::string LogDirectory::PathOf(const TopicPartition& name, const char* folder)
 bool LogDirectory::cordoned() const { return std::ranges::count(parts_.options->cordoned_log_dirs, path()) > 0; }
 
 const char* LogDirectory::state() const {
-  if (!open()) return "offline";
+  if (!is_open()) return "offline";
   return slow() ? "slow" : "online";
 }
 
@@ -76,7 +76,7 @@ std::string LogDirectory::problem() const {
 absl::Status LogDirectory::Start() {
   failure_ = volume_.verify();
   if (failure_.ok()) failure_ = Open();
-  if (!open() && !alone_) SLOG_ERROR("log directory {} is offline: {}", path(), problem());
+  if (!is_open() && !alone_) SLOG_ERROR("log directory {} is offline: {}", path(), problem());
   parts_.loop->PostAfter(monitor_.interval(), scope_.Bind([this] { Tick(); }));
   return failure_;
 }
@@ -104,9 +104,23 @@ absl::Status LogDirectory::Open() {
   journal->Merge(*journal_);
   journal_ = std::move(journal);
   contents_ = std::move(found);
+  has_meta_properties_ |= files()->Exists(path() + log::kMetaProperties);
   syncs_.Resume();
   log_files_.space()->Watch(path());
   return absl::OkStatus();
+}
+
+absl::Status LogDirectory::CheckMounted() const {
+  if (!has_meta_properties_) return volume_.verify();
+  // Unlike verify, this is answered from the kernel's cache, which the probes keep filled.
+  if (volume_.files->Exists(path() + log::kMetaProperties)) return absl::OkStatus();
+  return absl::FailedPreconditionError(path() + " has no meta.properties: mount its disk");
+}
+
+absl::Status LogDirectory::CheckMissing(const TopicPartition& name) {
+  const absl::Status listed =
+      contents_.replicas.contains(name) ? files()->List(PathOf(name)).status() : absl::OkStatus();
+  return listed.ok() || absl::IsNotFound(listed) ? CheckMounted() : listed;
 }
 
 absl::Status LogDirectory::MarkClean() {
@@ -130,7 +144,7 @@ absl::StatusOr<bool> LogDirectory::WasEmptied(const TopicPartition& name, const 
 }
 
 void LogDirectory::Fail(const absl::Status& why) {
-  if (!open() || !parts_.may_go_offline(why)) return;
+  if (!is_open() || !parts_.may_go_offline(why)) return;
   failure_ = why;
   ++failures_;
   failed_at_ = monitor_.now();
@@ -177,7 +191,7 @@ void LogDirectory::UpdateGuard() {
 }
 
 void LogDirectory::Probe() {
-  if (!open()) {
+  if (!is_open()) {
     log::StallGuard* const guard = volume_.guard;
     if (draining_ || !monitor_.idle() || monitor_.now() < reopen_at_ || (guard != nullptr && guard->busy())) return;
     // Recovering the logs costs more than a brief stall, so the next ones are waited for.
@@ -200,13 +214,13 @@ void LogDirectory::Probe() {
 
 void LogDirectory::OnProbed(absl::Status status) {
   if (log::IsShortage(status)) return;
-  if (open()) {
+  if (is_open()) {
     if (!status.ok()) Fail(status);
     return;
   }
   if (volume_.guard != nullptr) UpdateGuard();
   failure_ = status.ok() ? Open() : std::move(status);
-  if (!open()) return;
+  if (!is_open()) return;
   SLOG_INFO("log directory {} is online again; opening its logs", path());
   parts_.on_reopened();
 }

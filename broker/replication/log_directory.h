@@ -67,6 +67,10 @@ class LogDirectory {
   void Fail(const absl::Status& why);
   // For whoever acknowledges without a sync. False: the appends may not even survive the process, so sync after all.
   bool Flush() const { return volume_.guard == nullptr || volume_.guard->Flush(); }
+  // Before a replica is created or given up: an unmounted disk looks empty, and its mount point takes writes.
+  absl::Status CheckMounted() const;
+  // The same for a replica that was not found, which an I/O error may be hiding.
+  absl::Status CheckMissing(const TopicPartition& name);
   // All its logs were closed cleanly.
   absl::Status MarkClean();
   // By the stored high watermark of a replica that is not open yet.
@@ -77,10 +81,10 @@ class LogDirectory {
   const std::string& path() const { return volume_.path; }
   std::string PathOf(const TopicPartition& name, const char* folder = "") const;
   const log::Volume& volume() const { return volume_; }
-  bool open() const { return failure_.ok(); }
-  bool slow() const { return open() && monitor_.slow(); }
+  bool is_open() const { return failure_.ok(); }
+  bool slow() const { return is_open() && monitor_.slow(); }
   // Open, and a call on the loop is not expected to wait.
-  bool responsive() const { return open() && (volume_.guard == nullptr || !volume_.guard->busy()); }
+  bool responsive() const { return is_open() && (volume_.guard == nullptr || !volume_.guard->busy()); }
   bool cordoned() const;
   const char* state() const;
   // Why it is not online.
@@ -115,6 +119,7 @@ class LogDirectory {
   absl::Status failure_;
   uint64_t failures_ = 0;
   bool draining_ = false;  // the worker may still change files of the closed logs
+  bool has_meta_properties_ = false;
   bool probing_ = false;
   bool stopped_ = false;
   // By the monitor's time.

@@ -34,7 +34,7 @@ void OfflineReplicas::Remove(const TopicPartition& name) {
 cluster::DiskReport OfflineReplicas::Report() const {
   cluster::DiskReport report;
   for (const auto& directory : *parts_.directories) {
-    if (!directory->open() || directory->slow()) report.directories[directory->path()] = directory->state();
+    if (!directory->is_open() || directory->slow()) report.directories[directory->path()] = directory->state();
   }
   for (const auto& [name, id] : offline_) report.offline[id].insert(name.partition);
   parts_.for_each([&report](const Partition* partition) {

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
+#include <utility>
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/replication/log_directories.h"
@@ -38,6 +40,9 @@ class OfflineReplicas {
   bool ForgetClosed(const TopicPartition& name) { return closed_.erase(name) > 0; }
 
   void Add(const TopicPartition& name, const TopicId& id);
+  // Opening it has failed its directory. It is tried first, so that the others do not come and go with each attempt.
+  void AddSuspect(const TopicPartition& name, const TopicId& id) { Add(*suspects_.insert(name).first, id); }
+  std::set<TopicPartition> TakeSuspects() { return std::exchange(suspects_, {}); }
   void Remove(const TopicPartition& name);
   const std::map<TopicPartition, TopicId>& all() const { return offline_; }
 
@@ -49,6 +54,7 @@ class OfflineReplicas {
   const Parts parts_;
   std::map<TopicPartition, Closed> closed_;
   std::map<TopicPartition, TopicId> offline_;
+  std::set<TopicPartition> suspects_;
   bool report_due_ = false;
   TaskScope scope_;
 };

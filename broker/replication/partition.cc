@@ -148,18 +148,18 @@ void Partition::StopLeading() {
 ErrorCode Partition::CheckLeader(int32_t asked) const {
   if (asked >= 0 && asked < epoch_.value()) return ErrorCode::kFencedLeaderEpoch;
   if (asked > epoch_.value()) return ErrorCode::kUnknownLeaderEpoch;
-  return role_ == Role::kLeader && directory_->open() ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
+  return role_ == Role::kLeader && directory_->is_open() ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
 }
 
 log::Appended Partition::Append(std::string_view batch) {
   SYNOD_CHECK(role_ == Role::kLeader);
-  if (!directory_->open()) return {.error = ErrorCode::kKafkaStorageError};
+  if (!directory_->is_open()) return {.error = ErrorCode::kKafkaStorageError};
   return FinishAppend(log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.size());
 }
 
 log::Appended Partition::AppendMarker(const TransactionMarker& marker) {
   SYNOD_CHECK(role_ == Role::kLeader);
-  if (!directory_->open()) return {.error = ErrorCode::kKafkaStorageError};
+  if (!directory_->is_open()) return {.error = ErrorCode::kKafkaStorageError};
   return FinishAppend(log_->AppendMarker(marker, epoch_, surroundings_->clock->WallMillis()), 0);
 }
 
@@ -337,7 +337,7 @@ void Partition::MaybeWantChange() {
 }
 
 std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
-  if (!leadership_.has_value() || !directory_->open()) return std::nullopt;
+  if (!leadership_.has_value() || !directory_->is_open()) return std::nullopt;
   const absl::Duration now = surroundings_->clock->Monotonic();
   if (leadership_->WantsToStandAlone(log_->end_offset(), now) && !ProveOldRecords()) return std::nullopt;
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log_->end_offset(), now);

@@ -16,7 +16,7 @@ std::optional<int64_t> Partition::Disowned() const {
 
 void Partition::CutDamage() {
   const int64_t damaged = log_->damaged_from();
-  if (damaged < 0 || listed_in_sync_ || !directory_->open()) return;
+  if (damaged < 0 || listed_in_sync_ || !directory_->is_open()) return;
   surroundings_->events->Add({name_.ToString(), "truncating the log (corrupt records)",
                               absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),
                               true});
@@ -52,7 +52,7 @@ protocol::FetchRequest::Topics::Partitions Partition::NextFetch() const {
 
 Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Partitions& answer) {
   SYNOD_CHECK(role_ == Role::kFollower);
-  if (!directory_->open()) return Taken::kRefused;
+  if (!directory_->is_open()) return Taken::kRefused;
   const auto error = static_cast<ErrorCode>(answer.error_code);
   if (error == ErrorCode::kOffsetOutOfRange && answer.log_start_offset > log_->end_offset()) {
     // The leader has deleted what comes next here.

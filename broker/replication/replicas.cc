@@ -47,6 +47,7 @@ Replicas::Replicas(Parts parts)
                     .on_reopened =
                         [this] {
                           directories_.Reconcile();
+                          for (const TopicPartition& name : offline_.TakeSuspects()) Update(name);
                           ReopenAfter({});
                         },
                     .on_speed_changed = [this] { offline_.ReportSoon(); }},
@@ -388,7 +389,7 @@ bool Replicas::KnowsAllLogs() const {
 ErrorCode Replicas::Move(const TopicPartition& name, const std::string& path) {
   LogDirectory* const target = directories_.Find(path);
   if (target == nullptr) return ErrorCode::kLogDirNotFound;
-  if (!target->open() || offline_.all().contains(name)) return ErrorCode::kKafkaStorageError;
+  if (!target->is_open() || offline_.all().contains(name)) return ErrorCode::kKafkaStorageError;
   if (Partition* const partition = Find(name.topic, name.partition)) return moves_.Start(partition, target);
   // kafka-reassign-partitions asks again until the reassignment has brought the replica here.
   if (parts_.image->partition(name) != nullptr) directories_.Prefer(name, target);

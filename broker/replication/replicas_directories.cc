@@ -27,8 +27,7 @@ absl::StatusOr<Replicas::Found> Replicas::FindDirectory(LogDirectory* directory,
   if (emptied) SYNOD_RETURN_IF_ERROR(directory->log_files()->Discard(path));
   SYNOD_ASSIGN_OR_RETURN(const TopicId found, ReadReplicaTopicId(directory->files(), path));
   if (found == topic_id) return Found::kUsable;
-  // A disk that has failed or was unmounted looks empty too.
-  if (directory->contents()->replicas.contains(name)) SYNOD_RETURN_IF_ERROR(directory->volume().verify());
+  SYNOD_RETURN_IF_ERROR(directory->CheckMissing(name));
   if (offline_.LastClosed(name, topic_id).must_exist) {
     SLOG_ERROR_LIMITED("{} is missing since its log directory failed; restart the broker to copy it from the leader",
                        name.ToString());
@@ -104,7 +103,8 @@ Partition* Replicas::Open(LogDirectory* directory, const TopicPartition& name, c
 }
 
 void Replicas::OnNotOpened(LogDirectory* directory, const TopicPartition& name, const absl::Status& status) {
-  if (!log::IsShortage(status)) return offline_.Add(name, parts_.image->topic(name.topic)->id), directory->Fail(status);
+  if (!log::IsShortage(status))
+    return offline_.AddSuspect(name, parts_.image->topic(name.topic)->id), directory->Fail(status);
   directory->contents()->clean =
       false;  // the directory may have come back from quarantine, and then its log needs recovery
   if (postponed_.insert(name).second)
@@ -145,7 +145,7 @@ void Replicas::Drop(const TopicPartition& name) {
   const std::shared_ptr<Partition> partition = Detach(name);
   LogDirectory* const directory = partition->directory();
   if (directory->slow()) offline_.ReportSoon();
-  if (!directory->open()) return;  // it is found when the directory opens again
+  if (!directory->is_open()) return;  // it is found when the directory opens again
   const absl::Status status =
       EraseOrQuarantine(directory, name, partition->topic_id(), Quarantine::Summarize(*partition->log()));
   if (!status.ok()) return OnNotRemoved(directory, status);
@@ -189,7 +189,7 @@ void Replicas::OnNotRemoved(LogDirectory* directory, const absl::Status& status)
 
 void Replicas::RemoveStrayDirectories() {
   for (const auto& directory : directories_) {
-    if (directory->open()) RemoveStrayDirectories(directory.get());
+    if (directory->is_open()) RemoveStrayDirectories(directory.get());
   }
 }
 
@@ -205,7 +205,7 @@ void Replicas::RemoveStrayDirectories(LogDirectory* directory) {
       continue;
     }
     const std::optional<TopicPartition> name = ParseReplicaName(entry);
-    if (!name.has_value() || !directory->open()) continue;
+    if (!name.has_value() || !directory->is_open()) continue;
     const Partition* const hosted = Find(name->topic, name->partition);
     if (hosted != nullptr && hosted->directory() == directory) continue;
     const absl::StatusOr<TopicId> topic_id = ReadReplicaTopicId(directory->files(), path);
@@ -224,7 +224,7 @@ void Replicas::RemoveStrayDirectories(LogDirectory* directory) {
 
 void Replicas::UpdateQuarantine(bool image_changed) {
   for (const auto& directory : directories_) {
-    if (!image_changed || !directory->open()) continue;
+    if (!image_changed || !directory->is_open()) continue;
     directory->journal()->ForgetDeleted(*parts_.image);
     if (const absl::Status status = directory->quarantine()->EraseDeleted(); !status.ok())
       OnNotRemoved(directory.get(), status);

@@ -72,7 +72,7 @@ void Replicas::Journal(const TopicPartition& name, const TopicId& topic_id) {
   const cluster::Cleanup cleanup =
       settings_known ? cluster::CleanupOf(topic->second.settings) : directories_.journal().Latest(key).cleanup;
   for (const auto& directory : directories_) {
-    if (directory->open()) directory->journal()->Note(key, *parts_.image->partition(name), cleanup);
+    if (directory->is_open()) directory->journal()->Note(key, *parts_.image->partition(name), cleanup);
   }
 }
 

@@ -46,7 +46,7 @@ HighWatermarks Upkeep::CollectHighWatermarks() const {
 
 void Upkeep::CheckpointHighWatermarks() {
   LogDirectory* const directory = parts_.directory;
-  if (writing_ || !directory->open()) return;
+  if (writing_ || !directory->is_open()) return;
   const HighWatermarks marks = CollectHighWatermarks();
   if (marks == written_) return;
   writing_ = true;
@@ -100,7 +100,7 @@ void Upkeep::Compact() {
 void Upkeep::Compacted(absl::Status status) {
   Running ran = *std::exchange(running_, std::nullopt);
   ran.partition->OnCompacted();
-  if (!ran.partition->retired() && parts_.directory->open()) {
+  if (!ran.partition->retired() && parts_.directory->is_open()) {
     status = ran.finish(std::move(status));
     if (!status.ok()) return parts_.directory->Fail(status);
   }

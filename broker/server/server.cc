@@ -389,7 +389,7 @@ void Server::Impl::CheckAdvertised() {
 
 void Server::Impl::KeepAuditOnWorkingDisk() {
   const auto& all = node->replicas()->directories();
-  const auto works = [](const auto& directory) { return directory->open() && !directory->slow(); };
+  const auto works = [](const auto& directory) { return directory->is_open() && !directory->slow(); };
   const replication::LogDirectory* const used = all.Find(audit->directory());
   if (used == nullptr) return;
   const auto other = std::find_if(all.begin(), all.end(), works);

@@ -12,6 +12,7 @@ namespace synod::cli {
 
 absl::StatusOr<EmptyingPlan> PlanEmptying(const kafka::LogDirUsage& usage, const std::string& path,
                                           const std::set<std::string>& slow) {
+  if (path.size() > 1 && path.ends_with('/')) return PlanEmptying(usage, path.substr(0, path.size() - 1), slow);
   const auto source = std::ranges::find(usage.directories, path, &kafka::LogDir::path);
   if (source == usage.directories.end())
     return absl::NotFoundError("there is no log directory " + path + "; `synod broker disks` lists them");

@@ -288,7 +288,7 @@ void SimBroker::ExpectClosedLogs() {
 }
 
 void SimBroker::Heal(SimVolume& volume) {
-  const bool open = up() && node()->replicas()->directories().Find(volume.path())->open();
+  const bool open = up() && node()->replicas()->directories().Find(volume.path())->is_open();
   if (!volume.Heal(!open)) Fail(absl::InternalError(volume.path() + " was written while it was unmounted (B24)"));
 }
 

@@ -65,6 +65,20 @@ TEST(DirectoryMove, B25CrashAtEveryStepLeavesOneWholeCopy) {
   }
 }
 
+TEST(DirectoryMove, B24NoReplicaIsStoredInABareMountPoint) {
+  MovingReplica cluster(5);
+  cluster.Crash(1, sim::CrashKind::kKeepAll);
+  cluster.disk(1, 1).Put("/b/meta.properties", "broker.id=1\n");
+  cluster.Start(1);
+  cluster.Run(absl::Seconds(1));
+  ASSERT_EQ(cluster.Move("/b"), ErrorCode::kNone);
+  ASSERT_TRUE(cluster.disk(1, 1).Remove("/b/meta.properties").ok());
+  cluster.ExpectOneWholeCopy();
+  EXPECT_EQ(cluster.Home(1), "/a");
+  cluster.Create("u", {1});
+  EXPECT_FALSE(cluster.disk(1, 1).IsDirectory("/b/u-0"));
+}
+
 TEST(DirectoryMove, B25ErrorAtEveryStepLeavesOneWholeCopy) {
   for (const sim::Fault fault : {sim::Fault::kIo, sim::Fault::kNoSpace}) {
     AtEveryStepOfAMove([fault](MovingReplica& cluster, sim::SimDisk& disk, bool sync, uint64_t skip) {
