@@ -19,9 +19,9 @@ namespace {
 
 // DiskQueue::Call for work that returns a StatusOr<T>.
 template <typename T, typename Work>
-absl::StatusOr<T> CallFor(DiskQueue& queue, const std::string& path, DiskQueue::After after, Work work) {
+absl::StatusOr<T> CallFor(DiskQueue& queue, const std::string& path, const DiskQueue::After& after, Work work) {
   const auto value = std::make_shared<T>();
-  SYNOD_RETURN_IF_ERROR(queue.Call(path, std::move(after), [value, work = std::move(work)]() -> absl::Status {
+  SYNOD_RETURN_IF_ERROR(queue.Call(path, after, [value, work = std::move(work)]() -> absl::Status {
     SYNOD_ASSIGN_OR_RETURN(*value, work());
     return absl::OkStatus();
   }));
