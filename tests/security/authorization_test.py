@@ -127,7 +127,7 @@ def source(path, pattern):
 
 
 def routes_in(path):
-    return {*source(path, r'"(/[a-z][a-z/]*)"'), *source("coordinator/runtime/http/log_level_route.h", r'"(/[a-z/]+)"')}
+    return {*source(path, r'"(/[a-z][a-z/-]*)"'), *source("coordinator/runtime/http/log_level_route.h", r'"(/[a-z/]+)"')}
 
 
 def command_aliases():
