@@ -173,10 +173,13 @@ def a_change_of_the_coordinators_that_fails_half_way_is_rolled_back_or_repeated(
     for refused in (["StatefulSet"], ["StatefulSet", "ConfigMap"]):
         release.upgrade({"coordinator.replicas": 2}, refused=refused)
         release.wait_for_voters(2)
-        joined = release.coordinator(2).volume / "coordinator" / "joined"
-        joined.unlink()  # so that wait_for_voters waits for the end of this second `synod ensemble add`
         release.upgrade({"coordinator.replicas": 3})
         equal(release.wait_for_voters(3), ensemble)
+        # The pod may be running `synod ensemble add` beside the hook, which would undo the next shrink. A new pod shows when it is done.
+        release.coordinator(2).stop(signal.SIGTERM)
+        (release.coordinator(2).volume / "coordinator" / "joined").unlink()
+        release.add_pod("coordinator", 2).start()
+        release.wait_for_voters(3)
     release.upgrade({"coordinator.replicas": 5}, refused=["StatefulSet"])
     release.upgrade({"coordinator.replicas": 3})
     release.wait_for_voters(3)
