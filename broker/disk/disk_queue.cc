@@ -29,23 +29,25 @@ constexpr uint64_t kStepBytes = 4 << 20;
 }  // namespace
 
 void DiskQueue::Start() {
-  SYNOD_CHECK(!caller_.joinable());
+  SYNOD_CHECK(!writer_.joinable());
   max_files_ = base_->MaxOpenFiles() / 8;
   loop_ = std::this_thread::get_id();
-  caller_ = std::thread([this] { RunCalls(); });
+  for (Lane* const lane : {&calls_, &queries_}) lane->thread = std::thread([this, lane] { RunJobs(lane); });
   writer_ = std::thread([this] { RunWrites(); });
 }
 
 void DiskQueue::Stop() {
-  if (!caller_.joinable()) return;
+  if (!writer_.joinable()) return;
   loop_ = std::thread::id();
   {
     const Lock lock(mutex_);
     stopping_ = true;
   }
-  wake_caller_.notify_one();
+  for (Lane* const lane : {&calls_, &queries_}) {
+    lane->wake.notify_one();
+    lane->thread.join();
+  }
   wake_writer_.notify_one();
-  caller_.join();
   writer_.join();
 }
 
@@ -71,6 +73,13 @@ void DiskQueue::Fail(absl::Status why) {
   ++failures_;
 }
 
+// For a call that has already returned OK.
+void DiskQueue::FailLate(const absl::Status& why) {
+  if (absl::IsResourceExhausted(why)) space_misjudged_ = true;
+  // With its own code, the log would take it for a refusal or for corrupt records.
+  Fail(absl::InternalError(why.message()));
+}
+
 absl::Status DiskQueue::Abandon(const std::string& path) {
   Fail(absl::DeadlineExceededError(
       absl::StrCat(path, ": the disk did not respond within ", absl::ToInt64Milliseconds(timeout_), " ms")));
@@ -79,7 +88,7 @@ absl::Status DiskQueue::Abandon(const std::string& path) {
 
 bool DiskQueue::busy() const {
   Lock lock(mutex_);
-  if (calls_.empty() && backlogs_.empty()) return false;
+  if (calls_.jobs.empty() && queries_.jobs.empty() && backlogs_.empty()) return false;
   if (failed_ || stalled_) return true;
   lock.unlock();
   return waiters_.AnyBlocked(kBriefWait);
@@ -88,7 +97,7 @@ bool DiskQueue::busy() const {
 void DiskQueue::Reset() {
   const Lock lock(mutex_);
   // A write may have failed since the caller asked busy(). Those after it must still be dropped.
-  if (backlogs_.empty()) failed_ = false;
+  if (backlogs_.empty() && deferred_ == deferred_done_) failed_ = false;
 }
 
 // ---- how the loop waits ----
@@ -121,6 +130,7 @@ bool DiskQueue::AwaitUnlessStalled(Lock& lock, absl::Duration limit, const After
 
 bool DiskQueue::Flush(const After& writes) {
   Lock lock(mutex_);
+  if (writes.all ? deferred_ > deferred_done_ : writes.file->deferred_calls > 0) return false;
   return AwaitUnlessStalled(lock, kBriefWait, writes) && StatusOf(writes.file.get()).ok();
 }
 
@@ -135,43 +145,106 @@ absl::Status DiskQueue::Execute(const After& after, absl::FunctionRef<absl::Stat
   return work();
 }
 
-absl::Status DiskQueue::Call(const std::string& path, After after, Work work) {
-  // Without waiting for a write that hangs.
-  SYNOD_RETURN_IF_ERROR(status(after.file.get()));
-  if (!on_loop()) return Execute(after, [&] { return work(); });
-  Lock lock(mutex_);
-  calls_.emplace_back([this, after = std::move(after), work = std::move(work)]() mutable {
+void DiskQueue::Enqueue(Lock& lock, Lane* lane, After after, Work work) {
+  lane->jobs.push_back({[this, after = std::move(after), work = std::move(work)]() mutable {
     return Execute(after, [&] { return waiters_.Track([&] { return work(); }); });
-  });
+  }});
   lock.unlock();
-  wake_caller_.notify_one();
+  lane->wake.notify_one();
   lock.lock();
-  return Await(lock, timeout_, [this] { return calls_.empty(); }) ? call_result_ : Abandon(path);
+}
+
+absl::Status DiskQueue::AwaitResult(Lock& lock, Lane* lane, const std::string& path) {
+  return Await(lock, timeout_, [lane] { return lane->jobs.empty(); }) ? lane->result : Abandon(path);
+}
+
+absl::Status DiskQueue::Call(const std::string& path, After after, Work work) {
+  Lock lock(mutex_);
+  // Without waiting for a write that hangs.
+  SYNOD_RETURN_IF_ERROR(StatusOf(after.file.get()));
+  if (!on_loop()) {
+    progress_.wait(lock, [this, earlier = deferred_] { return deferred_done_ >= earlier; });
+    lock.unlock();
+    return Execute(after, [&] { return work(); });
+  }
+  Enqueue(lock, &calls_, std::move(after), std::move(work));
+  return AwaitResult(lock, &calls_, path);
+}
+
+absl::Status DiskQueue::Query(const std::string& path, After after, Work work) {
+  Lock lock(mutex_);
+  if (!on_loop() || deferred_ == deferred_done_ || IsDeferred(path)) {
+    lock.unlock();
+    return Call(path, std::move(after), std::move(work));
+  }
+  SYNOD_RETURN_IF_ERROR(StatusOf(after.file.get()));
+  Enqueue(lock, &queries_, std::move(after), std::move(work));
+  return AwaitResult(lock, &queries_, path);
+}
+
+absl::Status DiskQueue::Change(std::vector<std::string> paths, std::shared_ptr<OpenFile> created, Work work) {
+  // A nearly full disk must be able to refuse it (B12).
+  if (!on_loop() || !write_behind_ || !HasAmpleSpace(paths.front(), 0))
+    return Call(paths.front(), {.all = true}, std::move(work));
+  Lock lock(mutex_);
+  SYNOD_RETURN_IF_ERROR(StatusOf(nullptr));
+  Enqueue(lock, &calls_, {.all = true}, std::move(work));
+  const absl::Duration limit = deferred_ == deferred_done_ ? kWaitSlice : absl::ZeroDuration();
+  if (Await(lock, limit, [this] { return calls_.jobs.empty(); })) return calls_.result;
+  DeferLast(std::move(paths), std::move(created), 0);
+  return absl::OkStatus();
+}
+
+void DiskQueue::DeferLast(std::vector<std::string> paths, std::shared_ptr<OpenFile> file, uint64_t bytes) {
+  if (file != nullptr) ++file->deferred_calls;
+  ++deferred_;
+  queued_bytes_ += bytes;
+  Job& job = calls_.jobs.back();
+  job.deferred = true;
+  job.paths = std::move(paths);
+  job.file = std::move(file);
+  job.bytes = bytes;
+}
+
+// Whether a deferred call changes the file, or an entry of the directory.
+bool DiskQueue::IsDeferred(const std::string& path) const {
+  const auto concerns = [&path](const std::string& changed) {
+    return changed.starts_with(path) && (changed.size() == path.size() || changed[path.size()] == '/');
+  };
+  return std::ranges::any_of(calls_.jobs, [&](const Job& job) { return std::ranges::any_of(job.paths, concerns); });
 }
 
 // The last close of a removed file writes to the disk. The loop's next call finds the descriptor free.
 void DiskQueue::Close(std::shared_ptr<OpenFile> file) {
   {
     const Lock lock(mutex_);
-    calls_.emplace_back([file = std::move(file)] { return absl::OkStatus(); });
+    calls_.jobs.push_back({[file = std::move(file)] { return absl::OkStatus(); }});
   }
-  wake_caller_.notify_one();
+  calls_.wake.notify_one();
 }
 
-void DiskQueue::RunCalls() {
+void DiskQueue::RunJobs(Lane* lane) {
   while (true) {
     Lock lock(mutex_);
-    wake_caller_.wait(lock, [this] { return stopping_ || !calls_.empty(); });
-    if (calls_.empty()) return;
-    Work work = std::exchange(calls_.front(), nullptr);
+    lane->wake.wait(lock, [&] { return stopping_ || !lane->jobs.empty(); });
+    if (lane->jobs.empty()) return;
+    Work work = std::exchange(lane->jobs.front().work, nullptr);
     lock.unlock();
     absl::Status result = work();
     waiters_.Release(std::move(work));
     lock.lock();
-    call_result_ = std::move(result);
-    calls_.pop_front();
+    Job job = std::move(lane->jobs.front());
+    lane->jobs.pop_front();
+    if (job.deferred) {
+      if (!result.ok()) FailLate(result);
+      if (job.file != nullptr) --job.file->deferred_calls;
+      queued_bytes_ -= job.bytes;
+      ++deferred_done_;
+    }
+    lane->result = std::move(result);
     lock.unlock();
     progress_.notify_all();
+    if (job.file != nullptr) waiters_.Release(std::move(job.file));
   }
 }
 
@@ -208,6 +281,7 @@ absl::Status DiskQueue::Write(const std::shared_ptr<OpenFile>& file, uint64_t of
   const bool ample = HasAmpleSpace(file->path, size);
 
   Lock lock(mutex_);
+  if (file->deferred_calls > 0) return WriteDeferred(lock, file, offset, std::move(bytes));
   const auto fits = [&] {
     if (failed_ || backlogs_.empty()) return true;
     const Backlog* const backlog = Find(file->identity);
@@ -233,6 +307,17 @@ absl::Status DiskQueue::Write(const std::shared_ptr<OpenFile>& file, uint64_t of
   return result;
 }
 
+absl::Status DiskQueue::WriteDeferred(Lock& lock, const std::shared_ptr<OpenFile>& file, uint64_t offset,
+                                      std::string bytes) {
+  SYNOD_RETURN_IF_ERROR(StatusOf(file.get()));
+  const uint64_t size = bytes.size() + kChunkOverheadBytes;
+  Enqueue(lock, &calls_, {.file = file},
+          [file, offset, bytes = std::move(bytes)] { return file->file->WriteAt(offset, bytes); });
+  if (calls_.jobs.empty() || queued_bytes_ + size > max_bytes_) return AwaitResult(lock, &calls_, file->path);
+  DeferLast({file->path}, file, size);
+  return absl::OkStatus();
+}
+
 // Writes the file's chunks up to number `last`, or waits for the thread that does. After a failure it drops them.
 void DiskQueue::DrainFile(Lock& lock, const std::string& identity, uint64_t last) {
   while (Backlog* const backlog = Find(identity)) {
@@ -256,9 +341,7 @@ void DiskQueue::DrainFile(Lock& lock, const std::string& identity, uint64_t last
     if (backlog->result != nullptr) {
       *backlog->result = result;
     } else if (!result.ok()) {
-      if (absl::IsResourceExhausted(result)) space_misjudged_ = true;
-      // With its own code, the log would take it for a refusal or for corrupt records.
-      Fail(absl::InternalError(result.message()));
+      FailLate(result);
     }
     for (const std::string_view part : parts) {
       queued_bytes_ -= part.size() + kChunkOverheadBytes;

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/functional/any_invocable.h"
@@ -29,11 +30,15 @@ struct OpenFile {
   std::string path;
   std::string identity;   // the same for all descriptors of a file
   uint64_t failures = 0;  // DiskQueue::failures before it was opened
+  // Its creation and its writes since then, while they are deferred. Until it is 0, only calls may use the file.
+  std::atomic<uint32_t> deferred_calls = 0;
 };
 
 // Waking a thread costs more than a small write. So a write is left to the first thread that needs it, usually the one
 // that syncs the file. The writer thread takes the rest. Calls have a second thread, so that files can be opened and
-// read while a write hangs. Any thread, unless noted. The mutex is never held during a call of the disk.
+// read while a write hangs. They run in order. A change that the loop stops waiting for is *deferred*: other threads
+// wait for it, and a third thread runs the queries that it does not concern.
+// Any thread, unless noted. The mutex is never held during a call of the disk.
 class DiskQueue {
  public:
   using Work = absl::AnyInvocable<absl::Status()>;
@@ -53,6 +58,11 @@ class DiskQueue {
 
   // `work` must own what it uses, because the loop may abandon it. `path` is for the error message.
   absl::Status Call(const std::string& path, After after, Work work);
+  // The same for work that changes nothing.
+  absl::Status Query(const std::string& path, After after, Work work);
+  // The same for work that creates, renames or removes `paths` after all queued writes, and may be deferred.
+  // `created` is the file that it opens, or null.
+  absl::Status Change(std::vector<std::string> paths, std::shared_ptr<OpenFile> created, Work work);
   // Copies the queued bytes of a range to their place in `out`, and returns how many bytes precede them.
   // Nothing: the range goes on after them.
   std::optional<size_t> CopyQueued(const OpenFile& file, uint64_t offset, size_t n, char* out) const;
@@ -67,6 +77,7 @@ class DiskQueue {
   void Close(std::shared_ptr<OpenFile> file);
   bool Flush(const After& writes);
   void SetTimeout(absl::Duration timeout) { timeout_ = timeout; }
+  void SetWriteBehind(bool allowed) { write_behind_ = allowed; }
   bool busy() const;
   void Reset();
 
@@ -86,10 +97,25 @@ class DiskQueue {
     absl::Status* result = nullptr;  // set while the loop waits for the only chunk
   };
 
+  struct Job {
+    Work work;
+    std::vector<std::string> paths = {};
+    bool deferred = false;
+    std::shared_ptr<OpenFile> file = nullptr;  // counts it in deferred_calls
+    uint64_t bytes = 0;                        // of queued_bytes_
+  };
+  // A thread that runs jobs in order. The loop waits only for the last.
+  struct Lane {
+    std::deque<Job> jobs;  // the first stays while it runs
+    absl::Status result;
+    std::condition_variable wake;
+    std::thread thread;
+  };
+
   absl::Status Drain(const After& after);
   absl::Status Execute(const After& after, absl::FunctionRef<absl::Status()> work);
   bool HasAmpleSpace(const std::string& path, uint64_t bytes);
-  void RunCalls();
+  void RunJobs(Lane* lane);
   void RunWrites();
 
   // These require the mutex. Those that take the lock release it meanwhile.
@@ -97,7 +123,13 @@ class DiskQueue {
   bool IsQueued(const After& writes) const;
   absl::Status StatusOf(const OpenFile* file) const;
   void Fail(absl::Status why);
+  void FailLate(const absl::Status& why);
   absl::Status Abandon(const std::string& path);
+  void Enqueue(Lock& lock, Lane* lane, After after, Work work);
+  absl::Status AwaitResult(Lock& lock, Lane* lane, const std::string& path);
+  void DeferLast(std::vector<std::string> paths, std::shared_ptr<OpenFile> file, uint64_t bytes);
+  bool IsDeferred(const std::string& path) const;
+  absl::Status WriteDeferred(Lock& lock, const std::shared_ptr<OpenFile>& file, uint64_t offset, std::string bytes);
   void DrainFile(Lock& lock, const std::string& identity, uint64_t last);
   bool Await(Lock& lock, absl::Duration limit, absl::FunctionRef<bool()> done);
   bool AwaitWriter(Lock& lock, absl::Duration limit, absl::FunctionRef<bool()> done);
@@ -110,16 +142,17 @@ class DiskQueue {
   std::atomic<bool> space_misjudged_ = false;  // a queued write found no space, for example because of a quota
   DiskWaiters waiters_;
   absl::Duration timeout_ = absl::InfiniteDuration();
+  bool write_behind_ = false;
   uint64_t max_files_ = 0;  // each backlog holds a descriptor
-  std::thread caller_;
   std::thread writer_;
 
   mutable std::mutex mutex_;  // guards the following
-  std::condition_variable wake_caller_;
   std::condition_variable wake_writer_;
   std::condition_variable progress_;
-  std::deque<Work> calls_;  // the first stays while it runs
-  absl::Status call_result_;
+  Lane calls_;
+  Lane queries_;           // used while calls are deferred
+  uint64_t deferred_ = 0;  // so far
+  uint64_t deferred_done_ = 0;
   absl::btree_map<std::string, std::unique_ptr<Backlog>> backlogs_;  // by identity
   uint64_t queued_bytes_ = 0;
   uint64_t writes_ = 0;

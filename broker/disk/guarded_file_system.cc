@@ -17,11 +17,11 @@
 namespace synod::broker::disk {
 namespace {
 
-// DiskQueue::Call for work that returns a StatusOr<T>.
+// DiskQueue::Query for work that returns a StatusOr<T>.
 template <typename T, typename Work>
-absl::StatusOr<T> CallFor(DiskQueue& queue, const std::string& path, const DiskQueue::After& after, Work work) {
+absl::StatusOr<T> QueryFor(DiskQueue& queue, const std::string& path, const DiskQueue::After& after, Work work) {
   const auto value = std::make_shared<T>();
-  SYNOD_RETURN_IF_ERROR(queue.Call(path, after, [value, work = std::move(work)]() -> absl::Status {
+  SYNOD_RETURN_IF_ERROR(queue.Query(path, after, [value, work = std::move(work)]() -> absl::Status {
     SYNOD_ASSIGN_OR_RETURN(*value, work());
     return absl::OkStatus();
   }));
@@ -53,19 +53,19 @@ class GuardedFile final : public storage::FileWrapper {
 
   absl::StatusOr<size_t> Read(uint64_t offset, size_t n, char* out) override {
     const DiskQueue::After after{.file = open_, .end = offset + n};
-    File* const file = open_->file.get();
+    OpenFile* const open = open_.get();
     if (!queue_->on_loop())
-      return CallFor<size_t>(*queue_, open_->path, after, [&] { return file->Read(offset, n, out); });
+      return QueryFor<size_t>(*queue_, open_->path, after, [&] { return open->file->Read(offset, n, out); });
     absl::StatusOr<size_t> got = ReadFromMemory(offset, n, out);
     if (!absl::IsUnavailable(got.status())) return got;
     const auto bytes = std::make_shared<std::string>(n, '\0');
-    got = CallFor<size_t>(*queue_, open_->path, after, [=] { return file->Read(offset, n, bytes->data()); });
+    got = QueryFor<size_t>(*queue_, open_->path, after, [=] { return open->file->Read(offset, n, bytes->data()); });
     if (got.ok()) bytes->copy(out, *got);
     return got;
   }
 
   absl::StatusOr<size_t> ReadFromMemory(uint64_t offset, size_t n, char* out) override {
-    const std::optional<size_t> before = queue_->CopyQueued(*open_, offset, n, out);
+    const std::optional<size_t> before = deferred() ? std::nullopt : queue_->CopyQueued(*open_, offset, n, out);
     // In this order: a write that fails leaves the queue.
     SYNOD_RETURN_IF_ERROR(queue_->status(open_.get()));
     if (before.has_value()) {
@@ -77,6 +77,7 @@ class GuardedFile final : public storage::FileWrapper {
   }
 
   absl::StatusOr<uint64_t> Size() override {
+    if (deferred()) SYNOD_RETURN_IF_ERROR(queue_->Call(open_->path, {.file = open_}, absl::OkStatus));
     const uint64_t queued_end = queue_->QueuedEnd(*open_);
     SYNOD_RETURN_IF_ERROR(queue_->status(open_.get()));
     SYNOD_ASSIGN_OR_RETURN(const uint64_t size, open_->file->Size());
@@ -99,17 +100,21 @@ class GuardedFile final : public storage::FileWrapper {
     }).IgnoreError();
   }
 
-  const File& wrapped() const override { return *open_->file; }
+  int descriptor() const override {
+    return deferred() || open_->file == nullptr ? -1 : storage::DescriptorOf(*open_->file);
+  }
   bool FlushBefore(uint64_t end) const override {
     const DiskQueue::After writes{.file = open_, .end = end};
     return queue_->on_loop() ? queue_->Flush(writes) : queue_->Call(open_->path, writes, absl::OkStatus).ok();
   }
   absl::Status Apply(absl::AnyInvocable<absl::Status(File*)> work) override {
     return queue_->Call(open_->path, {.file = open_},
-                        [file = open_->file.get(), work = std::move(work)]() mutable { return work(file); });
+                        [open = open_.get(), work = std::move(work)]() mutable { return work(open->file.get()); });
   }
 
  private:
+  bool deferred() const { return open_->deferred_calls > 0; }
+
   const std::shared_ptr<DiskQueue> queue_;
   std::shared_ptr<OpenFile> open_;
 };
@@ -127,6 +132,7 @@ bool GuardedFileSystem::Flush() { return queue_->Flush({.all = true}); }
 bool GuardedFileSystem::busy() const { return queue_->busy(); }
 absl::Status GuardedFileSystem::status() const { return queue_->status(); }
 void GuardedFileSystem::Reset() { queue_->Reset(); }
+void GuardedFileSystem::SetWriteBehind(bool allowed) { queue_->SetWriteBehind(allowed); }
 
 // Files are created, renamed and removed after all queued writes, so a killed process leaves no segment after a gap.
 absl::StatusOr<std::unique_ptr<storage::File>> GuardedFileSystem::Open(const std::string& path,
@@ -135,26 +141,27 @@ absl::StatusOr<std::unique_ptr<storage::File>> GuardedFileSystem::Open(const std
   opened->path = path;
   opened->failures = queue_->failures();
   auto file = std::make_unique<GuardedFile>(queue_, opened);
-  auto work = [base = base_, opened = std::move(opened), mode]() -> absl::Status {
+  auto work = [base = base_, opened, mode]() -> absl::Status {
     SYNOD_ASSIGN_OR_RETURN(opened->file, base->Open(opened->path, mode));
     SYNOD_ASSIGN_OR_RETURN(opened->identity, IdentityOf(*opened->file, opened->path));
     return absl::OkStatus();
   };
-  SYNOD_RETURN_IF_ERROR(queue_->Call(path, {.all = mode == storage::OpenMode::kCreate}, std::move(work)));
+  SYNOD_RETURN_IF_ERROR(mode == storage::OpenMode::kCreate ? queue_->Change({path}, std::move(opened), std::move(work))
+                                                           : queue_->Query(path, {}, std::move(work)));
   return file;
 }
 
 absl::Status GuardedFileSystem::Rename(const std::string& from, const std::string& to) {
-  return queue_->Call(from, {.all = true}, [base = base_, from, to] { return base->Rename(from, to); });
+  return queue_->Change({from, to}, nullptr, [base = base_, from, to] { return base->Rename(from, to); });
 }
 
 absl::Status GuardedFileSystem::Remove(const std::string& path) {
-  return queue_->Call(path, {.all = true}, [base = base_, path] { return base->Remove(path); });
+  return queue_->Change({path}, nullptr, [base = base_, path] { return base->Remove(path); });
 }
 
 absl::StatusOr<std::vector<std::string>> GuardedFileSystem::List(const std::string& directory) {
-  return CallFor<std::vector<std::string>>(*queue_, directory, {},
-                                           [base = base_, directory] { return base->List(directory); });
+  return QueryFor<std::vector<std::string>>(*queue_, directory, {},
+                                            [base = base_, directory] { return base->List(directory); });
 }
 
 absl::Status GuardedFileSystem::CreateDirectories(const std::string& path) {
@@ -174,12 +181,12 @@ absl::Status GuardedFileSystem::SyncDirectory(const std::string& path) {
 }
 
 absl::StatusOr<int64_t> GuardedFileSystem::ModifiedMillis(const std::string& path) {
-  return CallFor<int64_t>(*queue_, path, {.all = true}, [base = base_, path] { return base->ModifiedMillis(path); });
+  return QueryFor<int64_t>(*queue_, path, {.all = true}, [base = base_, path] { return base->ModifiedMillis(path); });
 }
 
 absl::StatusOr<std::unique_ptr<storage::FileLock>> GuardedFileSystem::Lock(const std::string& path) {
-  return CallFor<std::unique_ptr<storage::FileLock>>(*queue_, path, {},
-                                                     [base = base_, path] { return base->Lock(path); });
+  return QueryFor<std::unique_ptr<storage::FileLock>>(*queue_, path, {},
+                                                      [base = base_, path] { return base->Lock(path); });
 }
 
 }  // namespace synod::broker::disk

@@ -38,6 +38,7 @@ class GuardedFileSystem final : public storage::FileSystem, public log::StallGua
   bool busy() const override;
   absl::Status status() const override;
   void Reset() override;
+  void SetWriteBehind(bool allowed) override;
 
   absl::StatusOr<std::unique_ptr<storage::File>> Open(const std::string& path, storage::OpenMode mode) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;

@@ -11,11 +11,12 @@
 
 namespace synod::broker::log {
 
-LogFiles::LogFiles(storage::FileSystem* file_system, Executor* worker, size_t max_open)
+LogFiles::LogFiles(storage::FileSystem* file_system, Executor* worker, size_t max_open, StallGuard* guard)
     : file_system_(file_system),
       loop_file_system_(file_system, [this] { OnOutOfDescriptors(); }),
       space_(&loop_file_system_),
       worker_(worker),
+      guard_(guard),
       max_open_(std::min<uint64_t>(max_open, std::max<uint64_t>(file_system->MaxOpenFiles() / 8, 1))) {}
 
 void LogFiles::Poll() {

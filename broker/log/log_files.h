@@ -15,6 +15,7 @@
 #include "broker/log/disk_space.h"
 #include "broker/log/downgrade_guard.h"
 #include "broker/log/evicting_file_system.h"
+#include "broker/log/volume.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/runtime/files/file.h"
 
@@ -27,9 +28,10 @@ class LogFiles {
   // process's limit, and at most this many.
   static constexpr size_t kMaxOpen = 1000;
 
-  // `worker` removes files, which takes long when they are large; null: the caller's thread does. Both must outlive
-  // this object.
-  explicit LogFiles(storage::FileSystem* file_system, Executor* worker = nullptr, size_t max_open = kMaxOpen);
+  // `worker` removes files, which takes long when they are large; null: the caller's thread does. `guard` is that
+  // of the file system, if it has one. All must outlive this object.
+  explicit LogFiles(storage::FileSystem* file_system, Executor* worker = nullptr, size_t max_open = kMaxOpen,
+                    StallGuard* guard = nullptr);
   LogFiles(const LogFiles&) = delete;
 
   // For any thread.
@@ -40,6 +42,7 @@ class LogFiles {
   const DiskSpace& space() const { return space_; }
   size_t max_open() const { return max_open_; }
   Executor* worker() const { return worker_; }
+  StallGuard* guard() const { return guard_; }
   // Records that wait to be sent from their file keep it open, so each holds one of these. Null: too many do.
   std::shared_ptr<const void> TakeSendSlot() const {
     return static_cast<size_t>(send_slots_.use_count()) <= max_open_ / 2 ? send_slots_ : nullptr;
@@ -93,6 +96,7 @@ class LogFiles {
   DiskSpace space_;
   DowngradeGuard downgrade_guard_;
   Executor* const worker_;
+  StallGuard* const guard_;
   const size_t max_open_;
   const std::shared_ptr<const void> send_slots_ = std::make_shared<char>();
   uint64_t last_id_ = 0;

@@ -195,7 +195,7 @@ std::shared_ptr<const FileRecords> LogReader::ReadInPlace(int64_t offset, int64_
   std::shared_ptr<const void> slot = directory_.files()->TakeSendSlot();
   if (i + 1 != segments_.size() || slot == nullptr) return nullptr;
   absl::StatusOr<std::shared_ptr<storage::File>> file = segments_.Open(i);
-  if (!file.ok()) return nullptr;
+  if (!file.ok() || storage::DescriptorOf(**file) < 0) return nullptr;
   if (!can_send_pages_.has_value()) can_send_pages_ = storage::CanSendPages(**file);
   if (!*can_send_pages_) return nullptr;
 

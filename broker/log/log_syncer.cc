@@ -88,6 +88,7 @@ absl::Status LogSyncer::CollectNames(PartitionLog::SyncWork* work) const {
 }
 
 absl::Status LogSyncer::BeginCheckpoint(PartitionLog::SyncWork* work) {
+  const WriteBehind write_behind(directory_->files()->guard());
   SYNOD_RETURN_IF_ERROR(segments_->LoadActiveIndex());
   SYNOD_ASSIGN_OR_RETURN(unused_blocks_, StoreAbortedBlocks(directory_->file_system(), directory_->path(),
                                                             segments_->state(), &work->paths));
@@ -123,6 +124,7 @@ absl::Status LogSyncer::FinishSync(const PartitionLog::SyncWork& work) {
   if (work.cut != generation_) return absl::OkStatus();
   synced_offset_ = std::max(synced_offset_, work.end_offset);
   if (!checkpoint) return absl::OkStatus();
+  const WriteBehind write_behind(directory_->files()->guard());
   // If a crash loses the rename, the previous checkpoint is still valid.
   const std::string path = directory_->PathOf(kCheckpointName);
   const absl::Status renamed = directory_->file_system()->Rename(path + ".new", path);

@@ -59,6 +59,7 @@ absl::Status SegmentList::WriteToActive(absl::Span<const std::string_view> parts
 
 absl::Status SegmentList::WriteToNewSegment(int64_t base_offset, absl::Span<const std::string_view> parts) {
   SYNOD_CHECK(!index_unloaded_);
+  const WriteBehind write_behind(directory_->files()->guard());
   storage::FileSystem* const file_system = directory_->file_system();
   std::string index_path;
   if (!empty()) {

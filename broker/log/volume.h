@@ -28,6 +28,25 @@ class StallGuard {
   virtual absl::Status status() const = 0;
   // Clears the status. REQUIRES: !busy(), and no file that was opened before is written again.
   virtual void Reset() = 0;
+  // While set, creating, renaming or removing a file may be queued like a write if the disk is slow to answer. The call
+  // then returns OK, and its error becomes the status. Later calls and syncs, on any thread, see its effect; Exists
+  // may not.
+  virtual void SetWriteBehind(bool) {}
+};
+
+// Sets write-behind for a scope. `guard` may be null.
+class WriteBehind {
+ public:
+  explicit WriteBehind(StallGuard* guard) : guard_(guard) {
+    if (guard_ != nullptr) guard_->SetWriteBehind(true);
+  }
+  ~WriteBehind() {
+    if (guard_ != nullptr) guard_->SetWriteBehind(false);
+  }
+  WriteBehind(const WriteBehind&) = delete;
+
+ private:
+  StallGuard* const guard_;
 };
 
 // All pointers outlive the node.

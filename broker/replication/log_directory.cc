@@ -44,7 +44,8 @@ LogDirectory::LogDirectory(Parts parts, log::Volume volume, size_t count)
       alone_(count == 1),
       monitor_(volume_.syncs, parts_.options->log_dir_slow),
       log_files_(volume_.files, volume_.worker,
-                 std::clamp<uint64_t>(volume_.files->MaxOpenFiles() / 8 / count, 1, log::LogFiles::kMaxOpen)),
+                 std::clamp<uint64_t>(volume_.files->MaxOpenFiles() / 8 / count, 1, log::LogFiles::kMaxOpen),
+                 volume_.guard),
       syncs_(&monitor_, &log_files_, parts_.loop, [this](const absl::Status& why) { Fail(why); }),
       journal_(NewJournal()),
       quarantine_({parts_.options->id, path(), parts_.clock, &log_files_, parts_.image}) {}

@@ -174,7 +174,7 @@ class PosixLock : public FileLock {
 }  // namespace
 
 int DescriptorOf(const File& file) {
-  if (const auto* const wrapper = dynamic_cast<const FileWrapper*>(&file)) return DescriptorOf(wrapper->wrapped());
+  if (const auto* const wrapper = dynamic_cast<const FileWrapper*>(&file)) return wrapper->descriptor();
   const auto* const posix = dynamic_cast<const PosixFile*>(&file);
   return posix == nullptr ? -1 : posix->descriptor();
 }

@@ -17,7 +17,8 @@ namespace synod::storage {
 // A file that passes its calls on to another, and may delay writes. The functions below work through it.
 class FileWrapper : public File {
  public:
-  virtual const File& wrapped() const = 0;
+  // As DescriptorOf, for the wrapped file; -1 while that is being created.
+  virtual int descriptor() const = 0;
   // Passes on the writes before byte `end`. False: that failed, or takes too long.
   virtual bool FlushBefore(uint64_t end) const = 0;
   // Runs `work` on the wrapped file, after all writes. It must own what it uses: it may outlast a call that fails.

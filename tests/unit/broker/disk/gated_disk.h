@@ -19,7 +19,7 @@ namespace synod::broker::disk {
 
 class GatedDisk final : public storage::PosixFileSystem {
  public:
-  enum class Call : uint8_t { kNone, kOpen, kWrite, kRead, kApply, kClose };
+  enum class Call : uint8_t { kNone, kOpen, kCreate, kRename, kWrite, kRead, kApply, kClose };
 
   // Calls of this kind hang, and all others go on.
   void Block(Call call) {
@@ -31,10 +31,15 @@ class GatedDisk final : public storage::PosixFileSystem {
 
   absl::StatusOr<std::unique_ptr<storage::File>> Open(const std::string& path, storage::OpenMode mode) override {
     Pass(Call::kOpen);
+    if (mode == storage::OpenMode::kCreate) Pass(Call::kCreate);
     if (on_open) on_open();
     if (open_files >= descriptors) return storage::OutOfDescriptorsError(path);
     SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> file, PosixFileSystem::Open(path, mode));
     return std::make_unique<GatedFile>(this, std::move(file));
+  }
+  absl::Status Rename(const std::string& from, const std::string& to) override {
+    Pass(Call::kRename);
+    return PosixFileSystem::Rename(from, to);
   }
   absl::StatusOr<uint64_t> FreeSpace(const std::string&) override { return free_bytes.load(); }
 
@@ -75,7 +80,7 @@ class GatedDisk final : public storage::PosixFileSystem {
     absl::Status Truncate(uint64_t bytes) override { return file_->Truncate(bytes); }
     absl::StatusOr<uint64_t> Size() override { return file_->Size(); }
     void DropCache() override { file_->DropCache(); }
-    const File& wrapped() const override { return *file_; }
+    int descriptor() const override { return storage::DescriptorOf(*file_); }
     bool FlushBefore(uint64_t) const override { return true; }
     absl::Status Apply(absl::AnyInvocable<absl::Status(File*)> work) override {
       disk_->Pass(Call::kApply);

@@ -10,11 +10,14 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "broker/disk/disk_waiters.h"
 #include "broker/log/log_files.h"
+#include "broker/log/partition_log.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/broker/disk/gated_disk.h"
+#include "tests/unit/broker/log/log_harness.h"
 
 namespace synod::broker::disk {
 namespace {
@@ -243,6 +246,75 @@ TEST_F(GuardedFileSystemTest, ReadsAndSyncsSeeEveryEarlierWriteWhileOthersWriteT
     end = all.size();
     ASSERT_EQ(storage::ReadWhole(file_.get()).value(), all);
   }
+}
+
+TEST_F(GuardedFileSystemTest, ADeferredFileKeepsItsWritesAndDelaysOnlyWhatNeedsIt) {
+  Hang(Call::kCreate);
+  const log::WriteBehind write_behind(guard_.get());
+  const auto created = Open("b", OpenMode::kCreate);
+  ASSERT_TRUE(created->WriteAt(0, "12").ok());
+  ASSERT_TRUE(created->WriteAt(2, "3").ok());
+  ASSERT_TRUE(guard_->Rename(Path("b"), Path("c")).ok());
+  char byte = 0;
+  EXPECT_TRUE(absl::IsUnavailable(created->ReadFromMemory(0, 1, &byte).status()));
+  EXPECT_EQ(storage::MappedBytes::Map(*created, 0, 1), nullptr);
+  EXPECT_FALSE(guard_->Flush());
+  guard_->SetTimeout(absl::InfiniteDuration());
+  EXPECT_EQ(storage::ReadWhole(Open("a", OpenMode::kRead).get()).value(), "old");
+  auto synced = Elsewhere([&] { return log::SyncPath(guard_.get(), Path("c")); });
+  EXPECT_TRUE(guard_->status().ok());
+  disk_.Thaw();
+  EXPECT_EQ(guard_->List(directory_).value(), (std::vector<std::string>{"a", "c"}));
+  EXPECT_TRUE(synced.get().ok());
+  EXPECT_EQ(disk_.synced_bytes, 3U);
+  ASSERT_TRUE(created->WriteAt(3, "4").ok());
+  EXPECT_EQ(storage::ReadWhole(created.get()).value(), "1234");
+}
+
+TEST_F(GuardedFileSystemTest, ADeferredCallThatFailsFailsEverySync) {
+  Hang(Call::kCreate);
+  const log::WriteBehind write_behind(guard_.get());
+  const auto created = Open("missing/b", OpenMode::kCreate);
+  ASSERT_TRUE(created->WriteAt(0, "12").ok());
+  disk_.Thaw();
+  EXPECT_TRUE(absl::IsInternal(Elsewhere([&] { return file_->Sync(); }).get()));
+  Recover();
+  char byte = 0;
+  EXPECT_FALSE(created->Sync().ok());
+  EXPECT_FALSE(created->WriteAt(2, "3").ok());
+  EXPECT_FALSE(created->Size().ok());
+  EXPECT_FALSE(created->ReadFromMemory(0, 1, &byte).ok());
+  EXPECT_EQ(storage::DescriptorOf(*created), -1);
+}
+
+TEST_F(GuardedFileSystemTest, DeferredWritesCountTowardsTheQueuesLimit) {
+  Hang(Call::kCreate);
+  const log::WriteBehind write_behind(guard_.get());
+  EXPECT_TRUE(absl::IsDeadlineExceeded(Open("b", OpenMode::kCreate)->WriteAt(0, std::string(kQueueBytes, 'x'))));
+}
+
+TEST_F(GuardedFileSystemTest, ALogRollsAndWritesItsCheckpointWhileTheDiskHangs) {
+  log::LogFiles files(guard_.get(), nullptr, 10, guard_.get());
+  TopicSettings settings;
+  settings.segment_bytes = 100;
+  TopicId id;
+  id.bytes[0] = 1;
+  auto log = log::PartitionLog::Open(&files, Path("t-0"), id, settings, false, 0).value();
+  const auto append = [&] { return log->AppendAsLeader(log::MakeBatch(1), LeaderEpoch(1), 0).value().base_offset; };
+  Hang(Call::kCreate);
+  EXPECT_EQ(append(), 0);
+  EXPECT_EQ(append(), 1);
+  const log::PartitionLog::SyncWork work = log->BeginSync().value();
+  EXPECT_TRUE(work.checkpoint);
+  disk_.Block(Call::kRename);
+  for (const std::string& path : work.paths)
+    ASSERT_TRUE(Elsewhere([&] { return log::SyncPath(guard_.get(), path); }).get().ok());
+  EXPECT_TRUE(log->FinishSync(work).ok());
+  EXPECT_EQ(append(), 2);
+  EXPECT_TRUE(guard_->status().ok());
+  Recover();
+  log.reset();
+  EXPECT_EQ(log::PartitionLog::Open(&files, Path("t-0"), id, settings, false, 0).value()->end_offset(), 3);
 }
 
 TEST(DiskWaiters, AThreadThatCanRunIsNotBlocked) {
