@@ -8,6 +8,8 @@
 #       measures backups under write load: duration, write latency and server memory
 #   scripts/bench.sh tls [--quick] [--rows LIST] [--rounds N] [--help]
 #       compares writes and producing without and with TLS, and sends 2,000 handshakes at once
+#   scripts/bench.sh threads [--rows LIST] [--only LIST] [--rounds N] [--old-bin DIR] [--help]
+#       compares the processor time of all threads and of the busiest one with ZooKeeper's and Apache Kafka's
 #   scripts/bench.sh import [--znodes N] [--rounds N] [--help]
 #       compares the import of ZooKeeper's files with the time that ZooKeeper takes to start from them
 #   scripts/bench.sh sizing [--quick] [--rows LIST] [--help]
@@ -24,7 +26,7 @@ case "${1:-}" in
   zookeeper) programs=(synod-coordinator zookeeper_load bare_server) ;;
   kafka | disks) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver) ;;
   backup) programs=(synod-coordinator synod) ;;
-  tls) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
+  tls | threads) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
   sizing | accounting) programs=(synod-coordinator zookeeper_load) ;;
   import) programs=(synod-coordinator) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; [[ ${1:-} == -h || ${1:-} == --help ]] && exit 0; exit 2 ;;

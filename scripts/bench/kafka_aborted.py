@@ -2,6 +2,7 @@
 import contextlib
 import os
 import socket
+import ssl
 import statistics
 import struct
 import subprocess
@@ -46,9 +47,10 @@ def batch(producer: bytes, sequence: int, transactional: bool) -> bytes:
 
 
 class Connection:
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, tls: ssl.SSLContext | None = None) -> None:
         host, port = address.split(":")
-        with socket.create_connection((host, int(port)), 60) as connection:
+        plain = socket.create_connection((host, int(port)), 60)
+        with tls.wrap_socket(plain, server_hostname=host) if tls else plain as connection:
             self._file = connection.makefile("rwb")
 
     def send(self, key: int, version: int, body: bytes) -> None:
