@@ -80,7 +80,8 @@ void Socket::SendFiles() {
     const size_t size = std::min(file.records->bytes().size() - file.from, kFileBytesAtOnce);
     if (!file.records->InMemory(file.from, size)) return ReadOnOtherThread(std::move(file), size);
     const net::IoResult result =
-        file_sender_->SendFile(file.records->descriptor(), file.records->position() + file.from, size);
+        file_sender_->SendFile({file.records->descriptor(), file.records->position() + file.from, size,
+                                [records = file.records] { return records->revoked(); }});
     if (result.error) return Close();
     if (result.bytes > 0) {
       active_at_ = clock_->Monotonic();

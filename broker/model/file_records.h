@@ -21,7 +21,7 @@ class FileRecords {
   virtual std::string_view bytes() const = 0;
   virtual int descriptor() const = 0;
   virtual uint64_t position() const = 0;
-  // The log was truncated or closed: the file may hold other bytes now, and no more may be sent.
+  // The log was truncated or closed: the file may hold other bytes now, and no more may be sent. Any thread.
   virtual bool revoked() const = 0;
   // Whether `size` bytes from `from` on can be sent without waiting for the disk.
   virtual bool InMemory(size_t from, size_t size) const = 0;

@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "coordinator/runtime/net/byte_stream.h"
+#include "coordinator/runtime/net/io_threads.h"
 
 namespace synod::net {
 
@@ -58,6 +59,9 @@ class BufferedConnection : public std::enable_shared_from_this<BufferedConnectio
   // Closes so that the peer can still read everything that was written.
   void CloseGracefully();
 
+  // Leaves the stream's reads and writes to one of `threads`. Call before Start, or in OnInput before any output.
+  void Offload(IoThreads* threads) { stream_ = threads->Offload(std::move(stream_)); }
+
   bool open() const { return open_; }
   bool flush_scheduled() const { return flush_scheduled_; }
   ByteStream& stream() { return *stream_; }
@@ -86,7 +90,7 @@ class BufferedConnection : public std::enable_shared_from_this<BufferedConnectio
   void ClearDeadline();
   void CloseWith(std::error_code error);
 
-  const std::unique_ptr<ByteStream> stream_;
+  std::unique_ptr<ByteStream> stream_;
   Owner* owner_ = nullptr;
   uint64_t id_ = 0;
   absl::Duration deadline_ = absl::InfiniteDuration();

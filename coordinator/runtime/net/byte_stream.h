@@ -12,6 +12,10 @@
 #include "absl/status/status.h"
 #include "absl/types/span.h"
 
+namespace synod::process {
+class Loop;
+}  // namespace synod::process
+
 namespace synod::net {
 
 // No bytes and no error means that the operation would block. The end of the input is an error (asio::error::eof).
@@ -69,6 +73,11 @@ class ByteStream {
   // Closes the stream but not its socket, which the caller then owns. Returns nullopt, and changes nothing, if the
   // socket is of no use without the stream's state.
   virtual std::optional<int> ReleaseSocket() { return std::nullopt; }
+
+  // Hands the stream, on which no wait is pending, to another loop. The next call is OnMoved, on that loop. Returns
+  // false, and changes nothing, if the stream cannot move.
+  virtual bool MoveTo(process::Loop*) { return false; }
+  virtual void OnMoved() {}
 
   // The remote end. An IPv4 peer has an IPv4 address, also on a dual-stack listener.
   virtual asio::ip::tcp::endpoint peer() const = 0;

@@ -2,6 +2,7 @@
 
 #include <netinet/tcp.h>
 #include <sys/sendfile.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -76,9 +77,9 @@ class TcpStream final : public ByteStream, public FileSender {
     }
   }
 
-  IoResult SendFile(int descriptor, uint64_t position, size_t size) override {
-    auto offset = static_cast<off_t>(position);
-    const ssize_t sent = sendfile(socket_.native_handle(), descriptor, &offset, size);
+  IoResult SendFile(FileRange range) override {
+    auto offset = static_cast<off_t>(range.position);
+    const ssize_t sent = sendfile(socket_.native_handle(), range.descriptor, &offset, range.size);
     if (sent > 0) return {static_cast<size_t>(sent), {}};
     if (sent == 0) return {0, std::make_error_code(std::errc::io_error)};  // the file is too short
     if (errno == EAGAIN || errno == EINTR) return {};
@@ -104,6 +105,19 @@ class TcpStream final : public ByteStream, public FileSender {
     asio::error_code error;
     const int descriptor = socket_.release(error);
     return error ? std::nullopt : std::optional(descriptor);
+  }
+
+  // If the other loop cannot take the socket, the stream is closed.
+  bool MoveTo(process::Loop* loop) override {
+    asio::error_code error;
+    const tcp::endpoint local = socket_.local_endpoint(error);
+    const std::optional<int> descriptor = error ? std::nullopt : ReleaseSocket();
+    if (!descriptor.has_value()) return false;
+    socket_ = tcp::socket(loop->context());
+    socket_.assign(local.protocol(), *descriptor, error);
+    if (error) close(*descriptor);
+    socket_.non_blocking(true, error);
+    return true;
   }
 
   tcp::endpoint peer() const override { return peer_; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <asio/error.hpp>
 #include <cstring>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -105,6 +106,15 @@ class TlsStreamGroup : public std::enable_shared_from_this<TlsStreamGroup> {
 
   process::Loop* loop() const { return loop_; }
 
+  // The group of the same context on another loop.
+  std::shared_ptr<TlsStreamGroup> On(process::Loop* loop) {
+    std::shared_ptr<TlsStreamGroup> sibling = siblings_[loop].lock();
+    if (sibling != nullptr) return sibling;
+    siblings_[loop] = sibling = MakeTlsStreamGroup(loop, context_);
+    sibling->origin_ = shared_from_this();
+    return sibling;
+  }
+
   void Add(Member* member, const tls::Material& verified_by) {
     const bool current = verified_by.generation() == context_->material()->generation();
     (current ? checked_ : unchecked_).insert(member);
@@ -158,6 +168,8 @@ class TlsStreamGroup : public std::enable_shared_from_this<TlsStreamGroup> {
   std::set<Member*> unchecked_;
   bool checking_ = false;
   bool watching_expiry_ = false;
+  std::map<process::Loop*, std::weak_ptr<TlsStreamGroup>> siblings_;
+  std::shared_ptr<TlsStreamGroup> origin_;  // kept, so that later streams find this sibling
   tls::Subscription subscription_;
 };
 
@@ -257,6 +269,17 @@ class TlsStream final : public ByteStream, private TlsStreamGroup::Member {
     CloseWith(asio::error::make_error_code(asio::error::bad_descriptor));
   }
 
+  bool MoveTo(process::Loop* loop) override {
+    if (!plain_->MoveTo(loop)) return false;
+    group_->Remove(this);
+    group_ = group_->On(loop);
+    return true;
+  }
+
+  void OnMoved() override {
+    if (tls_.peer) group_->Add(this, *tls_.material);
+  }
+
   asio::ip::tcp::endpoint peer() const override { return plain_->peer(); }
 
  private:
@@ -353,7 +376,7 @@ class TlsStream final : public ByteStream, private TlsStreamGroup::Member {
 
   const std::unique_ptr<ByteStream> plain_;
   EstablishedTls tls_;
-  const std::shared_ptr<TlsStreamGroup> group_;
+  std::shared_ptr<TlsStreamGroup> group_;
   size_t received_offset_ = 0;  // how much of `tls_.received` is decrypted
   std::string unsent_;          // ciphertext, of which the kernel has the first `unsent_offset_` bytes
   size_t unsent_offset_ = 0;

@@ -31,10 +31,13 @@ void Loop::PostAfter(absl::Duration delay, Task task) {
 
 void Loop::AtEndOfTurn(Task function) { at_end_.push_back(std::move(function)); }
 
+void Loop::AfterEndOfTurn(Task function) { after_end_.push_back(std::move(function)); }
+
 void Loop::EndTurn() {
   std::vector<Task> now = std::move(at_end_);
   at_end_.clear();
   for (Task& function : now) function();
+  for (Task& function : std::exchange(after_end_, {})) function();
 }
 
 void Loop::BetweenTurns(Task function) {
@@ -44,7 +47,7 @@ void Loop::BetweenTurns(Task function) {
 
 void Loop::RunTurn() {
   // Something registered between turns must not wait for the next event.
-  const bool pending = !at_end_.empty() || between_turns_ != nullptr;
+  const bool pending = HasEndOfTurn() || between_turns_ != nullptr;
   size_t ran = pending ? context_.poll_one() : context_.run_one();
   for (size_t i = ran; ran > 0 && i < kTurnHandlers && context_.poll_one() > 0; ++i) {
   }
@@ -59,10 +62,10 @@ void Loop::Run() {
 }
 
 bool Loop::RunOneTurn(absl::Duration wait) {
-  size_t ran = at_end_.empty() ? context_.run_one_for(absl::ToChronoNanoseconds(wait)) : context_.poll_one();
+  size_t ran = !HasEndOfTurn() ? context_.run_one_for(absl::ToChronoNanoseconds(wait)) : context_.poll_one();
   for (size_t i = ran; ran > 0 && i < kTurnHandlers && context_.poll_one() > 0; ++i) {
   }
-  bool ends = !at_end_.empty();
+  bool ends = HasEndOfTurn();
   EndTurn();
   return ran > 0 || ends;
 }

@@ -30,6 +30,8 @@ class Loop : public Executor {
   // Runs `function` once, when the handlers of the present turn have run (of the next one, if called between turns).
   // What it posts runs in the next turn; what it registers here as well. On the loop, or before Run.
   void AtEndOfTurn(Task function);
+  // The same, but after those functions, which may call this for the present turn.
+  void AfterEndOfTurn(Task function);
 
   // Run calls `function` once after the present turn, with no handler of the loop on the stack. One at a time; on the
   // loop. For StandbyThread, as is RunTurn.
@@ -48,10 +50,12 @@ class Loop : public Executor {
 
  private:
   void EndTurn();
+  bool HasEndOfTurn() const { return !at_end_.empty() || !after_end_.empty(); }
 
   asio::io_context context_;
   asio::executor_work_guard<asio::io_context::executor_type> work_;
   std::vector<Task> at_end_;
+  std::vector<Task> after_end_;
   Task between_turns_;
 };
 

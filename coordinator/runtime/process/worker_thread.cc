@@ -1,8 +1,12 @@
 #include "coordinator/runtime/process/worker_thread.h"
 
+#include <pthread.h>
+
 namespace synod::process {
 
-WorkerThread::WorkerThread() : thread_([this] { Run(); }) {}
+WorkerThread::WorkerThread(const std::string& name) : thread_([this] { Run(); }) {
+  if (!name.empty()) pthread_setname_np(thread_.native_handle(), name.c_str());
+}
 
 WorkerThread::~WorkerThread() { Stop(); }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <string>
 #include <thread>
 #include <utility>
 
@@ -16,7 +17,9 @@ namespace synod::process {
 // Tasks run one at a time, in the order of posting. Both posts from any thread.
 class WorkerThread final : public Executor {
  public:
-  WorkerThread();
+  WorkerThread() : WorkerThread("") {}
+  // `name`, of at most 15 characters, is shown by top and in /proc. Empty: that of the process.
+  explicit WorkerThread(const std::string& name);
   // Stop.
   ~WorkerThread() override;
   WorkerThread(const WorkerThread&) = delete;
