@@ -12,6 +12,7 @@
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/runtime/process/cores.h"
 #include "coordinator/server/frontdoor/commands/words.h"
 #include "coordinator/server/frontdoor/zookeeper/sasl_server.h"
 #include "coordinator/server/server_facts.h"
@@ -182,6 +183,9 @@ bool Doors::HasDescriptorsFor(size_t others) {
 
 absl::Status Doors::OpenZooKeeper(const ServerConfig& config) {
   frontdoor::zookeeper::DoorConfig listener = DoorConfigOf(config);
+  listener.io_threads = process::PoolThreads(config.io_threads, config.cores);
+  SLOG_INFO("using {} cores: {} I/O threads for ZooKeeper clients (nio.numWorkerThreads)", config.cores,
+            listener.io_threads);
   if (const SaslConfig& sasl = config.sasl; sasl.mechanism.server != nullptr) {
     listener.session.sasl =
         std::make_shared<frontdoor::zookeeper::SaslServer>(sasl.mechanism, sasl.allow_failed_clients, deps_.loop);

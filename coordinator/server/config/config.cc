@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/text_file.h"
+#include "coordinator/runtime/process/cores.h"
 #include "coordinator/runtime/process/properties.h"
 #include "coordinator/server/config/config_authentication.h"
 #include "coordinator/server/config/config_completion.h"
@@ -70,6 +71,7 @@ class Parser {
     if (!id.ok())
       return absl::InvalidArgumentError(absl::StrCat(raw_.config.data_dir, "/myid: ", id.status().message()));
     SYNOD_RETURN_IF_ERROR(CompleteConfig(*id, &raw_));
+    SYNOD_ASSIGN_OR_RETURN(raw_.config.cores, process::UsableCores());
     SYNOD_RETURN_IF_ERROR(CheckIgnoredJvmFlags(unread_, &raw_));
     for (auto [key, property] : raw_.tls_keys.unused()) {
       runtime::MarkUnknownKey(&property);

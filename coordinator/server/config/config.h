@@ -108,6 +108,8 @@ struct ServerConfig {
   uint32_t connection_token_fill_count = 1;   // connectionTokenFillCount
   absl::Duration connection_token_fill_time = absl::Milliseconds(1);  // connectionTokenFillTime
   absl::Duration sessionless_timeout = absl::Seconds(10);             // nio.sessionlessCnxnTimeout
+  uint32_t io_threads = 4;                                            // nio.numWorkerThreads, before `cores` caps it
+  size_t cores = 1;                                                   // that the process may use
   bool client_keep_alive = false;                                     // clientTcpKeepAlive
   bool read_only_mode = false;                                        // readonlymode.enabled
   bool linearizable_reads = false;                                    // linearizableReads

@@ -191,6 +191,7 @@ void AddDoors(RawConfig* raw, Setters* setters) {
       {"connection_throttle_tokens", Limit<uint32_t>(&c.connection_tokens, 0, kInt32Max)},
       {"connection_throttle_fill_count", Integer(&c.connection_token_fill_count, 1, kInt32Max)},
       {"connection_throttle_fill_time", Millis(&c.connection_token_fill_time, 1, kDay)},
+      {"nio.numWorkerThreads", Integer(&c.io_threads, 0, kInt32Max)},
       {"nio.sessionlessCnxnTimeout", Millis(&c.sessionless_timeout, 1, kInt32Max)},
       {"clientTcpKeepAlive", Boolean(&c.client_keep_alive)},
       {"readonlymode.enabled", Boolean(&c.read_only_mode)},

@@ -18,7 +18,8 @@ constexpr std::string_view kBuiltInProviders =
 constexpr std::string_view kPeerSockets =
     "peer connections are not configurable; servers reconnect within milliseconds";
 constexpr std::string_view kPipeline = "there is no request processor pipeline; one event loop processes all requests";
-constexpr std::string_view kSockets = "one event loop serves all sockets";
+constexpr std::string_view kSockets =
+    "one event loop serves all requests, and nio.numWorkerThreads sets the threads for sockets";
 constexpr std::string_view kSync = "pending writes are always synced as one batch, without a delay";
 constexpr std::string_view kThrottle = "globalOutstandingLimit limits the outstanding requests of each connection";
 constexpr std::string_view kConnectThrottle =

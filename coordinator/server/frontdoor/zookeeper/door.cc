@@ -46,6 +46,7 @@ class DoorImpl final : public Door, public SocketOwner {
         answer_word_(std::move(answer_word)),
         take_http2_(std::move(take_http2)),
         tokens_(config.tokens_max, config.token_fill_count, config.token_fill_time),
+        io_threads_(loop, {config.io_threads, "io", net::ConnectionSet<Socket>::kReadBufferBytes}),
         sockets_(loop, clock,
                  std::clamp(config.sessionless_timeout / 10, absl::Milliseconds(1), absl::Milliseconds(500))) {}
   ~DoorImpl() override { Stop(); }
@@ -86,6 +87,7 @@ class DoorImpl final : public Door, public SocketOwner {
   void CountPlaintext() override {
     if (config_.tls.context != nullptr) ++config_.tls.context->counters().plaintext_connections;
   }
+  net::IoThreads* io_threads() override { return &io_threads_; }
 
  private:
   absl::StatusOr<std::unique_ptr<net::Acceptor>> ListenOn(const std::string& key, const std::string& host,
@@ -110,6 +112,7 @@ class DoorImpl final : public Door, public SocketOwner {
   std::vector<std::string> spare_;
 
   absl::btree_map<asio::ip::address, uint32_t> per_address_;  // sockets and handshakes; no entry is 0
+  net::IoThreads io_threads_;
   net::ConnectionSet<Socket> sockets_;
   service::LoginSlots login_slots_;
   bool stopped_ = false;

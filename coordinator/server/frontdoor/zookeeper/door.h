@@ -1,4 +1,4 @@
-// ZooKeeper's client protocol on clientPort: accepts connections on the loop, reads and writes them there. Those that
+// ZooKeeper's client protocol on clientPort: accepts connections, and runs their sessions on the loop. Those that
 // speak gRPC are passed on, so that one port serves both protocols. secureClientPort does the same over TLS (A5).
 #pragma once
 
@@ -54,6 +54,7 @@ struct DoorConfig {
   // client that does not read the last words of a closed connection.
   absl::Duration sessionless_timeout = absl::Seconds(10);
   bool tcp_keep_alive = false;  // clientTcpKeepAlive
+  size_t io_threads = 0;        // 0: the loop reads and writes the sockets
   ClientSessionOptions session;
   ClientTlsConfig tls;
 };

@@ -24,7 +24,9 @@ Socket::Socket(std::unique_ptr<net::ByteStream> stream, SocketOwner* owner, cons
       address_(address),
       subject_(subject ? std::make_unique<std::string>(*std::move(subject)) : nullptr),
       recognized_(secure()),
-      session_(options, service, clock, this, workspace, address.to_string(), port) {}
+      session_(options, service, clock, this, workspace, address.to_string(), port) {
+  if (recognized_) Offload(owner_->io_threads());
+}
 
 void Socket::OutputReady() {
   if (!open()) return;
@@ -79,6 +81,8 @@ bool Socket::IsOurs(std::string_view bytes) {
     }
   }
   recognized_ = true;
+  // A four-letter word is answered at once.
+  if (bytes[0] == 0) Offload(owner_->io_threads());
   if (preface_ > 0) session_.Take(kHttp2.substr(0, preface_));
   return true;
 }

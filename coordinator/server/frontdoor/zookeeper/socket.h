@@ -44,6 +44,8 @@ class SocketOwner {
   virtual void TakeTls(net::AcceptedSocket socket, std::string_view read) = 0;
   // A plaintext connection has turned out to be one.
   virtual void CountPlaintext() = 0;
+  // They take the connection once it is known to speak ZooKeeper's protocol.
+  virtual net::IoThreads* io_threads() = 0;
 };
 
 // Loop only. At its deadline it is closed if it has sent no connect request, has not authenticated although it must,
