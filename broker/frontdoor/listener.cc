@@ -16,6 +16,7 @@
 #include "coordinator/runtime/auth/runner.h"
 #include "coordinator/runtime/net/acceptor.h"
 #include "coordinator/runtime/net/connection_set.h"
+#include "coordinator/runtime/net/io_threads.h"
 #include "coordinator/runtime/net/tcp_stream.h"
 #include "coordinator/runtime/net/tls_handshaker.h"
 
@@ -65,6 +66,7 @@ class ListenersImpl final : public Listeners {
         logins_(config.audit),
         quotas_(std::make_shared<ConnectionQuotas>(config.rate_window)),
         open_(config.addresses.size()),
+        io_threads_(loop, {config.network_threads, "network"}),
         sockets_(loop, clock, SweepInterval(config)) {
     quotas_->SetPolicy(config.policy);
   }
@@ -105,6 +107,7 @@ class ListenersImpl final : public Listeners {
   std::vector<size_t> open_;  // in the order of config_.addresses
   uint64_t refused_ = 0;
   bool stopped_ = false;
+  net::IoThreads io_threads_;
   net::ConnectionSet<Socket> sockets_;
   std::vector<std::unique_ptr<net::Acceptor>> acceptors_;  // in the order of config_.addresses
   TaskScope scope_;
@@ -243,8 +246,8 @@ void ListenersImpl::Serve(Arrival arrival, std::unique_ptr<net::ByteStream> stre
                             dispatch_,
                             &open_[arrival.listener],
                             std::move(arrival.grant.place)};
-  sockets_.Add(std::make_shared<Socket>(std::move(stream), parts, std::move(arrival.client), std::move(sasl),
-                                        arrival.login_deadline),
+  sockets_.Add(std::make_shared<Socket>(io_threads_.Offload(std::move(stream)), parts, std::move(arrival.client),
+                                        std::move(sasl), arrival.login_deadline),
                timeout);
 }
 

@@ -1,4 +1,4 @@
-// Kafka's protocol on the broker's listeners: accepts connections on the loop, reads and writes them there.
+// Kafka's protocol on the broker's listeners: accepts connections, and passes their requests to the loop.
 #pragma once
 
 #include <cstdint>
@@ -39,6 +39,7 @@ struct ListenersConfig {
   absl::Duration rate_window = absl::Seconds(10);
   absl::Duration idle_max = absl::Minutes(10);  // connections.max.idle.ms: no byte moved, and no request is in progress
   ConnectionLimits limits;
+  size_t network_threads = 0;  // of all listeners together; 0: the loop reads and writes the sockets
   // They apply to the inter-broker listener, and separately to all other listeners together.
   AdmissionLimits admission;
   audit::Sink* audit = nullptr;  // null: logins are not audited

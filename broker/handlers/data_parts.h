@@ -1,6 +1,8 @@
 // What the handlers of records work with.
 #pragma once
 
+#include <vector>
+
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "broker/cluster/topic_config.h"
@@ -23,7 +25,7 @@ struct DataParts {
   Executor* disk_reads = nullptr;  // a thread that may wait for the disk
   Random* random = nullptr;
   const Clock* clock = nullptr;
-  Executor* validation = nullptr;  // a thread that reads large and compressed batches
+  std::vector<Executor*> validation = {};  // threads that read large and compressed batches
 };
 
 }  // namespace synod::broker::handlers

@@ -45,8 +45,8 @@ class Node {
     const BrokerOptions* options = nullptr;
     const Clock* clock = nullptr;
     Executor* loop = nullptr;
-    Executor* disk_reads = nullptr;  // one task at a time: reads records that left the page cache while being sent
-    Executor* validation = nullptr;  // the same: reads large and compressed batches of producers
+    Executor* disk_reads = nullptr;     // one task at a time: reads records that left the page cache while being sent
+    std::vector<Executor*> validation;  // at least one: they read large and compressed batches of producers
     // One for each log directory. Only the first gets replicas until the feature log.dirs is in force.
     std::vector<log::Volume> volumes;
     std::function<void(const cluster::DiskReport&)> on_disk_report;  // for Registrar::SetDisks

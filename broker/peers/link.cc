@@ -52,13 +52,13 @@ void Link::Connect(absl::Duration timeout) {
 
 void Link::Secure(std::unique_ptr<net::ByteStream> plain) {
   if (parts_.handshaker == nullptr) {
-    stream_ = std::move(plain);
+    stream_ = parts_.io_threads->Offload(std::move(plain));
     return Proceed();
   }
   auto secured = [self = shared_from_this()](absl::StatusOr<net::SecuredStream> result) {
     if (self->closed_) return;
     if (!result.ok()) return self->Fail(absl::UnavailableError(result.status().message()));
-    self->stream_ = std::move(result->stream);
+    self->stream_ = self->parts_.io_threads->Offload(std::move(result->stream));
     self->Proceed();
   };
   parts_.handshaker->Connect(std::move(plain), address_.host, parts_.security->tls, std::move(secured));

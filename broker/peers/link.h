@@ -36,6 +36,7 @@ class Link : public std::enable_shared_from_this<Link> {
     const PeerSecurity* security;
     net::TlsHandshaker* handshaker;  // null without TLS
     auth::Runner* runner;            // null without SASL
+    net::IoThreads* io_threads;
   };
 
   Link(const Parts& parts, PeerFetches::Address address, Observer observer);

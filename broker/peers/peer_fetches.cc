@@ -10,11 +10,12 @@
 namespace synod::broker::peers {
 
 PeerFetches::PeerFetches(process::Loop* loop, std::function<std::optional<Address>(BrokerId)> address_of,
-                         process::NameLookUp look_up, PeerSecurity security)
+                         process::NameLookUp look_up, PeerSecurity security, size_t threads)
     : loop_(loop),
       address_of_(std::move(address_of)),
       resolver_(&loop->context(), std::move(look_up)),
-      security_(std::move(security)) {
+      security_(std::move(security)),
+      io_threads_(loop, {threads, "fetcher"}) {
   if (security_.tls != nullptr) handshaker_ = net::TlsHandshaker::Create(loop_, {});
   if (security_.sasl != nullptr) runner_ = std::make_unique<auth::Runner>(auth::Runner::Options{});
 }
@@ -47,7 +48,7 @@ std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {
   const auto idle = std::find_if(links.begin(), links.end(), [&](const auto& link) { return link->idle(); });
   if (idle != links.end()) return *idle;
   auto observer = [this, broker, at = *address](const absl::Status& status) { LogChange(broker, at, status); };
-  const Link::Parts parts{loop_, &resolver_, &security_, handshaker_.get(), runner_.get()};
+  const Link::Parts parts{loop_, &resolver_, &security_, handshaker_.get(), runner_.get(), &io_threads_};
   return links.emplace_back(std::make_shared<Link>(parts, *address, std::move(observer)));
 }
 

@@ -14,6 +14,7 @@
 #include "coordinator/runtime/auth/exchange.h"
 #include "coordinator/runtime/auth/runner.h"
 #include "coordinator/runtime/net/failure_filter.h"
+#include "coordinator/runtime/net/io_threads.h"
 #include "coordinator/runtime/net/tls_handshaker.h"
 #include "coordinator/runtime/process/loop.h"
 #include "coordinator/runtime/process/name_resolver.h"
@@ -39,9 +40,9 @@ class PeerFetches final : public replication::FetchSource {
     bool operator==(const Address&) const = default;
   };
   // `address_of` tells where a broker is now; nullopt: it is not registered, or not with a listener that this broker
-  // can use. The loop outlives the object.
+  // can use. `threads` read and write the sockets; with 0 the loop does. The loop outlives the object.
   PeerFetches(process::Loop* loop, std::function<std::optional<Address>(BrokerId)> address_of,
-              process::NameLookUp look_up = process::SystemLookUp, PeerSecurity security = {});
+              process::NameLookUp look_up = process::SystemLookUp, PeerSecurity security = {}, size_t threads = 0);
   ~PeerFetches() override;
   PeerFetches(const PeerFetches&) = delete;
 
@@ -68,6 +69,7 @@ class PeerFetches final : public replication::FetchSource {
   const PeerSecurity security_;
   std::unique_ptr<net::TlsHandshaker> handshaker_;  // null without TLS
   std::unique_ptr<auth::Runner> runner_;            // null without SASL
+  net::IoThreads io_threads_;
   std::map<BrokerId, Peer> peers_;
 };
 

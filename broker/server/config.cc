@@ -22,6 +22,7 @@
 #include "broker/server/config_providers.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/runtime/auth/kerberos.h"
+#include "coordinator/runtime/process/cores.h"
 
 namespace synod::broker::server {
 namespace {
@@ -68,6 +69,7 @@ class Parser {
     for (const Property* property : in_order) SYNOD_RETURN_IF_ERROR(Take(*property));
     raw_.config.options.topic_defaults = cluster::ReadTopicDefaults(topic_defaults_).values;
     SYNOD_RETURN_IF_ERROR(CompleteConfig(host_name, &raw_));
+    SYNOD_ASSIGN_OR_RETURN(raw_.config.cores, process::UsableCores());
     SYNOD_RETURN_IF_ERROR(CompleteAuthorizer(&raw_));
     SYNOD_RETURN_IF_ERROR(CompleteAdminSecurity(&raw_));
     for (const auto& [key, property] : raw_.given) NoteEffective(property);

@@ -45,6 +45,11 @@ struct BrokerConfig {
   std::vector<cluster::Endpoint> endpoints;
   ConnectionSettings connections;
   absl::Duration connections_max_idle = absl::Minutes(10);  // connections.max.idle.ms
+  // As the keys ask for them; `cores` caps them.
+  uint32_t network_threads = 3;   // num.network.threads
+  uint32_t io_threads = 8;        // num.io.threads
+  uint32_t replica_fetchers = 1;  // num.replica.fetchers
+  size_t cores = 1;               // that the process may use
   SecurityConfig security;
   Secret password_encoder_secret;   // password.encoder.secret
   users::QuotaWindow quota_window;  // quota.window.*

@@ -5,8 +5,7 @@ namespace {
 
 constexpr bool kRefused = true;
 
-constexpr std::string_view kOneLoop =
-    "thread pools are not configurable; one event loop serves all sockets and partitions";
+constexpr std::string_view kOneLoop = "there is no such thread pool; one event loop serves all partitions and groups";
 constexpr std::string_view kKraft =
     "KRaft is not supported; cluster metadata is stored in the ensemble (zookeeper.connect), and the brokers elect the "
     "controller";
@@ -88,7 +87,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
      "the protocol version is not configurable; a cluster can run two consecutive Synod versions"},
 
     // replication
-    {"num.replica.fetchers", "", kOneLoop},
     {"num.replica.alter.log.dirs.threads", "", "each log directory has one thread that copies replicas"},
     {"replica.fetch.min.bytes", "1", "a follower's fetch returns as soon as any data is available"},
     {"replica.fetch.backoff.ms", "", kPeers},
@@ -112,8 +110,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"rsm.config.*", "", kTieredRest},
 
     // requests
-    {"num.network.threads", "", kOneLoop},
-    {"num.io.threads", "", kOneLoop},
     {"background.threads", "", kOneLoop},
     {"queued.max.requests", "", "a connection processes one request at a time, except for Produce requests"},
     {"queued.max.request.bytes", "-1", "socket.request.max.bytes limits the memory that a connection can use"},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <deque>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -33,6 +34,7 @@
 #include "coordinator/base/system_random.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/runtime/auth/scram.h"
+#include "coordinator/runtime/process/cores.h"
 #include "coordinator/runtime/process/loop.h"
 #include "coordinator/runtime/process/process_info.h"
 #include "coordinator/runtime/process/stall_detector.h"
@@ -87,7 +89,7 @@ struct Server::Impl {
     volumes.StopWorkers();
     worker.Stop();
     disk_reads.Stop();
-    validation.Stop();
+    for (process::WorkerThread& thread : validation) thread.Stop();
   }
 
   // ---- starting ----
@@ -100,6 +102,7 @@ struct Server::Impl {
   absl::Status Listen();
   absl::Status Register();
   absl::Status NoEnsemble(absl::string_view what) const;
+  size_t Threads(uint32_t wanted) const { return process::PoolThreads(wanted, config.cores); }
   // Turns the loop until `ready`; false: `within` has passed.
   template <typename Ready>
   bool Await(absl::Duration within, Ready ready);
@@ -131,7 +134,7 @@ struct Server::Impl {
   Volumes volumes;
   process::WorkerThread worker;
   process::WorkerThread disk_reads;
-  process::WorkerThread validation;
+  std::deque<process::WorkerThread> validation;
   tls::Reloader tls_reloader;
   std::shared_ptr<tls::Context> admin_tls;
   const std::shared_ptr<auth::ScramUsers> scram_users = std::make_shared<auth::ScramUsers>();
@@ -262,13 +265,17 @@ void Server::Impl::BuildNode() {
     const cluster::BrokerInfo* broker = image.broker(id);
     return broker == nullptr ? std::nullopt : InterBrokerAddress(config.endpoints[0], *broker);
   };
-  fetches = std::make_unique<peers::PeerFetches>(&loop, address_of, process::SystemLookUp, security.peers);
+  fetches = std::make_unique<peers::PeerFetches>(&loop, address_of, process::SystemLookUp, security.peers,
+                                                 Threads(config.replica_fetchers));
   node::Node::Parts parts;
   parts.options = &options;
   parts.clock = &clock;
   parts.loop = &loop;
   parts.disk_reads = &disk_reads;
-  parts.validation = &validation;
+  while (validation.size() < std::max<size_t>(Threads(config.io_threads), 1))
+    parts.validation.push_back(&validation.emplace_back(absl::StrCat("validation-", validation.size())));
+  SLOG_INFO("using {} cores: {} network, {} validation and {} fetcher threads", config.cores,
+            Threads(config.network_threads), validation.size(), Threads(config.replica_fetchers));
   parts.volumes = volumes.List();
   parts.on_disk_report = [this](const cluster::DiskReport& report) {
     if (registrar != nullptr) registrar->SetDisks(report);
@@ -310,6 +317,7 @@ absl::Status Server::Impl::Listen() {
                    config.security.unauthenticated_per_address_max};
   how.audit = node->dispatch()->audit();
   how.rate_window = config.quota_window.sample * std::max(config.quota_window.samples - 1, 1);
+  how.network_threads = Threads(config.network_threads);
   how.idle_max = config.connections_max_idle;
   how.limits.request_bytes_max = static_cast<size_t>(options.socket_request_max_bytes);
   SYNOD_ASSIGN_OR_RETURN(listeners, frontdoor::Listeners::Start(how, &loop, node->dispatch(), &clock));

@@ -83,7 +83,7 @@ def notices_flags(directory):
 def notices_keys(directory):
     """One key of each server is unknown, the other is known and has no effect."""
     gone = ["synod-coordinator 1 removedKey=1", "synod-coordinator 1 maxResponseCacheSize=7", "synod-broker 1 removed.key=1",
-            "synod-broker 1 num.io.threads=7"]
+            "synod-broker 1 background.threads=7"]
     stored = [entry for entry in stored_lists.read(releases()[0], "keys") if entry.split()[1] == "1"]
     equal(config_keys.missing(stored + gone, directory), set(gone))
 

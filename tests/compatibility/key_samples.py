@@ -15,6 +15,7 @@ admin.console.kafkaChroot=/kafka admin.console.kafkaConfig=@DIR@/client.properti
 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider metricsProvider.httpHost=127.0.0.1
 metricsProvider.httpPort=12705 4lw.commands.whitelist=* maxClientCnxns=60 maxCnxns=100 globalOutstandingLimit=1000
 connection_throttle_tokens=100 connection_throttle_fill_time=1 connection_throttle_fill_count=1 nio.sessionlessCnxnTimeout=10000
+nio.numWorkerThreads=4
 tickTime=2000 minSessionTimeout=4000 maxSessionTimeout=40000 readonlymode.enabled=true linearizableReads=true
 enforce.auth.enabled=true enforce.auth.schemes=digest jute.maxbuffer=0xfffff znode.container.checkIntervalMs=60000
 enforce.auth.identities=digest:bob:lK75jTNcA+U9vtVEw5vB51mj/w4= enforce.auth.grpc=enforce adminUsers=ip:127.0.0.1
@@ -55,6 +56,7 @@ ssl.quorum.crl.location=@DIR@/tls.crl ssl.quorum.closeExpiredConnections=true
 BROKER = ["""
 broker.id=1 reserved.broker.max.id=1000 broker.id.generation.enable=true broker.rack=a zookeeper.connect=127.0.0.1:12700
 zookeeper.session.timeout.ms=6000 synod.disconnect.grace.ms=200 zookeeper.connection.timeout.ms=18000 log.dirs=@DIR@
+num.network.threads=3 num.io.threads=8 num.replica.fetchers=1
 controlled.shutdown.enable=true listeners=INSIDE://127.0.0.1:12710 advertised.listeners=INSIDE://127.0.0.1:12710
 listener.security.protocol.map=INSIDE:PLAINTEXT inter.broker.listener.name=INSIDE max.connections=100 connections.max.idle.ms=600000
 quota.window.num=5 quota.window.size.seconds=2

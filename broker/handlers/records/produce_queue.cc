@@ -11,7 +11,7 @@ constexpr size_t kQueuedBatchOverhead = 1 << 10;
 
 }  // namespace
 
-// The half that lives on the validation thread. It shares nothing with the loop: jobs are moved there and back.
+// The half that lives on a validation thread. It shares nothing with the loop: jobs are moved there and back.
 class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
  public:
   Worker(Executor* loop, Executor* thread, ProduceQueue* queue, TaskScope::Token token, size_t growth_max)
@@ -32,7 +32,7 @@ class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
   // Start-time fair queuing: the key is the amount of work after which it is the client's turn again.
   using Turns = std::multimap<uint64_t, Clients::iterator>;
 
-  // While too much recompressed data waits on the loop only the oldest job runs, whose result waits for no other.
+  // While too much recompressed data waits on the loop only the oldest job runs, and the loop says when.
   Turns::iterator NextTurn() {
     if (growth_ < growth_max_) return turns_.begin();
     return std::min_element(turns_.begin(), turns_.end(), [](const auto& a, const auto& b) {
@@ -61,14 +61,17 @@ class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
       turns_.emplace(start + job->batch.size() + job->result.bytes_read + kQueuedBatchOverhead, client);
     }
 
+    const size_t lane = job->lane;
     loop_->Post([queue = queue_, token = token_, job = std::move(job)]() mutable {
       if (!token.cancelled()) queue->OnValidated(std::move(job));
     });
     Task next = [self = shared_from_this()] { self->Step(); };
     if (growth_ < growth_max_) return thread_->Post(std::move(next));
     // By way of the loop, so that the thread does not run ahead of it.
-    loop_->Post([queue = queue_, token = token_, next = std::move(next)]() mutable {
-      if (!token.cancelled()) queue->thread_->Post(std::move(next));
+    loop_->Post([queue = queue_, token = token_, lane, next = std::move(next)]() mutable {
+      if (token.cancelled()) return;
+      queue->lanes_[lane].paused = std::move(next);
+      queue->ResumeLanes();
     });
   }
 
@@ -85,10 +88,11 @@ class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
   bool running_ = false;  // a Step is posted
 };
 
-ProduceQueue::ProduceQueue(Executor* loop, Executor* thread, ProduceQueueLimits limits)
-    : thread_(thread),
-      limits_(limits),
-      worker_(std::make_shared<Worker>(loop, thread, this, scope_.token(), limits.backlog_bytes)) {}
+ProduceQueue::ProduceQueue(Executor* loop, const std::vector<Executor*>& threads, ProduceQueueLimits limits)
+    : limits_(limits), growth_max_(limits.backlog_bytes / std::max<size_t>(threads.size(), 1)) {
+  for (Executor* const thread : threads)
+    lanes_.push_back({thread, std::make_shared<Worker>(loop, thread, this, scope_.token(), growth_max_)});
+}
 
 void ProduceQueue::Add(std::string client, const TopicPartition& partition, std::string_view batch,
                        const TopicSettings& settings, int64_t now_ms, Done done) {
@@ -101,25 +105,49 @@ void ProduceQueue::Add(std::string client, const TopicPartition& partition, std:
   job->batch = batch;
   bytes_ += batch.size() + job->client.size() + kQueuedBatchOverhead;
   partitions_[partition].push_back({job->number, std::move(done), nullptr});
-  thread_->Post([worker = worker_, job = std::move(job)]() mutable { worker->Add(std::move(job)); });
+  // Idle threads take turns.
+  const auto lane =
+      std::ranges::min_element(lanes_, {}, [](const Lane& one) { return std::pair(one.bytes, one.latest); });
+  lane->latest = next_number_;
+  job->lane = static_cast<size_t>(lane - lanes_.begin());
+  lane->jobs.insert(job->number);
+  lane->bytes += batch.size();
+  lane->thread->Post([worker = lane->worker, job = std::move(job)]() mutable { worker->Add(std::move(job)); });
 }
 
 void ProduceQueue::OnValidated(std::unique_ptr<Job> job) {
+  Lane& source = lanes_[job->lane];
+  source.jobs.erase(job->number);
+  source.bytes -= job->batch.size();
+  source.growth += job->growth;
   const auto partition = partitions_.find(job->partition);
   std::deque<Queued>& queued = partition->second;
   const auto place = std::lower_bound(queued.begin(), queued.end(), job->number,
                                       [](const Queued& entry, uint64_t number) { return entry.number < number; });
   place->validated = std::move(job);
-  size_t growth = 0;
   while (!queued.empty() && queued.front().validated != nullptr) {
     Queued first = std::move(queued.front());
     queued.pop_front();
     bytes_ -= first.validated->batch.size() + first.validated->client.size() + kQueuedBatchOverhead;
-    growth += first.validated->growth;
+    if (const size_t growth = first.validated->growth; growth > 0) {
+      Lane& lane = lanes_[first.validated->lane];
+      lane.growth -= growth;
+      lane.thread->Post([worker = lane.worker, growth] { worker->Release(growth); });
+    }
     first.done(first.validated->batch, first.validated->result);
   }
   if (queued.empty()) partitions_.erase(partition);
-  if (growth > 0) thread_->Post([worker = worker_, growth] { worker->Release(growth); });
+  ResumeLanes();
+}
+
+// A lane whose results take too much memory goes on only with the oldest job of all, whose result waits for no other.
+void ProduceQueue::ResumeLanes() {
+  const auto oldest = [](const Lane& lane) { return lane.jobs.empty() ? UINT64_MAX : *lane.jobs.begin(); };
+  for (Lane& lane : lanes_) {
+    if (lane.paused == nullptr) continue;
+    if (lane.growth < growth_max_ || oldest(lane) == oldest(*std::ranges::min_element(lanes_, {}, oldest)))
+      lane.thread->Post(std::exchange(lane.paused, nullptr));
+  }
 }
 
 }  // namespace synod::broker::handlers

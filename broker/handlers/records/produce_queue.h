@@ -1,4 +1,4 @@
-// Batches that are validated on another thread because that would take too long on the loop (B15).
+// Batches that are validated on other threads because that would take too long on the loop (B15).
 #pragma once
 
 #include <cstddef>
@@ -6,8 +6,10 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "broker/log/client_batch.h"
@@ -25,15 +27,16 @@ struct ProduceQueueLimits {
   size_t max_bytes = 512 << 20;
 };
 
-// Loop thread only. The results for one partition are delivered in the order of Add. The thread is shared between
-// clients by the bytes that it reads for each, so one that sends expensive batches delays the others by one batch at a
-// time. Both executors outlive the tasks that they run; results that arrive after the destructor are dropped.
+// Loop thread only. The results for one partition are delivered in the order of Add. A batch goes to the thread
+// with the fewest bytes to do. A thread is shared between clients by the bytes that it reads for each, so one that
+// sends expensive batches delays the others by one batch at a time. All executors outlive the tasks that they run;
+// results that arrive after the destructor are dropped.
 class ProduceQueue {
  public:
   // `sent` is the batch as it was added.
   using Done = absl::AnyInvocable<void(std::string_view sent, const log::ValidatedBatch& result)>;
 
-  ProduceQueue(Executor* loop, Executor* thread, ProduceQueueLimits limits);
+  ProduceQueue(Executor* loop, const std::vector<Executor*>& threads, ProduceQueueLimits limits);
   ProduceQueue(const ProduceQueue&) = delete;
 
   // Copies `batch`. `done` runs on the loop, never inside this call.
@@ -48,6 +51,7 @@ class ProduceQueue {
  private:
   struct Job {
     uint64_t number = 0;
+    size_t lane = 0;
     std::string client;
     TopicPartition partition;
     TopicSettings settings;
@@ -62,13 +66,24 @@ class ProduceQueue {
     std::unique_ptr<Job> validated;  // null while the thread has it
   };
   class Worker;
+  // What the loop knows of one thread.
+  struct Lane {
+    Executor* thread = nullptr;
+    std::shared_ptr<Worker> worker;  // used by tasks on the thread only
+    std::set<uint64_t> jobs = {};    // the numbers of those that it has
+    size_t bytes = 0;                // of those
+    uint64_t latest = 0;             // one more than the number of the last job that it got
+    size_t growth = 0;               // of its results that wait for older ones
+    Task paused = nullptr;           // its next step
+  };
 
   void OnValidated(std::unique_ptr<Job> job);
+  void ResumeLanes();
 
-  Executor* const thread_;
   const ProduceQueueLimits limits_;
+  const size_t growth_max_;  // of a lane
   TaskScope scope_;
-  const std::shared_ptr<Worker> worker_;                     // used by tasks on the thread only
+  std::vector<Lane> lanes_;
   std::map<TopicPartition, std::deque<Queued>> partitions_;  // no deque is empty
   uint64_t next_number_ = 0;
   size_t bytes_ = 0;

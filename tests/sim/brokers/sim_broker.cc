@@ -106,7 +106,7 @@ void SimBroker::Build() {
   Process& process = *process_;
   process.loop = std::make_unique<SimExecutor>(world_, &pace_);
   process.disk_reads = std::make_unique<SimExecutor>(world_, &pace_);
-  process.validation = std::make_unique<SimExecutor>(world_, &pace_);
+  for (int i = 0; i <= id_ % 3; ++i) process.validation.push_back(std::make_unique<SimExecutor>(world_, &pace_));
   process.clock = std::make_unique<SimClock>(world_, absl::Seconds(100 * id_));
   process.session = below_->Connect(process.loop.get());
   process.session->OnChange([this](SessionChange change) { OnSession(change); });
@@ -116,7 +116,7 @@ void SimBroker::Build() {
   parts.clock = process.clock.get();
   parts.loop = process.loop.get();
   parts.disk_reads = process.disk_reads.get();
-  parts.validation = process.validation.get();
+  for (const auto& thread : process.validation) parts.validation.push_back(thread.get());
   for (const auto& volume : volumes_) {
     parts.volumes.push_back(volume->Attach(world_, &pace_, process.loop.get(), [this] {
       if (process_->closes_logs && !left_) RememberHeld();

@@ -107,7 +107,7 @@ class SimBroker {
   struct Process {
     std::unique_ptr<SimExecutor> loop;
     std::unique_ptr<SimExecutor> disk_reads;
-    std::unique_ptr<SimExecutor> validation;
+    std::vector<std::unique_ptr<SimExecutor>> validation;
     std::unique_ptr<SimClock> clock;
     std::unique_ptr<EnsembleSession> session;
     broker::cluster::ClusterImage image;

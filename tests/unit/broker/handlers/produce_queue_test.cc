@@ -36,8 +36,8 @@ class ProduceQueueTest : public ::testing::Test {
   sim::TestExecutor loop_;
   sim::TestExecutor thread_;
   TopicSettings settings_;
-  std::unique_ptr<ProduceQueue> queue_ =
-      std::make_unique<ProduceQueue>(&loop_, &thread_, ProduceQueueLimits{.backlog_bytes = 150'000});
+  std::unique_ptr<ProduceQueue> queue_ = std::make_unique<ProduceQueue>(&loop_, std::vector<Executor*>{&thread_},
+                                                                        ProduceQueueLimits{.backlog_bytes = 150'000});
   std::vector<std::string> done_;
 };
 
@@ -64,6 +64,21 @@ TEST_F(ProduceQueueTest, ThreadWaitsForTheLoopWhenRecompressionInflatesBatches) 
   EXPECT_EQ(done_.size(), 2u);
   while (!thread_.Idle()) Turn();
   EXPECT_THAT(done_, ::testing::ElementsAre("a0", "b1", "a2", "b3", "a4", "b5"));
+}
+
+TEST_F(ProduceQueueTest, B15ThreadsShareAPartitionAndOneThatIsAheadWaitsWithinItsMemory) {
+  sim::TestExecutor slow;
+  queue_ = std::make_unique<ProduceQueue>(&loop_, std::vector<Executor*>{&slow, &thread_},
+                                          ProduceQueueLimits{.backlog_bytes = 150'000});
+  settings_.compression = Codec::kNone;
+  for (int i = 0; i < 6; ++i) Add(absl::StrCat("a", i), i < 3 ? 0 : i, 100'000);
+  for (int i = 0; i < 6; ++i) Turn();
+  // a1 waits for a0, so a3 has not begun, although nothing of its own partition precedes it.
+  EXPECT_TRUE(done_.empty());
+  while (slow.RunOne() || !thread_.Idle() || !loop_.Idle()) Turn();
+  ASSERT_EQ(done_.size(), 6U);
+  std::erase_if(done_, [](const std::string& name) { return name > "a2"; });
+  EXPECT_THAT(done_, ::testing::ElementsAre("a0", "a1", "a2"));
 }
 
 TEST_F(ProduceQueueTest, ResultsAfterTheDestructorAreDropped) {

@@ -54,12 +54,12 @@ TEST_F(ProgramTest, WrongUsageIsTwo) {
 }
 
 TEST_F(ProgramTest, VerifyShowsWhatIsInForce) {
-  const std::string path = Write("broker.id=1\nlog.dirs=/data\nzookeeper.connect=a:2181\nnum.io.threads=8\n");
+  const std::string path = Write("broker.id=1\nlog.dirs=/data\nzookeeper.connect=a:2181\nbackground.threads=8\n");
   const Ended good =
       RunProgram(absl::StrCat("--verify ", path, " --override broker.rack=[a,b] --override num.partitions=3"));
   EXPECT_EQ(good.code, 0) << good.output;
   EXPECT_THAT(good.output,
-              AllOf(HasSubstr("warning: line 4: num.io.threads=8: no effect"), HasSubstr("\nnum.partitions=3\n"),
+              AllOf(HasSubstr("warning: line 4: background.threads=8: no effect"), HasSubstr("\nnum.partitions=3\n"),
                     HasSubstr("\nbroker.rack=[a,b]\n"), HasSubstr("advertised: PLAINTEXT://127.0.0.1:9092\n")));
   const Ended bad = RunProgram(absl::StrCat("--verify ", path, " --override num.partitions=0"));
   EXPECT_EQ(bad.code, 1);
