@@ -8,6 +8,9 @@ foreach(label release asan tsan asan_long tsan_long server)
   add_custom_target(${label}_tests)
 endforeach()
 
+# The runner gives servers their I/O threads on any machine. A suite with this option runs them as on two cores.
+set(one_loop ENVIRONMENT SYNOD_CORES=2)
+
 # All functions here know the same keywords, so that one can pass its arguments on to another. Repeated lists add up.
 macro(synod_parse_test_arguments)
   cmake_parse_arguments(ARG "OPTIMIZED;SERVERS;SERIAL" "SHARDS;TIMEOUT;COST"

@@ -19,6 +19,7 @@ SUPERVISE = [sys.executable, "-B", str(ROOT / "tests/support/supervise.py")]
 OWN_NETWORK = str(ROOT / "tests/support/own_network.sh")
 TMPFS = "/dev/shm"
 TMPFS_FREE_BYTES = 8 << 30
+SERVER_CORES = "8"  # on every machine, so servers run with four threads in a pool
 
 
 @functools.cache
@@ -38,6 +39,8 @@ def run(suite: Suite, yields_until: threading.Event | None = None) -> tuple[Tall
         if suite.lane is not Lane.COMPUTE and has_own_networks():
             command = [OWN_NETWORK, *command]
         environment = {**suite.environment, "SYNOD_BIN_DIR": str(_bin_directory(suite)), "SYNOD_INPUTS": "\n".join(map(str, suite.inputs))}
+        if suite.lane is not Lane.COMPUTE:
+            environment.setdefault("SYNOD_CORES", os.environ.get("SYNOD_CORES", SERVER_CORES))
         if script:
             os.chmod(scratch, 0o1777)  # some suites start servers as other users
             # A suite that kills servers would not notice that a sanitizer has ended one.

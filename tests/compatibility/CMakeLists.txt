@@ -1,5 +1,5 @@
 # What earlier releases stored and offered must keep working (docs/upgrades.md).
-set(options SERVERS PROGRAMS synod-coordinator synod-broker synod INPUTS proto scripts/cluster.sh)
+set(options SERVERS ${one_loop} PROGRAMS synod-coordinator synod-broker synod INPUTS proto scripts/cluster.sh)
 synod_script_test(compatibility_stored_data COMMAND stored_data_test.py $<TARGET_FILE:wall_clock> ${options} PROGRAMS wall_clock
   INPUTS broker/protocol/messages.txt)
 synod_script_test(compatibility_interfaces COMMAND interfaces_test.py ${PROJECT_BINARY_DIR}/proto ${options}

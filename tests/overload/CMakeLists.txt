@@ -4,5 +4,5 @@ synod_test_library(overload_clients SOURCES clients.cc crowd.cc flood.cc ../benc
 synod_test_program(overload_load SOURCES main.cc DEPS overload_clients)
 set(options LABELS full disk PROGRAMS overload_load synod-coordinator synod INPUTS scripts/cluster.sh)
 synod_script_test(overload_processor COMMAND overload_test.py $<TARGET_FILE:overload_load> --part processor SERIAL ${options}
-  SHARE SYNOD_FLOOD_SECONDS=20)
+  SHARE SYNOD_FLOOD_SECONDS=20 ${one_loop})
 synod_script_test(overload_space COMMAND overload_test.py $<TARGET_FILE:overload_load> --part space SERVERS COST 40 ${options})
