@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/disk/disk_queue.h"
+#include "broker/disk/gradual_removal.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/runtime/files/posix_pages.h"
 
@@ -156,7 +157,9 @@ absl::Status GuardedFileSystem::Rename(const std::string& from, const std::strin
 }
 
 absl::Status GuardedFileSystem::Remove(const std::string& path) {
-  return queue_->Change({path}, nullptr, [base = base_, path] { return base->Remove(path); });
+  return queue_->Change({path}, nullptr, [base = base_, path, waited_for = queue_->on_loop()] {
+    return waited_for ? base->Remove(path) : RemoveGradually(base, path);
+  });
 }
 
 absl::StatusOr<std::vector<std::string>> GuardedFileSystem::List(const std::string& directory) {

@@ -49,6 +49,7 @@ class GatedDisk final : public storage::PosixFileSystem {
   std::atomic<bool> cached = true;
   std::atomic<int> descriptors = 100;
   std::atomic<int> open_files = 0;
+  std::atomic<int> truncations = 0;
   std::atomic<uint64_t> synced_bytes = 0;  // the size of the file at the last sync
 
  private:
@@ -77,7 +78,10 @@ class GatedDisk final : public storage::PosixFileSystem {
       return absl::OkStatus();
     }
     absl::Status Preallocate(uint64_t bytes) override { return file_->Preallocate(bytes); }
-    absl::Status Truncate(uint64_t bytes) override { return file_->Truncate(bytes); }
+    absl::Status Truncate(uint64_t bytes) override {
+      ++disk_->truncations;
+      return file_->Truncate(bytes);
+    }
     absl::StatusOr<uint64_t> Size() override { return file_->Size(); }
     void DropCache() override { file_->DropCache(); }
     int descriptor() const override { return storage::DescriptorOf(*file_); }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/disk/disk_waiters.h"
+#include "broker/disk/gradual_removal.h"
 #include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
 #include "tests/support/eventually.h"
@@ -315,6 +316,23 @@ TEST_F(GuardedFileSystemTest, ALogRollsAndWritesItsCheckpointWhileTheDiskHangs) 
   Recover();
   log.reset();
   EXPECT_EQ(log::PartitionLog::Open(&files, Path("t-0"), id, settings, false, 0).value()->end_offset(), 3);
+}
+
+TEST_F(GuardedFileSystemTest, AWorkerFreesALargeFileInStepsUnlessSomebodyStillHasIt) {
+  const auto remove = [&](const std::string& name) {
+    ASSERT_TRUE(Elsewhere([&] { return guard_->Remove(Path(name)); }).get().ok());
+    ASSERT_FALSE(guard_->Exists(Path(name)));
+  };
+  constexpr uint64_t kSize = 3 * kFreedAtOnce + 1;
+  std::filesystem::resize_file(Path(), kSize);
+  remove("a");
+  EXPECT_EQ(file_->Size().value(), kSize);
+  storage::PosixFileSystem().Open(Path("b"), OpenMode::kCreate).value()->Truncate(kSize).IgnoreError();
+  std::filesystem::create_hard_link(Path("b"), Path("backup"));
+  remove("b");
+  EXPECT_EQ(std::filesystem::file_size(Path("backup")), kSize);
+  remove("backup");
+  EXPECT_EQ(disk_.truncations, 3);
 }
 
 TEST(DiskWaiters, AThreadThatCanRunIsNotBlocked) {

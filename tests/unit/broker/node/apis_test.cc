@@ -60,7 +60,7 @@ class ApisTest : public ::testing::Test {
               &clock_,
               &loop_,
               &loop_,
-              &loop_,
+              {&loop_},
               {{"/log", &disk_, &syncs_, &loop_, &loop_}},
               nullptr,
               store_.get(),

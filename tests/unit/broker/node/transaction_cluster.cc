@@ -72,7 +72,7 @@ TransactionCluster::TransactionCluster(const BrokerOptions& options) {
                                                  &clock,
                                                  b,
                                                  b,
-                                                 b,
+                                                 {b},
                                                  {{"/log", &b->disk, b, b, b}},
                                                  nullptr,
                                                  b->store.get(),
