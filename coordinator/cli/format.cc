@@ -144,6 +144,7 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
       text += ": " + path + " already exists; use `synod set` to change it";
       break;
     case ErrorCode::kBadVersion:
+      if (error.message.starts_with("expected ")) return text + ": " + path + ": " + error.message;
       text += ": " + path + " does not have the expected version; read it again and retry with its current version";
       break;
     case ErrorCode::kNotEmpty:

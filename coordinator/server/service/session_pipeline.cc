@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "coordinator/server/service/read_cost.h"
+#include "coordinator/server/service/version_conflict.h"
 
 namespace synod::service {
 namespace {
@@ -195,6 +196,10 @@ void SessionPipeline::OnWriteApplied(ClientConnection& connection, const statema
   deps_.writer.OnApplied(connection, command.sequence, outcome, now);
   Reply reply;
   FillReply(outcome, &reply);
+  if (outcome.error == tree::Error::kBadVersion && !outcome.repeated) {
+    reply.message = ExplainBadVersion(command.operation, outcome, deps_.state.tree(),
+                                      deps_.state.CallerOf(CurrentIdentities(session, deps_.state)));
+  }
   reply.repeated = false;  // the client gets it for the first time, whichever copy of the command was applied
   deps_.responder.Send(connection, item, std::move(reply), PathOf(command.operation), now);
   if (!session.replicated().ended()) Advance(connection);

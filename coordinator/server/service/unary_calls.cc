@@ -11,6 +11,7 @@
 #include "coordinator/server/service/credentials.h"
 #include "coordinator/server/service/read_cost.h"
 #include "coordinator/server/service/reads.h"
+#include "coordinator/server/service/version_conflict.h"
 
 namespace synod::service {
 namespace {
@@ -99,6 +100,9 @@ void UnaryCalls::OnCommandApplied(const statemachine::Command& command, const st
   if (call == nullptr || call->waits_for != WaitsFor::kOutcome) return;
   Reply reply;
   FillReply(outcome, &reply);
+  if (outcome.error == tree::Error::kBadVersion)
+    reply.message =
+        ExplainBadVersion(command.operation, outcome, deps_.state.tree(), deps_.state.CallerOf(call->identities));
   Finish(*call, std::move(reply), PathOf(command.operation));
 }
 
