@@ -18,7 +18,7 @@ build=(
   # the console's pages
   esbuild
 )
-packaging=(debhelper dpkg-dev)
+packaging=(debhelper dpkg-dev python3-build python3-setuptools python3-wheel python3-venv mypy-protobuf)
 tests=(
   libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev libclang-rt-14-dev clang-14 python3-pytest iproute2 git e2fsprogs
   # the tests of the packages, and of compatibility

@@ -39,7 +39,7 @@ endforeach()
 # Below include/synod, which is the include path: `coordinator/` is too general a name for the top of /usr/include.
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/synod)
 install(DIRECTORY coordinator/client coordinator/recipes DESTINATION ${headers}/coordinator COMPONENT development
-  FILES_MATCHING PATTERN "*.h")
+  FILES_MATCHING PATTERN "*.h" PATTERN python EXCLUDE)
 install(FILES coordinator/access/acl.h coordinator/access/schemes.h coordinator/access/sasl_credential.h
   DESTINATION ${headers}/coordinator/access COMPONENT development)
 install(FILES coordinator/tls/settings.h DESTINATION ${headers}/coordinator/tls COMPONENT development)

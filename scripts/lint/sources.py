@@ -26,7 +26,7 @@ def find(root: Path) -> Sources:
                              text=True, check=True).stdout
     paths = sorted({path for path in listing.split("\0") if (root / path).is_file()})
     exempt = set(EXEMPT.read_text(encoding="utf-8").splitlines())
-    new = [path for path in paths if path not in exempt]
+    new = [path for path in paths if path not in exempt and not path.endswith("_pb2.py")]  # those are generated
     return Sources(
         all_cpp=[path for path in paths if path.endswith((".cc", ".h"))],
         cpp=[path for path in new if path.endswith((".cc", ".h"))],

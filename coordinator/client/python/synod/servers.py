@@ -1,0 +1,120 @@
+"""The connect string, and how to reach its servers."""
+import asyncio
+import contextlib
+import os
+import random
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import grpc
+
+from .v1 import coordination_pb2 as pb
+
+_CHANNEL_OPTIONS = [
+    ("grpc.max_receive_message_length", -1),  # the server limits its replies
+    ("grpc.enable_http_proxy", 0),
+    ("grpc.enable_retries", 0),
+    ("grpc.use_local_subchannel_pool", 1),  # a new channel makes a new connection
+    ("grpc.initial_reconnect_backoff_ms", 100),
+    ("grpc.max_reconnect_backoff_ms", 1000),
+]
+
+
+@dataclass(frozen=True)
+class Tls:
+    """Paths of PEM files, which are read again for each connection. Without `ca`, gRPC's own list of public authorities is trusted."""
+
+    ca: str | os.PathLike[str] | None = None
+    certificate: str | os.PathLike[str] | None = None
+    key: str | os.PathLike[str] | None = None  # unencrypted; by default it is in the certificate's file
+
+    def load(self) -> grpc.ChannelCredentials:
+        if self.key is not None and self.certificate is None:
+            raise ValueError(f"the key {self.key} has no certificate; pass both")
+        return grpc.ssl_channel_credentials(_read_pem(self.ca, "CERTIFICATE"), _read_pem(self.key or self.certificate, "PRIVATE KEY"),
+                                            _read_pem(self.certificate, "CERTIFICATE"))
+
+
+def _read_pem(path: str | os.PathLike[str] | None, label: str) -> bytes | None:
+    if path is None:
+        return None
+    text = Path(path).read_bytes().removeprefix(b"\xef\xbb\xbf")
+    if f"{label}-----".encode() not in text or (label == "PRIVATE KEY" and b"ENCRYPTED" in text):
+        raise ValueError(f"{path} has no unencrypted {label.lower()} in PEM format; convert it with openssl")
+    return text
+
+
+@contextlib.contextmanager
+def true_cancellation() -> Iterator[None]:
+    """Inside it, CancelledError means that the task was cancelled, and always does.
+
+    grpc.aio also raises it when a call was cancelled, and replaces it by the call's error if the call has just ended.
+    """
+    task = asyncio.current_task()
+    assert task is not None
+    before = task.cancelling()
+    try:
+        yield
+    except (asyncio.CancelledError, grpc.aio.AioRpcError) as error:
+        if task.cancelling() > before:
+            raise asyncio.CancelledError from None
+        if isinstance(error, asyncio.CancelledError):
+            raise ConnectionError("the stream was cancelled") from None
+        raise
+
+
+class Servers:
+    """The addresses and the chroot of "host:port,host:port/chroot", with the client's credentials."""
+
+    def __init__(self, connect_string: str, tls: Tls | None, auth_data: Sequence[tuple[str, str | bytes]]) -> None:
+        hosts, slash, root = connect_string.strip().partition("/")
+        self.chroot = slash + root if root else ""
+        if self.chroot.endswith("/") or "//" in self.chroot:
+            raise ValueError(f"bad chroot {self.chroot!r}: expected a path like /a/b, without empty components or a trailing /")
+        self.addresses = [host.strip() for host in hosts.split(",")]
+        for address in self.addresses:
+            host, _, port = address.rpartition(":")
+            if not host or not port.isdecimal() or not 1 <= int(port) <= 65535:
+                raise ValueError(f"bad server {address!r}: expected a list like host:port,host:port or host:port,host:port/chroot")
+        self.credentials = [pb.Credential(scheme=scheme, credential=secret.encode() if isinstance(secret, str) else secret)
+                            for scheme, secret in auth_data]
+        self._tls = tls
+        self._tls_credentials = None if tls is None else tls.load()
+
+    def channel(self, address: str) -> grpc.aio.Channel:
+        if self._tls is None:
+            return grpc.aio.insecure_channel(f"dns:///{address}", _CHANNEL_OPTIONS)
+        try:
+            self._tls_credentials = self._tls.load()
+        except (OSError, ValueError):
+            pass  # the files are being replaced; the old ones stay in use
+        return grpc.aio.secure_channel(f"dns:///{address}", self._tls_credentials, _CHANNEL_OPTIONS)
+
+    def add_chroot(self, path: str) -> str:
+        """A relative path is left for the server to refuse."""
+        if not self.chroot or not path.startswith("/"):
+            return path
+        return self.chroot if path == "/" else self.chroot + path
+
+    def strip_chroot(self, path: str) -> str:
+        return path.removeprefix(self.chroot) or "/"
+
+
+class Rotation:
+    """Tries the servers in a random ring, and backs off after each round without success."""
+
+    def __init__(self, addresses: Sequence[str]) -> None:
+        self._ring = random.sample(addresses, len(addresses))
+        self._failures = 0
+
+    async def next(self) -> str:
+        rounds, within_round = divmod(self._failures, len(self._ring))
+        if rounds > 0 and within_round == 0:
+            await asyncio.sleep(min(0.02 * 2 ** min(rounds, 6), 1) * random.uniform(0.5, 1))
+        self._failures += 1
+        self._ring.append(self._ring.pop(0))
+        return self._ring[0]
+
+    def succeeded(self) -> None:
+        self._failures = 0

@@ -1,0 +1,120 @@
+"""A watch as an iterator over a Watch stream, which resumes at its cursor on any server."""
+import asyncio
+from collections import deque
+from collections.abc import Callable
+from typing import Any
+
+import grpc
+
+from . import errors
+from .servers import Rotation, Servers, true_cancellation
+from .v1 import coordination_pb2 as pb
+from .values import Cursor, Event, EventType, data_of, stat_of
+
+_PROGRESS_MS = 1000
+_SILENCE_SECONDS = 3 * _PROGRESS_MS / 1000
+_FINAL_ERRORS = {grpc.StatusCode.OUT_OF_RANGE: errors.EventsLostError, grpc.StatusCode.INVALID_ARGUMENT: errors.BadArgumentsError,
+                 grpc.StatusCode.UNAUTHENTICATED: errors.AuthFailedError}
+
+
+class WatchChannels:
+    """What a client's watches share: one connection to each server, and the highest zxid that they have delivered."""
+
+    def __init__(self, servers: Servers) -> None:
+        self.servers = servers
+        self.delivered_zxid = 0
+        self.closed = False
+        self._channels: dict[str, grpc.aio.Channel] = {}
+
+    def method(self, address: str) -> Callable[[pb.WatchRequest], Any]:
+        if address not in self._channels:
+            self._channels[address] = self.servers.channel(address)
+        method: Callable[[pb.WatchRequest], Any] = self._channels[address].unary_stream(
+            "/synod.v1.Coordination/Watch", pb.WatchRequest.SerializeToString, pb.WatchResponse.FromString)
+        return method
+
+    async def close(self) -> None:
+        self.closed = True
+        for channel in self._channels.values():
+            await channel.close()
+
+
+class AsyncWatch:
+    """Yields every event once and in order, until it or its client is closed. It needs no session, and waits out any outage.
+
+    Cancelling a wait loses nothing. One task at a time may iterate. Raises EventsLostError if it has fallen behind the servers' history.
+    """
+
+    def __init__(self, channels: WatchChannels, request: pb.WatchRequest, after: Cursor) -> None:
+        self.cursor = after  # all events up to here were yielded; a later watch can continue from it
+        self._channels = channels
+        self._request = request
+        self._request.progress_ms = _PROGRESS_MS
+        self._rotation = Rotation(channels.servers.addresses)
+        self._received = after
+        self._events: deque[pb.WatchStreamEvent] = deque()
+        self._call: Any = None
+        self._closed = False
+
+    def close(self) -> None:
+        self._closed = True
+        self._hang_up()
+
+    def __aiter__(self) -> "AsyncWatch":
+        return self
+
+    async def __anext__(self) -> Event:
+        while not (self._closed or self._channels.closed):
+            if self._events:
+                return self._deliver(self._events.popleft())
+            self.cursor = self._received
+            await self._receive()
+        raise StopAsyncIteration
+
+    async def __aenter__(self) -> "AsyncWatch":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+    def _deliver(self, event: pb.WatchStreamEvent) -> Event:
+        self.cursor = Cursor(event.zxid, event.ordinal)
+        self._channels.delivered_zxid = max(self._channels.delivered_zxid, event.zxid)
+        return Event(EventType(event.type), self._channels.servers.strip_chroot(event.path), self.cursor, data_of(event),
+                     stat_of(event.stat) if event.HasField("stat") else None)
+
+    async def _receive(self) -> None:
+        if self._call is None:
+            address = await self._rotation.next()
+            if self._closed or self._channels.closed:
+                return
+            self._request.after.zxid, self._request.after.ordinal = self._received
+            self._call = self._channels.method(address)(pb.WatchRequest.FromString(self._request.SerializeToString()))
+        try:
+            async with asyncio.timeout(_SILENCE_SECONDS):
+                with true_cancellation():
+                    response = await self._call.read()
+        except (TimeoutError, ConnectionError):
+            return self._hang_up()
+        except grpc.aio.AioRpcError as error:
+            self._hang_up()
+            if kind := _FINAL_ERRORS.get(error.code()):
+                path = self._channels.servers.strip_chroot(self._request.path)
+                raise kind(f"the watch of {path!r}: {kind.__doc__} ({error.details()})") from None
+            return
+        except asyncio.CancelledError:
+            self._hang_up()
+            raise
+        if response is grpc.aio.EOF:
+            self._hang_up()
+        elif not response.HasField("oldest"):
+            cursor = Cursor(response.cursor.zxid, response.cursor.ordinal)
+            if cursor > self._received:
+                self._rotation.succeeded()
+            self._events.extend(response.events)
+            self._received = max(self._received, cursor)
+
+    def _hang_up(self) -> None:
+        if self._call is not None:
+            self._call.cancel()
+        self._call = None
