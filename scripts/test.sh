@@ -37,7 +37,7 @@ else
   phase "Debian packages" scripts/packages.sh build packaging tests
 fi
 for tree in "${trees[@]}"; do
-  phase "clients from Maven and npm" env SYNOD_BUILD_DIR="$root/build/$tree" /usr/bin/python3 -B -m tests.interop.fetch_clients
+  phase "clients from Maven, npm and PyPI" env SYNOD_BUILD_DIR="$root/build/$tree" /usr/bin/python3 -B -m tests.interop.fetch_clients
 done
 
 export ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1 UBSAN_OPTIONS=print_stacktrace=1

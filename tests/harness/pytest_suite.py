@@ -4,11 +4,16 @@ import sys
 import pytest
 
 from tests.harness.report import Report
+from tests.support.supervise import ensure_supervised
 
 
 class _Reporter:
     def __init__(self):
         self.report = Report()
+
+    def pytest_configure(self, config):
+        """Options of the terminal plugin, without which pytest cannot show a failed assertion."""
+        config.option.verbose, config.option.tbstyle = 0, "short"
 
     def pytest_collectreport(self, report):
         if not report.passed:
@@ -24,6 +29,7 @@ class _Reporter:
 
 def run_pytest(path):
     """The exit code. Arguments of the process, such as `-k NAME`, go to pytest."""
+    ensure_supervised()
     reporter = _Reporter()
     code = pytest.main([path, "-s", "-p", "no:terminal", "-p", "no:cacheprovider", "--import-mode=importlib", *sys.argv[1:]], [reporter])
     return reporter.report.end() or int(code)

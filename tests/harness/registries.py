@@ -1,4 +1,4 @@
-"""Clients that no Debian package has: from Maven Central, the npm registry and the Go module proxy, into a build directory. Each function raises
+"""Clients that no Debian package has: from Maven Central, PyPI, the npm registry and the Go module proxy, into a build directory. Each function raises
 Unavailable if its tool is missing or its registry cannot be reached, and EnsembleError for any other failure."""
 import hashlib
 import json
@@ -6,6 +6,8 @@ import os
 import re
 import shutil
 import subprocess
+import sys
+import tempfile
 
 from tests.harness.report import EnsembleError, Unavailable
 
@@ -85,6 +87,16 @@ def node_modules(project, build):
         run(["npm", "install", "--prefix", build, "--ignore-scripts", "--no-audit", "--no-fund", "--no-package-lock"], "the npm registry")
         keep(build, state)
     return modules
+
+
+def wheels(requirements, build):
+    """Downloads them with their dependencies, for pip's --find-links."""
+    if not built(build, repr(requirements)):
+        shutil.rmtree(build, ignore_errors=True)
+        with tempfile.TemporaryDirectory() as environment:
+            run([sys.executable, "-m", "venv", environment], "PyPI")
+            run([f"{environment}/bin/pip", "download", "--only-binary=:all:", "--dest", build, *requirements], "PyPI")
+        keep(build, repr(requirements))
 
 
 def go_command(version):

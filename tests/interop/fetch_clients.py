@@ -7,10 +7,14 @@ They go to tests/interop in $SYNOD_BUILD_DIR (default: build/release). The exit 
 import functools
 import sys
 
-from tests.harness import java
+from tests import CLIENTS
+from tests.harness import java, registries
 from tests.harness.report import EnsembleError, Unavailable
 from tests.interop.kafka import drivers
 from tests.migration import zookeepers
+
+# The newest releases. The other suites of the Python client use Debian's, which are the oldest that it supports.
+WHEELS = ("grpcio==1.86.1", "protobuf==7.37.1", "setuptools==84.2.1")
 
 
 def main():
@@ -20,6 +24,7 @@ def main():
         "Curator": java.curator_class_path,
         "ZooKeeper's server": functools.partial(zookeepers.class_path, zookeepers.LATEST),
         "Kafka Streams": drivers.streams_class_path,
+        "the Python client's dependencies": lambda: registries.wheels(WHEELS, CLIENTS / "wheels"),
         "kafkajs": drivers.kafkajs_modules,
         **{f"Kafka's Java client {version}": functools.partial(drivers.java, version) for version in drivers.JAVA_VERSIONS},
         **{f"Kafka's tools {version}": functools.partial(drivers.tools, version) for version in drivers.JAVA_VERSIONS},

@@ -1,0 +1,61 @@
+"""The Python client installs in every documented way, without a compiler or protoc, and runs the README's example."""
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tomllib
+
+import pytest
+
+from tests import CLIENTS, ROOT
+from tests.harness.pytest_suite import run_pytest
+from tests.python.support import SOURCES
+
+
+def run(*words, **options):
+    done = subprocess.run(words, capture_output=True, text=True, check=False, **options)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_the_generated_code_and_the_version_are_current(tmp_path):
+    run(ROOT / "scripts/python_package.sh", "--generate", tmp_path)
+    generated = list(tmp_path.glob("synod/v1/*"))
+    assert len(generated) == 2
+    for path in generated:
+        assert path.read_bytes() == (SOURCES / path.relative_to(tmp_path)).read_bytes(), "run scripts/python_package.sh --generate"
+    version = tomllib.loads((SOURCES / "pyproject.toml").read_text())["project"]["version"]
+    assert re.search(rf"project\(\w+ VERSION {re.escape(version)}\b", (ROOT / "CMakeLists.txt").read_text())
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    """On the default ports, as in the README."""
+    data = tmp_path_factory.mktemp("cluster") / "data"
+    run(ROOT / "scripts/cluster.sh", "up", "--data", data)
+    yield
+    run(ROOT / "scripts/cluster.sh", "down", "--data", data)
+
+
+def test_it_installs_in_every_way_and_runs_the_example(cluster, tmp_path):
+    folder = shutil.copytree(SOURCES, tmp_path / "checkout/coordinator/client/python", ignore=shutil.ignore_patterns("build", "*.egg-info"))
+    for words in (["init"], ["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", "test"]):
+        run("git", *words, cwd=tmp_path / "checkout")
+    wheel, sdist = sorted(run(ROOT / "scripts/python_package.sh", "--output", tmp_path / "dist").split())
+    run(sys.executable, "-m", "venv", tmp_path / "venv")
+    os.symlink(shutil.which("git"), tmp_path / "venv/bin/git")
+    isolated = {"cwd": tmp_path, "env": {"PATH": str(tmp_path / "venv/bin"), "HOME": str(tmp_path)}}
+    example = re.search(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.S)[1]
+    assert len(example.splitlines()) <= 10
+    tokens = []
+    for source in (folder, f"git+file://{tmp_path}/checkout#subdirectory=coordinator/client/python", wheel, sdist):
+        run("pip", "install", "--no-compile", "--no-index", "--find-links", CLIENTS / "wheels", source, **isolated)
+        tokens.append(int(run("python", "-W", "error", "-c", example, **isolated).split()[-1]))
+        assert len(list(tmp_path.glob("venv/lib/*/site-packages/synod/py.typed"))) == 1
+        run("pip", "uninstall", "--yes", "synod", **isolated)
+    assert tokens == sorted(set(tokens))
+
+
+if __name__ == "__main__":
+    sys.exit(run_pytest(__file__))
