@@ -18,6 +18,8 @@
 #       compares the servers' processor time per operation with loadAccounting on and off
 #   scripts/bench.sh disks [--quick] [--rows LIST] [--help]
 #       as root: measures write gaps when a broker's disk hangs or fails and in a rolling restart, moves, cold reads and starts
+#   scripts/bench.sh python [--rounds N] [--seconds N] [--help]
+#       compares the Python client with kazoo. PYTHON names the interpreter, which needs kazoo and grpcio (default: Debian's)
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -28,7 +30,7 @@ case "${1:-}" in
   backup) programs=(synod-coordinator synod) ;;
   tls | threads) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
   sizing | accounting) programs=(synod-coordinator zookeeper_load) ;;
-  import) programs=(synod-coordinator) ;;
+  import | python) programs=(synod-coordinator) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; [[ ${1:-} == -h || ${1:-} == --help ]] && exit 0; exit 2 ;;
 esac
 which=${1/#import/import_files}
@@ -44,4 +46,6 @@ fi
 if [[ $which == disks ]]; then  # it shares its cluster with the tests
   SYNOD_BIN_DIR=$bin PYTHONPATH=$root exec python3 -B scripts/bench/disks.py "$@"
 fi
-exec python3 -B "scripts/bench/$which.py" --bin "$bin" "$@"
+python=python3
+[[ $which != python ]] || python=${PYTHON:-/usr/bin/python3}
+exec "$python" -B "scripts/bench/$which.py" --bin "$bin" "$@"
