@@ -175,11 +175,6 @@ def a_change_of_the_coordinators_that_fails_half_way_is_rolled_back_or_repeated(
         release.wait_for_voters(2)
         release.upgrade({"coordinator.replicas": 3})
         equal(release.wait_for_voters(3), ensemble)
-        # The pod may be running `synod ensemble add` beside the hook, which would undo the next shrink. A new pod shows when it is done.
-        release.coordinator(2).stop(signal.SIGTERM)
-        (release.coordinator(2).volume / "coordinator" / "joined").unlink()
-        release.add_pod("coordinator", 2).start()
-        release.wait_for_voters(3)
     release.upgrade({"coordinator.replicas": 5}, refused=["StatefulSet"])
     release.upgrade({"coordinator.replicas": 3})
     release.wait_for_voters(3)

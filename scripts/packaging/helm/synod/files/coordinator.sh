@@ -67,19 +67,11 @@ run_requested_command() {
 }
 
 # It runs beside the server, because a server gets its vote only after it has caught up (M3).
-# A count that falls and rises again while the pod runs is a shrink that was rolled back, after its hook had removed the server.
+# Only once: a shrink removes the server before the count falls, so adding it again here could undo that. shrink.sh handles rollbacks.
 join() {
-  local member=false
-  while true; do
-    if ! counted coordinator; then
-      member=false
-    elif ! $member && synod ensemble add "$id" "$(coordinator_address "$id")"; then
-      member=true
-      touch "$joined"
-      log "server $id is a member"
-    fi
-    sleep 1
-  done
+  until counted coordinator && synod ensemble add "$id" "$(coordinator_address "$id")"; do sleep 1; done
+  touch "$joined"
+  log "server $id is a member"
 }
 
 wait_until_counted coordinator
