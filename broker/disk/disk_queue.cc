@@ -17,6 +17,7 @@ constexpr absl::Duration kWaitSlice = absl::Milliseconds(10);
 constexpr absl::Duration kBriefWait = absl::Milliseconds(50);
 // A file system may commit its journal several times before it reports that it is full.
 constexpr absl::Duration kRefusalWait = absl::Seconds(1);
+constexpr absl::Duration kDescriptorWait = absl::Seconds(5);
 // How long the writer thread leaves writes to others.
 constexpr std::chrono::milliseconds kLinger(100);
 // With less free space the loop waits for each write, so that a full disk can refuse it (B12).
@@ -184,7 +185,7 @@ absl::Status DiskQueue::Query(const std::string& path, After after, Work work) {
 
 absl::Status DiskQueue::Change(std::vector<std::string> paths, std::shared_ptr<OpenFile> created, Work work) {
   // A nearly full disk must be able to refuse it (B12).
-  if (!on_loop() || !write_behind_ || !HasAmpleSpace(paths.front(), 0))
+  if (!on_loop() || !write_behind_ || !HasAmpleSpace(paths.front(), kChunkOverheadBytes))
     return Call(paths.front(), {.all = true}, std::move(work));
   Lock lock(mutex_);
   SYNOD_RETURN_IF_ERROR(StatusOf(nullptr));
@@ -231,6 +232,15 @@ void DiskQueue::RunJobs(Lane* lane) {
     Work work = std::exchange(lane->jobs.front().work, nullptr);
     lock.unlock();
     absl::Status result = work();
+    // Nobody is left to repeat a deferred call, and its failure takes the directory offline.
+    for (absl::Duration left = kDescriptorWait; storage::IsOutOfDescriptors(result); left -= kWaitSlice) {
+      lock.lock();
+      const bool repeat = lane->jobs.front().deferred && !stopping_ && left > absl::ZeroDuration();
+      lock.unlock();
+      if (!repeat) break;
+      std::this_thread::sleep_for(absl::ToChronoMilliseconds(kWaitSlice));
+      result = work();
+    }
     waiters_.Release(std::move(work));
     lock.lock();
     Job job = std::move(lane->jobs.front());
@@ -281,7 +291,7 @@ absl::Status DiskQueue::Write(const std::shared_ptr<OpenFile>& file, uint64_t of
   const bool ample = HasAmpleSpace(file->path, size);
 
   Lock lock(mutex_);
-  if (file->deferred_calls > 0) return WriteDeferred(lock, file, offset, std::move(bytes));
+  if (file->deferred_calls > 0) return WriteDeferred(lock, file, offset, std::move(bytes), ample);
   const auto fits = [&] {
     if (failed_ || backlogs_.empty()) return true;
     const Backlog* const backlog = Find(file->identity);
@@ -308,12 +318,14 @@ absl::Status DiskQueue::Write(const std::shared_ptr<OpenFile>& file, uint64_t of
 }
 
 absl::Status DiskQueue::WriteDeferred(Lock& lock, const std::shared_ptr<OpenFile>& file, uint64_t offset,
-                                      std::string bytes) {
-  SYNOD_RETURN_IF_ERROR(StatusOf(file.get()));
+                                      std::string bytes, bool ample) {
   const uint64_t size = bytes.size() + kChunkOverheadBytes;
+  const auto fits = [&] { return failed_ || calls_.jobs.empty() || queued_bytes_ + size <= max_bytes_; };
+  if (!AwaitWriter(lock, timeout_, fits)) return Abandon(file->path);
+  SYNOD_RETURN_IF_ERROR(StatusOf(file.get()));
   Enqueue(lock, &calls_, {.file = file},
           [file, offset, bytes = std::move(bytes)] { return file->file->WriteAt(offset, bytes); });
-  if (calls_.jobs.empty() || queued_bytes_ + size > max_bytes_) return AwaitResult(lock, &calls_, file->path);
+  if (calls_.jobs.empty() || !ample) return AwaitResult(lock, &calls_, file->path);
   DeferLast({file->path}, file, size);
   return absl::OkStatus();
 }

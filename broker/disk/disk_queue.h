@@ -129,7 +129,8 @@ class DiskQueue {
   absl::Status AwaitResult(Lock& lock, Lane* lane, const std::string& path);
   void DeferLast(std::vector<std::string> paths, std::shared_ptr<OpenFile> file, uint64_t bytes);
   bool IsDeferred(const std::string& path) const;
-  absl::Status WriteDeferred(Lock& lock, const std::shared_ptr<OpenFile>& file, uint64_t offset, std::string bytes);
+  absl::Status WriteDeferred(Lock& lock, const std::shared_ptr<OpenFile>& file, uint64_t offset, std::string bytes,
+                             bool ample);
   void DrainFile(Lock& lock, const std::string& identity, uint64_t last);
   bool Await(Lock& lock, absl::Duration limit, absl::FunctionRef<bool()> done);
   bool AwaitWriter(Lock& lock, absl::Duration limit, absl::FunctionRef<bool()> done);

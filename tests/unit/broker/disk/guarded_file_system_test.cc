@@ -294,6 +294,26 @@ TEST_F(GuardedFileSystemTest, DeferredWritesCountTowardsTheQueuesLimit) {
   EXPECT_TRUE(absl::IsDeadlineExceeded(Open("b", OpenMode::kCreate)->WriteAt(0, std::string(kQueueBytes, 'x'))));
 }
 
+TEST_F(GuardedFileSystemTest, NothingIsDeferredOnANearlyFullDisk) {
+  disk_.free_bytes = 100 << 20;
+  // A large write uses up the allowance from the last measurement.
+  Write(0, std::string(17 << 20, 'x'));
+  Hang(Call::kCreate);
+  const log::WriteBehind write_behind(guard_.get());
+  EXPECT_TRUE(absl::IsDeadlineExceeded(guard_->Open(Path("b"), OpenMode::kCreate).status()));
+}
+
+TEST_F(GuardedFileSystemTest, ADeferredCallOutlastsAShortageOfDescriptors) {
+  Hang(Call::kCreate);
+  const log::WriteBehind write_behind(guard_.get());
+  disk_.on_open = [this, attempts = 0]() mutable { disk_.descriptors = ++attempts < 5 ? 0 : 100; };
+  const auto created = Open("b", OpenMode::kCreate);
+  ASSERT_TRUE(created->WriteAt(0, "12").ok());
+  disk_.Thaw();
+  EXPECT_TRUE(Elsewhere([&] { return created->Sync(); }).get().ok());
+  EXPECT_EQ(Stored("b"), "12");
+}
+
 TEST_F(GuardedFileSystemTest, ALogRollsAndWritesItsCheckpointWhileTheDiskHangs) {
   log::LogFiles files(guard_.get(), nullptr, 10, guard_.get());
   TopicSettings settings;
