@@ -36,6 +36,7 @@ Socket::Socket(std::unique_ptr<net::ByteStream> stream, const Parts& parts, hand
       connection_(parts.limits, parts.dispatch, TakingFiles(std::move(client), file_sender_ != nullptr), this,
                   sasl_.get()) {
   ++*open_count_;
+  this->stream().SetSmallBuffers(!connection_.authenticated());
 }
 
 void Socket::Wake() {
@@ -51,6 +52,7 @@ void Socket::OnInput(absl::Span<char> buffer, size_t bytes) {
 
 void Socket::BeforeWrite(absl::Duration) {
   connection_.Continue();
+  if (sasl_ != nullptr) stream().SetSmallBuffers(!connection_.authenticated());
   if (!connection_.has_unsent_files()) return;
   // Otherwise the few bytes around the records of each partition would be packets of their own.
   corked_ = true;

@@ -79,6 +79,12 @@ class ByteStream {
   virtual bool MoveTo(process::Loop*) { return false; }
   virtual void OnMoved() {}
 
+  // `revoked` is called, once, if the stream closes itself because its peer is no longer trusted. Input that was read
+  // ahead must then be dropped. Unlike other callbacks, it may run inside OnMoved.
+  virtual void OnRevoked(absl::AnyInvocable<void(std::error_code)> /*revoked*/) {}
+  // For a peer that has not authenticated: the stream keeps its own buffers at a few kilobytes.
+  virtual void SetSmallBuffers(bool /*small*/) {}
+
   // The remote end. An IPv4 peer has an IPv4 address, also on a dual-stack listener.
   virtual asio::ip::tcp::endpoint peer() const = 0;
   // The same as text, for the log.

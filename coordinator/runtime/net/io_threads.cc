@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <asio/error.hpp>
+#include <asio/steady_timer.hpp>
 #include <string_view>
 #include <thread>
 #include <utility>
@@ -42,6 +43,8 @@ class IoThread {
  private:
   process::Loop* const main_;
   process::Loop loop_;
+  // Makes asio open its descriptors now. It would throw if none were free when the first stream arrives.
+  asio::steady_timer reactor_{loop_.context()};
   StreamPump::Shared shared_{&loop_};
   Mailbox to_thread_;
   Mailbox to_main_;
@@ -51,6 +54,9 @@ class IoThread {
 namespace {
 
 constexpr size_t kFirstReadAheadBytes = 16 << 10;
+constexpr size_t kSmallOutputBytes = 16 << 10;
+// Smaller pieces of input are joined, so that their number does not multiply the memory that they take.
+constexpr size_t kSmallChunkBytes = 1 << 10;
 
 // The loop's half of an offloaded stream. Close is its last message, so until then the pump is alive.
 class OffloadedStream final : public ByteStream, public FileSender {
@@ -144,6 +150,12 @@ class OffloadedStream final : public ByteStream, public FileSender {
     }
   }
 
+  void SetSmallBuffers(bool small) override {
+    if (pump_ == nullptr || std::exchange(small_buffers_, small) == small) return;
+    Tell([small](StreamPump* pump) { pump->ReportEveryWrite(small); });
+    if (on_writable_ != nullptr) thread_->main()->Post(std::exchange(on_writable_, nullptr));
+  }
+
   asio::ip::tcp::endpoint peer() const override { return peer_; }
 
  private:
@@ -155,7 +167,13 @@ class OffloadedStream final : public ByteStream, public FileSender {
 
     void OnInput(std::string bytes) override {
       Send(&OffloadedStream::on_readable_,
-           [bytes = std::move(bytes)](OffloadedStream* stream) mutable { stream->input_.push_back(std::move(bytes)); });
+           [bytes = std::move(bytes)](OffloadedStream* stream) mutable { stream->AddInput(std::move(bytes)); });
+    }
+    void DiscardInput() override {
+      Send(&OffloadedStream::on_readable_, [](OffloadedStream* stream) {
+        stream->input_.clear();
+        stream->read_of_first_ = 0;
+      });
     }
     void OnWritten(size_t bytes, std::vector<FileRange> files) override {
       Send(&OffloadedStream::on_writable_,
@@ -188,13 +206,24 @@ class OffloadedStream final : public ByteStream, public FileSender {
     thread_->to_thread()->Add([pump = pump_, command = std::move(command)]() mutable { command(pump); });
   }
 
-  size_t room() const { return IoThreads::kOutputBytesMax - std::min(unwritten_, IoThreads::kOutputBytesMax); }
+  size_t room() const {
+    const size_t max = small_buffers_ ? kSmallOutputBytes : IoThreads::kOutputBytesMax;
+    return max - std::min(unwritten_, max);
+  }
+
+  void AddInput(std::string bytes) {
+    if (!input_.empty() && std::max(input_.back().size(), bytes.size()) < kSmallChunkBytes) {
+      input_.back() += bytes;
+    } else {
+      input_.push_back(std::move(bytes));
+    }
+  }
 
   // The pump stops only when all of its allowance is unread here, so half of it can wait to be returned.
   void Consumed(size_t bytes) {
     consumed_ += bytes;
     if (consumed_ < read_ahead_ / 2) return;
-    const size_t growth = std::min(consumed_, read_ahead_max_ - read_ahead_);
+    const size_t growth = small_buffers_ ? 0 : std::min(consumed_, read_ahead_max_ - read_ahead_);
     read_ahead_ += growth;
     Tell([more = std::exchange(consumed_, 0) + growth](StreamPump* pump) { pump->Allow(more); });
   }
@@ -209,6 +238,7 @@ class OffloadedStream final : public ByteStream, public FileSender {
   size_t consumed_ = 0;   // since the pump was last allowed more
   size_t unwritten_ = 0;  // as far as the pump has reported
   bool corked_ = false;
+  bool small_buffers_ = false;
   std::error_code read_error_;  // follows input_
   std::error_code write_error_;
   ReadyCallback on_readable_;

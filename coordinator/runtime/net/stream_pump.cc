@@ -29,6 +29,13 @@ StreamPump::StreamPump(Shared* shared, std::unique_ptr<ByteStream> stream, std::
 
 void StreamPump::Start() {
   shared_->pumps.emplace(this, shared_from_this());
+  stream_->OnRevoked([this](std::error_code error) {
+    input_ended_ = true;
+    observer_->DiscardInput();
+    observer_->OnReadError(error);
+    FailWrites(error);
+    Report();
+  });
   stream_->OnMoved();
 }
 
@@ -177,7 +184,7 @@ void StreamPump::FailWrites(std::error_code error) {
 }
 
 void StreamPump::Report() {
-  if (unreported_bytes_ >= kReportedBytes || !spent_files_.empty())
+  if (unreported_bytes_ >= (report_every_write_ ? 1 : kReportedBytes) || !spent_files_.empty())
     observer_->OnWritten(std::exchange(unreported_bytes_, 0), std::exchange(spent_files_, {}));
 }
 

@@ -29,6 +29,7 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
     // `files` are no longer needed. Closing a file may wait for its disk, so that is left to its owner.
     virtual void OnWritten(size_t bytes, std::vector<FileRange> files) = 0;
     virtual void OnReadError(std::error_code error) = 0;
+    virtual void DiscardInput() = 0;
     virtual void OnWriteError(std::error_code error) = 0;
   };
 
@@ -46,6 +47,7 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   void Start();
   // Lets it read so many more bytes.
   void Allow(size_t bytes);
+  void ReportEveryWrite(bool every) { report_every_write_ = every; }
   void Write(std::string bytes, bool more_follows);
   void SendFile(FileRange range, bool more_follows);
   // Writes the queued output, as far as the stream takes it.
@@ -88,6 +90,7 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   size_t sent_of_first_ = 0;  // if that is in memory
   size_t files_ = 0;          // in output_
   size_t unreported_bytes_ = 0;
+  bool report_every_write_ = false;
   std::vector<FileRange> spent_files_;
   bool waiting_to_write_ = false;
   bool stall_timer_set_ = false;

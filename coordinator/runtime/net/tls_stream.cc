@@ -280,6 +280,8 @@ class TlsStream final : public ByteStream, private TlsStreamGroup::Member {
     if (tls_.peer) group_->Add(this, *tls_.material);
   }
 
+  void OnRevoked(absl::AnyInvocable<void(std::error_code)> revoked) override { on_revoked_ = std::move(revoked); }
+
   asio::ip::tcp::endpoint peer() const override { return plain_->peer(); }
 
  private:
@@ -370,6 +372,7 @@ class TlsStream final : public ByteStream, private TlsStreamGroup::Member {
     if (trusted.ok()) return;
     SLOG_WARN_LIMITED("closing the connection with {}: {}", PeerName(), std::string(trusted.message()));
     CloseWith(tls::TrustWithdrawnError());
+    if (on_revoked_ != nullptr) std::exchange(on_revoked_, nullptr)(read_error_);
   }
 
   absl::Time peer_expiry() const override { return tls_.peer ? tls_.peer->not_after : absl::InfiniteFuture(); }
@@ -384,6 +387,7 @@ class TlsStream final : public ByteStream, private TlsStreamGroup::Member {
   size_t uncounted_ = 0;  // the user's bytes that have reached the kernel, but that no Write has returned yet
   std::error_code read_error_;
   std::error_code write_error_;
+  absl::AnyInvocable<void(std::error_code)> on_revoked_;
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include <asio/error.hpp>
 #include <atomic>
+#include <algorithm>
 #include <functional>
 #include <string>
 
@@ -122,6 +123,18 @@ TEST_P(IoThreadsTest, ALoopThatDoesNotReadHoldsTheClientBackAndSeesTheEndLast) {
   client_->ShutdownWrite();
   EXPECT_TRUE(Receive(server_.get()) == data_.substr(0, written));
   EXPECT_EQ(end_, asio::error::eof);
+}
+
+TEST_P(IoThreadsTest, SmallBuffersCarryEverythingAndCanBeEnlargedWhileAWriteWaits) {
+  server_->SetSmallBuffers(true);
+  std::string_view rest = data_;
+  EXPECT_EQ(server_->Write({&rest, 1}).bytes, 16U << 10);
+  rest.remove_prefix(16 << 10);
+  server_->AsyncWriteAll({&rest, 1}, [](std::error_code error) { EXPECT_FALSE(error); });
+  std::string received = Receive(client_.get(), 1 << 20);
+  server_->SetSmallBuffers(false);
+  received += Receive(client_.get(), data_.size() - received.size());
+  EXPECT_TRUE(received == data_);
 }
 
 TEST_P(IoThreadsTest, AGracefulCloseDeliversEveryCountedByteToASlowClient) {
