@@ -153,6 +153,8 @@ def test_mutual_tls(site):  # noqa: F811
             assert client.create("/n-", sequence=True) == watch.get(DEADLINE_SECONDS).path
     with pytest.raises(errors.ConnectionLoss):
         synod.Client(site.connect_string(), timeout=1, tls=synod.Tls(Authority(site.path, "other").cert, alice.pem)).start()
+    with pytest.raises(ValueError, match="does not belong"):
+        synod.Client(tls=synod.Tls(authority.cert, alice.cert, authority.issue("bob", hosts=()).key))
     with pytest.raises(ValueError, match="PEM"):
         synod.Client(tls=synod.Tls(authority.cert, alice.pkcs12()))
 
@@ -172,6 +174,15 @@ def test_a_watch_yields_each_event_once_and_continues_from_a_cursor(client, othe
         closing.start()
         assert list(watch) == []
         closing.join()
+
+
+def test_a_watch_that_is_polled_with_a_short_timeout_still_delivers(client, other):
+    with client.watch("/a") as watch:
+        assert [watch.get(0.001) for _ in range(200)] == [None] * 200
+        other.create("/a")
+        events = []
+        eventually(lambda: events.append(watch.get(0)) or events[-1], "the event arrives", DEADLINE_SECONDS)
+        assert events[-1].path == "/a"
 
 
 def test_a_cursor_beyond_the_history_is_an_error(client):
@@ -219,11 +230,21 @@ def test_a_lock_that_times_out_before_its_znode_exists_leaves_none(client):
     eventually(lambda: not client.get_children("/lock"), "the contenders' znodes are deleted", DEADLINE_SECONDS)
 
 
+def test_a_timeout_of_zero_takes_only_a_free_lock(client, other):
+    with client.lock("/lock", timeout=0) as lock, pytest.raises(errors.LockTimeout):
+        assert lock.held
+        other.lock("/lock", timeout=0).acquire()
+
+
 def test_a_holder_is_told_when_its_znode_is_deleted(client, other):
     told = threading.Event()
     with pytest.raises(errors.LockLostError), client.lock("/lock", on_loss=told.set) as lock:
         other.delete("/lock", recursive=True)
         assert told.wait(DEADLINE_SECONDS) and lock.lost.is_set() and not lock.held
+    lock.acquire()
+    other.delete("/lock", recursive=True)
+    assert lock.lost.wait(DEADLINE_SECONDS)
+    assert lock.token < lock.acquire() and lock.held
 
 
 def test_an_election_passes_on_when_the_leader_leaves(client, other, ensemble, root):

@@ -51,7 +51,8 @@ class AsyncClient:
         except BaseException as error:
             await self.close()
             if isinstance(error, errors.OperationTimeoutError):
-                raise errors.ConnectionLoss(f"cannot connect within {self._timeout} s: {session.failures()}") from None
+                raise errors.ConnectionLoss(f"cannot connect within {self._timeout} s: {session.failures()}. Check that these are gRPC "
+                                            "ports, and that tls= matches their TLS settings") from None
             raise
 
     async def close(self) -> None:
@@ -246,6 +247,8 @@ class AsyncClient:
         return reply
 
     async def _read(self, request: pb.Request, subject: str, consistency: Consistency) -> pb.Reply:
+        if not isinstance(consistency, Consistency):
+            raise TypeError(f"consistency={consistency!r}: pass a member of synod.Consistency")
         # A watch may be at a server that is ahead of the session's.
         behind = consistency is Consistency.SESSION and self._watches.delivered_zxid > self._current_session().last_zxid
         request.strength = pb.LINEARIZABLE if behind else consistency.value
@@ -264,6 +267,9 @@ class AsyncClient:
         return await self._create(create, full_path, False)
 
     def _parts(self, operations: Sequence[Operation]) -> list[pb.MultiOperation]:
+        for operation in operations:
+            if not isinstance(operation, Operation):
+                raise TypeError(f"{operation!r} is not an operation; multi takes each as an argument: multi(*operations)")
         return [part_of_multi(operation, self._servers.add_chroot(operation.path)) for operation in operations]
 
     def _results(self, reply: pb.Reply, operations: Sequence[Operation]) -> list[Result]:

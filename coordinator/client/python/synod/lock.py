@@ -31,6 +31,7 @@ class AsyncLock:
         self._parent, self._prefix, self._value = parent, prefix, value
         self._timeout = timeout
         self._on_loss = on_loss
+        self._acquiring = False
         self._place: _Place | None = None
         self._guard: asyncio.Task[None] | None = None
 
@@ -42,19 +43,26 @@ class AsyncLock:
 
     async def acquire(self) -> int:
         """Waits for the lock, also through outages and the expiry of the session, and returns the fencing token."""
-        if self._place is not None:
+        if self.lost.is_set():
+            await self.release()
+        if self._acquiring or self._place is not None:
             raise RuntimeError(f"{self._parent!r} is already held or awaited through this object; release it, or make another")
         self.lost.clear()
+        self._acquiring = True
         try:
-            async with asyncio.timeout(self._timeout):
+            async with asyncio.timeout(self._timeout or None):
                 while not await self._queue_once():
                     pass
         except TimeoutError:
             raise errors.LockTimeout(f"{self._parent!r} was not granted within {self._timeout} s") from None
+        finally:
+            self._acquiring = False
         return self.token
 
     async def release(self) -> None:
-        """Does not wait: the znode is deleted before any later request of the client. Idempotent."""
+        """Does not wait: the znode is deleted before any later request of the client. Does nothing before the lock is granted."""
+        if self._acquiring:
+            return
         if self._place is not None and self._place.granted and not self.held:
             self._lose(self._place)
         if self._guard is not None:
@@ -78,7 +86,7 @@ class AsyncLock:
             token = await place.join(self._value)
             if token is None:
                 await self._ensure_parent()
-            elif await place.wait_for_turn() and place.session.holds():
+            elif await place.wait_for_turn(self._timeout == 0) and place.session.holds():
                 self.token, place.granted, place.on_lost = token, True, lambda: self._lose(place)
                 self._guard = asyncio.create_task(self._watch_own_znode(place))
         except (errors.SessionExpiredError, errors.ConnectionLoss):
@@ -125,7 +133,7 @@ class _Place:
         reply = await asyncio.shield(created)
         return reply.result.stat.czxid if self._found(reply) else None
 
-    async def wait_for_turn(self) -> bool:
+    async def wait_for_turn(self, only_if_free: bool) -> bool:
         """False: another client has deleted the znode."""
         while True:
             self.changed.clear()
@@ -136,6 +144,8 @@ class _Place:
             position = queue.index(self.path)
             if position == 0 and self.session.holds():
                 return True
+            if position > 0 and only_if_free:
+                raise TimeoutError
             if position == 0 or await self.watch(queue[position - 1]):
                 await self.changed.wait()
 
@@ -150,6 +160,7 @@ class _Place:
         if not self._left:
             self._left = True
             self.session.listeners.remove(self._on_state)
+            self.session.forget(self.changed.set)
             self._delete()
 
     def _child(self, name: str) -> str:

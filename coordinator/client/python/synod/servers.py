@@ -3,6 +3,7 @@ import asyncio
 import contextlib
 import os
 import random
+import ssl
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -32,8 +33,14 @@ class Tls:
     def load(self) -> grpc.ChannelCredentials:
         if self.key is not None and self.certificate is None:
             raise ValueError(f"the key {self.key} has no certificate; pass both")
-        return grpc.ssl_channel_credentials(_read_pem(self.ca, "CERTIFICATE"), _read_pem(self.key or self.certificate, "PRIVATE KEY"),
-                                            _read_pem(self.certificate, "CERTIFICATE"))
+        key, certificate = _read_pem(self.key or self.certificate, "PRIVATE KEY"), _read_pem(self.certificate, "CERTIFICATE")
+        if self.certificate is not None:
+            try:
+                ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_cert_chain(self.certificate, self.key)
+            except ssl.SSLError as error:
+                if error.reason == "KEY_VALUES_MISMATCH":
+                    raise ValueError(f"the key does not belong to the certificate {self.certificate}; pass its own key") from None
+        return grpc.ssl_channel_credentials(_read_pem(self.ca, "CERTIFICATE"), key, certificate)
 
 
 def _read_pem(path: str | os.PathLike[str] | None, label: str) -> bytes | None:

@@ -76,6 +76,10 @@ class Session:
         """Whether the session has certainly not expired."""
         return now() < self._lost_at
 
+    def forget(self, on_change: Callable[[], None]) -> None:
+        for callbacks in self._watches.values():
+            callbacks.discard(on_change)
+
     def failures(self) -> str:
         return "; ".join(f"{address}: {why}" for address, why in self._failures.items()) or "no server has failed"
 

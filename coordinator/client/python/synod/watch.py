@@ -54,6 +54,7 @@ class AsyncWatch:
         self._received = after
         self._events: deque[pb.WatchStreamEvent] = deque()
         self._call: Any = None
+        self._receiving: asyncio.Task[None] | None = None  # outlasts a cancelled wait, which is no failure of the server
         self._closed = False
 
     def close(self) -> None:
@@ -68,7 +69,13 @@ class AsyncWatch:
             if self._events:
                 return self._deliver(self._events.popleft())
             self.cursor = self._received
-            await self._receive()
+            if self._receiving is None:
+                self._receiving = asyncio.create_task(self._receive())
+                self._receiving.add_done_callback(lambda task: task.cancelled() or task.exception())
+            if not self._receiving.done():
+                await asyncio.wait([self._receiving])
+            done, self._receiving = self._receiving, None
+            done.result()
         raise StopAsyncIteration
 
     async def __aenter__(self) -> "AsyncWatch":
@@ -102,9 +109,6 @@ class AsyncWatch:
                 path = self._channels.servers.strip_chroot(self._request.path)
                 raise kind(f"the watch of {path!r}: {kind.__doc__} ({error.details()})") from None
             return
-        except asyncio.CancelledError:
-            self._hang_up()
-            raise
         if response is grpc.aio.EOF:
             self._hang_up()
         elif not response.HasField("oldest"):
