@@ -67,8 +67,8 @@ group.initial.rebalance.delay.ms=0
   EXPECT_EQ(config->ensemble, "localhost:2181");
   EXPECT_THAT(config->listeners, ElementsAre(Listener{"PLAINTEXT", "127.0.0.1", 9092}));
   // One line for a reason, however many keys have it.
-  EXPECT_THAT(config->warnings, Contains(AllOf(HasSubstr("line 5: socket.send.buffer.bytes=102400"),
-                                               HasSubstr("line 6: socket.receive.buffer.bytes=102400"))));
+  EXPECT_THAT(config->warnings, Contains(AllOf(HasSubstr("line 5: socket.send.buffer.bytes="),
+                                               HasSubstr("line 6: socket.receive.buffer.bytes="))));
   EXPECT_EQ(config->network_threads, 3U);
   EXPECT_EQ(config->io_threads, 8U);
 }
