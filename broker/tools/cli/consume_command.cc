@@ -10,6 +10,7 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/last_records.h"
 #include "broker/tools/cli/record_text.h"
+#include "broker/tools/client/record_filter.h"
 #include "coordinator/cli/interrupts.h"
 
 namespace synod::cli {
@@ -24,6 +25,7 @@ struct ConsumeOptions {
   std::optional<std::string> key_separator, format;
   bool until_end = false;
   bool escapes = false;
+  kafka::RecordFilter filter;
 };
 
 client::Data ToData(const void* bytes, size_t size) {
@@ -48,6 +50,19 @@ Record ToRecord(const rd_kafka_message_t& message) {
   for (size_t i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &size) == RD_KAFKA_RESP_ERR_NO_ERROR; ++i)
     record.headers.emplace_back(name, ToData(value, size));
   return record;
+}
+
+bool RecordMatches(kafka::RecordMatcher& matcher, const Record& record) {
+  const auto add = [&matcher](size_t field, const client::Data& bytes) {
+    if (bytes.has_value()) matcher.Add(field, std::ssize(*bytes), *bytes);
+  };
+  add(kafka::kKeyField, record.key);
+  add(kafka::kValueField, record.value);
+  for (size_t i = 0; i < record.headers.size(); ++i) {
+    add(kafka::HeaderNameField(i), record.headers[i].first);
+    add(kafka::HeaderValueField(i), record.headers[i].second);
+  }
+  return matcher.Finish();
 }
 
 // Prints what the partitions given to the client bring.
@@ -89,6 +104,11 @@ class Reader {
       return std::nullopt;
     }
     const Record record = ToRecord(message);
+    const TopicPartition partition{record.topic, record.partition};
+    read_[partition] = record.offset + 1;
+    at_end_.erase(partition);
+    told_ = false;
+    if (!o_.filter.empty() && !RecordMatches(matcher_, record)) return std::nullopt;
     if (env_.settings.json) {
       env_.io.out << RecordJson(record) << "\n";
     } else if (o_.format.has_value()) {
@@ -96,10 +116,6 @@ class Reader {
     } else {
       env_.io.out << env_.Shown(RecordText(record, o_.key_separator), "\n\t") << "\n";
     }
-    const TopicPartition partition{record.topic, record.partition};
-    read_[partition] = record.offset + 1;
-    at_end_.erase(partition);
-    told_ = false;
     return o_.count > 0 && ++seen_ == o_.count ? std::optional(kExitOk) : std::nullopt;
   }
 
@@ -135,7 +151,8 @@ class Reader {
   Environment& env_;
   const ConsumeOptions& o_;
   KafkaClient& client_;
-  Offsets read_;  // printed since the last flush: the next offset of each
+  kafka::RecordMatcher matcher_{o_.filter};
+  Offsets read_;  // printed or filtered out since the last flush: the next offset of each
   std::set<TopicPartition> at_end_;
   int64_t seen_ = 0;
   bool told_ = false;
@@ -239,6 +256,7 @@ int Consume(Environment& env, ConsumeOptions o) {
     const absl::Status valid = FormatRecord({}, *o.format).status();
     if (!valid.ok()) return env.UsageError(absl::StrCat("--format ", *o.format, ": ", valid.message()));
   }
+  if (o.filter.exact && o.filter.empty()) return env.UsageError("--exact needs --key, --value or --header");
   std::string notice;
   if (o.key_separator.has_value()) o.key_separator = KeySeparator(*o.key_separator, o.escapes, &notice);
   if (!notice.empty()) env.Notice(notice);
@@ -297,6 +315,11 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("--isolation-level", o->isolation,
                    "Either read_committed (default), or read_uncommitted for open and aborted transactions too")
       ->check(CLI::IsMember({"read_committed", "read_uncommitted"}));
+  verb->add_option("--key", o->filter.key, "Print only records whose key contains this text");
+  verb->add_option("--value", o->filter.value, "Print only records whose value contains this text");
+  verb->add_option("--header", o->filter.header,
+                   "Print only records with the header NAME, or with NAME=TEXT those whose header contains TEXT");
+  verb->add_flag("--exact", o->filter.exact, "Make --key, --value and --header match the whole text, not a part");
   CLI::Option* separator =
       verb->add_option("-K,--key-separator", o->key_separator, "Print the key and this separator before each value");
   verb->add_flag("--escapes", o->escapes, R"(Interpret \t, \n, \r, \0, \\ and \xNN in --key-separator)");
@@ -311,12 +334,14 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
       "The fields of --format are %s (value), %k (key), %t (topic), %p (partition), %o (offset), %T (timestamp in "
       "ms),\n"
       "%h (headers), and %S and %K (lengths of value and key). It takes escapes, and adds no newline of its own.\n"
+      "--count counts the records that pass the filters. With --group, the others are committed too.\n"
       "Examples:\n"
       "  synod consume orders\n"
       "  synod consume orders --from end\n"
       "  synod consume orders --from=-10 --until-end\n"
       "  synod consume orders --from=-15m --format '%p:%o %k %s\\n'\n"
       "  synod consume orders --group billing\n"
+      "  synod consume orders --key order-1042 --exact --until-end\n"
       "  synod --json consume orders -p 2 --from 2026-12-19T08:30 | jq .value");
   verb->callback([o, &env, &run] { run = [o, &env] { return Consume(env, *o); }; });
 }

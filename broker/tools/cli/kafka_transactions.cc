@@ -12,8 +12,6 @@
 namespace synod::cli {
 namespace {
 
-constexpr size_t kTransactionsPerRequest = 500;
-
 template <typename Request>
 absl::StatusOr<typename Request::Response> CallBroker(BrokerConnections& brokers, int32_t id, const Request& request,
                                                       int16_t version) {
@@ -64,42 +62,15 @@ auto AwaitCoordinator(absl::Duration timeout, const Read& read) -> decltype(read
   }
 }
 
-// Leaves out the ids that do not exist.
-absl::Status DescribeAtCoordinator(BrokerConnections& brokers, int32_t coordinator, std::vector<std::string> ids,
-                                   std::vector<KafkaTransaction>* out) {
-  const broker::protocol::DescribeTransactionsRequest request{std::move(ids)};
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallBroker(brokers, coordinator, request, 0));
-  for (const auto& found : response.transaction_states) {
-    const absl::Status status = TransactionStatus(coordinator, found.error_code);
-    if (absl::IsNotFound(status)) continue;
-    SYNOD_RETURN_IF_ERROR(status);
-    std::vector<TopicPartition> partitions;
-    for (const auto& topic : found.topics) {
-      for (const int32_t index : topic.partitions) partitions.push_back({topic.topic, index});
-    }
-    std::sort(partitions.begin(), partitions.end());
-    out->push_back({found.transactional_id, found.transaction_state, coordinator, found.producer_id,
-                    found.producer_epoch, found.transaction_timeout_ms, found.transaction_start_time_ms,
-                    std::move(partitions)});
-  }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<std::vector<KafkaTransaction>> ListAtCoordinator(BrokerConnections& brokers, int32_t coordinator,
-                                                                bool unfinished_only) {
-  broker::protocol::ListTransactionsRequest request;
-  if (unfinished_only) request.state_filters = {"Ongoing", "PrepareCommit", "PrepareAbort"};
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallBroker(brokers, coordinator, request, 0));
-  SYNOD_RETURN_IF_ERROR(TransactionStatus(coordinator, response.error_code));
-  std::vector<KafkaTransaction> transactions;
-  std::vector<std::string> ids;
-  for (const auto& listed : response.transaction_states) {
-    ids.push_back(listed.transactional_id);
-    if (ids.size() == kTransactionsPerRequest || &listed == &response.transaction_states.back())
-      SYNOD_RETURN_IF_ERROR(DescribeAtCoordinator(brokers, coordinator, std::exchange(ids, {}), &transactions));
-  }
-  if (unfinished_only) std::erase_if(transactions, [](const auto& one) { return !one.open() && !one.decided(); });
-  return transactions;
+// Calls a function of transactions.h, with the arguments that follow the coordinator.
+template <typename Request, typename... Arguments>
+absl::StatusOr<std::vector<KafkaTransaction>> AskCoordinator(BrokerConnections& brokers, int32_t coordinator,
+                                                             Request request, const Arguments&... arguments) {
+  SYNOD_ASSIGN_OR_RETURN(kafka::Transactions found, brokers.Ask(coordinator, [&](kafka::KafkaConnection& connection) {
+    return request(connection, coordinator, arguments...);
+  }));
+  SYNOD_RETURN_IF_ERROR(TransactionStatus(coordinator, found.error_code));
+  return std::move(found.transactions);
 }
 
 absl::StatusOr<int32_t> FindTransactionCoordinator(BrokerConnections& brokers, const std::string& id) {
@@ -146,8 +117,9 @@ absl::Status SendAbort(BrokerConnections& brokers, const KafkaTransaction& trans
 TransactionList ListTransactions(BrokerConnections& brokers, bool unfinished_only) {
   TransactionList list;
   for (const KafkaBroker& asked : brokers.brokers()) {
-    const auto part =
-        AwaitCoordinator(brokers.timeout(), [&] { return ListAtCoordinator(brokers, asked.id, unfinished_only); });
+    const auto part = AwaitCoordinator(brokers.timeout(), [&] {
+      return AskCoordinator(brokers, asked.id, kafka::ListTransactions, unfinished_only, SIZE_MAX);
+    });
     if (part.ok()) {
       list.transactions.insert(list.transactions.end(), part->begin(), part->end());
     } else {
@@ -162,8 +134,8 @@ TransactionList ListTransactions(BrokerConnections& brokers, bool unfinished_onl
 absl::StatusOr<KafkaTransaction> DescribeTransaction(BrokerConnections& brokers, const std::string& id) {
   return AwaitCoordinator(brokers.timeout(), [&]() -> absl::StatusOr<KafkaTransaction> {
     SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, FindTransactionCoordinator(brokers, id));
-    std::vector<KafkaTransaction> found;
-    SYNOD_RETURN_IF_ERROR(DescribeAtCoordinator(brokers, coordinator, {id}, &found));
+    SYNOD_ASSIGN_OR_RETURN(auto found,
+                           AskCoordinator(brokers, coordinator, kafka::DescribeTransactions, std::vector{id}));
     if (found.empty())
       return absl::NotFoundError("transactional ID " + id + " does not exist; `synod transaction list` lists the IDs");
     return std::move(found[0]);

@@ -7,23 +7,11 @@
 
 #include "absl/status/statusor.h"
 #include "broker/tools/cli/broker_connections.h"
+#include "broker/tools/client/transactions.h"
 
 namespace synod::cli {
 
-struct KafkaTransaction {
-  std::string id;
-  std::string state;  // Kafka's name
-  int32_t coordinator = -1;
-  int64_t producer_id = -1;
-  int16_t producer_epoch = -1;
-  int32_t timeout_ms = 0;
-  int64_t start_ms = -1;                   // -1: none has begun
-  std::vector<TopicPartition> partitions;  // sorted
-
-  bool open() const { return state == "Ongoing"; }
-  // The outcome is stored, but some participant has not applied it.
-  bool decided() const { return state.starts_with("Prepare"); }
-};
+using KafkaTransaction = kafka::Transaction;
 
 struct TransactionList {
   std::vector<KafkaTransaction> transactions;  // by id

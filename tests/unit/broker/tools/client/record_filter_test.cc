@@ -1,0 +1,63 @@
+#include "broker/tools/client/record_filter.h"
+
+#include <gtest/gtest.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "coordinator/base/random.h"
+
+namespace synod::kafka {
+namespace {
+
+using Field = std::optional<std::string>;
+
+bool FieldMeets(const Field& field, const std::string& wanted, bool exact) {
+  return field && (exact ? *field == wanted : field->find(wanted) != std::string::npos);
+}
+
+// The definition, on whole fields.
+bool RecordMeets(const std::vector<Field>& fields, const RecordFilter& filter) {
+  bool header = !filter.header;
+  for (size_t name = HeaderNameField(0); filter.header && name < fields.size(); name += 2) {
+    const size_t equals = filter.header->find('=');
+    header = header || (fields[name] == filter.header->substr(0, equals) &&
+                        (equals == std::string::npos ||
+                         FieldMeets(fields[name + 1], filter.header->substr(equals + 1), filter.exact)));
+  }
+  return header && (!filter.key || FieldMeets(fields[kKeyField], *filter.key, filter.exact)) &&
+         (!filter.value || FieldMeets(fields[kValueField], *filter.value, filter.exact));
+}
+
+TEST(RecordMatcher, FindsTheSameRecordsHoweverTheirFieldsAreCut) {
+  Random random(1);
+  const auto text = [&random](uint64_t max) {
+    std::string letters(random.Between(0, max), 'a');
+    for (char& letter : letters) letter = static_cast<char>('a' + random.Between(0, 1));
+    return letters;
+  };
+  const auto maybe = [&](const std::string& value) { return random.Between(0, 2) == 0 ? Field() : Field(value); };
+  int matches = 0;
+  for (int round = 0; round < 2000; ++round) {
+    const RecordFilter filter{maybe(text(4)), maybe(text(4)), maybe(text(1) + maybe("=" + text(3)).value_or("")),
+                              random.Between(0, 3) == 0};
+    RecordMatcher matcher(filter);
+    for (int record = 0; record < 20; ++record) {
+      std::vector<Field> fields = {maybe(text(8)), maybe(text(8))};
+      for (auto count = random.Between(0, 3); count > 0; --count) fields.insert(fields.end(), {text(2), maybe(text(5))});
+      for (size_t i = 0; i < fields.size(); ++i) {
+        for (size_t at = 0, size = 0; fields[i] && (at == 0 || at < fields[i]->size()); at += size) {
+          size = random.Between(1, 8);
+          matcher.Add(i, std::ssize(*fields[i]), fields[i]->substr(at, size));
+        }
+      }
+      ASSERT_EQ(matcher.Finish(), RecordMeets(fields, filter)) << "round " << round << ", record " << record;
+      matches += RecordMeets(fields, filter) ? 1 : 0;
+    }
+  }
+  EXPECT_GT(matches, 2000);
+}
+
+}  // namespace
+}  // namespace synod::kafka
