@@ -44,6 +44,6 @@ target_link_libraries(synod-broker PRIVATE synod_allocator)
 synod_library(tools_client tools/client PROFILE light DEPS protocol cluster model coordinator_auth coordinator_tls coordinator_client)
 synod_library(tools_console tools/console PROFILE light
   DEPS tools_client compression protocol cluster model coordinator_console coordinator_service coordinator_tree coordinator_access
-       coordinator_http coordinator_client)
+       coordinator_audit coordinator_http coordinator_client)
 synod_library(tools_cli tools/cli PROFILE light DEPS tools_client cluster access model coordinator_cli coordinator_client coordinator_auth coordinator_tls
   LIBS rdkafka)

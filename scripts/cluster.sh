@@ -263,6 +263,7 @@ write_config() {
     echo "grpcPort=$(grpc_port "$id")"
     echo "admin.serverPort=$(admin_port "$id")"
     echo "admin.console.access=write"
+    echo "admin.console.kafkaChanges=true"
     for ((other = 1; other <= servers; other++)); do
       echo "server.$other=127.0.0.1:$(peer_port "$other"):$(election_port "$other")"
     done

@@ -56,11 +56,15 @@ constexpr OperationGroup kOperationTable[] = {
     {Channel::kHttpRoute, Requirement::kIdentity,
      "GET:/api/v1/znode POST:/api/v1/znode PUT:/api/v1/znode DELETE:/api/v1/znode GET:/api/v1/znode/data "
      "GET:/api/v1/znode/children GET:/api/v1/znode/count GET:/api/v1/znode/search GET:/api/v1/znode/changes "
-     "GET:/api/v1/znode/watch GET:/api/v1/znode/lock"},
+     "GET:/api/v1/znode/watch GET:/api/v1/znode/lock PUT:/api/v1/znode/acl"},
     {Channel::kHttpRoute, Requirement::kOperator,
      "GET:/api/v1/load GET:/api/v1/subtrees GET:/api/v1/slow GET:/api/v1/sessions GET:/api/v1/session "
      "GET:/api/v1/znode/watchers GET:/api/v1/brokers GET:/api/v1/topics GET:/api/v1/topic GET:/api/v1/topic/records "
-     "GET:/api/v1/topic/tail GET:/api/v1/groups GET:/api/v1/group"},
+     "GET:/api/v1/topic/tail GET:/api/v1/groups GET:/api/v1/group GET:/api/v1/topic/record GET:/api/v1/topic/offsets "
+     "GET:/api/v1/topic/consumers GET:/api/v1/traffic GET:/api/v1/transactions"},
+    // The brokers see the console's identity, not the visitor's.
+    {Channel::kHttpRoute, Requirement::kAdministrator,
+     "POST:/api/v1/topic POST:/api/v1/topic/settings POST:/api/v1/topic/records POST:/api/v1/group/offsets"},
     // Expiry deletes ephemeral znodes whatever their ACLs say.
     {Channel::kHttpRoute, Requirement::kAdministrator, "DELETE:/api/v1/session"},
 

@@ -23,7 +23,7 @@ namespace {
 constexpr size_t kMinAdminConnections = 32, kMaxAdminConnections = 96;
 
 console::KafkaApiOptions KafkaOptionsOf(const ServerConfig& config) {
-  return {config.console.kafka_config, config.console.kafka_chroot};
+  return {config.console.kafka_config, config.console.kafka_chroot, config.console.kafka_changes};
 }
 
 // Of this server's server.N line; empty without one.
@@ -77,6 +77,7 @@ Console::Console(const ServerConfig& config, const frontdoor::commands::CommandC
       .access = console::AccessNamed(config.console.access),
       .host_names = ConsoleHostNames(config),
       .url = config.console.url,
+      .kafka_changes = config.console.kafka_changes,
       .version = process::kVersion,
       .max_data_bytes = config.max_data_bytes,
       .max_connections = std::clamp(descriptors / 8, kMinAdminConnections, kMaxAdminConnections)};

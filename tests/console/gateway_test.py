@@ -37,7 +37,7 @@ def raw(server, line, *headers, body=""):
 
 def each_level_enables_exactly_its_operations(site):
     for level in (None, "off", "read", "write"):
-        server = restart(site, {"admin.console.access": level})
+        server = restart(site, {"admin.console.access": level, "admin.console.kafkaChanges": "true"})
         api = Api(server, TOKEN)
         for method, path, needed in OPERATIONS:
             if LEVELS.index(needed) > LEVELS.index(level or "status"):
@@ -103,7 +103,7 @@ def pages_are_served_and_cached(site):
     status, page = raw(server, "GET /ui/any/view", *link, "Sec-Fetch-Dest: document")
     check(status == 200 and "script-src 'self'" in page, page)
     equal(raw(server, "GET /ui", *link, "Sec-Fetch-Dest: iframe")[0], 403, "a frame on another site")
-    script = re.search(r'src="(/ui/assets/[^"]+)"', page)[1]
+    script = re.search(r'src="\.\./\.\.(/ui/assets/[^"]+)"', page)[1]
     etag = re.search(r"ETag: (\S+)", raw(server, f"HEAD {script}")[1])[1]
     equal([raw(server, f"GET {script}", f"If-None-Match: {tag}")[0] for tag in (etag, '"old"')], [304, 200], script)
     equal(raw(server, f"GET {script}", *link, "Sec-Fetch-Dest: document")[0], 403, "a link to an asset")
@@ -172,7 +172,9 @@ def the_configuration_is_checked(site):
     for settings, code, words in (({**WRITE, "admin.serverAddress": "0.0.0.0"}, 0, "lets anybody who can reach 0.0.0.0 read and change"),
                                   ({}, 0, "console: admin.console.access=status"), ({"admin.commandURL": "/ui"}, 0, "hides a part"),
                                   ({"admin.console.access": "all"}, 1, "admin.console.access"),
-                                  ({"admin.console.url": "http://a/b"}, 1, "without a path"),
+                                  ({"admin.console.url": "http://a/b/"}, 0, "console"), ({"admin.console.url": "http://a/b?c"}, 1, "[/PATH]"),
+                                  ({"admin.console.url": "http://a/b/ui"}, 1, "must not end with /ui"),
+                                  ({"admin.console.kafkaChanges": "true"}, 0, "has no effect without"),
                                   ({"admin.console.allowedHosts": "a:80"}, 1, "without a scheme")):
         said = run("synod-coordinator", "--check-config", server.configure([server], settings).config, code=code).stdout
         check(words in said, said)

@@ -166,6 +166,20 @@ def acls_quotas_and_audit_apply(s):
     equal(audited(), [("create", "success", ["digest:alice"], "127.0.0.1")], "audit records")
 
 
+def an_acl_is_replaced_only_as_it_was_seen(s):
+    alice, entry = Api(s.servers[0], ALICE), {"scheme": "world", "id": "anyone", "permissions": "r"}
+    stat = s.api.call("POST", "/znode", path="/guarded")["stat"]
+    alice.call("PUT", "/znode/acl", json.dumps([entry, {"scheme": "auth", "id": "", "permissions": "adcwr"}]), path="/guarded", version=0,
+               czxid=stat["czxid"])
+    s.alice.sync("/")
+    equal(s.alice.get_acls("/guarded")[0], [make_acl("world", "anyone", read=True), make_digest_acl(*ALICE.split(":"), all=True)])
+    alice.fails(409, "BadVersion", "PUT", "/znode/acl", json.dumps([entry]), path="/guarded", version=0)
+    s.api.fails(403, "NoAuth", "PUT", "/znode/acl", json.dumps([entry]), path="/guarded")
+    for masked_or_invalid in (s.api.get("/znode", path="/guarded")["acl"], [], [{**entry, "scheme": "nosuch"}]):
+        alice.fails(400, "InvalidAcl", "PUT", "/znode/acl", json.dumps(masked_or_invalid), path="/guarded")
+    alice.fails(400, "BadArguments", "PUT", "/znode/acl", json.dumps([{**entry, "permissions": "rx"}]), path="/guarded")
+
+
 def a_large_parent_is_listed_searched_and_deleted(s):
     names = [f"n{number:05}" for number in range(10_001)]
     create_all(s.zk, ["/big"] + [f"/big/{name}" for name in names])
@@ -370,7 +384,8 @@ def without_a_quorum_only_local_reads_work(s):
 if __name__ == "__main__":
     sys.exit(main("console-znodes", (setup, [
         get_shows_what_zookeeper_clients_see, odd_names_and_binary_data_are_unchanged, writes_check_version_and_czxid,
-        acls_quotas_and_audit_apply, a_large_parent_is_listed_searched_and_deleted, a_subtree_of_5000_is_deleted_atomically,
+        acls_quotas_and_audit_apply, an_acl_is_replaced_only_as_it_was_seen,
+        a_large_parent_is_listed_searched_and_deleted, a_subtree_of_5000_is_deleted_atomically,
         a_watch_resumes_on_another_server, kazoo_locks_show_their_real_holders,
         other_recipes_are_recognized_by_name, curl_gets_sets_lists_and_watches]),
         *alone(setup, a_stalled_reader_is_paused_and_then_told_what_it_lost, a_server_stops_with_an_open_stream,

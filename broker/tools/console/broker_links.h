@@ -39,9 +39,9 @@ class Pending {
   bool Await(std::chrono::milliseconds time) const {
     return result_.wait_for(time) == std::future_status::ready || Now() >= deadline_;
   }
-  // Once. Unavailable at the deadline.
-  absl::StatusOr<T> Take() {
-    if (result_.wait_until(deadline_) == std::future_status::ready) return result_.get();
+  // Once. Unavailable at the deadline, or `extension` after it.
+  absl::StatusOr<T> Take(std::chrono::milliseconds extension = {}) {
+    if (result_.wait_until(deadline_ + extension) == std::future_status::ready) return result_.get();
     return absl::UnavailableError("no response in time");
   }
 

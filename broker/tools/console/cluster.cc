@@ -26,6 +26,14 @@ std::vector<TopicPartition> PartitionsOf(const std::string& name, const Topic& t
   return partitions;
 }
 
+absl::StatusOr<std::vector<TopicPartition>> ChosenPartitions(const std::string& name, const Topic& topic,
+                                                             std::optional<int32_t> partition) {
+  if (!partition) return PartitionsOf(name, topic);
+  if (topic.partitions.contains(*partition)) return std::vector<TopicPartition>{{name, *partition}};
+  return absl::NotFoundError(
+      absl::StrCat("topic ", name, " has no partition ", *partition, "; it has ", topic.partitions.size()));
+}
+
 Cluster::Cluster(Registry registry, std::shared_ptr<const kafka::KafkaSecurity> security)
     : registry_(std::move(registry)), security_(std::move(security)), links_(security_), fetch_links_(security_) {}
 
@@ -86,8 +94,8 @@ absl::StatusOr<FoundTopic> Cluster::FindTopic(const std::string& name) {
       absl::StrCat("topic \"", Printable(name), "\" does not exist, or a Kafka ACL hides it from the console"));
 }
 
-std::shared_ptr<const Sizes> Cluster::GetSizes(const Metadata& metadata) {
-  return *sizes_.Get([&] {
+std::shared_ptr<const Sizes> Cluster::GetSizes(const Metadata& metadata, std::chrono::milliseconds max_age) {
+  const auto load = [&] {
     const Query<kafka::LogDirUsage> query = [](KafkaConnection& broker) { return kafka::DescribeLogDirs(broker); };
     std::map<int32_t, Pending<kafka::LogDirUsage>> asked;
     for (const auto& [id, broker] : metadata.brokers) asked.emplace(id, links_.Submit(broker.address, query));
@@ -97,10 +105,17 @@ std::shared_ptr<const Sizes> Cluster::GetSizes(const Metadata& metadata) {
       if (absl::IsUnavailable(usage.status())) sizes.unreachable.insert(id);
       if (!usage.ok()) continue;
       Offsets& replicas = sizes.replicas[id];
-      for (kafka::LogDir& directory : usage->directories) replicas.merge(directory.replicas);
+      for (kafka::LogDir& directory : usage->directories) {
+        int64_t bytes = 0;
+        for (const auto& [partition, size] : directory.replicas) bytes += size;
+        sizes.directories[id].push_back({directory.path, directory.free_bytes, directory.total_bytes,
+                                         std::ssize(directory.replicas), bytes, directory.offline});
+        replicas.merge(directory.replicas);
+      }
     }
     return sizes;
-  });
+  };
+  return *sizes_.Get(load, max_age);
 }
 
 std::shared_ptr<const kafka::BrokerConditions> Cluster::GetConditions(const Metadata& metadata) {

@@ -15,8 +15,16 @@
 
 namespace synod::console::topics {
 
+struct LogDirSummary {
+  std::string path;
+  int64_t free_bytes = -1, total_bytes = -1;  // -1: unknown
+  int64_t replicas = 0, size_bytes = 0;
+  bool offline = false;
+};
+
 struct Sizes {
   std::map<int32_t, Offsets> replicas;  // bytes, by broker; one that did not tell is missing
+  std::map<int32_t, std::vector<LogDirSummary>> directories;
   std::set<int32_t> unreachable;
 
   // Of the leader's replica.
@@ -43,7 +51,7 @@ class Cluster {
   Shared<Metadata> GetMetadata(std::chrono::milliseconds max_age = kCacheTime);
   // Also NotFound.
   absl::StatusOr<FoundTopic> FindTopic(const std::string& name);
-  std::shared_ptr<const Sizes> GetSizes(const Metadata& metadata);
+  std::shared_ptr<const Sizes> GetSizes(const Metadata& metadata, std::chrono::milliseconds max_age = kCacheTime);
   std::shared_ptr<const kafka::BrokerConditions> GetConditions(const Metadata& metadata);
   std::shared_ptr<const TopicDetails> GetDetails(const std::string& name, const FoundTopic& found);
   // One request to each leader; `time` as for ListOffsets.
@@ -51,7 +59,7 @@ class Cluster {
                           Isolation isolation = Isolation::kReadUncommitted);
 
   BrokerLinks& links() { return links_; }
-  // Fetches have their own connections, so that they do not delay the other requests.
+  // Fetches and changes have their own connections, so that they do not delay the other requests.
   BrokerLinks& fetch_links() { return fetch_links_; }
   void CloseIdle();
   void Stop();
@@ -71,5 +79,8 @@ class Cluster {
 };
 
 std::vector<TopicPartition> PartitionsOf(const std::string& name, const Topic& topic);
+// One partition, or all. NotFound.
+absl::StatusOr<std::vector<TopicPartition>> ChosenPartitions(const std::string& name, const Topic& topic,
+                                                             std::optional<int32_t> partition);
 
 }  // namespace synod::console::topics

@@ -44,7 +44,8 @@ broker::GroupLag TotalLag(const Metadata& metadata, const std::set<TopicPartitio
 
 // Keeps no group's offsets. It returns what it has before the caller stops waiting.
 absl::StatusOr<GroupSummaryMap> Summarize(KafkaConnection& coordinator, const std::vector<std::string>& names,
-                                          const Metadata& metadata, const LogBounds& logs, Time deadline) {
+                                          const Metadata& metadata, const LogBounds& logs,
+                                          const std::string& only_topic, Time deadline) {
   GroupSummaryMap groups;
   for (size_t first = 0; first < names.size() && Now() < deadline; first += kGroupsPerRequest) {
     const auto batch = std::span(names).subspan(first, std::min(kGroupsPerRequest, names.size() - first));
@@ -57,6 +58,7 @@ absl::StatusOr<GroupSummaryMap> Summarize(KafkaConnection& coordinator, const st
       GroupSummary& group = groups[name];
       std::set<TopicPartition> partitions = std::move(assigned[name]);
       for (const auto& [partition, offset] : committed) partitions.insert(partition);
+      if (!only_topic.empty()) std::erase_if(partitions, [&](const auto& one) { return one.topic != only_topic; });
       group.lag = TotalLag(metadata, partitions, committed, logs);
       for (const TopicPartition& partition : partitions) {
         if (group.topics.size() < kMaxSummaryTopics) group.topics.insert(partition.topic);
@@ -120,10 +122,19 @@ Shared<Groups::Listing> Groups::List(const Metadata& metadata, std::chrono::mill
 }
 
 Shared<GroupSummaries> Groups::Summaries() {
-  return summaries_.Get([this] { return LoadSummaries(); });
+  return summaries_.Get([this] { return LoadSummaries(""); });
 }
 
-absl::StatusOr<GroupSummaries> Groups::LoadSummaries() {
+Shared<GroupSummaries> Groups::ConsumersOf(const std::string& topic) {
+  return consumers_.Get(topic, [&]() -> absl::StatusOr<GroupSummaries> {
+    SYNOD_RETURN_IF_ERROR(cluster_.FindTopic(topic).status());
+    SYNOD_ASSIGN_OR_RETURN(GroupSummaries all, LoadSummaries(topic));
+    std::erase_if(all.groups, [](const auto& entry) { return entry.second.topics.empty(); });
+    return all;
+  });
+}
+
+absl::StatusOr<GroupSummaries> Groups::LoadSummaries(const std::string& only_topic) {
   SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster_.GetMetadata());
   SYNOD_ASSIGN_OR_RETURN(const auto listing, List(*metadata, kCacheTime));
   GroupSummaries all;
@@ -140,6 +151,7 @@ absl::StatusOr<GroupSummaries> Groups::LoadSummaries() {
   if (by_address.empty()) return all;
   std::vector<TopicPartition> partitions;
   for (const auto& [name, topic] : metadata->topics) {
+    if (!only_topic.empty() && name != only_topic) continue;
     for (const auto& [id, partition] : topic.partitions) partitions.push_back({name, id});
   }
   const auto logs = std::make_shared<const LogBounds>(BoundsOf(*metadata, partitions));
@@ -147,14 +159,15 @@ absl::StatusOr<GroupSummaries> Groups::LoadSummaries() {
   std::list<Pending<GroupSummaryMap>> asked;
   for (auto& entry : by_address) {
     asked.push_back(cluster_.links().Submit<GroupSummaryMap>(
-        entry.first, [names = std::move(entry.second), metadata, logs, deadline](KafkaConnection& coordinator) {
-          return Summarize(coordinator, names, *metadata, *logs, deadline);
+        entry.first,
+        [names = std::move(entry.second), metadata, logs, only_topic, deadline](KafkaConnection& coordinator) {
+          return Summarize(coordinator, names, *metadata, *logs, only_topic, deadline);
         }));
   }
   size_t described = 0;
   for (Pending<GroupSummaryMap>& pending : asked) {
     for (auto& [name, group] : pending.Take().value_or(GroupSummaryMap())) {
-      AddSample(name, group.lag.total());
+      if (only_topic.empty()) AddSample(name, group.lag.total());
       group.state = all.groups[name].state;
       group.group_protocol = all.groups[name].group_protocol;
       all.groups[name] = std::move(group);

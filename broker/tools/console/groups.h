@@ -56,6 +56,8 @@ class Groups {
   explicit Groups(Cluster* cluster) : cluster_(*cluster) {}
 
   Shared<GroupSummaries> Summaries();
+  // The groups with a commit or a member in the topic, and their lag in it alone.
+  Shared<GroupSummaries> ConsumersOf(const std::string& topic);
   // Also makes Sample follow the group. NotFound.
   Shared<GroupDetails> View(const std::string& name);
   std::vector<LagSample> History(const std::string& name);
@@ -69,7 +71,7 @@ class Groups {
   };
 
   Shared<Listing> List(const Metadata& metadata, std::chrono::milliseconds max_age);
-  absl::StatusOr<GroupSummaries> LoadSummaries();
+  absl::StatusOr<GroupSummaries> LoadSummaries(const std::string& only_topic);  // empty: all
   Shared<GroupDetails> Details(const std::string& name);
   absl::StatusOr<GroupDetails> LoadDetails(const std::string& name);
   absl::StatusOr<int32_t> CoordinatorOf(const Metadata& metadata, const std::string& name, kafka::ListedGroup* listed);
@@ -79,6 +81,7 @@ class Groups {
   Cluster& cluster_;
   Cached<Listing> listing_;
   Cached<GroupSummaries> summaries_;
+  CachedByName<GroupSummaries> consumers_;
   CachedByName<GroupDetails> details_;
   Time next_full_sample_;  // Sample's own
 

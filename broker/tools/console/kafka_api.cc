@@ -1,26 +1,32 @@
 #include "broker/tools/console/kafka_api.h"
 
 #include <condition_variable>
-#include <limits>
 #include <mutex>
 #include <nlohmann/json.hpp>
+#include <semaphore>
 #include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/tools/console/change_request.h"
 #include "broker/tools/console/groups.h"
 #include "broker/tools/console/records.h"
+#include "broker/tools/console/tail.h"
 #include "broker/tools/console/views.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/znode_path.h"
+#include "coordinator/runtime/audit/log.h"
 #include "coordinator/server/console/parameters.h"
+#include "coordinator/server/service/admin/audit_records.h"
+#include "coordinator/server/service/service.h"
 
 namespace synod::console {
 namespace {
 
 constexpr std::chrono::minutes kClientIdleTime{15};
 constexpr std::chrono::seconds kSampleInterval{2};
+constexpr int64_t kDefaultScanBytes = 16 << 20, kMaxScanBytes = 64 << 20;
 
 absl::StatusOr<std::shared_ptr<const kafka::KafkaSecurity>> ReadKafkaConfig(const std::string& path) {
   auto security = kafka::ReadSecurity(path);
@@ -34,15 +40,31 @@ absl::StatusOr<std::shared_ptr<const kafka::KafkaSecurity>> ReadKafkaConfig(cons
 // All that the console holds while it is in use.
 struct KafkaClient {
   KafkaClient(topics::Registry registry, std::shared_ptr<const kafka::KafkaSecurity> security)
-      : cluster(std::move(registry), std::move(security)), groups(&cluster) {}
+      : cluster(std::move(registry), std::move(security)), groups(&cluster), traffic(&cluster) {}
 
   topics::Cluster cluster;
   topics::Groups groups;
+  topics::Traffic traffic;
+};
+
+// Limits how many expensive requests run at once.
+class Slots {
+ public:
+  explicit Slots(ptrdiff_t count) : free_(count) {}
+
+  // Held until the result is released. Null if none becomes free within a moment.
+  std::shared_ptr<Slots> Take() {
+    if (!free_.try_acquire_for(std::chrono::seconds(2))) return nullptr;
+    return {this, [](Slots* slots) { slots->free_.release(); }};
+  }
+
+ private:
+  std::counting_semaphore<> free_;
 };
 
 topics::RecordSource ReadRecordSource(Parameters& parameters) {
   const bool committed = parameters.Choice("isolation", {"read_committed", "read_uncommitted"}) == 0;
-  return {parameters.RequiredText("name"), parameters.Integer("partition", 0, std::numeric_limits<int32_t>::max()),
+  return {parameters.RequiredText("name"), topics::ReadPartition(parameters),
           committed ? kafka::Isolation::kReadCommitted : kafka::Isolation::kReadUncommitted};
 }
 
@@ -78,13 +100,89 @@ class BrokersApi final : public KafkaApi {
   http::Response Records(const Call& call) {
     Parameters parameters(call.request);
     const topics::RecordSource source = ReadRecordSource(parameters);
-    const auto offset = parameters.Integer("offset", 0, std::numeric_limits<int64_t>::max());
-    const auto time_ms = parameters.Integer("time_ms", 0, std::numeric_limits<int64_t>::max());
-    const auto limit = static_cast<size_t>(parameters.Integer("limit", 1, 500).value_or(50));
+    const std::optional<std::string> after = parameters.Text("after"), before = parameters.Text("before");
+    const topics::PageRequest page{
+        parameters.Integer("offset", 0, INT64_MAX),
+        parameters.Integer("time_ms", 0, INT64_MAX),
+        after ? topics::ParsePageCursor(*after) : std::nullopt,
+        before ? topics::ParsePageCursor(*before) : std::nullopt,
+        static_cast<size_t>(parameters.Integer("limit", 1, 500).value_or(50)),
+        {parameters.Text("key"), parameters.Text("value"), parameters.Text("header"), parameters.Flag("exact")},
+        parameters.Integer("scan_bytes", 1, kMaxScanBytes).value_or(kDefaultScanBytes)};
     if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
-    if (offset && time_ms) return Failure(400, "BadArguments", "give either offset or time_ms, not both");
-    return Respond(call,
-                   [&](KafkaClient& client) { return RecordsView(client.cluster, source, offset, time_ms, limit); });
+    if (int{page.offset.has_value()} + page.time_ms.has_value() + after.has_value() + before.has_value() > 1)
+      return Failure(400, "BadArguments", "give only one of offset, time_ms, after and before");
+    if ((after && !page.after) || (before && !page.before))
+      return Failure(400, "BadArguments", "after and before take the `newer` and `older` of an earlier response");
+    const std::shared_ptr<Slots> slot = page.filter.empty() ? nullptr : searches_.Take();
+    if (!page.filter.empty() && slot == nullptr)
+      return Failure(503, "Overloaded", "this server is busy with another search; try again, or use another server");
+    return Respond(call, [&](KafkaClient& client) { return RecordsView(client.cluster, source, page); });
+  }
+
+  http::Response Download(const Call& call) {
+    Parameters parameters(call.request);
+    const std::string name = parameters.RequiredText("name");
+    const std::optional<int32_t> partition = topics::ReadPartition(parameters);
+    const auto offset = parameters.Integer("offset", 0, INT64_MAX);
+    const auto header = static_cast<size_t>(parameters.Integer("header", 0, INT32_MAX).value_or(0));
+    const size_t fields[] = {kafka::kValueField, kafka::kKeyField, kafka::HeaderValueField(header)};
+    const size_t field = fields[parameters.Choice("part", {"value", "key", "header"})];
+    if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
+    if (!partition || !offset) return Failure(400, "BadArguments", "the parameters partition and offset are required");
+    const std::shared_ptr<Slots> slot = downloads_.Take();
+    if (slot == nullptr)
+      return Failure(503, "Overloaded", "this server is busy with other downloads; try again, or use another server");
+    const auto client = Acquire(call.loop);
+    auto stored = client.ok() ? topics::StoredField::Open((*client)->cluster, {name, *partition}, *offset, field)
+                              : client.status();
+    if (!stored.ok()) return topics::ErrorResponse(stored.status());
+    http::Response response{200, "", "application/octet-stream", {{"Content-Disposition", "attachment"}}};
+    response.stream = [slot, stored = std::make_shared<const topics::StoredField>(*std::move(stored))](
+                          http::BodyWriter& writer) { stored->Write(writer); };
+    return response;
+  }
+
+  http::Response OffsetsAtTime(const Call& call) {
+    Parameters parameters(call.request);
+    const std::string name = parameters.RequiredText("name");
+    const int64_t time_ms = parameters.Integer("time_ms", 0, INT64_MAX).value_or(0);
+    if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
+    return Respond(call, [&](KafkaClient& client) { return OffsetsView(client.cluster, name, time_ms); });
+  }
+
+  http::Response Traffic(const Call& call) {
+    Parameters parameters(call.request);
+    const std::string name = parameters.Text("name").value_or("");
+    if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
+    return Respond(call, [&](KafkaClient& client) { return TrafficView(client.cluster, client.traffic, name); });
+  }
+
+  // The brokers see only the console's identity, so this server's audit log names the visitor (A17).
+  http::Response Change(const Call& call, absl::StatusOr<topics::Change> (*read)(Parameters&, const Json&)) {
+    if (!options_.changes) {
+      return Failure(403, "Disabled",
+                     "changing topics and groups needs admin.console.kafkaChanges=true in the server's configuration");
+    }
+    Parameters parameters(call.request);
+    const absl::StatusOr<topics::Change> change = read(parameters, BodyJson(call.request));
+    if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
+    if (!change.ok()) return topics::ErrorResponse(change.status());
+    return Respond(call, [&](KafkaClient& client) -> absl::StatusOr<Json> {
+      audit::Sink* const sink = service_->audit();
+      if (sink == nullptr) return change->run(client.cluster, client.groups);
+      audit::Record record = service::AuditRecord(change->operation, audit::Result::kInvoked, call.identities);
+      record.resource = change->resource;
+      record.detail = change->detail;
+      if (const absl::Status written = audit::WriteAndWait(sink, record); !written.ok())
+        return absl::UnavailableError(absl::StrCat("nothing was changed, because ", written.message()));
+      absl::StatusOr<Json> body = change->run(client.cluster, client.groups);
+      record.result = body.ok() ? audit::Result::kSuccess : audit::Result::kFailure;
+      if (!body.ok()) record.detail = std::string(body.status().message());
+      if (body.ok() && !body->empty()) record.detail = body->dump();
+      sink->Write(std::move(record));
+      return body;
+    });
   }
 
   http::Response Tail(const Call& call) {
@@ -138,6 +236,7 @@ class BrokersApi final : public KafkaApi {
     while (!wake_.wait_for(lock, kSampleInterval, [this] { return stopped_; }) &&
            topics::Now() - used_ < kClientIdleTime) {
       lock.unlock();
+      client.traffic.Sample();
       client.groups.Sample();
       client.cluster.CloseIdle();
       lock.lock();
@@ -147,6 +246,8 @@ class BrokersApi final : public KafkaApi {
 
   service::Service* const service_;
   const KafkaApiOptions options_;
+  Slots searches_{1};
+  Slots downloads_{2};  // each holds a batch of up to 20 MiB
   std::mutex mutex_;
   std::condition_variable wake_;
   bool stopped_ = false;
@@ -168,14 +269,28 @@ std::vector<Endpoint> BrokersApi::Endpoints() {
   const auto get = [](const char* path, std::function<http::Response(const Call&)> handle, bool streams = false) {
     return Endpoint{"GET", absl::StrCat("/api/v1", path), Access::kRead, std::move(handle), streams};
   };
+  const auto change = [this](const char* method, const char* path, auto read) {
+    return Endpoint{method, absl::StrCat("/api/v1", path), Access::kWrite,
+                    [this, read](const Call& call) { return Change(call, read); }};
+  };
   return {
+      change("POST", "/topic", topics::ReadCreateTopic),
+      change("POST", "/topic/settings", topics::ReadAlterSettings),
+      change("POST", "/topic/records", topics::ReadProduce),
+      change("POST", "/group/offsets", topics::ReadCommitOffsets),
       get("/brokers", Handler(false, [](KafkaClient& client, Name) { return BrokersView(client.cluster); })),
       get("/topics", Handler(false, [](KafkaClient& client, Name) { return TopicsView(client.cluster); })),
       get("/topic", Handler(true, [](KafkaClient& client, Name name) { return TopicView(client.cluster, name); })),
       get("/topic/records", [this](const Call& call) { return Records(call); }),
       get(
           "/topic/tail", [this](const Call& call) { return Tail(call); }, /*streams=*/true),
-      get("/groups", Handler(false, [](KafkaClient& client, Name) { return GroupsView(client.groups); })),
+      get("/groups", Handler(false, [](KafkaClient& client, Name) { return GroupsView(client.groups.Summaries()); })),
+      get("/topic/consumers",
+          Handler(true, [](KafkaClient& client, Name name) { return GroupsView(client.groups.ConsumersOf(name)); })),
+      get("/topic/record", [this](const Call& call) { return Download(call); }),
+      get("/topic/offsets", [this](const Call& call) { return OffsetsAtTime(call); }),
+      get("/traffic", [this](const Call& call) { return Traffic(call); }),
+      get("/transactions", Handler(false, [](KafkaClient& client, Name) { return TransactionsView(client.cluster); })),
       get("/group", Handler(true, [](KafkaClient& client, Name name) { return GroupView(client.groups, name); })),
   };
 }

@@ -1,4 +1,4 @@
-// The console's read-only client of the brokers. It has no thread or connection before the first request, or after 15
+// The console's client of the brokers. It has no thread or connection before the first request, or after 15
 // minutes without one.
 #pragma once
 

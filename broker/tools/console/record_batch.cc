@@ -22,31 +22,32 @@ class RecordStream {
  public:
   using Field = std::optional<Excerpt>;
 
-  RecordStream(broker::Codec codec, std::string_view records) {
-    if (codec == broker::Codec::kNone) {
+  // Records before offset `from` have no headers, and are not given to `sink`.
+  RecordStream(const broker::BatchHeader& batch, std::string_view records, int64_t from, const FieldSink& sink)
+      : batch_(batch), from_(from), sink_(sink) {
+    if (batch.codec() == broker::Codec::kNone) {
       piece_ = records;
     } else {
-      codecs_.Begin(codec, records);
+      codecs_.Begin(batch.codec(), records);
     }
   }
 
-  // Reads the next record. It has headers only if its offset is at least `from`.
-  bool Next(const broker::BatchHeader& batch, int64_t from, Record* record) {
+  bool Next(Record* record) {
     int32_t length = 0;
     end_ = broker::log::kMaxUnpackedBytes;
     if (!Int(&length) || length < 0 || static_cast<size_t>(length) > left()) return false;
     end_ = position_ + static_cast<size_t>(length);
     kept_ = kKeptValueBytes;
-    broker::Record deltas;
-    if (!Consume(1) || !broker::ReadRecordFields(*this, &deltas, &record->key, &record->value).empty()) return false;
-    record->time_ms = deltas.timestamp(batch);
-    record->offset = static_cast<int64_t>(static_cast<uint64_t>(batch.base_offset) + deltas.offset_delta);
+    field_ = 0;
+    if (!Consume(1) || !broker::ReadRecordFields(*this, &deltas_, &record->key, &record->value).empty()) return false;
+    record->time_ms = deltas_.timestamp(batch_);
+    record->offset = offset();
     kept_ = kKeptHeaderBytes;
-    const auto add = [record](Field& name, Field& value) {
-      record->headers.push_back({std::move(name->bytes), std::move(value)});
-      return record->headers.size() < kKeptHeaders;
+    const auto add = [this, record](Field& name, Field& value) {
+      if (record->headers.size() < kKeptHeaders) record->headers.push_back({std::move(name->bytes), std::move(value)});
+      return record->headers.size() < kKeptHeaders || sink_ != nullptr;
     };
-    return (record->offset < from || broker::VisitHeaders(*this, add).empty()) && Consume(left());
+    return (record->offset < from_ || broker::VisitHeaders(*this, add).empty()) && Consume(left());
   }
 
   size_t left() const { return end_ - position_; }
@@ -55,15 +56,27 @@ class RecordStream {
   bool Bytes(Field* field) {
     int32_t size = 0;
     if (!Int(&size)) return false;
+    const size_t number = field_++;
     if (size < 0) return size == -1;
-    *field = Excerpt{"", size};
-    const size_t kept = std::min(static_cast<size_t>(size), kept_);
-    return Consume(kept, &(*field)->bytes) && Consume(static_cast<size_t>(size) - kept);
+    std::string& kept = field->emplace(Excerpt{"", size}).bytes;
+    const auto take = [&](std::string_view part) {
+      kept.append(part.substr(0, kept_ - kept.size()));
+      if (sink_ != nullptr && offset() >= from_) sink_(number, size, part);
+    };
+    if (size == 0) take("");
+    return Consume(static_cast<size_t>(size), take);
   }
 
  private:
-  // Appends to `out`, unless that is null.
-  bool Consume(size_t count, std::string* out = nullptr) {
+  int64_t offset() const {
+    return static_cast<int64_t>(static_cast<uint64_t>(batch_.base_offset) + deltas_.offset_delta);
+  }
+
+  bool Consume(size_t count) {
+    return Consume(count, [](std::string_view) {});
+  }
+  template <typename Take>
+  bool Consume(size_t count, const Take& take) {
     if (count > left()) return false;
     for (position_ += count; count > 0;) {
       if (piece_.empty()) {
@@ -72,7 +85,7 @@ class RecordStream {
         piece_ = {buffer_.data(), size};
       }
       const std::string_view part = piece_.substr(0, count);
-      if (out != nullptr) out->append(part);
+      take(part);
       piece_.remove_prefix(part.size());
       count -= part.size();
     }
@@ -82,17 +95,23 @@ class RecordStream {
   // A varint may span two pieces.
   std::string TakeVarint() {
     std::string bytes;
-    while (bytes.size() < 10 && Consume(1, &bytes) && (bytes.back() & 0x80) != 0) {
+    const auto append = [&bytes](std::string_view part) { bytes.append(part); };
+    while (bytes.size() < 10 && Consume(1, append) && (bytes.back() & 0x80) != 0) {
     }
     return bytes;
   }
 
+  const broker::BatchHeader& batch_;
+  const int64_t from_;
+  const FieldSink& sink_;
   broker::log::Codecs codecs_{kMaxZstdWindowLog};
   std::string buffer_;
   std::string_view piece_;  // not consumed yet
   size_t position_ = 0;
-  size_t end_ = 0;   // of the record
-  size_t kept_ = 0;  // of each field
+  size_t end_ = 0;    // of the record
+  size_t kept_ = 0;   // of each field
+  size_t field_ = 0;  // the number of the next one
+  broker::Record deltas_;
 };
 
 }  // namespace
@@ -115,16 +134,16 @@ std::optional<RecordBatch> RecordBatch::Take(std::string_view* bytes) {
   return batch;
 }
 
-absl::Status RecordBatch::Read(int64_t from, const std::function<bool(Record)>& visit) const {
+absl::Status RecordBatch::Read(int64_t from, const std::function<bool(Record)>& visit, const FieldSink& sink) const {
   const auto undecodable = [this] {
     return absl::DataLossError(absl::StrCat("the batch at offset ", header_.base_offset, " cannot be decoded"));
   };
   if (!header_.Fault().empty()) return undecodable();
   if ((header_.attributes & broker::BatchHeader::kControl) != 0 || end_offset() <= from) return absl::OkStatus();
-  RecordStream stream(header_.codec(), records_);
+  RecordStream stream(header_, records_, from, sink);
   for (int32_t i = 0; i < header_.record_count; ++i) {
     Record record;
-    if (!stream.Next(header_, from, &record)) return undecodable();
+    if (!stream.Next(&record)) return undecodable();
     if (record.offset >= from && !visit(std::move(record))) break;
   }
   return absl::OkStatus();

@@ -32,6 +32,9 @@ struct Record {
   size_t Bytes() const;
 };
 
+// Is given every byte of a record before the record is visited, as kafka::RecordMatcher::Add is.
+using FieldSink = std::function<void(size_t field, int64_t size, std::string_view piece)>;
+
 class RecordBatch {
  public:
   // Removes the first batch from `bytes`. Nullopt if that is not a whole batch.
@@ -40,7 +43,7 @@ class RecordBatch {
   const broker::BatchHeader& header() const { return header_; }
   int64_t end_offset() const { return header_.Fault().empty() ? header_.next_offset() : 0; }
   // Calls `visit` for the records from offset `from` on, until it returns false. DataLoss: the batch cannot be decoded.
-  absl::Status Read(int64_t from, const std::function<bool(Record)>& visit) const;
+  absl::Status Read(int64_t from, const std::function<bool(Record)>& visit, const FieldSink& sink = nullptr) const;
 
  private:
   broker::BatchHeader header_;

@@ -5,9 +5,11 @@
 #include <limits>
 #include <list>
 #include <optional>
+#include <thread>
 #include <tuple>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::console::topics {
@@ -17,6 +19,9 @@ constexpr size_t kMaxPageBytes = 2 << 20;
 constexpr size_t kPartitionsPerFetch = 500;
 constexpr std::chrono::milliseconds kReadTime{4000};
 constexpr std::chrono::milliseconds kDecodeTime{500};  // for one fetch; a batch that was begun is finished
+
+// A window that is left unfinished is read again by the next request of a search.
+constexpr int64_t kMaxSearchWindow = 16384;
 
 // Time, partition and offset. The time is adjusted so that it never decreases within a partition.
 using Rank = std::tuple<int64_t, int32_t, int64_t>;
@@ -86,17 +91,19 @@ struct Cursor {
   int64_t floor = 0;  // no window begins before it
   OffsetRange window;
   int64_t next = 0;
+  int64_t finished_from = 0;                           // the start of the windows that were read to their end
   int64_t time = std::numeric_limits<int64_t>::min();  // the latest in this window so far
   std::optional<Rank> earliest;                        // of the records in this window
   std::optional<Rank> ceiling;                         // of the records in the windows before, which lie after it
   absl::Status status;
 
   // Starts the next window if this one is finished. False if nothing is left to read.
-  bool Continue(const Selection& selection) {
+  bool Continue(const Selection& selection, int64_t max_window) {
     if (next < window.end) return true;
+    finished_from = window.first;
     if (earliest) ceiling = earliest;
     if (window.first <= floor || (ceiling && !selection.Admits(*ceiling))) return false;
-    const int64_t size = std::min(window.end - window.first, std::numeric_limits<int64_t>::max() / 4) * 4;
+    const int64_t size = std::min(window.end - window.first, max_window / 4) * 4;
     window = {std::max(floor, window.first - size), window.first};
     next = window.first;
     time = std::numeric_limits<int64_t>::min();
@@ -109,9 +116,11 @@ struct Cursor {
 struct Round {
   std::map<int32_t, Cursor> cursors;
   Selection selection;
+  int64_t bytes = 0;
 };
 
-void Decode(const FetchedPartition& fetched, Time deadline, Cursor* cursor, Selection* selection) {
+void Decode(const FetchedPartition& fetched, const kafka::RecordFilter& filter, Time deadline, Cursor* cursor,
+            Selection* selection) {
   if (absl::IsOutOfRange(fetched.status)) {
     // Retention or a truncation has removed records since the range was looked up.
     const bool before_start = fetched.start_offset > cursor->next;
@@ -120,7 +129,10 @@ void Decode(const FetchedPartition& fetched, Time deadline, Cursor* cursor, Sele
     return;
   }
   cursor->status = fetched.status;
+  kafka::RecordMatcher matcher(filter);
+  const FieldSink sink = filter.empty() ? nullptr : FieldSink(std::bind_front(&kafka::RecordMatcher::Add, &matcher));
   const auto visit = [&](Record record) {
+    const bool matches = matcher.Finish();
     if (record.offset >= cursor->window.end) return false;
     record.partition = fetched.partition;
     cursor->time = std::max(cursor->time, record.time_ms);
@@ -131,7 +143,7 @@ void Decode(const FetchedPartition& fetched, Time deadline, Cursor* cursor, Sele
       cursor->next = cursor->window.end;
       return false;
     }
-    selection->Offer(rank, std::move(record));
+    if (matches) selection->Offer(rank, std::move(record));
     return true;
   };
   std::string_view bytes = fetched.batches;
@@ -140,19 +152,20 @@ void Decode(const FetchedPartition& fetched, Time deadline, Cursor* cursor, Sele
     const std::optional<RecordBatch> batch = RecordBatch::Take(&bytes);
     if (!batch) break;
     const bool skipped = batch->header().Fault().empty() && aborted.Skips(batch->header());
-    if (!skipped) cursor->status = batch->Read(cursor->next, visit);
+    if (!skipped) cursor->status = batch->Read(cursor->next, visit, sink);
     cursor->next = std::max(cursor->next, batch->end_offset());
   }
 }
 
-absl::StatusOr<Round> RunRound(KafkaConnection& leader, const std::string& topic, Isolation isolation, Round round) {
+absl::StatusOr<Round> RunRound(KafkaConnection& leader, const RecordQuery& query, Round round) {
   std::map<int32_t, int64_t> offsets;
   for (const auto& [id, cursor] : round.cursors) offsets[id] = cursor.next;
   std::optional<Time> deadline;
-  SYNOD_RETURN_IF_ERROR(Fetch(leader, topic, offsets, isolation, [&](const FetchedPartition& fetched) {
+  SYNOD_RETURN_IF_ERROR(Fetch(leader, query.topic, offsets, query.isolation, [&](const FetchedPartition& fetched) {
     if (!deadline) deadline = Now() + kDecodeTime;
+    round.bytes += std::ssize(fetched.batches);
     const auto cursor = round.cursors.find(fetched.partition);
-    if (cursor != round.cursors.end()) Decode(fetched, *deadline, &cursor->second, &round.selection);
+    if (cursor != round.cursors.end()) Decode(fetched, query.filter, *deadline, &cursor->second, &round.selection);
   }));
   return round;
 }
@@ -167,43 +180,80 @@ std::map<int32_t, Cursor> FirstCursors(const RecordQuery& query) {
     cursor.floor = range.first;
     cursor.window = {query.last ? std::max(range.first, range.end - share) : range.first, range.end};
     cursor.next = cursor.window.first;
+    cursor.finished_from = range.end;
   }
   return cursors;
+}
+
+// By the address of the leader.
+std::map<std::string, Round> NextRounds(const Metadata& metadata, const std::string& topic,
+                                        const std::map<int32_t, Cursor>& cursors) {
+  std::map<std::string, Round> rounds;
+  for (const auto& [id, cursor] : cursors) {
+    Round& round = rounds[metadata.LeaderAddress({topic, id})];
+    if (round.cursors.size() < kPartitionsPerFetch) round.cursors[id] = cursor;
+  }
+  return rounds;
 }
 
 }  // namespace
 
 RecordPage ReadRecords(Cluster& cluster, const Metadata& metadata, const RecordQuery& query) {
+  const bool search = !query.filter.empty();
+  const int64_t max_window = search ? kMaxSearchWindow : std::numeric_limits<int64_t>::max();
+  const auto shared_query = std::make_shared<const RecordQuery>(query);
   RecordPage page;
   Selection selection(query.limit, query.last);
   std::map<int32_t, Cursor> cursors = FirstCursors(query);
-  for (const Time deadline = Now() + kReadTime; !cursors.empty() && Now() < deadline;) {
-    std::map<std::string, Round> rounds;
-    for (const auto& [id, cursor] : cursors) {
-      Round& round = rounds[metadata.LeaderAddress({query.topic, id})];
-      if (round.cursors.size() < kPartitionsPerFetch) round.cursors[id] = cursor;
-    }
+  const Time deadline = Now() + kReadTime;
+  const auto may_scan = [&] {
+    // Backward, a request that finishes no window makes no progress.
+    const auto begun = [&](const auto& entry) { return entry.second.finished_from < query.ranges.at(entry.first).end; };
+    return !search || page.scanned_bytes < query.scan_bytes ||
+           (query.last && std::none_of(cursors.begin(), cursors.end(), begun));
+  };
+  while (!cursors.empty() && Now() < deadline && may_scan()) {
+    std::map<std::string, Round> rounds = NextRounds(metadata, query.topic, cursors);
     std::list<Pending<Round>> asked;
     for (auto& entry : rounds) {
       entry.second.selection = selection.Fork();
+      const Time start = Now();
       asked.push_back(cluster.fetch_links().Submit<Round>(
-          entry.first, [topic = query.topic, isolation = query.isolation, round = entry.second](
-                           KafkaConnection& leader) { return RunRound(leader, topic, isolation, round); }));
+          entry.first, [shared_query, round = entry.second](KafkaConnection& leader) {
+            return RunRound(leader, *shared_query, round);
+          }));
+      // A search may last for minutes. It takes at most half of a core, and leaves the rest to the ensemble.
+      if (search && asked.back().Await(kDecodeTime)) std::this_thread::sleep_for(Now() - start);
     }
     for (Pending<Round>& pending : asked) {
       absl::StatusOr<Round> done = pending.Take();
-      if (done.ok()) selection.Merge(std::move(done->selection));
+      if (done.ok()) {
+        selection.Merge(std::move(done->selection));
+        page.scanned_bytes += done->bytes;
+      }
       for (const auto& [id, before] : rounds[pending.address()].cursors) {
-        if (done.ok()) cursors[id] = done->cursors[id];
-        const absl::Status status = done.ok() ? cursors[id].status : done.status();
+        Cursor& cursor = cursors[id] = done.ok() ? done->cursors[id] : before;
+        const absl::Status status = done.ok() ? cursor.status : done.status();
         if (!status.ok()) page.failures[id] = status;
-        if (!status.ok() || !cursors[id].Continue(selection)) cursors.erase(id);
+        const bool continues = status.ok() && cursor.Continue(selection, max_window);
+        page.reached[id] = query.last ? cursor.finished_from : std::min(cursor.next, cursor.window.end);
+        if (!continues) cursors.erase(id);
       }
     }
   }
-  page.cut_short = !cursors.empty() || selection.cut_by_bytes();
+  page.cut_by_bytes = selection.cut_by_bytes();
+  page.cut_short = !cursors.empty() || page.cut_by_bytes;
   page.records = selection.TakeRecords();
   return page;
+}
+
+absl::Status CheckReadable(const std::string& topic, const RecordPage& page) {
+  for (const auto& [id, status] : page.failures) {
+    if (!absl::IsPermissionDenied(status)) continue;
+    return absl::PermissionDeniedError(
+        absl::StrCat("the console may not read topic ", topic, "; add a Kafka ACL, or set admin.console.kafkaConfig"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace synod::console::topics

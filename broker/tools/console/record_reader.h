@@ -3,13 +3,21 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "broker/tools/client/record_filter.h"
 #include "broker/tools/console/cluster.h"
 #include "broker/tools/console/record_batch.h"
 
 namespace synod::console::topics {
+
+struct RecordSource {
+  std::string topic;
+  std::optional<int32_t> partition;  // nullopt: all
+  Isolation isolation = Isolation::kReadCommitted;
+};
 
 struct OffsetRange {
   int64_t first = 0, end = 0;
@@ -22,15 +30,24 @@ struct RecordQuery {
   size_t limit = 0;
   bool last = false;  // the last records of the ranges, not the first
   Isolation isolation = Isolation::kReadCommitted;
+  // With a filter it asks one broker at a time, pauses between fetches, and starts no fetch after `scan_bytes`.
+  kafka::RecordFilter filter = {};
+  int64_t scan_bytes = 0;
 };
 
 struct RecordPage {
   std::vector<Record> records;  // in order of offset, and across partitions of time
-  bool cut_short = false;       // by the limit on bytes or time
+  bool cut_short = false;       // by a limit on bytes or time
+  bool cut_by_bytes = false;    // records were left out because the page is too large
+  int64_t scanned_bytes = 0;
+  // By partition, how far the range was read without a gap: from its start, or for the last records from its end.
+  std::map<int32_t, int64_t> reached;
   // By partition. DataLoss and ResourceExhausted are about a batch, so another attempt would fail too.
   std::map<int32_t, absl::Status> failures;
 };
 
 RecordPage ReadRecords(Cluster& cluster, const Metadata& metadata, const RecordQuery& query);
+// PermissionDenied if a Kafka ACL has denied a fetch.
+absl::Status CheckReadable(const std::string& topic, const RecordPage& page);
 
 }  // namespace synod::console::topics

@@ -1,140 +1,186 @@
 #include "broker/tools/console/records.h"
 
 #include <algorithm>
-#include <future>
+#include <array>
+#include <charconv>
 #include <nlohmann/json.hpp>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "broker/tools/console/views.h"
+#include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::console::topics {
 namespace {
 
-constexpr size_t kTailRecordsPerLine = 200;
-constexpr std::chrono::milliseconds kTailInterval{250};
-constexpr std::chrono::milliseconds kTailCheckInterval{50};
-constexpr std::chrono::milliseconds kTailProgressInterval{1000};
+// A cursor must fit into a URL.
+constexpr int kCursorBase = 36;
 
-absl::StatusOr<std::vector<TopicPartition>> ChosenPartitions(const RecordSource& source, const Topic& topic) {
-  if (!source.partition) return PartitionsOf(source.topic, topic);
-  const auto id = static_cast<int32_t>(*source.partition);
-  if (topic.partitions.contains(id)) return std::vector<TopicPartition>{{source.topic, id}};
-  return absl::NotFoundError(
-      absl::StrCat("topic ", source.topic, " has no partition ", id, "; it has ", topic.partitions.size()));
+std::string PageCursorText(const PageCursor& cursor) {
+  std::string text;
+  for (const std::optional<int64_t>& offset : cursor) {
+    if (&offset != &cursor.front()) text += '.';
+    std::array<char, 16> digits{};
+    if (offset) text.append(digits.begin(), std::to_chars(digits.begin(), digits.end(), *offset, kCursorBase).ptr);
+  }
+  return text;
 }
 
-absl::Status CheckReadable(const std::string& topic, const RecordPage& page) {
-  for (const auto& [id, status] : page.failures) {
-    if (!absl::IsPermissionDenied(status)) continue;
-    return absl::PermissionDeniedError(
-        absl::StrCat("the console may not read topic ", topic, "; add a Kafka ACL, or set admin.console.kafkaConfig"));
+// One partition's part of a page, which lies between `origin` and `frontier`.
+struct PageSpan {
+  OffsetRange log;
+  int64_t origin = 0, frontier = 0;
+};
+
+// Leaves out the partitions whose leaders do not answer.
+std::map<int32_t, PageSpan> PageOrigins(Cluster& cluster, const Metadata& metadata, const RecordSource& source,
+                                        const std::vector<TopicPartition>& partitions, const PageRequest& request,
+                                        const PageCursor& cursor, bool backward) {
+  const Offsets starts = cluster.OffsetsAt(metadata, partitions, kEarliest).offsets;
+  const Offsets ends = cluster.OffsetsAt(metadata, partitions, kLatest, source.isolation).offsets;
+  const Offsets timed = request.time_ms ? cluster.OffsetsAt(metadata, partitions, *request.time_ms).offsets : Offsets();
+  std::map<int32_t, PageSpan> spans;
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    const TopicPartition& partition = partitions[i];
+    if (!starts.contains(partition) || !ends.contains(partition) || (request.time_ms && !timed.contains(partition)))
+      continue;
+    const OffsetRange log{starts.at(partition), std::max(starts.at(partition), ends.at(partition))};
+    int64_t origin = cursor[i].value_or(backward ? log.end : log.first);
+    if (request.time_ms) origin = timed.at(partition) < 0 ? log.end : timed.at(partition);
+    origin = std::clamp(origin, log.first, log.end);
+    spans[partition.partition] = {log, origin, origin};
   }
-  return absl::OkStatus();
+  return spans;
+}
+
+// Drops the record that is beyond the limit, and finds where the next page begins.
+void FindFrontiers(RecordPage* page, size_t limit, bool backward, std::map<int32_t, PageSpan>* spans) {
+  const bool all_kept = page->records.size() <= limit && !page->cut_by_bytes;
+  if (page->records.size() > limit) page->records.erase(backward ? page->records.begin() : page->records.end() - 1);
+  if (all_kept) {
+    for (const auto& [id, offset] : page->reached) spans->at(id).frontier = offset;
+    return;
+  }
+  for (const Record& record : page->records) {
+    int64_t& frontier = spans->at(record.partition).frontier;
+    // Reading backward may have stopped with a gap after this record.
+    frontier =
+        backward ? std::max(std::min(frontier, record.offset), page->reached.at(record.partition)) : record.offset + 1;
+  }
 }
 
 }  // namespace
 
-absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, std::optional<int64_t> offset,
-                                 std::optional<int64_t> time_ms, size_t limit) {
-  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(source.topic));
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<TopicPartition> partitions, ChosenPartitions(source, *found.topic));
-  const Offsets starts = cluster.OffsetsAt(*found.metadata, partitions, time_ms.value_or(kEarliest)).offsets;
-  const Offsets ends = cluster.OffsetsAt(*found.metadata, partitions, kLatest, source.isolation).offsets;
-  RecordQuery query{source.topic, {}, limit, !offset && !time_ms, source.isolation};
-  for (const auto& [partition, start] : starts) {
-    if (const auto end = ends.find(partition); end != ends.end())
-      query.ranges[partition.partition] = {start < 0 ? end->second : std::max(start, offset.value_or(0)), end->second};
+std::optional<PageCursor> ParsePageCursor(std::string_view text) {
+  PageCursor cursor;
+  for (const absl::string_view digits : absl::StrSplit(Sv(text), '.')) {
+    std::optional<int64_t>& offset = cursor.emplace_back();
+    if (digits.empty()) continue;
+    const auto [stop, error] = std::from_chars(digits.begin(), digits.end(), offset.emplace(), kCursorBase);
+    if (error != std::errc() || stop != digits.end() || *offset < 0) return std::nullopt;
   }
-  if (query.ranges.empty())
+  return cursor;
+}
+
+absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, const PageRequest& request) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(source.topic));
+  SYNOD_ASSIGN_OR_RETURN(const auto partitions, ChosenPartitions(source.topic, *found.topic, source.partition));
+  const bool backward = !request.offset && !request.time_ms && !request.after, search = !request.filter.empty();
+  PageCursor older = request.after.value_or(request.before.value_or(PageCursor()));
+  older.resize(partitions.size(), request.offset);
+  std::map<int32_t, PageSpan> spans =
+      PageOrigins(cluster, *found.metadata, source, partitions, request, older, backward);
+  if (spans.empty())
     return absl::UnavailableError(absl::StrCat("no leader responds for topic ", source.topic, "; check the brokers"));
-  const RecordPage page = ReadRecords(cluster, *found.metadata, query);
+
+  RecordQuery query{source.topic,      {}, request.limit + 1, backward, source.isolation, request.filter,
+                    request.scan_bytes};
+  for (const auto& [id, span] : spans)
+    query.ranges[id] = backward ? OffsetRange{span.log.first, span.origin} : OffsetRange{span.origin, span.log.end};
+  RecordPage page = ReadRecords(cluster, *found.metadata, query);
   SYNOD_RETURN_IF_ERROR(CheckReadable(source.topic, page));
-  if (page.records.empty() && !page.failures.empty()) {
+  FindFrontiers(&page, request.limit, backward, &spans);
+
+  PageCursor newer = older;
+  int64_t offsets_before = 0, offsets_after = 0;
+  bool advanced = false;
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    const auto span = spans.find(partitions[i].partition);
+    if (span == spans.end()) continue;
+    const auto& [log, origin, frontier] = span->second;
+    older[i] = std::min(origin, frontier);
+    newer[i] = std::max(origin, frontier);
+    offsets_before += std::max<int64_t>(*older[i] - log.first, 0);
+    offsets_after += std::max<int64_t>(log.end - *newer[i], 0);
+    advanced = advanced || origin != frontier;
+  }
+  if (page.records.empty() && !page.failures.empty() && !(search && advanced)) {
     const auto& [id, status] = *page.failures.begin();
     return absl::UnavailableError(absl::StrCat("cannot read ", source.topic, "/", id, ": ", status.message()));
   }
-  const bool complete = !page.cut_short && page.failures.empty() && query.ranges.size() == partitions.size();
-  return Json{{"records", RecordList(page.records)}, {"complete", complete}};
+  // A search is expected to take several requests.
+  const bool complete = (search || !page.cut_short) && page.failures.empty() && spans.size() == partitions.size();
+  return Json{{"records", RecordList(page.records)},
+              {"complete", complete},
+              {"older", offsets_before > 0 ? Json(PageCursorText(older)) : Json()},
+              {"newer", offsets_after > 0 ? Json(PageCursorText(newer)) : Json()},
+              {"offsets_before", offsets_before},
+              {"offsets_after", offsets_after},
+              {"scanned_bytes", page.scanned_bytes}};
 }
 
-absl::StatusOr<Tail> Tail::Open(Cluster& cluster, RecordSource source) {
-  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(source.topic));
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<TopicPartition> partitions, ChosenPartitions(source, *found.topic));
-  Tail tail;
-  tail.source_ = std::move(source);
-  tail.topic_id_ = found.topic->id;
-  for (const TopicPartition& partition : partitions) tail.next_[partition.partition] = std::nullopt;
-  for (const auto& [partition, end] :
-       cluster.OffsetsAt(*found.metadata, partitions, kLatest, tail.source_.isolation).offsets)
-    tail.next_[partition.partition] = end;
-  return tail;
-}
-
-absl::StatusOr<Tail::Arrivals> Tail::Poll(Cluster& cluster) {
-  const absl::StatusOr<FoundTopic> found = cluster.FindTopic(source_.topic);
-  if (absl::IsUnavailable(found.status())) return Arrivals();
-  if (!found.ok()) return found.status();
-  if (found->topic->id.empty()) return Arrivals();  // no broker is online
-  if (topic_id_.empty()) topic_id_ = found->topic->id;
-  if (found->topic->id != topic_id_) return absl::NotFoundError(absl::StrCat("topic ", source_.topic, " was deleted"));
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<TopicPartition> partitions, ChosenPartitions(source_, *found->topic));
-  RecordQuery query{source_.topic, {}, kTailRecordsPerLine, /*last=*/true, source_.isolation};
-  for (const auto& [partition, end] :
-       cluster.OffsetsAt(*found->metadata, partitions, kLatest, source_.isolation).offsets) {
-    std::optional<int64_t>& next = next_.try_emplace(partition.partition, 0).first->second;
-    next = std::min(next.value_or(end), end);  // an unclean election can move the end back
-    if (*next < end) query.ranges[partition.partition] = {*next, end};
-  }
-  RecordPage page = ReadRecords(cluster, *found->metadata, query);
-  SYNOD_RETURN_IF_ERROR(CheckReadable(source_.topic, page));
-  // In a range that was read completely, the offsets without a record are markers or were aborted.
-  const bool limited = page.cut_short || page.records.size() == query.limit;
-  // After a change of leader the range is read again.
-  for (const auto& [id, status] : page.failures) {
-    if (!absl::IsDataLoss(status) && !absl::IsResourceExhausted(status)) query.ranges.erase(id);
-  }
-  std::erase_if(page.records, [&query](const Record& record) { return !query.ranges.contains(record.partition); });
-  Arrivals arrivals{std::move(page.records), 0};
-  const auto left_out = [&](int32_t id) { return limited || page.failures.contains(id); };
-  for (const auto& [id, range] : query.ranges) {
-    if (left_out(id)) arrivals.skipped += range.end - range.first;
-    next_[id] = range.end;
-  }
-  for (const Record& record : arrivals.records) arrivals.skipped -= left_out(record.partition) ? 1 : 0;
-  return arrivals;
-}
-
-void Tail::Run(Cluster& cluster, http::BodyWriter& writer, const std::function<void()>& on_poll) {
-  Time written = Now() - kTailProgressInterval;
-  const auto line = [](const Arrivals& news) {
-    return Json{{"records", RecordList(news.records)}, {"skipped", news.skipped}};
+absl::StatusOr<StoredField> StoredField::Open(Cluster& cluster, const TopicPartition& partition, int64_t offset,
+                                              size_t field) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(partition.topic));
+  SYNOD_RETURN_IF_ERROR(ChosenPartitions(partition.topic, *found.topic, partition.partition).status());
+  const std::string name = absl::StrCat(partition.topic, "/", partition.partition);
+  const std::string leader = found.metadata->LeaderAddress(partition);
+  if (leader.empty()) return absl::UnavailableError(name + " has no leader; check the brokers");
+  const Query<std::string> query = [partition, offset](KafkaConnection& broker) -> absl::StatusOr<std::string> {
+    absl::StatusOr<std::string> first = std::string();
+    SYNOD_RETURN_IF_ERROR(Fetch(broker, partition.topic, {{partition.partition, offset}}, Isolation::kReadUncommitted,
+                                [&first](const FetchedPartition& fetched) {
+                                  std::string_view rest = fetched.batches;
+                                  RecordBatch::Take(&rest);
+                                  first = std::string(fetched.batches.substr(0, fetched.batches.size() - rest.size()));
+                                  if (!fetched.status.ok() && !absl::IsOutOfRange(fetched.status))
+                                    first = fetched.status;
+                                }));
+    return first;
   };
-  const auto write = [&](const Json& json) {
-    written = Now();
-    return writer.Write(JsonLine(json));
+  absl::StatusOr<std::string> batch = cluster.fetch_links().Submit(leader, query).Take();
+  if (!batch.ok())
+    return absl::Status(batch.status().code(), absl::StrCat("cannot read ", name, ": ", batch.status().message()));
+  StoredField stored;
+  stored.batch_ = *std::move(batch);
+  stored.offset_ = offset;
+  stored.field_ = field;
+  bool has_field = false;
+  if (!stored.Visit([&has_field](size_t, int64_t, std::string_view) { has_field = true; }))
+    return absl::NotFoundError(absl::StrCat(name, " has no record at offset ", offset, "; it may have been deleted"));
+  if (!has_field) return absl::NotFoundError("this part of the record is null, or does not exist");
+  return stored;
+}
+
+bool StoredField::Visit(const FieldSink& sink) const {
+  std::string_view bytes = batch_;
+  const std::optional<RecordBatch> batch = RecordBatch::Take(&bytes);
+  bool found = false;
+  const auto stop = [&](const Record& record) {
+    found = record.offset == offset_;
+    return false;
   };
-  const auto keep_open = [&] { return Now() - written < kTailProgressInterval ? writer.IsOpen() : write(line({})); };
-  while (keep_open()) {
-    on_poll();
-    const Time next_poll = Now() + kTailInterval;
-    // On another thread, so that progress marks continue while a broker is silent.
-    auto polling = std::async(std::launch::async, [this, &cluster] { return Poll(cluster); });
-    while (polling.wait_for(kTailCheckInterval) != std::future_status::ready) {
-      if (!keep_open()) return;
-    }
-    const absl::StatusOr<Arrivals> arrivals = polling.get();
-    if (!arrivals.ok()) {
-      Json last = line({});
-      last["end"] = ErrorJson(ErrorCode(arrivals.status()), std::string(arrivals.status().message()));
-      write(last);
-      return;
-    }
-    if ((!arrivals->records.empty() || arrivals->skipped > 0) && !write(line(*arrivals))) return;
-    while (Now() < next_poll && writer.IsOpen()) std::this_thread::sleep_for(kTailCheckInterval);
-  }
+  const FieldSink select = [&](size_t field, int64_t size, std::string_view piece) {
+    if (field == field_) sink(field, size, piece);
+  };
+  return batch && batch->Read(offset_, stop, select).ok() && found;
+}
+
+void StoredField::Write(http::BodyWriter& writer) const {
+  bool open = true;
+  Visit([&](size_t, int64_t, std::string_view piece) { open = open && (piece.empty() || writer.Write(piece)); });
 }
 
 }  // namespace synod::console::topics

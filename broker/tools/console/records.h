@@ -1,11 +1,11 @@
-// The operations /topic/records and /topic/tail.
+// The operations /topic/records and /topic/record.
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "broker/tools/console/cluster.h"
 #include "broker/tools/console/record_reader.h"
@@ -13,37 +13,35 @@
 
 namespace synod::console::topics {
 
-struct RecordSource {
-  std::string topic;
-  std::optional<int64_t> partition;  // nullopt: all
-  Isolation isolation = Isolation::kReadCommitted;
+// A place between two pages: an offset for each chosen partition. One that is unknown is read from its far end.
+using PageCursor = std::vector<std::optional<int64_t>>;
+std::optional<PageCursor> ParsePageCursor(std::string_view text);
+
+// At most one of the first four is set. With none, the page has the latest records.
+struct PageRequest {
+  std::optional<int64_t> offset, time_ms;
+  std::optional<PageCursor> after, before;
+  size_t limit = 0;
+  kafka::RecordFilter filter;
+  int64_t scan_bytes = 0;  // for a filter
 };
+absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, const PageRequest& request);
 
-// With neither an offset nor a time, the latest records.
-absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, std::optional<int64_t> offset,
-                                 std::optional<int64_t> time_ms, size_t limit);
-
-// Follows the end of a topic. It keeps only offsets: of what has arrived since the last poll it reads the latest
-// records, and counts the others as skipped.
-class Tail {
+// One field of one record, however large. It holds the record's batch as the broker has stored it.
+class StoredField {
  public:
-  // Finds the current end. NotFound, or an error of Cluster::GetMetadata.
-  static absl::StatusOr<Tail> Open(Cluster& cluster, RecordSource source);
-
-  // Writes lines until the client is gone or the topic is deleted. Calls `on_poll` a few times a second.
-  void Run(Cluster& cluster, http::BodyWriter& writer, const std::function<void()>& on_poll);
+  // `field` as in record_filter.h. NotFound, also for a null field.
+  static absl::StatusOr<StoredField> Open(Cluster& cluster, const TopicPartition& partition, int64_t offset,
+                                          size_t field);
+  void Write(http::BodyWriter& writer) const;
 
  private:
-  struct Arrivals {
-    std::vector<Record> records;
-    int64_t skipped = 0;
-  };
-  absl::StatusOr<Arrivals> Poll(Cluster& cluster);
+  // False if the batch does not have the record.
+  bool Visit(const FieldSink& sink) const;
 
-  RecordSource source_;
-  std::string topic_id_;
-  // By partition; nullopt until a leader has told the end. A partition that is added later starts at 0.
-  std::map<int32_t, std::optional<int64_t>> next_;
+  std::string batch_;
+  int64_t offset_ = 0;
+  size_t field_ = 0;
 };
 
 }  // namespace synod::console::topics

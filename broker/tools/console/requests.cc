@@ -63,14 +63,15 @@ absl::StatusOr<Metadata> GetMetadata(KafkaConnection& connection) {
 }
 
 absl::StatusOr<Settings> DescribeTopicSettings(KafkaConnection& connection, const std::string& topic) {
-  constexpr int8_t kTopicResource = 2, kDefaultSource = 5;
+  constexpr int8_t kTopicResource = 2, kTopicSource = 1, kDefaultSource = 5;
   protocol::DescribeConfigsRequest request;
   request.resources.push_back({kTopicResource, topic, std::nullopt});
   SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 4, kMaxResponseBytes));
   Settings settings;
   for (const auto& result : response.results) {  // with an error there are no settings
     for (const auto& config : result.configs)
-      settings[config.name] = {config.value, config.config_source == kDefaultSource};
+      settings[config.name] = {config.value, config.config_source == kDefaultSource,
+                               config.config_source == kTopicSource};
   }
   return settings;
 }

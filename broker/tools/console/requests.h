@@ -55,6 +55,7 @@ absl::StatusOr<Metadata> GetMetadata(KafkaConnection& connection);
 struct Setting {
   std::optional<std::string> value;
   bool is_default = false;
+  bool is_own = false;  // set for this topic
 };
 using Settings = std::map<std::string, Setting>;
 absl::StatusOr<Settings> DescribeTopicSettings(KafkaConnection& connection, const std::string& topic);

@@ -1,11 +1,13 @@
 #include "broker/tools/console/views.h"
 
 #include <algorithm>
+#include <list>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/tools/client/cluster_health.h"
+#include "broker/tools/client/transactions.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/utf8.h"
 
@@ -47,13 +49,47 @@ Json LagDetailsJson(const broker::GroupLag& lag) {
           {"unassigned_partitions", lag.unassigned}};
 }
 
-Json BrokersJson(Json health, Json brokers, int32_t controller, const PartitionCounts& counts) {
+// The first few, those without a leader first.
+Json UnhealthyPartitionsJson(const Metadata& metadata) {
+  constexpr size_t kMaxListed = 100;
+  Json list = Json::array();
+  for (const bool offline : {true, false}) {
+    for (const auto& [name, topic] : metadata.topics) {
+      for (const auto& [id, partition] : topic.partitions) {
+        PartitionCounts counts;
+        counts.Add(partition);
+        if (list.size() < kMaxListed && (offline ? counts.offline : counts.under_replicated) > 0)
+          list.push_back({{"topic", name}, {"partition", id}});
+      }
+    }
+  }
+  return list;
+}
+
+Json LogDirsJson(const Sizes& sizes, const kafka::BrokerConditions& conditions, int32_t id) {
+  Json list = Json::array();
+  const auto directories = sizes.directories.find(id);
+  if (directories == sizes.directories.end()) return list;
+  for (const LogDirSummary& directory : directories->second) {
+    const bool slow = conditions.contains(id) && conditions.at(id).directories.contains(directory.path);
+    list.push_back({{"path", directory.path},
+                    {"state", directory.offline ? "offline" : (slow ? "slow" : "online")},
+                    {"replicas", directory.replicas},
+                    {"size_bytes", directory.size_bytes},
+                    {"free_bytes", NullIfNegative(directory.free_bytes)},
+                    {"total_bytes", NullIfNegative(directory.total_bytes)}});
+  }
+  return list;
+}
+
+Json BrokersJson(Json health, Json brokers, const Metadata& metadata, const PartitionCounts& counts) {
   return {{"health", std::move(health)},
           {"brokers", std::move(brokers)},
-          {"controller_id", NullIfNegative(controller)},
+          {"controller_id", NullIfNegative(metadata.controller)},
           {"partitions", counts.all},
           {"under_replicated", counts.under_replicated},
-          {"offline", counts.offline}};
+          {"offline", counts.offline},
+          {"unhealthy_partitions", UnhealthyPartitionsJson(metadata)}};
 }
 
 Json ExcerptJson(const std::optional<Excerpt>& excerpt) {
@@ -72,6 +108,15 @@ Json ExcerptJson(const std::optional<Excerpt>& excerpt) {
   return json;
 }
 
+std::pair<int, const char*> HttpErrorOf(const absl::Status& status) {
+  if (absl::IsInvalidArgument(status)) return {400, "BadArguments"};
+  if (absl::IsPermissionDenied(status)) return {403, "NoAuth"};
+  if (absl::IsFailedPrecondition(status)) return {403, "Disabled"};
+  if (absl::IsNotFound(status)) return {404, "NotFound"};
+  if (absl::IsAlreadyExists(status)) return {409, "Conflict"};
+  return {503, "Unavailable"};
+}
+
 }  // namespace
 
 absl::StatusOr<Json> BrokersView(Cluster& cluster) {
@@ -80,7 +125,7 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
     const Json health =
         HealthJson({"critical", absl::StrCat("The state of the brokers is unknown: ", loaded.status().message(), "."),
                     "Check that the brokers are running, and that this server can reach their addresses."});
-    return BrokersJson(health, Json::array(), -1, {});
+    return BrokersJson(health, Json::array(), {}, {});
   }
   if (!loaded.ok()) return loaded.status();
   const Metadata& metadata = **loaded;
@@ -115,7 +160,8 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
                        {"rack", online ? OrNull(broker->second.rack) : Json()},
                        {"leads", duty.leads},
                        {"replicas", duty.replicas},
-                       {"size_bytes", OrNull(size)}});
+                       {"size_bytes", OrNull(size)},
+                       {"log_dirs", LogDirsJson(*sizes, health.conditions, id)}});
   }
   kafka::HealthVerdict verdict = health.Assess();
   if (!metadata.has_brokers) {
@@ -124,7 +170,7 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
     // Their ids are not known here.
     verdict = {"critical", "No broker is online.", "Start the brokers that `synod broker list` shows."};
   }
-  return BrokersJson(HealthJson(verdict), std::move(brokers), metadata.controller, counts);
+  return BrokersJson(HealthJson(verdict), std::move(brokers), metadata, counts);
 }
 
 absl::StatusOr<Json> TopicsView(Cluster& cluster) {
@@ -169,12 +215,65 @@ absl::StatusOr<Json> TopicView(Cluster& cluster, const std::string& name) {
                           {"size_bytes", OrNull(sizes->Of(key, partition.leader))}});
   }
   for (const auto& [key, setting] : details->settings)
-    settings.push_back({{"name", key}, {"value", OrNull(setting.value)}, {"is_default", setting.is_default}});
+    settings.push_back({{"name", key},
+                        {"value", OrNull(setting.value)},
+                        {"is_default", setting.is_default},
+                        {"is_own", setting.is_own}});
   return Json{{"name", name}, {"partitions", std::move(partitions)}, {"settings", std::move(settings)}};
 }
 
-absl::StatusOr<Json> GroupsView(Groups& groups) {
-  SYNOD_ASSIGN_OR_RETURN(const auto all, groups.Summaries());
+absl::StatusOr<Json> OffsetsView(Cluster& cluster, const std::string& name, int64_t time_ms) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(name));
+  Json list = Json::array();
+  for (const auto& [partition, offset] :
+       cluster.OffsetsAt(*found.metadata, PartitionsOf(name, *found.topic), time_ms).offsets)
+    list.push_back({{"partition", partition.partition}, {"offset", NullIfNegative(offset)}});
+  return Json{{"offsets", std::move(list)}};
+}
+
+absl::StatusOr<Json> TrafficView(Cluster& cluster, Traffic& traffic, const std::string& name) {
+  if (!name.empty()) SYNOD_RETURN_IF_ERROR(cluster.FindTopic(name).status());
+  Json list = Json::array();
+  for (const TrafficSample& sample : traffic.View(name))
+    list.push_back({{"time_ms", sample.time_ms}, {"records", sample.records}, {"bytes", sample.bytes}});
+  return Json{{"samples", std::move(list)}};
+}
+
+absl::StatusOr<Json> TransactionsView(Cluster& cluster) {
+  constexpr size_t kMaxPerBroker = 500, kMaxTopics = 20;
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
+  std::list<Pending<kafka::Transactions>> asked;
+  for (const auto& entry : metadata->brokers) {
+    asked.push_back(
+        cluster.links().Submit<kafka::Transactions>(entry.second.address, [id = entry.first](KafkaConnection& broker) {
+          return kafka::ListTransactions(broker, id, /*unfinished_only=*/true, kMaxPerBroker);
+        }));
+  }
+  Json list = Json::array();
+  bool complete = !metadata->has_brokers || !asked.empty();
+  for (Pending<kafka::Transactions>& pending : asked) {
+    const absl::StatusOr<kafka::Transactions> found = pending.Take();
+    complete = complete && found.ok() && found->error_code == 0 && !found->truncated;
+    if (!found.ok()) continue;
+    for (const kafka::Transaction& transaction : found->transactions) {
+      std::set<std::string> topics;
+      for (const TopicPartition& partition : transaction.partitions) {
+        if (topics.size() < kMaxTopics) topics.insert(partition.topic);
+      }
+      list.push_back({{"id", transaction.id},
+                      {"state", transaction.state},
+                      {"coordinator_id", transaction.coordinator},
+                      {"start_time_ms", NullIfNegative(transaction.start_ms)},
+                      {"timeout_ms", transaction.timeout_ms},
+                      {"topics", topics},
+                      {"partitions", transaction.partitions.size()}});
+    }
+  }
+  return Json{{"transactions", std::move(list)}, {"complete", complete}};
+}
+
+absl::StatusOr<Json> GroupsView(const Shared<GroupSummaries>& summaries) {
+  SYNOD_ASSIGN_OR_RETURN(const auto all, summaries);
   Json list = Json::array();
   for (const auto& [name, group] : all->groups) {
     list.push_back({{"name", name},
@@ -245,18 +344,12 @@ Json RecordList(const std::vector<Record>& records) {
   return list;
 }
 
-const char* ErrorCode(const absl::Status& status) {
-  if (absl::IsNotFound(status)) return "NotFound";
-  if (absl::IsPermissionDenied(status)) return "NoAuth";
-  return absl::IsFailedPrecondition(status) ? "Disabled" : "Unavailable";
-}
+const char* ErrorCode(const absl::Status& status) { return HttpErrorOf(status).second; }
 
 http::Response ErrorResponse(const absl::Status& status) {
-  const bool forbidden = absl::IsPermissionDenied(status) || absl::IsFailedPrecondition(status);
-  return Failure(absl::IsNotFound(status) ? 404
-                 : forbidden              ? 403
-                                          : 503,
-                 ErrorCode(status), std::string(status.message()));
+  Json body = ErrorJson(ErrorCode(status), std::string(status.message()));
+  if (absl::IsDeadlineExceeded(status)) body["may_have_been_done"] = true;
+  return http::JsonResponse(HttpErrorOf(status).first, body);
 }
 
 }  // namespace synod::console::topics

@@ -8,6 +8,7 @@
 #include "broker/tools/console/cluster.h"
 #include "broker/tools/console/groups.h"
 #include "broker/tools/console/record_batch.h"
+#include "broker/tools/console/traffic.h"
 #include "coordinator/server/console/json.h"
 
 namespace synod::console::topics {
@@ -15,7 +16,10 @@ namespace synod::console::topics {
 absl::StatusOr<Json> BrokersView(Cluster& cluster);
 absl::StatusOr<Json> TopicsView(Cluster& cluster);
 absl::StatusOr<Json> TopicView(Cluster& cluster, const std::string& name);
-absl::StatusOr<Json> GroupsView(Groups& groups);
+absl::StatusOr<Json> OffsetsView(Cluster& cluster, const std::string& name, int64_t time_ms);
+absl::StatusOr<Json> TrafficView(Cluster& cluster, Traffic& traffic, const std::string& name);
+absl::StatusOr<Json> TransactionsView(Cluster& cluster);
+absl::StatusOr<Json> GroupsView(const Shared<GroupSummaries>& summaries);
 absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name);
 Json RecordList(const std::vector<Record>& records);
 

@@ -58,9 +58,10 @@ struct SaslConfig {
 struct ConsoleConfig {
   std::string access = "status";
   std::vector<std::string> allowed_hosts;
-  std::string url;  // without a path
+  std::string url;  // without a trailing slash
   std::string kafka_config;
   std::string kafka_chroot;
+  bool kafka_changes = false;
 
   bool shows_data() const { return access == "read" || access == "write"; }
 };

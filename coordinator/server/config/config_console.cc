@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "coordinator/base/znode_path.h"
 #include "coordinator/runtime/program/access_report.h"
 
 namespace synod::server {
@@ -28,14 +30,16 @@ runtime::Setter HostNames(std::vector<std::string>* out) {
   };
 }
 
-// The pages use absolute paths, so a proxy cannot serve them below a path of its own.
-runtime::Setter ConsoleOrigin(std::string* out) {
+runtime::Setter ConsoleUrl(std::string* out) {
   return [=](const Property& property, runtime::Dialect) -> absl::Status {
     const absl::string_view url = absl::StripSuffix(property.value, "/");
-    absl::string_view authority = url;
-    const bool has_scheme = absl::ConsumePrefix(&authority, "http://") || absl::ConsumePrefix(&authority, "https://");
-    if (!has_scheme || !HasOnlyAlphanumericsOr(".-_:[]", authority) || authority.front() == ':')
-      return InvalidProperty(property, "must be http://HOST[:PORT] or https://HOST[:PORT], without a path");
+    absl::string_view rest = url;
+    const bool has_scheme = absl::ConsumePrefix(&rest, "http://") || absl::ConsumePrefix(&rest, "https://");
+    const absl::string_view authority = rest.substr(0, rest.find('/')), path = rest.substr(authority.size());
+    if (!has_scheme || !HasOnlyAlphanumericsOr(".-_:[]", authority) || authority.front() == ':' ||
+        (!path.empty() && (!HasOnlyAlphanumericsOr("/.-_~", path) || !IsValidPath(std::string(path)))))
+      return InvalidProperty(property, "must be http://HOST[:PORT][/PATH] or https://HOST[:PORT][/PATH]");
+    if (absl::EndsWith(path, "/ui")) return InvalidProperty(property, "must not end with /ui, which is added to it");
     *out = std::string(url);
     return absl::OkStatus();
   };
@@ -57,9 +61,10 @@ void AddConsoleKeys(RawConfig* raw, runtime::Setters* setters) {
   setters->merge(runtime::Setters{
       {"admin.console.access", runtime::OneOf(&console.access, ConsoleAccessLevels())},
       {"admin.console.allowedHosts", HostNames(&console.allowed_hosts)},
-      {"admin.console.url", ConsoleOrigin(&console.url)},
+      {"admin.console.url", ConsoleUrl(&console.url)},
       {"admin.console.kafkaConfig", runtime::Text(&console.kafka_config)},
       {"admin.console.kafkaChroot", runtime::Text(&console.kafka_chroot)},
+      {"admin.console.kafkaChanges", runtime::Boolean(&console.kafka_changes)},
   });
 }
 
@@ -79,6 +84,8 @@ void WarnOfConsole(ServerConfig* config) {
                      " the znodes that no ACL protects; set enforce.auth.enabled, enforce.auth.schemes and "
                      "enforce.auth.identities, or admin.serverAddress=127.0.0.1"));
   }
+  if (config->console.kafka_changes && config->console.access != "write")
+    config->warnings.emplace_back("admin.console.kafkaChanges=true has no effect without admin.console.access=write");
   const std::string& commands = config->admin_command_url;
   if (config->console.access != "off" &&
       (commands == "/ui" || commands == "/ui/assets" || commands.starts_with("/api/v1"))) {

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
@@ -28,6 +29,19 @@ const char* NameOf(Access access) { return kAccessNames[static_cast<size_t>(acce
 
 bool IsAtOrBelow(std::string_view path, std::string_view prefix) {
   return path.starts_with(prefix) && (path.size() == prefix.size() || path[prefix.size()] == '/');
+}
+
+// "/synod" of "https://example.com/synod".
+std::string PathOfUrl(const std::string& url) {
+  const size_t slash = url.find('/', url.find("://") + 3);
+  return slash == std::string::npos ? "" : url.substr(slash);
+}
+
+// Makes the page's links to its assets relative, so that they work below any path of a proxy.
+std::string WithRelativeAssets(const std::string& page, std::string_view path) {
+  std::string root = "\"";
+  for (auto depth = std::count(path.begin(), path.end(), '/'); depth > 1; --depth) root += "../";
+  return absl::StrReplaceAll(page, {{"\"/ui/", root + "ui/"}});
 }
 
 std::string OperationOf(const Endpoint& endpoint) { return absl::StrCat(endpoint.method, ":", endpoint.path); }
@@ -84,10 +98,15 @@ Gateway::Gateway(GatewayOptions options, const frontdoor::commands::CommandConte
 std::optional<http::Response> Gateway::Serve(http::Request request, const http::LoopCaller& loop,
                                              http::Exchange& exchange) {
   if (request.method == "HEAD") request.method = "GET";
+  // A proxy may or may not remove the path of admin.console.url.
+  const std::string prefix = PathOfUrl(options_.url);
+  if (IsAtOrBelow(request.path, prefix + "/api/v1") || IsAtOrBelow(request.path, prefix + "/ui"))
+    request.path.erase(0, prefix.size());
   if (IsAtOrBelow(request.path, "/api/v1")) return WithBrowserHeaders(request, ServeApi(&request, loop, &exchange));
   if (IsAtOrBelow(request.path, "/ui")) return WithBrowserHeaders(request, ServePage(request, loop));
-  if (request.path != "/" || request.method != "GET" || options_.access == Access::kOff) return std::nullopt;
-  return http::Response{302, "the console is at /ui\n", "text/plain", {{"Location", "/ui"}}};
+  const bool is_root = request.path == "/" || request.path == prefix || request.path == prefix + "/";
+  if (!is_root || request.method != "GET" || options_.access == Access::kOff) return std::nullopt;
+  return http::Response{302, "the console is at /ui\n", "text/plain", {{"Location", prefix + "/ui"}}};
 }
 
 http::Response Gateway::ServePage(const http::Request& request, const http::LoopCaller& loop) {
@@ -98,7 +117,9 @@ http::Response Gateway::ServePage(const http::Request& request, const http::Loop
   if (auto refusal = CheckLevel(Access::kStatus)) return *std::move(refusal);
   Call call{request, loop, {}, {}};
   if (auto refusal = authorizer_.Refusal("/ui", &call)) return *std::move(refusal);
-  return AssetResponse(request, is_page ? kIndexAsset : std::string_view(request.path));
+  http::Response response = AssetResponse(request, is_page ? kIndexAsset : std::string_view(request.path));
+  if (is_page) response.body = WithRelativeAssets(response.body, request.path);
+  return response;
 }
 
 http::Response Gateway::ServeApi(http::Request* request, const http::LoopCaller& loop, http::Exchange* exchange) {
@@ -169,8 +190,8 @@ std::optional<http::Response> Gateway::ReadBody(http::Request* request, http::Ex
   if (!absl::IsOutOfRange(body.status())) return Failure(400, "BadArguments", message);
   // To ignore the body of `curl -X DELETE -d version=3` would delete any version.
   if (!takes_body) return Failure(400, "BadArguments", request->method + " takes no body; put parameters in the URL");
-  return Failure(413, "TooLarge",
-                 absl::StrCat(message, ", and a znode holds at most ", options_.max_data_bytes, " (jute.maxbuffer)"));
+  const char* const limit = request->path == "/api/v1/znode" ? ", and a znode holds at most " : ", and the limit is ";
+  return Failure(413, "TooLarge", absl::StrCat(message, limit, options_.max_data_bytes, " (jute.maxbuffer)"));
 }
 
 http::Response Gateway::AssetResponse(const http::Request& request, std::string_view path) const {
@@ -191,6 +212,7 @@ http::Response Gateway::DescribeConsole(const Call& call) const {
   for (const access::Identity& identity : service::Displayed(call.identities, policy.super_digest))
     identities.push_back(absl::StrCat(identity.scheme, ":", identity.id));
   return http::JsonResponse(200, Json{{"access", NameOf(options_.access)},
+                                      {"kafka_changes", options_.kafka_changes},
                                       {"version", options_.version},
                                       {"server_id", context_->facts->server_id},
                                       {"identities", std::move(identities)},

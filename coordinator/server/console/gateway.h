@@ -25,6 +25,7 @@ struct GatewayOptions {
   Access access = Access::kStatus;
   std::vector<std::string> host_names;  // as in SiteCheck
   std::string url;
+  bool kafka_changes = false;
   std::string version;
   size_t max_data_bytes = 0;
   // Of the admin port. Streams may take a quarter of them, calls that show status an eighth, and other calls a quarter.

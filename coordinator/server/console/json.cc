@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
@@ -36,6 +37,37 @@ http::Response LoopNotResponding() { return Failure(503, "Unavailable", http::kL
 
 std::string JsonLine(const Json& value) {
   return value.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace) + "\n";
+}
+
+Json BodyJson(const http::Request& request) {
+  if (request.body.empty()) return Json::object();
+  // Json finds a member by a linear search and copies values recursively, so the body is measured first.
+  constexpr size_t kMaxDepth = 8, kMaxMembers = 256;
+  std::vector<size_t> members;  // of the open objects and arrays
+  bool in_string = false;
+  for (size_t i = 0; i < request.body.size(); ++i) {
+    const char c = request.body[i];
+    if (c == '\\') ++i;
+    if (c == '"') in_string = !in_string;
+    if (in_string) continue;
+    if (c == '{' || c == '[') members.push_back(0);
+    if (members.empty()) continue;
+    if (members.size() > kMaxDepth || (c == ':' && ++members.back() > kMaxMembers)) return Json::value_t::discarded;
+    if (c == '}' || c == ']') members.pop_back();
+  }
+  return Json::parse(request.body, nullptr, /*allow_exceptions=*/false);
+}
+
+bool HasOnlyMembers(const Json& value, std::initializer_list<std::string_view> names) {
+  if (!value.is_object()) return false;
+  size_t known = 0;
+  for (const std::string_view name : names) known += value.contains(std::string(name)) ? 1 : 0;
+  return known == value.size();
+}
+
+std::optional<std::string> TextMember(const Json& value, const char* name) {
+  const auto found = value.find(name);
+  return found != value.end() && found->is_string() ? std::optional(found->get<std::string>()) : std::nullopt;
 }
 
 }  // namespace synod::console

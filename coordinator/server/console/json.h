@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <limits>
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -26,5 +28,12 @@ http::Response Failure(int status, std::string_view code, std::string_view messa
 http::Response LoopNotResponding();
 // One line of a stream, with its newline; escaped like http::JsonResponse.
 std::string JsonLine(const Json& value);
+
+// An empty body is an empty object. One that is not JSON, or is absurdly nested, has none of JSON's types.
+Json BodyJson(const http::Request& request);
+// Whether it is an object with no other members.
+bool HasOnlyMembers(const Json& value, std::initializer_list<std::string_view> names);
+// nullopt unless it is an object, and the member is a string.
+std::optional<std::string> TextMember(const Json& value, const char* name);
 
 }  // namespace synod::console

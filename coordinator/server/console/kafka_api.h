@@ -17,6 +17,7 @@ namespace synod::console {
 struct KafkaApiOptions {
   std::string config_file;  // admin.console.kafkaConfig; empty: an anonymous client of the registered brokers
   std::string chroot;       // admin.console.kafkaChroot
+  bool changes = false;     // admin.console.kafkaChanges
 };
 
 // Thread-safe; it must outlive the calls of its endpoints.

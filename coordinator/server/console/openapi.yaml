@@ -144,6 +144,18 @@ paths:
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Deleted"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /znode/acl:
+    put:
+      summary: Replace a znode's ACL. Here `version` is the aversion
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/path"}
+        - {$ref: "#/components/parameters/version"}
+        - {$ref: "#/components/parameters/czxid"}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Acl"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Written"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /znode/data:
     get:
       summary: A znode's data, unchanged
@@ -240,9 +252,72 @@ paths:
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Topic"}}}}
         default: {$ref: "#/components/responses/Error"}
-  /topic/records:
+    post:
+      summary: Create a topic. Like every change of topics and groups, it needs an administrator and admin.console.kafkaChanges
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+        - {name: partitions, in: query, description: By default the brokers' num.partitions, schema: {type: integer, minimum: 1}}
+        - {name: replication_factor, in: query, schema: {type: integer, minimum: 1}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/SettingChanges"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic/settings:
+    post:
+      summary: Change some of a topic's settings
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/SettingChanges"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic/consumers:
     get:
-      summary: Records from an offset or a time; with neither, the latest. In order of offset, and across partitions of time
+      summary: The groups that have a commit or a member in a topic, with their lag in it
+      x-access: read
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic/offsets:
+    get:
+      summary: Each partition's first offset at or after a time
+      x-access: read
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+        - {name: time_ms, in: query, schema: {type: integer, minimum: 0, default: 0}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/TimedOffsets"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic/record:
+    get:
+      summary: The bytes of a record's value, key or header, whole. Status 404 if it is null
+      x-access: read
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+        - {name: partition, in: query, required: true, schema: {type: integer, minimum: 0}}
+        - {name: offset, in: query, required: true, schema: {type: integer, minimum: 0}}
+        - {name: part, in: query, schema: {type: string, enum: [value, key, header], default: value}}
+        - {name: header, in: query, description: The header's position, schema: {type: integer, minimum: 0, default: 0}}
+      responses:
+        "200": {description: OK, content: {application/octet-stream: {schema: {type: string}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic/records:
+    post:
+      summary: Produce one record with acks=all. Without a partition, the key chooses it as in the Java producer
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+        - {name: partition, in: query, schema: {type: integer, minimum: 0}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/NewRecord"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Produced"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    get:
+      summary: Records from an offset, a time or a cursor; with none, the latest. In order of offset, and across partitions of time
       x-access: read
       parameters:
         - {$ref: "#/components/parameters/name"}
@@ -250,7 +325,15 @@ paths:
         - {$ref: "#/components/parameters/isolation"}
         - {name: offset, in: query, schema: {type: integer, minimum: 0}}
         - {name: time_ms, in: query, schema: {type: integer, minimum: 0}}
+        - {name: after, in: query, description: An earlier page's `newer`, schema: {type: string}}
+        - {name: before, in: query, description: An earlier page's `older`, schema: {type: string}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
+        - {name: key, in: query, description: Only records whose key contains this, schema: {type: string}}
+        - {name: value, in: query, description: Only records whose value contains this, schema: {type: string}}
+        - {name: header, in: query, description: "Only records with the header NAME, or with NAME=TEXT those whose header contains TEXT", schema: {type: string}}
+        - {name: exact, in: query, description: "The filters match the whole text, not a part", schema: {type: boolean, default: false}}
+        - {name: scan_bytes, in: query, description: "A search starts no further fetch after this many bytes; continue it with the cursor",
+           schema: {type: integer, minimum: 1, maximum: 67108864, default: 16777216}}
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Records"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -279,6 +362,32 @@ paths:
       parameters: [{$ref: "#/components/parameters/name"}]
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /group/offsets:
+    post:
+      summary: Commit offsets for a group that has no members
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/NewOffsets"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /traffic:
+    get:
+      summary: How fast logs have grown since they were first asked for, for up to 15 minutes
+      x-access: read
+      parameters:
+        - {name: name, in: query, description: A topic; by default all, schema: {type: string}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Traffic"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /transactions:
+    get:
+      summary: The transactions that are open or being completed
+      x-access: read
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Transactions"}}}}
         default: {$ref: "#/components/responses/Error"}
 
 components:
@@ -327,9 +436,10 @@ components:
         advice: {type: string, description: "What to do; empty if nothing"}
     Console:
       type: object
-      required: [access, version, server_id, identities, administrator, accepted]
+      required: [access, kafka_changes, version, server_id, identities, administrator, accepted]
       properties:
         access: {type: string, enum: [status, read, write]}
+        kafka_changes: {type: boolean, description: admin.console.kafkaChanges}
         version: {type: string}
         server_id: {type: integer}
         identities: {type: array, items: {type: string}}
@@ -527,6 +637,7 @@ components:
         scheme: {type: string}
         id: {type: string}
         permissions: {type: string, description: Letters of cdrwa}
+    Acl: {type: array, items: {$ref: "#/components/schemas/AclEntry"}}
     Znode:
       type: object
       required: [path, stat, data, acl, mode, age_ms]
@@ -615,7 +726,7 @@ components:
 
     Brokers:
       type: object
-      required: [health, brokers, controller_id, partitions, under_replicated, offline]
+      required: [health, brokers, controller_id, partitions, under_replicated, offline, unhealthy_partitions]
       properties:
         health: {$ref: "#/components/schemas/Health"}
         brokers: {type: array, items: {$ref: "#/components/schemas/Broker"}}
@@ -623,9 +734,10 @@ components:
         partitions: {type: integer}
         under_replicated: {type: integer}
         offline: {type: integer}
+        unhealthy_partitions: {type: array, items: {$ref: "#/components/schemas/TopicPartition"}, description: "The first 100: offline, then under-replicated"}
     Broker:
       type: object
-      required: [id, online, address, rack, leads, replicas, size_bytes]
+      required: [id, online, address, rack, leads, replicas, size_bytes, log_dirs]
       properties:
         id: {type: integer}
         online: {type: boolean}
@@ -634,6 +746,17 @@ components:
         leads: {type: integer}
         replicas: {type: integer}
         size_bytes: {type: [integer, "null"]}
+        log_dirs: {type: array, items: {$ref: "#/components/schemas/LogDir"}, description: Empty if the broker did not tell}
+    LogDir:
+      type: object
+      required: [path, state, replicas, size_bytes, free_bytes, total_bytes]
+      properties:
+        path: {type: string}
+        state: {type: string, enum: [online, slow, offline]}
+        replicas: {type: integer}
+        size_bytes: {type: integer}
+        free_bytes: {type: [integer, "null"]}
+        total_bytes: {type: [integer, "null"]}
     Topics:
       type: object
       required: [topics]
@@ -669,17 +792,72 @@ components:
         size_bytes: {type: [integer, "null"]}
     Setting:
       type: object
-      required: [name, value, is_default]
+      required: [name, value, is_default, is_own]
       properties:
         name: {type: string}
         value: {type: [string, "null"]}
         is_default: {type: boolean}
+        is_own: {type: boolean, description: It is set for this topic}
+    SettingChanges: {type: object, additionalProperties: {type: [string, "null"]}, description: By name; null restores the default}
+    Done: {type: object, properties: {}}
+    TimedOffsets:
+      type: object
+      required: [offsets]
+      properties:
+        offsets:
+          type: array
+          description: A partition whose leader did not tell is missing
+          items:
+            type: object
+            required: [partition, offset]
+            properties:
+              partition: {type: integer}
+              offset: {type: [integer, "null"], description: Null if all records are older}
+    Traffic:
+      type: object
+      required: [samples]
+      properties:
+        samples:
+          type: array
+          items:
+            type: object
+            required: [time_ms, records, bytes]
+            properties:
+              time_ms: {type: integer}
+              records: {type: number, description: "Offsets per second, so transaction markers count"}
+              bytes: {type: number, description: "Per second, in one replica. Too low in a sample in which a log was cleaned"}
+    NewBytes:
+      type: [object, "null"]
+      description: Exactly one of the two
+      properties:
+        text: {type: string}
+        base64: {type: string}
+    NewRecord:
+      type: object
+      required: [value]
+      properties:
+        key: {$ref: "#/components/schemas/NewBytes"}
+        value: {$ref: "#/components/schemas/NewBytes"}
+        headers:
+          type: array
+          items: {type: object, required: [name], properties: {name: {type: string}, value: {$ref: "#/components/schemas/NewBytes"}}}
+    Produced:
+      type: object
+      required: [partition, offset]
+      properties:
+        partition: {type: integer}
+        offset: {type: integer}
     Records:
       type: object
-      required: [records, complete]
+      required: [records, complete, older, newer, offsets_before, offsets_after, scanned_bytes]
       properties:
         records: {type: array, items: {$ref: "#/components/schemas/Record"}}
-        complete: {type: boolean, description: "False if a limit on time or bytes ended the read, or a partition could not be read"}
+        complete: {type: boolean, description: "False if a partition could not be read, or, without a filter, a limit on time or bytes ended the read"}
+        older: {type: [string, "null"], description: "The cursor for `before`, with the same `partition`; null at the start of the logs"}
+        newer: {type: [string, "null"], description: The cursor for `after`; null at their end}
+        offsets_before: {type: integer, description: Between the start of the logs and `older`}
+        offsets_after: {type: integer, description: Between `newer` and their end}
+        scanned_bytes: {type: integer, description: As the brokers store them}
     Record:
       type: object
       required: [partition, offset, time_ms, key, value, headers]
@@ -775,3 +953,30 @@ components:
       properties:
         time_ms: {type: integer}
         lag: {type: integer}
+    NewOffsets:
+      type: array
+      minItems: 1
+      items:
+        type: object
+        required: [topic, partition, offset]
+        properties:
+          topic: {type: string}
+          partition: {type: integer}
+          offset: {type: integer, minimum: 0}
+    Transactions:
+      type: object
+      required: [transactions, complete]
+      properties:
+        transactions: {type: array, items: {$ref: "#/components/schemas/Transaction"}}
+        complete: {type: boolean, description: "False if a broker did not list its transactions, or has more than 500"}
+    Transaction:
+      type: object
+      required: [id, state, coordinator_id, start_time_ms, timeout_ms, topics, partitions]
+      properties:
+        id: {type: string}
+        state: {type: string}
+        coordinator_id: {type: integer}
+        start_time_ms: {type: [integer, "null"]}
+        timeout_ms: {type: integer}
+        topics: {type: array, items: {type: string}, description: At most 20}
+        partitions: {type: integer}

@@ -17,6 +17,7 @@ std::vector<Endpoint> ZnodeEndpoints(service::Service* service) {
       {"POST", "/api/v1/znode", Access::kWrite, with_client(znodes::CreateZnode)},
       {"PUT", "/api/v1/znode", Access::kWrite, with_client(znodes::SetZnode)},
       {"DELETE", "/api/v1/znode", Access::kWrite, with_client(znodes::DeleteZnode)},
+      {"PUT", "/api/v1/znode/acl", Access::kWrite, with_client(znodes::SetZnodeAcl)},
       {"GET", "/api/v1/znode/data", Access::kRead, with_client(znodes::GetRawData)},
       {"GET", "/api/v1/znode/children", Access::kRead, with_client(znodes::ListChildren)},
       {"GET", "/api/v1/znode/count", Access::kRead, with_client(znodes::CountDescendants)},

@@ -25,15 +25,10 @@ uint32_t LimitParameter(Parameters& parameters) {
 }
 
 Json AclJson(const access::Acl& acl) {
-  constexpr std::pair<uint32_t, char> kLetters[] = {{access::kCreate, 'c'},
-                                                    {access::kDelete, 'd'},
-                                                    {access::kRead, 'r'},
-                                                    {access::kWrite, 'w'},
-                                                    {access::kAdmin, 'a'}};
   Json entries = Json::array();
   for (const access::AclEntry& entry : acl) {
     std::string letters;
-    for (const auto& [permission, letter] : kLetters) {
+    for (const auto& [permission, letter] : kPermissionLetters) {
       if ((entry.permissions & permission) != 0) letters += letter;
     }
     entries.push_back({{"scheme", entry.scheme}, {"id", entry.id}, {"permissions", letters}});

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "coordinator/base/ids.h"
 #include "coordinator/runtime/http/message.h"
@@ -13,6 +14,9 @@
 #include "coordinator/state/tree/stat.h"
 
 namespace synod::console::znodes {
+
+inline constexpr std::pair<uint32_t, char> kPermissionLetters[] = {
+    {access::kCreate, 'c'}, {access::kDelete, 'd'}, {access::kRead, 'r'}, {access::kWrite, 'w'}, {access::kAdmin, 'a'}};
 
 Json StatJson(const tree::Stat& stat);
 // Null for session 0.

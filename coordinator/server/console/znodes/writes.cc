@@ -74,15 +74,34 @@ http::Response WrittenResponse(int status, std::string_view path, const tree::St
 
 http::Response DeletedResponse(uint64_t count) { return http::JsonResponse(200, {{"deleted", count}}); }
 
+// A copy of a masked digest would match no password, and lock that user out.
+bool HasMaskedDigest(const access::Acl& acl) {
+  return std::any_of(acl.begin(), acl.end(), [](const access::AclEntry& entry) {
+    return entry.scheme == "digest" && entry.id.ends_with(":x");
+  });
+}
+
+std::optional<access::Acl> AclOfJson(const Json& list) {
+  if (!list.is_array()) return std::nullopt;
+  access::Acl acl;
+  for (const Json& entry : list) {
+    const auto scheme = TextMember(entry, "scheme"), id = TextMember(entry, "id");
+    auto letters = TextMember(entry, "permissions");
+    if (!scheme || !id || !letters || entry.size() != 3) return std::nullopt;
+    acl.push_back({0, *scheme, *id});
+    for (const auto& [permission, letter] : kPermissionLetters) {
+      if (std::erase(*letters, letter) > 0) acl.back().permissions |= permission;
+    }
+    if (!letters->empty()) return std::nullopt;
+  }
+  return acl;
+}
+
 service::Reply CreateWithParentAcl(const TreeClient& client, service::CreateOp create) {
   const std::string parent(ParentPath(create.path));
   service::Reply read = client.Read(service::GetAcl{parent});
   if (Failed(read)) return read;
-  // A copy of a masked digest would match no password, and lock that user out.
-  const auto masked = [](const access::AclEntry& entry) {
-    return entry.scheme == "digest" && entry.id.ends_with(":x");
-  };
-  if (std::any_of(read.acl.begin(), read.acl.end(), masked)) {
+  if (HasMaskedDigest(read.acl)) {
     return FailedReply(tree::Error::kNoAuth,
                        "copying the digests in its parent's ACL needs ADMIN permission on the parent; sign in as a "
                        "user who has it, or choose the ACL `creator` or `open`");
@@ -185,6 +204,23 @@ http::Response SetZnode(const TreeClient& client) {
   if (!Failed(reply)) return WrittenResponse(200, target.path, reply.result.stat);
   return ReplyFailure({"set", target.path, target.czxid ? "WRITE and READ permission on it" : "WRITE permission on it"},
                       reply);
+}
+
+http::Response SetZnodeAcl(const TreeClient& client) {
+  Parameters parameters(client.request());
+  const WriteTarget target(parameters);
+  if (auto refusal = Refusal(parameters, target.path)) return *std::move(refusal);
+  std::optional<access::Acl> acl = AclOfJson(BodyJson(client.request()));
+  if (!acl) return Failure(400, "BadArguments", "the body must be a JSON list of {scheme, id, permissions}");
+
+  const service::Reply reply =
+      HasMaskedDigest(*acl)
+          ? FailedReply(tree::Error::kInvalidAcl, "a digest is masked as `x`; read the ACL with ADMIN permission")
+          : target.Apply(client, service::SetAclOp{target.path, std::move(acl), target.version});
+  if (!Failed(reply)) return WrittenResponse(200, target.path, reply.result.stat);
+  return ReplyFailure(
+      {"set the ACL of", target.path, target.czxid ? "ADMIN and READ permission on it" : "ADMIN permission on it"},
+      reply);
 }
 
 http::Response DeleteZnode(const TreeClient& client) {

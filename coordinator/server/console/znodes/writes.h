@@ -8,6 +8,7 @@ namespace synod::console::znodes {
 
 http::Response CreateZnode(const TreeClient& client);
 http::Response SetZnode(const TreeClient& client);
+http::Response SetZnodeAcl(const TreeClient& client);
 http::Response DeleteZnode(const TreeClient& client);
 
 }  // namespace synod::console::znodes

@@ -1,0 +1,180 @@
+#include "broker/tools/console/changes.h"
+
+#include <algorithm>
+#include <atomic>
+#include <memory>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "broker/model/record_batch.h"
+#include "broker/tools/client/call.h"
+#include "coordinator/base/printable.h"
+
+namespace synod::console::topics {
+namespace {
+
+// The broker's limit. It is below that of a link's socket, because its answer says more than silence.
+constexpr int32_t kChangeTimeoutMs = 4000;
+
+absl::Status ChangeStatus(int16_t code, const std::optional<std::string>& message = std::nullopt) {
+  using Error = broker::ErrorCode;
+  const auto error = static_cast<Error>(code);
+  const std::string text = absl::StrCat("the broker answered ", std::string(broker::ErrorCodeName(error)),
+                                        message.value_or("").empty() ? "" : ": ", message.value_or(""));
+  switch (error) {
+    case Error::kNone:
+      return absl::OkStatus();
+    case Error::kTopicAlreadyExists:
+      return absl::AlreadyExistsError(text);
+    case Error::kTopicAuthorizationFailed:
+    case Error::kGroupAuthorizationFailed:
+    case Error::kClusterAuthorizationFailed:
+      return absl::PermissionDeniedError(text + "; add a Kafka ACL for the console, or set admin.console.kafkaConfig");
+    case Error::kUnknownMemberId:
+    case Error::kRebalanceInProgress:
+      return absl::AlreadyExistsError("the group has active members; stop them before you reset its offsets");
+    case Error::kNotController:
+    case Error::kCoordinatorLoadInProgress:
+    case Error::kNotEnoughReplicas:
+      return absl::UnavailableError(text + "; try again");
+    // A broker that loses its role also gives these for a write that it has begun.
+    case Error::kNotLeaderOrFollower:
+    case Error::kNotCoordinator:
+    case Error::kCoordinatorNotAvailable:
+    case Error::kNotEnoughReplicasAfterAppend:
+    case Error::kKafkaStorageError:
+    case Error::kRequestTimedOut:
+    case Error::kUnknownServerError:
+      return absl::DeadlineExceededError(text);
+    default:
+      return absl::InvalidArgumentError(text);
+  }
+}
+
+// `owner` holds what the request points to.
+template <typename Request>
+absl::StatusOr<typename Request::Response> SendOnce(Cluster& cluster, const Metadata& metadata, int32_t id,
+                                                    Request request, int16_t version,
+                                                    std::shared_ptr<const void> owner = nullptr) {
+  using Response = typename Request::Response;
+  const auto broker = metadata.brokers.find(id);
+  if (broker == metadata.brokers.end())
+    return absl::UnavailableError("the broker that must make this change is offline; check the brokers");
+  // Set by the link before it sends, or by the caller when it gives up.
+  const auto claimed = std::make_shared<std::atomic_flag>();
+  const Query<Response> query = [claimed, version, request = std::move(request),
+                                 owner = std::move(owner)](KafkaConnection& connection) -> absl::StatusOr<Response> {
+    // If the broker has closed the connection, this fails while the query can still be repeated.
+    SYNOD_RETURN_IF_ERROR(kafka::Call(connection, broker::protocol::ApiVersionsRequest(), 0).status());
+    if (claimed->test_and_set()) return absl::UnavailableError("the connection was lost");
+    return kafka::Call(connection, request, version);
+  };
+  auto response =
+      cluster.fetch_links().Submit(broker->second.address, query).Take(std::chrono::milliseconds(kChangeTimeoutMs));
+  if (response.ok()) return response;
+  const std::string text = absl::StrCat("broker ", id, ": ", response.status().message());
+  return claimed->test_and_set() ? absl::DeadlineExceededError(text) : absl::UnavailableError(text);
+}
+
+absl::Status EmptyResponse() { return absl::DeadlineExceededError("the broker sent an empty response"); }
+
+// MurmurHash2, with Kafka's seed.
+uint32_t KeyHash(std::string_view key) {
+  constexpr uint32_t kSeed = 0x9747b28c, kFactor = 0x5bd1e995;
+  const auto little_endian = [](std::string_view bytes) {
+    uint32_t word = 0;
+    for (size_t i = 0; i < bytes.size(); ++i) word |= uint32_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
+    return word;
+  };
+  uint32_t hash = kSeed ^ static_cast<uint32_t>(key.size());
+  for (; key.size() >= 4; key.remove_prefix(4)) {
+    const uint32_t word = little_endian(key.substr(0, 4)) * kFactor;
+    hash = (hash * kFactor) ^ ((word ^ (word >> 24)) * kFactor);
+  }
+  if (!key.empty()) hash = (hash ^ little_endian(key)) * kFactor;
+  hash = (hash ^ (hash >> 13)) * kFactor;
+  return (hash ^ (hash >> 15)) & 0x7fffffff;
+}
+
+}  // namespace
+
+absl::Status CreateTopic(Cluster& cluster, const std::string& name, int32_t partitions, int16_t replication_factor,
+                         const SettingChanges& settings) {
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
+  broker::protocol::CreateTopicsRequest request;
+  request.timeout_ms = kChangeTimeoutMs;
+  request.topics.push_back({name, partitions, replication_factor, {}, {}});
+  for (const auto& [key, value] : settings) {
+    if (value) request.topics[0].configs.push_back({key, value});
+  }
+  SYNOD_ASSIGN_OR_RETURN(const auto response, SendOnce(cluster, *metadata, metadata->controller, request, 5));
+  if (response.topics.empty()) return EmptyResponse();
+  return ChangeStatus(response.topics[0].error_code, response.topics[0].error_message);
+}
+
+absl::Status AlterTopicSettings(Cluster& cluster, const std::string& name, const SettingChanges& settings) {
+  constexpr int8_t kTopicResource = 2, kSet = 0, kDelete = 1;
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(name));
+  broker::protocol::IncrementalAlterConfigsRequest request;
+  request.resources.push_back({kTopicResource, name, {}});
+  for (const auto& [key, value] : settings)
+    request.resources[0].configs.push_back({key, value ? kSet : kDelete, value});
+  SYNOD_ASSIGN_OR_RETURN(const auto response,
+                         SendOnce(cluster, *found.metadata, found.metadata->controller, request, 1));
+  if (response.responses.empty()) return EmptyResponse();
+  return ChangeStatus(response.responses[0].error_code, response.responses[0].error_message);
+}
+
+absl::Status CommitOffsets(Cluster& cluster, Groups& groups, const std::string& group, const Offsets& offsets) {
+  SYNOD_ASSIGN_OR_RETURN(const auto details, groups.View(group));
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
+  broker::protocol::OffsetCommitRequest request;
+  request.group_id = group;
+  for (const auto& [partition, offset] : offsets) {
+    if (metadata->Find(partition) == nullptr) {
+      return absl::NotFoundError(
+          absl::StrCat("partition ", Printable(partition.topic), "/", partition.partition, " does not exist"));
+    }
+    if (request.topics.empty() || request.topics.back().name != partition.topic)
+      request.topics.push_back({partition.topic, {}});
+    request.topics.back().partitions.push_back({partition.partition, offset, -1, -1, ""});
+  }
+  SYNOD_ASSIGN_OR_RETURN(const auto response, SendOnce(cluster, *metadata, details->coordinator, request, 8));
+  absl::Status status;
+  size_t committed = 0;
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      status.Update(ChangeStatus(partition.error_code));
+      committed += partition.error_code == 0 ? 1 : 0;
+    }
+  }
+  if (committed == offsets.size() || (committed == 0 && !status.ok())) return status;
+  return absl::DeadlineExceededError(
+      absl::StrCat("only ", committed, " of ", offsets.size(), " offsets were reset; ", status.message()));
+}
+
+absl::StatusOr<RecordPosition> Produce(Cluster& cluster, const std::string& topic, std::optional<int32_t> partition,
+                                       const NewRecord& record) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(topic));
+  const int64_t now = absl::ToUnixMillis(absl::Now());
+  const int64_t count = std::max<int64_t>(std::ssize(found.topic->partitions), 1);
+  const int32_t id = partition.value_or(static_cast<int32_t>((record.key ? KeyHash(*record.key) : now) % count));
+  SYNOD_RETURN_IF_ERROR(ChosenPartitions(topic, *found.topic, id).status());
+  std::vector<broker::RecordHeader> headers;
+  headers.reserve(record.headers.size());
+  for (const auto& [name, value] : record.headers) headers.push_back({name, value});
+  const auto batch =
+      std::make_shared<const std::string>(broker::BatchBuilder().Add(record.key, record.value, now, headers).Build());
+  broker::protocol::ProduceRequest request;
+  request.acks = -1;
+  request.timeout_ms = kChangeTimeoutMs;
+  request.topic_data.push_back({topic, {{id, *batch}}});
+  SYNOD_ASSIGN_OR_RETURN(const auto response,
+                         SendOnce(cluster, *found.metadata, found.topic->partitions.at(id).leader, request, 9, batch));
+  if (response.responses.empty() || response.responses[0].partition_responses.empty()) return EmptyResponse();
+  const auto& result = response.responses[0].partition_responses[0];
+  SYNOD_RETURN_IF_ERROR(ChangeStatus(result.error_code, result.error_message));
+  return RecordPosition{id, result.base_offset};
+}
+
+}  // namespace synod::console::topics
