@@ -1,12 +1,14 @@
 """The pages of topics and groups in Chromium, against real brokers and clients."""
+import contextlib
 import sys
 import types
+from pathlib import Path
 
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.structs import OffsetAndMetadata
 
-from tests.console.api import WRITE, alone, check, equal, main
-from tests.console.browser import NARROW, WIDE, Browser, checked
+from tests.console.api import TOKEN, WRITE, alone, check, equal, main
+from tests.console.browser import NARROW, WIDE, Browser, Keys, checked
 from tests.console.transactional import Producer
 
 HTML = "<img src=x onerror=alert(1)>"
@@ -15,7 +17,7 @@ FIRST_TIME_MS = 4_000_000_000_000
 
 
 def setup(site):
-    (server,) = site.start_ensemble(1, WRITE)
+    (server,) = site.start_ensemble(1, {**WRITE, "admin.console.kafkaChanges": "true"})
     return types.SimpleNamespace(site=site, server=server, browser=site.cleanup.enter_context(Browser()))
 
 
@@ -66,13 +68,13 @@ def a_topic_shows_its_partitions_and_settings(state):
     browser.open(state.server)
     browser.click("link", "Topics")
     see_column(browser, "Topics", 0, ["lagging", "live", "orders", "payments"])
-    browser.fill("Filter by name", "ORD")
+    browser.fill("Filter topics", "ORD")
     see_column(browser, "Topics", 0, ["orders"])
     browser.click("link", "orders")
     see_column(browser, "Partitions", 5, ["60", "0"])
     equal([sorted(cell.split(", ")) for cell in column(browser, "Partitions", 3)], [["1", "2"]] * 2, "in-sync replicas")
     browser.click("link", "Settings")
-    browser.wait(lambda: ["retention.ms", "123456789", "topic"] in browser.rows("Settings"), "the topic's own setting")
+    browser.wait(lambda: ["retention.ms", "123456789 Edit", "topic"] in browser.rows("Settings"), "the topic's own setting")
 
 
 @checked
@@ -80,12 +82,14 @@ def records_are_read_from_the_end_an_offset_or_a_time(state):
     browser = state.browser
     browser.open(state.server, "/ui/topic", name="orders", tab="records")
     see_column(browser, "Records", 4, [f"order {number}" for number in range(59, 9, -1)])
+    browser.click("link", "Older")
+    see_column(browser, "Records", 4, [f"order {number}" for number in range(9, -1, -1)])
     browser.fill("Partition", "0")
     browser.choose("Start", "From an offset")
     browser.fill("Offset", "7")
     browser.click("button", "Show")
     see_column(browser, "Records", 1, [str(offset) for offset in range(7, 57)])
-    browser.click("link", "Next page")
+    browser.click("link", "Newer")
     browser.reload()
     see_column(browser, "Records", 1, ["57", "58", "59"])
     browser.open(state.server, "/ui/topic", name="orders", tab="records", time=FIRST_TIME_MS + 58_000)
@@ -173,6 +177,88 @@ def a_killed_broker_shows_in_the_topic_and_the_overview(state):
     browser.click("link", "Overview")
     see_column(browser, "Brokers", 1, ["controller", "offline"])
     check("broker" in browser.texts("region", "Health")[0].lower(), "the health sentence is about the broker")
+    browser.click("link", "orders/1", within=("region", "Health"))
+    see_column(browser, "Partitions", 0, ["1"])
+    browser.back()
+    browser.click("link", "Broker 2", within=("region", "Health"))
+    see_column(browser, "Brokers", 1, ["offline"])
+
+
+@checked
+def tables_sort_and_the_keyboard_finds_things(state):
+    browser = state.browser
+    browser.open(state.server, "/ui/topics")
+    for want in (["lagging", "live", "orders", "payments"], ["payments", "orders", "live", "lagging"]):
+        browser.click("button", "Sort by topic")
+        see_column(browser, "Topics", 0, want)
+    browser.press("/", "l")
+    browser.reload()
+    see_column(browser, "Topics", 0, ["live", "lagging"])
+    for typed, kind in (("ord", "Topic"), ("sett", "This page")):
+        browser.find("table")
+        browser.driver.switch_to.active_element.send_keys(Keys.CONTROL, "k")
+        browser.fill("Page, action", typed)
+        browser.see(kind, within=("listbox", "Matches"))
+        browser.wait(lambda kind=kind: browser.texts("option")[0].endswith(kind), "the best match")
+        browser.press(Keys.ENTER)
+        browser.find("table", "Partitions" if kind == "Topic" else "Settings")
+    equal(browser.location(), ("/ui/topic", {"name": "orders", "tab": "settings"}))
+
+
+@checked
+def a_search_stops_at_its_limits_and_continues(state):
+    browser = state.browser
+    browser.open(state.server, "/ui/topic", name="orders", tab="records")
+    browser.fill("Search in values", "order", Keys.ENTER)
+    browser.see("Stopped: 50 found")
+    browser.click("button", "Continue")
+    browser.see("Finished: 60 found")
+    see_column(browser, "Records", 4, [f"order {number}" for number in range(59, -1, -1)])
+
+    produce(state, "payments", ["x" * 600_000 + f" end {number}" for number in range(6)], partition=1)
+    browser.open(state.server, "/ui/topic", name="payments", tab="records", partition=1, offset=0, value="end 5", scan=1)
+    browser.see("Stopped at a limit: 0 found")
+    browser.fill("Scan at most", "", Keys.ENTER)
+    browser.see("Finished: 1 found")
+    browser.click("button", "xxx")
+    browser.click("button", "Load all")
+    browser.click("button", "Download")
+    file = Path(browser.downloads, "payments-1-5-value")
+    browser.wait(lambda: file.exists() and file.read_text(encoding="ascii") == "x" * 600_000 + " end 5", "the whole value in a file")
+
+
+@checked
+def an_administrator_creates_a_topic_produces_and_repairs_a_group(state):
+    def change(title, action, shown, **fields):
+        browser.click("button", title)
+        for label, text in fields.items():
+            browser.fill(label, text)
+        browser.click("button", "Review")
+        browser.see(shown, within=("dialog", "Confirm the change"))
+        browser.click("button", action, within=("dialog", "Confirm the change"))
+        browser.see_no("Confirm the change")
+
+    browser = state.browser
+    browser.open(state.server, "/ui/topics")
+    browser.click("button", "Sign in")
+    browser.fill("User", TOKEN.split(":")[0])
+    browser.fill("Password", TOKEN.split(":")[1], Keys.ENTER)
+    browser.see("Administrator")
+    change("Create topic", "Create", "retention.ms=7000000", Name="made", Partitions="1", Settings="retention.ms=7000000")
+    see_column(browser, "Partitions", 5, ["0"])
+    change("Produce a record", "Produce", HTML, Key="k", Value=HTML)
+    see_column(browser, "Records", 4, [HTML])
+    browser.click("link", "Settings")
+    change("Edit retention.ms", "Save", "which records are deleted", Value="8000000")
+    browser.see("8000000")
+
+    with contextlib.closing(KafkaConsumer(bootstrap_servers=state.bootstrap, group_id=GROUP, enable_auto_commit=False)) as consumer:
+        consumer.commit({TopicPartition("made", 0): OffsetAndMetadata(1, "")})
+    browser.click("link", "Consumers")
+    browser.click("link", GROUP)
+    change("Reset offsets", "Reset offsets", "will skip 0 offsets and read 1 offset again")
+    see_column(browser, "Offsets", 5, ["1"])
+    equal(browser.script("return document.querySelectorAll('main img').length"), 0, "elements made from names and values")
 
 
 if __name__ == "__main__":
@@ -181,5 +267,6 @@ if __name__ == "__main__":
         *alone(setup, an_ensemble_without_brokers_has_empty_lists),
         (with_topics, [a_topic_shows_its_partitions_and_settings, records_are_read_from_the_end_an_offset_or_a_time,
                        a_time_means_the_same_when_it_is_pasted_into_synod, new_records_appear_live_and_stay_text,
-                       aborted_records_are_shown_only_on_request, lag_rises_and_falls]),
+                       aborted_records_are_shown_only_on_request, lag_rises_and_falls, tables_sort_and_the_keyboard_finds_things]),
+        (with_topics, [a_search_stops_at_its_limits_and_continues, an_administrator_creates_a_topic_produces_and_repairs_a_group]),
         *alone(with_topics, a_killed_broker_shows_in_the_topic_and_the_overview)))

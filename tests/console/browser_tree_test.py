@@ -29,7 +29,8 @@ def setup(site):
     """Servers 1 and 2 allow writes in the console, and server 3 does not."""
     servers = [site.coordinator(number) for number in (1, 2, 3)]
     for server in servers:
-        server.configure(servers, WRITE if server.id < 3 else {"admin.console.access": "read"}).start()
+        server.configure(servers, {"admin.console.access": "write" if server.id < 3 else "read",
+                                   "admin.console.url": f"http://127.0.0.1:{server.admin_port}/tools/synod" if server.id == 2 else None}).start()
     browser = site.cleanup.enter_context(Browser())
     for server in servers:
         server.wait_ready()
@@ -387,10 +388,69 @@ def the_page_stays_truthful_while_servers_fail(state):
     equal(browser.value("Data"), "four", "the draft")
 
 
+@checked
+def siblings_stay_in_view(state):
+    browser, siblings = show(state, "/app/jobs/job-007"), ("navigation", "Siblings")
+    browser.click("link", "job-008", within=siblings)
+    browser.see("/app/jobs/job-008", within=("navigation", "Path"))
+    show(state, "/app/jobs/job-248")
+    browser.wait(lambda: browser.texts("link", within=siblings) == ["…", "job-248", "job-249"], "the siblings beyond the first page")
+
+
+@checked
+def risky_edits_are_warned_of(state):
+    for path in ("/risky/kafka/controller_epoch", "/risky/kafka/brokers/ids", "/risky/config"):
+        state.zk.create(path, b'{"a": [1]}', makepath=True)
+    browser = show(state, "/risky/config")
+    browser.click("button", "Edit")
+    browser.fill("Data", '{"a": [1}')
+    browser.click("button", "Review changes")
+    browser.see("no longer valid JSON")
+    browser.click("button", "Cancel")
+    browser.click("button", "Discard draft")
+    for path, owned in (("/risky/config", False), ("/risky/kafka/brokers/ids", True)):
+        show(state, path).see(path, within=("navigation", "Path"))
+        browser.click("button", "Delete")
+        if owned:
+            browser.see("Kafka brokers keep their state here")
+            browser.fill("to confirm", "delete")
+        browser.click("button", "Delete")
+        eventually(lambda path=path: not state.zk.exists(path), f"{path} is deleted", 60)
+        browser.see_no("Delete a znode")
+
+
+@checked
+def an_acl_is_edited(state):
+    state.zk.create("/guarded")
+    browser = show(state, "/guarded")
+    browser.click("button", "Change ACL")
+    for permission in ("write", "admin"):
+        browser.click("checkbox", permission)
+    browser.see("unable to change this ACL back")
+    browser.click("button", "Add an entry")
+    browser.fill("Identity 2", "ip:10.0.0.0/8")
+    browser.click("button", "Save ACL")
+    browser.wait(lambda: browser.rows("ACL") == [["world:anyone", "create, delete, read"], ["ip:10.0.0.0/8", "read"]], "the new ACL")
+
+
+@checked
+def the_console_works_below_a_path(state):
+    browser = state.browser
+    browser.open(state.servers[1], "/tools/synod")
+    browser.click("link", "Tree")
+    browser.click("link", "app")
+    browser.reload()
+    browser.see("Live", UPDATES)
+    equal(browser.location(), ("/tools/synod/ui/tree", {"path": "/app"}))
+    requests = [urllib.parse.urlsplit(url) for url in browser.check()]
+    equal([url.path for url in requests if url.port == state.servers[1].admin_port and not url.path.startswith("/tools/synod")], [])
+
+
 if __name__ == "__main__":
     sys.exit(main("console-browser-tree", (setup, [
         browsing_has_a_url_for_every_view, children_are_paged_and_filtered, a_search_stops_and_continues,
         a_znode_is_created_edited_and_deleted_by_keyboard, a_conflicting_edit_keeps_the_draft, an_edit_changes_only_the_edited_bytes,
         null_empty_and_large_data, a_delete_removes_no_more_than_was_confirmed, a_lock_shows_its_holder_and_queue,
+        siblings_stay_in_view, risky_edits_are_warned_of, an_acl_is_edited, the_console_works_below_a_path,
         markup_stays_text_and_fits_a_phone, a_protected_znode_needs_signing_in, a_read_only_console_has_no_write_controls]),
         *alone(setup, the_page_stays_truthful_while_servers_fail)))

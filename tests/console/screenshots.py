@@ -26,8 +26,12 @@ CONFIG = "/config/checkout"
 PAGES = {
     "overview": ("/ui/", {}), "tree": ("/ui/tree", {"path": CONFIG}), "load": ("/ui/load", {}), "sessions": ("/ui/sessions", {}),
     "session": ("/ui/session", {"id": "0x1"}), "topics": ("/ui/topics", {}), "topic": ("/ui/topic", {"name": "orders"}),
-    "groups": ("/ui/groups", {}), "group": ("/ui/group", {"name": "billing"}),
+    "groups": ("/ui/groups", {}), "group": ("/ui/group", {"name": "billing"}), "brokers": ("/ui/brokers", {}),
+    **{tab: ("/ui/topic", {"name": "orders", "tab": tab}) for tab in ("records", "consumers", "traffic", "settings")},
+    "search": ("/ui/topic", {"name": "orders", "tab": "records", "key": "customer-42"}),
 }
+DIALOGS = [("topics", ["Create topic"]), ("topic", ["Produce a record"]), ("group", ["Reset offsets", "Review"]), ("tree", ["Change ACL"]),
+           ("overview", ["Find"])]
 SECONDS_OF_HISTORY = 30
 
 
@@ -80,7 +84,7 @@ def start_topics(site):
 
 
 def tour(site, cleanup, directory, pages):
-    servers = site.start_ensemble(3, {**WRITE, "slowOperationMs": 50})
+    servers = site.start_ensemble(3, {**WRITE, "slowOperationMs": 50, "admin.console.kafkaChanges": "true"})
     browser = cleanup.enter_context(Browser())
 
     def shoot_pages(state, server):
@@ -93,6 +97,12 @@ def tour(site, cleanup, directory, pages):
     start_topics(site)
     time.sleep(SECONDS_OF_HISTORY)
     shoot_pages("busy", servers[0])
+    for page, buttons in DIALOGS:
+        if page in pages:
+            browser.open(servers[0], pages[page][0], **pages[page][1])
+            for button in buttons:
+                browser.click("button", button)
+            shoot(browser, directory, f"dialog-{buttons[-1].lower().replace(' ', '-')}")
 
     leader = next(server for server in servers if server.status()["role"] == "leader")
     first, second = (server for server in servers if server is not leader)

@@ -12,7 +12,7 @@ interface Props {
   disabled?: boolean;
   wide?: boolean;
   /** If it rejects, the dialog shows the error. It does not close the dialog. */
-  onSubmit: () => Promise<void> | void;
+  onSubmit: (form: FormData) => Promise<void> | void;
   onClose: () => void;
   children: ComponentChildren;
 }
@@ -28,13 +28,13 @@ export function Dialog({ title, action, danger, disabled, wide, onSubmit, onClos
     return () => dialog?.close();
   }, []);
 
-  const submit = async (event: Event): Promise<void> => {
+  const submit = async (event: JSX.TargetedSubmitEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
     if (busy || disabled) return;
     setBusy(true);
     setError(undefined);
     try {
-      await onSubmit();
+      await onSubmit(new FormData(event.currentTarget));
     } catch (thrown) {
       setError(toApiError(thrown));
     }

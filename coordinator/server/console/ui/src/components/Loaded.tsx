@@ -18,6 +18,7 @@ const TITLES: Partial<Record<string, string>> = {
   Unreachable: "No connection",
   NotFound: "Not found",
   BadArguments: "Invalid request",
+  Conflict: "Refused",
   Overloaded: "The server is busy",
 };
 

@@ -11,11 +11,11 @@ import { useStore } from "../lib/store";
 import { theme, toggleTheme } from "../lib/theme";
 import { Account } from "./Account";
 import { Banner } from "./Banner";
-import { PAGES } from "./routes";
+import { Palette } from "./Palette";
+import { PAGES, SECTIONS } from "./routes";
 
 // Longer than a server waits for its peers and its loop, and short enough to notice one that hangs.
 const OVERVIEW_TIMEOUT_MS = 4000;
-const SECTIONS = PAGES.filter((page) => PAGES.find(({ section }) => section === page.section) === page);
 
 function NotFound(): JSX.Element {
   return (
@@ -48,7 +48,7 @@ export function App(): JSX.Element {
       <div onClick={followLink}>
         <button type="button" class="skip" onClick={() => main.current?.focus()}>Skip to content</button>
         <header class="top">
-          <span class="brand"><img src="/ui/assets/icon.svg" alt="" width={20} height={20} />Synod</span>
+          <span class="brand"><img src={href("assets/icon.svg")} alt="" width={20} height={20} />Synod</span>
           <nav aria-label="Sections">
             {SECTIONS.map(({ name, section }) => (
               <a key={name} href={href(name)} aria-current={section === page?.section ? "page" : undefined}>{section}</a>
@@ -57,6 +57,7 @@ export function App(): JSX.Element {
           <div class="toolbar">
             {caller && <span class="muted" title={`Synod ${caller.version}`}>Server {caller.server_id}</span>}
             {caller && caller.access !== "write" && <Badge>{caller.access === "read" ? "Read-only" : "Status only"}</Badge>}
+            <Palette />
             <Account />
             <button type="button" class="quiet" aria-label={dark ? "Use the light theme" : "Use the dark theme"} onClick={toggleTheme}>◐</button>
           </div>

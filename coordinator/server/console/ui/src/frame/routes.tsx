@@ -1,5 +1,6 @@
 import type { FunctionComponent } from "preact";
 
+import { BrokersPage } from "../kafka/BrokersPage";
 import { GroupPage, GroupsPage } from "../kafka/GroupPages";
 import { TopicPage, TopicsPage } from "../kafka/TopicPages";
 import { LoadPage } from "../load/LoadPage";
@@ -21,8 +22,11 @@ export const PAGES: Page[] = [
   { name: "load", section: "Load", view: LoadPage },
   { name: "sessions", section: "Sessions", view: SessionsPage },
   { name: "session", section: "Sessions", view: SessionPage },
+  { name: "brokers", section: "Brokers", view: BrokersPage },
   { name: "topics", section: "Topics", view: TopicsPage },
   { name: "topic", section: "Topics", view: TopicPage },
   { name: "groups", section: "Groups", view: GroupsPage },
   { name: "group", section: "Groups", view: GroupPage },
 ];
+
+export const SECTIONS = PAGES.filter((page) => PAGES.find(({ section }) => section === page.section) === page);

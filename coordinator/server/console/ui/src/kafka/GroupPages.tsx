@@ -1,31 +1,20 @@
 // The list of consumer groups, and one group.
-import { Fragment, type JSX } from "preact";
+import type { JSX } from "preact";
 
 import { Chart } from "../components/Chart";
 import { Badge, Card, PageHeader, Stats } from "../components/Layout";
 import { Loaded } from "../components/Loaded";
-import type { Column } from "../components/Table";
+import { Table, type Column } from "../components/Table";
 import { Text } from "../components/Text";
 import type { Schemas } from "../lib/api";
 import * as format from "../lib/format";
-import { usePoll } from "../lib/poll";
+import { usePoll, type Polled } from "../lib/poll";
 import { href, useRoute } from "../lib/router";
-import { GroupLink, TopicLink } from "./links";
-import { PagedTable, useNameFilter } from "./PagedTable";
-
-const LISTED_TOPICS = 5;
+import { BrokerLink, GroupLink, TopicLink, TopicList } from "./links";
+import { ResetOffsets } from "./ResetOffsets";
 
 function State({ state }: { state: string }): JSX.Element {
   return <Badge tone={state === "Stable" ? "ok" : /Rebalance|Assigning|Reconciling/.test(state) ? "warning" : "neutral"}><Text value={state} /></Badge>;
-}
-
-function TopicList({ topics }: { topics: string[] }): JSX.Element {
-  return (
-    <>
-      {topics.slice(0, LISTED_TOPICS).map((name, index) => <Fragment key={name}>{index > 0 && ", "}<TopicLink name={name} /></Fragment>)}
-      {topics.length > LISTED_TOPICS && ` and ${format.count(topics.length - LISTED_TOPICS)} more`}
-    </>
-  );
 }
 
 function totalLag(lag: number | null, details: Schemas["LagDetails"]): string {
@@ -54,54 +43,58 @@ function SummaryLag({ lag, lag_details }: Schemas["GroupSummary"]): JSX.Element 
 }
 
 const GROUP_COLUMNS: Column<Schemas["GroupSummary"]>[] = [
-  { title: "Group", cell: ({ name }) => <GroupLink name={name} /> },
-  { title: "State", cell: ({ state }) => <span class="nowrap"><State state={state} /></span> },
-  { title: "Protocol", optional: true, cell: ({ group_protocol }) => <Text value={group_protocol} /> },
-  { title: "Topics", optional: true, cell: ({ topics }) => <TopicList topics={topics} /> },
-  { title: "Members", numeric: true, optional: true, cell: ({ members }) => format.count(members) },
-  { title: "Lag", numeric: true, cell: (group) => <SummaryLag {...group} /> },
+  { title: "Group", value: (row) => row.name, cell: ({ name }) => <GroupLink name={name} /> },
+  { title: "State", value: (row) => row.state, cell: ({ state }) => <span class="nowrap"><State state={state} /></span> },
+  { title: "Protocol", optional: true, value: (row) => row.group_protocol },
+  { title: "Topics", optional: true, value: (row) => row.topics.join(), cell: ({ topics }) => <TopicList topics={topics} /> },
+  { title: "Members", numeric: true, optional: true, value: (row) => row.members },
+  { title: "Lag", numeric: true, value: (row) => row.lag_details.known, cell: (group) => <SummaryLag {...group} /> },
 ];
 
+export function GroupsCard({ polled, empty }: { polled: Polled<Schemas["Groups"]>; empty: string }): JSX.Element {
+  return (
+    <Loaded of={polled}>
+      {({ groups, complete }) => (
+        <Card title={format.plural(groups.length, "group")}>
+          {!complete && <p class="stale-note">Incomplete: not all brokers have listed their groups.</p>}
+          <Table main label="Groups" columns={GROUP_COLUMNS} rows={groups} rowKey={({ name }) => name} empty={complete ? empty : "No group is known."} />
+        </Card>
+      )}
+    </Loaded>
+  );
+}
+
 export function GroupsPage(): JSX.Element {
-  const polled = usePoll("/groups", {}, 3000);
-  const [filter, matches] = useNameFilter();
   return (
     <>
       <PageHeader title="Consumer groups" />
-      <Loaded of={polled}>
-        {({ groups, complete }) => (
-          <Card title={format.plural(groups.length, "group")} actions={filter}>
-            {!complete && <p class="stale-note">Incomplete: not all brokers have listed their groups.</p>}
-            <PagedTable label="Groups" columns={GROUP_COLUMNS} rows={groups.filter(matches)} rowKey={({ name }) => name}
-              empty={groups.length > 0 || !complete ? "No matching group is known." : "No consumer has joined a group or committed an offset."} />
-          </Card>
-        )}
-      </Loaded>
+      <GroupsCard polled={usePoll("/groups", {}, 3000)} empty="No consumer has joined a group or committed an offset." />
     </>
   );
 }
 
 const MEMBER_COLUMNS: Column<Schemas["Member"]>[] = [
-  { title: "Member", optional: true, cell: ({ id }) => <span class="mono"><Text value={id} /></span> },
-  { title: "Client", cell: ({ client_id }) => <Text value={client_id} /> },
-  { title: "Host", cell: ({ host }) => <span class="mono"><Text value={host} /></span> },
-  { title: "Partitions", numeric: true, cell: ({ partitions }) => format.count(partitions.length) },
+  { title: "Member", optional: true, value: (row) => row.id, cell: ({ id }) => <span class="mono"><Text value={id} /></span> },
+  { title: "Client", value: (row) => row.client_id },
+  { title: "Host", value: (row) => row.host, cell: ({ host }) => <span class="mono"><Text value={host} /></span> },
+  { title: "Partitions", numeric: true, value: (row) => row.partitions.length },
 ];
 
 const OFFSET_COLUMNS: Column<Schemas["GroupOffset"]>[] = [
-  { title: "Topic", cell: ({ topic }) => <TopicLink name={topic} /> },
-  { title: "Partition", numeric: true, cell: ({ partition }) => partition },
-  { title: "Member", optional: true, cell: ({ member_id }) => <span class="mono muted"><Text value={member_id ?? "–"} /></span> },
+  { title: "Topic", value: (row) => row.topic, cell: ({ topic }) => <TopicLink name={topic} /> },
+  { title: "Partition", numeric: true, value: (row) => row.partition },
+  { title: "Member", optional: true, value: (row) => row.member_id, cell: ({ member_id }) => <span class="mono muted"><Text value={member_id ?? "–"} /></span> },
   {
     title: "Committed",
     numeric: true,
+    value: (row) => row.committed,
     cell: ({ topic, partition, committed }) => (
       committed === null ? "–" : <a href={href("topic", { name: topic, tab: "records", partition, offset: committed })}>{format.count(committed)}</a>
     ),
   },
-  { title: "End offset", numeric: true, optional: true, cell: ({ end_offset }) => format.count(end_offset) },
-  { title: "Lag", numeric: true, cell: ({ lag }) => format.count(lag) },
-  { title: "Deleted unread", numeric: true, optional: true, cell: ({ deleted_unread }) => format.count(deleted_unread) },
+  { title: "End offset", numeric: true, optional: true, value: (row) => row.end_offset },
+  { title: "Lag", numeric: true, value: (row) => row.lag },
+  { title: "Deleted unread", numeric: true, optional: true, value: (row) => row.deleted_unread },
 ];
 
 export function GroupPage(): JSX.Element {
@@ -111,6 +104,7 @@ export function GroupPage(): JSX.Element {
     <>
       <PageHeader title={`Group ${name}`} heading={<><a href={href("groups")}>Groups</a> / <Text value={name} /></>}>
         {polled.data && <State state={polled.data.state} />}
+        {polled.data && <ResetOffsets group={polled.data} onDone={polled.refresh} />}
       </PageHeader>
       <Loaded of={polled}>
         {({ lag, lag_details, members, group_protocol, assignor, coordinator_id, history, offsets }) => (
@@ -120,7 +114,7 @@ export function GroupPage(): JSX.Element {
               ["Members", format.count(members.length)],
               ["Protocol", <Text key="protocol" value={group_protocol} />],
               ["Assignor", <Text key="assignor" value={assignor || "–"} />],
-              ["Group coordinator", coordinator_id === null ? "–" : `broker ${String(coordinator_id)}`],
+              ["Group coordinator", coordinator_id === null ? "–" : <>broker <BrokerLink id={coordinator_id} /></>],
             ]} />
             <Card title="Lag over time" actions={<span class="muted">Sampled while the console is in use</span>}>
               <Chart label="Lag over time" timesMs={history.map(({ time_ms }) => time_ms)} formatValue={format.compact}
@@ -128,11 +122,11 @@ export function GroupPage(): JSX.Element {
             </Card>
             <Card title="Offsets">
               {lagNotes(lag_details).map((note) => <p key={note} class="stale-note">{note}</p>)}
-              <PagedTable label="Offsets" columns={OFFSET_COLUMNS} rows={offsets} rowKey={({ topic, partition }) => [topic, partition].join()}
+              <Table main label="Offsets" columns={OFFSET_COLUMNS} rows={offsets} rowKey={({ topic, partition }) => [topic, partition].join()}
                 empty="The group has committed no offsets." />
             </Card>
             <Card title="Members">
-              <PagedTable parameter="members" label="Members" columns={MEMBER_COLUMNS} rows={members} rowKey={({ id }) => id} empty="No consumer is connected." />
+              <Table label="Members" columns={MEMBER_COLUMNS} rows={members} rowKey={({ id }) => id} empty="No consumer is connected." />
             </Card>
           </>
         )}

@@ -1,18 +1,20 @@
-// A topic's records: the latest, from an offset or a time, or live.
+// A topic's records: in pages, by a search, or live.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 
 import { Badge, Card } from "../components/Layout";
 import { ErrorNotice, Loaded } from "../components/Loaded";
-import type { Schemas } from "../lib/api";
+import type { QueryOf, Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { navigate, useRoute } from "../lib/router";
 import { useStream } from "../lib/stream";
+import { RecordSearch } from "./RecordSearch";
 import { RecordTable } from "./RecordTable";
 
 const PAGE_RECORDS = 50;
 const LIVE_RECORDS = 200;
+const DEFAULT_SCAN_MIB = 1024;
 
 interface Selection {
   name: string;
@@ -24,22 +26,26 @@ function numberOf(text: string | undefined): number | undefined {
   return text === undefined || text === "" ? undefined : Number(text);
 }
 
-function Stored({ name, partition, isolation }: Selection): JSX.Element {
+function Stored({ query }: { query: QueryOf<"/topic/records"> }): JSX.Element {
   const route = useRoute();
-  const [offset, time_ms] = [numberOf(route.query.offset), numberOf(route.query.time)];
-  const latest = offset === undefined && time_ms === undefined;
-  const polled = usePoll("/topic/records", { name, partition, isolation, offset, time_ms, limit: PAGE_RECORDS }, 0);
-  const last = polled.data?.records.at(-1);
+  const { after, before } = route.query;
+  const position = after === undefined && before === undefined ? {} : { after, before, offset: undefined, time_ms: undefined };
+  const polled = usePoll("/topic/records", { ...query, ...position, limit: PAGE_RECORDS }, 0);
+  const newestFirst = query.offset === undefined && query.time_ms === undefined;
+  const pager = polled.data && (
+    <>
+      {polled.data.older !== null && <a class="button" href={route.with({ before: polled.data.older, after: null })}>Older</a>}
+      {polled.data.newer !== null && <a class="button" href={route.with({ after: polled.data.newer, before: null })}>Newer</a>}
+    </>
+  );
   return (
-    <Card title={latest ? "Latest records, newest first" : "Records, oldest first"} actions={<button type="button" onClick={polled.refresh}>Refresh</button>}>
+    <Card title={`Records, ${newestFirst ? "newest" : "oldest"} first`} actions={<>{pager}<button type="button" onClick={polled.refresh}>Refresh</button></>}>
       <Loaded of={polled}>
         {({ records, complete }) => (
           <>
             {!complete && <p class="stale-note">Incomplete: a partition did not answer, or the read reached its limit on time or size.</p>}
-            <RecordTable records={latest ? [...records].reverse() : records} empty={latest ? "There are no records." : "There are no records from here on."} />
-            {!latest && last && partition !== undefined && (records.length === PAGE_RECORDS || !complete) && (
-              <nav class="pager" aria-label="Pages"><a class="button" href={route.with({ offset: last.offset + 1, time: null })}>Next page</a></nav>
-            )}
+            <RecordTable topic={query.name} records={newestFirst ? [...records].reverse() : records} empty="There are no records here." />
+            <nav class="pager toolbar" aria-label="Pages">{pager}</nav>
           </>
         )}
       </Loaded>
@@ -71,15 +77,15 @@ function Live(selection: Selection): JSX.Element {
       {stream.error && <ErrorNotice error={stream.error} />}
       {seen.skipped > 0 && <p class="stale-note">{format.plural(seen.skipped, "record")} left out to keep up.</p>}
       {seen.connections > 1 && <p class="stale-note">Records from while this page was paused, hidden or disconnected are left out.</p>}
-      <RecordTable records={seen.records} empty="Waiting for records." />
+      <RecordTable live topic={selection.name} records={seen.records} empty="Waiting for records." />
     </Card>
   );
 }
 
-function StartForm({ partitions }: { partitions: number }): JSX.Element {
+function StartForm({ partitions, onShow }: { partitions: number; onShow: () => void }): JSX.Element {
   const route = useRoute();
-  const { partition, offset, time, live } = route.query;
-  const [start, setStart] = useState(live !== undefined ? "live" : offset !== undefined ? "offset" : time !== undefined ? "time" : "latest");
+  const { partition, offset, time, live, key, value, header, exact, scan } = route.query;
+  const [start, setStart] = useState(live !== undefined ? "live" : offset === "0" ? "oldest" : offset !== undefined ? "offset" : time !== undefined ? "time" : "latest");
   const [isolation, setIsolation] = useState(route.query.isolation ?? "");
   const show = (event: JSX.TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
@@ -89,10 +95,12 @@ function StartForm({ partitions }: { partitions: number }): JSX.Element {
     navigate(route.with({
       partition: field("partition"),
       isolation: isolation || null,
-      offset: field("offset"),
+      offset: start === "oldest" ? 0 : field("offset"),
       time: chosenTime === null ? null : new Date(chosenTime).getTime(),
       live: start === "live" ? 1 : null,
+      ...Object.fromEntries(["key", "value", "header", "exact", "scan", "after", "before"].map((name) => [name, field(name)])),
     }));
+    onShow();
   };
   return (
     <form class="toolbar" onSubmit={show}>
@@ -101,6 +109,7 @@ function StartForm({ partitions }: { partitions: number }): JSX.Element {
         Start{" "}
         <select value={start} onChange={(event) => { setStart(event.currentTarget.value); }}>
           <option value="latest">Latest</option>
+          <option value="oldest">Oldest</option>
           <option value="offset">From an offset</option>
           <option value="time">From a time</option>
           <option value="live">Live</option>
@@ -120,7 +129,18 @@ function StartForm({ partitions }: { partitions: number }): JSX.Element {
           <option value="read_uncommitted">Read uncommitted</option>
         </select>
       </label>
-      <button type="submit" class="primary">Show</button>
+      <div class="toolbar record-filters">
+        {start !== "live" && (
+          <>
+            <input type="search" name="key" aria-label="Search in keys" placeholder="Key contains" spellcheck={false} defaultValue={key} />
+            <input type="search" name="value" aria-label="Search in values" placeholder="Value contains" spellcheck={false} defaultValue={value} />
+            <input type="search" name="header" aria-label="Search in headers" placeholder="Header: NAME or NAME=TEXT" spellcheck={false} defaultValue={header} />
+            <label class="check"><input type="checkbox" name="exact" defaultChecked={exact !== undefined} /> Exact</label>
+            <label>Scan at most <input class="short" name="scan" type="number" min={1} placeholder={String(DEFAULT_SCAN_MIB)} defaultValue={scan} /> MiB</label>
+          </>
+        )}
+        <button type="submit" class="primary">Show</button>
+      </div>
     </form>
   );
 }
@@ -129,10 +149,19 @@ export function Records({ name, partitions }: { name: string; partitions: number
   const route = useRoute();
   const isolation = route.query.isolation === "read_uncommitted" ? "read_uncommitted" : undefined;
   const selection: Selection = { name, partition: numberOf(route.query.partition), isolation };
+  const { key, value, header, exact, offset, time, scan, live } = route.query;
+  const query = { ...selection, offset: numberOf(offset), time_ms: numberOf(time) };
+  // A view starts again when the form is sent, but not when its table is sorted.
+  const [shows, setShows] = useState(0);
+  const view = JSON.stringify([query, key, value, header, exact, scan, live]);
+  const instance = `${String(shows)} ${view}`;
+  const limitBytes = Math.max(1, Math.floor(Number(scan)) || DEFAULT_SCAN_MIB) * 2 ** 20;
   return (
     <>
-      <StartForm key={route.url} partitions={partitions} />
-      {route.query.live === undefined ? <Stored {...selection} /> : <Live key={`live ${route.url}`} {...selection} />}
+      <StartForm key={view} partitions={partitions} onShow={() => { setShows(shows + 1); }} />
+      {live !== undefined ? <Live key={instance} {...selection} />
+        : (key ?? value ?? header) === undefined ? <Stored key={instance} query={query} />
+        : <RecordSearch key={instance} query={{ ...query, key, value, header, exact: exact !== undefined }} limitBytes={limitBytes} />}
     </>
   );
 }

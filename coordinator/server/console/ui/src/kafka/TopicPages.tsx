@@ -9,13 +9,16 @@ import type { Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { href, useRoute } from "../lib/router";
-import { TopicLink } from "./links";
-import { PagedTable, useNameFilter } from "./PagedTable";
+import { TransactionsCard } from "./BrokersPage";
+import { GroupsCard } from "./GroupPages";
+import { BrokerLink, TopicLink } from "./links";
 import { Records } from "./Records";
+import { CreateTopic, EditSetting, ProduceRecord } from "./TopicChanges";
+import { Traffic } from "./Traffic";
 
 type Partition = Schemas["Partition"];
 
-const TABS = [["partitions", "Partitions"], ["records", "Records"], ["settings", "Settings"]] as const;
+const TABS = [["partitions", "Partitions"], ["records", "Records"], ["consumers", "Consumers"], ["traffic", "Traffic"], ["settings", "Settings"]] as const;
 
 function TopicState({ offline, under_replicated }: Schemas["TopicSummary"]): JSX.Element {
   if (offline > 0) return <Badge tone="critical">{format.count(offline)} offline</Badge>;
@@ -23,24 +26,23 @@ function TopicState({ offline, under_replicated }: Schemas["TopicSummary"]): JSX
 }
 
 const TOPIC_COLUMNS: Column<Schemas["TopicSummary"]>[] = [
-  { title: "Topic", cell: ({ name }) => <TopicLink name={name} /> },
-  { title: "State", cell: (topic) => <TopicState {...topic} /> },
-  { title: "Partitions", numeric: true, optional: true, cell: ({ partitions }) => format.count(partitions) },
-  { title: "Replication factor", numeric: true, optional: true, cell: ({ replication_factor }) => replication_factor },
-  { title: "Size", numeric: true, cell: ({ size_bytes }) => format.bytes(size_bytes) },
+  { title: "Topic", value: (row) => row.name, cell: ({ name }) => <TopicLink name={name} /> },
+  { title: "State", value: (row) => (row.offline > 0 ? "critical: offline" : row.under_replicated > 0 ? "degraded: under-replicated" : "in sync"), cell: (topic) => <TopicState {...topic} /> },
+  { title: "Partitions", numeric: true, optional: true, value: (row) => row.partitions },
+  { title: "Replication factor", numeric: true, optional: true, value: (row) => row.replication_factor },
+  { title: "Size", numeric: true, value: (row) => row.size_bytes, cell: ({ size_bytes }) => format.bytes(size_bytes) },
 ];
 
 export function TopicsPage(): JSX.Element {
   const polled = usePoll("/topics", {}, 5000);
-  const [filter, matches] = useNameFilter();
   return (
     <>
-      <PageHeader title="Topics" />
+      <PageHeader title="Topics"><CreateTopic /></PageHeader>
       <Loaded of={polled}>
         {({ topics }) => (
-          <Card title={format.plural(topics.length, "topic")} actions={filter}>
-            <PagedTable label="Topics" columns={TOPIC_COLUMNS} rows={topics.filter(matches)} rowKey={({ name }) => name}
-              empty={topics.length > 0 ? "No topic matches the filter." : <>There are no topics. Create one with <code>synod topic create</code>.</>} />
+          <Card title={format.plural(topics.length, "topic")}>
+            <Table main label="Topics" columns={TOPIC_COLUMNS} rows={topics} rowKey={({ name }) => name}
+              empty={<>There are no topics. Create one with <code>synod topic create</code>.</>} />
           </Card>
         )}
       </Loaded>
@@ -49,29 +51,53 @@ export function TopicsPage(): JSX.Element {
 }
 
 function Partitions({ name, partitions }: Schemas["Topic"]): JSX.Element {
+  const route = useRoute();
+  const only = route.query.partition;
   const columns: Column<Partition>[] = [
-    { title: "Partition", cell: ({ id }) => <a href={href("topic", { name, tab: "records", partition: id })} aria-label={`Records of partition ${String(id)}`}>{id}</a> },
-    { title: "Leader", cell: ({ leader }) => leader ?? <Badge tone="critical">none</Badge> },
-    { title: "Replicas", optional: true, cell: ({ replicas }) => replicas.join(", ") },
+    { title: "Partition", value: (row) => row.id, cell: ({ id }) => <a href={href("topic", { name, tab: "records", partition: id })} aria-label={`Records of partition ${String(id)}`}>{id}</a> },
+    { title: "Leader", value: (row) => row.leader, cell: ({ leader }) => (leader === null ? <Badge tone="critical">none</Badge> : <BrokerLink id={leader} />) },
+    { title: "Replicas", optional: true, value: (row) => row.replicas.join(", ") },
     {
       title: "In sync",
+      value: (row) => row.in_sync.length - row.replicas.length,
       cell: ({ in_sync, replicas }) => {
         const behind = replicas.filter((id) => !in_sync.includes(id));
         return <>{in_sync.join(", ")} {behind.length > 0 && <Badge tone="warning">not {behind.join(", ")}</Badge>}</>;
       },
     },
-    { title: "Start offset", numeric: true, optional: true, cell: ({ start_offset }) => format.count(start_offset) },
-    { title: "End offset", numeric: true, cell: ({ end_offset }) => format.count(end_offset) },
-    { title: "Size", numeric: true, optional: true, cell: ({ size_bytes }) => format.bytes(size_bytes) },
+    { title: "Start offset", numeric: true, optional: true, value: (row) => row.start_offset },
+    { title: "End offset", numeric: true, value: (row) => row.end_offset },
+    { title: "Size", numeric: true, optional: true, value: (row) => row.size_bytes, cell: ({ size_bytes }) => format.bytes(size_bytes) },
   ];
-  return <Card title="Partitions"><PagedTable label="Partitions" columns={columns} rows={partitions} rowKey={({ id }) => id} empty="There are none." /></Card>;
+  return (
+    <Card title="Partitions" actions={only !== undefined && <a href={route.with({ partition: null })}>Show all partitions</a>}>
+      <Table main label="Partitions" columns={columns} rows={partitions.filter(({ id }) => only === undefined || only === String(id))} rowKey={({ id }) => id}
+        empty="There are none." />
+    </Card>
+  );
 }
 
-const SETTING_COLUMNS: Column<Schemas["Setting"]>[] = [
-  { title: "Setting", cell: ({ name }) => <span class="mono"><Text value={name} /></span> },
-  { title: "Value", cell: ({ value }) => <span class="mono"><Text value={value ?? "–"} /></span> },
-  { title: "Source", cell: ({ is_default }) => (is_default ? <span class="muted">default</span> : <Badge tone="accent">topic</Badge>) },
-];
+function Settings({ topic, onChanged }: { topic: Schemas["Topic"]; onChanged: () => void }): JSX.Element {
+  const sourceOf = ({ is_default, is_own }: Schemas["Setting"]): string => (is_own ? "topic" : is_default ? "default" : "broker");
+  const columns: Column<Schemas["Setting"]>[] = [
+    { title: "Setting", value: ({ name }) => name, cell: ({ name }) => <span class="mono"><Text value={name} /></span> },
+    {
+      title: "Value", value: ({ value }) => value,
+      cell: (row) => <span class="setting"><code><Text value={row.value ?? "–"} /></code> <EditSetting topic={topic.name} setting={row} onDone={onChanged} /></span>,
+    },
+    { title: "Source", value: sourceOf, cell: (row) => (row.is_own ? <Badge tone="accent">topic</Badge> : <span class="muted">{sourceOf(row)}</span>) },
+  ];
+  return <Card title="Settings"><Table main label="Settings" columns={columns} rows={topic.settings} rowKey={({ name }) => name} empty="No broker sent them." /></Card>;
+}
+
+function Consumers({ name }: { name: string }): JSX.Element {
+  return (
+    <>
+      <GroupsCard polled={usePoll("/topic/consumers", { name }, 3000)} empty="No group reads this topic." />
+      <TransactionsCard keep={({ topics }) => topics.includes(name)} />
+    </>
+  );
+}
 
 /** Null if it is unknown for any partition. */
 function total(partitions: Partition[], valueOf: (partition: Partition) => number | null): number | null {
@@ -80,12 +106,15 @@ function total(partitions: Partition[], valueOf: (partition: Partition) => numbe
 }
 
 export function TopicPage(): JSX.Element {
-  const { name = "" } = useRoute().query;
+  const { query } = useRoute();
+  const { name = "" } = query;
   const tab = useChoice("tab", TABS);
   const polled = usePoll("/topic", { name }, 3000);
   return (
     <>
-      <PageHeader title={`Topic ${name}`} heading={<><a href={href("topics")}>Topics</a> / <Text value={name} /></>} />
+      <PageHeader title={`Topic ${name}`} heading={<><a href={href("topics")}>Topics</a> / <Text value={name} /></>}>
+        {polled.data && <ProduceRecord name={name} partitions={polled.data.partitions.length} />}
+      </PageHeader>
       <Loaded of={polled}>
         {(topic) => (
           <>
@@ -95,14 +124,12 @@ export function TopicPage(): JSX.Element {
               ["Offsets retained", format.count(total(topic.partitions, ({ start_offset: start, end_offset: end }) => (start === null || end === null ? null : end - start)))],
               ["Size of one replica", format.bytes(total(topic.partitions, ({ size_bytes }) => size_bytes))],
             ]} />
-            <Tabs label="Views of the topic" parameter="tab" choices={TABS} reset={{ page: null, partition: null, offset: null, time: null, live: null }} />
+            <Tabs label="Views of the topic" parameter="tab" choices={TABS} reset={{ ...Object.fromEntries(Object.keys(query).map((key) => [key, null])), name }} />
             {tab === "partitions" && <Partitions {...topic} />}
             {tab === "records" && <Records name={name} partitions={topic.partitions.length} />}
-            {tab === "settings" && (
-              <Card title="Settings">
-                <Table label="Settings" columns={SETTING_COLUMNS} rows={topic.settings} rowKey={(setting) => setting.name} empty="No broker sent them." />
-              </Card>
-            )}
+            {tab === "consumers" && <Consumers name={name} />}
+            {tab === "traffic" && <Traffic name={name} />}
+            {tab === "settings" && <Settings topic={topic} onChanged={polled.refresh} />}
           </>
         )}
       </Loaded>

@@ -1,12 +1,28 @@
-import type { JSX } from "preact";
+import { Fragment, type JSX } from "preact";
 
 import { Text } from "../components/Text";
+import * as format from "../lib/format";
 import { href } from "../lib/router";
+
+const LISTED_TOPICS = 5;
 
 export function TopicLink({ name }: { name: string }): JSX.Element {
   return <a href={href("topic", { name })}><Text value={name} /></a>;
 }
 
+export function TopicList({ topics }: { topics: string[] }): JSX.Element {
+  return (
+    <>
+      {topics.slice(0, LISTED_TOPICS).map((name, index) => <Fragment key={name}>{index > 0 && ", "}<TopicLink name={name} /></Fragment>)}
+      {topics.length > LISTED_TOPICS && ` and ${format.count(topics.length - LISTED_TOPICS)} more`}
+    </>
+  );
+}
+
 export function GroupLink({ name }: { name: string }): JSX.Element {
   return <a href={href("group", { name })}>{name === "" ? <em>empty name</em> : <Text value={name} />}</a>;
+}
+
+export function BrokerLink({ id }: { id: number }): JSX.Element {
+  return <a href={href("brokers", { id })} aria-label={`Broker ${String(id)}`}>{id}</a>;
 }

@@ -1,7 +1,7 @@
 // The client of /api/v1. Its types are generated from openapi.yaml when the pages are type-checked.
 import type { components, paths } from "../schema";
 import { authorization } from "./credentials";
-import { queryString, type Query } from "./router";
+import { BASE, queryString, type Query } from "./router";
 
 export type Schemas = components["schemas"];
 export type Method = "get" | "post" | "put" | "delete";
@@ -40,7 +40,7 @@ export function toApiError(error: unknown, wasWrite = false): ApiError {
 export async function open(method: Method, path: Path, query: object, init: RequestInit = {}): Promise<Response> {
   const headers: Record<string, string> = { "X-Requested-With": "synod-console" };
   if (authorization.value !== null) headers.Authorization = authorization.value;
-  const response = await fetch(`/api/v1${path}${queryString(query as Query)}`, { method: method.toUpperCase(), headers, ...init });
+  const response = await fetch(`${BASE}/api/v1${path}${queryString(query as Query)}`, { method: method.toUpperCase(), headers, ...init });
   if (response.ok) return response;
   if (response.headers.get("Content-Type")?.startsWith("application/json")) throw ApiError.from(await response.json() as Schemas["Error"]);
   throw new ApiError("Unavailable", `The request failed with HTTP status ${String(response.status)}.`, method !== "get");

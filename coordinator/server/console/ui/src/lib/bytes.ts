@@ -14,6 +14,18 @@ export function fromApi(bytes: { text?: string; base64?: string }): Data {
   return data;
 }
 
+export function toBase64(data: Data): string {
+  const CHUNK = 3 * 8192; // a multiple of three needs no padding
+  let text = "";
+  for (let offset = 0; offset < data.length; offset += CHUNK) text += btoa(String.fromCharCode(...data.subarray(offset, offset + CHUNK)));
+  return text;
+}
+
+export function toApi(data: Data): { size: number; truncated: boolean; text?: string; base64?: string } {
+  const text = toText(data);
+  return { size: data.length, truncated: false, ...(text === null ? { base64: toBase64(data) } : { text }) };
+}
+
 /** Null if the data is not UTF-8. A byte-order mark stays in the text. */
 export function toText(data: Data): string | null {
   try {

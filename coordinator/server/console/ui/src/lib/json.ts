@@ -7,15 +7,19 @@ export interface Token {
 
 const MAX_INDENT = 32;
 
-/** Whether the text is a JSON object or array. */
-export function isJson(text: string): boolean {
-  if (!/^\s*[[{]/.test(text)) return false;
+/** Null if the text is JSON. */
+export function jsonError(text: string): string | null {
   try {
     JSON.parse(text.trim());
-    return true;
-  } catch {
-    return false;
+    return null;
+  } catch (error) {
+    return (error as SyntaxError).message;
   }
+}
+
+/** Whether the text is a JSON object or array. */
+export function isJson(text: string): boolean {
+  return /^\s*[[{]/.test(text) && jsonError(text) === null;
 }
 
 function stringEnd(text: string, start: number): number {

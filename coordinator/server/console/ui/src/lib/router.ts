@@ -3,6 +3,9 @@ import { Store, useStore } from "./store";
 
 export type Query = Record<string, string | number | boolean | null | undefined>;
 
+/** What precedes /ui and /api/v1: empty, or the path below which a proxy serves them. */
+export const BASE = new URL("../..", import.meta.url).pathname.replace(/\/$/, "");
+
 const address = new Store(location.pathname + location.search);
 addEventListener("popstate", () => { address.set(location.pathname + location.search); });
 
@@ -13,7 +16,7 @@ export function queryString(query: Query): string {
 }
 
 export function href(page: string, query: Query = {}): string {
-  return `/ui/${page}${queryString(query)}`;
+  return `${BASE}/ui/${page}${queryString(query)}`;
 }
 
 export function navigate(url: string, replace = false): void {
@@ -22,6 +25,7 @@ export function navigate(url: string, replace = false): void {
 }
 
 export interface Route {
+  /** Without BASE. */
   url: string;
   page: string;
   query: Partial<Record<string, string>>;
@@ -30,7 +34,7 @@ export interface Route {
 }
 
 export function useRoute(): Route {
-  const url = useStore(address);
+  const url = useStore(address).slice(BASE.length);
   const parsed = new URL(url, location.origin);
   const page = parsed.pathname.replace(/^\/ui\/?|\/$/g, "");
   const query = Object.fromEntries(parsed.searchParams);
@@ -41,7 +45,7 @@ export function useRoute(): Route {
 export function followLink(event: MouseEvent): void {
   const link = event.target instanceof Element ? event.target.closest("a") : null;
   if (link === null || event.defaultPrevented || event.button !== 0 || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
-  if (!link.getAttribute("href")?.startsWith("/ui/")) return;
+  if (!link.getAttribute("href")?.startsWith(`${BASE}/ui/`)) return;
   event.preventDefault();
   navigate(link.pathname + link.search);
 }

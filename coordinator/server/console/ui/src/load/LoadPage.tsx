@@ -17,10 +17,10 @@ const ROWS = 12;
 function rateColumns<Row extends { rates: Schemas["Rates"] }>(by: string): Column<Row>[] {
   const optional = (name: string): boolean => (by === "operations" ? name !== "reads" && name !== "writes" : by !== name);
   return [
-    { title: "Reads/s", numeric: true, optional: optional("reads"), cell: ({ rates }) => format.rate(rates.reads) },
-    { title: "Writes/s", numeric: true, optional: optional("writes"), cell: ({ rates }) => format.rate(rates.writes) },
-    { title: "Bytes/s", numeric: true, optional: optional("bytes"), cell: ({ rates }) => format.bytes(rates.bytes) },
-    { title: "Watches/s", numeric: true, optional: optional("watches"), cell: ({ rates }) => format.rate(rates.watches) },
+    { title: "Reads/s", numeric: true, optional: optional("reads"), value: (row) => row.rates.reads, cell: ({ rates }) => format.rate(rates.reads) },
+    { title: "Writes/s", numeric: true, optional: optional("writes"), value: (row) => row.rates.writes, cell: ({ rates }) => format.rate(rates.writes) },
+    { title: "Bytes/s", numeric: true, optional: optional("bytes"), value: (row) => row.rates.bytes, cell: ({ rates }) => format.bytes(rates.bytes) },
+    { title: "Watches/s", numeric: true, optional: optional("watches"), value: (row) => row.rates.watches, cell: ({ rates }) => format.rate(rates.watches) },
   ];
 }
 
@@ -44,12 +44,12 @@ function Busiest({ load, by }: { load: Schemas["Load"]; by: string }): JSX.Eleme
       <div class="columns">
         <Card title="Busiest paths" actions={<span class="muted">Estimates for {period}</span>}>
           <Table label="Busiest paths" rows={load.paths} rowKey={({ path }, index) => path ?? index} empty={`Nothing in ${period}.`}
-            columns={[{ title: "Path", cell: ({ path }) => <PathLink path={path} /> }, ...rateColumns<Schemas["PathLoad"]>(by)]} />
+            columns={[{ title: "Path", value: (row) => row.path, cell: ({ path }) => <PathLink path={path} /> }, ...rateColumns<Schemas["PathLoad"]>(by)]} />
         </Card>
         <Card title="Busiest clients">
           <Table label="Busiest clients" rows={load.clients} empty={`Nothing in ${period}.`}
             rowKey={({ session, address, server_id }) => [session, address, server_id].join()}
-            columns={[{ title: "Client", cell: (client) => <Client {...client} /> }, ...rateColumns<Schemas["ClientLoad"]>(by)]} />
+            columns={[{ title: "Client", value: (row) => [row.session, row.address, ...row.identities].join(" "), cell: (client) => <Client {...client} /> }, ...rateColumns<Schemas["ClientLoad"]>(by)]} />
         </Card>
       </div>
     </>
@@ -61,9 +61,9 @@ function LargestSubtrees(): JSX.Element {
   const path = route.query.below ?? "/";
   const subtrees = usePoll("/subtrees", { path, by: useChoice("size", SIZES), limit: ROWS }, 15_000);
   const columns: Column<Schemas["Subtree"]>[] = [
-    { title: "Subtree", cell: (row) => <a class="mono" href={row.znodes > 1 ? route.with({ below: row.path }) : href("tree", { path: row.path })}><Text value={row.path} /></a> },
-    { title: "Znodes", numeric: true, cell: ({ znodes }) => format.count(znodes) },
-    { title: "Size", numeric: true, cell: ({ bytes }) => format.bytes(bytes) },
+    { title: "Subtree", value: (row) => row.path, cell: (row) => <a class="mono" href={row.znodes > 1 ? route.with({ below: row.path }) : href("tree", { path: row.path })}><Text value={row.path} /></a> },
+    { title: "Znodes", numeric: true, value: (row) => row.znodes },
+    { title: "Size", numeric: true, value: (row) => row.bytes, cell: ({ bytes }) => format.bytes(bytes) },
   ];
   return (
     <Card title="Largest subtrees" actions={<Tabs small label="Order of subtrees" parameter="size" choices={SIZES} />}>
@@ -85,11 +85,11 @@ function LargestSubtrees(): JSX.Element {
 }
 
 const SLOW_COLUMNS: Column<Schemas["SlowOperation"]>[] = [
-  { title: "Time", cell: ({ time_ms }) => <span title={format.dateTime(time_ms)}>{format.time(time_ms)}</span> },
-  { title: "Operation", cell: ({ operation, path }) => <>{operation} {path !== "" && <PathLink path={path} />}</> },
-  { title: "Session", optional: true, cell: ({ session }) => <SessionLink id={session} /> },
-  { title: "Server", numeric: true, optional: true, cell: ({ server_id }) => server_id },
-  { title: "Took", numeric: true, cell: ({ duration_ms }) => format.duration(duration_ms) },
+  { title: "Time", value: (row) => row.time_ms, cell: ({ time_ms }) => <span title={format.dateTime(time_ms)}>{format.time(time_ms)}</span> },
+  { title: "Operation", value: (row) => `${row.operation} ${row.path ?? ""}`, cell: ({ operation, path }) => <>{operation} {path !== "" && <PathLink path={path} />}</> },
+  { title: "Session", optional: true, value: (row) => row.session, cell: ({ session }) => <SessionLink id={session} /> },
+  { title: "Server", numeric: true, optional: true, value: (row) => row.server_id },
+  { title: "Took", numeric: true, value: (row) => row.duration_ms, cell: ({ duration_ms }) => format.duration(duration_ms) },
 ];
 
 function SlowOperations(): JSX.Element {

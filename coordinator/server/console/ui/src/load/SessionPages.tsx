@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { Dialog } from "../components/Dialog";
 import { Card, Fields, PageHeader, Pager } from "../components/Layout";
 import { Loaded, MissingServers } from "../components/Loaded";
-import { Table, type Column } from "../components/Table";
+import { cellOf, Table, type Column } from "../components/Table";
 import { PathLink, SessionLink, Text } from "../components/Text";
 import { send, type Schemas } from "../lib/api";
 import { useCluster } from "../lib/cluster";
@@ -17,19 +17,20 @@ type Session = Schemas["Session"];
 
 // A session without an address may be connected to a server that did not answer.
 const columnsFor = (missingServers: number[]): Column<Session>[] => [
-  { title: "Session", cell: ({ id }) => <SessionLink id={id} /> },
+  { title: "Session", value: (row) => row.id, cell: ({ id }) => <SessionLink id={id} /> },
   {
     title: "Address",
+    value: (row) => row.address,
     cell: ({ address }) => (
       address === null ? <span class="muted">{missingServers.length > 0 ? "unknown" : "not connected"}</span> : <span class="mono"><Text value={address} /></span>
     ),
   },
-  { title: "Identities", optional: true, cell: ({ identities }) => <Text value={identities.join(", ") || "–"} /> },
-  { title: "Protocol", optional: true, cell: ({ protocol }) => protocol ?? "–" },
-  { title: "Server", numeric: true, optional: true, cell: ({ server_id }) => server_id ?? "–" },
-  { title: "Timeout", numeric: true, optional: true, cell: ({ timeout_ms }) => format.duration(timeout_ms) },
-  { title: "Watches", numeric: true, optional: true, cell: ({ watches }) => format.count(watches) },
-  { title: "Ephemerals", numeric: true, cell: ({ ephemerals }) => format.count(ephemerals) },
+  { title: "Identities", optional: true, value: (row) => row.identities.join(", ") },
+  { title: "Protocol", optional: true, value: (row) => row.protocol },
+  { title: "Server", numeric: true, optional: true, value: (row) => row.server_id },
+  { title: "Timeout", numeric: true, optional: true, value: (row) => row.timeout_ms, cell: ({ timeout_ms }) => format.duration(timeout_ms) },
+  { title: "Watches", numeric: true, optional: true, value: (row) => row.watches },
+  { title: "Ephemerals", numeric: true, value: (row) => row.ephemerals },
 ];
 
 export function SessionsPage(): JSX.Element {
@@ -40,7 +41,7 @@ export function SessionsPage(): JSX.Element {
       <Loaded of={sessions}>
         {(data) => (
           <Card title={format.plural(data.total, "session")} actions={<MissingServers ids={data.missing_servers} />}>
-            <Table label="Sessions" columns={columnsFor(data.missing_servers)} rows={data.sessions} rowKey={({ id }) => id} empty="No client has a session." />
+            <Table main label="Sessions" columns={columnsFor(data.missing_servers)} rows={data.sessions} rowKey={({ id }) => id} empty="No client has a session." />
             <Pager next={data.next} />
           </Card>
         )}
@@ -69,11 +70,11 @@ export function SessionPage(): JSX.Element {
         {({ session, ephemeral_paths, next }) => (
           <div class="columns">
             <Card title="Client" actions={<MissingServers ids={silent} />}>
-              <Fields items={columnsFor(silent).slice(1).map(({ title, cell }) => [title, cell(session)])} />
+              <Fields items={columnsFor(silent).slice(1).map((column) => [column.title, cellOf(column, session)])} />
             </Card>
             <Card title="Ephemeral znodes">
               <Table label="Ephemeral znodes" rows={ephemeral_paths} rowKey={(path) => path}
-                columns={[{ title: "Path", cell: (path: string) => <PathLink path={path} /> }]}
+                columns={[{ title: "Path", value: (path: string) => path, cell: (path: string) => <PathLink path={path} /> }]}
                 empty={session.ephemerals === 0 ? "This session has none." : "ACLs hide them from you."} />
               <Pager next={next} />
             </Card>

@@ -1,10 +1,12 @@
 // The health of the cluster, its servers and its brokers.
 import type { JSX } from "preact";
 
+import { Health } from "../components/Health";
 import { Badge, Card, PageHeader, Stats } from "../components/Layout";
 import { Loaded } from "../components/Loaded";
 import { Table, type Column } from "../components/Table";
 import { Text } from "../components/Text";
+import { BrokerTable } from "../kafka/BrokersPage";
 import type { Schemas } from "../lib/api";
 import { useCluster } from "../lib/cluster";
 import * as format from "../lib/format";
@@ -14,9 +16,10 @@ import { HistoryCharts } from "./HistoryCharts";
 const LEVELS = ["ok", "warning", "critical"];
 
 const SERVER_COLUMNS: Column<Schemas["Server"]>[] = [
-  { title: "Server", cell: ({ id, self }) => <span class="nowrap">{id} {self && <span class="muted optional">(this one)</span>}</span> },
+  { title: "Server", value: (row) => row.id, cell: ({ id, self }) => <span class="nowrap">{id} {self && <span class="muted optional">(this one)</span>}</span> },
   {
     title: "Role",
+    value: (row) => row.role,
     cell: ({ role, report }) => (
       <>
         <Badge tone={role === "unreachable" ? "critical" : report?.ready === false ? "warning" : role === "leader" ? "accent" : "neutral"}>{role}</Badge>
@@ -24,50 +27,21 @@ const SERVER_COLUMNS: Column<Schemas["Server"]>[] = [
       </>
     ),
   },
-  { title: "Peer address", optional: true, cell: ({ address }) => <span class="mono"><Text value={address} /></span> },
-  { title: "Lag (entries)", numeric: true, cell: ({ report }) => format.count(report?.lag_entries) },
-  { title: "Disk used", numeric: true, optional: true, cell: ({ report }) => format.bytes(report?.disk_used_bytes) },
-  { title: "Disk free", numeric: true, cell: ({ report }) => format.bytes(report?.disk_free_bytes) },
-  { title: "Memory", numeric: true, optional: true, cell: ({ report }) => format.bytes(report?.resident_bytes) },
-  { title: "Connections", numeric: true, optional: true, cell: ({ report }) => format.count(report?.connections) },
-  { title: "Uptime", numeric: true, optional: true, cell: ({ report }) => format.duration(report?.uptime_ms) },
-  { title: "Version", numeric: true, optional: true, cell: ({ report }) => <Text value={report?.version ?? "–"} /> },
+  { title: "Peer address", optional: true, value: (row) => row.address, cell: ({ address }) => <span class="mono"><Text value={address} /></span> },
+  { title: "Lag (entries)", numeric: true, value: (row) => row.report?.lag_entries },
+  { title: "Disk used", numeric: true, optional: true, value: (row) => row.report?.disk_used_bytes, cell: ({ report }) => format.bytes(report?.disk_used_bytes) },
+  { title: "Disk free", numeric: true, value: (row) => row.report?.disk_free_bytes, cell: ({ report }) => format.bytes(report?.disk_free_bytes) },
+  { title: "Memory", numeric: true, optional: true, value: (row) => row.report?.resident_bytes, cell: ({ report }) => format.bytes(report?.resident_bytes) },
+  { title: "Connections", numeric: true, optional: true, value: (row) => row.report?.connections },
+  { title: "Uptime", numeric: true, optional: true, value: (row) => row.report?.uptime_ms, cell: ({ report }) => format.duration(report?.uptime_ms) },
+  { title: "Version", numeric: true, optional: true, value: (row) => row.report?.version },
 ];
-
-function BrokerTable({ brokers, controller_id }: Schemas["Brokers"]): JSX.Element {
-  const columns: Column<Schemas["Broker"]>[] = [
-    { title: "Broker", cell: ({ id }) => id },
-    {
-      title: "State",
-      cell: ({ id, online }) => (
-        !online ? <Badge tone="critical">offline</Badge> : id === controller_id ? <Badge tone="accent">controller</Badge> : <Badge>online</Badge>
-      ),
-    },
-    { title: "Address", optional: true, cell: ({ address }) => <span class="mono"><Text value={address ?? "–"} /></span> },
-    { title: "Rack", optional: true, cell: ({ rack }) => <Text value={rack ?? "–"} /> },
-    { title: "Leads", numeric: true, cell: ({ leads }) => format.count(leads) },
-    { title: "Replicas", numeric: true, optional: true, cell: ({ replicas }) => format.count(replicas) },
-    { title: "Size", numeric: true, cell: ({ size_bytes }) => format.bytes(size_bytes) },
-  ];
-  return <Table label="Brokers" columns={columns} rows={brokers} rowKey={({ id }) => id} empty="No broker has registered." />;
-}
-
-function Health({ level, summary, advice }: Schemas["Health"]): JSX.Element {
-  return (
-    <section class={`health ${level}`} aria-label="Health">
-      <p class="summary" aria-live="polite"><Text value={summary} /></p>
-      {advice && <p><Text value={advice} /></p>}
-    </section>
-  );
-}
 
 export function OverviewPage(): JSX.Element {
   const { overview, caller } = useCluster();
   const brokers = usePoll("/brokers", caller === undefined ? null : {}, caller?.access === "status" ? 0 : 3000);
   const brokerHealth = brokers.error ? undefined : brokers.data?.health;
-  const worst = (ensemble: Schemas["Health"]): Schemas["Health"] => (
-    brokerHealth && LEVELS.indexOf(brokerHealth.level) > LEVELS.indexOf(ensemble.level) ? brokerHealth : ensemble
-  );
+  const isWorse = (ensemble: Schemas["Health"]): boolean => brokerHealth !== undefined && LEVELS.indexOf(brokerHealth.level) > LEVELS.indexOf(ensemble.level);
   const partitions = brokers.data?.partitions ? brokers.data : undefined;
   return (
     <>
@@ -75,7 +49,7 @@ export function OverviewPage(): JSX.Element {
       <Loaded of={overview}>
         {(data) => (
           <>
-            {!overview.error && <Health {...worst(data.health)} />}
+            {!overview.error && (brokerHealth && isWorse(data.health) ? <Health health={brokerHealth} brokers={brokers.data} /> : <Health health={data.health} />)}
             <Stats items={[
               ["Failures tolerated", data.quorum ? data.failures_tolerated : "no quorum"],
               ["Leader", data.leader_id === null ? "none" : `server ${String(data.leader_id)}`],

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { Badge, Card } from "../components/Layout";
 import { Loaded, MissingServers } from "../components/Loaded";
 import { Table, type Column } from "../components/Table";
-import { PathLink, SessionLink, Text } from "../components/Text";
+import { PathLink, SessionLink } from "../components/Text";
 import type { Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { usePoll, type Polled } from "../lib/poll";
@@ -22,17 +22,17 @@ function ChangeTime({ time }: { time?: number }): JSX.Element {
 
 const TONES = { created: "ok", deleted: "critical", changed: "accent", children: "neutral" } as const;
 const CHANGE_COLUMNS: Column<Schemas["Change"]>[] = [
-  { title: "Time", cell: ({ time_ms: time }) => <ChangeTime time={time} /> },
-  { title: "Change", cell: ({ type }) => <Badge tone={TONES[type]}>{type}</Badge> },
-  { title: "Path", cell: ({ path }) => <PathLink path={path} /> },
-  { title: "zxid", optional: true, numeric: true, cell: ({ zxid }) => <code class="muted">{zxid}</code> },
+  { title: "Time", value: (row) => row.time_ms, cell: ({ time_ms: time }) => <ChangeTime time={time} /> },
+  { title: "Change", value: (row) => row.type, cell: ({ type }) => <Badge tone={TONES[type]}>{type}</Badge> },
+  { title: "Path", value: (row) => row.path, cell: ({ path }) => <PathLink path={path} /> },
+  { title: "zxid", optional: true, numeric: true, value: (row) => Number(row.zxid), cell: ({ zxid }) => <code class="muted">{zxid}</code> },
 ];
 const WATCHER_COLUMNS: Column<Schemas["Watcher"]>[] = [
-  { title: "Session", cell: ({ session }) => <SessionLink id={session} /> },
-  { title: "Client", cell: ({ address }) => <Text value={address} /> },
-  { title: "Kind", cell: ({ kind }) => kind },
-  { title: "Set on", optional: true, cell: ({ path }) => <PathLink path={path} /> },
-  { title: "Server", optional: true, numeric: true, cell: (row) => row.server_id },
+  { title: "Session", value: (row) => row.session, cell: ({ session }) => <SessionLink id={session} /> },
+  { title: "Client", value: (row) => row.address },
+  { title: "Kind", value: (row) => row.kind },
+  { title: "Set on", optional: true, value: (row) => row.path, cell: ({ path }) => <PathLink path={path} /> },
+  { title: "Server", optional: true, numeric: true, value: (row) => row.server_id },
 ];
 
 export function ChangesCard({ path }: { path: string }): JSX.Element {

@@ -14,6 +14,7 @@ function columns(path: string): Column<Schemas["Child"]>[] {
   return [
     {
       title: "Name",
+      value: (row) => row.name,
       cell: ({ name, stat }) => (
         <>
           <a class="mono" href={treeHref(childPath(path, name))}><Text value={name} /></a>{" "}
@@ -21,8 +22,8 @@ function columns(path: string): Column<Schemas["Child"]>[] {
         </>
       ),
     },
-    { title: "Children", numeric: true, cell: ({ stat }) => <span class={stat?.num_children ? undefined : "muted"}>{format.count(stat?.num_children)}</span> },
-    { title: "Data", numeric: true, cell: ({ stat }) => <span class={stat?.data_length ? undefined : "muted"}>{format.bytes(stat?.data_length)}</span> },
+    { title: "Children", numeric: true, value: (row) => row.stat?.num_children, cell: ({ stat }) => <span class={stat?.num_children ? undefined : "muted"}>{format.count(stat?.num_children)}</span> },
+    { title: "Data", numeric: true, value: (row) => row.stat?.data_length, cell: ({ stat }) => <span class={stat?.data_length ? undefined : "muted"}>{format.bytes(stat?.data_length)}</span> },
   ];
 }
 
@@ -56,7 +57,7 @@ export function ChildrenCard({ path, page, actions }: { path: string; page: Live
           {({ children, next }) => (
             <>
               <Table
-                label="Children" columns={columns(path)} rows={children} rowKey={({ name }) => name}
+                unfiltered label="Children" columns={columns(path)} rows={children} rowKey={({ name }) => name}
                 empty={after !== undefined ? "No further children." : prefix ? "No child has this prefix." : "No children."}
               />
               <Pager next={next} />

@@ -8,7 +8,8 @@ import { Loaded } from "../components/Loaded";
 import { Text } from "../components/Text";
 import { ApiError, send, toApiError, type Schemas } from "../lib/api";
 import * as format from "../lib/format";
-import { usePoll } from "../lib/poll";
+import { useLoader, usePoll } from "../lib/poll";
+import { belongsToBrokers } from "./brokerZnodes";
 
 const ATOMIC_ZNODES_MAX = 5000;
 const CONFIRMATION = "delete";
@@ -23,6 +24,7 @@ interface Props {
 export function DeleteDialog({ znode: { path, stat }, onDeleted, onClose }: Props): JSX.Element {
   const count = usePoll("/znode/count", { path }, 0);
   const descendants = count.data?.descendants;
+  const owned = useLoader(path, (signal) => belongsToBrokers(path, signal), 0).data;
   const [typed, setTyped] = useState({ descendants, text: "" });
   const text = typed.descendants === descendants ? typed.text : "";
 
@@ -37,7 +39,8 @@ export function DeleteDialog({ znode: { path, stat }, onDeleted, onClose }: Prop
     onDeleted();
   };
   const action = descendants ? `Delete ${format.plural(descendants + 1, "znode")}` : "Delete";
-  const confirmed = descendants === 0 || (descendants !== undefined && text === CONFIRMATION);
+  const needsTyping = owned === true || (descendants ?? 0) > 0;
+  const confirmed = descendants !== undefined && owned !== undefined && (!needsTyping || text === CONFIRMATION);
   return (
     <Dialog title="Delete a znode" action={action} danger disabled={!confirmed} onSubmit={remove} onClose={onClose}>
       <p><code><Text value={path} /></code></p>
@@ -46,13 +49,19 @@ export function DeleteDialog({ znode: { path, stat }, onDeleted, onClose }: Prop
           <p>{counted.descendants === 0 ? "It has no descendants." : <>This also deletes its <strong>{format.plural(counted.descendants, "descendant")}</strong>.</>} A delete cannot be undone.</p>
         )}
       </Loaded>
+      {owned && (
+        <Notice tone="warning">
+          <strong>Kafka brokers keep their state here</strong>
+          <span>Deleting it can take partitions offline, or lose topics and committed offsets. Use <code>synod topic</code> and <code>synod group</code> instead.</span>
+        </Notice>
+      )}
       {stat.ephemeral_owner !== null && (
         <Notice tone="warning">It belongs to session {stat.ephemeral_owner}. If it stands for a lock, that client may go on acting as the holder.</Notice>
       )}
       {descendants !== undefined && descendants >= ATOMIC_ZNODES_MAX && (
         <Notice tone="warning">A subtree of this size is deleted in batches. Clients see it partly deleted, and a failure leaves it so.</Notice>
       )}
-      {descendants !== undefined && descendants > 0 && (
+      {needsTyping && (
         <label>
           Type “{CONFIRMATION}” to confirm
           <input autocomplete="off" autocapitalize="off" value={text} onInput={(event) => { setTyped({ descendants, text: event.currentTarget.value }); }} />

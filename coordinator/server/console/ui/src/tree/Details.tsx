@@ -1,6 +1,6 @@
 // A znode's data, Stat and ACL.
 import type { JSX } from "preact";
-import { useLayoutEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { DataView } from "../components/DataView";
 import { Card, Fields } from "../components/Layout";
@@ -11,16 +11,16 @@ import type { Schemas } from "../lib/api";
 import { useCluster } from "../lib/cluster";
 import * as format from "../lib/format";
 import { navigate, useRoute } from "../lib/router";
+import { AclDialog, PERMISSIONS } from "./AclDialog";
 import type { Edit } from "./draft";
 import { Editor, startEdit } from "./Editor";
 import type { LiveZnode } from "./live";
 import { baseName } from "./paths";
 
 const MODES = { persistent: "Persistent", ephemeral: "Ephemeral", container: "Container", ttl: "Persistent with a TTL" };
-const PERMISSIONS = Object.entries({ c: "create", d: "delete", r: "read", w: "write", a: "admin" });
 const ACL_COLUMNS: Column<Schemas["AclEntry"]>[] = [
-  { title: "Identity", cell: ({ scheme, id }) => <code><Text value={`${scheme}:${id}`} /></code> },
-  { title: "Permissions", cell: ({ permissions }) => PERMISSIONS.flatMap(([letter, name]) => (permissions.includes(letter) ? [name] : [])).join(", ") || "none" },
+  { title: "Identity", value: (row) => `${row.scheme}:${row.id}`, cell: ({ scheme, id }) => <code><Text value={`${scheme}:${id}`} /></code> },
+  { title: "Permissions", value: (row) => row.permissions, cell: ({ permissions }) => PERMISSIONS.flatMap(([letter, name]) => (permissions.includes(letter) ? [name] : [])).join(", ") || "none" },
 ];
 
 export function DataCard({ path, live, edit }: { path: string; live: LiveZnode; edit?: Edit }): JSX.Element {
@@ -62,7 +62,10 @@ function Stamp({ time, name, zxid }: { time: number; name: string; zxid: string 
   return <>{time === 0 ? "With the ensemble" : format.dateTime(time)} <code class="muted nowrap">{name} {zxid}</code></>;
 }
 
-export function StatCards({ znode: { stat, mode, ttl_ms: ttl, acl } }: { znode: Schemas["Znode"] }): JSX.Element {
+export function StatCards({ znode, onChanged }: { znode: Schemas["Znode"]; onChanged: () => void }): JSX.Element {
+  const { stat, mode, ttl_ms: ttl, acl } = znode;
+  const { canWrite } = useCluster();
+  const [editing, setEditing] = useState<Schemas["Znode"]>();
   const owner = stat.ephemeral_owner;
   return (
     <>
@@ -78,9 +81,10 @@ export function StatCards({ znode: { stat, mode, ttl_ms: ttl, acl } }: { znode: 
           ]}
         />
       </Card>
-      <Card title="ACL">
+      <Card title="ACL" actions={canWrite && <button type="button" onClick={() => { setEditing(znode); }}>Change ACL</button>}>
         <Table label="ACL" columns={ACL_COLUMNS} rows={acl} rowKey={(_, index) => index} empty="The ACL is empty." />
       </Card>
+      {editing && <AclDialog znode={editing} onClose={() => { setEditing(undefined); onChanged(); }} />}
     </>
   );
 }

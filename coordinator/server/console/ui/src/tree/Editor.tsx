@@ -6,8 +6,9 @@ import { Dialog } from "../components/Dialog";
 import { Notice } from "../components/Layout";
 import { Text } from "../components/Text";
 import { send, toApiError, type Schemas } from "../lib/api";
-import { fromApi, sameBytes, type Data } from "../lib/bytes";
+import { fromApi, sameBytes, toText, type Data } from "../lib/bytes";
 import * as format from "../lib/format";
+import { isJson, jsonError } from "../lib/json";
 import { Diff } from "./Diff";
 import { newDraft, setEdit, type Edit } from "./draft";
 import { DraftField, useDraftBytes } from "./DraftField";
@@ -62,6 +63,7 @@ export function Editor({ path, edit, live }: { path: string; edit: Edit; live: L
       live.refresh();
     }
   };
+  const broken = reviewing && data && isJson(toText(edit.original) ?? "") ? jsonError(toText(data) ?? "") : null;
   const ready = data !== null && !theirs && !deleted && !sameBytes(data, edit.original);
   return (
     <div class="editor">
@@ -74,8 +76,9 @@ export function Editor({ path, edit, live }: { path: string; edit: Edit; live: L
         <span class="muted">Editing version {edit.stat.version}</span>
       </div>
       {reviewing && data && (
-        <Dialog title="Review changes" action="Save" wide onSubmit={() => save(data)} onClose={() => { setReviewing(false); }}>
+        <Dialog title="Review changes" action={broken ? "Save anyway" : "Save"} danger={broken !== null} wide onSubmit={() => save(data)} onClose={() => { setReviewing(false); }}>
           <p>This replaces version {edit.stat.version} of <code><Text value={path} /></code>.</p>
+          {broken && <Notice tone="warning"><strong>The data was JSON, and is no longer valid JSON</strong><span><Text value={broken} /></span></Notice>}
           <Diff before={edit.original} after={data} label="Your change" />
         </Dialog>
       )}

@@ -19,10 +19,10 @@ function label({ name, data }: Schemas["Contender"]): string {
 
 function columns(path: string): Column<Schemas["Contender"]>[] {
   return [
-    { title: "State", cell: ({ holds, kind }) => <Badge tone={holds ? "ok" : "neutral"}>{holds ? "Holds" : "Waits"}{kind !== "exclusive" && ` (${kind})`}</Badge> },
-    { title: "Contender", cell: (row) => <a class="mono" href={treeHref(childPath(path, row.name))}><Text value={label(row)} /></a> },
-    { title: "Session", cell: ({ session, since_ms: since }) => (since === null ? <span class="muted">hidden by an ACL</span> : <SessionLink id={session} />) },
-    { title: "Joined the queue", optional: true, numeric: true, cell: (row) => format.dateTime(row.since_ms) },
+    { title: "State", value: (row) => (row.holds ? "Holds" : "Waits"), cell: ({ holds, kind }) => <Badge tone={holds ? "ok" : "neutral"}>{holds ? "Holds" : "Waits"}{kind !== "exclusive" && ` (${kind})`}</Badge> },
+    { title: "Contender", value: (row) => label(row), cell: (row) => <a class="mono" href={treeHref(childPath(path, row.name))}><Text value={label(row)} /></a> },
+    { title: "Session", value: (row) => row.session, cell: ({ session, since_ms: since }) => (since === null ? <span class="muted">hidden by an ACL</span> : <SessionLink id={session} />) },
+    { title: "Joined the queue", optional: true, numeric: true, value: (row) => row.since_ms, cell: (row) => format.dateTime(row.since_ms) },
   ];
 }
 

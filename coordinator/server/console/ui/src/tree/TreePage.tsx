@@ -1,4 +1,4 @@
-// /ui/tree?path=: one znode, with its children beside it.
+// /ui/tree?path=: one znode, with its siblings and its children beside it.
 import "./tree.css";
 
 import type { JSX } from "preact";
@@ -22,6 +22,7 @@ import { LockCard } from "./LockCard";
 import { Breadcrumbs, GoToPath } from "./PathBar";
 import { baseName, isSystemPath, normalize, parentPath, treeHref } from "./paths";
 import { SearchCard } from "./SearchCard";
+import { Siblings } from "./Siblings";
 
 const TABS = [["znode", "Znode"], ["changes", "Changes"], ["watchers", "Watchers"], ["search", "Search"]] as const;
 const STATUS = {
@@ -101,7 +102,7 @@ function ZnodeView({ path }: { path: string }): JSX.Element {
           {!failure && <div class="tree-tabs"><Tabs label="Views" parameter="tab" choices={TABS} />{deleteButton}</div>}
           {tab === "znode" && <LockCard path={path} lock={live.lock} />}
           {(failure ? edit : tab === "znode") && <DataCard path={path} live={live} edit={edit} />}
-          {tab === "znode" && znode && <StatCards znode={znode} />}
+          {tab === "znode" && znode && <StatCards znode={znode} onChanged={live.refresh} />}
           {(failure ? missing : tab === "changes") && <ChangesCard path={path} />}
           {tab === "watchers" && !failure && <WatchersCard path={path} />}
           {tab === "search" && !failure && <SearchCard path={path} />}
@@ -121,7 +122,13 @@ export function TreePage(): JSX.Element {
     if (previous.current === path) return;
     previous.current = path;
     scrollTo(0, 0);
+    if (document.activeElement?.closest(".siblings")) return;
     document.querySelector<HTMLElement>(".tree-children")?.focus({ preventScroll: true });
   }, [path]);
-  return <ZnodeView key={path} path={path} />;
+  return (
+    <div class="tree-page">
+      <div class="tree-znode"><ZnodeView key={path} path={path} /></div>
+      {path !== "/" && <Siblings path={path} />}
+    </div>
+  );
 }

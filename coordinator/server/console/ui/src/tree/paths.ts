@@ -1,7 +1,7 @@
 import { href } from "../lib/router";
 
-export function treeHref(path: string): string {
-  return href("tree", { path });
+export function treeHref(path: string, tab?: string): string {
+  return href("tree", { path, tab });
 }
 
 export function childPath(parent: string, name: string): string {

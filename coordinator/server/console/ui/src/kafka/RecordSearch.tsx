@@ -1,0 +1,82 @@
+// A search through a topic. Each request scans a part and returns a cursor, so the server keeps nothing.
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+
+import { Card } from "../components/Layout";
+import { ErrorNotice } from "../components/Loaded";
+import { get, toApiError, type ApiError, type QueryOf, type Schemas } from "../lib/api";
+import * as format from "../lib/format";
+import { RecordTable } from "./RecordTable";
+
+const MATCHES_PER_RUN = 50;
+const KEPT_MATCHES = 1000;
+const STEP_BYTES = 16 << 20;
+
+interface Progress {
+  records: Schemas["Record"][];
+  /** Undefined before the first answer, and null after the last. */
+  cursor?: string | null;
+  scannedBytes: number;
+  totalOffsets?: number;
+  leftOffsets?: number;
+  complete: boolean;
+  /** The search runs until it has reached one of these. Null while it is stopped. */
+  goal: { matches: number; bytes: number } | null;
+  error?: ApiError;
+}
+
+function advance(before: Progress, page: Schemas["Records"], backward: boolean): Progress {
+  // A request that ends at its limit may return records that the next one returns again.
+  const fresh = page.records.filter((record) => !before.records.some((known) => known.partition === record.partition && known.offset === record.offset));
+  const records = [...before.records, ...(backward ? fresh.reverse() : fresh)];
+  const [cursor, leftOffsets] = backward ? [page.older, page.offsets_before] : [page.newer, page.offsets_after];
+  const scannedBytes = before.scannedBytes + page.scanned_bytes;
+  const { goal } = before;
+  const goesOn = goal !== null && cursor !== null && cursor !== before.cursor && records.length < goal.matches && scannedBytes < goal.bytes;
+  return {
+    records, cursor, scannedBytes, leftOffsets,
+    totalOffsets: Math.max(before.totalOffsets ?? 0, page.offsets_before + page.offsets_after),
+    complete: before.complete && page.complete,
+    goal: goesOn ? goal : null,
+  };
+}
+
+/** It starts again only when it is mounted again. */
+export function RecordSearch({ query, limitBytes }: { query: QueryOf<"/topic/records">; limitBytes: number }): JSX.Element {
+  const [start] = useState(query);
+  const backward = start.offset === undefined && start.time_ms === undefined;
+  const [progress, setProgress] = useState<Progress>({ records: [], scannedBytes: 0, complete: true, goal: { matches: MATCHES_PER_RUN, bytes: limitBytes } });
+  const { records, cursor, scannedBytes, totalOffsets, leftOffsets, goal, error } = progress;
+
+  useEffect(() => {
+    if (goal === null) return;
+    const abort = new AbortController();
+    const position = cursor == null ? {} : { offset: undefined, time_ms: undefined, [backward ? "before" : "after"]: cursor };
+    const step = { ...start, ...position, limit: MATCHES_PER_RUN, scan_bytes: Math.min(STEP_BYTES, goal.bytes - scannedBytes) };
+    get("/topic/records", step, abort.signal, 20_000).then(
+      (page) => { if (!abort.signal.aborted) setProgress((before) => advance(before, page, backward)); },
+      (thrown: unknown) => { if (!abort.signal.aborted) setProgress((before) => ({ ...before, goal: null, error: toApiError(thrown) })); });
+    return () => { abort.abort(); };
+  }, [start, backward, cursor, scannedBytes, goal]);
+
+  const resume = (): void => {
+    const kept = records.slice(-KEPT_MATCHES);
+    setProgress({ ...progress, records: kept, error: undefined, goal: { matches: kept.length + MATCHES_PER_RUN, bytes: scannedBytes + limitBytes } });
+  };
+  const state = goal ? "Searching" : cursor === null ? "Finished" : scannedBytes >= limitBytes && !error ? "Stopped at a limit" : "Stopped";
+  const action = goal ? <button type="button" onClick={() => { setProgress({ ...progress, goal: null }); }}>Stop</button>
+    : cursor !== null && <button type="button" class="primary" onClick={resume}>Continue</button>;
+  return (
+    <Card title={`Matches, ${backward ? "newest" : "oldest"} first`} actions={action}>
+      <div class="toolbar padded">
+        <progress aria-label="Scanned" max={1} value={cursor === null ? 1 : 1 - (leftOffsets ?? 1) / (totalOffsets || 1)} />
+        <output aria-label="Search">
+          {state}: {format.count(records.length)} found in {format.bytes(scannedBytes)}{cursor ? `, ${format.plural(leftOffsets ?? 0, "offset")} left` : ""}
+        </output>
+      </div>
+      {error && <ErrorNotice error={error} />}
+      {!progress.complete && <p class="stale-note">Incomplete: a partition did not answer, or has a batch that cannot be read.</p>}
+      <RecordTable topic={start.name} records={records} empty={cursor === null ? "No record matches." : "No match so far."} />
+    </Card>
+  );
+}

@@ -1,0 +1,126 @@
+// Creating a topic, changing a setting and producing a record.
+import type { JSX } from "preact";
+
+import { Fields, Notice } from "../components/Layout";
+import { Text } from "../components/Text";
+import { send, type Schemas } from "../lib/api";
+import { fromHex, toBase64 } from "../lib/bytes";
+import { isJson } from "../lib/json";
+import { href, navigate } from "../lib/router";
+import { ChangeButton, invalid, parsePairs, type Plan } from "./ChangeDialog";
+
+type Field = (name: string) => string;
+
+const code = (text: string): JSX.Element => <code><Text value={text} /></code>;
+const numberOr = (text: string): number | undefined => (text === "" ? undefined : Number(text));
+
+export function CreateTopic(): JSX.Element {
+  const plan = (field: Field): Plan => {
+    const query = { name: field("name").trim(), partitions: numberOr(field("partitions")), replication_factor: numberOr(field("replicas")) };
+    const settings = parsePairs(field("settings"));
+    return {
+      action: "Create",
+      summary: (
+        <Fields items={[
+          ["Topic", code(query.name)],
+          ["Partitions", query.partitions ?? "the brokers' default"],
+          ["Replication factor", query.replication_factor ?? "the brokers' default"],
+          ["Settings", code(settings.map((pair) => pair.join("=")).join("\n") || "the defaults")],
+        ]} />
+      ),
+      apply: async () => {
+        await send("post", "/topic", query, JSON.stringify(Object.fromEntries(settings)));
+        navigate(href("topic", { name: query.name }));
+      },
+    };
+  };
+  return (
+    <ChangeButton title="Create topic" plan={plan}>
+      <label>Name<input required name="name" autocapitalize="off" spellcheck={false} /></label>
+      <label>Partitions<input name="partitions" type="number" min={1} placeholder="default" /></label>
+      <label>Replication factor<input name="replicas" type="number" min={1} placeholder="default" /></label>
+      <label>Settings, one on each line<textarea name="settings" rows={3} spellcheck={false} placeholder="retention.ms=86400000" /></label>
+    </ChangeButton>
+  );
+}
+
+export function EditSetting({ topic, setting, onDone }: { topic: string; setting: Schemas["Setting"]; onDone: () => void }): JSX.Element {
+  const plan = (field: Field): Plan => {
+    const value = field("default") ? null : field("value");
+    return {
+      action: "Save",
+      summary: (
+        <>
+          <Fields items={[["Topic", code(topic)], ["Setting", code(setting.name)], ["Now", code(setting.value ?? "–")], ["New", code(value ?? "the brokers' default")]]} />
+          {/^(retention|cleanup)\./.test(setting.name) && <Notice tone="warning">This setting decides which records are deleted. That cannot be undone.</Notice>}
+        </>
+      ),
+      apply: () => send("post", "/topic/settings", { name: topic }, JSON.stringify({ [setting.name]: value })).then(onDone),
+    };
+  };
+  return (
+    <ChangeButton label="Edit" title={`Edit ${setting.name}`} plan={plan}>
+      <label>Value<input name="value" spellcheck={false} autocapitalize="off" defaultValue={setting.value ?? ""} /></label>
+      {setting.is_own && <label class="check"><input name="default" type="checkbox" /> Use the brokers&apos; default</label>}
+    </ChangeButton>
+  );
+}
+
+function BytesField({ name, rows, initially }: { name: string; rows: number; initially: string }): JSX.Element {
+  return (
+    <>
+      <label>{name}<textarea name={name} rows={rows} spellcheck={false} autocapitalize="off" /></label>
+      <select name={`${name} as`} aria-label={`${name} format`}>
+        <option value="text">{initially}</option>
+        <option value="hex">Hex</option>
+        <option value="null">Null</option>
+      </select>
+    </>
+  );
+}
+
+function bytesOf(field: Field, name: string): Schemas["NewBytes"] {
+  if (field(`${name} as`) !== "hex") return field(`${name} as`) === "null" ? null : { text: field(name) };
+  const data = fromHex(field(name));
+  if (data === null) throw invalid(`${name}: each byte needs two hexadecimal digits, such as 0a ff.`);
+  return { base64: toBase64(data) };
+}
+
+export function ProduceRecord({ name, partitions }: { name: string; partitions: number }): JSX.Element {
+  const plan = (field: Field): Plan => {
+    const typedKey = bytesOf(field, "Key");
+    const [key, value] = [typedKey?.text === "" ? null : typedKey, bytesOf(field, "Value")];
+    const headers = parsePairs(field("headers"));
+    const partition = numberOr(field("partition"));
+    const shown = (bytes: Schemas["NewBytes"], text: string): JSX.Element => (bytes === null ? <em>null</em> : code(text.slice(0, 2000)));
+    return {
+      action: "Produce",
+      summary: (
+        <>
+          <Fields items={[
+            ["Topic", code(name)],
+            ["Partition", partition ?? (key === null ? "any" : "by the key")],
+            ["Key", shown(key, field("Key"))],
+            ["Value", shown(value, field("Value"))],
+            ["Headers", code(headers.map((pair) => pair.join("=")).join("\n") || "none")],
+          ]} />
+          {value === null && <Notice tone="warning">In a compacted topic, a null value deletes the key.</Notice>}
+          {/^\s*[[{]/.test(value?.text ?? "") && !isJson(value?.text ?? "") && <Notice tone="warning">The value begins like JSON, but is not valid JSON.</Notice>}
+        </>
+      ),
+      apply: async () => {
+        const record: Schemas["NewRecord"] = { key, value, headers: headers.map(([header, text]) => ({ name: header, value: { text } })) };
+        const written = await send("post", "/topic/records", { name, partition }, JSON.stringify(record));
+        navigate(href("topic", { name, tab: "records", ...written }));
+      },
+    };
+  };
+  return (
+    <ChangeButton title="Produce a record" plan={plan}>
+      <BytesField name="Key" rows={1} initially="Text, or null if empty" />
+      <BytesField name="Value" rows={5} initially="Text" />
+      <label>Headers, one on each line<textarea name="headers" rows={2} spellcheck={false} placeholder="trace=42" /></label>
+      <label>Partition<input name="partition" type="number" min={0} max={partitions - 1} placeholder="by the key" /></label>
+    </ChangeButton>
+  );
+}
