@@ -20,6 +20,8 @@
 #       as root: measures write gaps when a broker's disk hangs or fails and in a rolling restart, moves, cold reads and starts
 #   scripts/bench.sh python [--rounds N] [--seconds N] [--help]
 #       compares the Python client with kazoo. PYTHON names the interpreter, which needs kazoo and grpcio (default: Debian's)
+#   scripts/bench.sh console [--topics N] [--groups N] [--records N] [--rounds N] [--help]
+#       measures the console's pages in Chromium, and the latency of the ensemble's writes during a search of a topic
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -27,6 +29,7 @@ cd "$root"
 case "${1:-}" in
   zookeeper) programs=(synod-coordinator zookeeper_load bare_server) ;;
   kafka | disks) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver) ;;
+  console) programs=(synod-coordinator synod-broker) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls | threads) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
   sizing | accounting) programs=(synod-coordinator zookeeper_load) ;;
@@ -43,8 +46,8 @@ if [[ -z $bin ]]; then
   scripts/build.sh lto "${programs[@]}" >&2
   bin=build/lto/bin
 fi
-if [[ $which == disks ]]; then  # it shares its cluster with the tests
-  SYNOD_BIN_DIR=$bin PYTHONPATH=$root exec python3 -B scripts/bench/disks.py "$@"
+if [[ $which == disks || $which == console ]]; then  # they share their clusters with the tests
+  SYNOD_BIN_DIR=$bin PYTHONPATH=$root exec /usr/bin/python3 -B "scripts/bench/$which.py" "$@"
 fi
 python=python3
 [[ $which != python ]] || python=${PYTHON:-/usr/bin/python3}
