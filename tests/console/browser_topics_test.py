@@ -213,7 +213,7 @@ def a_search_stops_at_its_limits_and_continues(state):
     browser.see("Stopped: 50 found")
     browser.click("button", "Continue")
     browser.see("Finished: 60 found")
-    see_column(browser, "Records", 4, [f"order {number}" for number in range(59, -1, -1)])
+    see_column(browser, "Records", 4, [f"order {number}" for number in range(60)])
 
     produce(state, "payments", ["x" * 600_000 + f" end {number}" for number in range(6)], partition=1)
     browser.open(state.server, "/ui/topic", name="payments", tab="records", partition=1, offset=0, value="end 5", scan=1)

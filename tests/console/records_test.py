@@ -57,7 +57,7 @@ def pages_hold_every_record_once_in_both_directions(state):
     equal(numbers(walk(state, "events", "older", middle, limit=300)[1:] + walk(state, "events", "newer", middle, limit=300)), list(range(COUNT)))
     one = walk(state, "events", "older", partition=2, limit=100)
     equal([record["offset"] for page in reversed(one) for record in page["records"]], list(range(len(numbers(one)))))
-    for query in ({"after": "-1"}, {"before": "z" * 20}, {"after": "1,2"}, {"after": "1", "offset": 1}):
+    for query in ({"after": "-1"}, {"before": "z" * 20}, {"after": "1,2"}, {"after": "1", "offset": 1}, {"before": "1", "key": "k"}):
         state.api.fails(400, "BadArguments", "GET", "/topic/records", name="events", **query)
 
 
@@ -65,11 +65,10 @@ def a_search_finds_what_synod_consume_finds(state):
     for filters, want in (({"key": "key-123"}, [123, *range(1230, 1240)]), ({"key": "key-123", "exact": True}, [123]),
                           ({"value": "2999 "}, [2999]), ({"header": "color=red"}, list(range(7, COUNT, 500))),
                           ({"header": "color", "key": "key-299"}, [299, 2991, 2993, 2995, 2997, 2999]), ({"header": "colo"}, [])):
-        for direction, start in (("older", {}), ("newer", {"offset": 0})):
-            for limits in ({"limit": 4}, {"scan_bytes": 1}):
-                pages = walk(state, "events", direction, **start, **filters, **limits)
-                equal(sorted(set(numbers(pages))), want, f"{filters} {direction} {limits}")
-                check(all(page["complete"] for page in pages), "a search that continues is complete")
+        for limits in ({"limit": 4}, {"scan_bytes": 1}):
+            pages = walk(state, "events", "newer", **filters, **limits)
+            equal(numbers(pages), want, f"{filters} {limits}")
+            check(all(page["complete"] for page in pages), "a search that continues is complete")
         options = [f"--{name}" if value is True else f"--{name}={value}" for name, value in filters.items()]
         lines = synod(state, "consume", "events", "--until-end", *options).stdout.splitlines()
         equal(sorted(int(line.split()[0]) for line in lines), want, options)

@@ -112,6 +112,8 @@ class BrokersApi final : public KafkaApi {
     if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
     if (int{page.offset.has_value()} + page.time_ms.has_value() + after.has_value() + before.has_value() > 1)
       return Failure(400, "BadArguments", "give only one of offset, time_ms, after and before");
+    if (before && !page.filter.empty())
+      return Failure(400, "BadArguments", "a search reads forward; continue it with after, not before");
     if ((after && !page.after) || (before && !page.before))
       return Failure(400, "BadArguments", "after and before take the `newer` and `older` of an earlier response");
     const std::shared_ptr<Slots> slot = page.filter.empty() ? nullptr : searches_.Take();
@@ -178,7 +180,9 @@ class BrokersApi final : public KafkaApi {
         return absl::UnavailableError(absl::StrCat("nothing was changed, because ", written.message()));
       absl::StatusOr<Json> body = change->run(client.cluster, client.groups);
       record.result = body.ok() ? audit::Result::kSuccess : audit::Result::kFailure;
-      if (!body.ok()) record.detail = std::string(body.status().message());
+      if (!body.ok())
+        record.detail = absl::StrCat(absl::IsDeadlineExceeded(body.status()) ? "the outcome is unknown: " : "",
+                                     body.status().message());
       if (body.ok() && !body->empty()) record.detail = body->dump();
       sink->Write(std::move(record));
       return body;

@@ -20,9 +20,6 @@ constexpr size_t kPartitionsPerFetch = 500;
 constexpr std::chrono::milliseconds kReadTime{4000};
 constexpr std::chrono::milliseconds kDecodeTime{500};  // for one fetch; a batch that was begun is finished
 
-// A window that is left unfinished is read again by the next request of a search.
-constexpr int64_t kMaxSearchWindow = 16384;
-
 // Time, partition and offset. The time is adjusted so that it never decreases within a partition.
 using Rank = std::tuple<int64_t, int32_t, int64_t>;
 
@@ -95,15 +92,16 @@ struct Cursor {
   int64_t time = std::numeric_limits<int64_t>::min();  // the latest in this window so far
   std::optional<Rank> earliest;                        // of the records in this window
   std::optional<Rank> ceiling;                         // of the records in the windows before, which lie after it
+  size_t matches = 0;
   absl::Status status;
 
   // Starts the next window if this one is finished. False if nothing is left to read.
-  bool Continue(const Selection& selection, int64_t max_window) {
+  bool Continue(const Selection& selection) {
     if (next < window.end) return true;
     finished_from = window.first;
     if (earliest) ceiling = earliest;
     if (window.first <= floor || (ceiling && !selection.Admits(*ceiling))) return false;
-    const int64_t size = std::min(window.end - window.first, max_window / 4) * 4;
+    const int64_t size = std::min(window.end - window.first, std::numeric_limits<int64_t>::max() / 4) * 4;
     window = {std::max(floor, window.first - size), window.first};
     next = window.first;
     time = std::numeric_limits<int64_t>::min();
@@ -140,9 +138,10 @@ void Decode(const FetchedPartition& fetched, const kafka::RecordFilter& filter, 
     const Rank rank{time, record.partition, record.offset};
     if (!cursor->earliest) cursor->earliest = rank;
     if (!selection->last() && !selection->Admits(rank)) {
-      cursor->next = cursor->window.end;
+      cursor->window.end = record.offset;
       return false;
     }
+    cursor->matches += matches ? 1 : 0;
     if (matches) selection->Offer(rank, std::move(record));
     return true;
   };
@@ -200,19 +199,12 @@ std::map<std::string, Round> NextRounds(const Metadata& metadata, const std::str
 
 RecordPage ReadRecords(Cluster& cluster, const Metadata& metadata, const RecordQuery& query) {
   const bool search = !query.filter.empty();
-  const int64_t max_window = search ? kMaxSearchWindow : std::numeric_limits<int64_t>::max();
   const auto shared_query = std::make_shared<const RecordQuery>(query);
   RecordPage page;
   Selection selection(query.limit, query.last);
   std::map<int32_t, Cursor> cursors = FirstCursors(query);
   const Time deadline = Now() + kReadTime;
-  const auto may_scan = [&] {
-    // Backward, a request that finishes no window makes no progress.
-    const auto begun = [&](const auto& entry) { return entry.second.finished_from < query.ranges.at(entry.first).end; };
-    return !search || page.scanned_bytes < query.scan_bytes ||
-           (query.last && std::none_of(cursors.begin(), cursors.end(), begun));
-  };
-  while (!cursors.empty() && Now() < deadline && may_scan()) {
+  while (!cursors.empty() && Now() < deadline && (!search || page.scanned_bytes < query.scan_bytes)) {
     std::map<std::string, Round> rounds = NextRounds(metadata, query.topic, cursors);
     std::list<Pending<Round>> asked;
     for (auto& entry : rounds) {
@@ -235,14 +227,14 @@ RecordPage ReadRecords(Cluster& cluster, const Metadata& metadata, const RecordQ
         Cursor& cursor = cursors[id] = done.ok() ? done->cursors[id] : before;
         const absl::Status status = done.ok() ? cursor.status : done.status();
         if (!status.ok()) page.failures[id] = status;
-        const bool continues = status.ok() && cursor.Continue(selection, max_window);
+        const bool continues = status.ok() && cursor.Continue(selection);
         page.reached[id] = query.last ? cursor.finished_from : std::min(cursor.next, cursor.window.end);
+        page.matches[id] = cursor.matches;
         if (!continues) cursors.erase(id);
       }
     }
   }
-  page.cut_by_bytes = selection.cut_by_bytes();
-  page.cut_short = !cursors.empty() || page.cut_by_bytes;
+  page.cut_short = !cursors.empty() || selection.cut_by_bytes();
   page.records = selection.TakeRecords();
   return page;
 }

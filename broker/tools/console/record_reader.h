@@ -30,7 +30,7 @@ struct RecordQuery {
   size_t limit = 0;
   bool last = false;  // the last records of the ranges, not the first
   Isolation isolation = Isolation::kReadCommitted;
-  // With a filter it asks one broker at a time, pauses between fetches, and starts no fetch after `scan_bytes`.
+  // Not with `last`. A search asks one broker at a time, pauses between fetches, and starts none after `scan_bytes`.
   kafka::RecordFilter filter = {};
   int64_t scan_bytes = 0;
 };
@@ -38,10 +38,10 @@ struct RecordQuery {
 struct RecordPage {
   std::vector<Record> records;  // in order of offset, and across partitions of time
   bool cut_short = false;       // by a limit on bytes or time
-  bool cut_by_bytes = false;    // records were left out because the page is too large
   int64_t scanned_bytes = 0;
   // By partition, how far the range was read without a gap: from its start, or for the last records from its end.
   std::map<int32_t, int64_t> reached;
+  std::map<int32_t, size_t> matches;  // by partition, those that were left out too
   // By partition. DataLoss and ResourceExhausted are about a batch, so another attempt would fail too.
   std::map<int32_t, absl::Status> failures;
 };

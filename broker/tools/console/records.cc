@@ -57,17 +57,17 @@ std::map<int32_t, PageSpan> PageOrigins(Cluster& cluster, const Metadata& metada
 
 // Drops the record that is beyond the limit, and finds where the next page begins.
 void FindFrontiers(RecordPage* page, size_t limit, bool backward, std::map<int32_t, PageSpan>* spans) {
-  const bool all_kept = page->records.size() <= limit && !page->cut_by_bytes;
   if (page->records.size() > limit) page->records.erase(backward ? page->records.begin() : page->records.end() - 1);
-  if (all_kept) {
-    for (const auto& [id, offset] : page->reached) spans->at(id).frontier = offset;
-    return;
-  }
+  std::map<int32_t, size_t> left_out = page->matches;
   for (const Record& record : page->records) {
+    --left_out[record.partition];
     int64_t& frontier = spans->at(record.partition).frontier;
     // Reading backward may have stopped with a gap after this record.
     frontier =
         backward ? std::max(std::min(frontier, record.offset), page->reached.at(record.partition)) : record.offset + 1;
+  }
+  for (const auto& [id, offset] : page->reached) {
+    if (left_out[id] == 0) spans->at(id).frontier = offset;
   }
 }
 
@@ -87,7 +87,9 @@ std::optional<PageCursor> ParsePageCursor(std::string_view text) {
 absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, const PageRequest& request) {
   SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(source.topic));
   SYNOD_ASSIGN_OR_RETURN(const auto partitions, ChosenPartitions(source.topic, *found.topic, source.partition));
-  const bool backward = !request.offset && !request.time_ms && !request.after, search = !request.filter.empty();
+  // A log can be read backward only by reading parts of it twice.
+  const bool search = !request.filter.empty(),
+             backward = !search && !request.offset && !request.time_ms && !request.after;
   PageCursor older = request.after.value_or(request.before.value_or(PageCursor()));
   older.resize(partitions.size(), request.offset);
   std::map<int32_t, PageSpan> spans =

@@ -17,7 +17,8 @@ namespace synod::console::topics {
 using PageCursor = std::vector<std::optional<int64_t>>;
 std::optional<PageCursor> ParsePageCursor(std::string_view text);
 
-// At most one of the first four is set. With none, the page has the latest records.
+// At most one of the first four is set. With none, the page has the latest records, or the first matches of
+// the filter. A filter excludes `before`.
 struct PageRequest {
   std::optional<int64_t> offset, time_ms;
   std::optional<PageCursor> after, before;

@@ -317,7 +317,7 @@ paths:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Produced"}}}}
         default: {$ref: "#/components/responses/Error"}
     get:
-      summary: Records from an offset, a time or a cursor; with none, the latest. In order of offset, and across partitions of time
+      summary: Records from an offset, a time or a cursor; with none, the latest, or the first matches of a filter. In order of offset, and across partitions of time
       x-access: read
       parameters:
         - {$ref: "#/components/parameters/name"}
@@ -326,7 +326,7 @@ paths:
         - {name: offset, in: query, schema: {type: integer, minimum: 0}}
         - {name: time_ms, in: query, schema: {type: integer, minimum: 0}}
         - {name: after, in: query, description: An earlier page's `newer`, schema: {type: string}}
-        - {name: before, in: query, description: An earlier page's `older`, schema: {type: string}}
+        - {name: before, in: query, description: An earlier page's `older`. Not with a filter, schema: {type: string}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
         - {name: key, in: query, description: Only records whose key contains this, schema: {type: string}}
         - {name: value, in: query, description: Only records whose value contains this, schema: {type: string}}

@@ -45,7 +45,8 @@ TEST(RecordMatcher, FindsTheSameRecordsHoweverTheirFieldsAreCut) {
     RecordMatcher matcher(filter);
     for (int record = 0; record < 20; ++record) {
       std::vector<Field> fields = {maybe(text(8)), maybe(text(8))};
-      for (auto count = random.Between(0, 3); count > 0; --count) fields.insert(fields.end(), {text(2), maybe(text(5))});
+      for (auto count = random.Between(0, 3); count > 0; --count)
+        fields.insert(fields.end(), {text(2), maybe(text(5))});
       for (size_t i = 0; i < fields.size(); ++i) {
         for (size_t at = 0, size = 0; fields[i] && (at == 0 || at < fields[i]->size()); at += size) {
           size = random.Between(1, 8);

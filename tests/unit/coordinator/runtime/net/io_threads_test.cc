@@ -5,9 +5,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <asio/error.hpp>
 #include <atomic>
-#include <algorithm>
 #include <functional>
 #include <string>
 

@@ -1,4 +1,4 @@
-// A search through a topic. Each request scans a part and returns a cursor, so the server keeps nothing.
+// A search through a topic, always forward. Each request scans a part and returns a cursor, so the server keeps nothing.
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 
@@ -25,11 +25,9 @@ interface Progress {
   error?: ApiError;
 }
 
-function advance(before: Progress, page: Schemas["Records"], backward: boolean): Progress {
-  // A request that ends at its limit may return records that the next one returns again.
-  const fresh = page.records.filter((record) => !before.records.some((known) => known.partition === record.partition && known.offset === record.offset));
-  const records = [...before.records, ...(backward ? fresh.reverse() : fresh)];
-  const [cursor, leftOffsets] = backward ? [page.older, page.offsets_before] : [page.newer, page.offsets_after];
+function advance(before: Progress, page: Schemas["Records"]): Progress {
+  const records = [...before.records, ...page.records];
+  const { newer: cursor, offsets_after: leftOffsets } = page;
   const scannedBytes = before.scannedBytes + page.scanned_bytes;
   const { goal } = before;
   const goesOn = goal !== null && cursor !== null && cursor !== before.cursor && records.length < goal.matches && scannedBytes < goal.bytes;
@@ -44,20 +42,19 @@ function advance(before: Progress, page: Schemas["Records"], backward: boolean):
 /** It starts again only when it is mounted again. */
 export function RecordSearch({ query, limitBytes }: { query: QueryOf<"/topic/records">; limitBytes: number }): JSX.Element {
   const [start] = useState(query);
-  const backward = start.offset === undefined && start.time_ms === undefined;
   const [progress, setProgress] = useState<Progress>({ records: [], scannedBytes: 0, complete: true, goal: { matches: MATCHES_PER_RUN, bytes: limitBytes } });
   const { records, cursor, scannedBytes, totalOffsets, leftOffsets, goal, error } = progress;
 
   useEffect(() => {
     if (goal === null) return;
     const abort = new AbortController();
-    const position = cursor == null ? {} : { offset: undefined, time_ms: undefined, [backward ? "before" : "after"]: cursor };
+    const position = cursor == null ? {} : { offset: undefined, time_ms: undefined, after: cursor };
     const step = { ...start, ...position, limit: MATCHES_PER_RUN, scan_bytes: Math.min(STEP_BYTES, goal.bytes - scannedBytes) };
     get("/topic/records", step, abort.signal, 20_000).then(
-      (page) => { if (!abort.signal.aborted) setProgress((before) => advance(before, page, backward)); },
+      (page) => { if (!abort.signal.aborted) setProgress((before) => advance(before, page)); },
       (thrown: unknown) => { if (!abort.signal.aborted) setProgress((before) => ({ ...before, goal: null, error: toApiError(thrown) })); });
     return () => { abort.abort(); };
-  }, [start, backward, cursor, scannedBytes, goal]);
+  }, [start, cursor, scannedBytes, goal]);
 
   const resume = (): void => {
     const kept = records.slice(-KEPT_MATCHES);
@@ -67,7 +64,7 @@ export function RecordSearch({ query, limitBytes }: { query: QueryOf<"/topic/rec
   const action = goal ? <button type="button" onClick={() => { setProgress({ ...progress, goal: null }); }}>Stop</button>
     : cursor !== null && <button type="button" class="primary" onClick={resume}>Continue</button>;
   return (
-    <Card title={`Matches, ${backward ? "newest" : "oldest"} first`} actions={action}>
+    <Card title="Matches, oldest first in each partition" actions={action}>
       <div class="toolbar padded">
         <progress aria-label="Scanned" max={1} value={cursor === null ? 1 : 1 - (leftOffsets ?? 1) / (totalOffsets || 1)} />
         <output aria-label="Search">
