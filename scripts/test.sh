@@ -3,7 +3,8 @@
 # they depend on changes. The last line is `N passed, N failed, N skipped`; any failure, any skip, or no test at all is a failure.
 #   scripts/test.sh            the release tree: every suite that needs neither root nor Helm; long searches run a fixed sample
 #   scripts/test.sh --quick    the same without the suites that have the label `full`
-#   scripts/test.sh --ci       what .ci/run does, as root: also the static checks, the sanitized trees, and the suites that need root or Helm
+#   scripts/test.sh --ci       what .ci/run does, as root: also the static checks, the thread sanitizer, and the suites that need root or Helm
+#   scripts/test.sh --asan     the simulators, the fuzzers' corpus and the threaded code with the address and undefined-behaviour sanitizers
 #   scripts/test.sh --long     as --ci with nothing remembered: every search in full, link-time optimization, and sanitized servers
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -14,7 +15,8 @@ arguments=(--skip-label static --skip-label helm --skip-label root build/release
 case "$mode" in
   "") ;;
   --quick) arguments=(--skip-label full "${arguments[@]}") trees=() ;;
-  --ci) everything=true arguments=(build/release build/asan:asan build/tsan:tsan) ;;
+  --ci) everything=true arguments=(build/release build/tsan:tsan) ;;
+  --asan) arguments=(build/asan:asan) trees=() ;;
   --long) everything=true arguments=(--long build/lto "build/asan:asan,asan_long" "build/tsan:tsan,tsan_long") trees=(lto asan) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac
@@ -33,7 +35,7 @@ if $everything; then
   phase "linters" scripts/lint.sh --install
   phase "Helm" scripts/helm.sh
 else
-  echo "Left to .ci/run: the static checks, the sanitized trees, and the suites that need root or Helm. The summary names those suites."
+  echo "Left to .ci/run: the static checks, the thread sanitizer, and the suites that need root or Helm. The summary names those suites."
   phase "Debian packages" scripts/packages.sh build packaging tests
 fi
 for tree in "${trees[@]}"; do

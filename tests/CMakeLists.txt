@@ -32,7 +32,7 @@ set(tsan_libraries base tls client recipes process storage_files net auth audit 
   frontdoor_admin broker_disk broker_log broker_tools_console)
 # The same in `--long` only: their tests run whole programs, so the tree would have to hold nearly everything.
 set(tsan_long_libraries server cli broker_coordination broker_server)
-# CI repeats these with the address sanitizer too, and `--long` all others. The sanitized simulators and fuzzers run most of their code.
+# `--asan` repeats these with the address sanitizer, and `--long` all others. The sanitized simulators and fuzzers run most of their code.
 set(asan_libraries ${tsan_libraries} broker_node broker_peers)
 # These take more than a few seconds, so the runner remembers their passes. The others always run.
 set(slow_libraries consensus tree statemachine storage service server cli client recipes frontdoor_grpc frontdoor_zookeeper broker_log

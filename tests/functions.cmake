@@ -47,7 +47,7 @@ function(synod_test_program name)
 endfunction()
 
 # Options of synod_test and synod_script_test:
-#   LABELS       asan, tsan: CI runs it in these trees too; every suite runs in release. asan_long, tsan_long: only `--long` does.
+#   LABELS       tsan: CI runs it in that tree too; every suite runs in release. asan: `--asan` does. asan_long, tsan_long: only `--long`.
 #                full: `--quick` excludes it. root, helm, static: it needs root or Helm, or is a static check; it is left to CI.
 #                always: in release it is never remembered. disk: a script whose data must be on a disk, not in a tmpfs.
 #   PROGRAMS     the targets that it starts or loads. Its SYNOD_BIN_DIR holds no others.
