@@ -75,6 +75,7 @@ export function Table<Row>({ label, columns, rows, rowKey, empty, main, unfilter
       {!unfiltered && (main === true || filter !== "" || rows.length >= FILTERED_ROWS) && (
         <div class="table-filter toolbar">
           <input type="search" aria-label={`Filter ${label.toLowerCase()}`} placeholder="Filter" spellcheck={false} autocapitalize="off" value={filter}
+            onKeyDown={(event) => { if (event.key === "Enter") event.preventDefault(); /* in a dialog, it would confirm */ }}
             onInput={(event) => { change("filter", event.currentTarget.value || null); }} />
           {filter !== "" && <span class="muted">{format.count(shown.length)} of {format.count(rows.length)}</span>}
         </div>

@@ -85,7 +85,8 @@ function Live(selection: Selection): JSX.Element {
 function StartForm({ partitions, onShow }: { partitions: number; onShow: () => void }): JSX.Element {
   const route = useRoute();
   const { partition, offset, time, live, key, value, header, exact, scan } = route.query;
-  const [start, setStart] = useState(live !== undefined ? "live" : offset === "0" ? "oldest" : offset !== undefined ? "offset" : time !== undefined ? "time" : "latest");
+  const unset = (key ?? value ?? header) === undefined ? "latest" : "oldest"; // a search reads forward
+  const [start, setStart] = useState(live !== undefined ? "live" : offset === "0" ? "oldest" : offset !== undefined ? "offset" : time !== undefined ? "time" : unset);
   const [isolation, setIsolation] = useState(route.query.isolation ?? "");
   const show = (event: JSX.TargetedSubmitEvent<HTMLFormElement>): void => {
     event.preventDefault();
