@@ -1,6 +1,7 @@
 #include "coordinator/runtime/net/io_threads.h"
 
 #include <pthread.h>
+#include <sched.h>
 
 #include <algorithm>
 #include <asio/error.hpp>
@@ -23,6 +24,10 @@ class IoThread {
   IoThread(process::Loop* main, const std::string& name)
       : main_(main), to_thread_(main, &loop_), to_main_(&loop_, main), thread_([this] { loop_.Run(); }) {
     pthread_setname_np(thread_.native_handle(), name.c_str());
+    // If no core is idle, a thread of this class does not preempt the one that wakes it. Otherwise the two would take
+    // turns with one message each. If the kernel refuses, batches are only smaller.
+    const sched_param parameters{};
+    pthread_setschedparam(thread_.native_handle(), SCHED_BATCH, &parameters);
   }
 
   void Stop() {
