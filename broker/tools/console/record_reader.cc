@@ -19,6 +19,7 @@ constexpr size_t kMaxPageBytes = 2 << 20;
 constexpr size_t kPartitionsPerFetch = 500;
 constexpr std::chrono::milliseconds kReadTime{4000};
 constexpr std::chrono::milliseconds kDecodeTime{500};  // for one fetch; a batch that was begun is finished
+constexpr int64_t kRecordsPerYield = 256;
 
 // Time, partition and offset. The time is adjusted so that it never decreases within a partition.
 using Rank = std::tuple<int64_t, int32_t, int64_t>;
@@ -130,6 +131,8 @@ void Decode(const FetchedPartition& fetched, const kafka::RecordFilter& filter, 
   kafka::RecordMatcher matcher(filter);
   const FieldSink sink = filter.empty() ? nullptr : FieldSink(std::bind_front(&kafka::RecordMatcher::Add, &matcher));
   const auto visit = [&](Record record) {
+    // Otherwise a write that wakes on this core waits for the end of the time slice.
+    if (sink != nullptr && record.offset % kRecordsPerYield == 0) std::this_thread::yield();
     const bool matches = matcher.Finish();
     if (record.offset >= cursor->window.end) return false;
     record.partition = fetched.partition;
@@ -214,8 +217,8 @@ RecordPage ReadRecords(Cluster& cluster, const Metadata& metadata, const RecordQ
           entry.first, [shared_query, round = entry.second](KafkaConnection& leader) {
             return RunRound(leader, *shared_query, round);
           }));
-      // A search may last for minutes. It takes at most half of a core, and leaves the rest to the ensemble.
-      if (search && asked.back().Await(kDecodeTime)) std::this_thread::sleep_for(Now() - start);
+      // A search may last for minutes. It takes at most a third of a core, and leaves the rest to the ensemble.
+      if (search && asked.back().Await(kDecodeTime)) std::this_thread::sleep_for(2 * (Now() - start));
     }
     for (Pending<Round>& pending : asked) {
       absl::StatusOr<Round> done = pending.Take();
