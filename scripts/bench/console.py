@@ -12,7 +12,8 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from tls import print_table
+# kafka-python, not the benchmark of the same name in this folder.
+sys.path.append(sys.path.pop(0))
 
 # These modules have no type annotations.
 API: Any = importlib.import_module("tests.console.api")
@@ -37,6 +38,10 @@ const [label, done] = arguments;
 const look = () => (document.querySelector(`table[aria-label="${label}"]`) ? done(performance.now()) : setTimeout(look, 5));
 look();
 """
+
+
+def print_table(rows: list[list[str]]) -> None:
+    print("\n".join(f"| {' | '.join(row)} |" for row in rows))
 
 
 def fill(server: Any, bootstrap: str, options: argparse.Namespace) -> None:
@@ -99,7 +104,7 @@ def measure(site: Any, browser: Any, options: argparse.Namespace) -> None:
             browser.open(server, f"/ui/{page}", **query)
             times.append(browser.driver.execute_async_script(AWAIT_TABLE, table))
         rows.append([title, f"{statistics.median(times):.0f}", f"{max(times):.0f}"])
-    print_table(["Page", "First content, ms", "Slowest"], rows)
+    print_table([["Page", "First content, ms", "Slowest"], *rows])
 
     searches = []
 
@@ -121,9 +126,9 @@ def measure(site: Any, browser: Any, options: argparse.Namespace) -> None:
         idle += write_latencies(client, lambda: time.sleep(searches[-1]))
     client.stop()
     print(f"\nA search of the whole topic takes {statistics.median(searches):.1f} s.")
-    print_table(["Ensemble writes", "Count", "p50, ms", "p99, ms"], [
+    print_table([["Ensemble writes", "Count", "p50, ms", "p99, ms"], *(
         [title, str(len(times)), f"{statistics.median(times):.2f}", f"{statistics.quantiles(times, n=100)[98]:.2f}"]
-        for title, times in (("with the page open", idle), ("during a search", busy))])
+        for title, times in (("with the page open", idle), ("during a search", busy)))])
 
 
 def main() -> None:
@@ -134,7 +139,7 @@ def main() -> None:
     SUPERVISE.ensure_supervised()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     scratch = HOSTS.Scratch("console-bench")
-    site = HOSTS.Site(scratch.path)
+    site = HOSTS.Site(os.path.join(scratch.path, "site"))
     try:
         with BROWSER.Browser() as browser:
             measure(site, browser, options)

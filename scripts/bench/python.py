@@ -2,6 +2,7 @@
 import argparse
 import asyncio
 import importlib
+import multiprocessing
 import os
 import signal
 import sys
@@ -98,16 +99,26 @@ def bare_stream(address: str, write: bool, _: int, seconds: float) -> float:
     return asyncio.run(run())
 
 
+def create_znode(address: str) -> None:
+    with SYNOD.Client(address) as client:
+        client.create(PATH, VALUE)
+
+
+def in_new_process(function: Callable[..., Any], *arguments: object) -> Any:
+    """grpcio wakes every event loop of a process for each message, so one measurement's loop would slow the next."""
+    with multiprocessing.get_context("spawn").Pool(1) as pool:
+        return pool.apply(function, arguments)
+
+
 def compare(address: str, options: argparse.Namespace) -> None:
     loads: dict[str, Load] = {"kazoo": kazoo, "AsyncClient": with_asyncio, "Client": blocking, "grpcio alone": bare_stream}
     rows = [(write, depth) for depth in (1, 100) for write in (False, True)]
-    with SYNOD.Client(address) as client:
-        client.create(PATH, VALUE)
+    in_new_process(create_znode, address)
     rates: dict[tuple[bool, int, str], list[float]] = defaultdict(list)
     for _ in range(options.rounds):
         for write, depth in rows:
             for name in list(loads)[:4 if depth == 1 else 2]:
-                rates[write, depth, name].append(loads[name](address, write, depth, options.seconds))
+                rates[write, depth, name].append(in_new_process(loads[name], address, write, depth, options.seconds))
     print_table([["operations/s", *loads], *([f"{'set' if write else 'get'}, {depth} in flight",
                                               *(summary(found, ",.0f") if (found := rates[write, depth, name]) else "" for name in loads)]
                                              for write, depth in rows)])
