@@ -46,7 +46,8 @@ def print_table(rows: list[list[str]]) -> None:
 
 def fill(server: Any, bootstrap: str, options: argparse.Namespace) -> None:
     with contextlib.closing(KAFKA.KafkaAdminClient(bootstrap_servers=bootstrap)) as admin:
-        topics = [KAFKA.admin.NewTopic(TOPIC, PARTITIONS, 3), *(KAFKA.admin.NewTopic(f"topic-{n}", 1, 1) for n in range(options.topics - 1))]
+        topics = [KAFKA.admin.NewTopic(TOPIC, PARTITIONS, 3),
+                  *(KAFKA.admin.NewTopic(f"topic-{n}", 1, 1) for n in range(options.topics - 1))]
         for first in range(0, len(topics), TOPICS_PER_REQUEST):
             admin.create_topics(topics[first:first + TOPICS_PER_REQUEST])
     lines = "".join(f'order-{n}:{{"id":{n},"note":"{"x" * 70}"}}\n' for n in range(options.records))

@@ -66,7 +66,8 @@ def with_asyncio(address: str, write: bool, depth: int, seconds: float) -> float
     async def run() -> float:
         async with SYNOD.AsyncClient(address) as client:
             began = time.monotonic()
-            return sum(await asyncio.gather(*(work(client, began + seconds) for _ in range(depth)))) / (time.monotonic() - began)
+            counts: list[int] = await asyncio.gather(*(work(client, began + seconds) for _ in range(depth)))
+            return sum(counts) / (time.monotonic() - began)
 
     return asyncio.run(run())
 

@@ -41,7 +41,8 @@ def by_program(check: Check) -> Check:
 
 def checks(root: Path, build: Path, passes: Passes) -> dict[str, tuple[Check, list[str]]]:
     found = sources.find(root)
-    mypy = tool(root, "/usr/bin/mypy", "--strict", f"--config-file={HERE / 'mypy.ini'}", "--follow-imports=silent", f"--cache-dir={build / 'mypy'}")
+    mypy = tool(root, "/usr/bin/mypy", "--strict", f"--config-file={HERE / 'mypy.ini'}", "--follow-imports=silent",
+                f"--cache-dir={build / 'mypy'}")
     return {
         "clang-format": (tool(root, "clang-format-14", f"--style=file:{PROJECT / '.clang-format'}", "--dry-run", "-Werror",
                               "--ferror-limit=1"), found.all_cpp),

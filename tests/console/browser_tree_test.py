@@ -8,7 +8,7 @@ import urllib.parse
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
 
-from tests.console.api import WRITE, Api, alone, check, equal, eventually, main
+from tests.console.api import Api, alone, check, equal, eventually, main
 from tests.console.browser import NARROW, WIDE, Browser, Keys, checked
 
 CHILDREN = 250
@@ -29,8 +29,8 @@ def setup(site):
     """Servers 1 and 2 allow writes in the console, and server 3 does not."""
     servers = [site.coordinator(number) for number in (1, 2, 3)]
     for server in servers:
-        server.configure(servers, {"admin.console.access": "write" if server.id < 3 else "read",
-                                   "admin.console.url": f"http://127.0.0.1:{server.admin_port}/tools/synod" if server.id == 2 else None}).start()
+        url = f"http://127.0.0.1:{server.admin_port}/tools/synod" if server.id == 2 else None
+        server.configure(servers, {"admin.console.access": "write" if server.id < 3 else "read", "admin.console.url": url}).start()
     browser = site.cleanup.enter_context(Browser())
     for server in servers:
         server.wait_ready()

@@ -172,7 +172,8 @@ def the_configuration_is_checked(site):
     for settings, code, words in (({**WRITE, "admin.serverAddress": "0.0.0.0"}, 0, "lets anybody who can reach 0.0.0.0 read and change"),
                                   ({}, 0, "console: admin.console.access=status"), ({"admin.commandURL": "/ui"}, 0, "hides a part"),
                                   ({"admin.console.access": "all"}, 1, "admin.console.access"),
-                                  ({"admin.console.url": "http://a/b/"}, 0, "console"), ({"admin.console.url": "http://a/b?c"}, 1, "[/PATH]"),
+                                  ({"admin.console.url": "http://a/b/"}, 0, "console"),
+                                  ({"admin.console.url": "http://a/b?c"}, 1, "[/PATH]"),
                                   ({"admin.console.url": "http://a/b/ui"}, 1, "must not end with /ui"),
                                   ({"admin.console.kafkaChanges": "true"}, 0, "has no effect without"),
                                   ({"admin.console.allowedHosts": "a:80"}, 1, "without a scheme")):

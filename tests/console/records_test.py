@@ -17,7 +17,8 @@ def setup(site):
     """Server 1 allows changes, and server 2 does not."""
     servers = [site.coordinator(number) for number in (1, 2, 3)]
     for server in servers:
-        server.configure(servers, {**WRITE, "audit.enable": "true", "admin.console.kafkaChanges": "true" if server.id == 1 else None}).start()
+        server.configure(servers, {**WRITE, "audit.enable": "true",
+                                   "admin.console.kafkaChanges": "true" if server.id == 1 else None}).start()
     for server in servers:
         server.wait_ready()
     state = types.SimpleNamespace(site=site, servers=servers, api=Api(servers[0]), admin=Api(servers[0], TOKEN),
@@ -54,7 +55,8 @@ def pages_hold_every_record_once_in_both_directions(state):
         equal({len(page["records"]) for page in pages[:-1]}, {170}, "the sizes of full pages")
     middle = state.api.get("/topic/records", name="events", time_ms=2500, limit=300)
     equal(middle["offsets_before"] + 300 + middle["offsets_after"], COUNT)
-    equal(numbers(walk(state, "events", "older", middle, limit=300)[1:] + walk(state, "events", "newer", middle, limit=300)), list(range(COUNT)))
+    equal(numbers(walk(state, "events", "older", middle, limit=300)[1:] + walk(state, "events", "newer", middle, limit=300)),
+          list(range(COUNT)))
     one = walk(state, "events", "older", partition=2, limit=100)
     equal([record["offset"] for page in reversed(one) for record in page["records"]], list(range(len(numbers(one)))))
     for query in ({"after": "-1"}, {"before": "z" * 20}, {"after": "1,2"}, {"after": "1", "offset": 1}, {"before": "1", "key": "k"}):
@@ -119,14 +121,16 @@ def a_topic_is_created_changed_and_written_to(state):
 
     keys = [b"\xff\x80key-of-some-length"[:size] for size in range(1, 14)]
     written = [state.admin.call("POST", "/topic/records", json.dumps({
-        "key": {"base64": base64.b64encode(key).decode()}, "value": {"text": "sécret"}, "headers": [{"name": "a"}]}), name="made") for key in keys]
+        "key": {"base64": base64.b64encode(key).decode()}, "value": {"text": "sécret"}, "headers": [{"name": "a"}]}), name="made")
+        for key in keys]
     produce(state, "made", [{"key": key, "value": b"client"} for key in keys])
     records = state.api.get("/topic/records", name="made", offset=0, value="client")["records"]
     equal([record["partition"] for record in sorted(records, key=lambda record: record["key"]["size"])],
           [position["partition"] for position in written], "a key's partition, by a client and by the console")
     equal(synod(state, "consume", "made", "-e", "--header", "a").stdout, "sécret\n" * len(keys))
     tombstone = state.admin.call("POST", "/topic/records", '{"value": null}', name="made", partition=6)
-    equal([(record["key"], record["value"]) for record in state.api.get("/topic/records", name="made", **tombstone)["records"]], [(None, None)])
+    equal([(record["key"], record["value"]) for record in state.api.get("/topic/records", name="made", **tombstone)["records"]],
+          [(None, None)])
     state.admin.fails(404, "NotFound", "POST", "/topic/records", '{"value": null}', name="made", partition=7)
 
     def audited():
@@ -149,7 +153,8 @@ def offsets_are_reset_only_without_members(state):
         commit(client, "events", {0: 0})
     equal([(group["name"], group["lag"]) for group in until(state, "/topic/consumers", lambda body: body["groups"], name="work")["groups"]],
           [("workers", 2)], "the lag in this topic alone")
-    equal(state.api.get("/topic/offsets", name="work", time_ms=1003)["offsets"], [{"partition": 0, "offset": 3}, {"partition": 1, "offset": None}])
+    equal(state.api.get("/topic/offsets", name="work", time_ms=1003)["offsets"],
+          [{"partition": 0, "offset": 3}, {"partition": 1, "offset": None}])
     state.admin.call("POST", "/group/offsets", reset(3), name="workers")
     state.admin.fails(404, "NotFound", "POST", "/group/offsets", reset(0, partition=2), name="workers")
     state.admin.fails(404, "NotFound", "POST", "/group/offsets", reset(0), name="nobody")
@@ -157,21 +162,22 @@ def offsets_are_reset_only_without_members(state):
         client.subscribe(["work"])
         (records,) = eventually(lambda: client.poll(200), "the consumer reads", SECONDS).values()
         equal(records[0].offset, 3, "where the group resumes")
-        check("active members" in state.admin.fails(409, "Conflict", "POST", "/group/offsets", reset(0), name="workers")["error"], "the reason")
+        error = state.admin.fails(409, "Conflict", "POST", "/group/offsets", reset(0), name="workers")["error"]
+        check("active members" in error, error)
 
 
 def disks_transactions_and_traffic_are_shown(state):
     for broker in state.api.get("/brokers")["brokers"]:
         (disk,) = broker["log_dirs"]
-        check(disk["state"] == "online" and disk["size_bytes"] == broker["size_bytes"] and 0 < disk["free_bytes"] <= disk["total_bytes"], disk)
+        equal((disk["state"], disk["size_bytes"]), ("online", broker["size_bytes"]))
+        check(0 < disk["free_bytes"] <= disk["total_bytes"], disk)
     create(state, "busy")
     until(state, "/traffic", lambda body: body["samples"], name="busy")
     with Producer(",".join(client_options(state)["bootstrap_servers"]), "cashier") as producer:
         producer.begin("busy", ["x" * 100] * 50)
         (transaction,) = state.api.get("/transactions")["transactions"]
         equal([transaction[name] for name in ("id", "state", "topics", "partitions")], ["cashier", "Ongoing", ["busy"], 1])
-        until(state, "/traffic", lambda body: any(s["records"] > 0 for s in body["samples"]) and any(s["bytes"] > 0 for s in body["samples"]),
-              name="busy")
+        until(state, "/traffic", lambda body: all(any(s[rate] > 0 for s in body["samples"]) for rate in ("records", "bytes")), name="busy")
         producer.commit()
     until(state, "/transactions", lambda body: body == {"transactions": [], "complete": True})
 

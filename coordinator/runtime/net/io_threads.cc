@@ -256,8 +256,9 @@ static_assert(StreamPump::kReportedBytes < IoThreads::kOutputBytesMax, "a full s
 }  // namespace
 
 IoThreads::IoThreads(process::Loop* loop, Options options) : read_ahead_bytes_(options.read_ahead_bytes) {
+  const std::string prefix = std::move(options.name) + "-";
   for (size_t i = 0; i < options.count; ++i)
-    threads_.push_back(std::make_shared<IoThread>(loop, absl::StrCat(options.name, "-", i)));
+    threads_.push_back(std::make_shared<IoThread>(loop, absl::StrCat(prefix, i)));
 }
 
 IoThreads::~IoThreads() {

@@ -10,5 +10,5 @@ from .values import ACL, Child, Consistency, Cursor, Event, EventType, Permissio
 from .watch import AsyncWatch
 
 __all__ = ["ACL", "AsyncClient", "AsyncLock", "AsyncWatch", "Check", "Child", "Client", "Compare", "Consistency", "Create", "Cursor",
-           "Delete", "DeleteTree", "Event", "EventType", "Lock", "Operation", "Permissions", "Result", "SetACLs", "SetData", "Stat", "State",
-           "Tls", "Watch", "errors", "make_digest_acl"]
+           "Delete", "DeleteTree", "Event", "EventType", "Lock", "Operation", "Permissions", "Result", "SetACLs", "SetData", "Stat",
+           "State", "Tls", "Watch", "errors", "make_digest_acl"]

@@ -268,7 +268,7 @@ class AsyncClient:
 
     def _parts(self, operations: Sequence[Operation]) -> list[pb.MultiOperation]:
         for operation in operations:
-            if not isinstance(operation, Operation):
+            if not hasattr(operation, "message"):
                 raise TypeError(f"{operation!r} is not an operation; multi takes each as an argument: multi(*operations)")
         return [part_of_multi(operation, self._servers.add_chroot(operation.path)) for operation in operations]
 
