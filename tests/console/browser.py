@@ -39,7 +39,8 @@ const plain = (text) => text.replace(/\\s+/g, " ").trim();
 const labelText = (label) => [...label.childNodes].filter((n) => !n.matches?.("select, textarea")).map((n) => n.textContent).join(" ");
 const nameOf = (e) => plain(e.getAttribute("aria-label") ?? document.getElementById(e.getAttribute("aria-labelledby"))?.textContent ??
                             (e.labels?.length ? labelText(e.labels[0]) : (e.caption ?? e).innerText));
-const modal = [...document.querySelectorAll("dialog:modal")].at(-1);
+// The topmost one has the focus.
+const modal = document.activeElement?.closest("dialog:modal") ?? document.querySelector("dialog:modal");
 let found = [document];
 for (const [selector, name] of steps) {
   found = found.flatMap((e) => [...e.querySelectorAll(selector)]).filter((e) => e.checkVisibility() && (!modal || modal.contains(e)));
