@@ -161,7 +161,7 @@ def test_partitions_sizes_and_settings(state):
     topic = until(state, "/topic", lambda body: all(p["end_offset"] == 100 and p["size_bytes"] for p in body["partitions"]), name="orders")
     equal([(p["id"], p["start_offset"], sorted(p["in_sync"])) for p in topic["partitions"]], [(0, 0, [1, 2]), (1, 0, [1, 2])])
     check({"name": "retention.ms", "value": "-1", "is_default": False, "is_own": True} in topic["settings"], topic["settings"])
-    check({"name": "cleanup.policy", "value": "delete", "is_default": True} in topic["settings"], topic["settings"])
+    check({"name": "cleanup.policy", "value": "delete", "is_default": True, "is_own": False} in topic["settings"], topic["settings"])
     size = sum(os.path.getsize(os.path.join(folder, name)) for folder, _, names in os.walk(state.brokers[0].data) for name in names
                if name.endswith(".log") and "orders" in folder)
     summary = {"name": "orders", "partitions": 2, "replication_factor": 2, "under_replicated": 0, "offline": 0, "size_bytes": size}
