@@ -84,7 +84,10 @@ struct Server::Impl {
   ~Impl() {
     scope.Cancel();
     admin.reset();
-    if (audit != nullptr) audit->Close();
+    if (audit != nullptr) {
+      audit->Write({.operation = "serverStop"});
+      audit->Close();
+    }
     // What runs there may use any part.
     volumes.StopWorkers();
     worker.Stop();
@@ -168,6 +171,10 @@ absl::Status Server::Impl::Start() {
   SYNOD_ASSIGN_OR_RETURN(ensemble_access, LoadEnsembleAccess(config, &tls_reloader));
   SYNOD_RETURN_IF_ERROR(OpenDirectories());
   SYNOD_ASSIGN_OR_RETURN(audit, AuditLog::Open(config, volumes.UsablePaths()));
+  if (audit != nullptr) {
+    if (options.id != kNoBroker) audit->SetNode(absl::StrCat("broker ", options.id.value()));
+    audit->Write({.operation = "serverStart"});  // before any listener, whose requests are audited
+  }
   // From now on /ready says what is missing.
   OpenAdmin();
   SYNOD_RETURN_IF_ERROR(FindCluster());
@@ -461,9 +468,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const BrokerConfig& config
 void Server::Run() {
   impl_->volumes.BindLoopThread();
   const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
-  if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStart"});
   impl_->loop.Run();
-  if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStop"});
 }
 
 void Server::Stop() {

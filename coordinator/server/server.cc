@@ -101,6 +101,7 @@ struct Server::Impl {
     if (leaving.joinable()) leaving.join();
     doors.reset();
     inspector.reset();
+    if (audit != nullptr && !ran) audit->Write({.operation = "serverStop"});
     if (audit != nullptr) audit->Close();
     backups.reset();
     node.reset();
@@ -197,6 +198,8 @@ absl::Status Server::Impl::Build() {
   if (!token.ok()) SLOG_WARN("the administrator token is disabled: {}", std::string(token.status().message()));
   config.policy.token_digest = token.value_or("");
   SYNOD_ASSIGN_OR_RETURN(audit, OpenAuditLog(config));
+  // Before any listener, whose threads audit requests without the loop.
+  if (audit != nullptr) audit->Write({.operation = "serverStart"});
   BuildService();
   BuildNode();
   adapter = std::make_unique<service::NodeAdapter>(node.get());
@@ -457,7 +460,6 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerConfig& config
 void Server::Run() {
   impl_->ran = true;
   const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
-  if (impl_->audit != nullptr) impl_->audit->Write({.operation = "serverStart"});
   impl_->loop.Run();
 }
 

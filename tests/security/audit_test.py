@@ -5,6 +5,7 @@ import os
 import re
 import select
 import signal
+import socket
 import sys
 from pathlib import Path
 
@@ -257,12 +258,16 @@ def a_restore_is_audited_and_warns(site):
 
 
 def a_broker_has_an_audit_log(site):
-    site.start_ensemble(1)
-    broker = site.start_brokers([1], {"synod.audit.enable": "true"})[0]
+    server = site.coordinator(1)
+    # It serves these requests while it waits for the ensemble.
+    broker = site.broker(1).configure([server], {"synod.audit.enable": "true"}).start()
+    broker.wait_until(lambda: broker.page("/metrics") is not None, "serves its admin port")
     equal(
         [fetch(broker.admin_port, "/log/level", method="PUT", body=DEBUG, headers=headers)[0] for headers in ({"Origin": "x"}, {})],
         [403, 200],
     )
+    server.configure([server], {"reconfigEnabled": "false"}).start()
+    broker.wait_ready()
     eventually(lambda: metric(broker, "synod_broker_audit_lines_total") >= 4, "the lines are counted", DEADLINE_SECONDS)
     equal(metric(broker, "synod_broker_audit_dropped_lines_total"), 0)
     broker.stop(signal.SIGTERM)
@@ -274,6 +279,13 @@ def a_broker_has_an_audit_log(site):
     equal(({line["node"] for line in lines}, log_of(broker).stat().st_mode & 0o777), ({"broker 1"}, 0o600))
     broker.start().wait_ready()
     eventually(lambda: len(audit_lines(log_of(broker))) == 6, "a restart keeps the file and appends to it", DEADLINE_SECONDS)
+
+
+def a_start_that_fails_does_not_look_like_a_crash(site):
+    broker = site.broker(1).configure(site.start_ensemble(1, ON), {"synod.audit.enable": "true"})
+    with socket.create_server(("127.0.0.1", broker.port)):
+        run("synod-broker", broker.config, code=1)
+    equal(summary(audit_lines(log_of(broker))), ["serverStart success", "serverStop success"])
 
 
 if __name__ == "__main__":
@@ -290,6 +302,7 @@ if __name__ == "__main__":
                 an_unusable_file_stops_the_start_and_nothing_is_written_while_off,
                 a_restore_is_audited_and_warns,
                 a_broker_has_an_audit_log,
+                a_start_that_fails_does_not_look_like_a_crash,
             ],
         )
     )
