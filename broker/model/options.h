@@ -36,6 +36,7 @@ struct BrokerOptions {
   // ---- log directories ----
   std::vector<std::string> log_dirs;           // log.dirs
   std::vector<std::string> cordoned_log_dirs;  // cordoned.log.dirs: of those, they get no new replicas
+  bool log_dir_removed = false;                // one was given up, at this start or an earlier one
   // synod.log.dir.slow.ms: a directory is slow once a sync has taken this long (B23)
   absl::Duration log_dir_slow = absl::Seconds(5);
   // synod.log.dir.stall.ms: how long the loop waits for one of several directories; for a single one, log_dir_slow

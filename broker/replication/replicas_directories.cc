@@ -35,9 +35,10 @@ absl::StatusOr<Replicas::Found> Replicas::FindDirectory(LogDirectory* directory,
   }
   const bool quarantined = directory->quarantine()->Has(name, topic_id);
   // A power cut before the first sync leaves a directory that names no topic. Nothing in it was acknowledged.
-  // With several disks it may be left from an earlier topic, while the replica was on one that has been replaced.
-  const bool never_synced = parts_.volumes.size() == 1 && found.empty() && directory->files()->IsDirectory(path) &&
-                            !directory->HadRecords(name, topic_id);
+  // With several disks it may be left from an earlier topic, while the replica was on one that is gone.
+  const bool only_disk = parts_.volumes.size() == 1 && !parts_.options->log_dir_removed;
+  const bool never_synced =
+      only_disk && found.empty() && directory->files()->IsDirectory(path) && !directory->HadRecords(name, topic_id);
   const bool must_wait = !quarantined && !never_synced && lost_.OnMissing(name, topic_id);
   // Whether another topic's data stands in the way, or the cluster counts on this replica, only a complete image tells.
   if (must_wait || !ImageIsComplete()) return Found::kNotYet;

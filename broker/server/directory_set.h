@@ -41,6 +41,7 @@ class DirectorySet {
   static absl::StatusOr<std::unique_ptr<DirectorySet>> Open(Options options);
 
   const StorageIdentity& identity() const { return identity_; }
+  bool any_removed() const { return !membership_.removed.empty(); }
   // The directory whose id is the storage id, or the path where it is expected; otherwise 0.
   size_t first() const;
   // Whether Open could lock it.

@@ -188,6 +188,7 @@ absl::Status Server::Impl::Start() {
 absl::Status Server::Impl::OpenDirectories() {
   SYNOD_RETURN_IF_ERROR(volumes.Open(config, FreshId, &loop, &sync_stalls));
   if (options.id == kNoBroker) options.id = volumes.directories()->identity().broker;
+  options.log_dir_removed = volumes.directories()->any_removed();
   return absl::OkStatus();
 }
 

@@ -103,6 +103,24 @@ TEST_F(FailedDirectoryTest, B24EmptyLeftoverDoesNotPassForTheReplicaOfAReplacedD
   for (const int32_t id : {1, 2, 3}) EXPECT_EQ(cluster_.Log(id), cluster_.acknowledged) << id;
 }
 
+TEST(LogDirectories, B24EmptyLeftoverInTheLastDirectoryDoesNotPassForTheReplicaOfARemovedOne) {
+  TwoDirectories cluster(3);
+  for (const char* const topic : {"other", "t"}) cluster.Create(topic, {1, 2, 3});
+  ASSERT_EQ(cluster.Home(1), "/b");
+  ASSERT_TRUE(cluster.Write());
+  cluster.SetControllerAway(true);
+  for (const int32_t id : {1, 2, 3}) cluster.Crash(id);
+  ASSERT_TRUE(cluster.disk(1).CreateDirectories("/a/t-0").ok());
+  for (const int32_t id : {2, 3}) cluster.Start(id);
+  cluster.options.log_dirs = {"/a"};
+  cluster.options.log_dir_removed = true;
+  cluster.Start(1);
+  cluster.Run(absl::Seconds(1));
+  cluster.SetControllerAway(false);
+  cluster.Run(absl::Seconds(5));
+  for (const int32_t id : {1, 2, 3}) EXPECT_EQ(cluster.Log(id), cluster.acknowledged) << id;
+}
+
 TEST(LogDirectories, B24LastCopyInAnUnreadableDirectoryIsWaitedFor) {
   TwoDirectories cluster(1);
   cluster.Create("t", {1});

@@ -214,6 +214,7 @@ TEST_F(DirectorySetTest, B24AReplacedDirectoryCannotReturn) {
 
 TEST_F(DirectorySetTest, B24RemovalsThatMembersMissedAreMerged) {
   ASSERT_EQ(Start("abcd"), "abcd");
+  EXPECT_FALSE(set_->any_removed());
   hanging_ = 'b';
   ASSERT_EQ(Start("abd", {"id3"}), "a-d");
   hanging_ = 'a';
@@ -224,6 +225,7 @@ TEST_F(DirectorySetTest, B24RemovalsThatMembersMissedAreMerged) {
   EXPECT_THAT(Verify(0), HasSubstr("restart the broker"));
   ASSERT_EQ(Start("ab"), "ab");
   EXPECT_THAT(Meta('b'), HasSubstr("synod.removed=id3,id4"));
+  EXPECT_TRUE(set_->any_removed());
 }
 
 TEST_F(DirectorySetTest, B24AFailedDiskIsOfflineAndUnlockedAndNoneJoinsMeanwhile) {
