@@ -236,6 +236,20 @@ def test_a_timeout_of_zero_takes_only_a_free_lock(client, other):
         other.lock("/lock", timeout=0).acquire()
 
 
+def test_release_leaves_a_pending_acquire_in_its_place(client, ensemble, root):
+    async def main():
+        async with synod.AsyncClient(ensemble.connect_string() + root) as tasks:
+            waiting = tasks.lock("/lock", timeout=DEADLINE_SECONDS)
+            async with tasks.lock("/lock"):
+                granted = asyncio.create_task(waiting.acquire())
+                await asyncio.to_thread(eventually, lambda: len(client.get_children("/lock")) == 2, "it waits", DEADLINE_SECONDS)
+                await waiting.release()
+            await granted
+            return waiting.held, await tasks.get_children("/lock")
+
+    assert asyncio.run(main()) == (True, ["lock-0000000001"])
+
+
 def test_a_holder_is_told_when_its_znode_is_deleted(client, other):
     told = threading.Event()
     with pytest.raises(errors.LockLostError), client.lock("/lock", on_loss=told.set) as lock:

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,6 +17,8 @@
 #include "coordinator/runtime/net/file_sender.h"
 #include "coordinator/runtime/net/tcp_stream.h"
 #include "coordinator/runtime/net/tls_handshaker.h"
+#include "coordinator/tls/connection.h"
+#include "coordinator/tls/replace_stores.h"
 #include "tests/support/self_signed.h"
 
 namespace synod::net {
@@ -43,11 +46,12 @@ class IoThreadsTest : public ::testing::TestWithParam<bool> {
 
   void Secure() {
     const Secret pem(testing::SelfSignedPem());
-    const std::shared_ptr<tls::Context> context =
-        *tls::Context::Load({.key_store = {.pem = pem}, .trust_store = {.pem = pem}}, tls::Role::kServer);
+    const tls::Settings settings{
+        .key_store = {.pem = pem}, .trust_store = {.pem = pem}, .client_auth = tls::ClientAuth::kNeed};
+    context_ = *tls::Context::Load(settings, tls::Role::kServer);
     const auto handshaker = TlsHandshaker::Create(&loop_, {.timeout = absl::Seconds(60)});
-    handshaker->Accept(std::move(server_), "", context, [this](auto end) { server_ = std::move(end.value().stream); });
-    handshaker->Connect(std::move(client_), "own.example", context,
+    handshaker->Accept(std::move(server_), "", context_, [this](auto end) { server_ = std::move(end.value().stream); });
+    handshaker->Connect(std::move(client_), "own.example", *tls::Context::Load(settings, tls::Role::kClient),
                         [this](auto end) { client_ = std::move(end.value().stream); });
     RunUntil([this] { return client_ != nullptr && server_ != nullptr; });
   }
@@ -99,6 +103,7 @@ class IoThreadsTest : public ::testing::TestWithParam<bool> {
   process::Loop loop_;
   process::NameResolver resolver_{&loop_.context()};
   std::unique_ptr<IoThreads> threads_ = std::make_unique<IoThreads>(&loop_, IoThreads::Options{2});
+  std::shared_ptr<tls::Context> context_;  // the server's
   std::unique_ptr<ByteStream> client_, server_;
   Random random_{1};
   std::string data_ = std::string(24 << 20, '\0');
@@ -203,7 +208,36 @@ TEST_P(IoThreadsTest, TheThreadsWriteTheLastResponseAndMayEndBeforeTheStream) {
   server_.reset();
 }
 
+TEST_P(IoThreadsTest, AThreadTakesItsFirstStreamWithoutAFreeDescriptor) {
+  rlimit usual{};
+  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit none{0, usual.rlim_max};
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &none), 0);
+  EXPECT_NO_THROW(client_ = threads_->Offload(std::move(client_)));
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &usual), 0);
+  ASSERT_NE(client_, nullptr);
+  const std::string_view request = "request";
+  ASSERT_EQ(client_->Write({&request, 1}).bytes, request.size());
+  EXPECT_EQ(Receive(server_.get(), request.size()), request);
+}
+
 INSTANTIATE_TEST_SUITE_P(Streams, IoThreadsTest, ::testing::Bool());
+
+using TlsIoThreadsTest = IoThreadsTest;
+
+TEST_P(TlsIoThreadsTest, A6WhatWasReadAheadIsDroppedWhenThePeerIsNoLongerTrusted) {
+  const std::string_view request = "request";
+  ASSERT_EQ(client_->Write({&request, 1}).bytes, request.size());
+  ASSERT_EQ(Receive(server_.get(), 1), "r");
+  tls::Settings settings = context_->settings();
+  settings.trust_store.pem = Secret(testing::SelfSignedPem());
+  ASSERT_TRUE(tls::ReplaceStores(context_.get(), settings).ok());
+  RunUntil([this] { return static_cast<bool>(server_->Write({}).error); });
+  EXPECT_EQ(Receive(server_.get()), "");
+  EXPECT_EQ(end_, tls::TrustWithdrawnError());
+}
+
+INSTANTIATE_TEST_SUITE_P(Streams, TlsIoThreadsTest, ::testing::Values(true));
 
 }  // namespace
 }  // namespace synod::net
