@@ -12,7 +12,7 @@
 #       compares the processor time of all threads and of the busiest one with ZooKeeper's and Apache Kafka's
 #   scripts/bench.sh import [--znodes N] [--rounds N] [--help]
 #       compares the import of ZooKeeper's files with the time that ZooKeeper takes to start from them
-#   scripts/bench.sh sizing [--quick] [--rows LIST] [--help]
+#   scripts/bench.sh sizing [--quick] [--rows LIST] [--rounds N] [--help]
 #       measures the cost of a znode, request, watch, session and observer, and ensembles across simulated regions
 #   scripts/bench.sh accounting [--rounds N] [--seconds N] [--help]
 #       compares the servers' processor time per operation with loadAccounting on and off

@@ -123,8 +123,8 @@ class Bench:
             for rate in (30, throughput / 2):
                 self.latency(rate)
         if "commits" in rows:
-            result = self.load("commits", "--seconds", o.seconds)
-            self.row("OffsetCommit of one partition each", f"{result['per_second']:,.0f}/s")
+            rates = [self.load("commits", "--seconds", o.seconds)["per_second"] for _ in range(o.rounds)]
+            self.row("OffsetCommit of one partition each", f"{machine.median(rates):,.0f}/s")
         if "produce" in rows:
             for codec in filter(None, o.codecs.split(",")):
                 self.compressed(codec)
@@ -315,7 +315,7 @@ def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh kafka", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="a shorter run with less precise results")
     parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
-    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, interval and join; the median is reported (3; --quick: 1)")
+    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, commits, compare, interval and join; the median is reported (3; --quick: 1)")
     parser.add_argument("--codecs", default="lz4,zstd", help="compression codecs to measure besides uncompressed batches (%(default)s)")
     parser.add_argument("--trials", type=int, help="how often to kill the leader (10; --quick: 2)")
     parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")

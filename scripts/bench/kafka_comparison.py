@@ -2,6 +2,7 @@
 import argparse
 import os
 import socket
+import statistics
 import struct
 import time
 from collections.abc import Callable
@@ -67,6 +68,28 @@ def consume(load: Callable[..., dict[str, Any]], topic: str, seconds: float) -> 
     return {"megabytes_per_second": megabytes / elapsed, "server_ms_per_megabyte": server_ms / megabytes}
 
 
+def measure_round(load: Callable[..., dict[str, Any]], options: argparse.Namespace, shapes: list[tuple[int, str]],
+                  number: int) -> dict[str, float]:
+    results = {}
+    for size, codec in shapes:
+        topic = f"load-{size}-{codec}-{number}"
+        load("topic", "--partitions", options.partitions, topic=topic)
+        for mode in ("produce", "consume"):
+            os.sync()  # what Kafka has left in the page cache must not slow the next row
+            if mode == "produce":
+                result = load(mode, "--bytes", size, "--codec", codec, "--seconds", options.seconds, topic=topic)
+            else:
+                result = consume(load, topic, options.seconds)
+            results[f"{mode} {size} B, {codec}, MB/s"] = result["megabytes_per_second"]
+            results[f"{mode} {size} B, {codec}, server CPU ms/MB"] = result["server_ms_per_megabyte"]
+    if not options.shapes:
+        half = results["produce 1024 B, none, MB/s"] / 2
+        result = load("latency", "--rate", half, "--linger", 1, "--seconds", options.seconds, topic="warm")
+        results["producer to consumer at half its own load, p50 ms"] = result["p50_ms"]
+        results["producer to consumer at half its own load, p99 ms"] = result["p99_ms"]
+    return results
+
+
 def measure(cluster: Cluster, load: Callable[..., dict[str, Any]], options: argparse.Namespace, warm_up: float) -> dict[str, float]:
     """Returns the results by the titles of their rows. `load` runs the generator against `cluster`."""
     results = {"start of an empty cluster, s": start(cluster)}
@@ -77,23 +100,10 @@ def measure(cluster: Cluster, load: Callable[..., dict[str, Any]], options: argp
              "--seconds", warm_up / len(shapes), topic="warm")
     for _ in range(3):
         load("consume", topic="warm")
-    for size, codec in shapes:
-        topic = f"load-{size}-{codec}"
-        load("topic", "--partitions", options.partitions, topic=topic)
-        for mode in ("produce", "consume"):
-            os.sync()  # what Kafka has left in the page cache must not slow the next row
-            if mode == "produce":
-                result = load(mode, "--bytes", size, "--codec", codec, "--seconds", options.seconds, topic=topic)
-            else:
-                result = consume(load, topic, options.seconds)
-            results[f"{mode} {size} B, {codec}, MB/s"] = result["megabytes_per_second"]
-            results[f"{mode} {size} B, {codec}, server CPU ms/MB"] = result["server_ms_per_megabyte"]
+    rounds = [measure_round(load, options, shapes, number) for number in range(options.rounds)]
+    results.update({title: statistics.median(each[title] for each in rounds) for title in rounds[0]})
     if options.shapes:
         return results
-    half = results["produce 1024 B, none, MB/s"] / 2
-    result = load("latency", "--rate", half, "--linger", 1, "--seconds", options.seconds, topic="warm")
-    results["producer to consumer at half its own load, p50 ms"] = result["p50_ms"]
-    results["producer to consumer at half its own load, p99 ms"] = result["p99_ms"]
     results["resident memory of all servers, MB"] = sum(map(resident_megabytes, cluster.pids()))
     victim, pid = cluster.victim()
     partitions = options.failover_partitions

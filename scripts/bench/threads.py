@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple, TextIO
 
+import kafka_floors
 import threads_systems
 from machine import BenchError
 from thread_times import Measurement
@@ -32,6 +33,7 @@ ROWS = {"mixed": Row(0, "/s", "us/op", 1e6), "sessions": Row(0, "/s", "us/op", 1
         "replicated": Row(3), "java": Row(3)}
 SYSTEMS = ["peer", "old", "single", "threads"]
 SYNOD_WARM_UP_SECONDS = 2
+JAVA_BATCH_BYTES = 16_384
 # The figure, and the systems whose medians are divided.
 RATIOS = [("busiest", "threads", "peer"), ("total", "threads", "single"), ("p99", "threads", "peer"), ("p99", "single", "peer"),
           ("total", "single", "old"), ("rate", "single", "old")]
@@ -148,6 +150,10 @@ def main() -> None:
         finally:
             if results:  # also after a failure
                 report(results)
+        if "java" in options.rows:
+            os.sync()
+            floors = [kafka_floors.measure(options.data, JAVA_BATCH_BYTES)["produce"] for _ in range(options.rounds)]
+            print(f"\nFloor of the row java, with a sync for each batch and replica: {TABLE.cell(floors, 'ms/MB')}")
         if busy > 10:
             print(f"\nnote: the machine was {busy:.0f} % busy before the run: do not quote these results")
         print(f"\n{time.monotonic() - started:.0f} s; {watch.percent('steal'):.1f} % steal time; raw lines in {raw.name}")

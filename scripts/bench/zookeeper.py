@@ -60,8 +60,9 @@ class Bench:
         o = self.options
         ensemble.start_fresh()
         self.header(ensemble, "load")
+        warm_up = min(o.warm_up, 2) if isinstance(ensemble, Synod) else o.warm_up
         for mode in ("write", "read"):
-            self.load(ensemble, mode, "--warm-up", 0, "--seconds", o.warm_up, quiet=True)
+            self.load(ensemble, mode, "--warm-up", 0, "--seconds", warm_up, quiet=True)
         watch = machine.Watch()
         self.measure(ensemble, rows)
         print(f"  steal {watch.percent('steal'):.1f} % of the machine", flush=True)
@@ -192,7 +193,7 @@ def parse(arguments):
     parser.add_argument("--rounds", type=int, help="repetitions of the load benchmarks, in the order A B B A (2; --quick: 1)")
     parser.add_argument("--trials", type=int, help="repetitions of the restarts and kills (3; --quick: 1)")
     parser.add_argument("--seconds", type=float, help="duration of each throughput measurement (8; --quick: 2)")
-    parser.add_argument("--warm-up", type=float, help="seconds of writes, and then of reads, before measuring (30; --quick: 4)")
+    parser.add_argument("--warm-up", type=float, help="seconds of writes, and then of reads, before ZooKeeper is measured (30; --quick: 4)")
     parser.add_argument("--zookeeper", default="3.9.5", metavar="VERSION", help="a release from Maven Central, or 3.8 for Debian's (%(default)s)")
     parser.add_argument("--znodes", type=int, help="size of the large tree (1000000; --quick: 100000)")
     parser.add_argument("--only", choices=["zookeeper", "synod"], help="measure only this system")
