@@ -298,6 +298,8 @@ def a_directory_is_emptied_and_bytes_are_rebalanced(site):
         site.synod("broker", "disks", 1, "--empty", source, "--throttle", "10M")
         equal({disk["path"]: disk["replicas"] for disk in disks(1)}, {source: 0, target: 4})
     check(str(10 << 20) in site.synod("get", "/config/brokers/1").stdout, "the throttle is set")
+    site.synod("broker", "disks", 1, "--throttle", 0)
+    check(str(10 << 20) not in site.synod("get", "/config/brokers/1", code=None).stdout, "the throttle is removed")
 
     site.start_brokers([2])
     site.synod("topic", "rebalance", "--by", "bytes")
@@ -311,9 +313,23 @@ def a_directory_is_emptied_and_bytes_are_rebalanced(site):
     site.synod("get", "/synod/maintenance/1", code=1)
 
 
+def a_plan_warns_of_a_target_with_an_offline_directory(site):
+    site.start_ensemble(1)
+    site.start_brokers([1])
+    site.synod("topic", "create", "t", "--partitions", 2)
+    kept, lost = (os.path.join(site.path, name) for name in ("kept", "lost"))
+    target, = site.start_brokers([2], {"log.dirs": f"{kept},{lost}"})
+    check("offline" not in site.synod("topic", "rebalance", "--dry-run").stderr, "a healthy target gets no warning")
+    target.stop(signal.SIGTERM)
+    os.rename(lost, f"{lost}.unmounted")
+    target.start().wait_ready()
+    for command in (("topic", "rebalance"), ("broker", "drain", 1)):
+        check("broker 2 has an offline log directory" in site.synod(*command, "--dry-run").stderr, f"{command} warns")
+
+
 if __name__ == "__main__":
     sys.exit(main("drain", [drain_is_throttled_and_resumes_after_an_interrupt, rebalance_stalls_is_cancelled_and_fills_a_new_broker,
                             dead_broker_is_drained_within_its_rack, drain_waits_for_the_only_copy_but_not_for_a_stopped_replica_that_stays,
                             drain_does_not_release_a_broker_whose_records_a_backup_lacks,
                             maintenance_moves_leadership_and_says_whether_a_stop_is_safe,
-                            a_directory_is_emptied_and_bytes_are_rebalanced]))
+                            a_directory_is_emptied_and_bytes_are_rebalanced, a_plan_warns_of_a_target_with_an_offline_directory]))

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <set>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/throttle_settings.h"
@@ -78,6 +79,12 @@ int ListDisks(Environment& env, BrokerConnections& connections, const StoredClus
   return code;
 }
 
+absl::StatusOr<std::monostate> SetMoveThrottle(kafka::KafkaConnection& connection, int32_t id, int64_t throttle) {
+  const auto rate = throttle == 0 ? std::nullopt : std::optional(absl::StrCat(throttle));
+  SYNOD_RETURN_IF_ERROR(kafka::AlterBrokerConfig(connection, id, std::string(broker::cluster::kLogDirMoveRate), rate));
+  return std::monostate();
+}
+
 struct Emptying {
   int32_t id = 0;
   std::string path;
@@ -94,11 +101,7 @@ absl::StatusOr<EmptyingPlan> MoveUntilEmpty(Environment& env, kafka::KafkaConnec
     return PlanEmptying(usage, job.path, job.slow);
   };
   SYNOD_ASSIGN_OR_RETURN(EmptyingPlan plan, look());
-  if (job.throttle.has_value()) {
-    const auto rate = job.throttle == 0 ? std::nullopt : std::optional(absl::StrCat(*job.throttle));
-    SYNOD_RETURN_IF_ERROR(
-        kafka::AlterBrokerConfig(connection, job.id, std::string(broker::cluster::kLogDirMoveRate), rate));
-  }
+  if (job.throttle.has_value()) SYNOD_RETURN_IF_ERROR(SetMoveThrottle(connection, job.id, *job.throttle).status());
   const int64_t total = plan.bytes;
   Progress bar(env.ProgressStream(), "moving replicas; MiB", static_cast<uint64_t>(total >> 20));
   size_t replicas = 0;
@@ -130,7 +133,7 @@ int EmptyDisk(Environment& env, BrokerConnections& connections, const Emptying& 
     env.io.out << JsonText({{"broker", job.id}, {"path", job.path}, {"replicas", 0}, {"cordoned", last->cordoned}})
                << std::endl;
   } else {
-    env.io.out << "Log directory " << env.Shown(job.path) << " of broker " << job.id << " has no replicas."
+    env.io.out << "Log directory " << env.Shown(job.path) << " of broker " << job.id << " now has no replicas."
                << (last->cordoned ? "" : " It can get new ones until it is in cordoned.log.dirs.") << std::endl;
   }
   return kExitOk;
@@ -152,6 +155,11 @@ int Disks(Environment& env, const DisksArguments& arguments) {
   if (arguments.id >= 0 && ids.empty())
     return env.Refuse(absl::StrCat("broker ", arguments.id, " is not running; `synod broker list` lists the brokers"));
   const StoredCluster stored = StoredBrokersIfKnown(env, *access.client->security());
+  if (!arguments.path.has_value() && throttle.has_value()) {
+    const auto set = connections->Ask(
+        arguments.id, [&, rate = *throttle](auto& to) { return SetMoveThrottle(to, arguments.id, rate); });
+    if (!set.ok()) return env.Fail(set.status());
+  }
   if (!arguments.path.has_value()) return ListDisks(env, *connections, stored, ids);
   return EmptyDisk(env, *connections,
                    {arguments.id, *arguments.path, SlowDirectories(stored, arguments.id), throttle, *stall_timeout});
@@ -170,7 +178,7 @@ void AddDisksVerb(CLI::App& broker, Environment& env, Run& run) {
   verb->add_option("--throttle", arguments->throttle,
                    "Bytes per second for these and later moves within the broker, with an optional K, M or G (0: "
                    "remove its limit)")
-      ->needs(empty);
+      ->needs(id);
   verb->add_option("--stall-timeout", arguments->stall_timeout, "Fail after this TIME without progress (default 2m)")
       ->needs(empty);
   verb->callback([arguments, &env, &run] { run = [arguments, &env] { return Disks(env, *arguments); }; });

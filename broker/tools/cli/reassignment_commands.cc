@@ -142,7 +142,15 @@ class MoveCommand {
         continue;
       return absl::NotFoundError(absl::StrCat("there is no broker ", id, "; `synod broker list` lists the brokers"));
     }
-    return run_.Prepare();
+    SYNOD_RETURN_IF_ERROR(run_.Prepare());
+    // No refusal: a broker whose directory failed after its start does take replicas.
+    for (const int32_t id : run_.ImpairedTargets()) {
+      env_.Notice(absl::StrCat("broker ", id,
+                               " has an offline log directory; if it started without it, moves to it wait until that "
+                               "directory is online or removed. See `synod broker disks ",
+                               id, "`"));
+    }
+    return absl::OkStatus();
   }
 
   void Print(const JsonValue& json, const std::string& text) {

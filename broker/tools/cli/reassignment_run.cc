@@ -86,6 +86,19 @@ absl::Status ReassignmentRun::FindUnassignedCopies() {
   return absl::OkStatus();
 }
 
+std::set<int32_t> ReassignmentRun::ImpairedTargets() const {
+  std::set<int32_t> impaired;
+  for (const PartitionMove& move : Remaining()) {
+    for (const int32_t id : BrokersWithout(move.to, move.from)) {
+      const auto usage = usage_.find(id);
+      if (usage != usage_.end() && usage->second.ok() &&
+          std::ranges::any_of(usage->second->directories, &kafka::LogDir::offline))
+        impaired.insert(id);
+    }
+  }
+  return impaired;
+}
+
 bool ReassignmentRun::TakeProgress() { return std::exchange(progress_, false); }
 
 absl::Status ReassignmentRun::Observe() {

@@ -61,6 +61,8 @@ class ReassignmentRun {
   bool TakeProgress();
   // Why the remaining work does not advance, as of the last step; a sentence for each partition.
   std::vector<std::string> Obstacles() const;
+  // The brokers that are to get replicas, but have an offline log directory.
+  std::set<int32_t> ImpairedTargets() const;
 
  private:
   struct RunningMove {
