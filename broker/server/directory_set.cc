@@ -105,7 +105,8 @@ absl::Status DirectorySet::FindMembers() {
     if (removed.contains(slot.id) || (slot.meta.joined() && !is_member)) {
       return WrongDirectory(slot.path, " holds log directory ", slot.id,
                             ", which was removed from this broker (synod.log.dirs.removed), so its replicas are "
-                            "stale: take it out of log.dirs, or erase it to add it as a new directory");
+                            "stale: check that id; if it is right, take the path out of log.dirs, or erase it to add "
+                            "it as a new directory");
     }
   }
   const auto vacant = std::ranges::count_if(slots_, [](const Slot& slot) { return slot.id.empty(); });

@@ -86,7 +86,7 @@ std::vector<runtime::Mode> Modes() {
        {{"--verify"}, overrides},
        ServeOrVerify},
       {"--check-config FILE [--override KEY=VALUE]...",
-       "Report whether a broker would start with FILE, what it would open and to whom, and how to close each gap.",
+       "Report whether a broker accepts FILE, what it would open and to whom, and how to close each gap.",
        {{"--check-config", runtime::Option::Kind::kValue}, overrides},
        CheckConfig},
   };
