@@ -234,7 +234,7 @@ class Bench:
         clusters = self.transaction_clusters()
         for name, self.cluster, warm_up in clusters:
             print(name, flush=True)
-            columns[name] = kafka_transactions.measure_loops(self.cluster, self.load, clients, warm_up, o.seconds)
+            columns[name] = kafka_transactions.measure_loops(self.cluster, self.load, clients, warm_up, o.seconds, o.rounds)
             self.cluster.stop()
         return kafka_transactions.table(columns)
 
@@ -315,7 +315,7 @@ def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh kafka", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="a shorter run with less precise results")
     parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
-    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, commits, compare, interval and join; the median is reported (3; --quick: 1)")
+    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, commits, compare, transactions, interval and join; the median is reported (3; --quick: 1)")
     parser.add_argument("--codecs", default="lz4,zstd", help="compression codecs to measure besides uncompressed batches (%(default)s)")
     parser.add_argument("--trials", type=int, help="how often to kill the leader (10; --quick: 2)")
     parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")

@@ -28,7 +28,7 @@ PRODUCER_PROPERTIES = {
 }
 
 
-def commit_rate(command: list[str], warm_up: float, seconds: float) -> float:
+def commit_rate(command: list[str], warm_up: float, seconds: float, rounds: int) -> float:
     """`command` is a copier of tests/interop/kafka, which prints each record that it has committed."""
     with tempfile.NamedTemporaryFile() as output, subprocess.Popen(command, stdout=output, preexec_fn=ensembles.die_with_parent) as process:
         def commits() -> int:
@@ -42,24 +42,28 @@ def commit_rate(command: list[str], warm_up: float, seconds: float) -> float:
                     raise BenchError(f"{command[0]} committed no transaction in 120 s")
                 time.sleep(0.05)
             time.sleep(warm_up)
-            before, begun = commits(), time.monotonic()
-            time.sleep(seconds)
-            return (commits() - before) / (time.monotonic() - begun)
+            rates = []
+            for _ in range(rounds):
+                before, begun = commits(), time.monotonic()
+                time.sleep(seconds)
+                rates.append((commits() - before) / (time.monotonic() - begun))
+            return statistics.median(rates)
         finally:
             process.kill()
 
 
-def measure_loops(cluster: Cluster, load: Load, clients: dict[str, list[str]], warm_up: float, seconds: float) -> dict[str, float]:
+def measure_loops(cluster: Cluster, load: Load, clients: dict[str, list[str]], warm_up: float, seconds: float,
+                  rounds: int) -> dict[str, float]:
     """The first client's loop warms up the servers and itself."""
     kafka_comparison.start(cluster)
     load("topic", "--partitions", 1, topic="input")
-    megabytes = (warm_up + seconds + 1) * INPUT_PER_SECOND * INPUT_BYTES / 1e6
+    megabytes = (warm_up + rounds * seconds + 1) * INPUT_PER_SECOND * INPUT_BYTES / 1e6
     load("produce", "--bytes", INPUT_BYTES, "--rate", megabytes / 2, "--warm-up", 0, "--seconds", 2, topic="input")
     results = {}
     for number, (name, program) in enumerate(clients.items()):
         load("topic", "--partitions", 1, topic=f"output-{number}")
         command = [*program, cluster.brokers(), "copy", "input", f"output-{number}", "1", "0", "0"]
-        results[f"transactions of one record, {name}, per second"] = commit_rate(command, warm_up if number == 0 else 1, seconds)
+        results[f"transactions of one record, {name}, per second"] = commit_rate(command, warm_up if number == 0 else 1, seconds, rounds)
     return results
 
 
