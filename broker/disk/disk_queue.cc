@@ -285,13 +285,16 @@ absl::Status DiskQueue::Write(const std::shared_ptr<OpenFile>& file, uint64_t of
   size_t size = 0;
   for (const std::string_view part : parts) size += part.size();
   if (size == 0) return status(file.get());
+  OwnedBytes borrowed = BufferLoan::Borrow(parts.back());
+  if (borrowed.owner != nullptr) parts.remove_suffix(1);
   std::string bytes;
-  bytes.reserve(size);
+  bytes.reserve(size - borrowed.bytes.size());
   for (const std::string_view part : parts) bytes.append(part);
   const bool ample = HasAmpleSpace(file->path, size);
 
   Lock lock(mutex_);
-  if (file->deferred_calls > 0) return WriteDeferred(lock, file, offset, std::move(bytes), ample);
+  if (file->deferred_calls > 0)
+    return WriteDeferred(lock, file, offset, std::move(bytes.append(borrowed.bytes)), ample);
   const auto fits = [&] {
     if (failed_ || backlogs_.empty()) return true;
     const Backlog* const backlog = Find(file->identity);
@@ -306,7 +309,7 @@ absl::Status DiskQueue::Write(const std::shared_ptr<OpenFile>& file, uint64_t of
     backlog = std::make_unique<Backlog>();
     backlog->file = file;
   }
-  backlog->chunks.push_back({offset, std::move(bytes), ++writes_});
+  backlog->chunks.push_back({offset, std::move(bytes), std::move(borrowed), ++writes_});
   queued_bytes_ += size + kChunkOverheadBytes;
   if (std::exchange(writer_idle_, false)) wake_writer_.notify_one();
   absl::Status result;
@@ -341,9 +344,11 @@ void DiskQueue::DrainFile(Lock& lock, const std::string& identity, uint64_t last
     }
     const uint64_t offset = chunks.front().offset;
     std::vector<std::string_view> parts;
-    for (const Chunk& chunk : chunks) {
-      if (chunk.offset - offset >= kStepBytes) break;
-      parts.emplace_back(chunk.bytes);
+    size_t count = 0;
+    for (; count < chunks.size() && chunks[count].offset - offset < kStepBytes; ++count) {
+      for (const std::string_view part : chunks[count].parts()) {
+        if (!part.empty()) parts.push_back(part);
+      }
     }
     std::shared_ptr<OpenFile> file = backlog->file;
     absl::Status result = StatusOf(file.get());
@@ -355,8 +360,8 @@ void DiskQueue::DrainFile(Lock& lock, const std::string& identity, uint64_t last
     } else if (!result.ok()) {
       FailLate(result);
     }
-    for (const std::string_view part : parts) {
-      queued_bytes_ -= part.size() + kChunkOverheadBytes;
+    for (; count > 0; --count) {
+      queued_bytes_ -= chunks.front().size() + kChunkOverheadBytes;
       chunks.pop_front();
     }
     backlog->writing = false;
@@ -411,8 +416,12 @@ std::optional<size_t> DiskQueue::CopyQueued(const OpenFile& file, uint64_t offse
   if (end > chunks.back().end()) return std::nullopt;
   auto chunk = std::partition_point(chunks.begin(), chunks.end(), [&](const Chunk& c) { return c.end() <= offset; });
   for (; chunk != chunks.end() && chunk->offset < end; ++chunk) {
-    const uint64_t from = std::max(offset, chunk->offset);
-    chunk->bytes.copy(out + (from - offset), end - from, from - chunk->offset);
+    uint64_t at = chunk->offset;
+    for (const std::string_view part : chunk->parts()) {
+      const uint64_t from = std::max(offset, at);
+      if (from < std::min(end, at + part.size())) part.copy(out + (from - offset), end - from, from - at);
+      at += part.size();
+    }
   }
   return std::clamp(chunks.front().offset, offset, end) - offset;
 }

@@ -1,6 +1,7 @@
 // What the loop has asked of one disk, and the threads that do it. The inner part of GuardedFileSystem.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -20,6 +21,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "broker/disk/disk_waiters.h"
+#include "broker/model/buffer_loan.h"
 #include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::disk {
@@ -85,9 +87,12 @@ class DiskQueue {
   using Lock = std::unique_lock<std::mutex>;
   struct Chunk {
     uint64_t offset;
-    std::string bytes;
-    uint64_t number;  // among all writes
-    uint64_t end() const { return offset + bytes.size(); }
+    std::string copied;
+    OwnedBytes borrowed;  // follows `copied`
+    uint64_t number;      // among all writes
+    uint64_t size() const { return copied.size() + borrowed.bytes.size(); }
+    uint64_t end() const { return offset + size(); }
+    std::array<std::string_view, 2> parts() const { return {copied, borrowed.bytes}; }
   };
   // The queued writes of a file: at least one, and each begins where the previous one ends.
   struct Backlog {

@@ -75,6 +75,7 @@ void Connection::BeginRequests() {
       waiting_ = true;
       break;
     }
+    const BufferLoan loan(frames_.LendableBuffer());
     Begin(*frame);
     frames_.Pop();
   }

@@ -63,6 +63,11 @@ std::optional<int32_t> FrameReader::ClaimedSize() const {
   return protocol::FrameSize(first);
 }
 
+OwnedBytes FrameReader::LendableBuffer() {
+  if (held_bytes() == 0 || held_bytes() != FrameBytes(held())) return {};
+  return {buffer_, {buffer_.get(), capacity_}};
+}
+
 void FrameReader::Pop() {
   if (held_bytes() == 0) return fresh_.remove_prefix(FrameBytes(fresh_));
   begin_ += FrameBytes(held());

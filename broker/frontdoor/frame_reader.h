@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/types/span.h"
+#include "broker/model/buffer_loan.h"
 
 namespace synod::broker::frontdoor {
 
@@ -23,6 +24,8 @@ class FrameReader {
   void Received(absl::Span<char> room, size_t bytes);
   // The first frame, without its size, if it is whole. Good until Pop or Keep.
   std::optional<std::string_view> Front();
+  // The buffer, if it holds exactly the first frame: Pop then releases it, and it never changes again. Otherwise empty.
+  OwnedBytes LendableBuffer();
   void Pop();
   // Copies what is left in `scratch`.
   void Keep();
@@ -50,7 +53,7 @@ class FrameReader {
   bool trusted_ = true;
   bool broken_ = false;
   std::string_view fresh_;  // received into scratch and not yet used; behind what is held
-  std::unique_ptr<char[]> buffer_;
+  std::shared_ptr<char[]> buffer_;
   size_t capacity_ = 0;
   size_t begin_ = 0, end_ = 0;  // what the buffer holds
 };

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/model/buffer_loan.h"
 #include "broker/protocol/headers.h"
 #include "coordinator/runtime/net/tcp_stream.h"
 
@@ -143,10 +144,11 @@ void Link::OnAnswer(size_t bytes) {
   }
   ++turn_;
   deadline_.cancel();
+  const BufferLoan loan({in_, {in_.get(), in_size_}});
   std::exchange(take_, nullptr)(frame);
   if (!closed_ && !std::exchange(answered_, true)) observer_(absl::OkStatus());
   small_answers_ = bytes <= kFirstBufferBytes ? std::min(small_answers_ + 1, kSmallAnswersInARow) : 0;
-  if (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow) {
+  if (loan.taken() || (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow)) {
     in_.reset(new char[kFirstBufferBytes]);
     in_size_ = kFirstBufferBytes;
   }

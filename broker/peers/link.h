@@ -81,7 +81,7 @@ class Link : public std::enable_shared_from_this<Link> {
   int32_t correlation_id_ = 0;
   std::string out_;
   std::string_view unsent_;     // of `out_` or `login_frame_`, for the stream
-  std::unique_ptr<char[]> in_;  // as large as the largest answer so far
+  std::shared_ptr<char[]> in_;  // grows with the answers, and is replaced once borrowed
   size_t in_size_ = 0;
   size_t in_used_ = 0;     // by the current answer
   int small_answers_ = 0;  // in a row

@@ -23,10 +23,12 @@ constexpr int16_t kProduceAddsPartition = 12;
 constexpr int16_t kProduceByTopicId = 13;
 // For requests without a timeout. Kafka acknowledges those on a single replica, where it has no sync to wait for.
 constexpr absl::Duration kDefaultProduceTimeout = absl::Seconds(30);
-// How much of one request is validated on the loop. Up to here reading a batch costs less than copying it for the
+// How much of one request is validated on the loop. Up to here reading a batch costs less than handing it to the
 // validation thread.
 constexpr int64_t kLoopBytesMax = 2 << 20;
 constexpr int64_t kLoopRecordsMax = 20'000;
+// With several validation threads there are cores to spare, and a batch of this size is worth the hand-off.
+constexpr size_t kOffloadedBatchBytes = 128 << 10;
 
 // What a batch may be in this version of the request. The log looks at all the rest, and says what is wrong.
 ErrorCode CheckCodec(const std::optional<std::string_view>& records, int16_t version) {
@@ -147,7 +149,8 @@ void Produce::Begin(const std::shared_ptr<Answer>& answer, const std::string& to
   if (!log::RefuseClientBatch(batch, settings)) {
     const BatchHeader header = BatchHeader::Decode(batch);
     const bool plain = header.codec() == Codec::kNone && settings.compression.value_or(Codec::kNone) == Codec::kNone;
-    if (!plain || queue_.Holds(led.partition->name()) || !answer->TakeOnLoop(header))
+    const bool large = queue_.threads() > 1 && batch.size() >= kOffloadedBatchBytes;
+    if (!plain || large || queue_.Holds(led.partition->name()) || !answer->TakeOnLoop(header))
       return Enqueue(answer, *led.partition, batch, entry);
   }
   Append(answer, led.partition, batch,

@@ -102,7 +102,9 @@ void ProduceQueue::Add(std::string client, const TopicPartition& partition, std:
   job->partition = partition;
   job->settings = settings;
   job->now_ms = now_ms;
-  job->batch = batch;
+  OwnedBytes kept = BufferLoan::BorrowOrCopy(batch);
+  job->batch = kept.bytes;
+  job->batch_owner = std::move(kept.owner);
   bytes_ += batch.size() + job->client.size() + kQueuedBatchOverhead;
   partitions_[partition].push_back({job->number, std::move(done), nullptr});
   // Idle threads take turns.
@@ -134,6 +136,7 @@ void ProduceQueue::OnValidated(std::unique_ptr<Job> job) {
       lane.growth -= growth;
       lane.thread->Post([worker = lane.worker, growth] { worker->Release(growth); });
     }
+    const BufferLoan loan({first.validated->batch_owner, first.validated->batch});
     first.done(first.validated->batch, first.validated->result);
   }
   if (queued.empty()) partitions_.erase(partition);

@@ -13,6 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "broker/log/client_batch.h"
+#include "broker/model/buffer_loan.h"
 #include "broker/model/ids.h"
 #include "broker/model/topic_settings.h"
 #include "coordinator/base/executor.h"
@@ -39,12 +40,13 @@ class ProduceQueue {
   ProduceQueue(Executor* loop, const std::vector<Executor*>& threads, ProduceQueueLimits limits);
   ProduceQueue(const ProduceQueue&) = delete;
 
-  // Copies `batch`. `done` runs on the loop, never inside this call.
+  // Borrows or copies `batch`. `done` runs on the loop, never inside this call.
   void Add(std::string client, const TopicPartition& partition, std::string_view batch, const TopicSettings& settings,
            int64_t now_ms, Done done);
 
   // Whether a batch of this partition is queued, so that the next one must be queued too.
   bool Holds(const TopicPartition& partition) const { return partitions_.contains(partition); }
+  size_t threads() const { return lanes_.size(); }
   bool backlogged() const { return bytes_ >= limits_.backlog_bytes; }
   bool full() const { return bytes_ >= limits_.max_bytes; }
 
@@ -56,7 +58,8 @@ class ProduceQueue {
     TopicPartition partition;
     TopicSettings settings;
     int64_t now_ms = 0;
-    std::string batch;
+    std::string_view batch;
+    std::shared_ptr<const void> batch_owner;
     log::ValidatedBatch result;
     size_t growth = 0;  // how much larger the rewritten batch is
   };

@@ -16,6 +16,7 @@
 #include "broker/disk/gradual_removal.h"
 #include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
+#include "broker/model/buffer_loan.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/broker/disk/gated_disk.h"
 #include "tests/unit/broker/log/log_harness.h"
@@ -270,6 +271,38 @@ TEST_F(GuardedFileSystemTest, ADeferredFileKeepsItsWritesAndDelaysOnlyWhatNeedsI
   EXPECT_EQ(disk_.synced_bytes, 3U);
   ASSERT_TRUE(created->WriteAt(3, "4").ok());
   EXPECT_EQ(storage::ReadWhole(created.get()).value(), "1234");
+}
+
+TEST_F(GuardedFileSystemTest, BorrowedBytesAreReadAndWrittenLikeCopiedOnes) {
+  std::string body;
+  for (int i = 0; body.size() < BufferLoan::kMinRangeBytes; ++i) body += std::to_string(i);
+  GuardedFileSystem guard(&disk_);
+  guard.BindLoopThread();
+  const log::WriteBehind write_behind(&guard);
+  const auto queued = guard.Open(Path(), OpenMode::kWrite).value();
+  disk_.Block(Call::kWrite);
+  std::unique_ptr<storage::File> deferred;
+  {
+    const OwnedBytes buffer = BufferLoan::BorrowOrCopy(body);
+    const BufferLoan loan(buffer);
+    EXPECT_TRUE(queued->Write(3, {"head", buffer.bytes}).ok());
+    EXPECT_TRUE(queued->WriteAt(7 + body.size(), buffer.bytes).ok());
+    EXPECT_TRUE(loan.taken());
+    deferred = guard.Open(Path("b"), OpenMode::kCreate).value();
+    EXPECT_TRUE(deferred->Write(0, {"head", buffer.bytes}).ok());
+  }
+  const std::string all = "oldhead" + body + body;
+  for (size_t from = 0; from < 10; ++from) {
+    for (const size_t n : {size_t{1}, size_t{4}, body.size(), all.size() - from}) {
+      std::string got(n + 1, '?');
+      EXPECT_EQ(queued->ReadFromMemory(from, n, got.data()).value_or(0), n);
+      EXPECT_TRUE(got == all.substr(from, n) + "?") << n << " bytes at " << from;
+    }
+  }
+  disk_.Thaw();
+  ASSERT_TRUE(deferred->Sync().ok());
+  EXPECT_TRUE(Stored() == all);
+  EXPECT_TRUE(Stored("b") == "head" + body);
 }
 
 TEST_F(GuardedFileSystemTest, ADeferredCallThatFailsFailsEverySync) {

@@ -26,11 +26,13 @@ std::vector<std::string> Cut(std::string_view stream, size_t piece, uint64_t pat
   FrameReader reader(kMax);
   Random random(piece);
   std::vector<char> scratch(64 << 10);
-  std::vector<std::string> frames;
+  std::vector<OwnedBytes> kept;  // read only at the end: a lent buffer must not change
   const auto take = [&](bool all) {
     while (const std::optional<std::string_view> frame = reader.Front()) {
       if (!all && patience > 0 && random.OneIn(patience)) return;
-      frames.emplace_back(*frame);
+      const BufferLoan loan(reader.LendableBuffer());
+      kept.push_back(BufferLoan::BorrowOrCopy(*frame));
+      EXPECT_TRUE(loan.taken() || patience > 0 || frame->size() <= scratch.size());
       reader.Pop();
     }
   };
@@ -47,6 +49,8 @@ std::vector<std::string> Cut(std::string_view stream, size_t piece, uint64_t pat
     *held_max = std::max(*held_max, reader.held_bytes());
   }
   EXPECT_EQ(reader.held_bytes(), 0u);
+  std::vector<std::string> frames;
+  for (const OwnedBytes& frame : kept) frames.emplace_back(frame.bytes);
   return frames;
 }
 

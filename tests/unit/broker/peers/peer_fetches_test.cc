@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "broker/model/buffer_loan.h"
 #include "broker/protocol/headers.h"
 #include "tests/support/fake_name_server.h"
 
@@ -137,6 +138,20 @@ TEST_F(PeerFetchesTest, OneConnectionServesRequestAfterRequest) {
     EXPECT_EQ(result->records, std::to_string(i));
   }
   EXPECT_EQ(door_.visits.size(), 1u);
+}
+
+TEST_F(PeerFetchesTest, LaterResponsesDoNotOverwriteBorrowedRecords) {
+  std::vector<OwnedBytes> borrowed;
+  const std::vector<std::string> sent = {std::string(40'000, 'a'), std::string(40'000, 'b')};
+  for (size_t i = 0; i < sent.size(); ++i) {
+    fetches_.Fetch(BrokerId(2), {}, absl::Seconds(30), [&](replication::FetchSource::Answer answer) {
+      borrowed.push_back(BufferLoan::Borrow(*answer.value()->responses.at(0).partitions.at(0).records));
+    });
+    RunUntil([&] { return Asked(0); });
+    door_.Answer(door_.visits[0], Response(sent[i]));
+    RunUntil([&] { return borrowed.size() > i; });
+  }
+  for (size_t i = 0; i < sent.size(); ++i) EXPECT_TRUE(borrowed.at(i).bytes == sent[i]) << i;
 }
 
 TEST_F(PeerFetchesTest, SecondRequestDoesNotWaitForTheFirst) {
