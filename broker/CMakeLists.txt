@@ -14,7 +14,7 @@ target_include_directories(broker_protocol SYSTEM PUBLIC ${PROJECT_BINARY_DIR})
 
 synod_library(compression log/compression DEPS model LIBS snappy lz4 zstd z)
 synod_library(log log DEPS compression model coordinator_storage_files LIBS sodium)
-synod_library(disk disk DEPS log coordinator_storage_files)
+synod_library(disk disk DEPS log model coordinator_storage_files)
 synod_library(access access DEPS model)
 synod_library(cluster cluster DEPS access model LIBS nlohmann_json::nlohmann_json)
 synod_library(replication replication DEPS protocol log cluster model coordinator_storage_files)
