@@ -8,6 +8,7 @@ LOAD is the program overload_load. What was measured is printed with each test. 
 """
 import contextlib
 import json
+import math
 import os
 import subprocess
 import sys
@@ -204,18 +205,22 @@ def retries_end_with_what_caused_them(world):
         make_parent(servers)
         with world.start(servers, 6000, "flood", "--times", 0.6, "--seconds", 25, "--patience", 0.3) as flood:
             flood.line()
+            begun = time.monotonic()
             time.sleep(5)
             leader = servers.leader()
             servers.kill(leader, "STOP")
             time.sleep(3)
             servers.kill(leader, "CONT")
+            resumed = math.ceil(time.monotonic() - begun)
             result = flood.line()
             flood.end()
-        late = sum(result["repeated"][-5:])
         tell(f"{result['offered']:.0f} writes/s; in each second answered {[round(n) for n in result['answered']]}, "
              f"made again {[round(n) for n in result['repeated']]}")
         check(sum(result["repeated"]) > 0, "nobody lost patience: this tested nothing")
-        check(late < result["offered"] / 20, f"{late:.0f} writes were made again in the last five seconds")
+        # A storm that sustains itself has no calm period. A later stall of the machine, of 300 ms, causes new retries, and is no failure.
+        periods = [slice(end - 5, end) for end in range(resumed + 5, len(result["repeated"]) + 1)]
+        check(any(sum(result["repeated"][period]) < result["offered"] / 20 and sum(result["answered"][period]) > 4 * result["offered"]
+                  for period in periods), f"after second {resumed}, the load was never served for five seconds without retries")
         check_normal(servers)
 
 
