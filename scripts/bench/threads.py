@@ -1,7 +1,9 @@
 """Compares the processor time of all threads, and of the busiest one, with ZooKeeper's and Apache Kafka's. See docs/benchmarks.md."""
 import argparse
 import contextlib
+import copy
 import dataclasses
+import itertools
 import json
 import os
 import signal
@@ -84,6 +86,10 @@ def report(results: Results) -> None:
 
 @contextlib.contextmanager
 def start(options: argparse.Namespace, system: str, brokers: int) -> Iterator[EnsembleLoads | BrokerLoads]:
+    options = copy.copy(options)
+    options.data = os.path.join(options.data, f"threads-{system}")
+    options.base_port += 100 * SYSTEMS.index(system)
+    os.makedirs(options.data, exist_ok=True)
     if brokers:
         with threads_systems.brokers(options, system, brokers) as cluster:
             yield BrokerLoads(cluster, options)
@@ -92,26 +98,31 @@ def start(options: argparse.Namespace, system: str, brokers: int) -> Iterator[En
             yield EnsembleLoads(ensemble, f"{options.bin}/zookeeper_load")
 
 
-def measure(options: argparse.Namespace, system: str, rows: list[str], results: Results, raw: TextIO) -> None:
-    """Rows that use the same servers."""
-    with start(options, system, ROWS[rows[0]].brokers) as loads:
-        print(f"{system}: {commas(rows)}; server processes {commas(loads.pids)}", flush=True)
-        for row in rows:
-            loads.warm_up(row, (options.warm_up if system == "peer" else SYNOD_WARM_UP_SECONDS) / len(rows))
-        print("  warm", flush=True)
-        for _ in range(options.rounds):
+def measure(options: argparse.Namespace, rows: list[str], results: Results, raw: TextIO) -> None:
+    """Rows that use the same servers. The systems take turns, so that a change in the machine's speed affects all of them."""
+    with contextlib.ExitStack() as cleanup:
+        running = []
+        for system in options.only:
+            loads = cleanup.enter_context(start(options, system, ROWS[rows[0]].brokers))
+            print(f"{system}: {commas(rows)}; server processes {commas(loads.pids)}", flush=True)
             for row in rows:
+                loads.warm_up(row, (options.warm_up if system == "peer" else SYNOD_WARM_UP_SECONDS) / len(rows))
+            print("  warm", flush=True)
+            running.append((system, loads))
+        for _ in range(options.rounds):
+            for row, (system, loads) in itertools.product(rows, running):
                 result = loads.measure(row, options.seconds)
                 results[row, system].append(result)
                 print(json.dumps({"row": row, "system": system, **dataclasses.asdict(result)}), file=raw, flush=True)
                 print("  " + ", ".join(f"{title} {text}" for title, text in cells(row, system, [result]).items() if text != "-"),
                       flush=True)
+            running.reverse()
 
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/bench.sh threads", description=__doc__)
     parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
-    parser.add_argument("--only", metavar="LIST", help=f"systems to measure, in this order ({','.join(SYSTEMS)}; old needs --old-bin)")
+    parser.add_argument("--only", metavar="LIST", help=f"systems to measure ({','.join(SYSTEMS)}; old needs --old-bin)")
     parser.add_argument("--old-bin", metavar="DIR", help="the programs of an earlier release")
     parser.add_argument("--rounds", type=int, default=3, help="measurements of each row and system (%(default)s)")
     parser.add_argument("--seconds", type=float, default=2.5, help="duration of each measurement (%(default)s)")
@@ -119,7 +130,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--zookeeper", default="3.9.5", metavar="VERSION", help="the release of ZooKeeper (%(default)s)")
     parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka (%(default)s)")
     parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
-    parser.add_argument("--base-port", type=int, default=25_100, help="first of the 100 ports to use (%(default)s)")
+    parser.add_argument("--base-port", type=int, default=25_100, help="first of the 400 ports to use (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     options = parser.parse_args()
     options.rows = options.rows.split(",")
@@ -127,6 +138,7 @@ def parse() -> argparse.Namespace:
     for kind, given, known in (("row", options.rows, list(ROWS)), ("system", options.only, SYSTEMS)):
         if unknown := set(given) - set(known):
             parser.error(f"no such {kind}: {', '.join(sorted(unknown))}; choose from {', '.join(known)}")
+    options.only = list(dict.fromkeys(options.only))
     if "old" in options.only and not options.old_bin:
         parser.error("the system old needs --old-bin")
     if min(options.rounds, options.seconds, options.warm_up) <= 0:
@@ -145,8 +157,7 @@ def main() -> None:
               f"fdatasync of 200 B {MACHINE.sync_probe(options.data):.0f} us", flush=True)
         try:
             for brokers in sorted({ROWS[row].brokers for row in options.rows}):
-                for system in options.only:
-                    measure(options, system, [row for row in ROWS if row in options.rows and ROWS[row].brokers == brokers], results, raw)
+                measure(options, [row for row in ROWS if row in options.rows and ROWS[row].brokers == brokers], results, raw)
         finally:
             if results:  # also after a failure
                 report(results)
