@@ -232,6 +232,26 @@ TEST_F(ProduceTest, B15BatchOfManyRecordsIsValidatedOffTheLoop) {
   EXPECT_EQ(Await(sent).base_offset, 0);
 }
 
+TEST_F(ProduceTest, B15LargePlainBatchLeavesTheLoopOnlyWithSeveralThreads) {
+  const std::string value(128 << 10, 'v');
+  BatchBuilder builder(BatchHeader{});
+  builder.Add("k", value, 1000);
+  const std::string large = builder.Build();
+  EXPECT_TRUE(Send(large)->has_value());
+
+  cluster_.validation_threads = 2;
+  cluster_.Crash(1);
+  cluster_.Start(1);
+  Recreate(1);
+  EXPECT_TRUE(Send(Batch())->has_value());
+  const Pending first = Send(large);
+  const Pending second = Send(Batch());
+  EXPECT_FALSE(first->has_value());
+  EXPECT_EQ(Await(first).base_offset, 1);
+  EXPECT_EQ(Await(second).base_offset, 2);
+  EXPECT_EQ(cluster_.Log(1)[1], value);
+}
+
 TEST_F(ProduceTest, B15LeadershipAndTopicIdAreCheckedAgainAfterValidation) {
   for (const auto& [leader, error] :
        {std::pair(1, ErrorCode::kUnknownTopicOrPartition), std::pair(2, ErrorCode::kNotLeaderOrFollower)}) {

@@ -128,7 +128,7 @@ ReplicaCluster::Process::Process(ReplicaCluster* cluster, BrokerId id)
                         .disk_reads = &loop,
                         .random = &random,
                         .clock = &cluster->clock,
-                        .validation = {&validation}};
+                        .validation = std::vector<Executor*>(cluster->validation_threads, &validation)};
   produce = std::make_unique<Produce>(parts, cluster->queue_limits);
   fetch = std::make_unique<handlers::Fetch>(parts);
   offsets = std::make_unique<LogOffsets>(parts);

@@ -162,6 +162,7 @@ class ReplicaCluster {
   BrokerOptions options;
   std::function<void(const absl::Status&)> on_fatal = [](const absl::Status& status) { ADD_FAILURE() << status; };
   ProduceQueueLimits queue_limits;  // of the brokers that start from now on
+  size_t validation_threads = 1;    // likewise
 
  private:
   struct Call;
