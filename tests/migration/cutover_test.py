@@ -284,13 +284,14 @@ def refuses_without_a_proof_and_finishes_from_files(site):
         # A session of 4 s outlives a longer cut, and the leader is killed where the followers should be frozen.
         brief = connect(move.hosts, timeout=4)
         stack.callback(brief.stop)
+        brief.create("/brief", ephemeral=True)
 
         def outlast_the_session(_):
             for proxy in move.proxies:
                 proxy.cut()
             time.sleep(6)
-            kept.append(hex(brief_id) in four_letters(leader.port, "dump"))
-        kept, brief_id = [], brief.client_id[0]
+            kept.append("/brief" in four_letters(leader.port, "dump"))
+        kept = []
         move.finish(code=1, says="proves nothing", cut_clients=outlast_the_session, freeze_followers=lambda _: leader.stop())
         equal(kept, [True], "the session was kept alive")
         brief.stop()
