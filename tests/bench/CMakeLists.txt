@@ -1,6 +1,4 @@
-# Micro-benchmarks, built on demand (`ninja tree_bench`) and run by hand: what they print is measured, never asserted.
-add_executable(tree_bench EXCLUDE_FROM_ALL tree_bench.cc)
-target_link_libraries(tree_bench PRIVATE coordinator_tree coordinator_watches synod_flags benchmark::benchmark)
+# Micro-benchmarks, built on demand (`ninja load_meter_bench`) and run by hand: what they print is measured, never asserted.
 add_executable(load_meter_bench EXCLUDE_FROM_ALL load_meter_bench.cc)
 target_link_libraries(load_meter_bench PRIVATE coordinator_service synod_flags benchmark::benchmark)
 
@@ -20,9 +18,3 @@ target_link_libraries(bare_server PRIVATE synod_flags absl::strings absl::str_fo
 
 # Load by Kafka's protocol: scripts/bench.sh kafka.
 add_subdirectory(kafka)
-
-# Appends and reads of partition logs on a real disk.
-if(TARGET broker_log)
-  add_executable(partition_log_bench EXCLUDE_FROM_ALL partition_log_bench.cc)
-  target_link_libraries(partition_log_bench PRIVATE broker_log synod_flags)
-endif()
