@@ -110,10 +110,6 @@ std::string GroupOffsetsPath(std::string_view group, std::string_view topic) {
   return absl::StrCat(GroupOffsetsPath(group), "/", Sv(topic));
 }
 
-std::string GroupOffsetPath(std::string_view group, const TopicPartition& partition) {
-  return absl::StrCat(GroupOffsetsPath(group, partition.topic), "/", partition.partition);
-}
-
 std::string EscapeName(std::string_view name) {
   if (name.empty()) return "%";
   const bool dots = name == "." || name == "..";

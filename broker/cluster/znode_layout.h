@@ -52,11 +52,10 @@ inline constexpr std::string_view kGroupsPath = "/consumers";
 inline constexpr std::string_view kTransactionsPath = "/synod/transactions";
 
 // Group ids are escaped: EscapeName.
-std::string GroupPath(std::string_view group);                                         // /consumers/G
-std::string GroupStatePath(std::string_view group);                                    // /consumers/G/state
-std::string GroupOffsetsPath(std::string_view group);                                  // /consumers/G/offsets
-std::string GroupOffsetsPath(std::string_view group, std::string_view topic);          // /consumers/G/offsets/T
-std::string GroupOffsetPath(std::string_view group, const TopicPartition& partition);  // /consumers/G/offsets/T/0
+std::string GroupPath(std::string_view group);                                 // /consumers/G
+std::string GroupStatePath(std::string_view group);                            // /consumers/G/state
+std::string GroupOffsetsPath(std::string_view group);                          // /consumers/G/offsets
+std::string GroupOffsetsPath(std::string_view group, std::string_view topic);  // /consumers/G/offsets/T
 
 // Any bytes as the name of a znode, and back. Letters, digits and most marks stay as they are; "/", "%", control
 // characters and every byte beyond ASCII become %XX, and so do the dots of "." and "..". The empty name is "%".

@@ -160,21 +160,7 @@ void ImageWatcher::Read() {
 
 void ImageWatcher::Moved(const ImageFeed::Delta& delta) {
   LogRecovery();
-  if (!delta.has_value()) return;
-  changed_(*delta);
-  while (!waiting_.empty() && waiting_.begin()->first <= image_->zxid()) {
-    Task then = std::move(waiting_.begin()->second);
-    waiting_.erase(waiting_.begin());
-    then();
-  }
-}
-
-void ImageWatcher::WhenAt(int64_t zxid, Task then) {
-  if (zxid > image_->zxid()) {
-    waiting_.emplace(zxid, std::move(then));
-    return;
-  }
-  loop_->Post(scope_.Bind(std::move(then)));
+  if (delta.has_value()) changed_(*delta);
 }
 
 }  // namespace synod::broker::coordination

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -49,10 +48,6 @@ class ImageWatcher {
   ~ImageWatcher();
   ImageWatcher(const ImageWatcher&) = delete;
 
-  // Runs `then` once the image holds everything up to `zxid`, after `changed`; if it does already, in the next task of
-  // the loop. What was written to the image's part of the tree is there within milliseconds; of a zxid of another part
-  // the next mark of progress tells.
-  void WhenAt(int64_t zxid, Task then);
   // Whether a server is being followed: false while the image stands still.
   bool following() const { return feed_.following() && connected_; }
 
@@ -80,7 +75,6 @@ class ImageWatcher {
   bool connected_ = false;
   uint64_t batches_ = 0;  // received on the current stream
   std::set<std::string> logged_problems_;
-  std::multimap<int64_t, Task> waiting_;  // by zxid
   TaskScope scope_;
   std::optional<TaskScope> watch_;  // goes with the present watch
   std::unique_ptr<client::Client> reader_;

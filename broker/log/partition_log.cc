@@ -119,12 +119,4 @@ absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std:
   return id;
 }
 
-TopicId ReadTopicId(storage::FileSystem* file_system, const std::string& path) {
-  return StoredTopic(file_system, path).value_or(TopicId());
-}
-
-absl::Status RemoveLogDirectory(storage::FileSystem* file_system, const std::string& path) {
-  return RemoveTree(file_system, path);
-}
-
 }  // namespace synod::broker::log

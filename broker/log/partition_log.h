@@ -92,7 +92,7 @@ class PartitionLog {
   // Opens or creates the directory `path`. `clean`: the broker ended in order, so files are trusted as they are and
   // nothing is scanned; otherwise the tail behind the last checkpoint is read and cut at the last good batch.
   // `topic_id` is written into a new directory. FailedPrecondition: the directory belongs to another topic id
-  // (RemoveLogDirectory is the way out). Damage of data that had been synced is no error here: see damaged_from().
+  // (RemoveTree is the way out). Damage of data that had been synced is no error here: see damaged_from().
   static absl::StatusOr<std::unique_ptr<PartitionLog>> Open(LogFiles* files, std::string path, const TopicId& topic_id,
                                                             const TopicSettings& settings, bool clean, int64_t now_ms);
   // The same with LogFiles of its own, for tools and tests.
@@ -228,12 +228,5 @@ class PartitionLog {
   // The directory goes (its topic was deleted); after it only the destructor.
   virtual absl::Status Delete() = 0;
 };
-
-// The topic that a partition directory belongs to; empty: the directory, or its making, never got as far as to say so,
-// or it cannot be read now.
-TopicId ReadTopicId(storage::FileSystem* file_system, const std::string& path);
-
-// A partition directory goes with all it holds, whatever topic it is of. OK if there is none.
-absl::Status RemoveLogDirectory(storage::FileSystem* file_system, const std::string& path);
 
 }  // namespace synod::broker::log

@@ -147,17 +147,6 @@ std::array<char, kBatchHeaderBytes> StampedHeader(std::string_view batch, int64_
   return header;
 }
 
-std::optional<std::vector<RecordHeader>> ReadRecordHeaders(std::string_view headers) {
-  std::vector<RecordHeader> out;
-  FieldCursor fields(headers);
-  const auto add = [&out](const FieldCursor::Field& key, const FieldCursor::Field& value) {
-    out.push_back({*key, value});
-    return true;
-  };
-  if (!VisitHeaders(fields, add).empty()) return std::nullopt;
-  return out;
-}
-
 [[gnu::flatten]] bool RecordReader::Next(Record* record) {
   if (rest_.empty() || !ok()) return false;
   fault_ = TakeRecord(&rest_, record);

@@ -84,7 +84,7 @@ struct Record {
   int32_t offset_delta = 0;
   std::optional<std::string_view> key;
   std::optional<std::string_view> value;  // none: a tombstone
-  std::string_view headers;               // as they stand, with their count: ReadRecordHeaders
+  std::string_view headers;               // as they stand, with their count: VisitHeaders
 
   // Wraps around where a client wrote nonsense.
   int64_t timestamp(const BatchHeader& batch) const {
@@ -92,9 +92,6 @@ struct Record {
     return static_cast<int64_t>(static_cast<uint64_t>(batch.base_timestamp) + static_cast<uint64_t>(timestamp_delta));
   }
 };
-
-// nullopt: malformed.
-std::optional<std::vector<RecordHeader>> ReadRecordHeaders(std::string_view headers);
 
 // Goes over the records of a batch, which must not be compressed (any more): log/compression/compression.h.
 class RecordReader {

@@ -4,7 +4,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "coordinator/base/absl_view.h"
 
 namespace synod::cli {
@@ -80,10 +79,6 @@ absl::StatusOr<client::Acl> ParseAcl(std::string_view text) {
 
 std::string AclEntryText(const client::AclEntry& entry) {
   return absl::StrCat(entry.scheme, ":", entry.id, ":", PermissionsText(entry.permissions));
-}
-
-std::string AclText(const client::Acl& acl) {
-  return absl::StrJoin(acl, ",", [](std::string* out, const client::AclEntry& entry) { *out += AclEntryText(entry); });
 }
 
 absl::StatusOr<client::Credential> ParseCredential(std::string_view text) {

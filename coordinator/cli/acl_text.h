@@ -18,8 +18,6 @@ absl::StatusOr<client::Acl> ParseAcl(std::string_view text);
 absl::StatusOr<client::AclEntry> ParseAclEntry(std::string_view text);
 // "world:anyone:cdrwa"; permissions that have no letter come as a number. ParseAclEntry gives the same entry back.
 std::string AclEntryText(const client::AclEntry& entry);
-// Entries separated by commas.
-std::string AclText(const client::Acl& acl);
 // The letters, or the number.
 std::string PermissionsText(uint32_t permissions);
 // "digest:user:password". InvalidArgument: no scheme.

@@ -10,6 +10,7 @@
 #include "broker/tools/console/record_batch.h"
 #include "coordinator/base/check.h"
 #include "tests/fuzz/targets.h"
+#include "tests/support/record_headers.h"
 #include "tests/support/zookeeper_records.h"
 
 namespace synod::fuzz {

@@ -75,7 +75,7 @@ class Partition {
     const auto open = [&] { return PartitionLog::Open(&disk_, kPath, broker::TopicId{{1}}, settings_, clean, now_); };
     auto log = open();
     if (rotten_ > 1 && absl::IsFailedPrecondition(log.status())) {  // so that nothing tells whose it was
-      SYNOD_CHECK(broker::log::RemoveLogDirectory(&disk_, kPath).ok());
+      SYNOD_CHECK(broker::log::RemoveTree(&disk_, kPath).ok());
       log = open();
     }
     SYNOD_CHECK(log.ok()) << "no state of the files is an error: " << log.status().ToString();

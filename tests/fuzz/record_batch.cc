@@ -13,6 +13,7 @@
 #include "coordinator/base/check.h"
 #include "tests/fuzz/batches.h"
 #include "tests/fuzz/targets.h"
+#include "tests/support/record_headers.h"
 #include "tests/support/zookeeper_records.h"
 
 namespace synod::fuzz {

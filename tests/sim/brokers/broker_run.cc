@@ -16,6 +16,7 @@
 #include "tests/sim/brokers/group_member.h"
 #include "tests/sim/brokers/groups/workload.h"
 #include "tests/sim/brokers/memory_below.h"
+#include "tests/sim/brokers/offset_path.h"
 #include "tests/sim/brokers/producer.h"
 #include "tests/sim/brokers/synod_below.h"
 #include "tests/sim/brokers/tenant.h"
@@ -291,7 +292,7 @@ class Cluster {
     for (const auto& member : members_) member->Die(absl::Hours(1));
     for (const auto& broker : brokers_) broker->RememberHeld();
     const std::string path = cluster::TopicPath(kRemovedTopic);
-    const std::string offset_path = cluster::GroupOffsetPath("readers", {kRemovedTopic, 0});
+    const std::string offset_path = GroupOffsetPath("readers", {kRemovedTopic, 0});
     const bool has_offset = below_->Get(offset_path).has_value();
     size_t replicas = 0;
     const cluster::TopicInfo topic = *cluster::DecodeTopic(backup_.at(path));

@@ -11,6 +11,7 @@
 #include "broker/log/compression/compression.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/check.h"
+#include "tests/sim/brokers/offset_path.h"
 #include "tests/sim/brokers/transactions/topics.h"
 
 namespace synod::sim {
@@ -132,7 +133,7 @@ void ClusterJudge::SeeOffset(const ZnodeChange& change) {
 }
 
 void ClusterJudge::OnCommitted(const std::string& group, const TopicPartition& partition, int64_t offset) {
-  const auto found = ever_committed_.find(broker::cluster::GroupOffsetPath(group, partition));
+  const auto found = ever_committed_.find(GroupOffsetPath(group, partition));
   if (found == ever_committed_.end() || found->second < offset)
     Violated(absl::StrCat("offset ", offset, " of ", group, " in ", partition.ToString(),
                           " was acknowledged and is not stored"));

@@ -329,7 +329,8 @@ std::string SimBroker::UnsettledDirectory() const {
     if (!moves.empty()) return moves.front() + " is left of a move (B25)";
     process_->node->replicas()->ForEach([&](Partition* partition) {
       const std::string path = absl::StrCat(volume->path(), "/", partition->name().ToString());
-      const bool there = broker::log::ReadTopicId(&volume->disk(), path) == partition->topic_id();
+      const bool there =
+          broker::log::StoredTopic(&volume->disk(), path).value_or(broker::TopicId()) == partition->topic_id();
       if (there != (partition->directory()->path() == volume->path()))
         why = path + " is missing or a second copy (B25)";
     });
@@ -413,7 +414,7 @@ bool SimBroker::LoseDirectory(const TopicPartition& partition) {
   if (volume == nullptr) return false;
   SimDisk* const disk = &volume->disk();
   const std::string directory = absl::StrCat(volume->path(), "/", partition.ToString());
-  const broker::TopicId topic = broker::log::ReadTopicId(disk, directory);
+  const broker::TopicId topic = broker::log::StoredTopic(disk, directory).value_or(broker::TopicId());
   if (topic.empty() || !disk->Rename(directory, absl::StrCat("/removed-", ++disks_)).ok()) return false;
   held_.erase({topic, partition.partition});
   return true;

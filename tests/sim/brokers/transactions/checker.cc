@@ -10,6 +10,7 @@
 #include "broker/group/pending_offsets.h"
 #include "broker/model/record_batch.h"
 #include "broker/model/transaction_marker.h"
+#include "tests/sim/brokers/offset_path.h"
 #include "tests/sim/brokers/transactions/topics.h"
 
 namespace synod::sim {
@@ -145,8 +146,7 @@ void TransactionChecker::SeeGroupZnode(const broker::cluster::ZnodeChange& chang
   }
   if (parts.size() != 6 || !change.data) return;
   for (const Application& application : truth_->applications()) {
-    if (!application.atomic() || !application.position ||
-        change.path != broker::cluster::GroupOffsetPath(parts[2], application.input))
+    if (!application.atomic() || !application.position || change.path != GroupOffsetPath(parts[2], application.input))
       continue;
     if (application.stored.state != State::kPrepareCommit || *change.data != absl::StrCat(*application.position))
       truth_->Violated(absl::StrCat(change.path, " was set to ", *change.data, " without such a commit (T1)"));
@@ -166,7 +166,7 @@ void TransactionChecker::CheckFinished(const Application& application) {
   }
   if (application.finishing == nullptr) return;
   for (const std::string& group : application.finishing->groups) {
-    const auto offset = below_->Get(broker::cluster::GroupOffsetPath(group, application.input));
+    const auto offset = below_->Get(GroupOffsetPath(group, application.input));
     if (!offset || offset->data != absl::StrCat(application.finishing->to))
       truth_->Violated(absl::StrCat(what, "group ", group, " lacks its offset (T4)"));
   }

@@ -34,7 +34,7 @@ TEST(ZnodeLayout, OtherPathsAreNoneOfTheImage) {
 TEST(ZnodeLayout, GroupIdsOfAnyBytesAreNamesAndComeBack) {
   EXPECT_EQ(GroupPath("my-group"), "/consumers/my-group");
   EXPECT_EQ(GroupPath("a/b"), "/consumers/a%2Fb");
-  EXPECT_EQ(GroupOffsetPath("a/b", {"t", 3}), "/consumers/a%2Fb/offsets/t/3");
+  EXPECT_EQ(GroupOffsetsPath("a/b", "t"), "/consumers/a%2Fb/offsets/t");
   EXPECT_EQ(EscapeName("."), "%2E");
   EXPECT_EQ(EscapeName(".."), "%2E%2E");
   EXPECT_EQ(EscapeName("..."), "...");

@@ -51,15 +51,9 @@ TEST_F(ImageWatcherTest, ShowsWhatIsThereAndWhatComes) {
   ASSERT_TRUE(WaitUntil([&] { return Value("t") == "1"; }));
   EXPECT_TRUE(watcher_->following());
   const WriteOutcome outcome = broker_->Commit({Config("t", "2"), Write::Delete(cluster::TopicConfigPath("u"))});
-  bool there = false;
-  watcher_->WhenAt(outcome.zxid, [&] { there = true; });
-  ASSERT_TRUE(WaitUntil([&] { return there; }));
+  ASSERT_TRUE(WaitUntil([&] { return image_.zxid() >= outcome.zxid; }));
   EXPECT_EQ(Value("t"), "2");
   EXPECT_EQ(Value("u"), "none");
-  there = false;
-  watcher_->WhenAt(outcome.zxid, [&] { there = true; });
-  EXPECT_FALSE(there);
-  EXPECT_TRUE(WaitUntil([&] { return there; }));
 }
 
 TEST_F(ImageWatcherTest, FollowsAClusterThatIsNotThereYet) {
@@ -78,9 +72,7 @@ TEST_F(ImageWatcherTest, ConsumersAreLeftOut) {
   const int before = steps_;
   WriteOutcome last;
   for (int i = 0; i < 200; ++i) last = broker_->Commit({Parented(Write::Put("/consumers/g/offsets/t/0", "1"))});
-  bool there = false;
-  watcher_->WhenAt(last.zxid, [&] { there = true; });
-  ASSERT_TRUE(WaitUntil([&] { return there; }));
+  ASSERT_TRUE(WaitUntil([&] { return image_.zxid() >= last.zxid; }));
   EXPECT_LT(steps_ - before, 100);  // marks of progress
 }
 

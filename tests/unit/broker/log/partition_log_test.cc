@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/log/log_files.h"
 #include "tests/unit/broker/log/log_harness.h"
 
 namespace synod::broker::log {
@@ -196,7 +197,7 @@ TEST(PartitionLog, B5DirectoryBelongsToOneTopicId) {
   h.log.reset();
   EXPECT_EQ(PartitionLog::Open(&h.disk, h.path, TestTopicId(2), h.settings, false, kNow).status().code(),
             absl::StatusCode::kFailedPrecondition);
-  ASSERT_TRUE(RemoveLogDirectory(&h.disk, h.path).ok());
+  ASSERT_TRUE(RemoveTree(&h.disk, h.path).ok());
   EXPECT_TRUE(PartitionLog::Open(&h.disk, h.path, TestTopicId(2), h.settings, false, kNow).ok());
 }
 

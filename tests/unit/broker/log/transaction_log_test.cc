@@ -8,6 +8,7 @@
 
 #include "broker/log/aborted_index.h"
 #include "broker/log/downgrade_guard.h"
+#include "broker/log/log_files.h"
 #include "broker/log/shortage.h"
 #include "tests/unit/broker/log/transaction_harness.h"
 
@@ -164,7 +165,7 @@ TEST_F(TransactionLogTest, OlderReleasesCanReadTheDirectoryUntilItsFirstTransact
   const std::string meta = "/logs/meta.properties";
   const std::string before = "version=0\nbroker.id=1\n";
   for (const bool leader : {true, false}) {
-    ASSERT_TRUE(RemoveLogDirectory(&disk, path).ok());
+    ASSERT_TRUE(RemoveTree(&disk, path).ok());
     disk.Put(meta, before);
     Open();
     Append(MakeBatch(1, "v", kNow, From(2, 0, 0)));

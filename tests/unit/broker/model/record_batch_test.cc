@@ -7,6 +7,7 @@
 
 #include "absl/strings/escaping.h"
 #include "coordinator/base/random.h"
+#include "tests/support/record_headers.h"
 
 namespace synod::broker {
 namespace {
