@@ -7,111 +7,119 @@
 
 namespace synod::broker {
 
+// clang-format off
+// A row is ROW(enumerator, number, Kafka's name).
+#define SYNOD_KAFKA_ERRORS(ROW) \
+  ROW(kUnknownServerError,                 -1,  "UNKNOWN_SERVER_ERROR") \
+  ROW(kNone,                               0,   "NONE") \
+  ROW(kOffsetOutOfRange,                   1,   "OFFSET_OUT_OF_RANGE") \
+  ROW(kCorruptMessage,                     2,   "CORRUPT_MESSAGE") \
+  ROW(kUnknownTopicOrPartition,            3,   "UNKNOWN_TOPIC_OR_PARTITION") \
+  ROW(kInvalidFetchSize,                   4,   "INVALID_FETCH_SIZE") \
+  ROW(kLeaderNotAvailable,                 5,   "LEADER_NOT_AVAILABLE") \
+  ROW(kNotLeaderOrFollower,                6,   "NOT_LEADER_OR_FOLLOWER") \
+  ROW(kRequestTimedOut,                    7,   "REQUEST_TIMED_OUT") \
+  ROW(kBrokerNotAvailable,                 8,   "BROKER_NOT_AVAILABLE") \
+  ROW(kReplicaNotAvailable,                9,   "REPLICA_NOT_AVAILABLE") \
+  ROW(kMessageTooLarge,                    10,  "MESSAGE_TOO_LARGE") \
+  ROW(kStaleControllerEpoch,               11,  "STALE_CONTROLLER_EPOCH") \
+  ROW(kOffsetMetadataTooLarge,             12,  "OFFSET_METADATA_TOO_LARGE") \
+  ROW(kNetworkException,                   13,  "NETWORK_EXCEPTION") \
+  ROW(kCoordinatorLoadInProgress,          14,  "COORDINATOR_LOAD_IN_PROGRESS") \
+  ROW(kCoordinatorNotAvailable,            15,  "COORDINATOR_NOT_AVAILABLE") \
+  ROW(kNotCoordinator,                     16,  "NOT_COORDINATOR") \
+  ROW(kInvalidTopicException,              17,  "INVALID_TOPIC_EXCEPTION") \
+  ROW(kRecordListTooLarge,                 18,  "RECORD_LIST_TOO_LARGE") \
+  ROW(kNotEnoughReplicas,                  19,  "NOT_ENOUGH_REPLICAS") \
+  ROW(kNotEnoughReplicasAfterAppend,       20,  "NOT_ENOUGH_REPLICAS_AFTER_APPEND") \
+  ROW(kInvalidRequiredAcks,                21,  "INVALID_REQUIRED_ACKS") \
+  ROW(kIllegalGeneration,                  22,  "ILLEGAL_GENERATION") \
+  ROW(kInconsistentGroupProtocol,          23,  "INCONSISTENT_GROUP_PROTOCOL") \
+  ROW(kInvalidGroupId,                     24,  "INVALID_GROUP_ID") \
+  ROW(kUnknownMemberId,                    25,  "UNKNOWN_MEMBER_ID") \
+  ROW(kInvalidSessionTimeout,              26,  "INVALID_SESSION_TIMEOUT") \
+  ROW(kRebalanceInProgress,                27,  "REBALANCE_IN_PROGRESS") \
+  ROW(kInvalidCommitOffsetSize,            28,  "INVALID_COMMIT_OFFSET_SIZE") \
+  ROW(kTopicAuthorizationFailed,           29,  "TOPIC_AUTHORIZATION_FAILED") \
+  ROW(kGroupAuthorizationFailed,           30,  "GROUP_AUTHORIZATION_FAILED") \
+  ROW(kClusterAuthorizationFailed,         31,  "CLUSTER_AUTHORIZATION_FAILED") \
+  ROW(kInvalidTimestamp,                   32,  "INVALID_TIMESTAMP") \
+  ROW(kUnsupportedSaslMechanism,           33,  "UNSUPPORTED_SASL_MECHANISM") \
+  ROW(kIllegalSaslState,                   34,  "ILLEGAL_SASL_STATE") \
+  ROW(kUnsupportedVersion,                 35,  "UNSUPPORTED_VERSION") \
+  ROW(kTopicAlreadyExists,                 36,  "TOPIC_ALREADY_EXISTS") \
+  ROW(kInvalidPartitions,                  37,  "INVALID_PARTITIONS") \
+  ROW(kInvalidReplicationFactor,           38,  "INVALID_REPLICATION_FACTOR") \
+  ROW(kInvalidReplicaAssignment,           39,  "INVALID_REPLICA_ASSIGNMENT") \
+  ROW(kInvalidConfig,                      40,  "INVALID_CONFIG") \
+  ROW(kNotController,                      41,  "NOT_CONTROLLER") \
+  ROW(kInvalidRequest,                     42,  "INVALID_REQUEST") \
+  ROW(kUnsupportedForMessageFormat,        43,  "UNSUPPORTED_FOR_MESSAGE_FORMAT") \
+  ROW(kPolicyViolation,                    44,  "POLICY_VIOLATION") \
+  ROW(kOutOfOrderSequenceNumber,           45,  "OUT_OF_ORDER_SEQUENCE_NUMBER") \
+  ROW(kDuplicateSequenceNumber,            46,  "DUPLICATE_SEQUENCE_NUMBER") \
+  ROW(kInvalidProducerEpoch,               47,  "INVALID_PRODUCER_EPOCH") \
+  ROW(kInvalidTxnState,                    48,  "INVALID_TXN_STATE") \
+  ROW(kInvalidProducerIdMapping,           49,  "INVALID_PRODUCER_ID_MAPPING") \
+  ROW(kInvalidTransactionTimeout,          50,  "INVALID_TRANSACTION_TIMEOUT") \
+  ROW(kConcurrentTransactions,             51,  "CONCURRENT_TRANSACTIONS") \
+  ROW(kTransactionCoordinatorFenced,       52,  "TRANSACTION_COORDINATOR_FENCED") \
+  ROW(kTransactionalIdAuthorizationFailed, 53,  "TRANSACTIONAL_ID_AUTHORIZATION_FAILED") \
+  ROW(kSecurityDisabled,                   54,  "SECURITY_DISABLED") \
+  ROW(kOperationNotAttempted,              55,  "OPERATION_NOT_ATTEMPTED") \
+  ROW(kKafkaStorageError,                  56,  "KAFKA_STORAGE_ERROR") \
+  ROW(kLogDirNotFound,                     57,  "LOG_DIR_NOT_FOUND") \
+  ROW(kSaslAuthenticationFailed,           58,  "SASL_AUTHENTICATION_FAILED") \
+  ROW(kUnknownProducerId,                  59,  "UNKNOWN_PRODUCER_ID") \
+  ROW(kReassignmentInProgress,             60,  "REASSIGNMENT_IN_PROGRESS") \
+  ROW(kInvalidPrincipalType,               67,  "INVALID_PRINCIPAL_TYPE") \
+  ROW(kNonEmptyGroup,                      68,  "NON_EMPTY_GROUP") \
+  ROW(kGroupIdNotFound,                    69,  "GROUP_ID_NOT_FOUND") \
+  ROW(kFetchSessionIdNotFound,             70,  "FETCH_SESSION_ID_NOT_FOUND") \
+  ROW(kInvalidFetchSessionEpoch,           71,  "INVALID_FETCH_SESSION_EPOCH") \
+  ROW(kListenerNotFound,                   72,  "LISTENER_NOT_FOUND") \
+  ROW(kTopicDeletionDisabled,              73,  "TOPIC_DELETION_DISABLED") \
+  ROW(kFencedLeaderEpoch,                  74,  "FENCED_LEADER_EPOCH") \
+  ROW(kUnknownLeaderEpoch,                 75,  "UNKNOWN_LEADER_EPOCH") \
+  ROW(kUnsupportedCompressionType,         76,  "UNSUPPORTED_COMPRESSION_TYPE") \
+  ROW(kStaleBrokerEpoch,                   77,  "STALE_BROKER_EPOCH") \
+  ROW(kOffsetNotAvailable,                 78,  "OFFSET_NOT_AVAILABLE") \
+  ROW(kMemberIdRequired,                   79,  "MEMBER_ID_REQUIRED") \
+  ROW(kPreferredLeaderNotAvailable,        80,  "PREFERRED_LEADER_NOT_AVAILABLE") \
+  ROW(kGroupMaxSizeReached,                81,  "GROUP_MAX_SIZE_REACHED") \
+  ROW(kFencedInstanceId,                   82,  "FENCED_INSTANCE_ID") \
+  ROW(kEligibleLeadersNotAvailable,        83,  "ELIGIBLE_LEADERS_NOT_AVAILABLE") \
+  ROW(kElectionNotNeeded,                  84,  "ELECTION_NOT_NEEDED") \
+  ROW(kNoReassignmentInProgress,           85,  "NO_REASSIGNMENT_IN_PROGRESS") \
+  ROW(kGroupSubscribedToTopic,             86,  "GROUP_SUBSCRIBED_TO_TOPIC") \
+  ROW(kInvalidRecord,                      87,  "INVALID_RECORD") \
+  ROW(kUnstableOffsetCommit,               88,  "UNSTABLE_OFFSET_COMMIT") \
+  ROW(kThrottlingQuotaExceeded,            89,  "THROTTLING_QUOTA_EXCEEDED") \
+  ROW(kProducerFenced,                     90,  "PRODUCER_FENCED") \
+  ROW(kResourceNotFound,                   91,  "RESOURCE_NOT_FOUND") \
+  ROW(kDuplicateResource,                  92,  "DUPLICATE_RESOURCE") \
+  ROW(kUnacceptableCredential,             93,  "UNACCEPTABLE_CREDENTIAL") \
+  ROW(kUnknownTopicId,                     100, "UNKNOWN_TOPIC_ID") \
+  ROW(kBrokerIdNotRegistered,              102, "BROKER_ID_NOT_REGISTERED") \
+  ROW(kInconsistentTopicId,                103, "INCONSISTENT_TOPIC_ID") \
+  ROW(kInconsistentClusterId,              104, "INCONSISTENT_CLUSTER_ID") \
+  ROW(kTransactionalIdNotFound,            105, "TRANSACTIONAL_ID_NOT_FOUND") \
+  ROW(kFetchSessionTopicIdError,           106, "FETCH_SESSION_TOPIC_ID_ERROR") \
+  ROW(kFencedMemberEpoch,                  110, "FENCED_MEMBER_EPOCH") \
+  ROW(kUnreleasedInstanceId,               111, "UNRELEASED_INSTANCE_ID") \
+  ROW(kUnsupportedAssignor,                112, "UNSUPPORTED_ASSIGNOR") \
+  ROW(kStaleMemberEpoch,                   113, "STALE_MEMBER_EPOCH") \
+  ROW(kMismatchedEndpointType,             114, "MISMATCHED_ENDPOINT_TYPE") \
+  ROW(kUnsupportedEndpointType,            115, "UNSUPPORTED_ENDPOINT_TYPE") \
+  ROW(kTransactionAbortable,               120, "TRANSACTION_ABORTABLE") \
+  ROW(kInvalidRegularExpression,           128, "INVALID_REGULAR_EXPRESSION") \
+  ROW(kRebootstrapRequired,                129, "REBOOTSTRAP_REQUIRED")
+// clang-format on
+
 enum class ErrorCode : int16_t {
-  kUnknownServerError = -1,
-  kNone = 0,
-  kOffsetOutOfRange = 1,
-  kCorruptMessage = 2,
-  kUnknownTopicOrPartition = 3,
-  kInvalidFetchSize = 4,
-  kLeaderNotAvailable = 5,
-  kNotLeaderOrFollower = 6,
-  kRequestTimedOut = 7,
-  kBrokerNotAvailable = 8,
-  kReplicaNotAvailable = 9,
-  kMessageTooLarge = 10,
-  kStaleControllerEpoch = 11,
-  kOffsetMetadataTooLarge = 12,
-  kNetworkException = 13,
-  kCoordinatorLoadInProgress = 14,
-  kCoordinatorNotAvailable = 15,
-  kNotCoordinator = 16,
-  kInvalidTopicException = 17,
-  kRecordListTooLarge = 18,
-  kNotEnoughReplicas = 19,
-  kNotEnoughReplicasAfterAppend = 20,
-  kInvalidRequiredAcks = 21,
-  kIllegalGeneration = 22,
-  kInconsistentGroupProtocol = 23,
-  kInvalidGroupId = 24,
-  kUnknownMemberId = 25,
-  kInvalidSessionTimeout = 26,
-  kRebalanceInProgress = 27,
-  kInvalidCommitOffsetSize = 28,
-  kTopicAuthorizationFailed = 29,
-  kGroupAuthorizationFailed = 30,
-  kClusterAuthorizationFailed = 31,
-  kInvalidTimestamp = 32,
-  kUnsupportedSaslMechanism = 33,
-  kIllegalSaslState = 34,
-  kUnsupportedVersion = 35,
-  kTopicAlreadyExists = 36,
-  kInvalidPartitions = 37,
-  kInvalidReplicationFactor = 38,
-  kInvalidReplicaAssignment = 39,
-  kInvalidConfig = 40,
-  kNotController = 41,
-  kInvalidRequest = 42,
-  kUnsupportedForMessageFormat = 43,
-  kPolicyViolation = 44,
-  kOutOfOrderSequenceNumber = 45,
-  kDuplicateSequenceNumber = 46,
-  kInvalidProducerEpoch = 47,
-  kInvalidTxnState = 48,
-  kInvalidProducerIdMapping = 49,
-  kInvalidTransactionTimeout = 50,
-  kConcurrentTransactions = 51,
-  kTransactionCoordinatorFenced = 52,
-  kTransactionalIdAuthorizationFailed = 53,
-  kSecurityDisabled = 54,
-  kOperationNotAttempted = 55,
-  kKafkaStorageError = 56,
-  kLogDirNotFound = 57,
-  kSaslAuthenticationFailed = 58,
-  kUnknownProducerId = 59,
-  kReassignmentInProgress = 60,
-  kInvalidPrincipalType = 67,
-  kNonEmptyGroup = 68,
-  kGroupIdNotFound = 69,
-  kFetchSessionIdNotFound = 70,
-  kInvalidFetchSessionEpoch = 71,
-  kListenerNotFound = 72,
-  kTopicDeletionDisabled = 73,
-  kFencedLeaderEpoch = 74,
-  kUnknownLeaderEpoch = 75,
-  kUnsupportedCompressionType = 76,
-  kStaleBrokerEpoch = 77,
-  kOffsetNotAvailable = 78,
-  kMemberIdRequired = 79,
-  kPreferredLeaderNotAvailable = 80,
-  kGroupMaxSizeReached = 81,
-  kFencedInstanceId = 82,
-  kEligibleLeadersNotAvailable = 83,
-  kElectionNotNeeded = 84,
-  kNoReassignmentInProgress = 85,
-  kGroupSubscribedToTopic = 86,
-  kInvalidRecord = 87,
-  kUnstableOffsetCommit = 88,
-  kThrottlingQuotaExceeded = 89,
-  kProducerFenced = 90,
-  kResourceNotFound = 91,
-  kDuplicateResource = 92,
-  kUnacceptableCredential = 93,
-  kUnknownTopicId = 100,
-  kBrokerIdNotRegistered = 102,
-  kInconsistentTopicId = 103,
-  kInconsistentClusterId = 104,
-  kTransactionalIdNotFound = 105,
-  kFetchSessionTopicIdError = 106,
-  kFencedMemberEpoch = 110,
-  kUnreleasedInstanceId = 111,
-  kUnsupportedAssignor = 112,
-  kStaleMemberEpoch = 113,
-  kMismatchedEndpointType = 114,
-  kUnsupportedEndpointType = 115,
-  kTransactionAbortable = 120,
-  kInvalidRegularExpression = 128,
-  kRebootstrapRequired = 129,
+#define SYNOD_ROW(enumerator, number, name) enumerator = (number),
+  SYNOD_KAFKA_ERRORS(SYNOD_ROW)
+#undef SYNOD_ROW
 };
 
 // As responses carry it.
