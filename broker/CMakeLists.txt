@@ -18,22 +18,24 @@ synod_library(disk disk DEPS log model coordinator_storage_files)
 synod_library(access access DEPS model)
 synod_library(cluster cluster DEPS access model LIBS nlohmann_json::nlohmann_json)
 synod_library(replication replication DEPS protocol log cluster model coordinator_storage_files)
-synod_library(group group DEPS protocol cluster access model LIBS re2)
-synod_library(transaction transaction DEPS group replication protocol cluster model)
+synod_library(slots slots DEPS cluster model)
+synod_library(group group DEPS slots protocol cluster access model LIBS re2)
+synod_library(transaction transaction DEPS slots protocol cluster model)
 synod_library(controller controller DEPS cluster model)
 synod_library(coordination coordination DEPS cluster model coordinator_client)
-synod_library(peers peers DEPS protocol replication model coordinator_auth coordinator_tls coordinator_net coordinator_process)
+synod_library(peers peers DEPS protocol model coordinator_auth coordinator_tls coordinator_net coordinator_process)
 synod_library(handlers handlers
-  DEPS protocol transaction group controller replication log cluster access model coordinator_audit coordinator_storage_files LIBS re2)
-synod_library(offsets_topic offsets_topic DEPS handlers group protocol cluster model)
+  DEPS protocol transaction group slots controller replication log cluster access model coordinator_audit coordinator_storage_files LIBS re2)
+synod_library(handlers_admin handlers/admin DEPS handlers protocol controller cluster access model)
+synod_library(offsets_topic offsets_topic DEPS handlers group slots protocol cluster model)
 synod_library(users users DEPS handlers protocol cluster access model coordinator_auth)
 synod_library(frontdoor frontdoor
   DEPS handlers protocol access model coordinator_audit coordinator_tls coordinator_auth coordinator_net coordinator_process)
 synod_library(node node
-  DEPS offsets_topic users handlers protocol transaction group controller replication log cluster access model coordinator_audit
+  DEPS offsets_topic users handlers_admin handlers protocol transaction group controller replication log cluster access model coordinator_audit
        coordinator_storage_files)
 synod_library(server server
-  DEPS node frontdoor users handlers peers coordination controller group replication cluster access disk log protocol model coordinator_client
+  DEPS node frontdoor users handlers_admin handlers peers coordination controller group replication cluster access disk log protocol model coordinator_client
        coordinator_runtime coordinator_http coordinator_audit coordinator_auth coordinator_net coordinator_storage_files coordinator_process
        coordinator_tls
   LIBS nlohmann_json::nlohmann_json re2 sodium)

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/handlers/api_versions.h"
+#include "broker/handlers/dispatch/api_versions.h"
 #include "broker/protocol/headers.h"
 
 namespace synod::broker::frontdoor {

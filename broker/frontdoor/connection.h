@@ -14,7 +14,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "broker/frontdoor/frame_reader.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
 

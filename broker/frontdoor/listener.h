@@ -14,7 +14,7 @@
 #include "broker/frontdoor/connection_quotas.h"
 #include "broker/frontdoor/login_log.h"
 #include "broker/frontdoor/sasl_session.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/runtime/process/loop.h"
 #include "coordinator/tls/context.h"

@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "broker/frontdoor/sasl_session.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "coordinator/runtime/audit/record.h"
 
 namespace synod::broker::frontdoor {

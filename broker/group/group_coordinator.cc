@@ -6,6 +6,7 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/znodes.h"
+#include "broker/slots/slot_lookup.h"
 
 namespace synod::broker::group {
 namespace {
@@ -21,10 +22,6 @@ void Refuse(Commit commit, ErrorCode error, CommitReply reply) {
 
 }  // namespace
 
-const cluster::BrokerInfo* CoordinatorOf(const cluster::ClusterImage& image, std::string_view group) {
-  return OwnerOf(image, SlotOf(group));
-}
-
 GroupCoordinator::GroupCoordinator(const BrokerOptions* options, const cluster::ClusterImage* image,
                                    cluster::Store* store, const Clock* clock, Executor* executor, Random random)
     : store_(store),
@@ -32,7 +29,7 @@ GroupCoordinator::GroupCoordinator(const BrokerOptions* options, const cluster::
       random_(random),
       events_(clock, executor),
       owned_({"group", options, image, store, clock, executor, options->offset_commit_interval,
-              [this](const Tenure& tenure) { slots_.OnConfirmed(tenure); },
+              [this](const slots::Tenure& tenure) { slots_.OnConfirmed(tenure); },
               [this](int32_t slot, ErrorCode error) { slots_.OnReleased(slot, error); }}),
       world_{options,  image,          clock,    executor,
              &random_, owned_.queue(), &events_, [this](const std::string& group) { ReloadLater(group); }},
@@ -65,8 +62,9 @@ void GroupCoordinator::ReloadLater(const std::string& group) {
 // ---- members ----
 
 void GroupCoordinator::Heartbeat(const std::string& group, ConsumerHeartbeat request, HeartbeatReply reply) {
-  if (group.empty() || group.size() > kMaxGroupBytes)
-    return reply({ErrorCode::kInvalidRequest, absl::StrCat("group.id must have 1 to ", kMaxGroupBytes, " bytes")});
+  if (group.empty() || group.size() > slots::kMaxGroupBytes)
+    return reply(
+        {ErrorCode::kInvalidRequest, absl::StrCat("group.id must have 1 to ", slots::kMaxGroupBytes, " bytes")});
   // Once it is enabled, only brokers with the feature get slots (B20).
   if (!world_.image->features().enabled.contains(cluster::kConsumerGroupsFeature)) {
     if (cluster::FeaturesToEnable(*world_.image).contains(cluster::kConsumerGroupsFeature))
@@ -84,7 +82,7 @@ void GroupCoordinator::Heartbeat(const std::string& group, ConsumerHeartbeat req
 }
 
 void GroupCoordinator::Join(const std::string& group, JoinRequest request, JoinReply reply) {
-  if (group.empty() || group.size() > kMaxGroupBytes) return reply({.error = ErrorCode::kInvalidGroupId});
+  if (group.empty() || group.size() > slots::kMaxGroupBytes) return reply({.error = ErrorCode::kInvalidGroupId});
   slots_.With(group,
               [request = std::move(request), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
                 if (live == nullptr) return reply({.error = error, .member_id = request.member.member_id});
@@ -126,7 +124,7 @@ void GroupCoordinator::Leave(const std::string& group, std::vector<MemberIdentit
 // ---- offsets ----
 
 void GroupCoordinator::CommitOffsets(Commit commit, CommitReply reply) {
-  if (commit.group.size() > kMaxGroupBytes)
+  if (commit.group.size() > slots::kMaxGroupBytes)
     return Refuse(std::move(commit), ErrorCode::kInvalidGroupId, std::move(reply));
   const std::string group = commit.group;
   slots_.With(group, [commit = std::move(commit), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
@@ -137,7 +135,7 @@ void GroupCoordinator::CommitOffsets(Commit commit, CommitReply reply) {
 
 void GroupCoordinator::EndTransaction(const std::string& group, TransactionKey transaction, bool commit,
                                       ErrorReply reply) {
-  if (group.size() > kMaxGroupBytes) return reply(ErrorCode::kInvalidGroupId);
+  if (group.size() > slots::kMaxGroupBytes) return reply(ErrorCode::kInvalidGroupId);
   slots_.With(group, [transaction, commit, reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
     if (live == nullptr) return reply(error);
     live->EndTransaction(transaction, commit, std::move(reply));
@@ -145,7 +143,7 @@ void GroupCoordinator::EndTransaction(const std::string& group, TransactionKey t
 }
 
 void GroupCoordinator::FetchOffsets(const std::string& group, OffsetsReply reply, std::optional<Fetcher> fetcher) {
-  SlotClaim claim;
+  slots::SlotClaim claim;
   if (const ErrorCode error = slots_.Locate(group, &claim); error != ErrorCode::kNone) return reply(error, nullptr);
   auto open = std::make_shared<OffsetsReply>(std::move(reply));
   executor_->PostAfter(kPatience, scope_.Bind([open] {

@@ -16,24 +16,17 @@
 #include "broker/group/live_group.h"
 #include "broker/group/requests.h"
 #include "broker/group/slots.h"
-#include "broker/group/write_queue.h"
 #include "broker/model/error_code.h"
 #include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
+#include "broker/slots/write_queue.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
 #include "coordinator/base/task_scope.h"
 
 namespace synod::broker::group {
-
-// It stands in the path of every offset, with up to three bytes for each of its own.
-inline constexpr size_t kMaxGroupBytes = 1024;
-
-// Who coordinates `group`: the owner of its slot, alive as it was when it got it. Null: nobody now; the controller will
-// name somebody.
-const cluster::BrokerInfo* CoordinatorOf(const cluster::ClusterImage& image, std::string_view group);
 
 // Loop thread only. Every reply comes once, inside the call or later, unless this object is destroyed. Besides their
 // own errors all may answer
@@ -91,11 +84,11 @@ class GroupCoordinator {
   ErrorCode List(std::vector<LiveGroup*>* groups) const { return slots_.All(groups); }
   ErrorCode ListSlot(int32_t slot, std::vector<LiveGroup*>* groups) const { return slots_.OfSlot(slot, groups); }
   void SetListener(ChangeListener listener) { world_.listener = std::move(listener); }
-  OwnedSlots* owned() { return &owned_; }
+  slots::OwnedSlots* owned() { return &owned_; }
 
   // ---- for operators ----
   size_t owned_slots() const { return owned_.size(); }
-  const WriteQueue& writes() const { return owned_.queue(); }
+  const slots::WriteQueue& writes() const { return owned_.queue(); }
 
  private:
   void ExpireLater();
@@ -105,7 +98,7 @@ class GroupCoordinator {
   Executor* const executor_;
   Random random_;
   EventLog events_;
-  OwnedSlots owned_;
+  slots::OwnedSlots owned_;
   GroupWorld world_;
   Slots slots_;
   int64_t history_ = 0;

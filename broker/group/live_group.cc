@@ -14,7 +14,7 @@ namespace {
 
 // Writes of one step of a large commit. A partition takes four at most: its topic's two, offset, details.
 // It may also delete pending offsets.
-constexpr size_t kStepWrites = WriteQueue::kMaxWrites - 4 - PendingOffsets::kProducersMax;
+constexpr size_t kStepWrites = slots::WriteQueue::kMaxWrites - 4 - PendingOffsets::kProducersMax;
 constexpr size_t kStepBytes = cluster::Store::kMaxBytes / 4;
 
 // The topic as it lives now; null: there is none, or it is about to go.
@@ -47,7 +47,7 @@ ErrorCode FirstError(const Commit& commit) {
 
 }  // namespace
 
-LiveGroup::LiveGroup(const GroupWorld* world, std::string name, SlotClaim claim, StoredGroup stored)
+LiveGroup::LiveGroup(const GroupWorld* world, std::string name, slots::SlotClaim claim, StoredGroup stored)
     : world_(world),
       name_(std::move(name)),
       claim_(claim),
@@ -63,7 +63,7 @@ void LiveGroup::Begin() {
   Notify({});
 }
 
-void LiveGroup::Write(std::vector<cluster::Write> writes, WriteQueue::Done done, size_t removes) {
+void LiveGroup::Write(std::vector<cluster::Write> writes, slots::WriteQueue::Done done, size_t removes) {
   ++open_writes_;
   world_->queue->Add(
       claim_, std::move(writes),
@@ -279,7 +279,7 @@ void LiveGroup::Remove(OpenRemoval removal) {
   };
   for (size_t i = 0; i < open->partitions.size(); ++i) {
     if (open->errors[i] == ErrorCode::kNone && offsets_.StageRemoval(open->partitions[i], &writes)) step.push_back(i);
-    if (writes.size() + 2 > WriteQueue::kMaxWrites) send();
+    if (writes.size() + 2 > slots::WriteQueue::kMaxWrites) send();
   }
   send();
   if (open->open == 0 && open->reply) open->reply(ErrorCode::kNone, open->errors);

@@ -18,7 +18,7 @@ namespace synod::broker::group {
 // Loop thread only. Replies may come inside the call. Owned by shared_ptr: writes outlive the slot.
 class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
  public:
-  LiveGroup(const GroupWorld* world, std::string name, SlotClaim claim, StoredGroup stored);
+  LiveGroup(const GroupWorld* world, std::string name, slots::SlotClaim claim, StoredGroup stored);
 
   // Once, after it was made of what was stored: its members' time runs, and offsets of topics that went meanwhile go.
   void Begin();
@@ -56,7 +56,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   bool exists() const;
 
   const std::string& name() const { return name_; }
-  SlotClaim claim() const { return claim_; }
+  slots::SlotClaim claim() const { return claim_; }
   // Exactly one of them is not null.
   const Group* classic() const { return members_.classic(); }
   const ConsumerGroup* consumer() const { return members_.consumer(); }
@@ -75,7 +75,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   struct OpenRemoval;
 
   // Counts the write as open until `done` ran, and keeps this alive.
-  void Write(std::vector<cluster::Write> writes, WriteQueue::Done done, size_t removes = 0);
+  void Write(std::vector<cluster::Write> writes, slots::WriteQueue::Done done, size_t removes = 0);
   void Notify(const Change& change) const;
   ErrorCode CheckOffset(const cluster::TopicInfo* info, const Commit::Partition& partition) const;
   // Writes the partitions of the commit that have no error, in as many steps as it takes.
@@ -88,7 +88,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
 
   const GroupWorld* const world_;
   const std::string name_;
-  const SlotClaim claim_;
+  const slots::SlotClaim claim_;
   Membership members_;
   Offsets offsets_;
   Standing standing_ = Standing::kGood;

@@ -106,8 +106,8 @@ void Membership::BecomeClassic() {
 template <typename Answer>
 void Membership::ReplyWhenStored(Answer answer, bool confirm, absl::AnyInvocable<void(Answer)> reply) {
   if (consumer_) SaveConsumer();
-  WriteQueue::Done done = [answer = std::move(answer),
-                           reply = Later(world_->executor, std::move(reply))](ErrorCode error) mutable {
+  slots::WriteQueue::Done done = [answer = std::move(answer),
+                                  reply = Later(world_->executor, std::move(reply))](ErrorCode error) mutable {
     reply(error == ErrorCode::kNone ? std::move(answer) : Answer{error});
   };
   confirm ? journal_.WhenConfirmed(std::move(done)) : journal_.WhenDurable(std::move(done));

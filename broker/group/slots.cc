@@ -4,6 +4,7 @@
 
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/znodes.h"
+#include "broker/slots/slot_lookup.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::group {
@@ -38,19 +39,19 @@ void Slots::OnReleased(int32_t number, ErrorCode error) {
   }
 }
 
-Slots::Slot* Slots::Held(const Tenure& tenure) {
+Slots::Slot* Slots::Held(const slots::Tenure& tenure) {
   return owned_->Holds(tenure) ? &slots_[static_cast<size_t>(tenure.claim.slot)] : nullptr;
 }
 
 // ---- reading ----
 
-void Slots::OnConfirmed(const Tenure& tenure) {
+void Slots::OnConfirmed(const slots::Tenure& tenure) {
   for (const auto& [name, seat] : Held(tenure)->seats) Read(tenure, name);  // somebody waits for them
   ListSoon(tenure);
 }
 
 // One list serves all slots that came together.
-void Slots::ListSoon(const Tenure& tenure) {
+void Slots::ListSoon(const slots::Tenure& tenure) {
   to_list_.push_back(tenure);
   if (to_list_.size() > 1) return;
   world_->executor->Post(scope_.Bind([this] {
@@ -61,13 +62,13 @@ void Slots::ListSoon(const Tenure& tenure) {
   }));
 }
 
-void Slots::SeatGroups(const std::vector<Tenure>& tenures, const cluster::Store::Children& names) {
+void Slots::SeatGroups(const std::vector<slots::Tenure>& tenures, const cluster::Store::Children& names) {
   std::array<Slot*, cluster::kGroupSlots> listed{};
-  for (const Tenure& tenure : tenures) {
+  for (const slots::Tenure& tenure : tenures) {
     Slot* const slot = Held(tenure);
     if (slot == nullptr) continue;
     if (!names) {
-      owned_->After(OwnedSlots::kRetryDelay, tenure, [this, tenure] { ListSoon(tenure); });
+      owned_->After(slots::OwnedSlots::kRetryDelay, tenure, [this, tenure] { ListSoon(tenure); });
       continue;
     }
     slot->is_listed = true;
@@ -77,9 +78,9 @@ void Slots::SeatGroups(const std::vector<Tenure>& tenures, const cluster::Store:
   for (const auto& [znode, value] : *names) {
     const std::optional<std::string> group = cluster::UnescapeName(znode);
     if (!group) continue;
-    Slot* const slot = listed[static_cast<size_t>(SlotOf(*group))];
+    Slot* const slot = listed[static_cast<size_t>(slots::SlotOf(*group))];
     if (slot != nullptr && slot->seats.try_emplace(*group).second)
-      to_read_.emplace_back(*owned_->tenure(SlotOf(*group)), *group);
+      to_read_.emplace_back(*owned_->tenure(slots::SlotOf(*group)), *group);
   }
   ReadMore();
 }
@@ -92,7 +93,7 @@ void Slots::ReadMore() {
   }
 }
 
-void Slots::Read(const Tenure& tenure, const std::string& group) {
+void Slots::Read(const slots::Tenure& tenure, const std::string& group) {
   Slot* const slot = Held(tenure);
   if (slot == nullptr) return;
   const auto it = slot->seats.find(group);
@@ -106,13 +107,13 @@ void Slots::Read(const Tenure& tenure, const std::string& group) {
   }));
 }
 
-void Slots::TakeSeat(const Tenure& tenure, const std::string& name, std::unique_ptr<StoredGroup> stored) {
+void Slots::TakeSeat(const slots::Tenure& tenure, const std::string& name, std::unique_ptr<StoredGroup> stored) {
   Slot* const slot = Held(tenure);
   if (slot == nullptr) return;
   Seat& seat = slot->seats[name];
   seat.is_reading = false;
   if (stored == nullptr)
-    return owned_->After(OwnedSlots::kRetryDelay, tenure, [this, tenure, name] { Read(tenure, name); });
+    return owned_->After(slots::OwnedSlots::kRetryDelay, tenure, [this, tenure, name] { Read(tenure, name); });
   seat.is_overdue = false;
   seat.group = std::make_shared<LiveGroup>(world_, name, tenure.claim, std::move(*stored));
   seat.group->Begin();
@@ -120,7 +121,7 @@ void Slots::TakeSeat(const Tenure& tenure, const std::string& name, std::unique_
 }
 
 // Behind all that was written before.
-void Slots::ReadAgain(const Tenure& tenure, const std::string& name) {
+void Slots::ReadAgain(const slots::Tenure& tenure, const std::string& name) {
   Seat& seat = Held(tenure)->seats[name];
   seat.group = nullptr;
   seat.is_reading = true;
@@ -134,18 +135,18 @@ void Slots::ReadAgain(const Tenure& tenure, const std::string& name) {
 
 // ---- groups ----
 
-ErrorCode Slots::Locate(const std::string& group, SlotClaim* claim) const {
-  const int32_t slot = SlotOf(group);
+ErrorCode Slots::Locate(const std::string& group, slots::SlotClaim* claim) const {
+  const int32_t slot = slots::SlotOf(group);
   const ErrorCode error = owned_->Check(slot);
   if (error == ErrorCode::kNone) *claim = owned_->tenure(slot)->claim;
   return error;
 }
 
 void Slots::With(const std::string& name, Use use) {
-  SlotClaim claim;
+  slots::SlotClaim claim;
   if (const ErrorCode error = Locate(name, &claim); error != ErrorCode::kNone) return use(error, nullptr);
   Slot& slot = slots_[static_cast<size_t>(claim.slot)];
-  const Tenure tenure = *owned_->tenure(claim.slot);
+  const slots::Tenure tenure = *owned_->tenure(claim.slot);
   auto it = slot.seats.find(name);
   if (it != slot.seats.end() && it->second.group != nullptr) {
     switch (it->second.group->standing()) {
@@ -184,7 +185,7 @@ void Slots::Forget(const LiveGroup& group) {
   if (it != seats.end() && it->second.group.get() == &group) seats.erase(it);
 }
 
-void Slots::StopWaiting(const Tenure& tenure, const std::string& group) {
+void Slots::StopWaiting(const slots::Tenure& tenure, const std::string& group) {
   auto& seats = Held(tenure)->seats;
   const auto it = seats.find(group);
   if (it == seats.end() || it->second.group != nullptr) return;

@@ -18,11 +18,11 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "broker/group/live_group.h"
-#include "broker/group/owned_slots.h"
 #include "broker/group/stored_group.h"
-#include "broker/group/write_queue.h"
 #include "broker/model/error_code.h"
 #include "broker/model/ids.h"
+#include "broker/slots/owned_slots.h"
+#include "broker/slots/write_queue.h"
 #include "coordinator/base/task_scope.h"
 
 namespace synod::broker::group {
@@ -31,11 +31,11 @@ namespace synod::broker::group {
 class Slots {
  public:
   // All must outlive it.
-  Slots(cluster::Store* store, OwnedSlots* owned, const GroupWorld* world)
+  Slots(cluster::Store* store, slots::OwnedSlots* owned, const GroupWorld* world)
       : store_(store), owned_(owned), world_(world) {}
 
   // See OwnedSlots::Parts.
-  void OnConfirmed(const Tenure& tenure);
+  void OnConfirmed(const slots::Tenure& tenure);
   void OnReleased(int32_t slot, ErrorCode error);
   // After every change of the image.
   void OnImage(const cluster::ImageDelta& delta);
@@ -50,7 +50,7 @@ class Slots {
   using Use = absl::AnyInvocable<void(ErrorCode, LiveGroup*)>;
   void With(const std::string& group, Use use);
   // What With would say at once; kNone: the group is this broker's, read or not. `claim` is that of its slot.
-  ErrorCode Locate(const std::string& group, SlotClaim* claim) const;
+  ErrorCode Locate(const std::string& group, slots::SlotClaim* claim) const;
 
   // All that are read, by slot and name. kCoordinatorLoadInProgress: some are not yet.
   ErrorCode All(std::vector<LiveGroup*>* groups) const;
@@ -71,24 +71,24 @@ class Slots {
     std::map<std::string, Seat> seats;
   };
 
-  void ListSoon(const Tenure& tenure);
-  void SeatGroups(const std::vector<Tenure>& tenures, const cluster::Store::Children& names);
+  void ListSoon(const slots::Tenure& tenure);
+  void SeatGroups(const std::vector<slots::Tenure>& tenures, const cluster::Store::Children& names);
   void ReadMore();
-  void Read(const Tenure& tenure, const std::string& group);
-  void TakeSeat(const Tenure& tenure, const std::string& group, std::unique_ptr<StoredGroup> stored);
-  void ReadAgain(const Tenure& tenure, const std::string& group);
-  void StopWaiting(const Tenure& tenure, const std::string& group);
+  void Read(const slots::Tenure& tenure, const std::string& group);
+  void TakeSeat(const slots::Tenure& tenure, const std::string& group, std::unique_ptr<StoredGroup> stored);
+  void ReadAgain(const slots::Tenure& tenure, const std::string& group);
+  void StopWaiting(const slots::Tenure& tenure, const std::string& group);
   void Run(std::shared_ptr<LiveGroup> group, Use use);
   void Forget(const LiveGroup& group);
   // Null: that time is over.
-  Slot* Held(const Tenure& tenure);
+  Slot* Held(const slots::Tenure& tenure);
 
   cluster::Store* const store_;
-  OwnedSlots* const owned_;
+  slots::OwnedSlots* const owned_;
   const GroupWorld* const world_;
   std::array<Slot, cluster::kGroupSlots> slots_;
-  std::vector<Tenure> to_list_;
-  std::deque<std::pair<Tenure, std::string>> to_read_;
+  std::vector<slots::Tenure> to_list_;
+  std::deque<std::pair<slots::Tenure, std::string>> to_read_;
   size_t reads_ = 0;  // groups that are being read
   TaskScope scope_;
 };

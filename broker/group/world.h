@@ -5,9 +5,9 @@
 #include <optional>
 
 #include "broker/cluster/cluster_image.h"
-#include "broker/group/write_queue.h"
 #include "broker/model/event_log.h"
 #include "broker/model/options.h"
+#include "broker/slots/write_queue.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
@@ -30,7 +30,7 @@ struct GroupWorld {
   const Clock* clock;
   Executor* executor;
   Random* random;
-  WriteQueue* queue;
+  slots::WriteQueue* queue;
   EventLog* events;
   // Reads a doubtful group again soon, even if nobody asks for it.
   std::function<void(const std::string& group)> reload;

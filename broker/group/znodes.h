@@ -14,9 +14,6 @@
 
 namespace synod::broker::group {
 
-// The slot that a group hashes to (B8): Java's String.hashCode of its name, as Kafka has it.
-int32_t SlotOf(std::string_view group);
-
 // Leader epoch and metadata of a commit stand in a sibling of the offset, "P.metadata", which most commits leave alone.
 inline constexpr std::string_view kDetailsSuffix = ".metadata";
 std::string EncodeDetails(const CommittedOffset& value);

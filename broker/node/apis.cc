@@ -3,7 +3,8 @@
 #include <utility>
 
 #include "broker/cluster/features.h"
-#include "broker/handlers/log_dirs.h"
+#include "broker/handlers/admin/brokers/log_dirs.h"
+#include "broker/handlers/authorization/admin_requests.h"
 
 namespace synod::broker::node {
 
@@ -11,7 +12,7 @@ using handlers::RequestInfo;
 using handlers::Respond;
 
 Apis::Apis(const handlers::DataParts& data, handlers::Admin* admin, group::GroupCoordinator* groups,
-           replication::FetchSource* peers, users::Throttler* throttler, handlers::Dispatch* dispatch)
+           protocol::PeerClient* peers, users::Throttler* throttler, handlers::Dispatch* dispatch)
     : data_(data),
       produce_(data),
       fetch_(data),

@@ -3,10 +3,10 @@
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/group/group_coordinator.h"
-#include "broker/handlers/admin.h"
-#include "broker/handlers/data_parts.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/admin/admin.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "broker/handlers/groups/groups.h"
+#include "broker/handlers/records/data_parts.h"
 #include "broker/handlers/records/fetch.h"
 #include "broker/handlers/records/log_offsets.h"
 #include "broker/handlers/records/produce.h"
@@ -22,7 +22,7 @@ namespace synod::broker::node {
 class Apis {
  public:
   Apis(const handlers::DataParts& data, handlers::Admin* admin, group::GroupCoordinator* groups,
-       replication::FetchSource* peers, users::Throttler* throttler, handlers::Dispatch* dispatch);
+       protocol::PeerClient* peers, users::Throttler* throttler, handlers::Dispatch* dispatch);
   Apis(const Apis&) = delete;
 
   // This broker belongs to the cluster from now on.

@@ -12,7 +12,7 @@
 
 #include "broker/access/acl_table.h"
 #include "broker/controller/election.h"
-#include "broker/handlers/live_leader.h"
+#include "broker/handlers/metadata/live_leader.h"
 #include "broker/node/node.h"
 #include "broker/protocol/consumer_assignment.h"
 
@@ -229,7 +229,7 @@ void Node::AskEndOffsets(Figures figures, absl::AnyInvocable<void(Figures)> done
         for (auto& asked : topic.partitions) asked.timestamp = timestamp;
       }
       ++waiting->open;
-      parts_.fetches->Call(leader, request, replication::kPeerListOffsetsVersion, kOthersTellWithin,
+      parts_.fetches->Call(leader, request, protocol::kPeerListOffsetsVersion, kOthersTellWithin,
                            [waiting, timestamp](const auto& answer) {
                              if (answer.ok()) waiting->Note(timestamp, **answer);
                              waiting->Close();

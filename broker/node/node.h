@@ -18,14 +18,14 @@
 #include "broker/cluster/topic_config.h"
 #include "broker/controller/controller.h"
 #include "broker/group/group_coordinator.h"
-#include "broker/handlers/admin.h"
-#include "broker/handlers/dispatch.h"
-#include "broker/handlers/image_waits.h"
+#include "broker/handlers/admin/admin.h"
+#include "broker/handlers/dispatch/dispatch.h"
+#include "broker/handlers/metadata/image_waits.h"
 #include "broker/log/volume.h"
 #include "broker/model/options.h"
 #include "broker/node/apis.h"
 #include "broker/node/figures.h"
-#include "broker/replication/fetch_source.h"
+#include "broker/protocol/peer_client.h"
 #include "broker/replication/lost_leaders.h"
 #include "broker/replication/replicas.h"
 #include "broker/users/users.h"
@@ -52,7 +52,7 @@ class Node {
     std::function<void(const cluster::DiskReport&)> on_disk_report;  // for Registrar::SetDisks
     cluster::Store* store = nullptr;
     const cluster::ClusterImage* image = nullptr;
-    replication::FetchSource* fetches = nullptr;
+    protocol::PeerClient* fetches = nullptr;
     uint64_t seed = 0;                           // of placement, member ids, jitter
     std::function<void(absl::Status)> on_fatal;  // a disk failed without the feature log.dirs: the process must end
     audit::Sink* audit = nullptr;                // null while auditing is off

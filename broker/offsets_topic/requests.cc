@@ -97,7 +97,7 @@ void Requests::CheckOwner(const std::set<int32_t>& slots, absl::AnyInvocable<voi
     std::set<int32_t> owned;
     auto slot = slots.begin();
     for (size_t i = 0; values && i < values->size(); ++i, ++slot) {
-      const std::optional<group::Tenure>& tenure = parts_.groups->owned()->tenure(*slot);
+      const std::optional<slots::Tenure>& tenure = parts_.groups->owned()->tenure(*slot);
       if (tenure && (*values)[i] && (*values)[i]->version == tenure->claim.version) owned.insert(*slot);
     }
     std::exchange(*open, nullptr)(owned);

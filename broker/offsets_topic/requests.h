@@ -9,7 +9,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
 #include "broker/offsets_topic/slot_logs.h"
 #include "broker/protocol/messages.h"
 #include "coordinator/base/task_scope.h"

@@ -55,7 +55,7 @@ class SlotLogs {
  private:
   struct Slot {
     CompactedLog log;
-    std::optional<group::Tenure> tenure;  // in which the log was filled; nullopt: it holds no records
+    std::optional<slots::Tenure> tenure;  // in which the log was filled; nullopt: it holds no records
     bool was_read = false;
     bool raising_epoch = false;
   };

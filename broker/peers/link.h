@@ -46,7 +46,7 @@ class Link : public std::enable_shared_from_this<Link> {
   bool closed() const { return closed_; }
 
   // Only when idle. Connects and authenticates first if it has not yet, and again if its session is about to expire.
-  // `done` is given the response, or an error as FetchSource has them; after an error the link is closed.
+  // `done` is given the response, or an error as PeerClient has them; after an error the link is closed.
   using Take = absl::AnyInvocable<void(const PeerFetches::Frame&)>;
   void Ask(PeerFetches::Encode encode, absl::Duration timeout, Take done);
   // Without a word to whoever waits.

@@ -28,7 +28,7 @@ PeerFetches::~PeerFetches() {
 
 void PeerFetches::Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
                         absl::AnyInvocable<void(Answer)> done) {
-  Call(leader, request, replication::kReplicaFetchVersion, timeout, std::move(done));
+  Call(leader, request, protocol::kReplicaFetchVersion, timeout, std::move(done));
 }
 
 void PeerFetches::Exchange(BrokerId broker, Encode encode, absl::Duration timeout,

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replication/fetch_source.h"
+#include "broker/protocol/peer_client.h"
 #include "coordinator/runtime/auth/exchange.h"
 #include "coordinator/runtime/auth/runner.h"
 #include "coordinator/runtime/net/failure_filter.h"
@@ -32,7 +32,7 @@ struct PeerSecurity {
 
 // Loop thread only. Connections are made when a request needs one, and kept; a leader has as many as requests are out
 // at once, mostly one.
-class PeerFetches final : public replication::FetchSource {
+class PeerFetches final : public protocol::PeerClient {
  public:
   struct Address {
     std::string host;

@@ -7,7 +7,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "broker/replication/deadlines.h"
+#include "broker/model/deadlines.h"
 #include "broker/replication/log_directories.h"
 #include "broker/replication/partition.h"
 

@@ -149,7 +149,7 @@ void Fetcher::Send() {
   sent_at_ = parts_.clock->Monotonic();
   session_epoch_ = session_epoch_ == INT32_MAX ? 1 : session_epoch_ + 1;
   parts_.source->Fetch(leader_, request, parts_.options->replica_fetch_wait_max + kAnswerTimeout,
-                       scope_.Bind([this, number, session = session_](FetchSource::Answer answer) {
+                       scope_.Bind([this, number, session = session_](protocol::PeerClient::Answer answer) {
                          OnAnswer(number, session, answer);
                        }));
 }
@@ -195,7 +195,7 @@ protocol::FetchRequest Fetcher::BuildRequest() {
 
 // ---- answers ----
 
-void Fetcher::OnAnswer(uint64_t number, uint64_t session, const FetchSource::Answer& answer) {
+void Fetcher::OnAnswer(uint64_t number, uint64_t session, const protocol::PeerClient::Answer& answer) {
   if (session != session_) return;
   --in_flight_;
   if (!answer.ok()) return OnRequestFailed(std::string(answer.status().message()));

@@ -14,9 +14,9 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "absl/time/time.h"
-#include "broker/replication/deadlines.h"
+#include "broker/model/deadlines.h"
+#include "broker/protocol/peer_client.h"
 #include "broker/replication/fetch_failures.h"
-#include "broker/replication/fetch_source.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/throttle.h"
 #include "coordinator/base/executor.h"
@@ -33,7 +33,7 @@ class Fetcher {
     Executor* loop = nullptr;
     Deadlines* deadlines = nullptr;
     Throttle* throttle = nullptr;  // shared by all fetchers of the broker
-    FetchSource* source = nullptr;
+    protocol::PeerClient* source = nullptr;
     EventLog* events = nullptr;
   };
   // `czxid` names the present life of this broker to the leader.
@@ -70,7 +70,7 @@ class Fetcher {
   void LimitSyncWait();
   void Send();
   protocol::FetchRequest BuildRequest();
-  void OnAnswer(uint64_t number, uint64_t session, const FetchSource::Answer& answer);
+  void OnAnswer(uint64_t number, uint64_t session, const protocol::PeerClient::Answer& answer);
   void TakeAll(uint64_t number, const protocol::FetchResponse& answer);
   void OnRequestFailed(const std::string& error);
   void Enter(const Key& key, Followed* followed, Phase phase);

@@ -9,20 +9,20 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
 #include "broker/model/ids.h"
-#include "broker/replication/fetch_source.h"
+#include "broker/protocol/peer_client.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
 
 namespace synod::broker::replication {
 
 // Passes all requests on to another source. Loop thread only.
-class LostLeaders : public FetchSource {
+class LostLeaders : public protocol::PeerClient {
  public:
   // A broker that is unreachable for longer is listed again only after it has answered.
   static constexpr absl::Duration kListedFor = absl::Seconds(1);
 
   // `source` and `loop` must outlive it. `on_removed` is called when brokers() has become smaller.
-  LostLeaders(FetchSource* source, Executor* loop, std::function<void()> on_removed)
+  LostLeaders(protocol::PeerClient* source, Executor* loop, std::function<void()> on_removed)
       : source_(source), loop_(loop), on_removed_(std::move(on_removed)) {}
 
   const std::set<BrokerId>& brokers() const { return listed_; }
@@ -37,7 +37,7 @@ class LostLeaders : public FetchSource {
  private:
   void Unlist(BrokerId leader);
 
-  FetchSource* const source_;
+  protocol::PeerClient* const source_;
   Executor* const loop_;
   const std::function<void()> on_removed_;
   std::set<BrokerId> failing_;  // the last fetch failed

@@ -19,13 +19,13 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "broker/cluster/topic_config.h"
+#include "broker/model/deadlines.h"
 #include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
+#include "broker/protocol/peer_client.h"
 #include "broker/replication/clean_close.h"
-#include "broker/replication/deadlines.h"
 #include "broker/replication/directory_moves.h"
-#include "broker/replication/fetch_source.h"
 #include "broker/replication/fetcher.h"
 #include "broker/replication/in_sync_changes.h"
 #include "broker/replication/lost_replicas.h"
@@ -51,7 +51,7 @@ class Replicas {
     std::vector<log::Volume> volumes;
     cluster::Store* store = nullptr;
     const cluster::ClusterImage* image = nullptr;
-    FetchSource* fetches = nullptr;
+    protocol::PeerClient* fetches = nullptr;
     std::function<void(absl::Status)> on_fatal;  // a disk failed, and the broker cannot go on without it (B23)
     std::function<void(const cluster::DiskReport&)> on_disk_report = nullptr;
   };

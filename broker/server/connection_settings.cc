@@ -7,7 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/strip.h"
 #include "broker/access/host_address.h"
-#include "broker/handlers/process_settings.h"
+#include "broker/handlers/admin/configs/process_settings.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/runtime/program/config_file.h"

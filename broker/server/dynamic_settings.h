@@ -9,7 +9,7 @@
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/frontdoor/listener.h"
-#include "broker/handlers/process_settings.h"
+#include "broker/handlers/admin/configs/process_settings.h"
 #include "broker/server/config.h"
 #include "broker/server/dynamic_stores.h"
 #include "coordinator/base/executor.h"

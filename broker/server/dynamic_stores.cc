@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/handlers/process_settings.h"
+#include "broker/handlers/admin/configs/process_settings.h"
 #include "broker/server/sealed_secret.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/printable.h"

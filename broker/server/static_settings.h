@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "broker/handlers/broker_settings.h"
+#include "broker/handlers/admin/configs/broker_settings.h"
 #include "broker/server/config.h"
 
 namespace synod::broker::server {

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/group/group_coordinator.h"
+#include "broker/slots/slot_lookup.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::transaction {
@@ -37,7 +37,7 @@ void Completion::Send(Step step, int failures) {
   BrokerId broker = kNoBroker;
   std::string topic;
   if (step.group_id) {
-    if (const cluster::BrokerInfo* const owner = group::CoordinatorOf(*image_, *step.group_id)) broker = owner->id;
+    if (const cluster::BrokerInfo* const owner = slots::CoordinatorOf(*image_, *step.group_id)) broker = owner->id;
   } else {
     const cluster::PartitionInfo* const partition =
         image_->topic(step.topic_id, &topic) == nullptr ? nullptr : image_->partition({topic, step.partition});

@@ -5,8 +5,7 @@
 
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_layout.h"
-#include "broker/group/group_coordinator.h"
-#include "broker/group/znodes.h"
+#include "broker/slots/slot_lookup.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::transaction {
@@ -28,7 +27,7 @@ Reply AsReply(StepReply reply) {
 Coordinator::Coordinator(Parts parts)
     : parts_(std::move(parts)),
       owned_({"transaction", parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop,
-              absl::ZeroDuration(), [this](const group::Tenure& tenure) { Load(tenure); },
+              absl::ZeroDuration(), [this](const slots::Tenure& tenure) { Load(tenure); },
               [this](int32_t slot, ErrorCode error) {
                 Slot released = std::exchange(slots_[slot], {});
                 for (auto& [name, id] : released.ids) id.Abandon(error);
@@ -41,7 +40,7 @@ Coordinator::Coordinator(Parts parts)
               &owned_,
               parts_.new_producer_id,
               [this](LiveId* id) {
-                auto& ids = slots_[group::SlotOf(id->name())].ids;
+                auto& ids = slots_[slots::SlotOf(id->name())].ids;
                 ids.erase(ids.find(id->name()));
               }} {}
 
@@ -56,14 +55,14 @@ void Coordinator::OnImage() {
   owned_.Reconcile();
 }
 
-void Coordinator::Load(const group::Tenure& tenure) {
+void Coordinator::Load(const slots::Tenure& tenure) {
   auto loaded = [this, tenure](const cluster::Store::Children& znodes) {
     if (!owned_.Holds(tenure)) return;
-    if (!znodes) return owned_.After(group::OwnedSlots::kRetryDelay, tenure, [this, tenure] { Load(tenure); });
+    if (!znodes) return owned_.After(slots::OwnedSlots::kRetryDelay, tenure, [this, tenure] { Load(tenure); });
     Slot& slot = slots_[tenure.claim.slot];
     for (const auto& [znode, value] : *znodes) {
       const std::optional<std::string> name = cluster::UnescapeName(znode);
-      if (!name || group::SlotOf(*name) != tenure.claim.slot) continue;
+      if (!name || slots::SlotOf(*name) != tenure.claim.slot) continue;
       const absl::StatusOr<Record> record = DecodeRecord(value.data);
       if (!record.ok()) {
         SLOG_ERROR_LIMITED("transactional id {}: its znode is unreadable ({}); restart its producer", *name,
@@ -81,7 +80,7 @@ void Coordinator::Load(const group::Tenure& tenure) {
 
 void Coordinator::Submit(const std::string& id, Operation operation) {
   if (id.empty() || id.size() > kTransactionalIdBytesMax) return operation.reply({ErrorCode::kInvalidRequest});
-  const int32_t slot = group::SlotOf(id);
+  const int32_t slot = slots::SlotOf(id);
   if (const ErrorCode error = owned_.Check(slot); error != ErrorCode::kNone) return operation.reply({error});
   LiveId& live = slots_[slot].ids.try_emplace(id, &shared_, *owned_.tenure(slot), id).first->second;
   if (slots_[slot].loaded && !live.loaded()) live.Load({}, -1);
@@ -93,7 +92,7 @@ void Coordinator::Submit(const std::string& id, Operation operation) {
 void Coordinator::InitProducer(const std::string& id, Producer claimed, int32_t timeout_ms, Reply reply) {
   if (timeout_ms <= 0 || absl::Milliseconds(timeout_ms) > parts_.options->transaction_timeout_max)
     return reply({ErrorCode::kInvalidTransactionTimeout});
-  auto rule = [this, slot = group::SlotOf(id), claimed, timeout_ms](const Context& context, Record* record) {
+  auto rule = [this, slot = slots::SlotOf(id), claimed, timeout_ms](const Context& context, Record* record) {
     if (!record->exists() && !MakeRoom(&slots_[slot])) return ErrorCode::kCoordinatorNotAvailable;
     return Initialize(context, claimed, timeout_ms, record);
   };
@@ -107,7 +106,7 @@ Operation Coordinator::Adding(Operation::Kind kind, Producer producer, Participa
               return error;
             if (!cluster::IsInForce(*image, cluster::kTransactionsFeature)) return ErrorCode::kCoordinatorNotAvailable;
             for (const std::string& group : added.groups) {
-              if (group.size() > group::kMaxGroupBytes) return ErrorCode::kInvalidGroupId;
+              if (group.size() > slots::kMaxGroupBytes) return ErrorCode::kInvalidGroupId;
             }
             // A leader's image may be ahead of this one, and Completion would take the partition for deleted.
             for (const auto& [topic, indexes] : added.partitions) {
@@ -232,7 +231,7 @@ ErrorCode Coordinator::CheckLoaded(int32_t slot) const {
 }
 
 ErrorCode Coordinator::Find(const std::string& id, const LiveId** found) const {
-  const int32_t slot = group::SlotOf(id);
+  const int32_t slot = slots::SlotOf(id);
   if (const ErrorCode error = CheckLoaded(slot); error != ErrorCode::kNone) return error;
   const auto entry = slots_[slot].ids.find(id);
   if (entry == slots_[slot].ids.end() || !entry->second.record().exists()) return ErrorCode::kTransactionalIdNotFound;

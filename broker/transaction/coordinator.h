@@ -27,7 +27,7 @@ class Coordinator {
     cluster::Store* store;
     const Clock* clock;
     Executor* loop;
-    replication::Deadlines* deadlines;
+    Deadlines* deadlines;
     StepChannel* channel;
     // An unused id for which SlotOfProducer is `slot`. nullopt: ask again soon.
     std::function<std::optional<int64_t>(int32_t slot)> new_producer_id;
@@ -63,7 +63,7 @@ class Coordinator {
   };
 
   ErrorCode CheckLoaded(int32_t slot) const;
-  void Load(const group::Tenure& tenure);
+  void Load(const slots::Tenure& tenure);
   void Submit(const std::string& id, Operation operation);
   Operation Adding(Operation::Kind kind, Producer producer, Participants participants) const;
   void Inquire(const Step& step, StepReply reply);
@@ -72,7 +72,7 @@ class Coordinator {
   void Delete(Slot* slot, LiveId* id);
 
   const Parts parts_;
-  group::OwnedSlots owned_;
+  slots::OwnedSlots owned_;
   LiveId::Shared shared_;
   std::array<Slot, cluster::kGroupSlots> slots_;
   int64_t history_ = 0;

@@ -19,7 +19,7 @@ bool OnlyAdds(const Operation& operation) {
 
 }  // namespace
 
-LiveId::LiveId(Shared* shared, const group::Tenure& tenure, std::string name)
+LiveId::LiveId(Shared* shared, const slots::Tenure& tenure, std::string name)
     : shared_(shared), tenure_(tenure), name_(std::move(name)) {}
 
 LiveId::~LiveId() {
@@ -176,7 +176,7 @@ void LiveId::OnTimer() {
   };
   auto reply = scope_.Bind([this, aborts](const Outcome& outcome) {
     if (outcome.error != ErrorCode::kNone) {
-      shared_->loop->PostAfter(group::OwnedSlots::kRetryDelay, scope_.Bind([this] {
+      shared_->loop->PostAfter(slots::OwnedSlots::kRetryDelay, scope_.Bind([this] {
         if (!record_.decided()) FollowState();
       }));
     } else if (*aborts) {

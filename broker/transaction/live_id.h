@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/group/owned_slots.h"
-#include "broker/replication/deadlines.h"
+#include "broker/model/deadlines.h"
+#include "broker/slots/owned_slots.h"
 #include "broker/transaction/completion.h"
 #include "broker/transaction/rules.h"
 #include "broker/transaction/steps.h"
@@ -60,16 +60,16 @@ class LiveId {
     const cluster::ClusterImage* image;
     const Clock* clock;
     Executor* loop;
-    replication::Deadlines* deadlines;
+    Deadlines* deadlines;
     StepChannel* channel;
-    group::OwnedSlots* slots;
+    slots::OwnedSlots* slots;
     std::function<std::optional<int64_t>(int32_t slot)> new_producer_id;
     std::function<void(LiveId*)> on_unused;  // it has neither a znode nor operations, and may be destroyed
     Counts counts = {};
     std::map<int64_t, LiveId*> unfinished = {};  // by the producer id of their batches
   };
 
-  LiveId(Shared* shared, const group::Tenure& tenure, std::string name);
+  LiveId(Shared* shared, const slots::Tenure& tenure, std::string name);
   LiveId(const LiveId&) = delete;
   ~LiveId();
 
@@ -92,7 +92,7 @@ class LiveId {
   struct Open {
     Operation operation;
     Outcome outcome;  // what it is told at the deadline
-    replication::Deadlines::Id deadline = {};
+    Deadlines::Id deadline = {};
     ErrorCode verdict = ErrorCode::kNone;  // of its rule
     bool answered = false;
   };
@@ -110,7 +110,7 @@ class LiveId {
   void Answer(Open* open, ErrorCode error);
 
   Shared* const shared_;
-  const group::Tenure tenure_;
+  const slots::Tenure tenure_;
   const std::string name_;
   Record record_;  // as stored, unless `unsaved_`
   int32_t version_ = -1;
@@ -121,7 +121,7 @@ class LiveId {
   bool run_posted_ = false;
   uint64_t connection_ = 0;
   absl::Duration expires_;  // of the ongoing transaction; monotonic
-  replication::Deadlines::Id timer_;
+  Deadlines::Id timer_;
   Opens waiting_;
   Opens writing_;
   Opens completing_;

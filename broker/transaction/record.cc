@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/znode_layout.h"
-#include "broker/group/znodes.h"
+#include "broker/slots/slot_lookup.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/status_macros.h"
@@ -93,7 +93,7 @@ absl::StatusOr<Record> DecodeRecord(std::string_view data) {
 std::string SlotPath(int32_t slot) { return absl::StrCat(Sv(cluster::kTransactionsPath), "/", slot); }
 
 std::string TransactionPath(std::string_view transactional_id) {
-  return absl::StrCat(SlotPath(group::SlotOf(transactional_id)), "/", cluster::EscapeName(transactional_id));
+  return absl::StrCat(SlotPath(slots::SlotOf(transactional_id)), "/", cluster::EscapeName(transactional_id));
 }
 
 int32_t SlotOfProducer(int64_t producer_id) {

@@ -4,8 +4,8 @@
 #include <memory>
 #include <vector>
 
-#include "broker/group/group_coordinator.h"
-#include "broker/group/owned_slots.h"
+#include "broker/slots/owned_slots.h"
+#include "broker/slots/slot_lookup.h"
 #include "broker/transaction/record.h"
 #include "coordinator/base/log.h"
 
@@ -87,10 +87,10 @@ void StepChannel::Flush(LaneKey key) {
 void StepChannel::AskCoordinator(const Step& step, absl::Duration until, StepReply reply, int failures) {
   // A request that is too large would also fail for the other steps in it.
   if (step.transactional_id.size() > kTransactionalIdBytesMax) return reply({ErrorCode::kInvalidRequest});
-  if (step.group_id && step.group_id->size() > group::kMaxGroupBytes) return reply({ErrorCode::kInvalidGroupId});
+  if (step.group_id && step.group_id->size() > slots::kMaxGroupBytes) return reply({ErrorCode::kInvalidGroupId});
   const bool by_name = step.kind == kVerifyStep || step.kind == kAddStep;
   const cluster::BrokerInfo* const owner =
-      group::OwnerOf(*parts_.image, by_name ? group::SlotOf(step.transactional_id) : SlotOfProducer(step.producer_id));
+      slots::OwnerOf(*parts_.image, by_name ? slots::SlotOf(step.transactional_id) : SlotOfProducer(step.producer_id));
   Send(owner == nullptr ? kNoBroker : owner->id, step,
        [this, step, until, failures, reply = std::move(reply)](const StepResult& result) mutable {
          if (!IsTransient(result.error) || parts_.clock->Monotonic() >= until) return reply(result);
@@ -107,7 +107,7 @@ void StepChannel::Serve(const protocol::TransactionStepsRequest& request,
     absl::AnyInvocable<void(const protocol::TransactionStepsResponse&)> respond;
     protocol::TransactionStepsResponse response;
     size_t steps = 0;
-    replication::Deadlines::Id deadline;
+    Deadlines::Id deadline;
 
     void Respond() {
       if (respond != nullptr) std::exchange(respond, nullptr)(response);

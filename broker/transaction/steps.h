@@ -11,11 +11,11 @@
 
 #include "absl/functional/any_invocable.h"
 #include "broker/cluster/cluster_image.h"
+#include "broker/model/deadlines.h"
 #include "broker/model/error_code.h"
 #include "broker/model/options.h"
 #include "broker/protocol/messages.h"
-#include "broker/replication/deadlines.h"
-#include "broker/replication/fetch_source.h"
+#include "broker/protocol/peer_client.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
@@ -60,8 +60,8 @@ class StepChannel {
   struct Parts {
     const BrokerOptions* options;
     const cluster::ClusterImage* image;
-    replication::FetchSource* peers;
-    replication::Deadlines* deadlines;
+    protocol::PeerClient* peers;
+    Deadlines* deadlines;
     const Clock* clock;
     Executor* loop;
     std::function<void(const Step&, StepReply)> execute;  // a step that has reached this broker

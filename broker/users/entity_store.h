@@ -9,8 +9,8 @@
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
-#include "broker/handlers/entry_result.h"
-#include "broker/handlers/image_waits.h"
+#include "broker/handlers/dispatch/entry_result.h"
+#include "broker/handlers/metadata/image_waits.h"
 #include "coordinator/base/executor.h"
 
 namespace synod::broker::users {

@@ -14,7 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/access/host_address.h"
 #include "broker/cluster/config_text.h"
-#include "broker/handlers/gathering.h"
+#include "broker/handlers/dispatch/gathering.h"
 #include "broker/users/quota_keys.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/runtime/auth/kafka_entity.h"

@@ -1,7 +1,7 @@
 // DescribeClientQuotas and AlterClientQuotas.
 #pragma once
 
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
 #include "broker/protocol/messages.h"
 #include "broker/users/entity_store.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/handlers/gathering.h"
+#include "broker/handlers/dispatch/gathering.h"
 #include "coordinator/base/utf8.h"
 #include "coordinator/runtime/auth/kafka_entity.h"
 #include "coordinator/runtime/auth/scram_credential.h"

@@ -1,7 +1,7 @@
 // DescribeUserScramCredentials and AlterUserScramCredentials. No response holds a salt or a key (A11).
 #pragma once
 
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
 #include "broker/protocol/messages.h"
 #include "broker/users/entity_store.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
 #include "broker/model/token_buckets.h"
 #include "broker/protocol/messages.h"
 #include "broker/users/quota_table.h"

@@ -7,7 +7,7 @@
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "broker/model/options.h"
 #include "broker/users/entity_store.h"
 #include "broker/users/quota_window.h"

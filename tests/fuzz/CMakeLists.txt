@@ -14,7 +14,7 @@ set(wanted coordinator/raft/transport/frame.cc coordinator/raft/transport/messag
   broker/frontdoor/frame_reader.cc
   broker/frontdoor/sasl_session.cc broker/group/subscription.cc broker/group/znodes.cc broker/replication/high_watermarks.cc
   broker/replication/quarantine.cc broker/replication/replica_directory.cc broker/tools/console/record_batch.cc broker/tools/console/requests.cc
-  broker/group/consumer/records.cc broker/group/pending_offsets.cc broker/transaction/record.cc
+  broker/group/consumer/records.cc broker/group/pending_offsets.cc broker/slots/slot_lookup.cc broker/transaction/record.cc
   broker/replication/replica_journal.cc tests/sim/ensemble_wire.cc)
 if(SYNOD_FUZZ)
   list(TRANSFORM wanted PREPEND ${CMAKE_SOURCE_DIR}/)

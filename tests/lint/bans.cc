@@ -56,6 +56,7 @@ const std::vector<std::string_view> kDeterministic = {
     "coordinator/server/service/",
     "broker/cluster/",
     "broker/replication/",
+    "broker/slots/",
     "broker/group/",
     "broker/transaction/",
     "broker/controller/",

@@ -2,12 +2,12 @@
 
 namespace synod::broker::group {
 
-void Journal::WhenDurable(WriteQueue::Done done) {
+void Journal::WhenDurable(slots::WriteQueue::Done done) {
   if (failure_ != ErrorCode::kNone || idle()) return done(failure_);
   waiting_.empty() ? sent_.push_back(std::move(done)) : WhenConfirmed(std::move(done));
 }
 
-void Journal::WhenConfirmed(WriteQueue::Done done) {
+void Journal::WhenConfirmed(slots::WriteQueue::Done done) {
   if (failure_ != ErrorCode::kNone) return done(failure_);
   waiting_.push_back({std::nullopt, 0, std::move(done)});
 }
@@ -17,7 +17,7 @@ void Journal::Flush() {
   std::vector<cluster::Write> writes;
   size_t bytes = 0;
   size_t removes = 0;
-  for (; !waiting_.empty() && writes.size() < WriteQueue::kMaxWrites; waiting_.pop_front()) {
+  for (; !waiting_.empty() && writes.size() < slots::WriteQueue::kMaxWrites; waiting_.pop_front()) {
     Item& item = waiting_.front();
     if (!item.write) {
       sent_.push_back(std::move(item.done));
@@ -29,14 +29,14 @@ void Journal::Flush() {
     writes.push_back(*std::move(item.write));
   }
   busy_ = true;
-  WriteQueue::Done done = [this, wrote = !writes.empty()](ErrorCode error) { Finish(error, wrote); };
+  slots::WriteQueue::Done done = [this, wrote = !writes.empty()](ErrorCode error) { Finish(error, wrote); };
   writer_(std::move(writes), std::move(done), removes);
 }
 
 void Journal::Finish(ErrorCode error, bool wrote) {
   busy_ = false;
   if (error == ErrorCode::kNone) {
-    for (WriteQueue::Done& done : std::exchange(sent_, {})) done(error);
+    for (slots::WriteQueue::Done& done : std::exchange(sent_, {})) done(error);
   }
   on_batch_(error, wrote);
   error == ErrorCode::kNone ? Flush() : Fail(error);
@@ -45,7 +45,7 @@ void Journal::Finish(ErrorCode error, bool wrote) {
 void Journal::Fail(ErrorCode error) {
   if (failure_ != ErrorCode::kNone) return;
   failure_ = error;
-  for (WriteQueue::Done& done : std::exchange(sent_, {})) done(error);
+  for (slots::WriteQueue::Done& done : std::exchange(sent_, {})) done(error);
   for (Item& item : std::exchange(waiting_, {})) {
     if (item.done) item.done(error);
   }

@@ -10,12 +10,13 @@
 #include <vector>
 
 #include "broker/cluster/store.h"
-#include "broker/group/write_queue.h"
+#include "broker/slots/write_queue.h"
 
 namespace synod::broker::group {
 
 // WriteQueue::Add under the group's claim. It keeps the group alive until `done` has run.
-using GroupWriter = std::function<void(std::vector<cluster::Write> writes, WriteQueue::Done done, size_t removes)>;
+using GroupWriter =
+    std::function<void(std::vector<cluster::Write> writes, slots::WriteQueue::Done done, size_t removes)>;
 
 // Loop thread only. One batch is in the write queue at a time, and none follows one that failed.
 class Journal {
@@ -26,9 +27,9 @@ class Journal {
 
   void Append(cluster::Write write, size_t removes = 0) { waiting_.push_back({std::move(write), removes, nullptr}); }
   // `done` runs when all that was appended is durable, possibly inside this call.
-  void WhenDurable(WriteQueue::Done done);
+  void WhenDurable(slots::WriteQueue::Done done);
   // The same, and the broker still owned the group after this call.
-  void WhenConfirmed(WriteQueue::Done done);
+  void WhenConfirmed(slots::WriteQueue::Done done);
   // Sends what was appended.
   void Flush();
   // Answers everybody with `error`, now and later, and sends no more.
@@ -40,7 +41,7 @@ class Journal {
   struct Item {
     std::optional<cluster::Write> write;
     size_t removes = 0;
-    WriteQueue::Done done;
+    slots::WriteQueue::Done done;
   };
 
   void Finish(ErrorCode error, bool wrote);
@@ -48,7 +49,7 @@ class Journal {
   const GroupWriter writer_;
   const std::function<void(ErrorCode, bool)> on_batch_;
   std::deque<Item> waiting_;
-  std::vector<WriteQueue::Done> sent_;
+  std::vector<slots::WriteQueue::Done> sent_;
   bool busy_ = false;
   ErrorCode failure_ = ErrorCode::kNone;
 };

@@ -1,8 +1,8 @@
 // The one authorization point of a broker (A1): a table with a rule for every API.
 #pragma once
 
-#include "broker/handlers/admin_parts.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
+#include "broker/handlers/metadata/admin_parts.h"
 
 namespace synod::broker::handlers {
 

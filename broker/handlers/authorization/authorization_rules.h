@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/handlers/authorization/caller.h"
-#include "broker/handlers/gate.h"
+#include "broker/handlers/dispatch/gate.h"
 #include "broker/protocol/messages.h"
 
 namespace synod::broker::handlers {

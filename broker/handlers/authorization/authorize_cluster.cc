@@ -4,10 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/handlers/acls.h"
+#include "broker/handlers/authorization/admin_requests.h"
 #include "broker/handlers/authorization/authorization_rules.h"
-#include "broker/handlers/log_dirs.h"
-#include "broker/handlers/topic_partitions.h"
+#include "broker/handlers/metadata/topic_partitions.h"
 
 namespace synod::broker::handlers {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/offsets_topic.h"
+#include "broker/handlers/authorization/admin_requests.h"
 #include "broker/handlers/authorization/authorization_rules.h"
-#include "broker/handlers/config_resource.h"
-#include "broker/handlers/metadata_view.h"
+#include "broker/handlers/metadata/metadata_view.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -106,9 +106,9 @@ std::optional<DeletedTopic> RefusalOfDeletion(Caller& caller, const std::optiona
 
 // The configs of everything but a topic or group belong to the cluster.
 ResourceType OwnerOfConfig(int8_t resource_type) {
-  const auto type = static_cast<ConfigResource::Type>(resource_type);
-  if (type == ConfigResource::Type::kTopic) return ResourceType::kTopic;
-  return type == ConfigResource::Type::kGroup ? ResourceType::kGroup : ResourceType::kCluster;
+  const auto type = static_cast<ConfigResourceType>(resource_type);
+  if (type == ConfigResourceType::kTopic) return ResourceType::kTopic;
+  return type == ConfigResourceType::kGroup ? ResourceType::kGroup : ResourceType::kCluster;
 }
 
 template <typename Entry, typename Asked>

@@ -8,8 +8,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "broker/access/authorizer.h"
-#include "broker/handlers/admin_parts.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
+#include "broker/handlers/metadata/admin_parts.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/runtime/audit/record.h"
 

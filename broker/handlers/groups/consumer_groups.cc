@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/group/consumer/embedded.h"
 #include "broker/group/consumer/targets.h"
-#include "broker/handlers/gathering.h"
+#include "broker/handlers/dispatch/gathering.h"
 #include "broker/handlers/groups/group_admin.h"
 
 namespace synod::broker::handlers {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "broker/group/group_coordinator.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
 #include "broker/protocol/messages.h"
 
 namespace synod::broker::handlers {

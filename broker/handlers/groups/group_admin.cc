@@ -10,10 +10,11 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "broker/handlers/gathering.h"
+#include "broker/handlers/dispatch/gathering.h"
+#include "broker/handlers/dispatch/unsupported.h"
 #include "broker/handlers/groups/consumer_groups.h"
-#include "broker/handlers/metadata_view.h"
-#include "broker/handlers/unsupported.h"
+#include "broker/handlers/metadata/metadata_view.h"
+#include "broker/slots/slot_lookup.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -34,7 +35,7 @@ Coordinator Find(const cluster::ClusterImage& image, const RequestInfo& info, in
   } else if (key_type == kTransactionKey && !OffersTransactions(image) && RefusesTransactionsAtLookup(info)) {
     found.error_code = Code(ErrorCode::kUnsupportedVersion);
     found.error_message = kNoTransactions;
-  } else if (const cluster::BrokerInfo* const broker = group::CoordinatorOf(image, key); broker == nullptr) {
+  } else if (const cluster::BrokerInfo* const broker = slots::CoordinatorOf(image, key); broker == nullptr) {
     found.error_code = Code(ErrorCode::kCoordinatorNotAvailable);
     found.error_message = "the group has no coordinator yet; retry";
   } else if (const cluster::Endpoint* const endpoint = EndpointOf(*broker, listener); endpoint == nullptr) {

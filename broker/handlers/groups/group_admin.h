@@ -3,7 +3,7 @@
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/group/group_coordinator.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
 #include "broker/protocol/messages.h"
 
 namespace synod::broker::handlers {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/group/group_coordinator.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
 #include "broker/protocol/messages.h"
 
 namespace synod::broker::handlers {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/cluster/offsets_topic.h"
-#include "broker/handlers/gathering.h"
+#include "broker/handlers/dispatch/gathering.h"
 #include "broker/handlers/groups/commit_messages.h"
 
 namespace synod::broker::handlers {

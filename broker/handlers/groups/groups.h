@@ -3,7 +3,7 @@
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/group/group_coordinator.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "broker/handlers/groups/consumer_groups.h"
 #include "broker/handlers/groups/group_admin.h"
 #include "broker/handlers/groups/group_members.h"

@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "broker/handlers/data_parts.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
+#include "broker/handlers/records/data_parts.h"
 #include "broker/handlers/records/fetch_session.h"
 #include "broker/protocol/messages.h"
 

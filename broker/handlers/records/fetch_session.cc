@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/handlers/leaders.h"
+#include "broker/handlers/records/leaders.h"
 #include "broker/handlers/records/load_missing.h"
 #include "broker/handlers/records/read_replica.h"
 #include "coordinator/base/log.h"

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/handlers/data_parts.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
+#include "broker/handlers/records/data_parts.h"
 #include "broker/handlers/records/leader_check.h"
 #include "broker/protocol/messages.h"
 
@@ -138,7 +138,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   replication::Isolation isolation_ = replication::Isolation::kReadUncommitted;
   std::string rack_;  // of a consumer, if replicas are selected by rack
   bool knows_transactions_ = false;
-  replication::Deadlines::Id deadline_;
+  Deadlines::Id deadline_;
   bool looking_soon_ = false;
   bool waits_for_throttle_ = false;
   bool loading_ = false;    // something that was not in memory

@@ -17,7 +17,7 @@ struct LeaderCheck {
   DataParts parts;
   std::vector<TopicPartition> partitions;
   absl::AnyInvocable<void(const LedEpochs&)> done;
-  replication::Deadlines::Id deadline;
+  Deadlines::Id deadline;
 
   void Finish(const cluster::Store::Values& states) {
     parts.replicas->deadlines()->Cancel(deadline);

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "broker/handlers/data_parts.h"
+#include "broker/handlers/records/data_parts.h"
 #include "broker/model/ids.h"
 
 namespace synod::broker::handlers {

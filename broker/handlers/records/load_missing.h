@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "broker/handlers/data_parts.h"
+#include "broker/handlers/records/data_parts.h"
 
 namespace synod::broker::handlers {
 

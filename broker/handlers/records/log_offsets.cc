@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/handlers/entry_result.h"
-#include "broker/handlers/gathering.h"
-#include "broker/handlers/leaders.h"
+#include "broker/handlers/dispatch/entry_result.h"
+#include "broker/handlers/dispatch/gathering.h"
 #include "broker/handlers/records/leader_check.h"
+#include "broker/handlers/records/leaders.h"
 #include "broker/handlers/records/load_missing.h"
 #include "coordinator/base/log.h"
 

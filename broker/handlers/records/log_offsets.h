@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "broker/handlers/data_parts.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
+#include "broker/handlers/records/data_parts.h"
 #include "broker/protocol/messages.h"
 #include "coordinator/base/task_scope.h"
 

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/offsets_topic.h"
-#include "broker/handlers/leaders.h"
-#include "broker/handlers/topic_name.h"
+#include "broker/handlers/metadata/topic_name.h"
+#include "broker/handlers/records/leaders.h"
 #include "broker/handlers/transactions/partition_participant.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/absl_view.h"
@@ -62,8 +62,8 @@ struct Produce::Answer : std::enable_shared_from_this<Answer> {
   size_t appending = 1;  // queued batches, and one for Handle
   std::vector<Open> waits;
   size_t replicating = 0;
-  replication::Deadlines* deadlines = nullptr;
-  replication::Deadlines::Id deadline;
+  Deadlines* deadlines = nullptr;
+  Deadlines::Id deadline;
 
   void Fail(Entry* entry, ErrorCode error, const std::string& message = "") const {
     entry->error_code = CodeFor(error, info.version);

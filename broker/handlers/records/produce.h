@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "broker/handlers/data_parts.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
+#include "broker/handlers/records/data_parts.h"
 #include "broker/handlers/records/produce_queue.h"
 #include "broker/handlers/records/produce_start.h"
 #include "broker/log/client_batch.h"

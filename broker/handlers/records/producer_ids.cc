@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/cluster/znode_layout.h"
-#include "broker/handlers/unsupported.h"
+#include "broker/handlers/dispatch/unsupported.h"
 #include "broker/transaction/record.h"
 #include "coordinator/base/log.h"
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "broker/cluster/znode_codec.h"
-#include "broker/handlers/data_parts.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
+#include "broker/handlers/records/data_parts.h"
 #include "broker/protocol/messages.h"
 
 namespace synod::broker::handlers {
@@ -43,7 +43,7 @@ class ProducerIds {
   bool logged_transactions_ = false;
   std::deque<cluster::ProducerIdBlock> free_;  // none empty
   bool taking_ = false;
-  replication::Deadlines::Id patience_;
+  Deadlines::Id patience_;
   std::vector<Respond<protocol::InitProducerIdResponse>> waiting_;
 };
 

@@ -1,6 +1,6 @@
 #include "broker/handlers/records/read_replica.h"
 
-#include "broker/handlers/metadata_view.h"
+#include "broker/handlers/metadata/metadata_view.h"
 
 namespace synod::broker::handlers {
 

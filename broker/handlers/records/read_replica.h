@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "broker/handlers/data_parts.h"
+#include "broker/handlers/records/data_parts.h"
 
 namespace synod::broker::handlers {
 

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "broker/group/group_coordinator.h"
-#include "broker/handlers/data_parts.h"
-#include "broker/handlers/handler.h"
+#include "broker/handlers/dispatch/handler.h"
+#include "broker/handlers/records/data_parts.h"
 #include "broker/transaction/steps.h"
 
 namespace synod::broker::handlers {

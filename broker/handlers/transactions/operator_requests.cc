@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/handlers/gathering.h"
+#include "broker/handlers/dispatch/gathering.h"
 #include "re2/re2.h"
 
 namespace synod::broker::handlers {

@@ -2,7 +2,7 @@
 // WriteTxnMarkers, which aborts a whole transaction.
 #pragma once
 
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "broker/handlers/transactions/partition_participant.h"
 #include "broker/transaction/coordinator.h"
 

@@ -151,10 +151,10 @@ void PartitionParticipant::ConfirmAt(replication::Partition* partition, int64_t 
   struct Open {
     StepReply reply;
     replication::Partition::Wait wait = {};
-    replication::Deadlines::Id deadline = {};
+    Deadlines::Id deadline = {};
   };
   const auto open = std::make_shared<Open>(Open{std::move(reply)});
-  replication::Deadlines* const deadlines = parts_.replicas->deadlines();
+  Deadlines* const deadlines = parts_.replicas->deadlines();
   // The partition ends the wait, and with it this deadline, before it is destroyed.
   open->deadline = deadlines->After(kMarkerWaitMax, [open, partition] {
     partition->Forget(open->wait);

@@ -10,8 +10,8 @@
 #include <tuple>
 #include <utility>
 
-#include "broker/handlers/data_parts.h"
-#include "broker/handlers/leaders.h"
+#include "broker/handlers/records/data_parts.h"
+#include "broker/handlers/records/leaders.h"
 #include "broker/model/record_batch.h"
 #include "broker/transaction/steps.h"
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "broker/cluster/features.h"
-#include "broker/handlers/gathering.h"
-#include "broker/handlers/unsupported.h"
+#include "broker/handlers/dispatch/gathering.h"
+#include "broker/handlers/dispatch/unsupported.h"
 
 namespace synod::broker::handlers {
 namespace {

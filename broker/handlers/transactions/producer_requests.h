@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/cluster/cluster_image.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "broker/handlers/records/producer_ids.h"
 #include "broker/transaction/coordinator.h"
 

@@ -8,7 +8,7 @@
 
 namespace synod::broker::handlers {
 
-Transactions::Transactions(const DataParts& parts, replication::FetchSource* peers, group::GroupCoordinator* groups,
+Transactions::Transactions(const DataParts& parts, protocol::PeerClient* peers, group::GroupCoordinator* groups,
                            ProducerIds* producer_ids)
     : parts_(parts),
       producer_ids_(producer_ids),

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "broker/handlers/records/producer_ids.h"
 #include "broker/handlers/transactions/group_participant.h"
 #include "broker/handlers/transactions/partition_participant.h"
@@ -14,7 +14,7 @@ namespace synod::broker::handlers {
 // Loop thread only. What the constructor takes outlives it.
 class Transactions {
  public:
-  Transactions(const DataParts& parts, replication::FetchSource* peers, group::GroupCoordinator* groups,
+  Transactions(const DataParts& parts, protocol::PeerClient* peers, group::GroupCoordinator* groups,
                ProducerIds* producer_ids);
 
   // Puts the requests into the table of handlers, InitProducerId too.

@@ -7,6 +7,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/znodes.h"
+#include "broker/slots/slot_lookup.h"
 
 namespace synod::sim {
 
@@ -84,7 +85,7 @@ void MemoryBelow::JudgeWriter(const broker::cluster::ZnodeChange& change) {
   const std::vector<std::string> parts = absl::StrSplit(change.path, '/');
   if (parts.size() < 4) return;
   const cluster::Value slot =
-      Get(cluster::GroupSlotPath(broker::group::SlotOf(transaction ? parts.back() : parts[2]))).value();
+      Get(cluster::GroupSlotPath(broker::slots::SlotOf(transaction ? parts.back() : parts[2]))).value();
   if (cluster::DecodeGroupSlot(slot.data, slot.version)->broker != writer->second)
     violation_ = absl::StrCat("broker ", writer->second.value(), " wrote ", change.path, " without its slot (B8)");
 }

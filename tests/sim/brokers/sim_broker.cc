@@ -21,12 +21,12 @@ using broker::coordination::Registrar;
 using broker::replication::Partition;
 
 // As peers::PeerFetches does it: a connection for each request that is under way.
-class SimBroker::Fetches final : public broker::replication::FetchSource {
+class SimBroker::Fetches final : public broker::protocol::PeerClient {
  public:
   Fetches(BrokerNetwork* network, SimBroker* self, Executor* loop) : self_(self), calls_(network, self->id_, loop) {}
   void Fetch(BrokerId leader, const broker::protocol::FetchRequest& request, absl::Duration timeout,
              absl::AnyInvocable<void(Answer)> done) override {
-    calls_.Call(leader.value(), calls_.IdleLane(leader.value(), 0), request, broker::replication::kReplicaFetchVersion,
+    calls_.Call(leader.value(), calls_.IdleLane(leader.value(), 0), request, broker::protocol::kReplicaFetchVersion,
                 timeout, [this, done = std::move(done)](Answer answer) mutable {
                   if (answer.ok()) Count(**answer);
                   done(std::move(answer));

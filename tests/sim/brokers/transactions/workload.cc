@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/znodes.h"
+#include "broker/slots/slot_lookup.h"
 #include "tests/sim/brokers/transactions/topics.h"
 
 namespace synod::sim {
@@ -53,7 +54,7 @@ void TransactionWorkload::Age(const Application& application) {
   broker::transaction::Record record;
   record.history = parts_.below->Get(std::string(cluster::kClusterIdPath)).value_or(cluster::Value()).mzxid;
   record.producer.id =
-      (kUnassigned + application.input.partition) * cluster::kGroupSlots + broker::group::SlotOf(application.id);
+      (kUnassigned + application.input.partition) * cluster::kGroupSlots + broker::slots::SlotOf(application.id);
   record.producer.epoch = static_cast<int16_t>(INT16_MAX - random_.Between(1, 12));
   record.number = static_cast<int32_t>(INT32_MAX - random_.Below(5));
   record.timeout_ms = 1000;

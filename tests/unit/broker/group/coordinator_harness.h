@@ -16,6 +16,7 @@
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/group_coordinator.h"
 #include "broker/group/znodes.h"
+#include "broker/slots/slot_lookup.h"
 #include "tests/support/memory_ensemble.h"
 #include "tests/support/test_executor.h"
 #include "tests/support/tombstone.h"
@@ -100,12 +101,14 @@ class CoordinatorHarness {
     write.make_parents = true;
     EXPECT_EQ(ensemble.Commit({write}).result, cluster::WriteResult::kDone);
   }
-  void GiveGroup(const std::string& group, int32_t to) { Give(SlotOf(group), {to, *brokers.at(to)->registration}); }
+  void GiveGroup(const std::string& group, int32_t to) {
+    Give(slots::SlotOf(group), {to, *brokers.at(to)->registration});
+  }
 
   // Until the image of `broker` shows that it has the group.
   void AwaitOwner(int32_t broker, const std::string& group) {
     loop.RunUntil([&] {
-      const cluster::BrokerInfo* const owner = CoordinatorOf(brokers.at(broker)->image, group);
+      const cluster::BrokerInfo* const owner = slots::CoordinatorOf(brokers.at(broker)->image, group);
       return owner != nullptr && owner->id == BrokerId(broker);
     });
   }

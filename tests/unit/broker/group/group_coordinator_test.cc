@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "broker/slots/slot_lookup.h"
 #include "tests/unit/broker/group/coordinator_harness.h"
 #include "tests/unit/broker/model/logged_lines.h"
 
@@ -54,7 +55,7 @@ TEST(GroupCoordinator, OthersAreSentAway) {
   EXPECT_EQ(t.CommitOne(2, "g", "t", 0, 1), ErrorCode::kNotCoordinator);
   EXPECT_EQ(t.Fetch(2, "g").error, ErrorCode::kNotCoordinator);
   EXPECT_EQ(t.Heartbeat(2, "g", "a", 1), ErrorCode::kNotCoordinator);
-  EXPECT_EQ(CoordinatorOf(t.brokers[2]->image, "g")->id, BrokerId(1));
+  EXPECT_EQ(slots::CoordinatorOf(t.brokers[2]->image, "g")->id, BrokerId(1));
   EXPECT_EQ(t.Await(t.Join(1, "", GroupHarness::Request(""))).error, ErrorCode::kInvalidGroupId);
 }
 
@@ -186,10 +187,10 @@ TEST(GroupCoordinator, B7ANewSessionIsNoOwnerUntilItIsNamed) {
   t.brokers[1]->client->Expire();
   t.Run(absl::Milliseconds(50));
   EXPECT_EQ(t.Heartbeat(1, "g", member, 1), ErrorCode::kNotCoordinator) << "the slot names its life before";
-  EXPECT_EQ(CoordinatorOf(t.brokers[2]->image, "g"), nullptr);
+  EXPECT_EQ(slots::CoordinatorOf(t.brokers[2]->image, "g"), nullptr);
   t.AssignSlots();
   t.Run(absl::Milliseconds(50));
-  const int32_t owner = t.OwnerOf(SlotOf("g"))->broker.value();
+  const int32_t owner = t.OwnerOf(slots::SlotOf("g"))->broker.value();
   EXPECT_EQ(t.Heartbeat(owner, "g", member, 1), ErrorCode::kNone);
 }
 

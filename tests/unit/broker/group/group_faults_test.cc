@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "broker/slots/slot_lookup.h"
 #include "tests/support/search_share.h"
 #include "tests/unit/broker/group/coordinator_harness.h"
 
@@ -63,7 +64,7 @@ class Consumer : public std::enable_shared_from_this<Consumer> {
     if (cluster_->brokers.empty()) return nullptr;
     const auto asked =
         std::next(cluster_->brokers.begin(), static_cast<ptrdiff_t>(cluster_->random.Below(cluster_->brokers.size())));
-    const cluster::BrokerInfo* const found = CoordinatorOf(asked->second->image, group_);
+    const cluster::BrokerInfo* const found = slots::CoordinatorOf(asked->second->image, group_);
     const auto broker = found == nullptr ? cluster_->brokers.end() : cluster_->brokers.find(found->id.value());
     return broker == cluster_->brokers.end() ? nullptr : broker->second->groups.get();
   }
@@ -254,11 +255,11 @@ class Chaos {
         break;
       case 3:
         // A slot moves, and its owner does not see it.
-        if (const auto owner = cluster_.OwnerOf(SlotOf((*victim)->group()));
+        if (const auto owner = cluster_.OwnerOf(slots::SlotOf((*victim)->group()));
             owner && lives && broker->second->registration) {
           const auto former = cluster_.brokers.find(owner->broker.value());
           if (former != cluster_.brokers.end()) former->second->client->HoldImage(true);
-          cluster_.Give(SlotOf((*victim)->group()), {id, *broker->second->registration});
+          cluster_.Give(slots::SlotOf((*victim)->group()), {id, *broker->second->registration});
         }
         break;
       case 4:
@@ -270,7 +271,7 @@ class Chaos {
       case 6:
         // A slot moves though its owner lives.
         if (lives && broker->second->registration)
-          cluster_.Give(SlotOf((*victim)->group()), {id, *broker->second->registration});
+          cluster_.Give(slots::SlotOf((*victim)->group()), {id, *broker->second->registration});
         break;
       case 7:
         (*victim)->Stall(absl::Seconds(random.Below(12)));

@@ -10,18 +10,6 @@ namespace {
 
 using ::testing::ElementsAre;
 
-// The first three are vectors of the specification, section 24; the others were computed with Java's String.hashCode.
-TEST(Znodes, B8GroupsHashToSlotsAsInKafka) {
-  EXPECT_EQ(SlotOf("my-group"), 12);
-  EXPECT_EQ(SlotOf("g1"), 42);
-  EXPECT_EQ(SlotOf("test-consumer-group"), 31);
-  EXPECT_EQ(SlotOf(""), 0);
-  EXPECT_EQ(SlotOf("polygenelubricants"), 0) << "the hash is the smallest number there is";
-  EXPECT_EQ(SlotOf("\xc3\xa9"), 233 % 50);
-  EXPECT_EQ(SlotOf("\xf0\x9f\x98\x80"), (0xd83d * 31 + 0xde00) % 50) << "two characters of UTF-16";
-  SlotOf("\xf0\x9f");  // cut off: any slot will do
-}
-
 TEST(Znodes, AGenerationIsReadAsItWasWritten) {
   Generation generation{.number = 7, .protocol_type = "consumer", .protocol = "range", .leader = "a"};
   MemberFacts member{{"a", "instance"}, "client", "host", absl::Seconds(10), absl::Minutes(5)};

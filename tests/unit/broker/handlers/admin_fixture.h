@@ -12,7 +12,7 @@
 
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
-#include "broker/handlers/admin.h"
+#include "broker/handlers/admin/admin.h"
 #include "tests/support/memory_ensemble.h"
 #include "tests/support/test_executor.h"
 #include "tests/unit/broker/handlers/small_controller.h"

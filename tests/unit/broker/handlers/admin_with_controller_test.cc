@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "broker/controller/controller.h"
-#include "broker/handlers/live_leader.h"
+#include "broker/handlers/metadata/live_leader.h"
 #include "tests/unit/broker/handlers/admin_fixture.h"
 
 namespace synod::broker::handlers {

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 #include "tests/unit/broker/handlers/admin_fixture.h"
 
 namespace synod::broker::handlers {

@@ -1,5 +1,5 @@
 // DescribeConfigs, AlterConfigs and IncrementalAlterConfigs: specification section 8.2.
-#include "broker/handlers/configs.h"
+#include "broker/handlers/admin/configs/configs.h"
 
 #include <gmock/gmock.h>
 

@@ -1,10 +1,10 @@
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/dispatch/dispatch.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "broker/handlers/unsupported.h"
+#include "broker/handlers/dispatch/unsupported.h"
 #include "broker/model/error_code.h"
 
 namespace synod::broker::handlers {

@@ -1,5 +1,5 @@
 // ElectLeaders: specification section 8.2.
-#include "broker/handlers/elections.h"
+#include "broker/handlers/admin/topics/elections.h"
 
 #include "tests/unit/broker/handlers/admin_fixture.h"
 

@@ -1,4 +1,4 @@
-#include "broker/handlers/image_waits.h"
+#include "broker/handlers/metadata/image_waits.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 // Metadata: specification sections 6, 7.2 and 17.
-#include "broker/handlers/metadata.h"
+#include "broker/handlers/metadata/metadata.h"
 
 #include <algorithm>
 
-#include "broker/handlers/metadata_view.h"
+#include "broker/handlers/metadata/metadata_view.h"
 #include "broker/replication/lost_leaders.h"
 #include "tests/unit/broker/handlers/admin_fixture.h"
 
@@ -263,7 +263,7 @@ TEST_F(MetadataTest, ReusesAResponseOnlyForTheSameRequestAndImage) {
 }
 
 // B17. Broker 1 follows broker 2, which leads the topic "lost"; broker 3 leads "fine".
-class MetadataFailoverTest : public MetadataTest, public replication::FetchSource {
+class MetadataFailoverTest : public MetadataTest, public protocol::PeerClient {
  protected:
   MetadataFailoverTest() {
     for (const auto& [name, leader] : {std::pair("lost", 2), std::pair("fine", 3)}) {

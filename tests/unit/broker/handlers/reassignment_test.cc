@@ -1,5 +1,5 @@
 // AlterPartitionReassignments and ListPartitionReassignments: specification section 8.2.
-#include "broker/handlers/reassignment.h"
+#include "broker/handlers/admin/topics/reassignment.h"
 
 #include "tests/unit/broker/handlers/admin_fixture.h"
 

@@ -35,7 +35,7 @@ struct ReplicaCluster::Call {
   BrokerId leader;
   Executor* loop = nullptr;  // of who asks, while it lives
   std::weak_ptr<bool> life;
-  absl::AnyInvocable<void(replication::FetchSource::Answer)> done;
+  absl::AnyInvocable<void(protocol::PeerClient::Answer)> done;
 
   bool open() const { return !life.expired() && done != nullptr; }
   void Fail(absl::Status status) {
@@ -54,21 +54,21 @@ void ReplicaCluster::Process::Fetch(BrokerId leader, const protocol::FetchReques
   call->done = std::move(done);
   cluster->calls_.push_back(call);
   std::string bytes;
-  request.Encode(replication::kReplicaFetchVersion, &bytes);
+  request.Encode(protocol::kReplicaFetchVersion, &bytes);
   loop.PostAfter(timeout, [call] { call->Fail(absl::DeadlineExceededError("silence")); });
   loop.PostAfter(kHop, [cluster = cluster, call, bytes] {
     auto target = cluster->processes_.find(call->leader);
     if (target == cluster->processes_.end()) return call->Fail(absl::UnavailableError("refused"));
-    const auto decoded = protocol::FetchRequest::Decode(bytes, replication::kReplicaFetchVersion);
+    const auto decoded = protocol::FetchRequest::Decode(bytes, protocol::kReplicaFetchVersion);
     ASSERT_TRUE(decoded.ok());
     target->second->fetch->Handle(
-        {.version = replication::kReplicaFetchVersion}, *decoded, [call](const protocol::FetchResponse& response) {
+        {.version = protocol::kReplicaFetchVersion}, *decoded, [call](const protocol::FetchResponse& response) {
           if (!call->open()) return;
           std::string answer;
-          response.Encode(replication::kReplicaFetchVersion, &answer);
+          response.Encode(protocol::kReplicaFetchVersion, &answer);
           call->loop->PostAfter(kHop, [call, answer] {
             if (!call->open()) return;
-            const auto got = protocol::FetchResponse::Decode(answer, replication::kReplicaFetchVersion);
+            const auto got = protocol::FetchResponse::Decode(answer, protocol::kReplicaFetchVersion);
             ASSERT_TRUE(got.ok());
             std::exchange(call->done, nullptr)(&*got);
           });

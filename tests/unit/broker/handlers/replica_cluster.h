@@ -82,7 +82,7 @@ class ReplicaCluster {
   ~ReplicaCluster();
 
   // One life of a broker.
-  struct Process final : replication::FetchSource {
+  struct Process final : protocol::PeerClient {
     Process(ReplicaCluster* cluster, BrokerId id);
     void Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
                absl::AnyInvocable<void(Answer)> done) override;

@@ -1,9 +1,9 @@
 // CreateTopics, DeleteTopics and CreatePartitions: specification section 8.2.
-#include "broker/handlers/topics.h"
+#include "broker/handlers/admin/topics/topics.h"
 
 #include <set>
 
-#include "broker/handlers/live_leader.h"
+#include "broker/handlers/metadata/live_leader.h"
 #include "tests/unit/broker/handlers/admin_fixture.h"
 
 namespace synod::broker::handlers {

@@ -10,7 +10,8 @@
 
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_layout.h"
-#include "broker/handlers/log_dirs.h"
+#include "broker/handlers/admin/brokers/log_dirs.h"
+#include "broker/handlers/authorization/admin_requests.h"
 #include "tests/unit/broker/handlers/replica_cluster.h"
 
 namespace synod::broker::handlers {

@@ -21,7 +21,7 @@ class NoSyncs final : public storage::SyncRunner {
   void Run(absl::AnyInvocable<absl::Status()>, absl::AnyInvocable<void(absl::Status)>) override {}
 };
 
-class NoFetches final : public replication::FetchSource {
+class NoFetches final : public protocol::PeerClient {
  public:
   void Fetch(BrokerId, const protocol::FetchRequest&, absl::Duration, absl::AnyInvocable<void(Answer)>) override {}
   void Exchange(BrokerId, Encode, absl::Duration, absl::AnyInvocable<void(const Frame&)>) override {}

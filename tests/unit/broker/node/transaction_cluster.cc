@@ -5,6 +5,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/model/transaction_marker.h"
+#include "broker/slots/slot_lookup.h"
 
 namespace synod::broker::node {
 namespace {
@@ -18,7 +19,7 @@ cluster::Write PutWithParents(std::string path, std::string data) {
 }  // namespace
 
 // A process: its loop, its syncs and its connections end with it.
-struct TransactionCluster::Broker final : Executor, storage::SyncRunner, replication::FetchSource {
+struct TransactionCluster::Broker final : Executor, storage::SyncRunner, protocol::PeerClient {
   explicit Broker(TransactionCluster* owner) : all(owner), store(owner->ensemble.NewClient()) {}
 
   void Post(Task task) override { all->loop.Post(scope.Bind(std::move(task))); }
@@ -28,7 +29,7 @@ struct TransactionCluster::Broker final : Executor, storage::SyncRunner, replica
   }
   void Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
              absl::AnyInvocable<void(Answer)> done) override {
-    Call(leader, request, replication::kReplicaFetchVersion, timeout, std::move(done));
+    Call(leader, request, protocol::kReplicaFetchVersion, timeout, std::move(done));
   }
   void Exchange(BrokerId to, Encode encode, absl::Duration, absl::AnyInvocable<void(const Frame&)> done) override {
     std::string frame;
@@ -135,7 +136,7 @@ void TransactionCluster::Release() {
 sim::MemoryEnsemble::Client& TransactionCluster::StoreOf(int32_t broker) { return *brokers_.at(broker)->store; }
 
 int32_t TransactionCluster::OwnerOf(const std::string& name) {
-  return image_.group_slot(group::SlotOf(name)).broker.value();
+  return image_.group_slot(slots::SlotOf(name)).broker.value();
 }
 
 int32_t TransactionCluster::LeaderOf(int32_t partition) {
@@ -157,7 +158,7 @@ void TransactionCluster::MoveLeader(int32_t partition, int32_t broker) {
 
 // Swaps two slots, so that the controller finds them balanced.
 void TransactionCluster::MoveSlotOf(const std::string& name, bool same) {
-  const int32_t slot = group::SlotOf(name);
+  const int32_t slot = slots::SlotOf(name);
   int32_t other = 0;
   while (other == slot || (image_.group_slot(other).broker == image_.group_slot(slot).broker) != same) ++other;
   ensemble.Commit({PutWithParents(cluster::GroupSlotPath(slot), cluster::EncodeGroupSlot(image_.group_slot(other))),

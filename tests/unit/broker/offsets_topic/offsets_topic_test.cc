@@ -14,6 +14,7 @@
 #include "broker/model/record_batch.h"
 #include "broker/offsets_topic/requests.h"
 #include "broker/protocol/wire.h"
+#include "broker/slots/slot_lookup.h"
 #include "tests/unit/broker/group/coordinator_harness.h"
 
 namespace synod::broker::offsets_topic {
@@ -149,7 +150,7 @@ class OffsetsTopicTest : public testing::Test, public group::CoordinatorHarness 
   }
 
   std::map<int32_t, std::unique_ptr<Requests>> topics_;
-  int32_t slot_ = group::SlotOf("g");
+  int32_t slot_ = slots::SlotOf("g");
   int32_t owner_ = 0;
   int64_t position_ = 0;
 };

@@ -82,7 +82,7 @@ class PeerFetchesTest : public ::testing::Test {
     request.max_wait_ms = 500;
     request.session_id = 77;
     auto result = std::make_shared<Result>();
-    fetches_.Fetch(BrokerId(broker), request, timeout, [result](replication::FetchSource::Answer answer) {
+    fetches_.Fetch(BrokerId(broker), request, timeout, [result](protocol::PeerClient::Answer answer) {
       result->done = true;
       result->status = answer.status();
       if (answer.ok()) result->records = std::string(*(*answer)->responses.at(0).partitions.at(0).records);
@@ -117,7 +117,7 @@ TEST_F(PeerFetchesTest, BringsRequestAndAnswer) {
   RunUntil([&] { return Asked(0); });
   const auto header = protocol::ParseRequestHeader(door_.visits[0]->frame);
   ASSERT_TRUE(header.has_value());
-  EXPECT_EQ(header->api_version, replication::kReplicaFetchVersion);
+  EXPECT_EQ(header->api_version, protocol::kReplicaFetchVersion);
   const auto request = protocol::FetchRequest::Decode(header->body, header->api_version);
   ASSERT_TRUE(request.ok()) << request.status();
   EXPECT_EQ(request->session_id, 77);
@@ -144,7 +144,7 @@ TEST_F(PeerFetchesTest, LaterResponsesDoNotOverwriteBorrowedRecords) {
   std::vector<OwnedBytes> borrowed;
   const std::vector<std::string> sent = {std::string(40'000, 'a'), std::string(40'000, 'b')};
   for (size_t i = 0; i < sent.size(); ++i) {
-    fetches_.Fetch(BrokerId(2), {}, absl::Seconds(30), [&](replication::FetchSource::Answer answer) {
+    fetches_.Fetch(BrokerId(2), {}, absl::Seconds(30), [&](protocol::PeerClient::Answer answer) {
       borrowed.push_back(BufferLoan::Borrow(*answer.value()->responses.at(0).partitions.at(0).records));
     });
     RunUntil([&] { return Asked(0); });
@@ -206,7 +206,7 @@ TEST_F(PeerFetchesTest, ANameThatHangsKeepsNoOtherLeaderAway) {
   };
   PeerFetches fetches(&loop_, address_of, names.look_up());
   for (const int32_t id : {1, 2})
-    fetches.Fetch(BrokerId(id), protocol::FetchRequest(), absl::Hours(1), [](replication::FetchSource::Answer) {});
+    fetches.Fetch(BrokerId(id), protocol::FetchRequest(), absl::Hours(1), [](protocol::PeerClient::Answer) {});
   RunUntil([&] { return Asked(0); });
   EXPECT_EQ(door_.visits.size(), 1u);
   names.Release("broker1");

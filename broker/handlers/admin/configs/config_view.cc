@@ -1,0 +1,247 @@
+#include "broker/handlers/admin/configs/config_view.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "broker/cluster/config_text.h"
+#include "broker/cluster/group_settings.h"
+#include "broker/cluster/offsets_topic.h"
+#include "broker/cluster/stored_config.h"
+#include "broker/cluster/throttle_settings.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/handlers/admin/configs/broker_settings.h"
+#include "coordinator/base/log_control.h"
+
+namespace synod::broker::handlers {
+namespace {
+
+using cluster::ConfigLayer;
+using cluster::ConfigSource;
+using cluster::SettingEffect;
+using cluster::TopicSetting;
+
+DescribedConfig Describe(const TopicSetting& setting, absl::string_view name, const std::vector<ConfigLayer>& layers) {
+  DescribedConfig out;
+  out.name = std::string(name);
+  out.value = cluster::NormalizedValue(setting.type, layers.front().value);
+  out.config_source = static_cast<int8_t>(layers.front().source);
+  out.is_default = layers.front().source == ConfigSource::kDefault;
+  out.config_type = static_cast<int8_t>(setting.type);
+  out.documentation = std::string(setting.documentation);
+  for (const ConfigLayer& layer : layers) {
+    auto& synonym = out.synonyms.emplace_back();
+    synonym.name = layer.name;
+    synonym.value = cluster::NormalizedValue(setting.type, layer.value);
+    synonym.source = static_cast<int8_t>(layer.source);
+  }
+  return out;
+}
+
+// Rates have no default: only those that are set are listed.
+std::vector<DescribedConfig> DescribeThrottleRates(const cluster::ConfigText& of_broker,
+                                                   const cluster::ConfigText& of_all) {
+  std::vector<DescribedConfig> out;
+  for (const absl::string_view key : cluster::kThrottleRates) {
+    const std::string name(key);
+    std::vector<ConfigLayer> layers;
+    if (of_broker.contains(name)) layers.push_back({name, of_broker.at(name), ConfigSource::kBroker});
+    if (of_all.contains(name)) layers.push_back({name, of_all.at(name), ConfigSource::kAllBrokers});
+    const TopicSetting setting{key, cluster::ConfigType::kLong, "", key, "Limit for throttled replicas, in bytes/s."};
+    if (!layers.empty()) out.push_back(Describe(setting, key, layers));
+  }
+  return out;
+}
+
+// The sources and the type that only this file needs.
+constexpr auto kLoggerSource = static_cast<ConfigSource>(6);
+constexpr auto kGroupSource = static_cast<ConfigSource>(8);
+constexpr int8_t kPasswordType = 9;
+
+// The settings of a broker that are not defaults for topics. Sources are added from the strongest to the weakest.
+class OwnSettings {
+ public:
+  void AddDynamic(const cluster::ConfigText& config, ConfigSource source) {
+    for (const auto& [name, value] : config) {
+      if (const std::optional<ProcessKey> key = ProcessKey::Parse(name)) Add({name, key->type, value}, source);
+    }
+  }
+  void Add(const BrokerSetting& setting, ConfigSource source) {
+    Entry& entry = entries_[setting.name];
+    entry.type = setting.type;
+    entry.secret |= !setting.value.has_value();
+    entry.layers.push_back({setting.name, setting.value.value_or(""), source});
+  }
+
+  void AppendTo(std::vector<DescribedConfig>* out) const {
+    for (const auto& [name, entry] : entries_) {
+      const std::optional<ProcessKey> key = ProcessKey::Parse(name);
+      DescribedConfig& config = out->emplace_back(Describe({name, entry.type}, name, entry.layers));
+      config.read_only = !key.has_value();
+      config.documentation.reset();
+      config.is_sensitive = entry.secret || (key && key->kind == ProcessKey::Kind::kSecret);
+      if (!config.is_sensitive) continue;
+      config.config_type = kPasswordType;
+      config.value.reset();
+      for (auto& synonym : config.synonyms) synonym.value.reset();
+    }
+  }
+
+ private:
+  struct Entry {
+    cluster::ConfigType type = cluster::ConfigType::kString;
+    bool secret = false;
+    std::vector<ConfigLayer> layers;
+  };
+  std::map<std::string, Entry> entries_;
+};
+
+std::map<std::string, BrokerSetting> StaticSettingsOf(const BrokerOptions& options, const ProcessSettings* process) {
+  std::map<std::string, BrokerSetting> settings;
+  for (const BrokerSetting& setting : BrokerSettings(options)) settings[setting.name] = setting;
+  if (process == nullptr) return settings;
+  for (const BrokerSetting& setting : process->StaticSettings()) {
+    if (cluster::FindTopicSettingOfBroker(setting.name) != nullptr) continue;
+    settings.try_emplace(setting.name, setting).first->second.is_default = setting.is_default;
+  }
+  return settings;
+}
+
+std::vector<DescribedConfig> DescribeBroker(const AdminParts& parts, const ProcessSettings* process,
+                                            const cluster::ConfigText& own) {
+  const ConfigResource all_brokers{ConfigResource::Type::kBroker, ""};
+  std::vector<DescribedConfig> out = DescribeThrottleRates(own, all_brokers.Own(*parts.image));
+  for (const TopicSetting& setting : cluster::TopicSettingTable()) {
+    if (setting.broker_key.empty()) continue;
+    out.push_back(Describe(setting, setting.broker_key, parts.config->Layers(setting, {}, 0)));
+  }
+  OwnSettings settings;
+  settings.AddDynamic(own, ConfigSource::kBroker);
+  settings.AddDynamic(all_brokers.Own(*parts.image), ConfigSource::kAllBrokers);
+  for (const auto& [name, setting] : StaticSettingsOf(*parts.options, process))
+    settings.Add(setting, setting.is_default ? ConfigSource::kDefault : ConfigSource::kFile);
+  settings.AppendTo(&out);
+  return out;
+}
+
+std::vector<DescribedConfig> DescribeGroupConfig(const AdminParts& parts, const std::string& group) {
+  const auto text = [](absl::Duration time) { return std::to_string(absl::ToInt64Milliseconds(time)); };
+  const cluster::GroupSettings in_force = cluster::SettingsOfGroup(*parts.options, *parts.image, group);
+  const ConsumerGroupOptions defaults;
+  std::vector<DescribedConfig> out;
+  for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
+    const std::string name = setting.Name();
+    const absl::Duration of_broker = (parts.options->consumer_groups.*setting.of_broker).value;
+    const absl::Duration standard = (defaults.*setting.of_broker).value;
+    std::vector<ConfigLayer> layers;
+    if (cluster::GroupConfig(*parts.image, group).contains(name))
+      layers.push_back({name, text(in_force.*setting.of_group), kGroupSource});
+    if (of_broker != standard) layers.push_back({setting.BrokerKey(), text(of_broker), ConfigSource::kFile});
+    layers.push_back({setting.BrokerKey(), text(standard), ConfigSource::kDefault});
+    out.push_back(Describe({name, cluster::ConfigType::kInt, "", "", setting.documentation}, name, layers));
+  }
+  return out;
+}
+
+DescribedConfig DescribeRootLogger() {
+  DescribedConfig root;
+  root.name = "root";
+  root.value = absl::AsciiStrToUpper(std::string(GetLogLevel()));
+  root.config_source = static_cast<int8_t>(kLoggerSource);
+  return root;
+}
+
+// nullopt: there is no such type.
+std::optional<std::vector<std::string>> ConfigResourceNames(const cluster::ClusterImage& image, int8_t type) {
+  std::vector<std::string> names;
+  switch (static_cast<ConfigResource::Type>(type)) {
+    case ConfigResource::Type::kTopic:
+      for (const auto& [name, topic] : image.topics()) {
+        if (!topic.deleting) names.push_back(name);
+      }
+      return names;
+    case ConfigResource::Type::kBroker:
+    case ConfigResource::Type::kLogger:
+      names.reserve(image.brokers().size());
+      for (const auto& [id, broker] : image.brokers()) names.push_back(std::to_string(id.value()));
+      return names;
+    case ConfigResource::Type::kGroup:
+      for (const auto& [path, config] : image.client_configs()) {
+        if (!path.starts_with(cluster::kGroupEntityPrefix) || config.empty()) continue;
+        if (auto name = cluster::UnescapeName(path.substr(cluster::kGroupEntityPrefix.size())))
+          names.push_back(*std::move(name));
+      }
+      return names;
+    case ConfigResource::Type::kClientMetrics:
+      return names;
+  }
+  return std::nullopt;
+}
+
+std::vector<DescribedConfig> DescribeAllBrokers(const cluster::ConfigText& own) {
+  std::vector<DescribedConfig> out = DescribeThrottleRates({}, own);
+  for (const auto& [name, value] : own) {
+    const TopicSetting* const setting = cluster::FindTopicSettingOfBroker(name);
+    if (setting != nullptr) out.push_back(Describe(*setting, name, {{name, value, ConfigSource::kAllBrokers}}));
+  }
+  OwnSettings settings;
+  settings.AddDynamic(own, ConfigSource::kAllBrokers);
+  settings.AppendTo(&out);
+  return out;
+}
+
+}  // namespace
+
+std::vector<DescribedConfig> DescribeTopicConfig(const cluster::TopicConfig& config, const cluster::ConfigText& own,
+                                                 size_t replicas) {
+  std::vector<DescribedConfig> out;
+  for (const TopicSetting& setting : cluster::TopicSettingTable()) {
+    if (setting.effect == SettingEffect::kBrokerOnly) continue;
+    out.push_back(Describe(setting, setting.name, config.Layers(setting, own, replicas)));
+    // The first version of the API knows only this of sources, and tools take it for "not set by the topic".
+    out.back().is_default = out.back().config_source != static_cast<int8_t>(ConfigSource::kTopic);
+  }
+  return out;
+}
+
+std::vector<DescribedConfig> DescribeResource(const AdminParts& parts, const ProcessSettings* process,
+                                              const ConfigResource& resource) {
+  if (resource.type == ConfigResource::Type::kLogger) return {DescribeRootLogger()};
+  if (resource.type == ConfigResource::Type::kGroup) return DescribeGroupConfig(parts, resource.name);
+  const cluster::ConfigText own = cluster::FromStoredConfig(resource.Own(*parts.image));
+  if (resource.is_topic()) {
+    const cluster::TopicInfo* const topic = cluster::ReadableTopic(*parts.image, resource.name);
+    if (topic == &cluster::OffsetsTopic())
+      return DescribeTopicConfig(*parts.config, {{"cleanup.policy", "compact"}, {"min.insync.replicas", "1"}}, 1);
+    return DescribeTopicConfig(*parts.config, own, topic->partitions.front().replicas.size());
+  }
+  std::vector<DescribedConfig> out =
+      resource.name.empty() ? DescribeAllBrokers(own) : DescribeBroker(parts, process, own);
+  std::sort(out.begin(), out.end(), [](const DescribedConfig& a, const DescribedConfig& b) { return a.name < b.name; });
+  return out;
+}
+
+protocol::ListConfigResourcesResponse ListConfigResources(const cluster::ClusterImage& image, int16_t version,
+                                                          const protocol::ListConfigResourcesRequest& request) {
+  using Type = ConfigResource::Type;
+  std::set<int8_t> types(request.resource_types.begin(), request.resource_types.end());
+  // Version 0 lists only client metrics.
+  if (types.empty() && version > 0) {
+    for (const Type type : {Type::kTopic, Type::kBroker, Type::kLogger, Type::kGroup})
+      types.insert(static_cast<int8_t>(type));
+  }
+  protocol::ListConfigResourcesResponse response;
+  for (const int8_t type : types) {
+    std::optional<std::vector<std::string>> names = ConfigResourceNames(image, type);
+    if (!names) return {0, Code(ErrorCode::kUnsupportedVersion)};
+    for (std::string& name : *names) response.config_resources.push_back({std::move(name), type});
+  }
+  return response;
+}
+
+}  // namespace synod::broker::handlers

@@ -1,0 +1,56 @@
+// What a broker asks of others: records as their follower, and any other request. Implemented by peers/ over
+// sockets, by the simulator, and by fakes.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "broker/model/ids.h"
+#include "broker/protocol/headers.h"
+#include "broker/protocol/messages.h"
+
+namespace synod::broker::protocol {
+
+// The version of Fetch that brokers speak to each other: topics by id, and the follower's registration.
+inline constexpr int16_t kReplicaFetchVersion = 15;
+inline constexpr int16_t kPeerListOffsetsVersion = 7;
+
+// Loop thread only; so are the callbacks, which never run inside the call.
+class PeerClient {
+ public:
+  virtual ~PeerClient() = default;
+  // `done` is given the answer, whose records are good until it returns. Unavailable: no connection, or it broke;
+  // DeadlineExceeded: nothing came within `timeout`; DataLoss: bytes that are no answer. After an error the leader may
+  // have taken the request or not. Called once, unless the client is destroyed. Two requests to one leader may be out
+  // at once: the second does not wait for the answer to the first.
+  using Answer = absl::StatusOr<const FetchResponse*>;
+  virtual void Fetch(BrokerId leader, const FetchRequest& request, absl::Duration timeout,
+                     absl::AnyInvocable<void(Answer)> done) = 0;
+  // The same for any other request. `done` takes an absl::StatusOr<const Request::Response*>.
+  template <typename Request, typename Done>
+  void Call(BrokerId broker, const Request& request, int16_t version, absl::Duration timeout, Done done) {
+    using Response = typename Request::Response;
+    const auto encode = [&](int32_t correlation_id, std::string* frame) {
+      AppendRequest(request, version, correlation_id, "replica", frame);
+    };
+    Exchange(broker, encode, timeout, [version, done = std::move(done)](const Frame& frame) mutable {
+      const absl::StatusOr<Response> response = frame.ok() ? DecodeResponse<Response>(*frame, version) : frame.status();
+      using Result = absl::StatusOr<const Response*>;
+      if (response.ok()) return done(Result(&*response));
+      done(Result(frame.ok() ? absl::DataLossError("the response cannot be decoded") : frame.status()));
+    });
+  }
+
+  // Sends the frame that `encode` appends. `done` is given the frame of the response, without its size.
+  using Encode = absl::FunctionRef<void(int32_t correlation_id, std::string* frame)>;
+  using Frame = absl::StatusOr<std::string_view>;
+  virtual void Exchange(BrokerId broker, Encode encode, absl::Duration timeout,
+                        absl::AnyInvocable<void(const Frame&)> done) = 0;
+};
+
+}  // namespace synod::broker::protocol
