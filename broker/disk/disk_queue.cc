@@ -281,20 +281,20 @@ bool DiskQueue::HasAmpleSpace(const std::string& path, uint64_t bytes) {
 }
 
 absl::Status DiskQueue::Write(const std::shared_ptr<OpenFile>& file, uint64_t offset,
-                              absl::Span<const std::string_view> parts) {
-  size_t size = 0;
+                              absl::Span<const std::string_view> parts, const OwnedBytes& body) {
+  size_t size = body.bytes.size();
   for (const std::string_view part : parts) size += part.size();
   if (size == 0) return status(file.get());
-  OwnedBytes borrowed = BufferLoan::Borrow(parts.back());
-  if (borrowed.owner != nullptr) parts.remove_suffix(1);
+  const bool keeps = body.owner != nullptr && body.bytes.size() >= OwnedBytes::kMinKeptBytes;
+  OwnedBytes kept = keeps ? body : OwnedBytes();
   std::string bytes;
-  bytes.reserve(size - borrowed.bytes.size());
+  bytes.reserve(size - kept.bytes.size());
   for (const std::string_view part : parts) bytes.append(part);
+  if (!keeps) bytes.append(body.bytes);
   const bool ample = HasAmpleSpace(file->path, size);
 
   Lock lock(mutex_);
-  if (file->deferred_calls > 0)
-    return WriteDeferred(lock, file, offset, std::move(bytes.append(borrowed.bytes)), ample);
+  if (file->deferred_calls > 0) return WriteDeferred(lock, file, offset, std::move(bytes.append(kept.bytes)), ample);
   const auto fits = [&] {
     if (failed_ || backlogs_.empty()) return true;
     const Backlog* const backlog = Find(file->identity);
@@ -309,7 +309,7 @@ absl::Status DiskQueue::Write(const std::shared_ptr<OpenFile>& file, uint64_t of
     backlog = std::make_unique<Backlog>();
     backlog->file = file;
   }
-  backlog->chunks.push_back({offset, std::move(bytes), std::move(borrowed), ++writes_});
+  backlog->chunks.push_back({offset, std::move(bytes), std::move(kept), ++writes_});
   queued_bytes_ += size + kChunkOverheadBytes;
   if (std::exchange(writer_idle_, false)) wake_writer_.notify_one();
   absl::Status result;

@@ -21,7 +21,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "broker/disk/disk_waiters.h"
-#include "broker/model/buffer_loan.h"
+#include "coordinator/base/owned_bytes.h"
 #include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::disk {
@@ -75,7 +75,9 @@ class DiskQueue {
   uint64_t failures() const;
 
   // Loop thread only; see also StallGuard.
-  absl::Status Write(const std::shared_ptr<OpenFile>& file, uint64_t offset, absl::Span<const std::string_view> parts);
+  // Writes `parts`, which it copies, and then `body`, which it keeps if that is large and has an owner.
+  absl::Status Write(const std::shared_ptr<OpenFile>& file, uint64_t offset, absl::Span<const std::string_view> parts,
+                     const OwnedBytes& body);
   void Close(std::shared_ptr<OpenFile> file);
   bool Flush(const After& writes);
   void SetTimeout(absl::Duration timeout) { timeout_ = timeout; }
@@ -88,11 +90,11 @@ class DiskQueue {
   struct Chunk {
     uint64_t offset;
     std::string copied;
-    OwnedBytes borrowed;  // follows `copied`
-    uint64_t number;      // among all writes
-    uint64_t size() const { return copied.size() + borrowed.bytes.size(); }
+    OwnedBytes kept;  // follows `copied`
+    uint64_t number;  // among all writes
+    uint64_t size() const { return copied.size() + kept.bytes.size(); }
     uint64_t end() const { return offset + size(); }
-    std::array<std::string_view, 2> parts() const { return {copied, borrowed.bytes}; }
+    std::array<std::string_view, 2> parts() const { return {copied, kept.bytes}; }
   };
   // The queued writes of a file: at least one, and each begins where the previous one ends.
   struct Backlog {

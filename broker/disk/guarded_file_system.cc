@@ -48,8 +48,12 @@ class GuardedFile final : public storage::FileWrapper {
   }
 
   absl::Status Write(uint64_t offset, absl::Span<const std::string_view> parts) override {
-    if (queue_->on_loop()) return queue_->Write(open_, offset, parts);
+    if (queue_->on_loop()) return queue_->Write(open_, offset, parts, OwnedBytes());
     return Apply([&](File* file) { return file->Write(offset, parts); });
+  }
+  absl::Status WriteOwned(uint64_t offset, std::string_view head, const OwnedBytes& body) override {
+    if (queue_->on_loop()) return queue_->Write(open_, offset, {head}, body);
+    return File::WriteOwned(offset, head, body);
   }
 
   absl::StatusOr<size_t> Read(uint64_t offset, size_t n, char* out) override {

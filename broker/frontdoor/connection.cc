@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/dispatch/api_versions.h"
+#include "broker/model/receive_buffer.h"
 #include "broker/protocol/headers.h"
 
 namespace synod::broker::frontdoor {
@@ -75,7 +76,6 @@ void Connection::BeginRequests() {
       waiting_ = true;
       break;
     }
-    const BufferLoan loan(frames_.LendableBuffer());
     Begin(*frame);
     frames_.Pop();
   }
@@ -108,7 +108,8 @@ void Connection::Begin(std::string_view frame) {
   last_api_ = protocol::ApiKeyOf(frame);
   if (last_api_ == static_cast<int16_t>(protocol::ApiKey::kApiVersions)) client_.software = handlers::SoftwareOf(frame);
   auto answered = [this, number](handlers::Outcome outcome) { Answered(number, std::move(outcome)); };
-  dispatch_->Handle(frame, client_, scope_.Bind(answered));
+  ReceiveBuffer buffer(frames_.ShareableBuffer());
+  dispatch_->Handle(frame, client_, scope_.Bind(answered), &buffer);
 }
 
 void Connection::Authenticate(uint64_t number, std::string_view frame) {

@@ -63,7 +63,7 @@ std::optional<int32_t> FrameReader::ClaimedSize() const {
   return protocol::FrameSize(first);
 }
 
-OwnedBytes FrameReader::LendableBuffer() {
+OwnedBytes FrameReader::ShareableBuffer() {
   if (held_bytes() == 0 || held_bytes() != FrameBytes(held())) return {};
   return {buffer_, {buffer_.get(), capacity_}};
 }

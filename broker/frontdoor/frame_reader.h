@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "absl/types/span.h"
-#include "broker/model/buffer_loan.h"
+#include "coordinator/base/owned_bytes.h"
 
 namespace synod::broker::frontdoor {
 
@@ -25,7 +25,7 @@ class FrameReader {
   // The first frame, without its size, if it is whole. Good until Pop or Keep.
   std::optional<std::string_view> Front();
   // The buffer, if it holds exactly the first frame: Pop then releases it, and it never changes again. Otherwise empty.
-  OwnedBytes LendableBuffer();
+  OwnedBytes ShareableBuffer();
   void Pop();
   // Copies what is left in `scratch`.
   void Keep();

@@ -44,16 +44,16 @@ void DiskLog::Added(const BatchHeader& batch, std::string_view bytes, int64_t no
   syncer_.OnAppended(batch.size_bytes());
 }
 
-absl::Status DiskLog::WriteAtEnd(std::optional<int64_t> roll_at, absl::Span<const std::string_view> parts) {
-  uint64_t bytes = 0;
-  for (const std::string_view part : parts) bytes += part.size();
+absl::Status DiskLog::WriteAtEnd(std::optional<int64_t> roll_at, std::string_view head, const OwnedBytes& body) {
+  const uint64_t bytes = head.size() + body.bytes.size();
   DiskSpace* const space = directory_.files()->space();
   // Markers may use the reserve: retention frees nothing above an open transaction.
-  if (!space->full() || !AreAllMarkers(parts.front())) SYNOD_RETURN_IF_ERROR(space->Admit(bytes));
+  if (!space->full() || !AreAllMarkers(head.empty() ? body.bytes : head)) SYNOD_RETURN_IF_ERROR(space->Admit(bytes));
   // Without a checkpoint, recovery would take the lost tail of the closed segment for the work of compaction.
   if (roll_at && !segments_.empty() && settings_.compact && syncer_.checkpoint_offset() < 0)
     SYNOD_RETURN_IF_ERROR(syncer_.Close());
-  absl::Status status = roll_at ? segments_.WriteToNewSegment(*roll_at, parts) : segments_.WriteToActive(parts);
+  absl::Status status =
+      roll_at ? segments_.WriteToNewSegment(*roll_at, head, body) : segments_.WriteToActive(head, body);
   if (absl::IsResourceExhausted(status)) space->OnAppendFailed(status);
   if (status.ok() && roll_at && segments_.size() > 1) syncer_.WantCheckpoint();
   return status;
@@ -74,10 +74,10 @@ bool DiskLog::MustRoll(const BatchHeader& batch, uint64_t pending, int64_t now_m
          static_cast<int64_t>(last.bytes + batch.size_bytes()) > std::min(settings_.segment_bytes, kMaxSegmentBytes);
 }
 
-absl::StatusOr<Appended> DiskLog::AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) {
-  if (std::optional<Appended> refused = RefuseClientBatch(batch, settings_)) return *std::move(refused);
+absl::StatusOr<Appended> DiskLog::AppendAsLeader(const OwnedBytes& batch, LeaderEpoch epoch, int64_t now_ms) {
+  if (std::optional<Appended> refused = RefuseClientBatch(batch.bytes, settings_)) return *std::move(refused);
   Appended result;
-  ProducerTable::Verdict verdict = transactions().Check(BatchHeader::Decode(batch), state().producers);
+  ProducerTable::Verdict verdict = transactions().Check(BatchHeader::Decode(batch.bytes), state().producers);
   result.error = verdict.error;
   result.message = std::move(verdict.message);
   // If the batch before this one was refused for a full disk, the producer should hear that reason again.
@@ -94,20 +94,20 @@ absl::StatusOr<Appended> DiskLog::AppendAsLeader(std::string_view batch, LeaderE
   return StampAndAppend(batch, epoch, now_ms);
 }
 
-absl::StatusOr<Appended> DiskLog::StampAndAppend(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) {
+absl::StatusOr<Appended> DiskLog::StampAndAppend(const OwnedBytes& batch, LeaderEpoch epoch, int64_t now_ms) {
   // After an unclean election of a replica that was still copying: its new records have not been compacted.
   if (purged_.value() > state().end_offset) SYNOD_RETURN_IF_ERROR(purged_.Store(state().end_offset));
   SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
-  const std::array<char, kBatchHeaderBytes> stamped = settings_.log_append_time
-                                                          ? StampedHeader(batch, state().end_offset, epoch, now_ms)
-                                                          : StampedHeader(batch, state().end_offset, epoch);
+  const std::array<char, kBatchHeaderBytes> stamped =
+      settings_.log_append_time ? StampedHeader(batch.bytes, state().end_offset, epoch, now_ms)
+                                : StampedHeader(batch.bytes, state().end_offset, epoch);
   const std::string_view head(stamped.data(), stamped.size());
   const BatchHeader header = BatchHeader::Decode(head);
   SYNOD_RETURN_IF_ERROR(PreventDowngradeFor(header));
   std::optional<int64_t> roll_at;
   if (MustRoll(header, 0, now_ms)) roll_at = state().end_offset;
-  SYNOD_RETURN_IF_ERROR(WriteAtEnd(roll_at, {head, batch.substr(head.size())}));
-  Added(header, batch, now_ms);
+  SYNOD_RETURN_IF_ERROR(WriteAtEnd(roll_at, head, batch.substr(head.size())));
+  Added(header, batch.bytes, now_ms);
   Appended result;
   result.base_offset = header.base_offset;
   result.last_offset = header.last_offset();
@@ -142,7 +142,8 @@ absl::Status DiskLog::AdmitFollowerBatches(std::string_view batches) const {
   return absl::OkStatus();
 }
 
-absl::Status DiskLog::AppendAsFollower(std::string_view batches, int64_t now_ms) {
+absl::Status DiskLog::AppendAsFollower(const OwnedBytes& fetched, int64_t now_ms) {
+  std::string_view batches = fetched.bytes;
   SYNOD_RETURN_IF_ERROR(AdmitFollowerBatches(batches));
   SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
   segments_.DropOldPages(syncer_.synced_offset());
@@ -155,7 +156,7 @@ absl::Status DiskLog::AppendAsFollower(std::string_view batches, int64_t now_ms)
     while (!roll_at && run < batches.size() && !MustRoll(BatchHeader::Decode(batches.substr(run)), run, now_ms)) {
       run += BatchHeader::Decode(batches.substr(run)).size_bytes();
     }
-    SYNOD_RETURN_IF_ERROR(WriteAtEnd(roll_at, {batches.substr(0, run)}));
+    SYNOD_RETURN_IF_ERROR(WriteAtEnd(roll_at, "", {fetched.owner, batches.substr(0, run)}));
     for (size_t at = 0; at < run; at += batch.size_bytes()) {
       batch = BatchHeader::Decode(batches.substr(at));
       Added(batch, batches.substr(at), now_ms);

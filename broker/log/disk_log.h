@@ -35,12 +35,12 @@ class DiskLog final : public PartitionLog {
   // Call once after recovery.
   absl::Status RestoreProducers() { return truncator_.RestoreProducers(); }
 
-  absl::StatusOr<Appended> AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) override;
+  absl::StatusOr<Appended> AppendAsLeader(const OwnedBytes& batch, LeaderEpoch epoch, int64_t now_ms) override;
   absl::StatusOr<Appended> AppendMarker(const TransactionMarker& marker, LeaderEpoch epoch, int64_t now_ms) override {
     return StampAndAppend(EncodeMarker(marker, now_ms), epoch, now_ms);
   }
   bool KnowsProducer(int64_t producer_id) const override { return state().producers.producers().contains(producer_id); }
-  absl::Status AppendAsFollower(std::string_view batches, int64_t now_ms) override;
+  absl::Status AppendAsFollower(const OwnedBytes& fetched, int64_t now_ms) override;
   absl::Status TruncateTo(int64_t offset) override { return truncator_.TruncateTo(offset); }
   absl::Status StartAnewAt(int64_t offset) override { return truncator_.ResetTo(offset); }
   absl::Status RaiseStart(int64_t offset) override { return truncator_.RaiseStart(offset); }
@@ -116,14 +116,14 @@ class DiskLog final : public PartitionLog {
   const LogState& state() const { return segments_.state(); }
   const TransactionTable& transactions() const { return state().transactions; }
   // Appends a batch that the leader has accepted.
-  absl::StatusOr<Appended> StampAndAppend(std::string_view batch, LeaderEpoch epoch, int64_t now_ms);
+  absl::StatusOr<Appended> StampAndAppend(const OwnedBytes& batch, LeaderEpoch epoch, int64_t now_ms);
   // Call before `batch` is written.
   absl::Status PreventDowngradeFor(const BatchHeader& batch) const;
   // Whether a batch must begin a new segment, with `pending` bytes about to be written to the last one.
   bool MustRoll(const BatchHeader& batch, uint64_t pending, int64_t now_ms) const;
   // Writes batches behind the last one; with `roll_at` into a new segment with that base offset. Added must follow for
   // each. After a shortage the log is as it was.
-  absl::Status WriteAtEnd(std::optional<int64_t> roll_at, absl::Span<const std::string_view> parts);
+  absl::Status WriteAtEnd(std::optional<int64_t> roll_at, std::string_view head, const OwnedBytes& body);
   void Added(const BatchHeader& batch, std::string_view bytes, int64_t now_ms);
   // All of `batches` may follow what is there: InvalidArgument if not. Calls PreventDowngradeFor.
   absl::Status AdmitFollowerBatches(std::string_view batches) const;

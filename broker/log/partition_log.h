@@ -20,6 +20,7 @@
 #include "broker/model/ids.h"
 #include "broker/model/topic_settings.h"
 #include "broker/model/transaction_marker.h"
+#include "coordinator/base/owned_bytes.h"
 #include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
@@ -104,7 +105,7 @@ class PartitionLog {
   // ---- writing ----
   // One batch that has passed BatchValidator, at the end, stamped with offset and `epoch`. Checks its size, its header
   // and the producer's sequence, not its records; a refusal changes nothing.
-  virtual absl::StatusOr<Appended> AppendAsLeader(std::string_view batch, LeaderEpoch epoch, int64_t now_ms) = 0;
+  virtual absl::StatusOr<Appended> AppendAsLeader(const OwnedBytes& batch, LeaderEpoch epoch, int64_t now_ms) = 0;
   // The same for a marker, which is never refused.
   virtual absl::StatusOr<Appended> AppendMarker(const TransactionMarker& marker, LeaderEpoch epoch, int64_t now_ms) = 0;
   // Whether AppendAsLeader checks this producer's sequence: it has written records here, and has not expired.
@@ -112,7 +113,7 @@ class PartitionLog {
   // Whole batches as another replica's log has them, the first at end_offset(). All are checked (sizes, CRC, offsets in
   // order) before any is written. InvalidArgument: bad bytes, nothing was written; not fatal: fetch again.
   // After a shortage some of the first batches may have been appended.
-  virtual absl::Status AppendAsFollower(std::string_view batches, int64_t now_ms) = 0;
+  virtual absl::Status AppendAsFollower(const OwnedBytes& batches, int64_t now_ms) = 0;
   // Everything from `offset` on goes (a batch that contains it too), durably, before this returns; what stays need
   // not be synced. The log is no shorter than start_offset(). Damage from there on is forgotten.
   virtual absl::Status TruncateTo(int64_t offset) = 0;

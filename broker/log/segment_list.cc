@@ -43,11 +43,11 @@ void SegmentList::CloseFiles() {
 
 // ---- appending ----
 
-absl::Status SegmentList::WriteToActive(absl::Span<const std::string_view> parts) {
+absl::Status SegmentList::WriteToActive(std::string_view head, const OwnedBytes& body) {
   SYNOD_CHECK(!empty() && !active_sealed_);
   const Segment& last = active();
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, directory_->Open(last));
-  absl::Status status = file->Write(last.bytes, parts);
+  absl::Status status = file->WriteOwned(last.bytes, head, body);
   if (!IsShortage(status)) return status;
   SYNOD_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   if (size == last.bytes) return status;
@@ -57,7 +57,7 @@ absl::Status SegmentList::WriteToActive(absl::Span<const std::string_view> parts
   return status;
 }
 
-absl::Status SegmentList::WriteToNewSegment(int64_t base_offset, absl::Span<const std::string_view> parts) {
+absl::Status SegmentList::WriteToNewSegment(int64_t base_offset, std::string_view head, const OwnedBytes& body) {
   SYNOD_CHECK(!index_unloaded_);
   const WriteBehind write_behind(directory_->files()->guard());
   storage::FileSystem* const file_system = directory_->file_system();
@@ -74,7 +74,7 @@ absl::Status SegmentList::WriteToNewSegment(int64_t base_offset, absl::Span<cons
   const std::string path = directory_->PathOf(next.LogName());
   SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> file, file_system->Open(path, storage::OpenMode::kCreate));
   directory_->MarkNamesUnsynced();
-  absl::Status status = file->Write(0, parts);
+  absl::Status status = file->WriteOwned(0, head, body);
   if (IsShortage(status)) SYNOD_RETURN_IF_ERROR(AsFatal(file_system->Remove(path)));
   SYNOD_RETURN_IF_ERROR(status);
   if (!index_path.empty()) {

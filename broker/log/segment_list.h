@@ -12,7 +12,6 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/types/span.h"
 #include "broker/log/compaction.h"
 #include "broker/log/log_state.h"
 #include "broker/log/loop_reads.h"
@@ -20,6 +19,7 @@
 #include "broker/log/position_cache.h"
 #include "broker/model/record_batch.h"
 #include "broker/model/topic_settings.h"
+#include "coordinator/base/owned_bytes.h"
 
 namespace synod::broker::log {
 
@@ -48,8 +48,8 @@ class SegmentList {
 
   // ---- appending ----
   // Both write batches, and Add must follow for each of them. After a shortage the log is unchanged.
-  absl::Status WriteToActive(absl::Span<const std::string_view> parts);
-  absl::Status WriteToNewSegment(int64_t base_offset, absl::Span<const std::string_view> parts);
+  absl::Status WriteToActive(std::string_view head, const OwnedBytes& body);
+  absl::Status WriteToNewSegment(int64_t base_offset, std::string_view head, const OwnedBytes& body);
   void Add(const BatchHeader& batch, std::string_view bytes, int64_t now_ms);
   // The next batch must start a new segment, whatever its size.
   void SealActive() { active_sealed_ = true; }

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/model/buffer_loan.h"
+#include "broker/model/receive_buffer.h"
 #include "broker/protocol/headers.h"
 #include "coordinator/runtime/net/tcp_stream.h"
 
@@ -144,11 +144,11 @@ void Link::OnAnswer(size_t bytes) {
   }
   ++turn_;
   deadline_.cancel();
-  const BufferLoan loan({in_, {in_.get(), in_size_}});
-  std::exchange(take_, nullptr)(frame);
+  ReceiveBuffer buffer({in_, {in_.get(), in_size_}});
+  std::exchange(take_, nullptr)(frame, &buffer);
   if (!closed_ && !std::exchange(answered_, true)) observer_(absl::OkStatus());
   small_answers_ = bytes <= kFirstBufferBytes ? std::min(small_answers_ + 1, kSmallAnswersInARow) : 0;
-  if (loan.taken() || (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow)) {
+  if (buffer.shared() || (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow)) {
     in_.reset(new char[kFirstBufferBytes]);
     in_size_ = kFirstBufferBytes;
   }
@@ -158,7 +158,7 @@ void Link::Fail(absl::Status status) {
   Take take = std::exchange(take_, nullptr);
   Close();
   observer_(status);
-  if (take) take(std::move(status));
+  if (take) take(std::move(status), nullptr);
 }
 
 void Link::Close() {

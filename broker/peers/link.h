@@ -47,7 +47,7 @@ class Link : public std::enable_shared_from_this<Link> {
 
   // Only when idle. Connects and authenticates first if it has not yet, and again if its session is about to expire.
   // `done` is given the response, or an error as PeerClient has them; after an error the link is closed.
-  using Take = absl::AnyInvocable<void(const PeerFetches::Frame&)>;
+  using Take = PeerFetches::Take;
   void Ask(PeerFetches::Encode encode, absl::Duration timeout, Take done);
   // Without a word to whoever waits.
   void Close();
@@ -81,7 +81,7 @@ class Link : public std::enable_shared_from_this<Link> {
   int32_t correlation_id_ = 0;
   std::string out_;
   std::string_view unsent_;     // of `out_` or `login_frame_`, for the stream
-  std::shared_ptr<char[]> in_;  // grows with the answers, and is replaced once borrowed
+  std::shared_ptr<char[]> in_;  // grows with the answers, and is replaced once shared
   size_t in_size_ = 0;
   size_t in_used_ = 0;     // by the current answer
   int small_answers_ = 0;  // in a row

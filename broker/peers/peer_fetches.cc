@@ -28,13 +28,24 @@ PeerFetches::~PeerFetches() {
 
 void PeerFetches::Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
                         absl::AnyInvocable<void(Answer)> done) {
-  Call(leader, request, protocol::kReplicaFetchVersion, timeout, std::move(done));
+  const auto encode = [&](int32_t correlation_id, std::string* frame) {
+    EncodeCall(request, protocol::kReplicaFetchVersion, correlation_id, frame);
+  };
+  Ask(leader, encode, timeout, [done = std::move(done)](const Frame& frame, ReceiveBuffer* buffer) mutable {
+    const auto response = DecodeCall<protocol::FetchResponse>(frame, protocol::kReplicaFetchVersion);
+    done(response.ok() ? Answer(absl::in_place, &*response, buffer) : Answer(response.status()));
+  });
 }
 
 void PeerFetches::Exchange(BrokerId broker, Encode encode, absl::Duration timeout,
                            absl::AnyInvocable<void(const Frame&)> done) {
+  Ask(broker, encode, timeout, [done = std::move(done)](const Frame& frame, ReceiveBuffer*) mutable { done(frame); });
+}
+
+void PeerFetches::Ask(BrokerId broker, Encode encode, absl::Duration timeout, Take done) {
   if (const std::shared_ptr<Link> link = LinkTo(broker)) return link->Ask(encode, timeout, std::move(done));
-  loop_->Post([done = std::move(done)]() mutable { done(absl::UnavailableError("the broker is not registered")); });
+  loop_->Post(
+      [done = std::move(done)]() mutable { done(absl::UnavailableError("the broker is not registered"), nullptr); });
 }
 
 std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {

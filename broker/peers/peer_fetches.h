@@ -50,6 +50,8 @@ class PeerFetches final : public protocol::PeerClient {
              absl::AnyInvocable<void(Answer)> done) override;
   void Exchange(BrokerId broker, Encode encode, absl::Duration timeout,
                 absl::AnyInvocable<void(const Frame&)> done) override;
+  // The callback of a link. `buffer` holds the frame, and is null with an error.
+  using Take = absl::AnyInvocable<void(const Frame& frame, ReceiveBuffer* buffer)>;
 
  private:
   struct Peer {
@@ -58,6 +60,7 @@ class PeerFetches final : public protocol::PeerClient {
     net::FailureFilter failures;  // logged since it was last reachable
   };
 
+  void Ask(BrokerId broker, Encode encode, absl::Duration timeout, Take done);
   // Logs the outcome of a connection if it changes what is known about the broker.
   void LogChange(BrokerId broker, const Address& address, const absl::Status& status);
   // An idle connection to the broker, perhaps a new one. Null: it is not registered.

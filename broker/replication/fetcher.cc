@@ -199,14 +199,14 @@ void Fetcher::OnAnswer(uint64_t number, uint64_t session, const protocol::PeerCl
   if (session != session_) return;
   --in_flight_;
   if (!answer.ok()) return OnRequestFailed(std::string(answer.status().message()));
-  const protocol::FetchResponse& response = **answer;
+  const protocol::FetchResponse& response = *answer->response;
   if (response.error_code != 0) {
     return OnRequestFailed(std::string(ErrorCodeName(static_cast<ErrorCode>(response.error_code))));
   }
   failures_.OnRequestSucceeded();
   back_off_ = kFirstBackOff;
   session_id_ = response.session_id;
-  TakeAll(number, response);
+  TakeAll(number, *answer);
   // An incremental response omits a partition without records, so no error is the only sign of recovery.
   failures_.EndPartitionFailures([&](const Key& key) {
     const Followed& followed = followed_.at(key);
@@ -223,15 +223,15 @@ void Fetcher::OnRequestFailed(const std::string& error) {
   BackOff();
 }
 
-void Fetcher::TakeAll(uint64_t number, const protocol::FetchResponse& answer) {
-  for (const auto& topic : answer.responses) {
+void Fetcher::TakeAll(uint64_t number, const protocol::Fetched& answer) {
+  for (const auto& topic : answer.response->responses) {
     for (const auto& partition : topic.partitions) {
       const Key key{topic.topic_id, partition.partition_index};
       auto found = followed_.find(key);
       if (found == followed_.end()) continue;
       Followed& followed = found->second;
       if (followed.phase != Phase::kTold || followed.told_in > number) continue;
-      const Partition::Taken taken = followed.partition->Take(partition);
+      const Partition::Taken taken = followed.partition->Take(partition, answer.buffer);
       if (partition.error_code == 0) {
         failures_.OnPartitionSucceeded(key);
       } else if (taken == Partition::Taken::kRefused) {

@@ -71,7 +71,7 @@ class Fetcher {
   void Send();
   protocol::FetchRequest BuildRequest();
   void OnAnswer(uint64_t number, uint64_t session, const protocol::PeerClient::Answer& answer);
-  void TakeAll(uint64_t number, const protocol::FetchResponse& answer);
+  void TakeAll(uint64_t number, const protocol::Fetched& answer);
   void OnRequestFailed(const std::string& error);
   void Enter(const Key& key, Followed* followed, Phase phase);
   // Synced, it is told; else when it is.

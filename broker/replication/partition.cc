@@ -151,10 +151,10 @@ ErrorCode Partition::CheckLeader(int32_t asked) const {
   return role_ == Role::kLeader && directory_->is_open() ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
 }
 
-log::Appended Partition::Append(std::string_view batch) {
+log::Appended Partition::Append(const OwnedBytes& batch) {
   SYNOD_CHECK(role_ == Role::kLeader);
   if (!directory_->is_open()) return {.error = ErrorCode::kKafkaStorageError};
-  return FinishAppend(log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.size());
+  return FinishAppend(log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.bytes.size());
 }
 
 log::Appended Partition::AppendMarker(const TransactionMarker& marker) {

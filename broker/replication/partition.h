@@ -21,6 +21,7 @@
 #include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
+#include "broker/model/receive_buffer.h"
 #include "broker/model/transaction_marker.h"
 #include "broker/protocol/messages.h"
 #include "broker/replication/leadership.h"
@@ -135,7 +136,7 @@ class Partition {
   // this replica, leader or not. `asked` -1: it does not say.
   ErrorCode CheckLeader(int32_t asked) const;
   // One batch, appended and on its way to the disk. Only a leader is asked.
-  log::Appended Append(std::string_view batch);
+  log::Appended Append(const OwnedBytes& batch);
   // The same for a marker. Its only error is kKafkaStorageError.
   log::Appended AppendMarker(const TransactionMarker& marker);
   // `done` is called once, perhaps within this call: kNone when the high watermark has reached `offset`;
@@ -177,8 +178,8 @@ class Partition {
     kRefused,   // an error, or bad data: ask again later
     kNoRoom     // no space or descriptor for the records: ask again much later
   };
-  // What the leader answered to NextFetch(). Bytes of `answer` are used during the call only.
-  Taken Take(const protocol::FetchResponse::Responses::Partitions& answer);
+  // What the leader answered to NextFetch(). The log may keep its records by sharing `buffer`.
+  Taken Take(const protocol::FetchResponse::Responses::Partitions& answer, ReceiveBuffer* buffer = nullptr);
 
   // ---- anybody ----
   // `done` runs when everything that the log holds now is on the disk; dropped with the partition.
@@ -219,7 +220,7 @@ class Partition {
   // Reads what the log had at the start and nobody else may have, so that damage there is known. False: a
   // shortage prevented it.
   bool ProveOldRecords();
-  Taken TakeRecords(std::string_view records);
+  Taken TakeRecords(const OwnedBytes& records);
   Taken TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start);
   // Keeps B19 before anything of the answer is appended. kNothing: its records may follow this log.
   Taken TakePurgedOffset(int64_t leader_purged, int64_t leader_start);

@@ -50,7 +50,7 @@ protocol::FetchRequest::Topics::Partitions Partition::NextFetch() const {
   return next;
 }
 
-Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Partitions& answer) {
+Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Partitions& answer, ReceiveBuffer* buffer) {
   SYNOD_CHECK(role_ == Role::kFollower);
   if (!directory_->is_open()) return Taken::kRefused;
   const auto error = static_cast<ErrorCode>(answer.error_code);
@@ -68,7 +68,7 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   Taken taken = TakePurgedOffset(answer.purged_offset, answer.log_start_offset);
   if (taken != Taken::kNothing) return taken;
   if (answer.records.has_value() && !answer.records->empty()) {
-    taken = TakeRecords(*answer.records);
+    taken = TakeRecords(ShareFrom(buffer, *answer.records));
     // With kNoRoom it goes on: following the leader's start is what frees space.
     if (taken == Taken::kRefused) return taken;
   }
@@ -120,7 +120,7 @@ Partition::Taken Partition::StartAnewAt(int64_t offset, const char* cause) {
   return Taken::kMoved;
 }
 
-Partition::Taken Partition::TakeRecords(std::string_view records) {
+Partition::Taken Partition::TakeRecords(const OwnedBytes& records) {
   absl::Status status = log_->AppendAsFollower(records, surroundings_->clock->WallMillis());
   OnAppended();
   if (absl::IsInvalidArgument(status)) {
@@ -130,7 +130,7 @@ Partition::Taken Partition::TakeRecords(std::string_view records) {
   }
   if (log::IsShortage(status)) return ++rewrites_, Taken::kNoRoom;
   if (!status.ok()) return FatalUnlessShortage(std::move(status)), Taken::kRefused;
-  surroundings_->counts.replicated_bytes += records.size();
+  surroundings_->counts.replicated_bytes += records.bytes.size();
   return Taken::kAppended;
 }
 

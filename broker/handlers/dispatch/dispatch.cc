@@ -85,7 +85,7 @@ void Dispatch::Hide(protocol::ApiKey key) {
 
 void Dispatch::Close(std::string why, Answer answer) { answer({Outcome::Kind::kClose, std::move(why)}); }
 
-void Dispatch::Handle(std::string_view frame, const Client& client, Answer answer) {
+void Dispatch::Handle(std::string_view frame, const Client& client, Answer answer, ReceiveBuffer* buffer) {
   const std::optional<protocol::RequestHeader> header = protocol::ParseRequestHeader(frame);
   if (!header) return Close("malformed request header", std::move(answer));
   const auto found = apis_.find(header->api_key);
@@ -100,7 +100,7 @@ void Dispatch::Handle(std::string_view frame, const Client& client, Answer answe
     const std::shared_ptr<RequestQuota> quota =
         find_quota_ == nullptr || exempt ? nullptr : find_quota_(client, header->client_id);
     if (quota != nullptr) quota->BeginWork();
-    api.decode(*header, client, quota, std::move(answer));
+    api.decode(*header, client, quota, buffer, std::move(answer));
     if (quota != nullptr) quota->EndWork();
     return;
   }

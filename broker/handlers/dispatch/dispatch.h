@@ -151,8 +151,8 @@ class Dispatch {
   void CountDenial(std::string_view api) { ++figures_.at(api).denials; }
   audit::Sink* audit() const { return audit_; }
 
-  // `frame`: without its size; read before this returns.
-  void Handle(std::string_view frame, const Client& client, Answer answer);
+  // `frame`: without its size; read before this returns. A Produce may keep its records by sharing `buffer`.
+  void Handle(std::string_view frame, const Client& client, Answer answer, ReceiveBuffer* buffer = nullptr);
 
   // Answers that wait for their clients, over all connections, grew by `bytes`; or shrank.
   void CountUnsent(ptrdiff_t bytes) { unsent_bytes_ += static_cast<size_t>(bytes); }
@@ -170,7 +170,7 @@ class Dispatch {
 
  private:
   using Decoder = absl::AnyInvocable<void(const protocol::RequestHeader&, const Client&,
-                                          const std::shared_ptr<RequestQuota>&, Answer)>;
+                                          const std::shared_ptr<RequestQuota>&, ReceiveBuffer*, Answer)>;
   struct Api {
     VersionRange served;
     ApiFigures* figures = nullptr;
@@ -203,14 +203,16 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
   ApiFigures* const figures = &figures_[Request::kName];
   Add(kKnown, served, announced,
       [this, figures, handler = std::move(handler)](const protocol::RequestHeader& header, const Client& client,
-                                                    const std::shared_ptr<RequestQuota>& quota, Answer answer) mutable {
+                                                    const std::shared_ptr<RequestQuota>& quota, ReceiveBuffer* buffer,
+                                                    Answer answer) mutable {
         absl::StatusOr<Request> request = Request::Decode(header.body, header.api_version);
         if (!request.ok()) {
           ++figures->errors;
           return Close(std::string(request.status().message()), std::move(answer));
         }
         bool silent = false;
-        if constexpr (std::is_same_v<Request, protocol::ProduceRequest>) silent = request->acks == 0;
+        constexpr bool kIsProduce = std::is_same_v<Request, protocol::ProduceRequest>;
+        if constexpr (kIsProduce) silent = request->acks == 0;
         auto exchange = std::make_unique<Exchange>(figures, clock_, header, silent, quota, std::move(answer));
         const bool from_files =
             std::is_same_v<Request, protocol::FetchRequest> && client.takes_files && disk_reads_ != nullptr;
@@ -224,7 +226,8 @@ void Dispatch::Serve(VersionRange served, VersionRange announced, Handler handle
                                   header.body.size(),
                                   from_files ? exchange->AllowFileRecords() : nullptr,
                                   client.connection,
-                                  quota};
+                                  quota,
+                                  kIsProduce ? buffer : nullptr};
         Call<Request> call = {{Request::kKey, Request::kName, info},
                               *request,
                               [exchange = std::move(exchange)](const auto& response) { exchange->Finish(response); },

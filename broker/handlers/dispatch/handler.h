@@ -10,6 +10,7 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/access/principal.h"
 #include "broker/model/file_records.h"
+#include "broker/model/receive_buffer.h"
 
 namespace synod::broker::handlers {
 
@@ -41,6 +42,8 @@ struct RequestInfo {
   std::shared_ptr<FileRecordsList> file_records = nullptr;
   uint64_t connection = 0;                        // as Client::connection
   std::shared_ptr<RequestQuota> quota = nullptr;  // null: the client has none
+  // Holds the records of a Produce and, like them, is valid until the handler returns. Null: they cannot be kept.
+  ReceiveBuffer* buffer = nullptr;
 };
 
 // Answers a request. Called once, on the loop, inside the handler or any time later. The response is encoded before the

@@ -112,6 +112,7 @@ void Produce::Handle(const RequestInfo& info, const protocol::ProduceRequest& re
                      Respond<protocol::ProduceResponse> respond) {
   auto answer = std::make_shared<Answer>();
   answer->info = info;
+  answer->info.buffer = nullptr;  // the answer outlives it
   answer->transactional_id = request.transactional_id.value_or("");
   answer->acks = request.acks;
   answer->timeout = request.timeout_ms > 0 ? absl::Milliseconds(request.timeout_ms) : kDefaultProduceTimeout;
@@ -128,14 +129,15 @@ void Produce::Handle(const RequestInfo& info, const protocol::ProduceRequest& re
     for (size_t i = 0; i < topic.partition_data.size(); ++i) {
       Entry* const entry = &out.partition_responses[i];
       entry->index = topic.partition_data[i].index;
-      known ? Begin(answer, out.name, topic.partition_data[i], entry) : answer->Fail(entry, ErrorCode::kUnknownTopicId);
+      known ? Begin(answer, out.name, topic.partition_data[i], info.buffer, entry)
+            : answer->Fail(entry, ErrorCode::kUnknownTopicId);
     }
   }
   answer->OnAppended();
 }
 
 void Produce::Begin(const std::shared_ptr<Answer>& answer, const std::string& topic, const Records& records,
-                    Entry* entry) {
+                    ReceiveBuffer* buffer, Entry* entry) {
   if (answer->acks < kAcksAll || answer->acks > 1) return answer->Fail(entry, ErrorCode::kInvalidRequiredAcks);
   if (IsInternalTopic(topic)) return answer->Fail(entry, ErrorCode::kInvalidTopicException);
   const Led led = FindLed(parts_, topic, records.index);
@@ -151,21 +153,21 @@ void Produce::Begin(const std::shared_ptr<Answer>& answer, const std::string& to
     const bool plain = header.codec() == Codec::kNone && settings.compression.value_or(Codec::kNone) == Codec::kNone;
     const bool large = queue_.threads() > 1 && batch.size() >= kOffloadedBatchBytes;
     if (!plain || large || queue_.Holds(led.partition->name()) || !answer->TakeOnLoop(header))
-      return Enqueue(answer, *led.partition, batch, entry);
+      return Enqueue(answer, *led.partition, ShareFrom(buffer, batch), entry);
   }
-  Append(answer, led.partition, batch,
+  Append(answer, led.partition, ShareFrom(buffer, batch),
          validator_.Validate(batch, led.partition->name(), settings, parts_.clock->WallMillis()), entry);
 }
 
 void Produce::Enqueue(const std::shared_ptr<Answer>& answer, const replication::Partition& partition,
-                      std::string_view batch, Entry* entry) {
+                      const OwnedBytes& batch, Entry* entry) {
   if (queue_.full()) {
     return answer->Fail(entry, ErrorCode::kRequestTimedOut,
                         "too many batches are waiting for validation; this one was not appended, send it again");
   }
   ++answer->appending;
   auto done = [this, answer, entry, name = partition.name(), topic_id = partition.topic_id()](
-                  std::string_view sent, const log::ValidatedBatch& validated) {
+                  const OwnedBytes& sent, const log::ValidatedBatch& validated) {
     // Meanwhile the leader may have changed, or the topic been replaced by another of the same name.
     Led led = FindLed(parts_, name.topic, name.partition);
     if (led.partition != nullptr && led.partition->topic_id() != topic_id) led = {ErrorCode::kUnknownTopicOrPartition};
@@ -180,7 +182,7 @@ void Produce::Enqueue(const std::shared_ptr<Answer>& answer, const replication::
              partition.log()->settings(), parts_.clock->WallMillis(), std::move(done));
 }
 
-void Produce::Append(const std::shared_ptr<Answer>& answer, replication::Partition* partition, std::string_view sent,
+void Produce::Append(const std::shared_ptr<Answer>& answer, replication::Partition* partition, const OwnedBytes& sent,
                      const log::ValidatedBatch& validated, Entry* entry) {
   if (validated.error != ErrorCode::kNone) {
     for (const log::RecordError& error : validated.record_errors) {
@@ -190,15 +192,15 @@ void Produce::Append(const std::shared_ptr<Answer>& answer, replication::Partiti
     }
     return answer->Fail(entry, validated.error, validated.message);
   }
-  const std::string_view batch = validated.rewritten.empty() ? sent : std::string_view(validated.rewritten);
-  const BatchHeader header = BatchHeader::Decode(batch);
+  const OwnedBytes batch = validated.rewritten.empty() ? sent : OwnedBytes(validated.rewritten);
+  const BatchHeader header = BatchHeader::Decode(batch.bytes);
   if (header.transactional()) {
     if (transactions_ == nullptr || answer->transactional_id.empty())
       return answer->Fail(entry, ErrorCode::kInvalidTxnState, "transactional records need a transactional id");
     if (answer->acks != kAcksAll)
       return answer->Fail(entry, ErrorCode::kInvalidRequiredAcks, "transactions need acks=all");
     if (!transactions_->IsAdmitted(*partition, answer->transactional_id, header))
-      return AwaitAdmission(answer, *partition, batch, entry);
+      return AwaitAdmission(answer, *partition, batch.bytes, entry);
   }
   AppendAdmitted(answer, partition, batch, entry);
 }
@@ -206,7 +208,7 @@ void Produce::Append(const std::shared_ptr<Answer>& answer, replication::Partiti
 void Produce::AwaitAdmission(const std::shared_ptr<Answer>& answer, const replication::Partition& partition,
                              std::string_view batch, Entry* entry) {
   ++answer->appending;
-  auto done = [this, answer, entry, topic = partition.name().topic, batch = std::string(batch)](const Led& led) {
+  auto done = [this, answer, entry, topic = partition.name().topic, batch = OwnedBytes(batch).Keep()](const Led& led) {
     if (led.partition != nullptr) {
       AppendAdmitted(answer, led.partition, batch, entry);
     } else if (transaction::IsTransient(led.error)) {
@@ -225,8 +227,8 @@ void Produce::AwaitAdmission(const std::shared_ptr<Answer>& answer, const replic
 }
 
 void Produce::AppendAdmitted(const std::shared_ptr<Answer>& answer, replication::Partition* partition,
-                             std::string_view batch, Entry* entry) {
-  const BatchHeader header = BatchHeader::Decode(batch);
+                             const OwnedBytes& batch, Entry* entry) {
+  const BatchHeader header = BatchHeader::Decode(batch.bytes);
   // The one error that every client retries without changing its sequences, its epoch or its metadata.
   if (!starts_.Admit(*partition, header)) {
     return answer->Fail(entry, ErrorCode::kNotEnoughReplicas,

@@ -38,14 +38,15 @@ class Produce {
   struct Answer;
 
   // Refuses the batch, appends it or queues it. The outcome is written to `entry`, which belongs to `answer`.
-  void Begin(const std::shared_ptr<Answer>& answer, const std::string& topic, const Records& records, Entry* entry);
-  void Enqueue(const std::shared_ptr<Answer>& answer, const replication::Partition& partition, std::string_view batch,
+  void Begin(const std::shared_ptr<Answer>& answer, const std::string& topic, const Records& records,
+             ReceiveBuffer* buffer, Entry* entry);
+  void Enqueue(const std::shared_ptr<Answer>& answer, const replication::Partition& partition, const OwnedBytes& batch,
                Entry* entry);
-  void Append(const std::shared_ptr<Answer>& answer, replication::Partition* partition, std::string_view sent,
+  void Append(const std::shared_ptr<Answer>& answer, replication::Partition* partition, const OwnedBytes& sent,
               const log::ValidatedBatch& validated, Entry* entry);
   void AwaitAdmission(const std::shared_ptr<Answer>& answer, const replication::Partition& partition,
                       std::string_view batch, Entry* entry);
-  void AppendAdmitted(const std::shared_ptr<Answer>& answer, replication::Partition* partition, std::string_view batch,
+  void AppendAdmitted(const std::shared_ptr<Answer>& answer, replication::Partition* partition, const OwnedBytes& batch,
                       Entry* entry);
   void RefuseAsNotLed(Answer* answer, const std::string& topic, ErrorCode error, Entry* entry) const;
 

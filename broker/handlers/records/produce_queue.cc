@@ -52,13 +52,13 @@ class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
     std::unique_ptr<Job> job = std::move(client->second.front());
     client->second.pop_front();
 
-    job->result = validator_.Validate(job->batch, job->partition, job->settings, job->now_ms);
-    job->growth = std::max(job->result.rewritten.size(), job->batch.size()) - job->batch.size();
+    job->result = validator_.Validate(job->batch.bytes, job->partition, job->settings, job->now_ms);
+    job->growth = std::max(job->result.rewritten.size(), job->batch.bytes.size()) - job->batch.bytes.size();
     growth_ += job->growth;
     if (client->second.empty()) {
       clients_.erase(client);
     } else {
-      turns_.emplace(start + job->batch.size() + job->result.bytes_read + kQueuedBatchOverhead, client);
+      turns_.emplace(start + job->batch.bytes.size() + job->result.bytes_read + kQueuedBatchOverhead, client);
     }
 
     const size_t lane = job->lane;
@@ -94,7 +94,7 @@ ProduceQueue::ProduceQueue(Executor* loop, const std::vector<Executor*>& threads
     lanes_.push_back({thread, std::make_shared<Worker>(loop, thread, this, scope_.token(), growth_max_)});
 }
 
-void ProduceQueue::Add(std::string client, const TopicPartition& partition, std::string_view batch,
+void ProduceQueue::Add(std::string client, const TopicPartition& partition, const OwnedBytes& batch,
                        const TopicSettings& settings, int64_t now_ms, Done done) {
   auto job = std::make_unique<Job>();
   job->number = next_number_++;
@@ -102,10 +102,8 @@ void ProduceQueue::Add(std::string client, const TopicPartition& partition, std:
   job->partition = partition;
   job->settings = settings;
   job->now_ms = now_ms;
-  OwnedBytes kept = BufferLoan::BorrowOrCopy(batch);
-  job->batch = kept.bytes;
-  job->batch_owner = std::move(kept.owner);
-  bytes_ += batch.size() + job->client.size() + kQueuedBatchOverhead;
+  job->batch = batch.Keep();
+  bytes_ += batch.bytes.size() + job->client.size() + kQueuedBatchOverhead;
   partitions_[partition].push_back({job->number, std::move(done), nullptr});
   // Idle threads take turns.
   const auto lane =
@@ -113,14 +111,14 @@ void ProduceQueue::Add(std::string client, const TopicPartition& partition, std:
   lane->latest = next_number_;
   job->lane = static_cast<size_t>(lane - lanes_.begin());
   lane->jobs.insert(job->number);
-  lane->bytes += batch.size();
+  lane->bytes += batch.bytes.size();
   lane->thread->Post([worker = lane->worker, job = std::move(job)]() mutable { worker->Add(std::move(job)); });
 }
 
 void ProduceQueue::OnValidated(std::unique_ptr<Job> job) {
   Lane& source = lanes_[job->lane];
   source.jobs.erase(job->number);
-  source.bytes -= job->batch.size();
+  source.bytes -= job->batch.bytes.size();
   source.growth += job->growth;
   const auto partition = partitions_.find(job->partition);
   std::deque<Queued>& queued = partition->second;
@@ -130,13 +128,12 @@ void ProduceQueue::OnValidated(std::unique_ptr<Job> job) {
   while (!queued.empty() && queued.front().validated != nullptr) {
     Queued first = std::move(queued.front());
     queued.pop_front();
-    bytes_ -= first.validated->batch.size() + first.validated->client.size() + kQueuedBatchOverhead;
+    bytes_ -= first.validated->batch.bytes.size() + first.validated->client.size() + kQueuedBatchOverhead;
     if (const size_t growth = first.validated->growth; growth > 0) {
       Lane& lane = lanes_[first.validated->lane];
       lane.growth -= growth;
       lane.thread->Post([worker = lane.worker, growth] { worker->Release(growth); });
     }
-    const BufferLoan loan({first.validated->batch_owner, first.validated->batch});
     first.done(first.validated->batch, first.validated->result);
   }
   if (queued.empty()) partitions_.erase(partition);

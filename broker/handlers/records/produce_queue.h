@@ -8,15 +8,14 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "broker/log/client_batch.h"
-#include "broker/model/buffer_loan.h"
 #include "broker/model/ids.h"
 #include "broker/model/topic_settings.h"
 #include "coordinator/base/executor.h"
+#include "coordinator/base/owned_bytes.h"
 #include "coordinator/base/task_scope.h"
 
 namespace synod::broker::handlers {
@@ -35,13 +34,13 @@ struct ProduceQueueLimits {
 class ProduceQueue {
  public:
   // `sent` is the batch as it was added.
-  using Done = absl::AnyInvocable<void(std::string_view sent, const log::ValidatedBatch& result)>;
+  using Done = absl::AnyInvocable<void(const OwnedBytes& sent, const log::ValidatedBatch& result)>;
 
   ProduceQueue(Executor* loop, const std::vector<Executor*>& threads, ProduceQueueLimits limits);
   ProduceQueue(const ProduceQueue&) = delete;
 
-  // Borrows or copies `batch`. `done` runs on the loop, never inside this call.
-  void Add(std::string client, const TopicPartition& partition, std::string_view batch, const TopicSettings& settings,
+  // Keeps `batch`, or a copy if it has no owner. `done` runs on the loop, never inside this call.
+  void Add(std::string client, const TopicPartition& partition, const OwnedBytes& batch, const TopicSettings& settings,
            int64_t now_ms, Done done);
 
   // Whether a batch of this partition is queued, so that the next one must be queued too.
@@ -58,8 +57,7 @@ class ProduceQueue {
     TopicPartition partition;
     TopicSettings settings;
     int64_t now_ms = 0;
-    std::string_view batch;
-    std::shared_ptr<const void> batch_owner;
+    OwnedBytes batch;
     log::ValidatedBatch result;
     size_t growth = 0;  // how much larger the rewritten batch is
   };

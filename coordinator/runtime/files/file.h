@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
+#include "coordinator/base/owned_bytes.h"
 
 namespace synod::storage {
 
@@ -37,6 +38,10 @@ class File : public Readable {
   virtual absl::Status Write(uint64_t offset, absl::Span<const std::string_view> parts) = 0;
   absl::Status WriteAt(uint64_t offset, std::string_view bytes) {
     return Write(offset, absl::MakeConstSpan(&bytes, 1));
+  }
+  // As Write of both parts. A file that delays writes may keep `body` instead of copying it.
+  virtual absl::Status WriteOwned(uint64_t offset, std::string_view head, const OwnedBytes& body) {
+    return head.empty() ? WriteAt(offset, body.bytes) : Write(offset, {head, body.bytes});
   }
   // As Read, without waiting for the device. Unavailable: a part is not in memory; `out` may have changed.
   virtual absl::StatusOr<size_t> ReadFromMemory(uint64_t offset, size_t n, char* out) = 0;

@@ -28,7 +28,7 @@ class SimBroker::Fetches final : public broker::protocol::PeerClient {
              absl::AnyInvocable<void(Answer)> done) override {
     calls_.Call(leader.value(), calls_.IdleLane(leader.value(), 0), request, broker::protocol::kReplicaFetchVersion,
                 timeout, [this, done = std::move(done)](Answer answer) mutable {
-                  if (answer.ok()) Count(**answer);
+                  if (answer.ok()) Count(*answer->response);
                   done(std::move(answer));
                 });
   }

@@ -16,7 +16,7 @@
 #include "broker/disk/gradual_removal.h"
 #include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
-#include "broker/model/buffer_loan.h"
+#include "coordinator/base/owned_bytes.h"
 #include "tests/support/eventually.h"
 #include "tests/unit/broker/disk/gated_disk.h"
 #include "tests/unit/broker/log/log_harness.h"
@@ -273,9 +273,9 @@ TEST_F(GuardedFileSystemTest, ADeferredFileKeepsItsWritesAndDelaysOnlyWhatNeedsI
   EXPECT_EQ(storage::ReadWhole(created.get()).value(), "1234");
 }
 
-TEST_F(GuardedFileSystemTest, BorrowedBytesAreReadAndWrittenLikeCopiedOnes) {
+TEST_F(GuardedFileSystemTest, KeptBytesAreReadAndWrittenLikeCopiedOnes) {
   std::string body;
-  for (int i = 0; body.size() < BufferLoan::kMinRangeBytes; ++i) body += std::to_string(i);
+  for (int i = 0; body.size() < OwnedBytes::kMinKeptBytes; ++i) body += std::to_string(i);
   GuardedFileSystem guard(&disk_);
   guard.BindLoopThread();
   const log::WriteBehind write_behind(&guard);
@@ -283,13 +283,11 @@ TEST_F(GuardedFileSystemTest, BorrowedBytesAreReadAndWrittenLikeCopiedOnes) {
   disk_.Block(Call::kWrite);
   std::unique_ptr<storage::File> deferred;
   {
-    const OwnedBytes buffer = BufferLoan::BorrowOrCopy(body);
-    const BufferLoan loan(buffer);
-    EXPECT_TRUE(queued->Write(3, {"head", buffer.bytes}).ok());
-    EXPECT_TRUE(queued->WriteAt(7 + body.size(), buffer.bytes).ok());
-    EXPECT_TRUE(loan.taken());
+    const OwnedBytes buffer = OwnedBytes(body).Keep();
+    EXPECT_TRUE(queued->WriteOwned(3, "head", buffer).ok());
+    EXPECT_TRUE(queued->WriteOwned(7 + body.size(), "", buffer).ok());
     deferred = guard.Open(Path("b"), OpenMode::kCreate).value();
-    EXPECT_TRUE(deferred->Write(0, {"head", buffer.bytes}).ok());
+    EXPECT_TRUE(deferred->WriteOwned(0, "head", buffer).ok());
   }
   const std::string all = "oldhead" + body + body;
   for (size_t from = 0; from < 10; ++from) {

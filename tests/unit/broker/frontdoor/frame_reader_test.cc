@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/model/receive_buffer.h"
 #include "coordinator/base/random.h"
 
 namespace synod::broker::frontdoor {
@@ -26,13 +27,13 @@ std::vector<std::string> Cut(std::string_view stream, size_t piece, uint64_t pat
   FrameReader reader(kMax);
   Random random(piece);
   std::vector<char> scratch(64 << 10);
-  std::vector<OwnedBytes> kept;  // read only at the end: a lent buffer must not change
+  std::vector<OwnedBytes> kept;  // read only at the end: a shared buffer must not change
   const auto take = [&](bool all) {
     while (const std::optional<std::string_view> frame = reader.Front()) {
       if (!all && patience > 0 && random.OneIn(patience)) return;
-      const BufferLoan loan(reader.LendableBuffer());
-      kept.push_back(BufferLoan::BorrowOrCopy(*frame));
-      EXPECT_TRUE(loan.taken() || patience > 0 || frame->size() <= scratch.size());
+      ReceiveBuffer buffer(reader.ShareableBuffer());
+      kept.push_back(buffer.Share(*frame).Keep());
+      EXPECT_TRUE(buffer.shared() || patience > 0 || frame->size() <= scratch.size());
       reader.Pop();
     }
   };

@@ -20,7 +20,7 @@ class ProduceQueueTest : public ::testing::Test {
     builder.Add("k", std::string(value_bytes, 'v'), 1000);
     queue_->Add(name.substr(0, 1), {"t", partition},
                 EncodeBatch(builder.header(), log::Compress(Codec::kZstd, builder.records())), settings_, 1000,
-                [this, name](std::string_view, const log::ValidatedBatch& result) {
+                [this, name](const OwnedBytes&, const log::ValidatedBatch& result) {
                   EXPECT_EQ(result.error, ErrorCode::kNone);
                   done_.push_back(name);
                 });

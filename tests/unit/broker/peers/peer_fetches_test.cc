@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "broker/model/buffer_loan.h"
+#include "broker/model/receive_buffer.h"
 #include "broker/protocol/headers.h"
 #include "tests/support/fake_name_server.h"
 
@@ -85,7 +85,7 @@ class PeerFetchesTest : public ::testing::Test {
     fetches_.Fetch(BrokerId(broker), request, timeout, [result](protocol::PeerClient::Answer answer) {
       result->done = true;
       result->status = answer.status();
-      if (answer.ok()) result->records = std::string(*(*answer)->responses.at(0).partitions.at(0).records);
+      if (answer.ok()) result->records = std::string(*answer->response->responses.at(0).partitions.at(0).records);
     });
     return result;
   }
@@ -140,18 +140,18 @@ TEST_F(PeerFetchesTest, OneConnectionServesRequestAfterRequest) {
   EXPECT_EQ(door_.visits.size(), 1u);
 }
 
-TEST_F(PeerFetchesTest, LaterResponsesDoNotOverwriteBorrowedRecords) {
-  std::vector<OwnedBytes> borrowed;
+TEST_F(PeerFetchesTest, LaterResponsesDoNotOverwriteKeptRecords) {
+  std::vector<OwnedBytes> kept;
   const std::vector<std::string> sent = {std::string(40'000, 'a'), std::string(40'000, 'b')};
   for (size_t i = 0; i < sent.size(); ++i) {
     fetches_.Fetch(BrokerId(2), {}, absl::Seconds(30), [&](protocol::PeerClient::Answer answer) {
-      borrowed.push_back(BufferLoan::Borrow(*answer.value()->responses.at(0).partitions.at(0).records));
+      kept.push_back(answer.value().buffer->Share(*answer->response->responses.at(0).partitions.at(0).records));
     });
     RunUntil([&] { return Asked(0); });
     door_.Answer(door_.visits[0], Response(sent[i]));
-    RunUntil([&] { return borrowed.size() > i; });
+    RunUntil([&] { return kept.size() > i; });
   }
-  for (size_t i = 0; i < sent.size(); ++i) EXPECT_TRUE(borrowed.at(i).bytes == sent[i]) << i;
+  for (size_t i = 0; i < sent.size(); ++i) EXPECT_TRUE(kept.at(i).bytes == sent[i]) << i;
 }
 
 TEST_F(PeerFetchesTest, SecondRequestDoesNotWaitForTheFirst) {
