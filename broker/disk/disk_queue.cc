@@ -432,4 +432,30 @@ uint64_t DiskQueue::QueuedEnd(const OpenFile& file) const {
   return backlog == nullptr ? 0 : backlog->chunks.back().end();
 }
 
+void DiskQueue::CheckInvariants() const {
+  const Lock lock(mutex_);
+  uint64_t bytes = 0;
+  for (const auto& [identity, backlog] : backlogs_) {
+    SYNOD_CHECK(!backlog->chunks.empty() && backlog->file->identity == identity) << backlog->file->path;
+    const Chunk* last = nullptr;
+    for (const Chunk& chunk : backlog->chunks) {
+      SYNOD_CHECK(last == nullptr || (last->end() == chunk.offset && last->number < chunk.number))
+          << backlog->file->path;
+      SYNOD_CHECK_LE(chunk.number, writes_);
+      bytes += chunk.size() + kChunkOverheadBytes;
+      last = &chunk;
+    }
+    SYNOD_CHECK(backlog->result == nullptr || backlog->chunks.size() == 1) << backlog->file->path;
+  }
+  uint64_t deferred = 0;
+  for (const Job& job : calls_.jobs) {
+    SYNOD_CHECK(job.file == nullptr || (job.deferred && job.file->deferred_calls > 0));
+    deferred += job.deferred ? 1 : 0;
+    bytes += job.bytes;
+  }
+  SYNOD_CHECK_EQ(deferred_ - deferred_done_, deferred);
+  SYNOD_CHECK_EQ(queued_bytes_, bytes);
+  SYNOD_CHECK(!failed_ || (failures_ > 0 && !failure_.ok()));
+}
+
 }  // namespace synod::broker::disk

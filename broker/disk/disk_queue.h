@@ -73,6 +73,7 @@ class DiskQueue {
   // A file that was open during a failure may lack writes, so it stays failed after Reset.
   absl::Status status(const OpenFile* file = nullptr) const;
   uint64_t failures() const;
+  void CheckInvariants() const;
 
   // Loop thread only; see also StallGuard.
   // Writes `parts`, which it copies, and then `body`, which it keeps if that is large and has an owner.

@@ -132,6 +132,7 @@ GuardedFileSystem::GuardedFileSystem(storage::FileSystem* base, uint64_t max_que
 GuardedFileSystem::~GuardedFileSystem() { queue_->Stop(); }
 
 void GuardedFileSystem::BindLoopThread() { queue_->Start(); }
+void GuardedFileSystem::CheckInvariants() const { queue_->CheckInvariants(); }
 void GuardedFileSystem::SetTimeout(absl::Duration timeout) { queue_->SetTimeout(timeout); }
 bool GuardedFileSystem::Flush() { return queue_->Flush({.all = true}); }
 bool GuardedFileSystem::busy() const { return queue_->busy(); }

@@ -32,6 +32,7 @@ class GuardedFileSystem final : public storage::FileSystem, public log::StallGua
 
   // Makes the calling thread the loop. Until then every call goes directly to `base`. Once.
   void BindLoopThread();
+  void CheckInvariants() const;
 
   void SetTimeout(absl::Duration timeout) override;
   bool Flush() override;

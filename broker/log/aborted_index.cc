@@ -97,6 +97,22 @@ void AbortedIndex::DropBelow(int64_t offset) {
   recent_.erase(recent_.begin(), FromMarker(recent_, offset));
 }
 
+void AbortedIndex::CheckInvariants(int64_t end_offset) const {
+  SYNOD_CHECK_LT(recent_.size(), kBlockEntries);
+  int64_t last_marker = -1;
+  const auto check = [&](const auto& item) {
+    SYNOD_CHECK_LT(item.first_offset, item.marker_offset);
+    SYNOD_CHECK_LT(last_marker, item.marker_offset);
+    last_marker = item.marker_offset;
+  };
+  for (const Block& block : blocks_) {
+    SYNOD_CHECK(block.bytes != nullptr);
+    check(block);
+  }
+  std::ranges::for_each(recent_, check);
+  SYNOD_CHECK_LT(last_marker, end_offset);
+}
+
 bool AbortedIndex::Load(size_t i, std::string bytes) {
   if (bytes.empty() || Crc32c(bytes) != blocks_[i].crc) return false;
   blocks_[i].bytes = std::make_shared<const std::string>(std::move(bytes));

@@ -31,6 +31,8 @@ class AbortedIndex {
   // Both go by the offset of the marker.
   void CutFrom(int64_t offset);
   void DropBelow(int64_t offset);
+  // For a log that ends at `end_offset`. Decodes no block.
+  void CheckInvariants(int64_t end_offset) const;
 
   const std::vector<Block>& blocks() const { return blocks_; }
   // False: `bytes` are not those of block i.

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/log/client_batch.h"
+#include "broker/log/invariant.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 
@@ -95,6 +96,8 @@ absl::StatusOr<Appended> DiskLog::AppendAsLeader(const OwnedBytes& batch, Leader
 }
 
 absl::StatusOr<Appended> DiskLog::StampAndAppend(const OwnedBytes& batch, LeaderEpoch epoch, int64_t now_ms) {
+  // Followers and recovery would end the log before this batch.
+  SYNOD_VERIFY(epoch >= last_epoch(), "appending in leader epoch ", epoch.value(), " after ", last_epoch().value());
   // After an unclean election of a replica that was still copying: its new records have not been compacted.
   if (purged_.value() > state().end_offset) SYNOD_RETURN_IF_ERROR(purged_.Store(state().end_offset));
   SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());

@@ -99,6 +99,12 @@ class DiskLog final : public PartitionLog {
   EpochEnd EndOfEpoch(LeaderEpoch epoch) const override { return state().epochs.EndOf(epoch, state().end_offset); }
   LeaderEpoch EpochAt(int64_t offset) const override { return state().epochs.At(offset); }
 
+  absl::Status Verify() const override { return syncer_.Verify(); }
+  void CheckInvariants() const override {
+    segments_.CheckInvariants();
+    syncer_.CheckInvariants();
+  }
+
   void SetSettings(const TopicSettings& settings) override { settings_ = settings; }
   const TopicSettings& settings() const override { return settings_; }
   const TopicId& topic_id() const override { return state().topic_id; }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "coordinator/base/check.h"
+
 namespace synod::broker::log {
 
 void EpochTable::Begin(LeaderEpoch epoch, int64_t offset) {
@@ -37,6 +39,13 @@ EpochEnd EpochTable::EndOf(LeaderEpoch epoch, int64_t end_offset) const {
   auto next = std::upper_bound(entries_.begin(), entries_.end(), epoch,
                                [](LeaderEpoch e, const Entry& entry) { return e < entry.epoch; });
   return {std::prev(next)->epoch, next->start_offset};
+}
+
+void EpochTable::CheckInvariants() const {
+  for (size_t i = 1; i < entries_.size(); ++i) {
+    SYNOD_CHECK_LT(entries_[i - 1].epoch.value(), entries_[i].epoch.value());
+    SYNOD_CHECK_LT(entries_[i - 1].start_offset, entries_[i].start_offset);
+  }
 }
 
 }  // namespace synod::broker::log

@@ -31,6 +31,7 @@ class EpochTable {
   // The largest known epoch that is not above `epoch`, and where it ends (specification section 14).
   EpochEnd EndOf(LeaderEpoch epoch, int64_t end_offset) const;
   const std::vector<Entry>& entries() const { return entries_; }
+  void CheckInvariants() const;
 
  private:
   std::vector<Entry> entries_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_format.h"
+#include "broker/log/invariant.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/crc32c.h"
@@ -60,6 +61,32 @@ ptrdiff_t LogState::SegmentOf(int64_t offset) const {
   auto behind = std::upper_bound(segments.begin(), segments.end(), offset,
                                  [](int64_t o, const Segment& segment) { return o < segment.base_offset; });
   return behind - segments.begin() - 1;
+}
+
+absl::Status LogState::Verify() const {
+  SYNOD_VERIFY(0 <= start_offset && start_offset <= end_offset, "offsets ", start_offset, " to ", end_offset);
+  const auto within = [this](const char* what, int64_t offset) {
+    SYNOD_VERIFY(offset <= end_offset, what, " is ", offset, ", the end offset ", end_offset);
+    return absl::OkStatus();
+  };
+  SYNOD_RETURN_IF_ERROR(within("the cleaned offset", cleaned_offset));
+  if (!segments.empty()) SYNOD_RETURN_IF_ERROR(within("the base of the last segment", segments.back().base_offset));
+  if (!epochs.entries().empty())
+    SYNOD_RETURN_IF_ERROR(within("the start of the last leader epoch", epochs.entries().back().start_offset));
+  if (!transactions.open_transactions().empty())
+    SYNOD_RETURN_IF_ERROR(within("the start of the oldest open transaction", transactions.first_open_offset()));
+  return within("the end of the settled markers", transactions.settled_offset());
+}
+
+void LogState::CheckInvariants() const {
+  const absl::Status verified = Verify();
+  SYNOD_CHECK(verified.ok()) << verified;
+  for (size_t i = 1; i < segments.size(); ++i) SYNOD_CHECK_LT(segments[i - 1].base_offset, segments[i].base_offset);
+  for (size_t i = 1; i < damage.size(); ++i) SYNOD_CHECK_LT(damage[i - 1].from, damage[i].from);
+  index.CheckInvariants(segments.empty() ? 0 : segments.back().bytes);
+  epochs.CheckInvariants();
+  producers.CheckInvariants(end_offset);
+  transactions.CheckInvariants(end_offset);
 }
 
 std::string LogState::Encode() const {
@@ -141,6 +168,7 @@ absl::StatusOr<LogState> LogState::Decode(std::string_view bytes) {
     state.transactions = TransactionTable::Decode(&in);
   }
   SYNOD_RETURN_IF_ERROR(in.Finish("checkpoint"));
+  if (!state.Verify().ok()) return absl::DataLossError("checkpoint: its offsets contradict each other");
   return state;
 }
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/log/epoch_table.h"
 #include "broker/log/producer_table.h"
@@ -62,6 +63,10 @@ struct LogState {
   ptrdiff_t SegmentOf(int64_t offset) const;
   // Offset behind the range of segments[i].
   int64_t EndOf(size_t i) const { return i + 1 < segments.size() ? segments[i + 1].base_offset : end_offset; }
+
+  // The invariants that take constant time (invariant.h).
+  absl::Status Verify() const;
+  void CheckInvariants() const;
 
   // docs/internals/formats/partition_log.md. DataLoss: damaged, or of a newer version.
   std::string Encode() const;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/log/aborted_files.h"
+#include "broker/log/invariant.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/check.h"
@@ -40,6 +41,18 @@ LogSyncer::LogSyncer(PartitionDirectory* directory, SegmentList* segments, int64
 int64_t LogSyncer::RecoveryTail() const {
   if (checkpoint_.end_offset >= 0) return checkpoint_.tail;
   return checkpoint_pending_ ? pending_.tail : INT64_MAX;
+}
+
+absl::Status LogSyncer::Verify() const {
+  const LogState& state = segments_->state();
+  SYNOD_VERIFY(synced_offset_ <= state.end_offset, "synced offset ", synced_offset_, ", end offset ", state.end_offset);
+  return state.Verify();
+}
+
+void LogSyncer::CheckInvariants() const {
+  SYNOD_CHECK_LE(synced_offset_, segments_->state().end_offset);
+  SYNOD_CHECK_LE(checkpoint_.version, version_);
+  if (checkpoint_pending_) SYNOD_CHECK(checkpoint_.version <= pending_.version && pending_.version <= version_);
 }
 
 void LogSyncer::OnTruncated() {
@@ -105,6 +118,8 @@ absl::Status LogSyncer::BeginCheckpoint(PartitionLog::SyncWork* work) {
 absl::StatusOr<PartitionLog::SyncWork> LogSyncer::BeginSync() {
   PartitionLog::SyncWork work;
   work.file_system = directory_->files()->file_system();
+  // An error would fail the whole directory. The owner finds the same when it is told of this sync.
+  if (!Verify().ok()) return work;
   work.end_offset = segments_->state().end_offset;
   work.cut = generation_;
   CollectFiles(&work);
@@ -161,6 +176,7 @@ absl::Status LogSyncer::WriteCheckpoint() {
 }
 
 absl::Status LogSyncer::WriteCheckpoint(const LogState& state) {
+  SYNOD_RETURN_IF_ERROR(state.Verify());
   // This overwrites the file of a checkpoint that is being synced.
   if (std::exchange(checkpoint_pending_, false)) checkpoint_wanted_ = true;
   SYNOD_ASSIGN_OR_RETURN(unused_blocks_,
@@ -179,6 +195,7 @@ absl::Status LogSyncer::WriteCheckpoint(const LogState& state) {
 }
 
 absl::Status LogSyncer::Close() {
+  SYNOD_RETURN_IF_ERROR(Verify());
   if (synced_offset_ < segments_->state().end_offset || !directory_->unsynced_indexes().empty()) {
     SYNOD_RETURN_IF_ERROR(SyncNow());
   }

@@ -33,6 +33,10 @@ class LogSyncer {
   // The base offset of the segment that recovery would look for first; INT64_MAX if there is no checkpoint.
   int64_t RecoveryTail() const;
 
+  // Of the state and the synced offset (invariant.h).
+  absl::Status Verify() const;
+  void CheckInvariants() const;
+
   void OnChanged() { ++version_; }
   void OnAppended(size_t bytes) {
     OnChanged();

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "broker/log/batch_scanner.h"
+#include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
 #include "broker/log/transaction_replay.h"
-#include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
@@ -62,6 +62,7 @@ absl::StatusOr<std::optional<LogState>> LogTruncator::Prepare(int64_t offset, bo
   }
   SYNOD_RETURN_IF_ERROR(directory_.CheckDescriptors());
   SYNOD_ASSIGN_OR_RETURN(LogState next, StateTruncatedTo(offset));
+  SYNOD_RETURN_IF_ERROR(next.Verify());
   // The checkpoint must not cover data that is about to be removed. After a crash halfway, recovery finds some of that
   // data after the checkpoint, as if the truncation had not begun. If no segment remains, only the checkpoint has the
   // next offset.
@@ -144,7 +145,12 @@ absl::StatusOr<ProducerTable> LogTruncator::ScanProducers(uint64_t within) {
     }
     SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
     BatchScanner scanner(file.get(), position, segments_[i].bytes, BatchScanner::Depth::kHeaders);
-    while (scanner.Next()) found.Append(scanner.header(), 0);
+    while (scanner.Next()) {
+      // No checksum covers the base offset.
+      const BatchHeader& batch = scanner.header();
+      if (batch.base_offset >= segments_[i].base_offset && batch.next_offset() <= segments_.EndOf(i))
+        found.Append(batch, 0);
+    }
     if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
   }
   return found;
@@ -181,12 +187,13 @@ absl::Status LogTruncator::RaiseStart(int64_t offset) {
 }
 
 absl::Status LogTruncator::DeleteOldest(size_t count) {
-  SYNOD_CHECK(count > 0 && count <= segments_.size());
+  SYNOD_VERIFY(count > 0 && count <= segments_.size(), "deleting ", count, " of ", segments_.size(), " segments");
   segments_.RaiseStart(segments_.EndOf(count - 1));
   return DeleteFirst(count);
 }
 
 absl::Status LogTruncator::DeleteFirst(size_t count) {
+  SYNOD_RETURN_IF_ERROR(segments_.VerifyDeletable(count));
   syncer_.WantCheckpoint();
   syncer_.OnChanged();
   // Recovery needs the segment in which the checkpoint ends; with no segment at all, it needs the checkpoint's offset.

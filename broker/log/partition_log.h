@@ -203,6 +203,13 @@ class PartitionLog {
   virtual EpochEnd EndOfEpoch(LeaderEpoch epoch) const = 0;
   virtual LeaderEpoch EpochAt(int64_t offset) const = 0;
 
+  // ---- invariants; neither reads a file, and neither applies to a dead log ----
+  // Those that take constant time: OK or BrokenInvariant (invariant.h). The owner asks before it changes the log.
+  // Methods that change files may return such an error too.
+  virtual absl::Status Verify() const = 0;
+  // All of them, for tests and the simulator. Aborts.
+  virtual void CheckInvariants() const = 0;
+
   // ---- upkeep ----
   virtual void SetSettings(const TopicSettings& settings) = 0;
   virtual const TopicSettings& settings() const = 0;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::log {
 namespace {
@@ -97,6 +98,16 @@ void ProducerTable::Expire(int64_t now_ms, int64_t silence_ms, const std::map<in
   std::erase_if(producers_, [&](const auto& entry) {
     return now_ms - entry.second.last_seen_ms > silence_ms && !open.contains(entry.first);
   });
+}
+
+void ProducerTable::CheckInvariants(int64_t end_offset) const {
+  for (const auto& [id, producer] : producers_) {
+    SYNOD_CHECK(producer.count >= 0 && producer.count <= static_cast<int8_t>(kBatches)) << "producer " << id;
+    for (size_t i = 0; i < static_cast<size_t>(producer.count); ++i) {
+      SYNOD_CHECK_LE(producer.batches[i].base_offset, producer.batches[i].last_offset) << "producer " << id;
+      SYNOD_CHECK_LT(producer.batches[i].last_offset, end_offset) << "producer " << id;
+    }
+  }
 }
 
 void ProducerTable::Encode(ByteWriter* out) const {

@@ -60,6 +60,8 @@ class ProducerTable {
   void Expire(int64_t now_ms, int64_t silence_ms, const std::map<int64_t, OpenTransaction>& open);
   void Clear() { producers_.clear(); }
   const std::map<int64_t, Producer>& producers() const { return producers_; }
+  // For a log that ends at `end_offset`.
+  void CheckInvariants(int64_t end_offset) const;
 
   void Encode(ByteWriter* out) const;
   static ProducerTable Decode(ByteReader* in);

@@ -309,9 +309,18 @@ class Recovery {
     SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, OpenSegment(&state.segments.back()));
     SYNOD_ASSIGN_OR_RETURN(const uint64_t bytes, file->Size());
     if (bytes >= tail.bytes) return ReadOn(file);
+    // No checksum covers a base offset, and the log will end where the last batch does.
+    BatchScanner scanner(file.get(), 0, bytes, BatchScanner::Depth::kHeaders);
     int64_t end = tail.base_offset;
+    uint64_t good = 0;
+    while (scanner.Next() && scanner.header().base_offset >= end &&
+           scanner.header().next_offset() <= state.end_offset) {
+      end = scanner.header().next_offset();
+      good = scanner.next_position();
+    }
+    if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
     SYNOD_RETURN_IF_ERROR(
-        Describe(file.get(), bytes, settings_.index_interval_bytes, &state.segments.back(), &state.index, &end));
+        Describe(file.get(), good, settings_.index_interval_bytes, &state.segments.back(), &state.index, &end));
     SYNOD_RETURN_IF_ERROR(file->Truncate(state.segments.back().bytes));
     return CutTo(end);
   }

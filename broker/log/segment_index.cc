@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "coordinator/base/bytes.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
 
@@ -48,6 +49,17 @@ SegmentIndex::Entry SegmentIndex::ForTime(int64_t timestamp) const {
 
 void SegmentIndex::CutAt(uint32_t position) {
   while (!entries_.empty() && entries_.back().position >= position) entries_.pop_back();
+}
+
+void SegmentIndex::CheckInvariants(uint64_t log_bytes) const {
+  SYNOD_CHECK_LE(entries_.size(), kMaxEntries);
+  Entry last;
+  for (const Entry& entry : entries_) {
+    SYNOD_CHECK_LT(last.position, entry.position);
+    SYNOD_CHECK_LT(entry.position, log_bytes);
+    SYNOD_CHECK_LE(last.max_timestamp, entry.max_timestamp);
+    last = entry;
+  }
 }
 
 void SegmentIndex::EncodeEntries(ByteWriter* out) const {

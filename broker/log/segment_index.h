@@ -37,6 +37,8 @@ class SegmentIndex {
   void Clear() { *this = SegmentIndex(); }
   const std::vector<Entry>& entries() const { return entries_; }
   size_t memory_bytes() const { return entries_.capacity() * sizeof(Entry); }
+  // For a segment of `log_bytes`. Offsets are left out: a rebuilt index has them from headers that may be damaged.
+  void CheckInvariants(uint64_t log_bytes) const;
 
   // docs/internals/formats/partition_log.md. `log_bytes`: size of the segment that it describes.
   std::string Encode(uint64_t log_bytes) const;

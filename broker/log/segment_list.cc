@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/log/invariant.h"
 #include "broker/log/recovery.h"
 #include "broker/log/segment_records.h"
 #include "broker/log/shortage.h"
@@ -41,10 +42,16 @@ void SegmentList::CloseFiles() {
   for (const Segment& segment : state_.segments) directory_->files()->Drop(segment.file_id);
 }
 
+void SegmentList::CheckInvariants() const {
+  state_.CheckInvariants();
+  SYNOD_CHECK(!index_unloaded_ || state_.index.entries().empty());
+  SYNOD_CHECK_LE(trusted_from_, state_.end_offset);
+}
+
 // ---- appending ----
 
 absl::Status SegmentList::WriteToActive(std::string_view head, const OwnedBytes& body) {
-  SYNOD_CHECK(!empty() && !active_sealed_);
+  SYNOD_VERIFY(!empty() && !active_sealed_ && !index_unloaded_, size(), " segments");
   const Segment& last = active();
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, directory_->Open(last));
   absl::Status status = file->WriteOwned(last.bytes, head, body);
@@ -58,12 +65,12 @@ absl::Status SegmentList::WriteToActive(std::string_view head, const OwnedBytes&
 }
 
 absl::Status SegmentList::WriteToNewSegment(int64_t base_offset, std::string_view head, const OwnedBytes& body) {
-  SYNOD_CHECK(!index_unloaded_);
+  SYNOD_VERIFY(!index_unloaded_, "new segment at ", base_offset);
   const WriteBehind write_behind(directory_->files()->guard());
   storage::FileSystem* const file_system = directory_->file_system();
   std::string index_path;
   if (!empty()) {
-    SYNOD_CHECK_EQ(base_offset, state_.end_offset);
+    SYNOD_VERIFY(base_offset == state_.end_offset, "new segment at ", base_offset, ", end offset ", state_.end_offset);
     index_path = directory_->PathOf(active().IndexName());
     SYNOD_RETURN_IF_ERROR(WriteFile(file_system, index_path, state_.index.Encode(active().bytes)));
   }
@@ -209,7 +216,7 @@ std::weak_ptr<const void> SegmentList::WatchContents() {
 // ---- removing data ----
 
 absl::Status SegmentList::Truncate(LogState next) {
-  SYNOD_CHECK_LE(next.segments.size(), size());
+  SYNOD_VERIFY(next.segments.size() <= size(), "keeping ", next.segments.size(), " of ", size(), " segments");
   contents_.reset();
   for (size_t i = size(); i > next.segments.size(); --i) directory_->DeleteSegment(state_.segments[i - 1]);
   if (!next.segments.empty() && state_.segments[next.segments.size() - 1].bytes >= kInPlaceBytesMin)
@@ -252,9 +259,13 @@ void SegmentList::RaiseStart(int64_t offset) {
   while (!damage.empty() && damage.front().to <= state_.start_offset) damage.erase(damage.begin());
 }
 
+absl::Status SegmentList::VerifyDeletable(size_t count) const {
+  SYNOD_VERIFY(count == 0 || (count <= size() && EndOf(count - 1) <= state_.start_offset), "deleting ", count, " of ",
+               size(), " segments, start offset ", state_.start_offset);
+  return absl::OkStatus();
+}
+
 void SegmentList::DeleteFirst(size_t count) {
-  SYNOD_CHECK_LE(count, size());
-  if (count > 0) SYNOD_CHECK_LE(EndOf(count - 1), state_.start_offset) << "the segments still hold visible records";
   for (size_t i = 0; i < count; ++i) directory_->DeleteSegment(state_.segments[i]);
   state_.segments.erase(state_.segments.begin(), state_.segments.begin() + static_cast<ptrdiff_t>(count));
   if (empty()) state_.index.Clear();

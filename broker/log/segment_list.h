@@ -45,6 +45,7 @@ class SegmentList {
   int64_t size_bytes() const;
   absl::StatusOr<std::shared_ptr<storage::File>> Open(size_t i) const { return directory_->Open(state_.segments[i]); }
   void CloseFiles();
+  void CheckInvariants() const;
 
   // ---- appending ----
   // Both write batches, and Add must follow for each of them. After a shortage the log is unchanged.
@@ -89,6 +90,8 @@ class SegmentList {
   void Reset(LogState next);
   // Moves the start offset forward without deleting a segment.
   void RaiseStart(int64_t offset);
+  // The first `count` segments hold no visible record (invariant.h). DeleteFirst requires it.
+  absl::Status VerifyDeletable(size_t count) const;
   void DeleteFirst(size_t count);
   // Deletes the segments of `group`, which start at index `first`, and lists the compacted segment in their place.
   void ReplaceWithCompacted(size_t first, const CompactionGroup& group);

@@ -8,6 +8,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/time/time.h"
 #include "broker/log/shortage.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::log {
 namespace {
@@ -154,6 +155,28 @@ void SyncQueue::Fail(absl::Status status) {
   if (failed_) return;
   failed_ = true;
   on_fatal_(std::move(status));
+}
+
+void SyncQueue::CheckInvariants() const {
+  size_t waiting = 0;
+  for (size_t i = 0; i < waiting_.size(); ++i) {
+    PartitionLog* const log = waiting_[i].log;
+    if (log == nullptr) continue;
+    ++waiting;
+    SYNOD_CHECK(place_.contains(log) && place_.at(log) == i);
+  }
+  SYNOD_CHECK_EQ(waiting, place_.size());
+  SYNOD_CHECK_LE(running_.size(), kRoundsAtOnce);
+  if (failed_) return;  // a round may have ended halfway
+  size_t running = 0;
+  for (const Round& round : running_) {
+    for (const Entry& entry : round) {
+      if (entry.log == nullptr) continue;
+      ++running;
+      SYNOD_CHECK(syncing_.contains(entry.log));
+    }
+  }
+  SYNOD_CHECK_EQ(running, syncing_.size()) << "a log is in two rounds, or in none";
 }
 
 }  // namespace synod::broker::log

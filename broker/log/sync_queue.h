@@ -45,6 +45,8 @@ class SyncQueue {
   // Rounds run and files synced since the start.
   uint64_t rounds() const { return rounds_; }
   uint64_t files() const { return files_; }
+  // Not from within a callback.
+  void CheckInvariants() const;
 
  private:
   struct Entry {

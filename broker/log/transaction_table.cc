@@ -194,6 +194,25 @@ std::vector<ProducerStatus> TransactionTable::Describe(const ProducerTable& prod
   return listed;
 }
 
+void TransactionTable::CheckInvariants(int64_t end_offset) const {
+  SYNOD_CHECK(used_ || (open_.empty() && markers_.empty() && undo_.empty()));
+  SYNOD_CHECK_EQ(first_offsets_.size(), open_.size());
+  SYNOD_CHECK(std::ranges::is_sorted(first_offsets_));
+  for (const auto& [id, open] : open_) {
+    SYNOD_CHECK_LT(open.first_offset, end_offset) << "producer " << id;
+    SYNOD_CHECK(std::ranges::binary_search(first_offsets_, open.first_offset)) << "producer " << id;
+  }
+  for (const auto& [id, marker] : markers_) SYNOD_CHECK_LT(marker.offset, end_offset) << "producer " << id;
+  int64_t next = settled_offset_;
+  for (const Undo& undo : undo_) {
+    SYNOD_CHECK_LE(next, undo.offset);
+    SYNOD_CHECK_LE(undo.stable_offset, undo.offset);
+    next = undo.offset + 1;
+  }
+  SYNOD_CHECK_LE(next, end_offset);
+  aborted_.CheckInvariants(end_offset);
+}
+
 // ---- the checkpoint ----
 
 void TransactionTable::Marker::Encode(ByteWriter* out) const {

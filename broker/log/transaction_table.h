@@ -55,6 +55,8 @@ class TransactionTable {
   std::vector<ProducerStatus> Describe(const ProducerTable& producers) const;
   const AbortedIndex& aborted() const { return aborted_; }
   AbortedIndex* mutable_aborted() { return &aborted_; }
+  // For a log that ends at `end_offset`.
+  void CheckInvariants(int64_t end_offset) const;
 
   // Only if used().
   void Encode(ByteWriter* out) const;

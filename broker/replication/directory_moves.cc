@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -138,7 +139,7 @@ absl::Status DirectoryMoves::Prepare(Partition* partition, const Move& move) {
     SYNOD_RETURN_IF_ERROR(directory->files()->SyncDirectory(storage::DirectoryOf(directory->path() + kReadyFolder)));
   }
   const absl::Status synced = partition->log()->CloseCleanly();
-  if (!synced.ok() && !log::IsShortage(synced)) source->Fail(synced);
+  if (!synced.ok() && !log::IsShortage(synced) && !log::IsBrokenInvariant(synced)) source->Fail(synced);
   SYNOD_RETURN_IF_ERROR(synced);
   SYNOD_RETURN_IF_ERROR(move.copy->Complete());
   SYNOD_RETURN_IF_ERROR(move.target->CheckMounted());

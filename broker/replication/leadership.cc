@@ -323,4 +323,20 @@ void Leadership::OnChangeNotDone(int32_t expected_version) {
   Advance();
 }
 
+void Leadership::CheckInvariants(int64_t leader_end) const {
+  SYNOD_CHECK_LE(epoch_start_, leader_end);
+  SYNOD_CHECK_LE(synced_offset_, leader_end);
+  // As a follower it may have learned a high watermark beyond what it had synced.
+  SYNOD_CHECK_LE(high_watermark_, std::max(synced_offset_, epoch_start_));
+  const auto check = [this](const cluster::PartitionState& state) {
+    SYNOD_CHECK(state.leader == (Contains(state.isr, self_) ? self_ : kNoBroker))
+        << "leader " << state.leader.value() << ", ISR " << ToString(state.isr);
+    for (const BrokerId id : state.isr) SYNOD_CHECK(std::ranges::count(state.isr, id) == 1) << ToString(state.isr);
+  };
+  check(state_);
+  if (!changing_.has_value()) return;
+  check(*changing_);
+  SYNOD_CHECK(changing_->leader_epoch == state_.leader_epoch && changing_->version == state_.version);
+}
+
 }  // namespace synod::broker::replication

@@ -108,6 +108,9 @@ class Leadership {
   };
   Removal RemovalOf(BrokerId id) const;
 
+  // For a log that ends at `leader_end`.
+  void CheckInvariants(int64_t leader_end) const;
+
  private:
   struct Follower {
     int64_t czxid = 0;           // of the life that fetched last; 0: none in this epoch

@@ -3,9 +3,12 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/log.h"
+#include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
 namespace {
@@ -56,6 +59,8 @@ int64_t Partition::ReadLimit(Isolation isolation) const {
 void Partition::FatalUnlessShortage(absl::Status status) {
   ++rewrites_;
   if (log::IsShortage(status)) return;
+  if (log::IsBrokenInvariant(status)) return Break(std::move(status));
+  log_dead_ = true;
   directory_->Fail(absl::Status(status.code(), absl::StrCat(name_.ToString(), ": ", status.message())));
 }
 
@@ -75,6 +80,59 @@ void Partition::LogInSyncChange(const std::vector<BrokerId>& before) {
   for (const BrokerId id : after) {
     if (!Contains(before, id)) LogInfo(absl::StrCat("ISR expanded (replica ", id.value(), " caught up)"), sets);
   }
+}
+
+void Partition::Sync(absl::AnyInvocable<void()> done) {
+  if (Intact()) directory_->syncs()->Sync(log_.get(), std::move(done));
+}
+
+// ---- invariants ----
+
+absl::Status Partition::Verify(int64_t high_watermark) const {
+  SYNOD_RETURN_IF_ERROR(log_->Verify());
+  const int64_t start = log_->start_offset();
+  const int64_t end = log_->end_offset();
+  SYNOD_VERIFY(start <= high_watermark && high_watermark <= end, "high watermark ", high_watermark, ", offsets ", start,
+               " to ", end);
+  return absl::OkStatus();
+}
+
+bool Partition::Intact(int64_t high_watermark) {
+  if (broken() || log_dead_) return !broken();
+  if (absl::Status status = Verify(high_watermark); !status.ok()) Break(std::move(status));
+  return !broken();
+}
+
+void Partition::Break(absl::Status why) {
+  if (broken()) return;
+  broken_ = std::move(why);
+  SLOG_ERROR(
+      "{} is offline until this broker restarts: {}. This is a bug in Synod; copy {} and report it. See docs/disks.md",
+      name_.ToString(), std::string(broken_.message()), directory_->PathOf(name_));
+  directory_->syncs()->Forget(log_.get());
+  if (surroundings_->on_broken) surroundings_->on_broken(this);
+}
+
+void Partition::CheckInvariants() const {
+  SYNOD_CHECK(!broken()) << name_.ToString() << ": " << broken_;
+  if (log_dead_) return;
+  const absl::Status verified = Verify(high_watermark_);
+  SYNOD_CHECK(verified.ok()) << name_.ToString() << ": " << verified;
+  log_->CheckInvariants();
+  directory_->syncs()->CheckInvariants();
+  SYNOD_CHECK(log_->start_offset() <= last_stable_offset() && last_stable_offset() <= high_watermark_);
+  SYNOD_CHECK_EQ(role_ == Role::kNone, leader_ == kNoBroker);
+  SYNOD_CHECK_EQ(role_ == Role::kLeader, leadership_.has_value());
+  for (size_t i = 0; i < observers_.size(); ++i) SYNOD_CHECK_EQ(observers_[i]->place_, i);
+  if (!leadership_.has_value()) {
+    SYNOD_CHECK(waits_.empty() && deletion_waits_.empty());
+    return;
+  }
+  leadership_->CheckInvariants(log_->end_offset());
+  SYNOD_CHECK_EQ(leadership_->high_watermark(), high_watermark_);
+  SYNOD_CHECK_EQ(leadership_->state().leader_epoch.value(), epoch_.value());
+  SYNOD_CHECK_LE(log_->last_epoch().value(), epoch_.value());
+  SYNOD_CHECK(waits_.empty() || waits_.begin()->first.first > high_watermark_) << "a producer was not answered";
 }
 
 // ---- roles ----
@@ -148,18 +206,19 @@ void Partition::StopLeading() {
 ErrorCode Partition::CheckLeader(int32_t asked) const {
   if (asked >= 0 && asked < epoch_.value()) return ErrorCode::kFencedLeaderEpoch;
   if (asked > epoch_.value()) return ErrorCode::kUnknownLeaderEpoch;
-  return role_ == Role::kLeader && directory_->is_open() ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
+  return role_ == Role::kLeader && directory_->is_open() && !broken() ? ErrorCode::kNone
+                                                                      : ErrorCode::kNotLeaderOrFollower;
 }
 
 log::Appended Partition::Append(const OwnedBytes& batch) {
   SYNOD_CHECK(role_ == Role::kLeader);
-  if (!directory_->is_open()) return {.error = ErrorCode::kKafkaStorageError};
+  if (!directory_->is_open() || !Intact()) return {.error = ErrorCode::kKafkaStorageError};
   return FinishAppend(log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.bytes.size());
 }
 
 log::Appended Partition::AppendMarker(const TransactionMarker& marker) {
   SYNOD_CHECK(role_ == Role::kLeader);
-  if (!directory_->is_open()) return {.error = ErrorCode::kKafkaStorageError};
+  if (!directory_->is_open() || !Intact()) return {.error = ErrorCode::kKafkaStorageError};
   return FinishAppend(log_->AppendMarker(marker, epoch_, surroundings_->clock->WallMillis()), 0);
 }
 
@@ -187,7 +246,7 @@ log::Appended Partition::FinishAppend(absl::StatusOr<log::Appended> appended, si
 }
 
 void Partition::OnSynced() {
-  if (!leadership_.has_value()) return;
+  if (!Intact() || !leadership_.has_value()) return;
   leadership_->OnSynced(own_offset());
   Settle();
 }
@@ -200,6 +259,7 @@ Partition::Wait Partition::WhenReplicated(int64_t offset, absl::AnyInvocable<voi
 }
 
 ErrorCode Partition::DeleteBelow(int64_t offset) {
+  if (!Intact()) return ErrorCode::kKafkaStorageError;
   if (offset > high_watermark_) return ErrorCode::kOffsetOutOfRange;
   if (offset <= log_->start_offset()) return ErrorCode::kNone;
   if (absl::Status status = log_->RaiseStart(offset); !status.ok()) {
@@ -223,7 +283,7 @@ int64_t Partition::low_watermark() const {
 }
 
 void Partition::Retain() {
-  if (!directory_->responsive()) return;
+  if (!directory_->responsive() || !Intact()) return;
   const int64_t start = log_->start_offset();
   const absl::StatusOr<log::DeletedSegments> deleted =
       log_->Retain(high_watermark_, surroundings_->clock->WallMillis());
@@ -244,7 +304,7 @@ void Partition::Retain() {
 }
 
 std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool followers_recopy) {
-  if (!log_->settings().compact || compaction_held_) return std::nullopt;
+  if (!log_->settings().compact || compaction_held_ || !Intact()) return std::nullopt;
   if (leadership_.has_value()) {
     log_->KeepTombstonesFrom(leadership_->SlowestFollower(/*with_offline=*/!followers_recopy));
   } else {
@@ -252,6 +312,14 @@ std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool fol
   }
   auto compaction = log_->BeginCompaction(high_watermark_, surroundings_->clock->WallMillis());
   compacting_ = compaction.has_value();
+  if (!compacting_) return compaction;
+  // The caller takes every error for one of the disk.
+  compaction->finish = [this, finish = std::move(compaction->finish)](absl::Status ran) mutable {
+    absl::Status status = Intact() ? finish(std::move(ran)) : absl::OkStatus();
+    if (!log::IsBrokenInvariant(status)) return status;
+    Break(std::move(status));
+    return absl::OkStatus();
+  };
   return compaction;
 }
 
@@ -259,6 +327,7 @@ std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool fol
 
 void Partition::Settle() {
   if (!leadership_.has_value()) return AnswerAll(ErrorCode::kNotLeaderOrFollower);
+  if (!Intact(std::max(high_watermark_, leadership_->high_watermark()))) return;
   if (leadership_->high_watermark() > high_watermark_) {
     high_watermark_ = leadership_->high_watermark();
     log_->SettleMarkers(high_watermark_);
@@ -337,7 +406,7 @@ void Partition::MaybeWantChange() {
 }
 
 std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
-  if (!leadership_.has_value() || !directory_->is_open()) return std::nullopt;
+  if (!leadership_.has_value() || !directory_->is_open() || broken()) return std::nullopt;
   const absl::Duration now = surroundings_->clock->Monotonic();
   if (leadership_->WantsToStandAlone(log_->end_offset(), now) && !ProveOldRecords()) return std::nullopt;
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log_->end_offset(), now);

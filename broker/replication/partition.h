@@ -71,8 +71,9 @@ struct Surroundings {
   const BrokerOptions* options = nullptr;
   const Clock* clock = nullptr;
   EventLog* events = nullptr;
-  absl::AnyInvocable<void(Partition*)> on_wants_change;  // its in-sync set is to be written anew
-  absl::AnyInvocable<void(Partition*)> on_moved;         // a follower: the leader is to hear anew where it stands
+  absl::AnyInvocable<void(Partition*)> on_wants_change;      // its in-sync set is to be written anew
+  absl::AnyInvocable<void(Partition*)> on_moved;             // a follower: the leader is to hear anew where it stands
+  absl::AnyInvocable<void(Partition*)> on_broken = nullptr;  // see Partition::broken; must close it, in a later turn
   // For the operators, since the start.
   struct Counts {
     uint64_t produced_bytes = 0;
@@ -131,6 +132,12 @@ class Partition {
   bool MayJoinIn(LeaderEpoch epoch) const { return epoch_ == epoch && log_->end_offset() >= leader_high_watermark_; }
   bool retired() const { return retired_; }
 
+  // ---- invariants ----
+  // One that guards stored data has failed (log/invariant.h). It serves nobody, and its files stay as they are.
+  bool broken() const { return !broken_.ok(); }
+  // With those of its log; aborts, also if broken(). Reads no file. For tests and the simulator, between tasks.
+  void CheckInvariants() const;
+
   // ---- leading: requests of clients ----
   // kNone; kNotLeaderOrFollower; kFencedLeaderEpoch, kUnknownLeaderEpoch: the asker knows an older or newer epoch than
   // this replica, leader or not. `asked` -1: it does not say.
@@ -169,7 +176,7 @@ class Partition {
   bool IsSynced() const { return own_offset() == log_->end_offset(); }
   // It is in sync and undamaged, and the leader of this epoch has confirmed that their logs agree.
   bool IsReadableFollower() const {
-    return role_ == Role::kFollower && listed_in_sync_ && agreed_in_ == epoch_ && log_->damaged_from() < 0;
+    return role_ == Role::kFollower && listed_in_sync_ && agreed_in_ == epoch_ && log_->damaged_from() < 0 && !broken();
   }
   enum class Taken : uint8_t {
     kNothing,   // nothing new
@@ -183,7 +190,7 @@ class Partition {
 
   // ---- anybody ----
   // `done` runs when everything that the log holds now is on the disk; dropped with the partition.
-  void Sync(absl::AnyInvocable<void()> done) { directory_->syncs()->Sync(log_.get(), std::move(done)); }
+  void Sync(absl::AnyInvocable<void()> done);
   // Removes what is past retention, and makes the next start quick if the log has grown.
   void Retain();
   // `followers_recopy`: every follower copies the log again if it may have missed a tombstone (B19, B20).
@@ -217,6 +224,11 @@ class Partition {
   void MaybeWantChange();
   // After a shortage the log is intact, and whoever asked tries again (B12).
   void FatalUnlessShortage(absl::Status status);
+  absl::Status Verify(int64_t high_watermark) const;
+  // Call before the log changes, or the high watermark moves to the given offset. False: it is broken().
+  bool Intact(int64_t high_watermark);
+  bool Intact() { return Intact(high_watermark_); }
+  void Break(absl::Status why);
   // Reads what the log had at the start and nobody else may have, so that damage there is known. False: a
   // shortage prevented it.
   bool ProveOldRecords();
@@ -258,6 +270,8 @@ class Partition {
   bool compacting_ = false;
   bool needs_sync_ = surroundings_->options->sync_before_ack;  // before own_offset() covers the last append
   bool retired_ = false;
+  bool log_dead_ = false;  // a disk error may have left it halfway through a change
+  absl::Status broken_;
 };
 
 }  // namespace synod::broker::replication

@@ -25,6 +25,7 @@ void Partition::CutDamage() {
 }
 
 bool Partition::TruncateTo(int64_t offset) {
+  if (!Intact()) return false;
   ++rewrites_;
   if (absl::Status status = log_->TruncateTo(offset); !status.ok())
     return FatalUnlessShortage(std::move(status)), false;
@@ -52,7 +53,7 @@ protocol::FetchRequest::Topics::Partitions Partition::NextFetch() const {
 
 Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Partitions& answer, ReceiveBuffer* buffer) {
   SYNOD_CHECK(role_ == Role::kFollower);
-  if (!directory_->is_open()) return Taken::kRefused;
+  if (!directory_->is_open() || !Intact()) return Taken::kRefused;
   const auto error = static_cast<ErrorCode>(answer.error_code);
   if (error == ErrorCode::kOffsetOutOfRange && answer.log_start_offset > log_->end_offset()) {
     // The leader has deleted what comes next here.
@@ -78,7 +79,9 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
       return FatalUnlessShortage(status), Taken::kRefused;
     if (taken == Taken::kNothing) taken = Taken::kMoved;
   }
-  high_watermark_ = std::max(high_watermark_, std::min(answer.high_watermark, log_->end_offset()));
+  // Whatever the leader says, it stays within this log.
+  high_watermark_ =
+      std::max({high_watermark_, log_->start_offset(), std::min(answer.high_watermark, log_->end_offset())});
   log_->SettleMarkers(high_watermark_);
   agreed_in_ = epoch_;
   Notify(PartitionObserver::Change::kHighWatermark);
@@ -110,6 +113,10 @@ Partition::Taken Partition::TakePurgedOffset(int64_t leader_purged, int64_t lead
 }
 
 Partition::Taken Partition::StartAnewAt(int64_t offset, const char* cause) {
+  if (offset < 0) {
+    SLOG_WARN_LIMITED("{}: leader {} sent the invalid log start offset {}", name_.ToString(), leader_.value(), offset);
+    return Taken::kRefused;
+  }
   ++rewrites_;
   LogInfo(absl::StrCat("deleting the whole log (", cause, ")"),
           absl::StrCat("offsets ", log_->start_offset(), " to ", log_->end_offset(),

@@ -61,6 +61,7 @@ struct LogHarness {
         PartitionLog::Open(&disk, path, TestTopicId(), settings, clean, now);
     if (!opened.ok()) return opened.status();
     log = *std::move(opened);
+    log->CheckInvariants();
     return absl::OkStatus();
   }
   void Open(bool clean = false) {
@@ -72,9 +73,11 @@ struct LogHarness {
     disk.SetWallMillis(now);
     absl::StatusOr<Appended> appended = log->AppendAsLeader(batch, LeaderEpoch(epoch), now);
     EXPECT_TRUE(appended.ok()) << appended.status();
+    log->CheckInvariants();
     return appended.ok() ? *appended : Appended{};
   }
   absl::Status TrySync() {
+    log->CheckInvariants();
     absl::StatusOr<PartitionLog::SyncWork> work = log->BeginSync();
     if (!work.ok()) return work.status();
     for (const auto& file : work->files) {
@@ -98,6 +101,7 @@ struct LogHarness {
     disk.Crash(&random, kind);
   }
   std::string Read(int64_t offset, int64_t limit = INT64_MAX, size_t max_bytes = 1 << 30) {
+    log->CheckInvariants();
     std::string out;
     absl::StatusOr<size_t> got = log->Read(offset, limit, max_bytes, true, &out);
     EXPECT_TRUE(got.ok()) << got.status();
