@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -163,6 +164,14 @@ void DirectoryMoves::Switch(Partition* partition, LogDirectory* target) {
   const bool whole = log.ok() && (*log)->end_offset() == partition->log()->end_offset();
   if (whole) partition->ReplaceLog(target, *std::move(log));
   parts_.on_switched(partition, !whole);
+}
+
+void DirectoryMoves::CheckInvariants() const {
+  for (const auto& [name, move] : moves_) {
+    const Partition* const partition = parts_.find(name);
+    SYNOD_CHECK(partition != nullptr && partition->directory() != move.target) << name.ToString();
+    SYNOD_CHECK(stepping_.contains(move.target)) << "nothing advances the move of " << name.ToString();
+  }
 }
 
 }  // namespace synod::broker::replication

@@ -15,6 +15,7 @@
 namespace synod::broker::replication {
 
 // Each target receives one replica at a time, on its worker. Loop thread only.
+// Invariant: a replica that moves is hosted in another directory than its target, and that target has a step pending.
 class DirectoryMoves {
  public:
   // None is null; all outlive the object.
@@ -45,6 +46,8 @@ class DirectoryMoves {
   void Resume();
   void Stop() { scope_.Cancel(); }
   const std::map<TopicPartition, Move>& all() const { return moves_; }
+
+  void CheckInvariants() const;
 
  private:
   void Step(LogDirectory* target);

@@ -23,6 +23,7 @@ class LogDirectories {
 
   auto begin() const { return all_.begin(); }
   auto end() const { return all_.end(); }
+  size_t size() const { return all_.size(); }
   size_t open_count() const;
   bool all_open() const { return open_count() == all_.size(); }
   // Null: it is not in log.dirs.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "coordinator/base/check.h"
+
 namespace synod::broker::replication {
 
 void OfflineReplicas::OnClosed(const Partition& partition) {
@@ -23,6 +25,12 @@ OfflineReplicas::Closed OfflineReplicas::LastClosed(const TopicPartition& name, 
   return closed != closed_.end() && closed->second.id == id ? closed->second : Closed();
 }
 
+bool OfflineReplicas::ClosedInThisEpoch(const TopicPartition& name) const {
+  const cluster::PartitionInfo* const info = parts_.image->partition(name);
+  return info != nullptr && info->state.has_value() && parts_.image->trusted(name) &&
+         info->state->leader_epoch == LastClosed(name, parts_.image->topic(name.topic)->id).epoch;
+}
+
 void OfflineReplicas::Add(const TopicPartition& name, const TopicId& id) {
   if (std::exchange(offline_[name], id) != id) ReportSoon();
 }
@@ -37,7 +45,7 @@ cluster::DiskReport OfflineReplicas::Report() const {
     if (!directory->is_open() || directory->slow()) report.directories[directory->path()] = directory->state();
   }
   for (const auto& [name, id] : offline_) report.offline[id].insert(name.partition);
-  parts_.for_each([&report](const Partition* partition) {
+  parts_.hosted->ForEach([&report](const Partition* partition) {
     if (partition->directory()->slow()) report.slow[partition->topic_id()].insert(partition->name().partition);
   });
   return report;
@@ -49,6 +57,12 @@ void OfflineReplicas::ReportSoon() {
     report_due_ = false;
     parts_.on_report(Report());
   }));
+}
+
+void OfflineReplicas::CheckInvariants() const {
+  for (const auto& [name, closed] : closed_)
+    SYNOD_CHECK(!closed.must_exist || parts_.hosted->Find(name) == nullptr)
+        << name.ToString() << " is closed and hosted";
 }
 
 }  // namespace synod::broker::replication

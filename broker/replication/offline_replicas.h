@@ -8,12 +8,14 @@
 #include <utility>
 
 #include "broker/cluster/cluster_image.h"
+#include "broker/replication/hosted_replicas.h"
 #include "broker/replication/log_directories.h"
 #include "broker/replication/partition.h"
 
 namespace synod::broker::replication {
 
-// Loop thread only.
+// Owned by Replicas. Loop thread only.
+// Invariant: a replica that a failure closed with records it had reported is not hosted until it is opened again.
 class OfflineReplicas {
  public:
   // A replica at the moment when a failure closed it.
@@ -26,8 +28,9 @@ class OfflineReplicas {
   // None is null but `on_report`; all outlive the object.
   struct Parts {
     Executor* loop = nullptr;
+    const cluster::ClusterImage* image = nullptr;
     const LogDirectories* directories = nullptr;
-    std::function<void(const std::function<void(Partition*)>&)> for_each;
+    const HostedReplicas* hosted = nullptr;
     std::function<void(const cluster::DiskReport&)> on_report;
   };
   explicit OfflineReplicas(Parts parts) : parts_(std::move(parts)) {}
@@ -36,6 +39,8 @@ class OfflineReplicas {
   void OnOpened(const TopicPartition& name);
   // The defaults if it was never closed.
   Closed LastClosed(const TopicPartition& name, const TopicId& id) const;
+  // A failure closed the replica in the leader epoch that the image shows.
+  bool ClosedInThisEpoch(const TopicPartition& name) const;
   // False: there was nothing to forget.
   bool ForgetClosed(const TopicPartition& name) { return closed_.erase(name) > 0; }
 
@@ -49,6 +54,8 @@ class OfflineReplicas {
   cluster::DiskReport Report() const;
   // Calls `on_report` in a moment, once for many changes.
   void ReportSoon();
+
+  void CheckInvariants() const;
 
  private:
   const Parts parts_;

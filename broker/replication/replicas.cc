@@ -4,71 +4,53 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "broker/cluster/features.h"
-#include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
-namespace {
-
-// The leader that the state names, alive in the life in which it was elected.
-bool LeaderIsRegistered(const cluster::ClusterImage& image, const cluster::PartitionState& state) {
-  const cluster::BrokerInfo* leader = image.broker(state.leader);
-  auto elected = state.registrations.find(state.leader);
-  return leader != nullptr && elected != state.registrations.end() && leader->registration == elected->second;
-}
-
-}  // namespace
-
-bool Replicas::Names(const cluster::PartitionInfo& info, BrokerId id) {
-  if (Contains(info.replicas, id)) return true;
-  return info.state.has_value() && (info.state->leader == id || Contains(info.state->isr, id));
-}
 
 Replicas::Replicas(Parts parts)
     : parts_(std::move(parts)),
-      config_(parts_.options, parts_.image),
-      deadlines_(parts_.clock, parts_.loop),
       surroundings_{.options = parts_.options,
                     .clock = parts_.clock,
                     .events = &events_,
                     .on_wants_change = [this](Partition* partition) { in_sync_changes_.Add(partition->name()); },
-                    .on_moved = [this](Partition* partition) { SetFetcher(partition, /*tell_anew=*/true); }},
+                    .on_moved = [this](Partition* partition) { fetchers_.Update(partition, /*tell_anew=*/true); }},
       in_sync_changes_(parts_.store, parts_.image, parts_.loop, parts_.options->isr_change_interval,
-                       [this](const TopicPartition& name) { return Find(name.topic, name.partition); }),
+                       [this](const TopicPartition& name) { return hosted_.Find(name); }),
       directories_({.options = parts_.options,
                     .clock = parts_.clock,
                     .loop = parts_.loop,
                     .image = parts_.image,
                     .on_journal_synced = std::bind_front(&Replicas::OnJournalSynced, this),
-                    .may_go_offline = std::bind_front(&Replicas::MayGoOffline, this),
-                    .on_offline = std::bind_front(&Replicas::OnOffline, this),
-                    .on_reopened =
-                        [this] {
-                          directories_.Reconcile();
-                          for (const TopicPartition& name : offline_.TakeSuspects()) Update(name);
-                          ReopenAfter({});
-                        },
+                    .may_go_offline = std::bind_front(&DiskFailures::MayGoOffline, &disk_failures_),
+                    .on_offline = std::bind_front(&DiskFailures::OnOffline, &disk_failures_),
+                    .on_reopened = std::bind_front(&DiskFailures::OnReopened, &disk_failures_),
                     .on_speed_changed = [this] { offline_.ReportSoon(); }},
                    parts_.volumes),
-      offline_({parts_.loop, &directories_, std::bind_front(&Replicas::ForEach, this), parts_.on_disk_report}),
+      offline_({parts_.loop, parts_.image, &directories_, &hosted_, parts_.on_disk_report}),
       moves_({parts_.options, parts_.clock, parts_.loop, parts_.image, &directories_,
-              [this](const TopicPartition& name) { return Find(name.topic, name.partition); },
-              [this](Partition* partition, bool failed) {
-                const TopicPartition name = partition->name();
-                if (failed) TakeOffline(partition);
-                offline_.ReportSoon();
-                Update(name);
-              }}),
-      reporter_({parts_.options->id, parts_.loop, parts_.store, parts_.image, &directories_, &registration_,
-                 [this] { return complete_ && !closed_ && KnowsAllLogs() && !removal_postponed_; },
-                 std::bind_front(&Replicas::DescribeLog, this)}),
-      quarantine_reporter_(
-          {parts_.options->id, parts_.loop, parts_.store, parts_.image, &directories_, &registration_}),
-      lost_(parts_.options, parts_.store, parts_.image, parts_.loop, [this](const TopicPartition& name) {
-        if (!closed_) Update(name);
-      }) {}
+              [this](const TopicPartition& name) { return hosted_.Find(name); },
+              std::bind_front(&Replicas::OnSwitched, this)}),
+      history_({parts_.options->id, parts_.loop, parts_.store, parts_.image, &progress_, &directories_, &hosted_,
+                &events_, [this] { return complete_ && !closed_ && opener_.KnowsAllLogs() && !remover_.postponed(); }}),
+      remover_({parts_.options->id, parts_.loop, parts_.store, parts_.image, &progress_, &directories_, &hosted_,
+                &offline_, &history_}),
+      lost_(parts_.options, parts_.store, parts_.image, parts_.loop,
+            [this](const TopicPartition& name) {
+              if (!closed_) Update(name);
+            }),
+      hosted_(parts_.options, parts_.image),
+      fetchers_({parts_.options, parts_.clock, parts_.loop, &deadlines_, &follower_throttle_, parts_.fetches, &events_},
+                &progress_),
+      roles_({parts_.options->id, parts_.image, &progress_, &hosted_, &fetchers_}),
+      opener_({&surroundings_, parts_.image, &progress_, &directories_, &hosted_, &offline_, &lost_, &remover_, &moves_,
+               &fetchers_}),
+      clean_close_({&deadlines_, &directories_, std::bind_front(&HostedReplicas::ForEach, &hosted_),
+                    [this] { return opener_.postponed().empty(); }}),
+      disk_failures_({parts_.image, &progress_, &deadlines_, &directories_, &hosted_, &offline_, &opener_,
+                      &clean_close_, parts_.on_fatal, std::bind_front(&Replicas::Update, this), [this] {
+                        if (complete_) OnImageComplete();
+                      }}) {}
 
 Replicas::~Replicas() {
   closed_ = true;
@@ -78,13 +60,7 @@ Replicas::~Replicas() {
 absl::Status Replicas::Start() {
   SYNOD_RETURN_IF_ERROR(directories_.Start());
   for (const auto& directory : directories_) {
-    const auto for_each = [this, own = directory.get()](const Upkeep::Visit& visit) {
-      for (const auto& [name, topic] : topics_) {
-        for (const auto& partition : topic.partitions) {
-          if (partition != nullptr && partition->directory() == own) visit(partition);
-        }
-      }
-    };
+    const auto for_each = std::bind_front(&HostedReplicas::ForEachIn, &hosted_, directory.get());
     upkeep_.push_back(std::make_unique<Upkeep>(Upkeep::Parts{parts_.options, parts_.clock, parts_.loop, directory.get(),
                                                              for_each, [this] { RetryPostponed(); }, parts_.image}));
     upkeep_.back()->Start();
@@ -94,62 +70,46 @@ absl::Status Replicas::Start() {
 
 void Replicas::CloseCleanly(absl::AnyInvocable<void(absl::Status)> done) {
   closed_ = true;
-  fetchers_.clear();
-  fetched_from_.clear();
+  fetchers_.Clear();
   moves_.Stop();
+  disk_failures_.Stop();
   for (const auto& upkeep : upkeep_) upkeep->Stop();
   clean_close_.Start(std::move(done));
 }
 
-Partition* Replicas::Find(std::string_view topic, int32_t partition) const {
-  auto found = topics_.find(topic);
-  if (found == topics_.end() || partition < 0) return nullptr;
-  const auto& partitions = found->second.partitions;
-  return static_cast<size_t>(partition) < partitions.size() ? partitions[static_cast<size_t>(partition)].get()
-                                                            : nullptr;
-}
-
-Partition* Replicas::Find(const TopicId& topic, int32_t partition) const {
-  auto found = by_id_.find(std::pair(topic, partition));
-  return found == by_id_.end() ? nullptr : found->second;
-}
-
-void Replicas::ForEach(const std::function<void(Partition*)>& visit) const {
-  for (const auto& [name, topic] : topics_) {
-    for (const auto& partition : topic.partitions) {
-      if (partition != nullptr) visit(partition.get());
-    }
-  }
+void Replicas::CheckInvariants() const {
+  hosted_.CheckInvariants();
+  fetchers_.CheckInvariants(hosted_);
+  opener_.CheckInvariants();
+  moves_.CheckInvariants();
+  offline_.CheckInvariants();
+  if (closed_) return;
+  roles_.CheckInvariants();
+  history_.CheckInvariants();
 }
 
 // ---- following the cluster ----
 
-bool Replicas::ImageIsComplete() const {
-  return registration_.czxid > 0 && parts_.image->zxid() >= std::max(registration_.czxid, newest_zxid_) &&
-         !parts_.image->cluster_id_lost();
-}
-
 void Replicas::OnRegistered(const Registration& registration) {
   if (closed_) return;
-  registration_ = registration;
-  fetchers_.clear();
-  fetched_from_.clear();
+  progress_.OnRegistered(registration);
+  fetchers_.Clear();
   lost_.OnRegistered(registration);
   complete_ = false;
-  ImageIsComplete() ? OnImageComplete() : UpdateAll();
+  progress_.complete() ? OnImageComplete() : UpdateAll();
 }
 
 void Replicas::OnImage(const cluster::ImageDelta& delta) {
   if (closed_) return;
-  newest_zxid_ = std::max(newest_zxid_, parts_.image->zxid());
-  if (!ImageIsComplete()) {
+  progress_.OnImage();
+  if (!progress_.complete()) {
     complete_ = false;
   } else if (!complete_) {
     OnImageComplete();
   }
   UpdateChanged(delta);
-  reporter_.OnImage(delta);
-  if (complete_) UpdateQuarantine(delta.quarantine || !delta.topics.empty());
+  history_.reporter()->OnImage(delta);
+  if (complete_) remover_.UpdateQuarantine(delta.quarantine || !delta.topics.empty());
 }
 
 void Replicas::UpdateChanged(const cluster::ImageDelta& delta) {
@@ -166,231 +126,128 @@ void Replicas::UpdateChanged(const cluster::ImageDelta& delta) {
     const cluster::PartitionInfo* info = parts_.image->partition(partition->name());
     if (info == nullptr) return;
     const bool touched = std::any_of(delta.brokers.begin(), delta.brokers.end(),
-                                     [info](BrokerId broker) { return Names(*info, broker); });
+                                     [info](BrokerId broker) { return ListsBroker(*info, broker); });
     if (touched) concerned.push_back(partition->name());
   });
   for (const TopicPartition& partition : concerned) Update(partition);
   // A request to a broker that died without a word would stand in the way of its next life.
-  for (BrokerId broker : delta.brokers) {
-    auto fetcher = fetchers_.find(broker);
-    if (fetcher != fetchers_.end() && fetcher->second->empty()) fetchers_.erase(fetcher);
-  }
+  for (BrokerId broker : delta.brokers) fetchers_.DropIfIdle(broker);
 }
 
 void Replicas::OnImageComplete() {
   complete_ = true;
-  if (!first_partition_counts_.has_value()) {
-    first_partition_counts_.emplace();
-    for (const auto& [name, topic] : parts_.image->topics())
-      first_partition_counts_->emplace(topic.id, topic.partitions.size());
-  }
+  opener_.OnImageComplete();
   UpdateAll();
-  RemoveStrayDirectories();
-  UpdateQuarantine(/*image_changed=*/true);
-  reporter_.ExamineAll();
+  remover_.RemoveStrays();
+  remover_.UpdateQuarantine(/*image_changed=*/true);
+  history_.reporter()->ExamineAll();
   moves_.Resume();
 }
 
 void Replicas::UpdateAll() {
   std::set<std::string> names;
   for (const auto& [name, topic] : parts_.image->topics()) names.insert(name);
-  for (const auto& [name, topic] : topics_) names.insert(name);
+  for (const auto& [name, topic] : hosted_.topics()) names.insert(name);
   for (const std::string& name : names) UpdateTopic(name);
 }
 
 void Replicas::UpdateTopic(const std::string& name) {
   const cluster::TopicInfo* info = parts_.image->topic(name);
   size_t partitions = info == nullptr ? 0 : info->partitions.size();
-  if (auto hosted = topics_.find(name); hosted != topics_.end()) {
-    hosted->second.settings = SettingsOf(name);
-    for (const auto& partition : hosted->second.partitions) {
-      if (partition != nullptr) partition->log()->SetSettings(hosted->second.settings);
-    }
+  hosted_.UpdateSettings(name);
+  if (auto hosted = hosted_.topics().find(name); hosted != hosted_.topics().end())
     partitions = std::max(partitions, hosted->second.partitions.size());
-  }
   for (size_t i = 0; i < partitions; ++i) Update({name, static_cast<int32_t>(i)});
 }
 
 void Replicas::Update(const TopicPartition& name) {
   const cluster::TopicInfo* topic = parts_.image->topic(name.topic);
   const cluster::PartitionInfo* info = parts_.image->partition(name);
-  Partition* hosted = Find(name.topic, name.partition);
-  const bool wanted = info != nullptr && Names(*info, parts_.options->id);
+  Partition* hosted = hosted_.Find(name);
+  const bool wanted = info != nullptr && ListsBroker(*info, parts_.options->id);
   if (!wanted) offline_.Remove(name);
   if (hosted != nullptr && (!wanted || topic->id != hosted->topic_id())) {
     // An image that is older than this replica says nothing of it.
-    if (!ImageIsComplete()) return hosted->Rest(), StopFetching(hosted);
+    if (!progress_.complete()) return roles_.Rest(hosted);
     // The leader of this epoch may still count on what this replica has reported, and add it to the in-sync set (B21).
     const bool reported = info != nullptr && topic->id == hosted->topic_id() && parts_.image->trusted(name) &&
                           info->state.has_value() && hosted->MayJoinIn(info->state->leader_epoch);
-    if (reported || ClosedInThisEpoch(name)) return hosted->Rest(), StopFetching(hosted);
+    if (reported || offline_.ClosedInThisEpoch(name)) return roles_.Rest(hosted);
     Drop(name);
     hosted = nullptr;
   }
-  if (!wanted && ImageIsComplete() && !ClosedInThisEpoch(name) && offline_.ForgetClosed(name))
-    removal_postponed_ = true;
-  const bool trusted = info != nullptr && Trusts(name, topic->id);
+  if (!wanted && progress_.complete() && !offline_.ClosedInThisEpoch(name) && offline_.ForgetClosed(name))
+    remover_.Postpone();
+  const bool trusted = info != nullptr && history_.Trusts(name, topic->id);
   if (!wanted) return lost_.Forget(name);
   if (!trusted) return Suspend(name, topic->id);
-  if (hosted == nullptr) hosted = Create(name, topic->id);
-  const auto left_out = [&] {
-    return hosted != nullptr && hosted->log()->end_offset() > 0 &&
-           LeftOut(name, topic->id, hosted->log()->last_epoch());
-  };
-  if (left_out() && ImageIsComplete()) {
+  if (hosted == nullptr) hosted = opener_.Open(name, topic->id);
+  const auto left_out = [&] { return hosted != nullptr && history_.LeftOut(*hosted); };
+  if (left_out() && progress_.complete()) {
     Drop(name);
-    hosted = Create(name, topic->id);
-    if (left_out()) postponed_.insert(name);
+    hosted = opener_.Open(name, topic->id);
+    if (left_out()) opener_.Postpone(name);
   }
   if (left_out()) return Suspend(name, topic->id);
   if (hosted == nullptr) return;
-  hosted->log()->SetSettings(topics_.find(name.topic)->second.settings);
-  Journal(name, topic->id);
+  hosted->log()->SetSettings(*hosted_.SettingsOf(name.topic));
+  history_.Journal(name, topic->id);
   // Followers may have records of this epoch that the log lost. While it is offline, the controller begins another.
-  if (ClosedInThisEpoch(name) && info->state->leader == parts_.options->id) return hosted->Rest(), StopFetching(hosted);
+  if (offline_.ClosedInThisEpoch(name) && info->state->leader == parts_.options->id) return roles_.Rest(hosted);
   offline_.Remove(name);
   // A delayed write of the leader may bring an earlier life of this broker into the in-sync set.
-  if (lost_.MustWait(name, topic->id)) return hosted->Rest(), StopFetching(hosted);
-  SetRole(hosted, *info);
+  if (lost_.MustWait(name, topic->id)) return roles_.Rest(hosted);
+  roles_.Set(hosted, *info);
   if (hosted->log()->end_offset() == 0) return lost_.OnEmpty(name);
   if (hosted->high_watermark() == 0) lost_.OnUncommitted(name);
 }
 
-void Replicas::SetRole(Partition* partition, const cluster::PartitionInfo& info) {
-  const LeaderEpoch epoch = partition->epoch();
-  const int64_t end = partition->log()->end_offset();
-  const std::optional<cluster::PartitionState>& state = info.state;
-  // An unassigned member of the in-sync set reports nothing in a new epoch, or it could not erase its log in it (B21).
-  const auto about_to_be_removed = [&] {
-    return epoch != state->leader_epoch && !Contains(info.replicas, parts_.options->id) &&
-           Contains(info.replicas, state->leader);
-  };
-  if (!state.has_value() || state->leader == kNoBroker || registration_.czxid == 0) {
-    partition->Rest();
-  } else if (state->leader_epoch < partition->log()->last_epoch()) {
-    // The znode was removed or restored. Its leader may lack records, and batches of its epoch would read as damaged.
-    if (ImageIsComplete()) {
-      SLOG_ERROR(
-          "{} is offline: its state znode has leader epoch {}, but its log has the later epoch {}. See \"Quarantine\" "
-          "in docs/runbooks.md",
-          partition->name().ToString(), state->leader_epoch.value(), partition->log()->last_epoch().value());
-    }
-    partition->Rest();
-  } else if (state->leader == parts_.options->id) {
-    // What was given to an earlier life of this broker is not its own any more: others may have gone on since (B3).
-    auto elected = state->registrations.find(state->leader);
-    const bool mine = elected != state->registrations.end() && elected->second == registration_;
-    if (mine) StopFetching(partition);
-    mine ? Lead(partition, info) : partition->Rest();
-  } else if (LeaderIsRegistered(*parts_.image, *state) && !about_to_be_removed()) {
-    partition->Follow(*state);
-  } else {
-    partition->Rest();
-  }
-  // Follow may have truncated corrupt records, and then the answer to a fetch in flight would leave a gap.
-  SetFetcher(partition, partition->epoch() != epoch || partition->log()->end_offset() != end);
+void Replicas::Suspend(const TopicPartition& name, const TopicId& topic_id) {
+  Partition* const hosted = hosted_.Find(name);
+  if (hosted == nullptr) return opener_.OpenSuspended(name, topic_id);
+  roles_.Rest(hosted);
+  hosted->log()->SetSettings(WithoutCleanup(hosted->log()->settings()));
 }
 
-Assignment Replicas::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {
-  Assignment assignment{.replicas = info.replicas, .slow = info.slow};
-  auto add = [&](BrokerId id) {
-    const cluster::BrokerInfo* broker = parts_.image->broker(id);
-    if (broker == nullptr || Contains(info.offline, id) ||
-        !assignment.registered.emplace(id, broker->registration).second)
-      return;
-    if (broker->leaving) assignment.leaving.push_back(id);
-  };
-  for (BrokerId id : info.replicas) add(id);
-  for (BrokerId id : info.state->isr) add(id);
-  // Those that are still to join count once they are in: copying a partition must not stop it.
-  assignment.min_insync_replicas = cluster::MinInsyncReplicas(topics_.find(partition.name().topic)->second.settings,
-                                                              info.replicas.size() - info.adding.size());
-  return assignment;
+void Replicas::Drop(const TopicPartition& name) {
+  events_.Add({name.ToString(), "replica removed from this broker", "the cluster metadata does not assign it here"});
+  const std::shared_ptr<Partition> partition = opener_.Close(name);
+  if (partition->directory()->slow()) offline_.ReportSoon();
+  remover_.Remove(*partition);
 }
 
-void Replicas::SetFetcher(Partition* partition, bool tell_anew) {
-  if (partition->role() != Partition::Role::kFollower) return StopFetching(partition);
-  const BrokerId leader = partition->leader();
-  auto now = fetched_from_.find(partition);
-  if (now != fetched_from_.end() && now->second == leader && !tell_anew) return;
-  if (now != fetched_from_.end() && now->second != leader) StopFetching(partition);
-  std::unique_ptr<Fetcher>& fetcher = fetchers_[leader];
-  if (fetcher == nullptr) {
-    fetcher = std::make_unique<Fetcher>(Fetcher::Parts{.options = parts_.options,
-                                                       .clock = parts_.clock,
-                                                       .loop = parts_.loop,
-                                                       .deadlines = &deadlines_,
-                                                       .throttle = &follower_throttle_,
-                                                       .source = parts_.fetches,
-                                                       .events = &events_},
-                                        leader, registration_.czxid);
-  }
-  fetched_from_[partition] = leader;
-  fetcher->Add(partition);
+void Replicas::OnJournalSynced(const ReplicaJournal::Key& key) {
+  const Partition* const partition = Find(key.first, key.second);
+  if (closed_ || partition == nullptr || partition->directory()->journal()->Synced(key).leader != parts_.options->id)
+    return;
+  Update(TopicPartition(partition->name()));
 }
 
-void Replicas::StopFetching(Partition* partition) {
-  auto now = fetched_from_.find(partition);
-  if (now == fetched_from_.end()) return;
-  fetchers_[now->second]->Remove(partition);
-  fetched_from_.erase(now);
-}
-
-// ---- failed log directories ----
-
-bool Replicas::MayGoOffline(const absl::Status& why) {
-  // An older controller would ignore the report, and a start that can open nothing should say so at once (D14).
-  const bool may = registration_.czxid == 0 ? directories_.open_count() > 1
-                                            : cluster::IsInForce(*parts_.image, cluster::kLogDirsFeature);
-  if (!may) parts_.on_fatal(why);
-  return may;
-}
-
-void Replicas::OnOffline(LogDirectory* directory) {
-  std::vector<Partition*> concerned;
-  ForEach([&](Partition* partition) {
-    if (partition->directory() == directory) concerned.push_back(partition);
-  });
-  for (Partition* const partition : concerned) TakeOffline(partition);
+void Replicas::OnSwitched(Partition* partition, bool failed) {
+  const TopicPartition name = partition->name();
+  if (failed) disk_failures_.TakeOffline(partition);
   offline_.ReportSoon();
-}
-
-void Replicas::TakeOffline(Partition* partition) {
-  offline_.OnClosed(*partition);
-  clean_close_.StopWaitingFor(partition);
-  Detach(partition->name());
-}
-
-void Replicas::ReopenAfter(const TopicPartition& previous) {
-  if (closed_) return;
-  const auto next = offline_.all().upper_bound(previous);
-  if (next == offline_.all().end()) {
-    if (complete_) OnImageComplete();
-    return offline_.ReportSoon();
-  }
-  const TopicPartition name = next->first;
   Update(name);
-  deadlines_.After(absl::Milliseconds(1), [this, name] { ReopenAfter(name); });
 }
 
-bool Replicas::ClosedInThisEpoch(const TopicPartition& name) const {
-  const cluster::PartitionInfo* const info = parts_.image->partition(name);
-  return info != nullptr && info->state.has_value() && parts_.image->trusted(name) &&
-         info->state->leader_epoch == offline_.LastClosed(name, parts_.image->topic(name.topic)->id).epoch;
-}
-
-bool Replicas::KnowsAllLogs() const {
-  return postponed_.empty() && directories_.all_open() &&
-         std::ranges::all_of(offline_.all(), [this](const auto& replica) {
-           return Find(replica.second, replica.first.partition) != nullptr;
-         });
+void Replicas::RetryPostponed() {
+  if (!progress_.complete()) return;
+  const size_t unassigned = opener_.ForgetUnassigned();
+  if (remover_.TakePostponed() || unassigned > 0) remover_.RemoveStrays();
+  for (const TopicPartition& name : std::set<TopicPartition>(opener_.postponed())) Update(name);
+  for (const auto& directory : directories_) {
+    if (opener_.KnowsAllLogs()) directory->contents()->high_watermarks.clear();
+    if (directory->responsive()) directory->quarantine()->RetryUnread();
+  }
+  history_.reporter()->ExamineReported();
+  remover_.UpdateQuarantine(/*image_changed=*/false);
 }
 
 ErrorCode Replicas::Move(const TopicPartition& name, const std::string& path) {
   LogDirectory* const target = directories_.Find(path);
   if (target == nullptr) return ErrorCode::kLogDirNotFound;
   if (!target->is_open() || offline_.all().contains(name)) return ErrorCode::kKafkaStorageError;
-  if (Partition* const partition = Find(name.topic, name.partition)) return moves_.Start(partition, target);
+  if (Partition* const partition = hosted_.Find(name)) return moves_.Start(partition, target);
   // kafka-reassign-partitions asks again until the reassignment has brought the replica here.
   if (parts_.image->partition(name) != nullptr) directories_.Prefer(name, target);
   return ErrorCode::kReplicaNotAvailable;

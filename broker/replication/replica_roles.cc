@@ -1,0 +1,110 @@
+#include "broker/replication/replica_roles.h"
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/cluster/topic_config.h"
+#include "coordinator/base/check.h"
+#include "coordinator/base/log.h"
+
+namespace synod::broker::replication {
+namespace {
+
+// The leader that the state names, alive in the life in which it was elected.
+bool LeaderIsRegistered(const cluster::ClusterImage& image, const cluster::PartitionState& state) {
+  const cluster::BrokerInfo* leader = image.broker(state.leader);
+  auto elected = state.registrations.find(state.leader);
+  return leader != nullptr && elected != state.registrations.end() && leader->registration == elected->second;
+}
+
+}  // namespace
+
+void ReplicaRoles::Set(Partition* partition, const cluster::PartitionInfo& info) {
+  const LeaderEpoch epoch = partition->epoch();
+  const int64_t end = partition->log()->end_offset();
+  const std::optional<cluster::PartitionState>& state = info.state;
+  // An unassigned member of the in-sync set reports nothing in a new epoch, or it could not erase its log in it (B21).
+  const auto about_to_be_removed = [&] {
+    return epoch != state->leader_epoch && !Contains(info.replicas, parts_.self) &&
+           Contains(info.replicas, state->leader);
+  };
+  if (!state.has_value() || state->leader == kNoBroker || parts_.progress->registration().czxid == 0) {
+    partition->Rest();
+  } else if (state->leader_epoch < partition->log()->last_epoch()) {
+    // The znode was removed or restored. Its leader may lack records, and batches of its epoch would read as damaged.
+    if (parts_.progress->complete()) {
+      SLOG_ERROR(
+          "{} is offline: its state znode has leader epoch {}, but its log has the later epoch {}. See \"Quarantine\" "
+          "in docs/runbooks.md",
+          partition->name().ToString(), state->leader_epoch.value(), partition->log()->last_epoch().value());
+    }
+    partition->Rest();
+  } else if (state->leader == parts_.self) {
+    // What was given to an earlier life of this broker is not its own any more: others may have gone on since (B3).
+    auto elected = state->registrations.find(state->leader);
+    const bool mine = elected != state->registrations.end() && elected->second == parts_.progress->registration();
+    if (mine) parts_.fetchers->Remove(partition);
+    mine ? Lead(partition, info) : partition->Rest();
+  } else if (LeaderIsRegistered(*parts_.image, *state) && !about_to_be_removed()) {
+    partition->Follow(*state);
+  } else {
+    partition->Rest();
+  }
+  // Follow may have truncated corrupt records, and then the answer to a fetch in flight would leave a gap.
+  parts_.fetchers->Update(partition, partition->epoch() != epoch || partition->log()->end_offset() != end);
+}
+
+void ReplicaRoles::Rest(Partition* partition) {
+  partition->Rest();
+  parts_.fetchers->Remove(partition);
+}
+
+void ReplicaRoles::Lead(Partition* partition, const cluster::PartitionInfo& info) {
+  const cluster::JournalEntry& synced =
+      partition->directory()->journal()->Synced({partition->topic_id(), partition->name().partition});
+  Assignment assignment = AssignmentOf(*partition, info);
+  assignment.journaled = synced.epoch == info.state->leader_epoch && synced.leader == parts_.self;
+  if (assignment.journaled)
+    std::erase_if(assignment.replicas, [&synced](BrokerId id) { return !Contains(synced.witnesses, id); });
+  partition->Lead(*info.state, std::move(assignment));
+}
+
+Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {
+  Assignment assignment{.replicas = info.replicas, .slow = info.slow};
+  auto add = [&](BrokerId id) {
+    const cluster::BrokerInfo* broker = parts_.image->broker(id);
+    if (broker == nullptr || Contains(info.offline, id) ||
+        !assignment.registered.emplace(id, broker->registration).second)
+      return;
+    if (broker->leaving) assignment.leaving.push_back(id);
+  };
+  for (BrokerId id : info.replicas) add(id);
+  for (BrokerId id : info.state->isr) add(id);
+  // Those that are still to join count once they are in: copying a partition must not stop it.
+  assignment.min_insync_replicas = cluster::MinInsyncReplicas(*parts_.hosted->SettingsOf(partition.name().topic),
+                                                              info.replicas.size() - info.adding.size());
+  return assignment;
+}
+
+void ReplicaRoles::CheckInvariants() const {
+  parts_.hosted->ForEach([this](const Partition* partition) {
+    if (partition->role() == Partition::Role::kNone) return;
+    const TopicPartition& name = partition->name();
+    const cluster::PartitionInfo* const info = parts_.image->partition(name);
+    SYNOD_CHECK(info != nullptr && info->state.has_value() && parts_.image->trusted(name))
+        << name.ToString() << " acts without a trusted state";
+    const cluster::PartitionState& state = *info->state;
+    SYNOD_CHECK(partition->epoch() == state.leader_epoch && partition->leader() == state.leader)
+        << name.ToString() << " acts on another state than the image's";
+    if (partition->role() == Partition::Role::kFollower) {
+      SYNOD_CHECK(parts_.fetchers->IsFetched(partition)) << name.ToString() << " follows, but is not fetched";
+      return;
+    }
+    const auto elected = state.registrations.find(parts_.self);
+    SYNOD_CHECK(elected != state.registrations.end() && elected->second == parts_.progress->registration())
+        << name.ToString() << " leads under an earlier registration";
+  });
+}
+
+}  // namespace synod::broker::replication

@@ -1,0 +1,44 @@
+// Makes a hosted replica lead, follow or rest, as its partition's state says (B3, B21, K10).
+#pragma once
+
+#include "broker/cluster/cluster_image.h"
+#include "broker/model/ids.h"
+#include "broker/replication/fetchers.h"
+#include "broker/replication/hosted_replicas.h"
+#include "broker/replication/image_progress.h"
+#include "broker/replication/partition.h"
+
+namespace synod::broker::replication {
+
+// Owned by Replicas. Loop thread only. The roles themselves are kept in the partitions.
+// Invariant: a replica leads or follows only in the leader epoch of the image's state, and only if that is trusted.
+// It leads only under the present registration, and is fetched whenever it follows.
+class ReplicaRoles {
+ public:
+  // None is null; all outlive the object.
+  struct Parts {
+    BrokerId self;
+    const cluster::ClusterImage* image = nullptr;
+    const ImageProgress* progress = nullptr;
+    const HostedReplicas* hosted = nullptr;
+    Fetchers* fetchers = nullptr;
+  };
+  explicit ReplicaRoles(const Parts& parts) : parts_(parts) {}
+
+  // REQUIRES: `info` is trusted.
+  void Set(Partition* partition, const cluster::PartitionInfo& info);
+  // It neither leads nor follows, whatever the state says.
+  void Rest(Partition* partition);
+
+  // They hold until the broker begins to close.
+  void CheckInvariants() const;
+
+ private:
+  // Leads at once, but commits records and admits a replica only when the journal on the disk says so (K10).
+  void Lead(Partition* partition, const cluster::PartitionInfo& info);
+  Assignment AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const;
+
+  const Parts parts_;
+};
+
+}  // namespace synod::broker::replication
