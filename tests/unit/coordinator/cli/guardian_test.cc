@@ -3,11 +3,13 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "absl/cleanup/cleanup.h"
 #include "coordinator/client/stream_loop.h"
 
 namespace synod::cli {
@@ -143,16 +145,40 @@ TEST_F(GuardianTest, NothingOutlivesItsOwner) {
 
 TEST_F(GuardianTest, AnOwnerThatIsStoppedChangesNothing) {
   const pid_t owner = fork();
+  ASSERT_GE(owner, 0);
   if (owner == 0) {
-    auto command = Run("sleep 1000", absl::Hours(1));
-    command->HoldUntil(MonotonicNow() + absl::Seconds(1));
+    GuardOptions options;
+    options.command = {"sh", "-c", "exec 3> " + fifo_ + "; printf r >&3; sleep 1000"};
+    options.grace = absl::ZeroDuration();
+    auto command = GuardedCommand::Start(options, MonotonicNow() + absl::Hours(1));
+    if (!command.ok()) _exit(2);
+    raise(SIGSTOP);  // until the test has seen the command run
+    (*command)->HoldUntil(MonotonicNow() + absl::Seconds(1));
     raise(SIGSTOP);
-    _exit(0);
+    _exit((*command)->Wait().revoked ? 0 : 1);
   }
+  const absl::Cleanup end_owner = [owner] {
+    if (waitpid(owner, nullptr, WNOHANG) != 0) return;
+    kill(owner, SIGKILL);
+    waitpid(owner, nullptr, 0);
+  };
+  int status = 0;
+  const auto stops = [&] { return waitpid(owner, &status, WUNTRACED) == owner && WIFSTOPPED(status); };
+  ASSERT_TRUE(stops());
   lives_ = open(fifo_.c_str(), O_RDONLY | O_CLOEXEC);
-  WaitUntilAllAreDead();
-  kill(owner, SIGKILL);
-  waitpid(owner, nullptr, 0);
+  ASSERT_GE(lives_, 0);
+  ASSERT_EQ(Read(), 'r');
+  kill(owner, SIGCONT);
+  ASSERT_TRUE(stops());
+
+  pollfd end{.fd = lives_, .events = POLLIN, .revents = 0};
+  ASSERT_EQ(poll(&end, 1, 60'000), 1) << "the command outlived its deadline";
+  EXPECT_EQ(end.revents, POLLHUP);
+  close(lives_);
+  EXPECT_EQ(waitpid(owner, &status, WNOHANG | WCONTINUED), 0) << "the owner did not stay stopped";
+  kill(owner, SIGCONT);
+  ASSERT_EQ(waitpid(owner, &status, 0), owner);
+  EXPECT_EQ(status, 0) << "the owner was not told that the command was revoked";
 }
 
 TEST_F(GuardianTest, RevokeIsSigtermThenSigkill) {
