@@ -66,6 +66,7 @@ class Partition {
     if (!in->ok() || (takes_batch && batch.empty())) return;
     now_ += 1000;
     Do(step, number, batch);
+    log_->CheckInvariants();
     CheckReadable();
   }
 

@@ -65,6 +65,12 @@ class SimFile : public storage::File {
     return absl::OkStatus();
   }
 
+  absl::Status WriteOwned(uint64_t offset, std::string_view head, const OwnedBytes& body) override {
+    SYNOD_RETURN_IF_ERROR(File::WriteOwned(offset, head, body));
+    if (body.owner != nullptr) disk_->owned_bytes_ += body.bytes.size();
+    return absl::OkStatus();
+  }
+
   absl::StatusOr<size_t> Read(uint64_t offset, size_t n, char* out) override {
     SYNOD_RETURN_IF_ERROR(Alive());
     SYNOD_RETURN_IF_ERROR(disk_->Hit(&disk_->read_fault_, path_));

@@ -104,7 +104,8 @@ class SimDisk : public storage::FileSystem {
   std::vector<std::string> Files(const std::string& prefix = "") const;
   uint64_t syncs() const { return syncs_; }
   uint64_t writes() const { return writes_; }
-  uint64_t misses() const { return misses_; }  // reads that would have waited for the device
+  uint64_t owned_bytes() const { return owned_bytes_; }  // written with an owner, so that a queue could keep them
+  uint64_t misses() const { return misses_; }            // reads that would have waited for the device
 
   absl::StatusOr<std::unique_ptr<storage::File>> Open(const std::string& path, storage::OpenMode mode) override;
   // Directories are renamed durably at once, with all they hold.
@@ -167,6 +168,7 @@ class SimDisk : public storage::FileSystem {
   int64_t now_ms_ = 0;
   uint64_t syncs_ = 0;
   uint64_t writes_ = 0;
+  uint64_t owned_bytes_ = 0;
   uint64_t misses_ = 0;
 };
 

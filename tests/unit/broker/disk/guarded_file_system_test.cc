@@ -40,6 +40,7 @@ class GuardedFileSystemTest : public ::testing::Test {
     guard_->BindLoopThread();
   }
   void TearDown() override {
+    if (guard_ != nullptr) guard_->CheckInvariants();
     disk_.Thaw();
     guard_.reset();
     std::filesystem::remove_all(directory_);
@@ -49,7 +50,10 @@ class GuardedFileSystemTest : public ::testing::Test {
   std::unique_ptr<storage::File> Open(const std::string& name, OpenMode mode) {
     return guard_->Open(Path(name), mode).value();
   }
-  void Write(uint64_t offset, const std::string& bytes) { ASSERT_EQ(file_->WriteAt(offset, bytes), absl::OkStatus()); }
+  void Write(uint64_t offset, const std::string& bytes) {
+    ASSERT_EQ(file_->WriteAt(offset, bytes), absl::OkStatus());
+    guard_->CheckInvariants();
+  }
   // What a killed process would leave.
   std::string Stored(const std::string& name = "a") const {
     return storage::ReadWhole(storage::PosixFileSystem().Open(Path(name), OpenMode::kRead).value().get()).value();
@@ -63,6 +67,7 @@ class GuardedFileSystemTest : public ::testing::Test {
     guard_->SetTimeout(absl::InfiniteDuration());
     ASSERT_TRUE(Eventually([&] { return !guard_->busy(); }));
     guard_->Reset();
+    guard_->CheckInvariants();
   }
   static auto Elsewhere(auto work) { return std::async(std::launch::async, work); }
 
@@ -257,6 +262,7 @@ TEST_F(GuardedFileSystemTest, ADeferredFileKeepsItsWritesAndDelaysOnlyWhatNeedsI
   ASSERT_TRUE(created->WriteAt(0, "12").ok());
   ASSERT_TRUE(created->WriteAt(2, "3").ok());
   ASSERT_TRUE(guard_->Rename(Path("b"), Path("c")).ok());
+  guard_->CheckInvariants();
   char byte = 0;
   EXPECT_TRUE(absl::IsUnavailable(created->ReadFromMemory(0, 1, &byte).status()));
   EXPECT_EQ(storage::MappedBytes::Map(*created, 0, 1), nullptr);
@@ -301,6 +307,79 @@ TEST_F(GuardedFileSystemTest, KeptBytesAreReadAndWrittenLikeCopiedOnes) {
   ASSERT_TRUE(deferred->Sync().ok());
   EXPECT_TRUE(Stored() == all);
   EXPECT_TRUE(Stored("b") == "head" + body);
+}
+
+// The queue is the last owner of each buffer, and its writes hang until the test has looked.
+class KeptBufferTest : public GuardedFileSystemTest {
+ protected:
+  void SetUp() override {
+    guard_ = std::make_unique<GuardedFileSystem>(&disk_);
+    GuardedFileSystemTest::SetUp();
+  }
+  // Overwritten before it is freed, so that a late read also shows without a sanitizer.
+  OwnedBytes Buffer(const std::string& bytes) {
+    ++*buffers_;
+    const std::shared_ptr<std::string> owner(new std::string(bytes), [buffers = buffers_](std::string* text) {
+      for (volatile char& byte : *text) byte = '!';
+      delete text;
+      --*buffers;
+    });
+    return {owner, *owner};
+  }
+  const std::string body_ = std::string(OwnedBytes::kMinKeptBytes, 'x');
+  const std::shared_ptr<std::atomic<int>> buffers_ = std::make_shared<std::atomic<int>>(0);  // not yet freed
+};
+
+TEST_F(KeptBufferTest, ItLivesExactlyUntilItIsWritten) {
+  disk_.Block(Call::kWrite);
+  ASSERT_TRUE(file_->WriteOwned(3, "head", Buffer(body_)).ok());
+  EXPECT_FALSE(guard_->Flush());  // now the writer thread is at work on the first
+  ASSERT_TRUE(file_->WriteOwned(7 + body_.size(), "", Buffer(body_)).ok());
+  guard_->CheckInvariants();
+  const std::string all = "oldhead" + body_ + body_;
+  EXPECT_TRUE(storage::ReadWhole(file_.get()).value() == all);
+  EXPECT_EQ(*buffers_, 2);
+  disk_.Thaw();
+  ASSERT_TRUE(file_->Sync().ok());
+  EXPECT_TRUE(Stored() == all);
+  EXPECT_EQ(*buffers_, 0);
+}
+
+TEST_F(KeptBufferTest, ItOutlivesItsFileAndAFailureDropsIt) {
+  disk_.Block(Call::kWrite);
+  ASSERT_TRUE(file_->WriteOwned(3, "", Buffer(body_)).ok());
+  file_.reset();
+  EXPECT_EQ(*buffers_, 1);
+  disk_.full = true;
+  Recover();
+  EXPECT_TRUE(Eventually([&] { return *buffers_ == 0; }));
+  EXPECT_EQ(Stored(), "old");
+}
+
+TEST_F(KeptBufferTest, SmallAndUnownedBytesAreCopied) {
+  disk_.Block(Call::kWrite);
+  ASSERT_TRUE(file_->WriteOwned(3, "", Buffer("new")).ok());
+  ASSERT_TRUE(file_->WriteOwned(6, "", Buffer(body_).bytes).ok());
+  EXPECT_EQ(*buffers_, 0);
+  disk_.Thaw();
+  ASSERT_TRUE(file_->Sync().ok());
+  EXPECT_TRUE(Stored() == "oldnew" + body_);
+}
+
+TEST_F(KeptBufferTest, ALogPassesItOnAsLeaderAndAsFollower) {
+  log::LogFiles files(guard_.get(), nullptr, 10, guard_.get());
+  const auto log = log::PartitionLog::Open(&files, Path("t-0"), log::TestTopicId(), {}, false, 0).value();
+  const std::string batch = log::MakeBatch(1, body_);
+  ASSERT_TRUE(log->AppendAsLeader(batch, LeaderEpoch(1), 0).ok());
+  ASSERT_TRUE(log->CloseCleanly().ok());  // waits until the segment has been created
+  disk_.Block(Call::kWrite);
+  ASSERT_TRUE(log->AppendAsLeader(Buffer(batch), LeaderEpoch(1), 0).ok());
+  ASSERT_TRUE(log->AppendAsFollower(Buffer(log::Stamped(batch, 2, 1)), 0).ok());
+  EXPECT_EQ(*buffers_, 2);
+  disk_.Thaw();
+  ASSERT_TRUE(log->CloseCleanly().ok());
+  EXPECT_TRUE(Stored("t-0/00000000000000000000.log") ==
+              log::Stamped(batch, 0, 1) + log::Stamped(batch, 1, 1) + log::Stamped(batch, 2, 1));
 }
 
 TEST_F(GuardedFileSystemTest, ADeferredCallThatFailsFailsEverySync) {

@@ -35,7 +35,8 @@ class ConnectionTest : public ::testing::Test, public ConnectionHost {
  protected:
   ConnectionTest() {
     dispatch_.Serve<ProduceRequest>(
-        {3, 9}, [this](const RequestInfo&, const ProduceRequest& request, Respond<ProduceResponse> respond) {
+        {3, 9}, [this](const RequestInfo& info, const ProduceRequest& request, Respond<ProduceResponse> respond) {
+          records_ = ShareFrom(info.buffer, request.topic_data.at(0).partition_data.at(0).records.value());
           const std::string name = *request.transactional_id;
           begun_.push_back(name);
           produces_[name] = std::move(respond);
@@ -112,6 +113,7 @@ class ConnectionTest : public ::testing::Test, public ConnectionHost {
 
   NoClock clock_;
   handlers::Dispatch dispatch_{&clock_};
+  OwnedBytes records_;  // of the last Produce
   std::vector<std::string> begun_;
   std::map<std::string, Respond<ProduceResponse>> produces_;
   std::map<std::string, Respond<OffsetCommitResponse>> commits_;
@@ -275,6 +277,18 @@ TEST_F(ConnectionTest, HandlersAreToldWhichSoftwareTheClientNamed) {
   protocol::AppendRequest(protocol::InitProducerIdRequest{}, 4, 2, "me", &frames);
   Receive(frames);
   EXPECT_EQ(software, "librdkafka 2.0.2");
+}
+
+TEST_F(ConnectionTest, AProduceMayKeepTheBufferOfALargeFrame) {
+  const std::string frame = Request("p1", 100'000);
+  Receive(frame.substr(0, 1000));
+  Receive(frame.substr(1000));
+  ASSERT_NE(records_.owner, nullptr);
+  const OwnedBytes kept = records_;
+  // One that came whole lies in memory that all connections share.
+  Receive(Request("p2", 50'000));
+  EXPECT_EQ(records_.owner, nullptr);
+  EXPECT_TRUE(kept.bytes == std::string(100'000, 'r'));
 }
 
 }  // namespace

@@ -57,6 +57,16 @@ TEST_F(ProduceQueueTest, B15ResultsOfOnePartitionKeepTheirOrderAcrossClients) {
   EXPECT_FALSE(queue_->Holds({"t", 0}));
 }
 
+TEST_F(ProduceQueueTest, ABatchKeepsItsOwnerSoThatItsBufferCountsOnce) {
+  const OwnedBytes batch = OwnedBytes(BatchBuilder().Add("k", "v", 1000).Build()).Keep();
+  OwnedBytes sent;
+  queue_->Add("a", {"t", 0}, batch, settings_, 1000,
+              [&](const OwnedBytes& got, const log::ValidatedBatch&) { sent = got; });
+  Turn();
+  EXPECT_EQ(sent.owner, batch.owner);
+  EXPECT_EQ(sent.bytes.data(), batch.bytes.data());
+}
+
 TEST_F(ProduceQueueTest, ThreadWaitsForTheLoopWhenRecompressionInflatesBatches) {
   settings_.compression = Codec::kNone;
   for (int i = 0; i < 6; ++i) Add(absl::StrCat(i % 2 == 0 ? "a" : "b", i), 0, 100'000);

@@ -280,5 +280,22 @@ TEST_F(ProduceTest, B15FullQueueRefusesAtOnceAndRecovers) {
   EXPECT_EQ(Ask(Compressed("c")).base_offset, 2);
 }
 
+TEST(LargeBatches, ReachTheFilesOfLeaderAndFollowersInTheirReceiveBuffers) {
+  ReplicaCluster cluster(1, 0);
+  cluster.validation_threads = 2;
+  for (const int32_t id : {1, 2}) cluster.Start(id);
+  cluster.Run(absl::Milliseconds(20));
+  cluster.CreateTopic("t", {1, 2});
+  cluster.Run(absl::Milliseconds(100));
+  uint64_t total = 0;
+  // The first is validated on the loop, the second on another thread.
+  for (const size_t bytes : {50'000, 500'000}) {
+    const auto sent = cluster.Send(std::string(bytes, 'x'));
+    ASSERT_TRUE(cluster.RunUntil([&] { return sent->acknowledged(); }));
+    total += bytes;
+    for (const int32_t id : {1, 2}) EXPECT_GT(cluster.disk(id).owned_bytes(), total) << "broker " << id;
+  }
+}
+
 }  // namespace
 }  // namespace synod::broker::handlers

@@ -66,11 +66,12 @@ void ReplicaCluster::Process::Fetch(BrokerId leader, const protocol::FetchReques
           if (!call->open()) return;
           std::string answer;
           response.Encode(protocol::kReplicaFetchVersion, &answer);
-          call->loop->PostAfter(kHop, [call, answer] {
+          call->loop->PostAfter(kHop, [call, answer = OwnedBytes(answer).Keep()] {
             if (!call->open()) return;
-            const auto got = protocol::FetchResponse::Decode(answer, protocol::kReplicaFetchVersion);
+            const auto got = protocol::FetchResponse::Decode(answer.bytes, protocol::kReplicaFetchVersion);
             ASSERT_TRUE(got.ok());
-            std::exchange(call->done, nullptr)(&*got);
+            ReceiveBuffer buffer(answer);
+            std::exchange(call->done, nullptr)(protocol::Fetched(&*got, &buffer));
           });
         });
   });
@@ -314,19 +315,21 @@ std::shared_ptr<ReplicaCluster::Sent> ReplicaCluster::SendKeyed(const std::strin
   const BrokerId target = broker >= 0 ? BrokerId(broker) : state.has_value() ? state->leader : kNoBroker;
   auto process = processes_.find(target);
   if (process == processes_.end()) return sent;
-  const std::string batch = BatchBuilder().Add(key, value, clock.WallMillis()).Build();
+  const OwnedBytes batch = OwnedBytes(BatchBuilder().Add(key, value, clock.WallMillis()).Build()).Keep();
+  ReceiveBuffer buffer(batch);
   protocol::ProduceRequest request;
   request.acks = acks;
   request.timeout_ms = 30000;
   auto& data = request.topic_data.emplace_back();
   data.name = topic;
-  data.partition_data.emplace_back().records = batch;
-  process->second->produce->Handle({.version = 9}, request, [sent](const protocol::ProduceResponse& response) {
-    const auto& entry = response.responses.at(0).partition_responses.at(0);
-    sent->answered = true;
-    sent->error = static_cast<ErrorCode>(entry.error_code);
-    sent->offset = entry.base_offset;
-  });
+  data.partition_data.emplace_back().records = batch.bytes;
+  process->second->produce->Handle({.version = 9, .buffer = &buffer}, request,
+                                   [sent](const protocol::ProduceResponse& response) {
+                                     const auto& entry = response.responses.at(0).partition_responses.at(0);
+                                     sent->answered = true;
+                                     sent->error = static_cast<ErrorCode>(entry.error_code);
+                                     sent->offset = entry.base_offset;
+                                   });
   return sent;
 }
 
@@ -359,7 +362,13 @@ std::map<int64_t, std::string> ReplicaCluster::Log(int32_t id, const std::string
 void ReplicaCluster::Run(absl::Duration time) {
   bool over = false;
   loop.PostAfter(time, [&over] { over = true; });
-  ASSERT_TRUE(loop.RunUntil([&over] { return over; }));
+  ASSERT_TRUE(RunUntil([&over] { return over; }, absl::InfiniteDuration()));
+}
+
+void ReplicaCluster::CheckInvariants() const {
+  if (!checks_invariants) return;
+  for (const auto& [id, process] : processes_)
+    process->replicas->ForEach([](const replication::Partition* partition) { partition->CheckInvariants(); });
 }
 
 }  // namespace synod::broker::handlers

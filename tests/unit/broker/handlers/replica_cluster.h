@@ -152,6 +152,7 @@ class ReplicaCluster {
     const absl::Duration end = loop.now() + limit;
     while (!condition()) {
       if (loop.now() >= end || !loop.RunOne()) return false;
+      CheckInvariants();
     }
     return true;
   }
@@ -163,9 +164,11 @@ class ReplicaCluster {
   std::function<void(const absl::Status&)> on_fatal = [](const absl::Status& status) { ADD_FAILURE() << status; };
   ProduceQueueLimits queue_limits;  // of the brokers that start from now on
   size_t validation_threads = 1;    // likewise
+  bool checks_invariants = true;    // after each task
 
  private:
   struct Call;
+  void CheckInvariants() const;
   void Control();
   void Elect(const TopicPartition& name, const cluster::PartitionInfo& info);
 

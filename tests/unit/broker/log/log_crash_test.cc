@@ -52,7 +52,10 @@ class Model {
 
   // The parts of Run, for who decides what happens when. Of one seed the steps are the same each time.
   void Live(int steps) {
-    for (int step = 0; step < steps && alive_; ++step) Step();
+    for (int step = 0; step < steps && alive_; ++step) {
+      Step();
+      if (alive_) h_.log->CheckInvariants();
+    }
   }
   // Starts again and checks what is there. After a power cut all that is found is durable. If only the process died,
   // what it was about to do to names may yet be undone: cut batches and an old start may come back.

@@ -51,7 +51,9 @@ class SyncQueueTest : public testing::Test {
   }
   void Sync(int log) {
     queue_.Sync(logs_[static_cast<size_t>(log)].get(), [this, log] { told_.push_back(log); });
+    queue_.CheckInvariants();
   }
+  void TearDown() override { queue_.CheckInvariants(); }
 
   sim::SimDisk disk_;
   LogFiles files_{&disk_, nullptr, 16};

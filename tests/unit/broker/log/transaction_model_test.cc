@@ -25,6 +25,7 @@ class TransactionModel {
       TransactionModel model(++seeds[cleanup], cleanup);
       for (int step = 0; step < 300; ++step) {
         model.Step();
+        model.h_.log->CheckInvariants();
         model.Check();
         ASSERT_FALSE(testing::Test::HasFailure()) << "seed " << seeds[cleanup] << ", step " << step;
       }

@@ -33,6 +33,7 @@ class LeadershipTest : public testing::Test {
   static absl::Duration At(int64_t seconds) { return absl::Seconds(1000 + seconds); }
   void Fetch(Leadership* leadership, BrokerId id, int64_t offset, int64_t end, int64_t second = 1) {
     leadership->OnFetched(id, assignment_.registered[id].czxid, offset, 0, end, At(second));
+    leadership->CheckInvariants(end);
   }
   static std::vector<BrokerId> Isr(const std::optional<cluster::PartitionState>& state) {
     return state.has_value() ? state->isr : std::vector<BrokerId>{};
