@@ -1,6 +1,5 @@
 // The failover benchmark with a client that sends one Produce request to each broker, as Kafka's Java producer does.
 // librdkafka sends one for each partition, and with thousands of them it needs more processor time than the cluster.
-#include <isa-l/crc.h>
 #include <poll.h>
 
 #include <cerrno>
@@ -9,12 +8,14 @@
 #include <ctime>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/model/record_batch.h"
 #include "tests/bench/kafka/modes.h"
 #include "tests/bench/kafka/wire.h"
 #include "tests/bench/measure.h"
@@ -22,33 +23,9 @@
 namespace synod::bench {
 namespace {
 
-constexpr int16_t kProduce = 0, kMetadata = 3;
+constexpr int16_t kProduceVersion = 3;
 constexpr int kRetryBackoffMs = 20;
 constexpr int32_t kWriteTimeoutMs = 60'000;
-
-// A record batch with one record of five bytes.
-std::string OneRecordBatch() {
-  constexpr std::string_view kRecord(
-      "\x16\0\0\0\1\x0a"
-      "after\0",
-      12);
-  const int64_t now_ms = int64_t{std::time(nullptr)} * 1000;
-  std::string checked = FieldWriter()
-                            .Int16(0)       // attributes
-                            .Int32(0)       // last offset delta
-                            .Int64(now_ms)  // first timestamp
-                            .Int64(now_ms)  // highest timestamp
-                            .Int64(-1)      // producer id
-                            .Int16(-1)      // producer epoch
-                            .Int32(-1)      // sequence number
-                            .Int32(1)
-                            .Raw(kRecord)
-                            .bytes();
-  const uint32_t crc =
-      ~crc32_iscsi(reinterpret_cast<unsigned char*>(checked.data()), static_cast<int>(checked.size()), ~0u);
-  const std::string rest = FieldWriter().Int32(-1).Raw("\2").Int32(static_cast<int32_t>(crc)).Raw(checked).bytes();
-  return FieldWriter().Int64(0).Bytes(rest).bytes();
-}
 
 // UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER and the two NOT_ENOUGH_REPLICAS.
 bool IsRetriable(int16_t error) { return error == 3 || error == 5 || error == 6 || error == 19 || error == 20; }
@@ -87,27 +64,17 @@ class BatchingProducer {
  private:
   // Only the first response adds brokers, so a killed one stays forgotten.
   void RefreshMetadata(Connection* source) {
-    source->Send(RequestBuilder(kMetadata, 1, 0).Int32(1).String(options_.topic).Frame());
-    ReplyReader reply(source->Receive(true));
-    reply.Int32();  // correlation id
-    const bool first = brokers_.empty();
-    for (int32_t brokers = reply.Int32(); brokers > 0; --brokers) {
-      const int32_t id = reply.Int32();
-      const std::string host(reply.String());
-      const int port = reply.Int32();
-      reply.String();  // rack
-      if (first) brokers_[id] = std::make_unique<Connection>(host, port);
+    broker::protocol::MetadataRequest request;
+    request.topics.emplace().push_back({{}, options_.topic});
+    const auto reply = source->Call(request, 1);
+    if (brokers_.empty()) {
+      for (const auto& node : reply.brokers)
+        brokers_[node.node_id] = std::make_unique<Connection>(node.host, node.port);
     }
-    reply.Skip(4 + 4);  // controller, number of topics
-    if (const int16_t error = reply.Int16(); error != 0) Fail(absl::StrCat("Metadata: error ", error));
-    reply.String();
-    reply.Skip(1);  // internal
-    for (int32_t partitions = reply.Int32(); partitions > 0; --partitions) {
-      reply.Int16();  // an error shows as the leader -1
-      const int32_t partition = reply.Int32();
-      leaders_[partition] = reply.Int32();
-      for (int list = 0; list < 2; ++list) reply.Skip(4 * static_cast<size_t>(reply.Int32()));
-    }
+    const auto& topic = reply.topics.at(0);
+    if (topic.error_code != 0) Fail(absl::StrCat("Metadata: error ", topic.error_code));
+    // An error shows as the leader -1.
+    for (const auto& partition : topic.partitions) leaders_[partition.partition_index] = partition.leader_id;
   }
 
   void Produce() {
@@ -116,22 +83,21 @@ class BatchingProducer {
       if (brokers_.contains(leaders_.at(partition))) by_leader[leaders_.at(partition)].push_back(partition);
     }
     for (const auto& [leader, partitions] : by_leader) {
-      FieldWriter request = RequestBuilder(kProduce, 3, 0);
-      request.Int16(-1).Int16(-1).Int32(kWriteTimeoutMs);  // no transactional id, acks=all
-      request.Int32(1).String(options_.topic).Int32(static_cast<int32_t>(partitions.size()));
-      for (const int32_t partition : partitions) request.Int32(partition).Bytes(batch_);
-      brokers_.at(leader)->Send(request.Frame());
+      broker::protocol::ProduceRequest request;
+      request.acks = -1;
+      request.timeout_ms = kWriteTimeoutMs;
+      request.topic_data.push_back({options_.topic, {}});
+      for (const int32_t partition : partitions) request.topic_data[0].partition_data.push_back({partition, batch_});
+      brokers_.at(leader)->Send(RequestFrame(request, kProduceVersion));
     }
-    for (const auto& [leader, partitions] : by_leader) TakeResponse(ReplyReader(brokers_.at(leader)->Receive(true)));
+    for (const auto& [leader, partitions] : by_leader) TakeResponse(brokers_.at(leader)->Receive(true));
   }
 
-  void TakeResponse(ReplyReader reply) {
-    reply.Skip(4 + 4);  // correlation id, number of topics
-    reply.String();
-    for (int32_t partitions = reply.Int32(); partitions > 0; --partitions) {
-      const int32_t partition = reply.Int32();
-      const int16_t error = reply.Int16();
-      reply.Skip(8 + 8);  // offset, time
+  void TakeResponse(std::string_view frame) {
+    const auto reply = ResponseOf<broker::protocol::ProduceResponse>(frame, kProduceVersion);
+    for (const auto& result : reply.responses.at(0).partition_responses) {
+      const int32_t partition = result.index;
+      const int16_t error = result.error_code;
       if (IsRetriable(error)) continue;
       if (error != 0) Fail(absl::StrCat("partition ", partition, ": error ", error));
       unwritten_.erase(partition);
@@ -140,7 +106,8 @@ class BatchingProducer {
   }
 
   const FailoverOptions& options_;
-  const std::string batch_ = OneRecordBatch();
+  const std::string batch_ =
+      broker::BatchBuilder().Add(std::nullopt, "after", int64_t{std::time(nullptr)} * 1000).Build();
   std::map<int32_t, std::unique_ptr<Connection>> brokers_;
   std::map<int32_t, int32_t> leaders_;  // by partition
   std::set<int32_t> unwritten_;

@@ -13,21 +13,13 @@
 namespace synod::bench {
 namespace {
 
-constexpr int16_t kOffsetCommit = 8, kOffsetFetch = 9, kFindCoordinator = 10;
-
 // Asks the first broker who coordinates the group; asks again while nobody does.
 std::pair<std::string, int> Coordinator(const Cluster& cluster, const std::string& group) {
   const auto [host, port] = FirstBroker(cluster.brokers);
   Connection connection(host, port);
   for (int attempt = 0; attempt < 100; ++attempt) {
-    connection.Send(RequestBuilder(kFindCoordinator, 0, 0).String(group).Frame());
-    ReplyReader reply(connection.Receive(true));
-    reply.Int32();
-    const int16_t error = reply.Int16();
-    reply.Int32();
-    const std::string found(reply.String());
-    const int found_port = reply.Int32();
-    if (error == 0) return {found, found_port};
+    const auto found = connection.Call(broker::protocol::FindCoordinatorRequest{group, 0, {}}, 0);
+    if (found.error_code == 0) return {found.host, found.port};
     ::poll(nullptr, 0, 50);
   }
   Fail(absl::StrCat("group ", group, " has no coordinator"));
@@ -41,19 +33,8 @@ class Committer {
 
   void Queue(size_t commits) {
     for (size_t i = 0; i < commits; ++i) {
-      // Version 2; generation -1 without a member: a group that assigns its partitions itself.
-      out_ += RequestBuilder(kOffsetCommit, 2, static_cast<int32_t>(sent_))
-                  .String(group_)
-                  .Int32(-1)
-                  .String("")
-                  .Int64(-1)
-                  .Int32(1)
-                  .String(topic_)
-                  .Int32(1)
-                  .Int32(0)
-                  .Int64(static_cast<int64_t>(sent_))
-                  .String("")
-                  .Frame();
+      commit_.topics[0].partitions[0].committed_offset = static_cast<int64_t>(sent_);
+      broker::protocol::AppendRequest(commit_, 2, static_cast<int32_t>(sent_), "kafka_load", &out_);
       ++sent_;
     }
   }
@@ -65,13 +46,10 @@ class Committer {
   size_t TakeReplies() {
     size_t count = 0;
     for (std::string_view bytes; !(bytes = connection_.Receive(false)).empty(); ++count) {
-      ReplyReader reply(bytes);
-      if (reply.Int32() != static_cast<int32_t>(answered_)) Fail("replies out of order");
-      reply.Int32();
-      reply.String();
-      reply.Int32();
-      reply.Int32();
-      if (const int16_t error = reply.Int16(); error != 0) Fail(absl::StrCat("a commit got error ", error));
+      if (broker::protocol::CorrelationIdOf(bytes) != static_cast<int32_t>(answered_)) Fail("replies out of order");
+      const auto reply = ResponseOf<broker::protocol::OffsetCommitResponse>(bytes, 2);
+      if (const int16_t error = reply.topics.at(0).partitions.at(0).error_code)
+        Fail(absl::StrCat("a commit got error ", error));
       ++answered_;
     }
     return count;
@@ -83,13 +61,11 @@ class Committer {
       ::poll(&waiting, 1, 1000);
       TakeReplies();
     }
-    connection_.Send(
-        RequestBuilder(kOffsetFetch, 1, 0).String(group_).Int32(1).String(topic_).Int32(1).Int32(0).Frame());
-    ReplyReader reply(connection_.Receive(true));
-    for (int i = 0; i < 2; ++i) reply.Int32();
-    reply.String();
-    for (int i = 0; i < 2; ++i) reply.Int32();
-    if (const int64_t offset = reply.Int64(); offset != static_cast<int64_t>(sent_) - 1) {
+    broker::protocol::OffsetFetchRequest request;
+    request.group_id = group_;
+    request.topics.emplace().push_back({topic_, {0}});
+    const int64_t offset = connection_.Call(request, 1).topics.at(0).partitions.at(0).committed_offset;
+    if (offset != static_cast<int64_t>(sent_) - 1) {
       Fail(absl::StrCat(group_, " committed ", sent_ - 1, " and reads ", offset));
     }
   }
@@ -97,11 +73,16 @@ class Committer {
 
  private:
   Committer(const std::pair<std::string, int>& coordinator, std::string topic, std::string group)
-      : topic_(std::move(topic)), group_(std::move(group)), connection_(coordinator.first, coordinator.second) {}
+      : topic_(std::move(topic)), group_(std::move(group)), connection_(coordinator.first, coordinator.second) {
+    // Generation -1 without a member: a group that assigns its partitions itself.
+    commit_.group_id = group_;
+    commit_.topics.push_back({topic_, {{0, 0, -1, -1, ""}}});
+  }
 
   const std::string topic_;
   const std::string group_;
   Connection connection_;
+  broker::protocol::OffsetCommitRequest commit_;
   std::string out_;
   uint64_t sent_ = 0;
   uint64_t answered_ = 0;

@@ -18,48 +18,12 @@
 
 namespace synod::bench {
 
-FieldWriter& FieldWriter::Big(uint64_t value, int bytes) {
-  for (int i = bytes - 1; i >= 0; --i) body_.push_back(static_cast<char>(value >> (8 * i)));
-  return *this;
-}
-
-FieldWriter& FieldWriter::Raw(std::string_view bytes) {
-  body_.append(bytes);
-  return *this;
-}
-
-FieldWriter RequestBuilder(int16_t api_key, int16_t version, int32_t correlation_id) {
-  return FieldWriter().Int16(api_key).Int16(version).Int32(correlation_id).String("kafka_load");
-}
-
 std::pair<std::string, int> FirstBroker(const std::string& brokers) {
   const std::string address = brokers.substr(0, brokers.find(','));
   const std::vector<std::string> parts = absl::StrSplit(address, ':');
   int port = 0;
   if (parts.size() != 2 || !absl::SimpleAtoi(parts[1], &port)) Fail(absl::StrCat("not host:port: ", address));
   return {parts[0], port};
-}
-
-void ReplyReader::Skip(size_t bytes) {
-  if (rest_.size() < bytes) Fail("a reply is too short");
-  rest_.remove_prefix(bytes);
-}
-
-uint64_t ReplyReader::Big(size_t bytes) {
-  if (rest_.size() < bytes) Fail("a reply is too short");
-  uint64_t value = 0;
-  for (size_t i = 0; i < bytes; ++i) value = value << 8 | static_cast<uint8_t>(rest_[i]);
-  rest_.remove_prefix(bytes);
-  return value;
-}
-
-std::string_view ReplyReader::String() {
-  const int16_t length = Int16();
-  if (length < 0) return {};
-  if (rest_.size() < static_cast<size_t>(length)) Fail("a reply is too short");
-  const std::string_view text = rest_.substr(0, static_cast<size_t>(length));
-  rest_.remove_prefix(text.size());
-  return text;
 }
 
 Connection::Connection(const std::string& host, int port) : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
@@ -95,9 +59,7 @@ void Connection::WaitUntilClosed() const {
 std::string_view Connection::Receive(bool wait) {
   for (;;) {
     if (in_.size() - read_ >= 4) {
-      uint32_t length = 0;
-      std::memcpy(&length, in_.data() + read_, sizeof length);
-      length = ntohl(length);
+      const auto length = static_cast<uint32_t>(broker::protocol::FrameSize(std::string_view(in_).substr(read_)));
       if (in_.size() - read_ >= 4 + static_cast<size_t>(length)) {
         const std::string_view reply = std::string_view(in_).substr(read_ + 4, length);
         read_ += 4 + static_cast<size_t>(length);

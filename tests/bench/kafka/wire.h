@@ -1,5 +1,4 @@
-// As much of Kafka's protocol as the raw modes need, written apart from the broker's codec: requests of old
-// versions without tagged fields, on a blocking socket.
+// Pipelined requests of broker/protocol on a blocking socket, for the modes that do not use librdkafka.
 #pragma once
 
 #include <cstdint>
@@ -7,45 +6,28 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/protocol/headers.h"
+#include "tests/bench/measure.h"
+
 namespace synod::bench {
 
-class FieldWriter {
- public:
-  FieldWriter& Int16(int16_t value) { return Big(static_cast<uint64_t>(value), 2); }
-  FieldWriter& Int32(int32_t value) { return Big(static_cast<uint64_t>(value), 4); }
-  FieldWriter& Int64(int64_t value) { return Big(static_cast<uint64_t>(value), 8); }
-  FieldWriter& String(std::string_view text) { return Int16(static_cast<int16_t>(text.size())).Raw(text); }
-  FieldWriter& Bytes(std::string_view bytes) { return Int32(static_cast<int32_t>(bytes.size())).Raw(bytes); }
-  FieldWriter& Raw(std::string_view bytes);
-  const std::string& bytes() const { return body_; }
-  // With its length in front.
-  std::string Frame() const { return FieldWriter().Bytes(body_).bytes(); }
+template <typename Request>
+std::string RequestFrame(const Request& request, int16_t version, int32_t correlation_id = 0) {
+  std::string frame;
+  broker::protocol::AppendRequest(request, version, correlation_id, "kafka_load", &frame);
+  return frame;
+}
 
- private:
-  FieldWriter& Big(uint64_t value, int bytes);
-  std::string body_;
-};
-
-// Has written the request header.
-FieldWriter RequestBuilder(int16_t api_key, int16_t version, int32_t correlation_id);
+// Fails if the frame is malformed.
+template <typename Response>
+Response ResponseOf(std::string_view frame, int16_t version) {
+  auto response = broker::protocol::DecodeResponse<Response>(frame, version);
+  if (!response.ok()) Fail(response.status().ToString());
+  return *std::move(response);
+}
 
 // Of "host:port,host:port".
 std::pair<std::string, int> FirstBroker(const std::string& brokers);
-
-// Fails where the bytes end too early.
-class ReplyReader {
- public:
-  explicit ReplyReader(std::string_view bytes) : rest_(bytes) {}
-  int16_t Int16() { return static_cast<int16_t>(Big(2)); }
-  int32_t Int32() { return static_cast<int32_t>(Big(4)); }
-  int64_t Int64() { return static_cast<int64_t>(Big(8)); }
-  std::string_view String();  // a null one is empty
-  void Skip(size_t bytes);
-
- private:
-  uint64_t Big(size_t bytes);
-  std::string_view rest_;
-};
 
 // A connection to one broker. Fails on every error: nothing is retried.
 class Connection {
@@ -57,6 +39,11 @@ class Connection {
   void Send(std::string_view frames);
   // The next whole reply without its length; blocks if `wait`. Empty: there is none yet. Valid until the next call.
   std::string_view Receive(bool wait);
+  template <typename Request>
+  typename Request::Response Call(const Request& request, int16_t version) {
+    Send(RequestFrame(request, version));
+    return ResponseOf<typename Request::Response>(Receive(true), version);
+  }
   void WaitUntilClosed() const;
   int fd() const { return fd_; }
 
