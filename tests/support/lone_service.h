@@ -12,10 +12,9 @@
 #include <thread>
 #include <utility>
 
-#include "coordinator/base/check.h"
-#include "coordinator/raft/interfaces/command_batch.h"
 #include "coordinator/server/service/service.h"
 #include "coordinator/state/statemachine/state_machine.h"
+#include "tests/support/lone_node.h"
 
 namespace synod::testing {
 
@@ -87,7 +86,7 @@ class SteadyClock final : public Clock {
 class LoneService {
  public:
   explicit LoneService(service::ServiceConfig config = {}, statemachine::StateMachineOptions machine = {})
-      : machine_(std::move(machine)), node_(this) {
+      : machine_(std::move(machine)) {
     service::ServiceDependencies deps;
     deps.loop = &loop_;
     deps.clock = &clock_;
@@ -98,11 +97,8 @@ class LoneService {
       return bytes;
     };
     service_ = std::make_unique<service::Service>(config, std::move(deps));
-    machine_.SetObserver(service_.get());
     loop_.Ask([this] {
-      service_->Start(&node_);
-      service_->OnRoleChange({consensus::Role::kLeader, Term(1), ServerId(1)});
-      service_->OnResubmit();
+      node_.Lead(service_.get());
       return 0;
     });
   }
@@ -118,54 +114,10 @@ class LoneService {
   service::Service* service() { return service_.get(); }
 
  private:
-  class Node final : public service::NodePort {
-   public:
-    explicit Node(LoneService* owner) : owner_(owner) {}
-    node::SubmitResult Submit(std::string command) override {
-      owner_->loop_.Post([owner = owner_, command = std::move(command)] {
-        interfaces::CommandBatch batch;
-        batch.times.wall_ms = owner->clock_.WallMillis();
-        batch.times.log_clock_us = owner->node_.LogClockUs();
-        batch.commands = {command};
-        SYNOD_CHECK(owner->machine_.Apply(owner->machine_.applied_index() + 1, Term(1), batch).ok());
-      });
-      return node::SubmitResult::kQueued;
-    }
-    void ReadBarrier(absl::AnyInvocable<void(bool)> done) override {
-      owner_->loop_.Post([done = std::move(done)]() mutable { done(true); });
-    }
-    void SendService(ServerId to, std::string bytes) override {
-      owner_->loop_.Post(
-          [owner = owner_, to, bytes = std::move(bytes)] { owner->service_->OnServiceMessage(to, bytes); });
-    }
-    bool leading() const override { return true; }
-    bool LeadingAndCaughtUp() const override { return true; }
-    uint64_t LogClockUs() const override {
-      return static_cast<uint64_t>(absl::ToInt64Microseconds(owner_->clock_.Monotonic()));
-    }
-    ServerId leader() const override { return ServerId(1); }
-    Term term() const override { return Term(1); }
-    ServerId self() const override { return ServerId(1); }
-    node::NodeStatus Status() const override {
-      node::NodeStatus status;
-      status.started = true;
-      status.core.leader = ServerId(1);
-      status.core.term = Term(1);
-      status.core.role = consensus::Role::kLeader;
-      status.configuration.members = {{{ServerId(1), StorageId(0xabc)}, consensus::MemberRole::kVoter, "host1:2888"}};
-      return status;
-    }
-    consensus::ProposeResult TransferLeadership(ServerId) override { return consensus::ProposeResult::kInvalid; }
-    void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) override { done(uint64_t{7}); }
-
-   private:
-    LoneService* owner_;
-  };
-
   SteadyClock clock_;
   statemachine::StateMachine machine_;
   uint64_t drawn_ = 0;
-  Node node_;
+  LoneNode node_{&loop_, &clock_, &machine_};
   std::unique_ptr<service::Service> service_;
   ThreadLoop loop_;  // last: its thread uses all of the above
 };
