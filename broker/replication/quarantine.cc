@@ -1,6 +1,7 @@
 #include "broker/replication/quarantine.h"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 #include <vector>
 
@@ -20,18 +21,35 @@ namespace {
 
 std::string QuarantineRoot(const std::string& log_dir) { return absl::StrCat(log_dir, "/quarantine"); }
 
+// A log syncs partition.metadata together with its first records, and none is synced in quarantine. A power cut could
+// then keep records and lose their topic id: the replica would count as unreadable, and stop its recovery (K12).
+absl::Status SyncTopicId(storage::FileSystem* files, const std::string& path, const TopicId& id) {
+  if (files->Exists(absl::StrCat(path, "/", Sv(log::kCheckpointName)))) return absl::OkStatus();  // it was synced
+  SYNOD_ASSIGN_OR_RETURN(const bool has_records, HoldsRecords(files, path));
+  if (!has_records) return absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<storage::File> metadata,
+                         files->Open(absl::StrCat(path, "/", Sv(log::kMetadataName)), storage::OpenMode::kWrite));
+  // After a failed sync only data that is written again reaches the disk.
+  SYNOD_RETURN_IF_ERROR(metadata->WriteAt(0, log::EncodeMetadata(id)));
+  SYNOD_RETURN_IF_ERROR(log::AsFatal(metadata->Sync()));
+  metadata.reset();  // the directory needs the descriptor
+  return log::AsDirectorySyncResult(files->SyncDirectory(path));
+}
+
 // A crash leaves the directory in one place or the other, and a start finds it in both.
 absl::Status MoveToQuarantine(storage::FileSystem* files, const std::string& log_dir, const TopicPartition& name,
                               const TopicId& id) {
   const std::string folder = absl::StrCat(QuarantineRoot(log_dir), "/", id.ToString());
   const std::string target = absl::StrCat(folder, "/", name.ToString());
+  const std::string source = absl::StrCat(log_dir, "/", name.ToString());
+  SYNOD_RETURN_IF_ERROR(SyncTopicId(files, source, id));
   SYNOD_RETURN_IF_ERROR(files->CreateDirectories(folder));
   // Somebody copied the replica out of quarantine by hand. Both copies are kept.
   for (int n = 1; files->IsDirectory(target); ++n) {
     const std::string older = absl::StrCat(folder, "/older.", n);
     if (!files->IsDirectory(older)) SYNOD_RETURN_IF_ERROR(files->Rename(target, older));
   }
-  return files->Rename(absl::StrCat(log_dir, "/", name.ToString()), target);
+  return files->Rename(source, target);
 }
 
 }  // namespace

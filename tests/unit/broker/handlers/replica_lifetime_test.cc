@@ -9,6 +9,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/log/log_files.h"
+#include "broker/log/recovery.h"
 #include "broker/replication/quarantine.h"
 #include "tests/support/tombstone.h"
 #include "tests/unit/broker/handlers/replica_cluster.h"
@@ -150,6 +151,26 @@ TEST_F(ReplicaLifetimeTest, B9EmptyReplicaThatWasQuarantinedBeforeItsFirstSyncIs
   EXPECT_TRUE(cluster_.at(1).replicas->quarantined().empty());
   EXPECT_FALSE(Reported(1));
   EXPECT_FALSE(cluster_.disk(1).IsDirectory(folder));
+}
+
+TEST_F(ReplicaLifetimeTest, K12RecordsThatWereQuarantinedBeforeTheirFirstSyncStayReadableAfterAPowerCut) {
+  MakeTopic();
+  Stop(1);
+  // The kernel has written the records, but not yet the file that names their topic.
+  sim::SimDisk& disk = cluster_.disk(1);
+  for (const std::string& file : disk.Files("/data/t-0/")) {
+    if (!file.ends_with(".log")) Remove(1, file);
+  }
+  ASSERT_TRUE(disk.SyncDirectory("/data/t-0").ok());
+  ASSERT_TRUE(log::WriteFile(&disk, "/data/t-0/partition.metadata", log::EncodeMetadata(id_)).ok());
+  RemoveZnodes();
+  cluster_.Start(1);
+  Settle();
+  ASSERT_TRUE(InQuarantine(1));
+  cluster_.Crash(1, sim::CrashKind::kLoseAll);
+  cluster_.Start(1);
+  Settle();
+  EXPECT_EQ(cluster_.at(1).replicas->quarantined().at({id_, {"t", 0}}).end_offset, 1);
 }
 
 TEST_F(ReplicaLifetimeTest, B9QuarantinedRecordsThatNameNoTopicAreKeptAndReportedAsUnreadable) {
