@@ -89,4 +89,9 @@ void Controller::OnSessionLost() { seat_.OnSessionLost(); }
 
 void Controller::OnSessionBack() { seat_.OnSessionBack(); }
 
+void Controller::CheckInvariants() const {
+  seat_.CheckInvariants(acting());
+  if (acting()) term_->states.CheckInvariants();
+}
+
 }  // namespace synod::broker::controller

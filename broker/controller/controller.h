@@ -45,6 +45,9 @@ class Controller {
 
   bool acting() const { return term_ != nullptr; }
 
+  // For tests, between two tasks of the loop.
+  void CheckInvariants() const;
+
  private:
   struct Term;
 

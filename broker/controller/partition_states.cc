@@ -9,6 +9,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/controller/state_change.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::controller {
@@ -228,6 +229,12 @@ void PartitionStates::OnOutcome(const Batch& batch, const WriteOutcome& outcome)
   }
   if (conflict) batch_size_ = std::max(kMinStates, batch_size_ / 4);
   PumpSoon(conflict ? absl::ZeroDuration() : kRetryDelay);
+}
+
+void PartitionStates::CheckInvariants() const {
+  SYNOD_CHECK_LE(in_flight_, kMaxInFlight);
+  SYNOD_CHECK((urgent_.empty() && queue_.empty()) || pump_due_ || in_flight_ == kMaxInFlight)
+      << "partitions wait, and nothing will examine them";
 }
 
 }  // namespace synod::broker::controller

@@ -35,6 +35,8 @@ class PartitionStates {
   // Nothing is to be written for the partition, and nothing that was is missing in the image.
   bool Settled(const TopicPartition& partition) const;
 
+  void CheckInvariants() const;
+
  private:
   // A state was written on condition of this version. Until the image shows another there is nothing to decide.
   struct Hold {

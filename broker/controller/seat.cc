@@ -7,6 +7,7 @@
 
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::controller {
@@ -152,6 +153,11 @@ void Seat::TryLater() {
     pausing_ = false;
     OnImage();
   }));
+}
+
+void Seat::CheckInvariants(bool acting) const {
+  SYNOD_CHECK_EQ(acting, stage_ == Stage::kActing);
+  if (acting) SYNOD_CHECK(session_good_ && image_->controller().czxid == appointment_.zxid) << "(B3, B7)";
 }
 
 }  // namespace synod::broker::controller

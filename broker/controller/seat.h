@@ -45,6 +45,9 @@ class Seat {
   // A write found another epoch: somebody else was appointed.
   void OnFenced();
 
+  // `acting`: the last event was `taken`.
+  void CheckInvariants(bool acting) const;
+
  private:
   enum class Stage : uint8_t {
     kWaiting,    // for the seat to become free

@@ -37,7 +37,8 @@ Group::Group(const BrokerOptions* options, Random* random, Generation stored, ab
     const absl::Duration expires = now + facts.session_timeout;
     members_.Add({.facts = std::move(facts), .expires = expires});
   }
-  if (leader_.empty() && !members_.empty()) Rebalance("the group became classic", members_.by_id().begin()->first, now);
+  if (!members_.empty() && members_.Find(leader_) == nullptr)
+    Rebalance("the group became classic", members_.by_id().begin()->first, now);
 }
 
 void Group::Sync(SyncRequest request, absl::Duration now, SyncReply reply) {
@@ -242,6 +243,29 @@ std::optional<std::set<std::string>> Group::SubscribedTopics() const {
     topics.insert(subscribed->begin(), subscribed->end());
   }
   return topics;
+}
+
+void Group::CheckInvariants() const {
+  members_.CheckInvariants();
+  const bool preparing = state_ == GroupState::kPreparingRebalance;
+  const bool completing = state_ == GroupState::kCompletingRebalance;
+  SYNOD_CHECK_EQ(round_.has_value(), preparing);
+  if (completing || state_ == GroupState::kStable) {
+    SYNOD_CHECK(members_.by_id().contains(leader_)) << leader_;
+  } else {
+    SYNOD_CHECK(preparing || members_.empty());
+  }
+  // Whoever waits has something to wait for, and everybody else has a deadline.
+  if (completing && assigned_) {
+    SYNOD_CHECK(std::ranges::any_of(
+        saving_, [this](const Saving& saving) { return saving.assignment && saving.generation == generation_; }));
+  }
+  for (const auto& [id, member] : members_.by_id()) {
+    SYNOD_CHECK(member.join ? preparing : !member.is_new) << id;
+    SYNOD_CHECK(!member.sync || completing) << id;
+    SYNOD_CHECK(member.join || member.sync || member.expires != absl::InfiniteDuration()) << id;
+    SYNOD_CHECK(member.sync_by == absl::InfiniteDuration() || !(preparing || member.sync)) << id;
+  }
 }
 
 }  // namespace synod::broker::group

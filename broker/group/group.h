@@ -74,7 +74,11 @@ class Group {
 
   // What is to be stored now, once; nullopt: nothing new. Saved answers the takes in their order.
   std::optional<Generation> TakeUnsaved();
-  void MarkUnsaved() { Save({}); }
+  void MarkUnsaved() {
+    if (!unsaved_) Save({});
+  }
+  // Something waits for TakeUnsaved or Saved.
+  bool saving() const { return !saving_.empty(); }
   Generation Snapshot() const;
   // kNone: durable. Otherwise it is not, and those who wait for it are told `error`.
   void Saved(ErrorCode error, absl::Duration now);
@@ -100,6 +104,8 @@ class Group {
   // Topics that its consumers read. nullopt: that cannot be told (they are not consumers, or no round was completed);
   // empty: none, nobody is there.
   std::optional<std::set<std::string>> SubscribedTopics() const;
+
+  void CheckInvariants() const;
 
  private:
   // Something that was taken to be stored, and who waits for it.

@@ -192,4 +192,9 @@ void GroupCoordinator::Delete(const std::string& group, ErrorReply reply) {
   });
 }
 
+void GroupCoordinator::CheckInvariants() const {
+  owned_.CheckInvariants();
+  slots_.CheckInvariants();
+}
+
 }  // namespace synod::broker::group

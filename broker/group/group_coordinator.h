@@ -90,6 +90,9 @@ class GroupCoordinator {
   size_t owned_slots() const { return owned_.size(); }
   const slots::WriteQueue& writes() const { return owned_.queue(); }
 
+  // For tests, between two tasks of the loop.
+  void CheckInvariants() const;
+
  private:
   void ExpireLater();
   void ReloadLater(const std::string& group);

@@ -7,6 +7,7 @@
 #include "broker/cluster/offsets_topic.h"
 #include "broker/group/consumer/conversion.h"
 #include "broker/group/subscription.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::group {
@@ -345,6 +346,13 @@ void LiveGroup::Expire() {
   }
   removal.errors.resize(removal.partitions.size(), ErrorCode::kNone);
   if (!removal.partitions.empty()) Remove(std::move(removal));
+}
+
+void LiveGroup::CheckInvariants() const {
+  SYNOD_CHECK_GE(open_writes_, 0) << name_;
+  SYNOD_CHECK(standing_ == Standing::kGood || members_.ended()) << name_;
+  members_.CheckInvariants(/*writing=*/open_writes_ > 0);
+  offsets_.CheckInvariants(/*settled=*/open_writes_ == 0);
 }
 
 }  // namespace synod::broker::group

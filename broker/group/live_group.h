@@ -70,6 +70,8 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   Generation ClassicView() const;
   const Offsets& offsets() const { return offsets_; }
 
+  void CheckInvariants() const;
+
  private:
   struct OpenCommit;
   struct OpenRemoval;

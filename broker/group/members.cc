@@ -112,4 +112,16 @@ std::string MetadataFor(const MemberFacts& member, std::string_view protocol) {
   return {};
 }
 
+void Members::CheckInvariants() const {
+  size_t statics = 0;
+  for (const auto& [id, member] : by_id_) {
+    SYNOD_CHECK_EQ(id, member.facts.identity.member_id);
+    if (!member.facts.identity.instance_id) continue;
+    ++statics;
+    const auto indexed = static_ids_.find(*member.facts.identity.instance_id);
+    SYNOD_CHECK(indexed != static_ids_.end() && indexed->second == id) << id;
+  }
+  SYNOD_CHECK_EQ(static_ids_.size(), statics);
+}
+
 }  // namespace synod::broker::group

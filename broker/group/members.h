@@ -67,6 +67,8 @@ class Members {
   // When the first of them all is given up.
   absl::Duration FirstExpiry() const;
 
+  void CheckInvariants() const;
+
  private:
   std::map<std::string, Member, std::less<>> by_id_;
   std::map<std::string, std::string, std::less<>> static_ids_;  // instance id to member id

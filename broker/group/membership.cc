@@ -300,4 +300,19 @@ void Membership::SetTimer() {
   }));
 }
 
+void Membership::CheckInvariants(bool writing) const {
+  SYNOD_CHECK((classic_ == nullptr) != (consumer_ == nullptr)) << name_;
+  SYNOD_CHECK_EQ(ended(), ended_with_ != ErrorCode::kNone) << name_;
+  journal_.CheckInvariants();
+  SYNOD_CHECK(writing || journal_.idle()) << name_;
+  if (classic_) {
+    classic_->CheckInvariants();
+    SYNOD_CHECK(writing || !classic_->saving()) << name_;
+  } else {
+    consumer_->CheckInvariants();
+    SYNOD_CHECK_EQ(stored_epoch_, consumer_->epoch()) << name_;
+  }
+  SYNOD_CHECK_LE(timer_at_, classic_ ? classic_->next_tick() : consumer_->next_tick()) << name_;
+}
+
 }  // namespace synod::broker::group

@@ -57,6 +57,9 @@ class Membership {
   // nullopt: it cannot be told.
   std::optional<std::set<std::string>> SubscribedTopics() const;
 
+  // `writing`: the owner has a write that is not answered yet.
+  void CheckInvariants(bool writing) const;
+
  private:
   absl::Duration now() const { return world_->clock->Monotonic(); }
   void LoadConsumer(ConsumerState state, StoredGroup* stored);

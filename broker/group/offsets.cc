@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/znodes.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::group {
 namespace {
@@ -170,8 +171,7 @@ void Offsets::Load(const std::string& topic, const TopicId& id, const Children& 
     } else if (int64_t offset = 0; ParseNumber(std::string_view(value.data), &offset)) {
       read.value.offset = offset;
       read.value.commit_ms = value.mtime_ms;
-      read.committed = true;
-      ++size_;
+      if (!std::exchange(read.committed, true)) ++size_;  // "1" and "01" name one partition
     }
   }
 }
@@ -208,6 +208,13 @@ std::vector<std::string> Offsets::Topics() const {
   std::vector<std::string> names;
   for (const auto& [name, topic] : topics_) names.push_back(name);
   return names;
+}
+
+void Offsets::CheckInvariants(bool settled) const {
+  size_t committed = 0;
+  for (const auto& [name, topic] : topics_) committed += Committed(topic);
+  SYNOD_CHECK_EQ(size_, committed) << group_path_;
+  pending_.CheckInvariants(settled);
 }
 
 }  // namespace synod::broker::group

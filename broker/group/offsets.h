@@ -68,6 +68,9 @@ class Offsets {
   PendingOffsets& pending() { return pending_; }
   const PendingOffsets& pending() const { return pending_; }
 
+  // `settled`: every write has been settled.
+  void CheckInvariants(bool settled) const;
+
  private:
   struct Partition {
     CommittedOffset value;

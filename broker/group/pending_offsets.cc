@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/znode_layout.h"
 #include "coordinator/base/bytes.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::group {
 namespace {
@@ -124,6 +125,19 @@ std::set<TransactionKey> PendingOffsets::Transactions() const {
     }
   }
   return found;
+}
+
+void PendingOffsets::CheckInvariants(bool settled) const {
+  for (const auto& [partition, producers] : partitions_) {
+    SYNOD_CHECK(!producers.empty() && producers.size() <= kProducersMax) << path_;
+    for (const auto& [producer_id, entry] : producers) {
+      SYNOD_CHECK(entry.open_writes == 0 ? entry.stored.has_value() : entry.open_writes > 0 && !settled) << path_;
+      if (!entry.stored) continue;
+      SYNOD_CHECK(entry.stored->partition == partition && entry.stored->transaction.producer_id == producer_id)
+          << path_;
+      SYNOD_CHECK_LE(entry.stored->order, last_order_) << path_;
+    }
+  }
 }
 
 }  // namespace synod::broker::group

@@ -52,6 +52,9 @@ class PendingOffsets {
   bool Has(const TopicPartition& partition) const { return partitions_.contains(partition); }
   bool empty() const { return partitions_.empty(); }
 
+  // `settled`: every write has been settled.
+  void CheckInvariants(bool settled) const;
+
  private:
   struct Entry {
     std::optional<Pending> stored;

@@ -5,6 +5,7 @@
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/znodes.h"
 #include "broker/slots/slot_lookup.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::group {
@@ -227,6 +228,21 @@ ErrorCode Slots::OfSlot(int32_t number, std::vector<LiveGroup*>* groups) const {
     }
   }
   return complete ? ErrorCode::kNone : ErrorCode::kCoordinatorLoadInProgress;
+}
+
+void Slots::CheckInvariants() const {
+  SYNOD_CHECK(to_read_.empty() || reads_ >= kReadsAtOnce) << "groups wait to be read, and nothing will read them";
+  for (int32_t number = 0; number < cluster::kGroupSlots; ++number) {
+    const Slot& slot = slots_[static_cast<size_t>(number)];
+    SYNOD_CHECK(!slot.is_listed || owned_->confirmed(number)) << "slot " << number;
+    for (const auto& [name, seat] : slot.seats) {
+      SYNOD_CHECK(owned_->tenure(number)) << name;
+      if (seat.group == nullptr) continue;
+      SYNOD_CHECK(owned_->confirmed(number) && seat.group->claim() == owned_->tenure(number)->claim) << name << " (B8)";
+      SYNOD_CHECK(seat.waiting.empty() && !seat.is_reading && !seat.is_overdue) << name;
+      seat.group->CheckInvariants();
+    }
+  }
 }
 
 }  // namespace synod::broker::group

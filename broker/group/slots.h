@@ -59,6 +59,8 @@ class Slots {
   // Removes offsets and groups that nobody needed for long. Now and then.
   void Expire();
 
+  void CheckInvariants() const;
+
  private:
   struct Seat {
     std::shared_ptr<LiveGroup> group;  // null: not read yet

@@ -31,6 +31,7 @@ class Apis {
   size_t fetch_sessions() const { return fetch_.sessions(); }
   transaction::Coordinator* transactions() { return transactions_.coordinator(); }
   TransactionCounts transaction_counts() const;
+  void CheckInvariants() const { transactions_.CheckInvariants(); }
 
  private:
   void ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatch);

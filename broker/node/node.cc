@@ -83,4 +83,11 @@ void Node::WhenReleased(absl::Duration patience, absl::AnyInvocable<void()> then
       "", patience, [this] { return !LeadsWhatOthersCould(); }, [then = std::move(then)](bool) mutable { then(); });
 }
 
+void Node::CheckInvariants() const {
+  replicas_.CheckInvariants();
+  controller_.CheckInvariants();
+  groups_.CheckInvariants();
+  apis_.CheckInvariants();
+}
+
 }  // namespace synod::broker::node

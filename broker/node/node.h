@@ -88,6 +88,10 @@ class Node {
   // With the end offsets that only other brokers know, as far as they tell them soon. `done` runs on the loop.
   void AskEndOffsets(Figures figures, absl::AnyInvocable<void(Figures)> done) const;
 
+  // Recomputes what the parts count and index, and ends the process if they contradict themselves. No request and no
+  // znode can cause that. For tests, between two tasks of the loop: its time grows with the state.
+  void CheckInvariants() const;
+
  private:
   void BeginCoordinating();
   bool LeadsWhatOthersCould() const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::slots {
@@ -81,6 +82,21 @@ void OwnedSlots::After(absl::Duration delay, const Tenure& tenure, Task task) {
   parts_.loop->PostAfter(delay, scope_.Bind([this, tenure, task = std::move(task)]() mutable {
     if (Holds(tenure)) task();
   }));
+}
+
+void OwnedSlots::CheckInvariants() const {
+  queue_.CheckInvariants();
+  for (int32_t i = 0; i < cluster::kGroupSlots; ++i) {
+    const Slot& slot = slots_[i];
+    if (!slot.tenure) {
+      SYNOD_CHECK(!slot.confirmed) << parts_.kind << " slot " << i;
+      continue;
+    }
+    const cluster::GroupSlot& image = parts_.image->group_slot(i);
+    SYNOD_CHECK(registration_ && image.broker == parts_.options->id &&
+                image.registration.czxid == registration_->czxid && slot.tenure->claim.version == image.version)
+        << parts_.kind << " slot " << i << " is not this broker's (B7, B8)";
+  }
 }
 
 }  // namespace synod::broker::slots

@@ -65,6 +65,8 @@ class OwnedSlots {
   WriteQueue* queue() { return &queue_; }
   const WriteQueue& queue() const { return queue_; }
 
+  void CheckInvariants() const;
+
  private:
   struct Slot {
     std::optional<Tenure> tenure;

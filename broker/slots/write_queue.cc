@@ -161,4 +161,13 @@ void WriteQueue::Answer(std::vector<Entry> entries, ErrorCode error) {
   }
 }
 
+void WriteQueue::CheckInvariants() const {
+  SYNOD_CHECK_EQ(is_out_, !sent_.empty());
+  SYNOD_CHECK(waiting_.empty() || is_out_ || timer_) << "writes wait, and nothing will send them";
+  for (const Entry& entry : waiting_) SYNOD_CHECK(entry.done != nullptr);
+  for (const Entry& entry : sent_)
+    SYNOD_CHECK(std::ranges::binary_search(checks_, entry.claim))
+        << "slot " << entry.claim.slot << " is not checked (B8)";
+}
+
 }  // namespace synod::broker::slots

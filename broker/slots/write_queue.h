@@ -58,6 +58,8 @@ class WriteQueue {
   uint64_t transactions() const { return transactions_; }
   uint64_t entries() const { return entries_; }
 
+  void CheckInvariants() const;
+
  private:
   struct Entry {
     SlotClaim claim;

@@ -6,6 +6,7 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/slots/slot_lookup.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::transaction {
@@ -161,7 +162,8 @@ void Coordinator::Execute(const Step& step, StepReply reply) {
 void Coordinator::Inquire(const Step& step, StepReply reply) {
   const int32_t slot = SlotOfProducer(step.producer_id);
   if (const ErrorCode error = CheckLoaded(slot); error != ErrorCode::kNone) return reply({error});
-  LiveId* const id = shared_.unfinished.contains(step.producer_id) ? shared_.unfinished[step.producer_id] : nullptr;
+  const auto listed = shared_.unfinished.find(step.producer_id);
+  LiveId* const id = listed == shared_.unfinished.end() ? nullptr : listed->second;
   if (id != nullptr && id->record().participants.Includes(ParticipantOf(step)) &&
       (!step.group_id || step.number == id->record().number)) {
     if (step.kind == kInquireStep) return reply({});
@@ -249,6 +251,22 @@ ErrorCode Coordinator::ForEach(absl::FunctionRef<void(const LiveId&)> visit) con
     }
   }
   return result;
+}
+
+void Coordinator::CheckInvariants() const {
+  owned_.CheckInvariants();
+  size_t unfinished = 0;
+  for (int32_t number = 0; number < cluster::kGroupSlots; ++number) {
+    const Slot& slot = slots_[number];
+    SYNOD_CHECK(!slot.loaded || owned_.confirmed(number)) << "slot " << number;
+    SYNOD_CHECK_LE(slot.deleting, slot.ids.size()) << "slot " << number;
+    for (const auto& [name, id] : slot.ids) {
+      SYNOD_CHECK_EQ(id.loaded(), slot.loaded) << name;
+      id.CheckInvariants();
+      unfinished += id.record().unfinished() ? 1 : 0;
+    }
+  }
+  SYNOD_CHECK_EQ(shared_.unfinished.size(), unfinished);
 }
 
 }  // namespace synod::broker::transaction

@@ -55,6 +55,9 @@ class Coordinator {
   ErrorCode ForEach(absl::FunctionRef<void(const LiveId&)> visit) const;
   const Counts& counts() const { return shared_.counts; }
 
+  // For tests, between two tasks of the loop.
+  void CheckInvariants() const;
+
  private:
   struct Slot {
     bool loaded = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::transaction {
@@ -24,7 +25,7 @@ LiveId::LiveId(Shared* shared, const slots::Tenure& tenure, std::string name)
 
 LiveId::~LiveId() {
   shared_->deadlines->Cancel(timer_);
-  shared_->unfinished.erase(listed_as_);
+  if (listed_) shared_->unfinished.erase(*listed_);
 }
 
 void LiveId::Load(Record record, int32_t version) {
@@ -155,8 +156,8 @@ void LiveId::OnWritten(ErrorCode error, std::optional<Record> next) {
 }
 
 void LiveId::FollowState() {
-  shared_->unfinished.erase(std::exchange(listed_as_, record_.unfinished() ? record_.marker().id : -1));
-  if (record_.unfinished()) shared_->unfinished[listed_as_] = this;
+  if (listed_) shared_->unfinished.erase(*std::exchange(listed_, std::nullopt));
+  if (record_.unfinished()) listed_ = shared_->unfinished.emplace(record_.marker().id, this);
   shared_->deadlines->Cancel(timer_);
   if (record_.decided()) {
     completion_ = std::make_unique<Completion>(shared_->image, shared_->channel, shared_->loop, record_,
@@ -197,6 +198,19 @@ void LiveId::OnCompleted() {
   FollowState();
   for (const auto& open : std::exchange(completing_, {})) Answer(open.get(), ErrorCode::kNone);
   if (!waiting_.empty()) RunSoon();
+}
+
+void LiveId::CheckInvariants() const {
+  SYNOD_CHECK(shared_->slots->Holds(tenure_)) << name_ << " (T8)";
+  SYNOD_CHECK_EQ(listed_.has_value(), record_.unfinished()) << name_;
+  if (listed_) SYNOD_CHECK((*listed_)->first == record_.marker().id && (*listed_)->second == this) << name_;
+  SYNOD_CHECK_EQ(completion_ != nullptr, record_.decided()) << name_;
+  SYNOD_CHECK(completing_.empty() || record_.decided()) << name_;
+  SYNOD_CHECK(!unsaved_ || !record_.unfinished()) << name_;
+  SYNOD_CHECK(loaded_ || (writing_.empty() && !record_.exists())) << name_;
+  SYNOD_CHECK(!creating_ || !writing_.empty()) << name_;
+  SYNOD_CHECK(waiting_.empty() || run_posted_ || !loaded_ || !writing_.empty() || record_.decided())
+      << name_ << ": operations wait, and nothing will run them";
 }
 
 }  // namespace synod::broker::transaction

@@ -55,6 +55,8 @@ struct Counts {
 // slot, so a former coordinator neither acknowledges nor refuses anything from an old record (T8).
 class LiveId {
  public:
+  // By the producer id of their batches, which two ids share only if somebody has copied a znode.
+  using Unfinished = std::multimap<int64_t, LiveId*>;
   // What all ids of a broker share.
   struct Shared {
     const cluster::ClusterImage* image;
@@ -66,7 +68,7 @@ class LiveId {
     std::function<std::optional<int64_t>(int32_t slot)> new_producer_id;
     std::function<void(LiveId*)> on_unused;  // it has neither a znode nor operations, and may be destroyed
     Counts counts = {};
-    std::map<int64_t, LiveId*> unfinished = {};  // by the producer id of their batches
+    Unfinished unfinished = {};
   };
 
   LiveId(Shared* shared, const slots::Tenure& tenure, std::string name);
@@ -87,6 +89,8 @@ class LiveId {
   bool idle() const { return !record_.unfinished() && waiting_.empty() && writing_.empty(); }
   // The connection that began the ongoing transaction; 0: unknown.
   uint64_t connection() const { return record_.state == State::kOngoing ? connection_ : 0; }
+
+  void CheckInvariants() const;
 
  private:
   struct Open {
@@ -115,9 +119,9 @@ class LiveId {
   Record record_;  // as stored, unless `unsaved_`
   int32_t version_ = -1;
   bool loaded_ = false;
-  bool unsaved_ = false;    // the transaction is complete, and the znode still has the decision
-  bool creating_ = false;   // its znode
-  int64_t listed_as_ = -1;  // in Shared::unfinished
+  bool unsaved_ = false;   // the transaction is complete, and the znode still has the decision
+  bool creating_ = false;  // its znode
+  std::optional<Unfinished::iterator> listed_;
   bool run_posted_ = false;
   uint64_t connection_ = 0;
   absl::Duration expires_;  // of the ongoing transaction; monotonic

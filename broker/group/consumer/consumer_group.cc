@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::group {
 namespace {
@@ -28,6 +29,7 @@ ConsumerGroup::ConsumerGroup(const BrokerOptions* options, const cluster::Cluste
       target_epoch_(state.epoch) {}
 
 bool ConsumerGroup::Restore(uint64_t number, MemberRecord record, absl::Duration now) {
+  if (record.epoch > epoch_) return false;  // the group's epoch is stored before any member gets it
   ConsumerMember* const member = roster_.Add(number, std::move(record));
   if (member == nullptr) return false;
   member->unstored_epoch = epoch_;
@@ -209,6 +211,20 @@ std::string_view ConsumerGroup::state_name() const {
   if (roster_.size() == 0) return "Empty";
   if (epoch_ > target_epoch_) return "Assigning";
   return stable() ? "Stable" : "Reconciling";
+}
+
+void ConsumerGroup::CheckInvariants() const {
+  roster_.CheckInvariants();
+  SYNOD_CHECK(target_epoch_ == epoch_ || target_outdated_) << name_ << ": no target is due for epoch " << epoch_;
+  SYNOD_CHECK(unsaved_.empty()) << name_;
+  for (const auto& [number, member] : roster_.all()) {
+    SYNOD_CHECK_EQ(member.set, set_) << member.id();
+    SYNOD_CHECK_LE(member.epoch, target_epoch_) << member.id();
+    SYNOD_CHECK(!member.changed) << member.id() << " has a change that will not be stored (G2)";
+    SYNOD_CHECK(member.expires != absl::InfiniteDuration()) << member.id();
+    SYNOD_CHECK_EQ(member.revoking.empty(), member.revoke_by == absl::InfiniteDuration()) << member.id();
+    SYNOD_CHECK_LE(first_deadline_, FirstDeadline(member)) << member.id();
+  }
 }
 
 }  // namespace synod::broker::group

@@ -29,7 +29,8 @@ class ConsumerGroup {
   // The pointers outlive it. New members take their numbers from `next_number`.
   ConsumerGroup(const BrokerOptions* options, const cluster::ClusterImage* image, std::string name,
                 const ConsumerState& state, uint64_t* next_number);
-  // Adds a member that was stored or converted, with full timeouts. False: it conflicts with another.
+  // Adds a member that was stored or converted, with full timeouts. False: it conflicts with another, or is ahead of
+  // the group.
   bool Restore(uint64_t number, MemberRecord record, absl::Duration now);
 
   // ---- steps of a request ----
@@ -74,6 +75,9 @@ class ConsumerGroup {
   const BrokerOptions& options() const { return *options_; }
   const cluster::ClusterImage& image() const { return *image_; }
   cluster::GroupSettings settings() const { return cluster::SettingsOfGroup(*options_, *image_, name_); }
+
+  // Between requests, when its owner has taken what is unsaved.
+  void CheckInvariants() const;
 
  private:
   void RaiseEpoch();

@@ -1,5 +1,7 @@
 #include "broker/group/consumer/journal.h"
 
+#include "coordinator/base/check.h"
+
 namespace synod::broker::group {
 
 void Journal::WhenDurable(slots::WriteQueue::Done done) {
@@ -49,6 +51,11 @@ void Journal::Fail(ErrorCode error) {
   for (Item& item : std::exchange(waiting_, {})) {
     if (item.done) item.done(error);
   }
+}
+
+void Journal::CheckInvariants() const {
+  if (!busy_ || failure_ != ErrorCode::kNone)
+    SYNOD_CHECK(sent_.empty() && waiting_.empty()) << "something waits, and no batch will follow";
 }
 
 }  // namespace synod::broker::group

@@ -37,6 +37,8 @@ class Journal {
 
   bool idle() const { return !busy_ && waiting_.empty(); }
 
+  void CheckInvariants() const;
+
  private:
   struct Item {
     std::optional<cluster::Write> write;

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/container/inlined_vector.h"
+#include "coordinator/base/check.h"
+
 namespace synod::broker::group {
 
 bool ConsumerMember::HasHeldSince(const PartitionId& partition, int32_t since) const {
@@ -95,6 +98,35 @@ void Roster::Grant(ConsumerMember* member) {
 
 bool Roster::CanGrant(const ConsumerMember& member) const {
   return std::ranges::any_of(member.target, [this](const PartitionId& one) { return !held_.contains(one); });
+}
+
+void Roster::CheckInvariants() const {
+  size_t statics = 0;
+  size_t classic = 0;
+  absl::InlinedVector<PartitionId, 32> held;
+  absl::InlinedVector<PartitionId, 32> targets;
+  for (const auto& [number, member] : members_) {
+    SYNOD_CHECK_EQ(member.number, number);
+    const auto by_id = by_id_.find(member.id());
+    SYNOD_CHECK(by_id != by_id_.end() && by_id->second == &member) << member.id();
+    if (const auto& instance = member.facts.identity.instance_id) {
+      ++statics;
+      const auto by_instance = by_instance_.find(*instance);
+      SYNOD_CHECK(by_instance != by_instance_.end() && by_instance->second == &member) << member.id() << " (G5)";
+    }
+    classic += member.classic() ? 1 : 0;
+    for (const Grants* grants : {&member.assigned, &member.revoking}) {
+      for (const auto& [partition, epoch] : *grants) held.push_back(partition);
+    }
+    targets.insert(targets.end(), member.target.begin(), member.target.end());
+  }
+  SYNOD_CHECK_EQ(by_id_.size(), members_.size());
+  SYNOD_CHECK_EQ(by_instance_.size(), statics);
+  SYNOD_CHECK_EQ(classic_, classic);
+  std::ranges::sort(held);
+  SYNOD_CHECK(std::ranges::equal(held, held_)) << "a partition has two holders, or is not indexed as held (G1)";
+  std::ranges::sort(targets);
+  SYNOD_CHECK(std::ranges::adjacent_find(targets) == targets.end()) << "a partition is in two targets";
 }
 
 }  // namespace synod::broker::group

@@ -61,6 +61,8 @@ class Roster {
   void Grant(ConsumerMember* member);
   bool CanGrant(const ConsumerMember& member) const;
 
+  void CheckInvariants() const;
+
  private:
   void Index(ConsumerMember* member);
   void Unindex(const ConsumerMember& member);

@@ -6,6 +6,7 @@
 #include "broker/cluster/features.h"
 #include "broker/handlers/records/leader_check.h"
 #include "broker/model/transaction_marker.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::handlers {
@@ -227,6 +228,15 @@ void PartitionParticipant::AbortOrphan(const Step& step, StepReply reply) {
       "it; this is expected only after a restore or an unclean election",
       partition->name().ToString(), step.producer_id, open.first_offset);
   ConfirmAt(partition, appended.last_offset + 1, std::move(reply));
+}
+
+void PartitionParticipant::CheckInvariants() const {
+  size_t bytes = 0;
+  for (const auto& [key, queue] : queues_) {
+    SYNOD_CHECK(!queue.empty()) << key.second << ": nothing would drain its next batch";
+    for (const Waiting& waiting : queue) bytes += waiting.bytes;
+  }
+  SYNOD_CHECK_EQ(queued_bytes_, bytes);
 }
 
 }  // namespace synod::broker::handlers

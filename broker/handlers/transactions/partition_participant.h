@@ -41,6 +41,8 @@ class PartitionParticipant {
   void Sweep();
   uint64_t orphaned() const { return orphaned_; }
 
+  void CheckInvariants() const;
+
  private:
   using Key = std::tuple<TopicId, int32_t, int64_t>;  // topic, partition, producer id
   // With the transactional id, so that a client that uses another's producer id does not delay its owner.

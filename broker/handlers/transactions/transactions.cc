@@ -47,4 +47,9 @@ void Transactions::SweepLater() {
   }));
 }
 
+void Transactions::CheckInvariants() const {
+  coordinator_.CheckInvariants();
+  partitions_.CheckInvariants();
+}
+
 }  // namespace synod::broker::handlers

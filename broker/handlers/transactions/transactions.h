@@ -25,6 +25,8 @@ class Transactions {
   PartitionParticipant* partitions() { return &partitions_; }
   uint64_t orphaned() const { return partitions_.orphaned() + groups_.orphaned(); }
 
+  void CheckInvariants() const;
+
  private:
   void Execute(const transaction::Step& step, transaction::StepReply reply);
   void SweepLater();

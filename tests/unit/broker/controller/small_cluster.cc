@@ -213,14 +213,21 @@ std::vector<cluster::GroupSlot> SmallCluster::Slots() const {
 void SmallCluster::RunFor(absl::Duration time) {
   bool over = false;
   loop.PostAfter(time, [&over] { over = true; });
-  loop.RunUntil([&over] { return over; });
+  StepUntil([&over] { return over; });
 }
 
 bool SmallCluster::RunUntil(const std::function<bool()>& done) {
   auto over = std::make_shared<bool>(false);
   loop.PostAfter(absl::Minutes(1), [over] { *over = true; });
-  loop.RunUntil([&] { return *over || done(); });
+  StepUntil([&] { return *over || done(); });
   return done();
+}
+
+void SmallCluster::StepUntil(const std::function<bool()>& done) {
+  loop.RunUntil([&] {
+    for (const auto& [id, broker] : brokers_) broker->controller->CheckInvariants();
+    return done();
+  });
 }
 
 }  // namespace synod::broker::controller

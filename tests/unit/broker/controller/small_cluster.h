@@ -71,6 +71,8 @@ class SmallCluster {
   sim::MemoryEnsemble ensemble;
 
  private:
+  // Checks the invariants of all controllers after each step.
+  void StepUntil(const std::function<bool()>& done);
   void Register(int id);
   void Lead(int id);
   void TakeInLater(int id, const TopicPartition& name);

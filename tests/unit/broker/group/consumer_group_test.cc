@@ -252,6 +252,7 @@ TEST_F(ConsumerGroups, T3AnAdmissionFromBeforeARestoreIsVoidAlthoughTheVersionMa
 }
 
 TEST_F(ConsumerGroups, G7OneJoinsAThousandWithFewWritesAndMoves) {
+  checks_each_step = false;
   CreateTopic("large", 10'000);
   coordinator().options.consumer_groups.assignment_interval.value = absl::Seconds(1);
   coordinator().options.consumer_groups.session_timeout.value = absl::Seconds(60);
@@ -275,6 +276,16 @@ TEST_F(ConsumerGroups, G7OneJoinsAThousandWithFewWritesAndMoves) {
   for (size_t i = 0; i < clients.size(); ++i)
     ASSERT_TRUE(std::ranges::includes(before[i].assignment, clients[i].assignment));
   EXPECT_LE(*writes, 21u) << "the epoch, two for each of nine members, and two for the new one";
+}
+
+TEST_F(ConsumerGroups, AStoredMemberThatIsAheadOfItsGroupMustRejoin) {
+  Converge({&a});
+  const auto [name, value] = ensemble.tree().Children(MembersPath("g")).at(0);
+  MemberRecord record = *DecodeMember(value.data);
+  a.request.epoch = record.epoch += 5;
+  Put(MembersPath("g") + "/" + name, EncodeMember(record));
+  FailOver();
+  EXPECT_EQ(Send(a.request).error, ErrorCode::kUnknownMemberId);
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -38,7 +39,10 @@ class CoordinatorHarness {
 
   explicit CoordinatorHarness(uint64_t seed = 1, sim::EnsembleOptions options = {})
       : ensemble(&loop, &clock, seed, options), random(seed) {}
-  ~CoordinatorHarness() { brokers.clear(); }
+  ~CoordinatorHarness() {
+    CheckInvariants();
+    brokers.clear();
+  }
 
   Broker& Start(int32_t id) {
     auto& broker = *(brokers[id] = std::make_unique<Broker>());
@@ -58,15 +62,24 @@ class CoordinatorHarness {
   }
   void Kill(int32_t id) { brokers.erase(id); }
 
+  void CheckInvariants() const {
+    for (const auto& [id, broker] : brokers) broker->groups->CheckInvariants();
+  }
+  void RunUntil(const std::function<bool()>& done) {
+    loop.RunUntil([&] {
+      if (checks_each_step) CheckInvariants();
+      return done();
+    });
+  }
   void Run(absl::Duration time) {
     bool over = false;
     loop.PostAfter(time, [&over] { over = true; });
-    loop.RunUntil([&over] { return over; });
+    RunUntil([&over] { return over; });
   }
   template <typename T>
   const T& Await(const Awaited<T>& answer, absl::Duration patience = absl::Seconds(20)) {
     const absl::Duration end = loop.now() + patience;
-    loop.RunUntil([&] { return answer.came() || loop.now() > end; });
+    RunUntil([&] { return answer.came() || loop.now() > end; });
     EXPECT_TRUE(answer.came()) << "no answer";
     static const T kNone{};
     return answer.came() ? *answer : kNone;
@@ -107,7 +120,7 @@ class CoordinatorHarness {
 
   // Until the image of `broker` shows that it has the group.
   void AwaitOwner(int32_t broker, const std::string& group) {
-    loop.RunUntil([&] {
+    RunUntil([&] {
       const cluster::BrokerInfo* const owner = slots::CoordinatorOf(brokers.at(broker)->image, group);
       return owner != nullptr && owner->id == BrokerId(broker);
     });
@@ -197,6 +210,7 @@ class CoordinatorHarness {
   sim::MemoryEnsemble ensemble;
   Random random;
   BrokerOptions defaults;
+  bool checks_each_step = true;  // otherwise only at the end, for states that are too large
   std::map<int32_t, std::unique_ptr<Broker>> brokers;
 
  private:

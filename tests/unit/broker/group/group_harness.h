@@ -64,6 +64,7 @@ struct GroupHarness {
       stored.push_back(*std::move(generation));
       group->Saved(store_says, now);
     }
+    group->CheckInvariants();
   }
   void Pass(absl::Duration time) {
     const absl::Duration end = now + time;

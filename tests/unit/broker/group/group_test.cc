@@ -380,5 +380,26 @@ TEST(Group, B8AnEmptyGroupKeepsCounting) {
   EXPECT_EQ(next->generation, 3);
 }
 
+TEST(Group, AStoredLeaderThatIsNoMemberStartsARebalance) {
+  GroupHarness t;
+  t.MakeStable(2);
+  t.stored.back().leader = "nobody";
+  t.TakeOver();
+  EXPECT_EQ(t.group->state(), GroupState::kPreparingRebalance);
+}
+
+TEST(Group, AConversionThatEndsItsRoundAtOnceIsSavedOnce) {
+  GroupHarness t;
+  t.MakeStable(1);
+  t.stored.back().leader.clear();
+  t.stored.back().members[0].rebalance_timeout = absl::ZeroDuration();
+  t.TakeOver();
+  t.stored.clear();
+  t.group->MarkUnsaved();
+  t.Settle();
+  ASSERT_EQ(t.stored.size(), 1u);
+  EXPECT_TRUE(t.stored[0].members.empty());
+}
+
 }  // namespace
 }  // namespace synod::broker::group

@@ -41,6 +41,7 @@ struct OffsetsTest : ::testing::Test {
       read.Load(topic, id, tree.Children("/consumers/g/offsets/" + topic));
     }
     EXPECT_EQ(Text(read), Text(offsets));
+    offsets.CheckInvariants(/*settled=*/false);
   }
   static std::string Text(const Offsets& offsets) {
     std::string text;
@@ -117,6 +118,11 @@ TEST_F(OffsetsTest, OffsetsOfOlderSoftwareAreTakenForThisLife) {
   EXPECT_THAT(writes, SizeIs(1));
   EXPECT_FALSE(offsets.IsOf("t", Id(2), &writes));
   EXPECT_EQ(Text(offsets), "t-0=5 ");
+}
+
+TEST_F(OffsetsTest, TwoZnodesThatNameOnePartitionCountOnce) {
+  offsets.Load("t", Id(1), {{"01", {"4"}}, {"1", {"5"}}});
+  EXPECT_EQ(offsets.size(), 1u);
 }
 
 }  // namespace

@@ -108,7 +108,14 @@ TransactionCluster::~TransactionCluster() = default;
 void TransactionCluster::Run(absl::Duration duration) {
   bool passed = false;
   loop.PostAfter(duration, [&passed] { passed = true; });
-  loop.RunUntil([&passed] { return passed; });
+  RunUntil([&passed] { return passed; });
+}
+
+void TransactionCluster::RunUntil(const std::function<bool()>& done) {
+  loop.RunUntil([&] {
+    for (const auto& [number, broker] : brokers_) broker->node->CheckInvariants();
+    return done();
+  });
 }
 
 void TransactionCluster::Kill(int32_t broker) {

@@ -59,7 +59,7 @@ class TransactionCluster {
   typename Request::Response Ask(int32_t broker, const Request& request, int16_t version) {
     const auto response = Send(broker, request, version);
     const absl::Duration until = loop.now() + absl::Seconds(30);
-    loop.RunUntil([&] { return response->has_value() || loop.now() > until; });
+    RunUntil([&] { return response->has_value() || loop.now() > until; });
     return response->value();
   }
 
@@ -88,6 +88,8 @@ class TransactionCluster {
 
  private:
   struct Broker;
+  // Checks the invariants of all brokers after each step.
+  void RunUntil(const std::function<bool()>& done);
   // `done` gets the response without its size; empty: the connection was closed.
   void Deliver(int32_t broker, const std::string& frame, const std::function<void(const std::string&)>& done);
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "broker/cluster/znode_codec.h"
+#include "broker/slots/slot_lookup.h"
 #include "broker/transaction/steps.h"
 #include "tests/unit/broker/node/transaction_cluster.h"
 
@@ -392,6 +393,21 @@ TEST(Transactions, B20TheyAreRefusedWhileTheFeatureIsHeldBack) {
   const auto features = c.Ask(1, protocol::ApiVersionsRequest{"a", "1"}, 3).finalized_features;
   ASSERT_EQ(features.size(), 1u);
   EXPECT_EQ(features[0].name, "group.version");
+}
+
+TEST(Transactions, ACopiedZnodeThatTimesOutDoesNotHideTheOriginalFromTheSweep) {
+  TransactionCluster c({.transaction_sweep_interval = absl::Seconds(1)});
+  Producer p = c.NewProducer();
+  ASSERT_EQ(c.Produce(p, 0, "a"), kNone);
+  transaction::Record copy = c.Stored();
+  copy.participants = {};
+  copy.timeout_ms = 1;
+  while (c.id == "tx" || slots::SlotOf(c.id) != slots::SlotOf("tx")) c.id += 'y';
+  c.Store(copy);
+  c.id = "tx";
+  c.Run(absl::Seconds(3));
+  EXPECT_EQ(c.End(&p, true), kNone);
+  EXPECT_EQ(c.Log(0), "a +");
 }
 
 }  // namespace

@@ -56,6 +56,7 @@ struct WriteQueueTest : ::testing::Test {
   }
   void Run() {
     while (loop.RunOne()) {
+      if (queue != nullptr) queue->CheckInvariants();
     }
   }
 };
