@@ -87,6 +87,8 @@ class SimExecutor final : public Executor {
     // A real timer never fires before the clock has advanced, so a delay must not be rounded to nothing.
     Schedule(delay > absl::ZeroDuration() ? std::max(scaled, absl::Nanoseconds(1)) : scaled, std::move(task));
   }
+  // `check` runs after every task, in the same event.
+  void AfterEachTask(std::function<void()> check) { after_each_ = std::move(check); }
 
  private:
   static constexpr absl::Duration kLookAgain = absl::Milliseconds(1);
@@ -102,7 +104,10 @@ class SimExecutor final : public Executor {
   bool Busy() const { return pace_ != nullptr && (pace_->paused || world_->now() < free_at_); }
   void Run(Task task) {
     if (pace_ != nullptr) free_at_ = world_->now() + pace_->task_cost;
+    if (after_each_ == nullptr) return std::move(task)();
+    const std::weak_ptr<bool> alive = alive_;
     std::move(task)();  // after which this object may be gone
+    if (!alive.expired()) after_each_();
   }
   void LookAgain() {
     const absl::Duration wait = pace_->paused ? kLookAgain : free_at_ - world_->now();
@@ -120,6 +125,7 @@ class SimExecutor final : public Executor {
   const Pace* const pace_;
   absl::Duration free_at_;
   std::deque<Task> ready_;
+  std::function<void()> after_each_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -1,6 +1,7 @@
 #include "tests/sim/brokers/broker_run.h"
 
 #include <algorithm>
+#include <csignal>
 #include <cstdio>
 #include <functional>
 #include <map>
@@ -65,6 +66,22 @@ std::unique_ptr<EnsembleBelow> MakeBelow(uint64_t seed, World* world) {
   if (seed % 2 == 0) return std::make_unique<SynodBelow>(world);
   return std::make_unique<MemoryBelow>(world);
 }
+
+// A broken invariant aborts the process. While this object lives, the message then also says when.
+class AbortNotice {
+ public:
+  explicit AbortNotice(const World* world) : before_(std::signal(SIGABRT, &Print)) { running = world; }
+  AbortNotice(const AbortNotice&) = delete;
+  ~AbortNotice() { std::signal(SIGABRT, before_); }
+
+ private:
+  static void Print(int) {
+    std::fprintf(stderr, "  in event %lu, at %.6f s\n", running->events(), absl::ToDoubleSeconds(running->now()));
+  }
+
+  static inline const World* running = nullptr;
+  void (*const before_)(int);
+};
 
 class Cluster {
  public:
@@ -365,6 +382,7 @@ class Cluster {
 
   const RunOptions options_;
   World world_;
+  const AbortNotice abort_notice_{&world_};
   Random random_;
   BrokerNetwork network_;
   const std::unique_ptr<EnsembleBelow> below_;

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "tests/sim/apart.h"
 #include "tests/sim/brokers/broker_run.h"
 
 namespace synod::sim {
@@ -22,7 +23,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   RunCounts total;
   const uint64_t seeds = Seeds();
   for (uint64_t seed = 1; seed <= seeds; ++seed) {
-    const RunResult result = RunBrokers({seed});
+    const RunResult result = RunApart(RunBrokers, {seed});
     for (const auto& [name, count] : result.counts) total[name] += count;
     EXPECT_EQ(result.failure, "") << "replay: scripts/sim.sh --brokers --seed " << seed;
   }

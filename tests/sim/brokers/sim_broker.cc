@@ -139,6 +139,7 @@ void SimBroker::Build() {
     vanished_ = std::all_of(volumes_.begin(), volumes_.end(), [](const auto& volume) { return volume->may_fail(); });
     return Fail(status);
   }
+  process.loop->AfterEachTask([this] { node()->CheckInvariants(); });
   process.session->Follow(&process.image, [this](const ImageDelta& delta) { OnImage(delta); });
 }
 
