@@ -80,8 +80,10 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
     if (taken == Taken::kNothing) taken = Taken::kMoved;
   }
   // Whatever the leader says, it stays within this log.
-  high_watermark_ =
+  const int64_t high_watermark =
       std::max({high_watermark_, log_->start_offset(), std::min(answer.high_watermark, log_->end_offset())});
+  if (!Intact(high_watermark)) return Taken::kRefused;
+  high_watermark_ = high_watermark;
   log_->SettleMarkers(high_watermark_);
   agreed_in_ = epoch_;
   Notify(PartitionObserver::Change::kHighWatermark);
