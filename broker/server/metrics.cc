@@ -116,7 +116,7 @@ void Cluster(const node::Figures& f, PrometheusText* out) {
   out->Gauge("synod_broker_maintenance", "1 while the broker is in maintenance").Add(f.readiness.maintenance ? 1 : 0);
   out->Gauge("synod_broker_replicas_behind", "Replicas on this broker that have a leader and are not in sync")
       .Add(f.readiness.replicas_behind);
-  out->Gauge("synod_broker_replicas_offline", "Replicas in this broker's offline log directories")
+  out->Gauge("synod_broker_replicas_offline", "Replicas in offline log directories, or closed after a broken invariant")
       .Add(f.readiness.replicas_offline);
   out->Gauge("synod_broker_controller", "ID of the controller; -1 if unknown").Add(f.controller.value());
   out->Gauge("synod_broker_controller_epoch", "Current controller epoch").Add(f.controller_epoch);
