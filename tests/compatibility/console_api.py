@@ -18,7 +18,9 @@ from tests.compatibility.web_api import GROUP, TOPIC
 
 SINCE = (0, 2)
 PREFIX = "/api/v1"
-# One request for each operation, in the order in which they are sent. {session} owns /console/lock and watches /console.
+IDLE_GROUP = "without-members"
+# One request for each operation, in the order in which they are sent. {session} owns /console/lock and watches /console; it differs in
+# each round.
 REQUESTS = f"""
 GET /openapi.yaml
 GET /console
@@ -32,6 +34,7 @@ GET /session?id={{session}}
 GET /znode/watchers?path=/console
 POST /znode?path=/console/written
 PUT /znode?path=/console/written&version=0
+PUT /znode/acl?path=/console/written
 GET /znode?path=/console/written
 GET /znode/data?path=/console/written
 GET /znode/children?path=/console
@@ -43,17 +46,34 @@ GET /znode/lock?path=/console/lock
 GET /brokers
 GET /topics
 GET /topic?name={TOPIC}
+POST /topic?name=topic-{{session}}
+POST /topic/settings?name={TOPIC}
+POST /topic/records?name={TOPIC}
+GET /topic/consumers?name={TOPIC}
+GET /topic/offsets?name={TOPIC}
+GET /topic/record?name={TOPIC}&partition=0&offset=0
 GET /topic/records?name={TOPIC}&offset=0
 GET /topic/tail?name={TOPIC}
 GET /groups
 GET /group?name={GROUP}
+POST /group/offsets?name={IDLE_GROUP}
+GET /traffic
+GET /transactions
 DELETE /znode?path=/console/written
 DELETE /session?id={{session}}
 """.strip().splitlines()
+# The other requests that write send plain bytes.
+JSON_BODIES = {
+    "PUT /znode/acl": [{"scheme": "world", "id": "anyone", "permissions": "cdrwa"}],
+    "POST /topic": {"retention.ms": "-1"},
+    "POST /topic/settings": {"retention.ms": "-1", "segment.ms": None},
+    "POST /topic/records": {"key": {"text": "key"}, "value": {"base64": "/w=="}, "headers": [{"name": "name", "value": {"text": "text"}}]},
+    "POST /group/offsets": [{"topic": TOPIC, "partition": 0, "offset": 0}],
+}
 FAILING = "GET /znode?path=/missing"
 # Recording waits until these have a value.
 FILLED = ("GET /history 200 samples[].read_p50_ms number", "GET /history 200 samples[].write_p50_ms number", "GET /load 200 paths[]",
-          "GET /load 200 clients[]")
+          "GET /load 200 clients[]", "GET /traffic 200 samples[]", "GET /transactions 200 transactions[]")
 # Whether these lists have entries depends on the machine's speed.
 INCIDENTAL = ("GET /slow 200 operations[]", "GET /history 200 elections[]")
 KINDS = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number", float: "number"}
@@ -84,15 +104,17 @@ def _until_change(stream, change):
 def _answer(cluster, request, change):
     """The entries that one request shows. `change` gives a stream something to send."""
     method, target = request.split()
+    operation = request.split("?")[0]
+    body = json.dumps(JSON_BODIES[operation]).encode() if operation in JSON_BODIES else b"data"
     token = (cluster.server_data(1) / "synod-admin.token").read_bytes().strip()
-    sent = urllib.request.Request(f"http://127.0.0.1:{cluster.admin_port(1)}{PREFIX}{target}", b"data" if method[0] == "P" else None,
+    sent = urllib.request.Request(f"http://127.0.0.1:{cluster.admin_port(1)}{PREFIX}{target}", body if method[0] == "P" else None,
                                   {"Authorization": f"Basic {encoded(token)}"}, method=method)
     try:
         answer = urllib.request.urlopen(sent, timeout=TIMEOUT)
     except urllib.error.HTTPError as error:
         answer = error
     with answer:
-        name, kind = f"{method} {target.split('?')[0]} {answer.status}", answer.headers.get_content_type()
+        name, kind = f"{operation} {answer.status}", answer.headers.get_content_type()
         if answer.status == 204:
             return {name}
         values = {"application/json": lambda: [json.load(answer)], "application/x-ndjson": lambda: _until_change(answer, change)}
@@ -127,6 +149,7 @@ def _described(cluster):
 def observe(cluster, wanted):
     """Charts and rates fill over seconds, so the requests are repeated until all of `wanted` has been seen, or the time is up."""
     stored_topics.join_group(Kafka(cluster), GROUP, stored_topics.assignment(TOPIC, 0))
+    Kafka(cluster).commit(IDLE_GROUP, TOPIC, 0, 0)
     found = {f"{operation} parameter {name}" for operation, names in _described(cluster).items() for name in names}
     deadline = time.monotonic() + TIMEOUT
     while True:

@@ -93,6 +93,14 @@ class Cluster(Brokers):
     def server_config(self, server):
         return self.server_data(server).parent / "zoo.cfg"
 
+    def restart_broker_with(self, broker, settings):
+        """For settings that name paths in the cluster's directory. The last line with a key counts."""
+        self.kill_broker(broker, "TERM")
+        with (Path(self.broker_data(broker)).parent / "server.properties").open("a") as file:
+            file.writelines(f"{key}={value}\n" for key, value in settings.items())
+        self.start_broker(broker)
+        self.wait_broker(broker)
+
     def start_servers(self):
         for server in self.ids():
             self.start(server)

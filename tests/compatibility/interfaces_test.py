@@ -1,4 +1,4 @@
-"""Fails when something that a release offered to programs is gone: a flag, key, route, metric, field or client declaration.
+"""Fails when something that a release offered to programs is gone: a flag, key, route, metric, field, or a part of a client's API.
 
     interfaces_test.py GENERATED_PROTO_DIRECTORY
 """
@@ -9,7 +9,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from tests.compatibility import client_api, config_keys, console_api, flags, proto_api, stored_lists, web_api
+from tests.compatibility import client_api, config_keys, console_api, flags, proto_api, python_api, stored_lists, web_api
 from tests.compatibility.harness import HERE, ROOT, Report, Scratch, check, equal, program, raises, releases, run
 
 
@@ -143,6 +143,8 @@ def check_running(report, directory):
                 report.run(f"{release.name}: {kind}", require, release, kind, observe(stored_lists.read(release, kind)))
             report.run(f"removed {kind} are noticed", notices, directory, releases()[-1], kind, gone, observe)
         check_api(report, directory, cluster)
+        for release in releases(python_api.SINCE):
+            report.run(f"{release.name}: the Python program runs", python_api.check_program, release, ROOT, cluster)
 
 
 def main():

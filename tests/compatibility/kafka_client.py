@@ -1,4 +1,4 @@
-"""Single Kafka requests, encoded by kafka-python. Its producer is not idempotent and cannot resend a given batch."""
+"""Single Kafka requests, encoded by kafka-python, or by kafka_wire if it lacks them. Its producer cannot resend a given batch."""
 import socket
 
 from kafka.protocol.admin import CreateTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest
@@ -14,11 +14,14 @@ from kafka.record.memory_records import MemoryRecords
 
 from tests.compatibility.grpc_client import encoded
 from tests.compatibility.harness import TIMEOUT, check, equal, eventually
+from tests.security import kafka_wire
 
 CODECS = {"none": 0, "gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4}
 # The protocol tells clients to ask again: the partition or group is being loaded, or has just moved.
 LEADER_MOVED = (3, 5, 6)
 COORDINATOR_MOVED = (14, 15, 16)
+CONCURRENT_TRANSACTIONS = 51
+GROUP_KEY, TRANSACTION_KEY = 0, 1
 
 
 class InitProducerIdResponse(Response):
@@ -31,9 +34,9 @@ class InitProducerIdRequest(Request):
     SCHEMA = Schema(("transactional_id", String("utf-8")), ("transaction_timeout_ms", Int32))
 
 
-def batch(records, codec="none", producer=-1, sequence=-1):
+def batch(records, codec="none", producer=-1, sequence=-1, epoch=0, transactional=False):
     """`records` are (timestamp, key, value, headers)."""
-    builder = DefaultRecordBatchBuilder(2, CODECS[codec], False, producer, -1 if producer < 0 else 0, sequence, 1 << 20)
+    builder = DefaultRecordBatchBuilder(2, CODECS[codec], transactional, producer, -1 if producer < 0 else epoch, sequence, 1 << 20)
     for offset, record in enumerate(records):
         builder.append(offset, *record)
     return bytes(builder.build())
@@ -86,6 +89,27 @@ class Kafka:
             return self.send(self.bootstrap, GroupCoordinatorRequest[0](group)).coordinator_id
         return self._routed(coordinator, request, result, COORDINATOR_MOVED)
 
+    def ask(self, broker, api, version, /, **values):
+        """The response as a dict, whatever its error codes."""
+        connection = kafka_wire.Connection(int(self.cluster.broker_host(broker).split(":")[1]))
+        with connection.socket, connection.file:
+            response = connection.ask(api, version, **values)
+        check(response is not None, f"broker {broker} closed the connection without answering {api}")
+        return response
+
+    def ask_coordinator(self, kind, key, api, version, /, errors=frozenset(), **values):
+        """The response of the coordinator of a group or a transactional id, which must have exactly these `errors`."""
+        def ask():
+            broker = self.ask(self.bootstrap, "FindCoordinator", 3, key=key, key_type=kind)["node_id"]
+            response = self.ask(broker, api, version, **values) if broker > 0 else None
+            return None if kafka_wire.errors(response) & {*COORDINATOR_MOVED, CONCURRENT_TRANSACTIONS} else response
+        response = eventually(ask, f"the coordinator of {key} takes {api}", TIMEOUT)
+        equal(kafka_wire.errors(response), errors, f"error codes of {api} for {key}")
+        return response
+
+    def change(self, api, version, /, **values):
+        equal(kafka_wire.errors(self.ask(self.bootstrap, api, version, **values)), set(), f"error codes of {api}")
+
     def partitions(self, topic):
         listed = self.send(self.bootstrap, MetadataRequest[4]([topic], False)).topics[0][3]
         return {number: {"leader": leader, "replicas": replicas, "isr": isr} for _, number, leader, replicas, isr in listed}
@@ -107,9 +131,10 @@ class Kafka:
         return self._routed(lambda: self.bootstrap, InitProducerIdRequest(None, 0), lambda r: (r.error_code, r.producer_id),
                             COORDINATOR_MOVED)[0]
 
-    def produce(self, topic, partition, data):
+    def produce(self, topic, partition, data, transactional_id=None):
         """Writes a batch with acks=all; returns (its offset, the broker's timestamp or -1)."""
-        return tuple(self.to_leader(topic, partition, ProduceRequest[7](None, -1, TIMEOUT * 1000, [(topic, [(partition, data)])]))[:2])
+        request = ProduceRequest[7](transactional_id, -1, TIMEOUT * 1000, [(topic, [(partition, data)])])
+        return tuple(self.to_leader(topic, partition, request)[:2])
 
     def _fetch(self, topic, partition, offset):
         request = FetchRequest[10](-1, 0, 0, 1 << 24, 0, 0, -1, [(topic, [(partition, -1, offset, -1, 1 << 24)])], [])

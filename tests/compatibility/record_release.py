@@ -8,10 +8,21 @@ import os
 import re
 from pathlib import Path
 
-from tests.compatibility import client_api, config_keys, console_api, flags, proto_api, stored_cases, stored_cluster, stored_lists, web_api
+from tests.compatibility import (
+    client_api,
+    config_keys,
+    console_api,
+    flags,
+    proto_api,
+    python_api,
+    stored_cases,
+    stored_cluster,
+    stored_lists,
+    web_api,
+)
 from tests.compatibility.harness import HERE, Scratch
 
-PARTS = ("proto", "flags", "keys", "web", "client", "cluster", *stored_cases.CASES)
+PARTS = ("proto", "flags", "keys", "web", "client", "python", "cluster", *stored_cases.CASES)
 
 
 def main():
@@ -48,6 +59,9 @@ def main():
             stored_lists.write(release, "api", sorted(console_api.record(cluster)))
     if "client" in parts:
         stored_lists.write(release, "client", client_api.record(client_api.PUBLIC_HEADERS, [checkout, build / "proto"]))
+    if "python" in parts:
+        with web_api.loaded_cluster(directory / "python") as cluster:
+            python_api.check_program(release, checkout, cluster)
     if "cluster" in parts:
         stored_cluster.record(release, directory / "cluster")
     for name in stored_cases.CASES:

@@ -10,10 +10,25 @@ import json
 import time
 
 from tests.compatibility import stored_cluster, stored_files
-from tests.compatibility.cases import backup, maintenance, membership, migrated, recovering, restored, secured
+from tests.compatibility.cases import (
+    absent_broker,
+    backup,
+    consumer_group,
+    log_directories,
+    maintenance,
+    membership,
+    migrated,
+    recovering,
+    restored,
+    secured,
+    settings,
+    transactions,
+)
 from tests.compatibility.harness import Cluster
 
-CASES = {case.__name__.rpartition(".")[2]: case for case in (membership, restored, migrated, backup, secured, maintenance, recovering)}
+CASES = {case.__name__.rpartition(".")[2]: case for case in (
+    membership, restored, migrated, backup, secured, maintenance, recovering,
+    transactions, consumer_group, log_directories, settings, absent_broker)}
 
 
 def record(release, name, directory):

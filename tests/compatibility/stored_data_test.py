@@ -3,6 +3,7 @@
     stored_data_test.py WALL_CLOCK_LIBRARY      the library built from tests/support/wall_clock.cc
 
 The servers' wall clock is set relative to the time of writing, so the result does not depend on the date of the run.
+SYNOD_STORED_REPEATS=0 leaves out the archives in REPEATS.
 """
 import contextlib
 import copy
@@ -20,6 +21,8 @@ from tests.compatibility.kafka_client import Kafka, batch
 
 HOUR = 3600
 YEAR = 365 * 24 * HOUR
+# The archives of a release whose formats are all in its other archives, or in those of earlier releases.
+REPEATS = {"17b6a54b": {"cluster", "membership", "restored", "migrated", "backup", "maintenance", "recovering"}}
 
 
 def start_brokers(cluster, expected):
@@ -125,6 +128,12 @@ def wall_clock(cluster, now):
         cluster.down()
 
 
+def having(archive, since=(0, 1)):
+    """The releases whose archive of this name is to be opened."""
+    left_out = REPEATS if os.environ.get("SYNOD_STORED_REPEATS") == "0" else {}
+    return [release for release in releases(since) if archive not in left_out.get(release.name, ())]
+
+
 def main():
     if len(sys.argv) != 2:
         sys.exit(__doc__)
@@ -135,14 +144,15 @@ def main():
 
     # The last two test the current programs' use of the clock and the checks themselves, so one release is enough.
     oldest = releases()[:1]
-    for scenario, age, chosen in ((an_hour_later, HOUR, releases()), (twenty_years_later, 20 * YEAR, oldest), (damaged, HOUR, oldest)):
+    for scenario, age, chosen in ((an_hour_later, HOUR, having("cluster")), (twenty_years_later, 20 * YEAR, oldest),
+                                  (damaged, HOUR, oldest)):
         for release in chosen:
             cluster, expected = stored_cluster.unpack(release, Path(scratch.path) / release.name / scenario.__name__)
             now = expected["written_at"] + age
             with wall_clock(cluster, now):
                 scenario(named(f"{release.name} {scenario.__name__}"), release, cluster, expected, now)
     for name, case in stored_cases.CASES.items():
-        for release in releases(case.SINCE):
+        for release in having(name, case.SINCE):
             cluster, expected = stored_cases.unpack(release, name, Path(scratch.path) / release.name / name)
             with wall_clock(cluster, expected["written_at"] + HOUR):
                 case.compare(named(f"{release.name} {name}"), release, cluster, expected)

@@ -3,12 +3,13 @@ import tarfile
 
 from tests.compatibility.harness import Cluster
 
-ARCHIVED = ("cluster", "*/zoo.cfg", "*/server.properties", "*/data", "backups", "expected.json")
+ARCHIVED = ("cluster", "*/zoo.cfg", "*/server.properties", "*/data*", "*/*.pem", "backups", "expected.json")
+WITH_PATHS = ("*/zoo.cfg", "*/server.properties", "*/data*/meta.properties")
 PLACEHOLDER = "@CLUSTER@"
 
 
 def _relocate(directory, old, new):
-    for path in [*directory.glob("*/zoo.cfg"), *directory.glob("*/server.properties")]:
+    for path in (path for pattern in WITH_PATHS for path in directory.glob(pattern)):
         path.write_text(path.read_text().replace(old, new))
 
 

@@ -7,6 +7,7 @@ from kazoo.client import KazooClient
 
 from tests.compatibility.harness import TIMEOUT, Cluster, eventually, four_letters, http_get
 from tests.compatibility.kafka_client import Kafka, batch
+from tests.compatibility.kafka_members import LASTING_MEMBERS, Member, Producer
 
 BASE_PORT = 12600
 TOPIC, GROUP = "sample", "group"
@@ -14,9 +15,9 @@ TOPIC, GROUP = "sample", "group"
 
 @contextlib.contextmanager
 def loaded_cluster(directory):
-    """Some metrics appear with the first request, partition or group."""
+    """Some metrics appear with the first request, partition, group or transaction."""
     cluster = Cluster(directory, BASE_PORT, brokers=1, settings={"preAllocSize": 1024, "diskReserveMb": 1},
-                      broker_settings={"group.initial.rebalance.delay.ms": 0})
+                      broker_settings={"group.initial.rebalance.delay.ms": 0, **LASTING_MEMBERS})
     try:
         cluster.up()
         client = KazooClient(cluster.hosts())
@@ -28,6 +29,14 @@ def loaded_cluster(directory):
         kafka.produce(TOPIC, 0, batch([(1, b"key", b"value", [])]))
         kafka.read(TOPIC, 0)
         kafka.commit(GROUP, TOPIC, 0, 0)
+        # Its own topic: an open transaction hides all later records from the console.
+        kafka.create_topic("transactional", [[1]], {})
+        producer = Producer.start(kafka, "open", 3_600_000)
+        for commit in (True, False):
+            producer.send("transactional", 0, "ended")
+            producer.end(commit)
+        producer.send("transactional", 0, "open")
+        Member(kafka, "consumers", "member").join(subscribed_topic_names=["transactional"])
         yield cluster
     finally:
         cluster.down()

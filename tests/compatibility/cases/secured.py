@@ -3,7 +3,7 @@ import json
 from pathlib import Path
 
 from tests.compatibility import stored_ensemble
-from tests.compatibility.harness import check, equal, same
+from tests.compatibility.harness import check, equal, number, same
 from tests.compatibility.kafka_client import Kafka, batch
 from tests.compatibility.stored_cluster import BASE_PORT
 from tests.compatibility.stored_znodes import synod
@@ -21,6 +21,9 @@ PASSWORD = "pässword"
 # The second name is escaped in its znode.
 ALICE, BOB = "alice", "bob/ü@example.com"
 TOPICS = ("orders", "logs-app", "logs-secret", "other")
+# No znode can have these names, so their entries are in ACL znodes of version 2.
+SLASHES_SINCE = (0, 3)
+SLASHES = (f"Allow {ALICE} Describe Group team/*", f"Deny {ALICE} Describe Group team/secret")
 DENIED = {kafka_acl_site.DENIALS["Topic"]}
 
 
@@ -59,14 +62,17 @@ def write(release, cluster):
     kafka_acl_site.grant(admin, f"Allow {ALICE} Write Topic orders", f"Allow {ALICE} Read Group billing", "Allow * Write Topic logs-*",
                          f"Deny {BOB} All Topic logs-secret", f"Allow {BOB} Describe Cluster")
     kafka_acl_site.grant(admin, f"Allow {ALICE} Write Topic other", host="192.0.2.1")
+    kafka_acl_site.grant(admin, *SLASHES)
     # The broker answers CreateAcls when it has seen that change, and so all earlier ones.
     described = _described()
-    equal({name: len(found) for name, found in described.items()}, {"acls": 6, "quotas": 4, "users": 2}, "entries")
+    equal({name: len(found) for name, found in described.items()}, {"acls": 8, "quotas": 4, "users": 2}, "entries")
     cluster.kill_broker(1, "TERM")
     cluster.start_brokers()
     salt = _invented_salt()
     cluster.kill_broker(1, "TERM")
-    return {"described": described, "invented_salt": salt, **stored_ensemble.freeze(release, cluster)}
+    expected = stored_ensemble.freeze(release, cluster)
+    equal(stored_ensemble.json_of(expected["znodes"]["/kafka-acl-extended/prefixed/Group/team"])["version"], 2, "version of the ACL znode")
+    return {"described": described, "invented_salt": salt, **expected}
 
 
 def _logs_in(connection, user, password, bits):
@@ -81,14 +87,17 @@ def _check_logins(expected):
     equal(_invented_salt(), expected["invented_salt"], "the salt of an unknown user")
 
 
-def _produce(user, topic, size=1):
-    """The response to a Produce request of `user`."""
-    api = kafka_wire.APIS["Produce"]
-    request = kafka_acl_site.produce_request(topic, records=batch([(0, None, b"x" * size, [])]))
+def _ask(user, name, version, request):
+    """The response to a request of `user`, in a version that is not flexible."""
+    api = kafka_wire.APIS[name]
     with sasl_wire.Connection(SASL_PORT, "SCRAM-SHA-512") as connection:
         check(_logs_in(connection, user, PASSWORD, 512), f"{user} cannot log in")
-        answer = connection.call(api.key, 7, kafka_wire.Codec(api, 7).write(api.messages["Request"], request))
-    return kafka_wire.Codec(api, 7, answer).read(api.messages["Response"])
+        answer = connection.call(api.key, version, kafka_wire.Codec(api, version).write(api.messages["Request"], request))
+    return kafka_wire.Codec(api, version, answer).read(api.messages["Response"])
+
+
+def _produce(user, topic, size=1):
+    return _ask(user, "Produce", 7, kafka_acl_site.produce_request(topic, records=batch([(0, None, b"x" * size, [])])))
 
 
 def _check_acls(cluster):
@@ -97,6 +106,12 @@ def _check_acls(cluster):
     for user, denied in ((ALICE, {"other"}), (BOB, {"orders", "logs-secret", "other"})):
         equal({topic: kafka_wire.errors(_produce(user, topic)) for topic in TOPICS},
               {topic: DENIED if topic in denied else set() for topic in TOPICS}, f"errors of {user}")
+
+
+def _check_slashes():
+    def denied(group):
+        return kafka_acl_site.DENIALS["Group"] in kafka_wire.errors(_ask(ALICE, "FindCoordinator", 2, {"key": group}))
+    equal([group for group in ("team/a", "team/secret", "teams") if denied(group)], ["team/secret", "teams"], "denied groups")
 
 
 def _check_quotas():
@@ -109,4 +124,6 @@ def compare(test, release, cluster, expected):
         test("it lists the ACLs, quotas and users", lambda: same(_described(), expected["described"], "described"))
         test("SCRAM users log in with their password alone", _check_logins, expected)
         test("ACLs allow and deny", _check_acls, cluster)
+        if number(release) >= SLASHES_SINCE:
+            test("ACLs on names with a slash allow and deny", _check_slashes)
         test("quotas throttle", _check_quotas)
