@@ -11,6 +11,7 @@ from tests.compatibility import upgrade_transactions as transactions
 from tests.compatibility.grpc_client import Server
 from tests.compatibility.harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually
 from tests.compatibility.kafka_client import Kafka
+from tests.compatibility.kafka_members import LASTING_MEMBERS
 from tests.compatibility.large_multi import check_large_multi_raises_version, check_large_multi_refused, check_version
 from tests.compatibility.upgrade_load import TOPIC, GrpcWriter, Pipeline, ZooKeeperWriter
 from tests.compatibility.upgrade_membership import check_change_refused, check_change_works
@@ -81,7 +82,7 @@ def check_digests(release, cluster):
 
 
 def roll(report, release, directory, given):
-    cluster = Cluster(directory, given.base_port, settings={"reconfigEnabled": "true"})
+    cluster = Cluster(directory, given.base_port, settings={"reconfigEnabled": "true"}, broker_settings=LASTING_MEMBERS)
     old, new = given.old.resolve(), given.new.resolve()
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(cluster.down)
@@ -93,6 +94,7 @@ def roll(report, release, directory, given):
             clients.append(kind(*arguments))
             cleanup.callback(clients[-1].close)
         wait_for_progress(clients)
+        open_work = None if release.name in RELEASES_WITHOUT_TRANSACTIONS else transactions.OpenWork(cluster)
         os.environ["SYNOD_BIN_DIR"] = str(new)
         # The leader goes second: an old leader serves a new follower, and then old and new servers elect one together.
         leader = cluster.leader()
@@ -100,12 +102,16 @@ def roll(report, release, directory, given):
         for member in [f"server-{server}" for server in (first, leader, last)] + [f"broker-{broker}" for broker in cluster.broker_ids()]:
             if not report.run(f"{member} is upgraded under load", upgrade, cluster, member, old, new, clients):
                 return
+            if open_work:
+                report.run("the open transaction and the KIP-848 member go on", open_work.go_on, member)
             if release.name == VERSION_1_RELEASE and member in (f"server-{first}", f"server-{leader}"):
                 report.run("the mixed ensemble refuses a membership change", check_change_refused, cluster)
                 report.run("every server of the mixed ensemble refuses a large multi", check_large_multi_refused, release, cluster)
             if release.name in RELEASES_WITHOUT_TRANSACTIONS and member in ("broker-1", "broker-2"):
                 report.run("the mixed brokers refuse transactions", transactions.check_transactions_refused, cluster)
-        if release.name in RELEASES_WITHOUT_TRANSACTIONS:
+        if open_work:
+            report.run("the transaction commits with the records of every step", open_work.check_commit)
+        else:
             if not report.run("the brokers can be rolled back before the first transaction", roll_back_brokers, cluster, old, new, clients):
                 return
             report.run("transactions work", transactions.check_transactions_work, cluster)
