@@ -22,6 +22,16 @@ void DiskFailures::OnOffline(const LogDirectory* directory) {
   parts_.offline->ReportSoon();
 }
 
+void DiskFailures::OnBroken(const Partition* partition) {
+  // The next start must recover its log.
+  LogDirectory::Contents* const contents = partition->directory()->contents();
+  contents->clean = contents->all_opened = false;
+  parts_.deadlines->After(absl::ZeroDuration(), [this, name = partition->name()] {
+    const Partition* const hosted = parts_.hosted->Find(name);
+    if (hosted != nullptr && hosted->broken()) TakeOffline(hosted);
+  });
+}
+
 void DiskFailures::TakeOffline(const Partition* partition) {
   parts_.offline->OnClosed(*partition);
   parts_.clean_close->StopWaitingFor(partition);

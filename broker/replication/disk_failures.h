@@ -44,6 +44,8 @@ class DiskFailures {
   void OnOffline(const LogDirectory* directory);
   void OnReopened();
 
+  // See Partition::broken. Closes it in a later turn, and it is not opened again.
+  void OnBroken(const Partition* partition);
   // Closes one replica whose log is unusable. It may be destroyed within the call.
   void TakeOffline(const Partition* partition);
   // The broker is closing, so the remaining offline replicas stay closed.

@@ -11,7 +11,7 @@ void OfflineReplicas::OnClosed(const Partition& partition) {
   const TopicPartition& name = partition.name();
   const LeaderEpoch epoch = std::max(partition.epoch(), LastClosed(name, partition.topic_id()).epoch);
   closed_[name] = {partition.topic_id(), epoch, partition.high_watermark(),
-                   partition.own_offset() > 0 || partition.high_watermark() > 0};
+                   partition.own_offset() > 0 || partition.high_watermark() > 0, partition.broken()};
   Add(name, partition.topic_id());
 }
 

@@ -1,4 +1,5 @@
-// The replicas that this broker cannot serve because of a disk, and what it must remember of them (B23).
+// The replicas that this broker cannot serve because of a disk (B23) or a broken invariant, and what it must remember
+// of them.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +25,7 @@ class OfflineReplicas {
     LeaderEpoch epoch = kNoEpoch;
     int64_t high_watermark = 0;
     bool must_exist = false;  // it has reported records, and was not opened since
+    bool broken = false;      // by an invariant: its files stay as they are until the broker restarts
   };
   // None is null but `on_report`; all outlive the object.
   struct Parts {

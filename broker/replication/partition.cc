@@ -110,7 +110,7 @@ void Partition::Break(absl::Status why) {
       "{} is offline until this broker restarts: {}. This is a bug in Synod; copy {} and report it. See docs/disks.md",
       name_.ToString(), std::string(broken_.message()), directory_->PathOf(name_));
   directory_->syncs()->Forget(log_.get());
-  if (surroundings_->on_broken) surroundings_->on_broken(this);
+  surroundings_->on_broken(this);
 }
 
 void Partition::CheckInvariants() const {

@@ -71,9 +71,9 @@ struct Surroundings {
   const BrokerOptions* options = nullptr;
   const Clock* clock = nullptr;
   EventLog* events = nullptr;
-  absl::AnyInvocable<void(Partition*)> on_wants_change;      // its in-sync set is to be written anew
-  absl::AnyInvocable<void(Partition*)> on_moved;             // a follower: the leader is to hear anew where it stands
-  absl::AnyInvocable<void(Partition*)> on_broken = nullptr;  // see Partition::broken; must close it, in a later turn
+  absl::AnyInvocable<void(Partition*)> on_wants_change;  // its in-sync set is to be written anew
+  absl::AnyInvocable<void(Partition*)> on_moved;         // a follower: the leader is to hear anew where it stands
+  absl::AnyInvocable<void(Partition*)> on_broken;        // see Partition::broken; must close it, in a later turn
   // For the operators, since the start.
   struct Counts {
     uint64_t produced_bytes = 0;

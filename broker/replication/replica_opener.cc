@@ -51,6 +51,7 @@ std::shared_ptr<Partition> ReplicaOpener::Close(const TopicPartition& name) {
 }
 
 LogDirectory* ReplicaOpener::Locate(const TopicPartition& name, const TopicId& topic_id) {
+  if (parts_.offline->LastClosed(name, topic_id).broken) return parts_.offline->Add(name, topic_id), nullptr;
   const auto& counts = first_partition_counts_;
   const bool is_new = counts.has_value() && (!counts->contains(topic_id) || name.partition >= counts->at(topic_id)) &&
                       parts_.image->trusted(name) &&
