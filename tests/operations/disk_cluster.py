@@ -23,7 +23,7 @@ def wait(condition: Callable[[], object], what: str) -> None:
 
 
 class DiskCluster:
-    def __init__(self, site: Site, records_per_second: int = 10) -> None:
+    def __init__(self, site: Site, records_per_second: int) -> None:
         self.site: Any = site
         self.records_per_second = records_per_second
         self.bootstrap = ",".join(site.broker(broker).address for broker in BROKERS)

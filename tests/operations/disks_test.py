@@ -1,5 +1,6 @@
 """Brokers under load whose real file system hangs, fails or is not mounted, and a move with Kafka's tools (B23, B24, B25)."""
 import json
+import os
 import signal
 import subprocess
 import sys
@@ -15,6 +16,7 @@ SETTINGS = {"synod.log.dir.slow.ms": 1500, "synod.log.dir.stall.ms": 1500, "repl
 NEVER_SLOW = {"synod.log.dir.slow.ms": 60000, "synod.log.dir.stall.ms": 60000}
 ON_THE_DISK = ["a1", "a2", "a3"]
 KAFKA_STORAGE_ERROR = 56
+RECORDS_PER_SECOND = int(os.environ.get("SYNOD_DISK_RECORDS", "100"))  # of each of six producers
 
 
 def wait_for_offline_replicas(cluster, topics):
@@ -32,13 +34,13 @@ def check_that_only_the_disk_is_lost(cluster):
 
 
 def a_hung_disk_costs_only_its_replicas_until_it_answers(site):
-    cluster = DiskCluster(site)
+    cluster = DiskCluster(site, RECORDS_PER_SECOND)
     with cluster.loop_disk() as disk, cluster.running(SETTINGS, coordinators=1), disk.frozen():
         check_that_only_the_disk_is_lost(cluster)
 
 
 def a_failed_or_unmounted_disk_is_offline_until_it_is_mounted_again(site):
-    cluster = DiskCluster(site)
+    cluster = DiskCluster(site, RECORDS_PER_SECOND)
     with cluster.loop_disk() as disk, cluster.running(SETTINGS, coordinators=1):
         with disk.failed():
             check_that_only_the_disk_is_lost(cluster)
@@ -65,7 +67,7 @@ def kafkas_tools_move_a_replica_to_another_directory(site):
         equal(done.returncode, 0, f"exit code of {name} ({done.stdout}{done.stderr})")
         return done.stdout
 
-    cluster, plan = DiskCluster(site), Path(site.path, "plan.json")
+    cluster, plan = DiskCluster(site, RECORDS_PER_SECOND), Path(site.path, "plan.json")
     target = str(cluster.directory(1, "b"))
     move = {"topic": "a1", "partition": 0, "replicas": TOPICS["a1"], "log_dirs": [target, "any", "any"]}
     plan.write_text(json.dumps({"version": 1, "partitions": [move]}))

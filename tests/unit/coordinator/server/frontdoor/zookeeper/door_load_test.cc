@@ -169,7 +169,9 @@ TEST(DoorLoad, IdleConnectionsHoldLittle) {
   constexpr size_t kClients = 2000;
   rlimit files;
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &files), 0);
-  if (files.rlim_cur < 2 * kClients + 512) GTEST_SKIP() << "only " << files.rlim_cur << " files";
+  files.rlim_cur = files.rlim_max;  // as a server does; a login has 1,024
+  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &files), 0);
+  ASSERT_GE(files.rlim_cur, 2 * kClients + 512) << "raise the hard limit on open files";
   DoorConfig config;
   config.connections_per_address_max = 0;
   DoorWorld world(config);
