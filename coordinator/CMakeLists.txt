@@ -14,12 +14,20 @@ if(NOT SYNOD_BUILD_PROGRAMS)
 endif()
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/version.cmake)
 
+# ---- units: libraries that are compiled together, because they use the same headers and templates ----
+synod_unit(io process storage_files net)
+synod_unit(utilities auth audit http runtime)
+synod_unit(raft consensus roster interfaces node)
+synod_unit(state tree sessions watches statemachine)
+synod_unit(offline zkdata migration backup)
+synod_unit(administration inspect frontdoor_commands console console_znodes console_ensemble frontdoor_admin)
+synod_unit(command_line zkobserver mirror cli)
+
 # ---- runtime: what both servers are built on ----
-synod_library(process runtime/process LIBS PkgConfig::SYSTEMD)
-target_sources(coordinator_process PRIVATE ${SYNOD_VERSION_SOURCE})
 # Asio without Boost; it reports errors by code, never by exception, where we call it. aligned_alloc is
 # stated because asio's own guess depends on which headers a file includes before it: two answers in one program free wrongly.
-target_compile_definitions(coordinator_process PUBLIC ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_HAS_STD_ALIGNED_ALLOC=1)
+synod_library(process runtime/process LIBS PkgConfig::SYSTEMD GENERATED ${SYNOD_VERSION_SOURCE}
+  DEFINES ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_NO_EXCEPTIONS ASIO_HAS_STD_ALIGNED_ALLOC=1)
 synod_library(storage_files runtime/files)
 synod_library(net runtime/net DEPS tls process)
 synod_library(auth runtime/auth PROFILE light DEPS tls process
@@ -30,7 +38,7 @@ synod_library(runtime runtime/program PROFILE light DEPS process)
 
 # ---- raft: the replicated log ----
 synod_library(consensus raft/consensus)
-synod_library(roster raft/roster PROFILE light)
+synod_library(roster raft/roster)
 synod_library(interfaces raft/interfaces DEPS consensus)
 synod_library(node raft/node DEPS roster consensus interfaces)
 synod_library(storage raft/storage DEPS storage_files interfaces consensus LIBS RocksDB::rocksdb-shared)
@@ -43,13 +51,13 @@ synod_library(watches state/watches DEPS tree)
 synod_library(statemachine state/statemachine DEPS roster access tree sessions interfaces)
 
 # ---- migration: ZooKeeper's files and peer protocol ----
-synod_library(zkdata migration/zkdata DEPS storage_files access LIBS snappy z)
+synod_library(zkdata migration/zkdata PROFILE moderate DEPS storage_files access LIBS snappy z)
 synod_library(zkobserver migration/zkobserver PROFILE light DEPS zkdata roster tls)
-synod_library(migration migration/convert DEPS zkdata statemachine tree sessions interfaces roster access)
+synod_library(migration migration/convert PROFILE moderate DEPS zkdata statemachine tree sessions interfaces roster access)
 synod_library(mirror migration/mirror PROFILE light DEPS zkobserver zkdata migration access proto)
 
 # ---- server: sessions, listeners and synod-coordinator ----
-synod_library(backup server/backup DEPS statemachine storage_files interfaces consensus LIBS OpenSSL::Crypto)
+synod_library(backup server/backup PROFILE moderate DEPS statemachine storage_files interfaces consensus LIBS OpenSSL::Crypto)
 synod_library(service server/service DEPS audit roster node statemachine watches sessions tree access)
 synod_library(inspect server/inspect PROFILE light DEPS audit roster service tree access proto)
 synod_library(frontdoor_grpc server/frontdoor/grpc DEPS inspect audit tls backup roster service tree access proto
@@ -62,13 +70,13 @@ synod_library(console_znodes server/console/znodes PROFILE light DEPS console se
 synod_library(console_ensemble server/console/ensemble PROFILE light DEPS console inspect service access http proto)
 synod_library(frontdoor_admin server/frontdoor/admin PROFILE light DEPS console audit tls frontdoor_commands service tree access http
   LIBS nlohmann_json::nlohmann_json)
-synod_library(server server
+synod_library(server server PROFILE moderate
   DEPS console console_znodes console_ensemble frontdoor_grpc frontdoor_zookeeper frontdoor_commands frontdoor_admin inspect service backup
        migration zkdata statemachine tree sessions transport storage node interfaces roster consensus
        runtime http audit auth net storage_files process tls access proto)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/console.cmake)
 target_link_libraries(coordinator_server PRIVATE synod_console_assets)
-synod_binary(synod-coordinator server DEPS broker_tools_console)
+synod_binary(synod-coordinator server FAST net frontdoor_zookeeper service tree node storage transport frontdoor_grpc DEPS broker_tools_console)
 target_link_libraries(synod-coordinator PRIVATE synod_allocator)
 synod_link_time_optimization(synod-coordinator coordinator_frontdoor_zookeeper coordinator_service coordinator_statemachine coordinator_tree
   coordinator_sessions coordinator_watches coordinator_node coordinator_interfaces coordinator_consensus)

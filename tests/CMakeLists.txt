@@ -1,4 +1,4 @@
-# One test binary per folder of tests/unit: it mirrors the source tree and links the library of the same name.
+# tests/unit mirrors the source tree. The tests of a library, or of a unit of libraries, are one binary that links it.
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
 find_package(rapidcheck REQUIRED)
@@ -18,6 +18,18 @@ if(SYNOD_SANITIZER STREQUAL "thread")
   synod_test(tsan_test SOURCES unit/support/tsan_test.cc DEPS gRPC::grpc++ absl::synchronization LABELS tsan INPUTS tests/support/tsan.supp)
 endif()
 
+# The two programs without their Kafka side, for the suites with the option ENSEMBLE_ONLY. `--long` runs those on the real programs.
+if(NOT SYNOD_SANITIZER AND NOT SYNOD_LTO)
+  add_executable(synod-coordinator-ensemble-only support/no_kafka_api.cc)
+  target_link_libraries(synod-coordinator-ensemble-only PRIVATE synod_allocator)
+  add_executable(synod-ensemble-only support/no_kafka_verbs.cc)
+  foreach(program synod-coordinator synod)
+    target_link_libraries(${program}-ensemble-only PRIVATE ${program}_main synod_build_version)
+    synod_use_profile(${program}-ensemble-only test)
+    set_target_properties(${program}-ensemble-only PROPERTIES OUTPUT_NAME ${program} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/ensemble-only)
+  endforeach()
+endif()
+
 # Disks in memory, that fail as disks do.
 synod_test_library(sim_disk SOURCES support/sim_file.cc support/memory_snapshot_store.cc DEPS coordinator_storage_files coordinator_interfaces
   OPTIMIZED)
@@ -28,12 +40,14 @@ synod_test_library(broker_test_support SOURCES support/memory_ensemble.cc suppor
 
 # The unit tests of every library run in release. Those of these libraries, which start threads or are called from several, also run
 # with both sanitizers, where searches get a tenth of their seeds; tests/lint checks the list.
-set(tsan_libraries base tls client recipes process storage_files net auth audit http storage transport zkobserver frontdoor_grpc
-  frontdoor_admin broker_disk broker_log broker_tools_console)
-# The same in `--long` only: their tests run whole programs, so the tree would have to hold nearly everything.
-set(tsan_long_libraries server cli broker_coordination broker_server)
-# `--asan` repeats these with the address sanitizer, and `--long` all others. The sanitized simulators and fuzzers run most of their code.
-set(asan_libraries ${tsan_libraries} broker_node broker_peers)
+set(tsan_libraries base tls client recipes process storage_files net auth audit http storage transport zkobserver broker_disk
+  broker_log)
+# The same in `--long` only: for their tests, the tree would have to hold half of the product or more.
+set(tsan_long_libraries frontdoor_grpc frontdoor_admin broker_tools_console server cli broker_coordination broker_server)
+# CI repeats these with the address and undefined-behaviour sanitizers: they pass buffers between a broker's sockets, threads and disks.
+set(lifetimes_libraries net broker_log broker_disk broker_frontdoor broker_peers)
+# `--asan` adds these, and `--long` all others. The sanitized simulators and fuzzers run most of their code.
+set(asan_libraries ${lifetimes_libraries} ${tsan_libraries} frontdoor_grpc frontdoor_admin broker_tools_console broker_node)
 # These take more than a few seconds, so the runner remembers their passes. The others always run.
 set(slow_libraries consensus tree statemachine storage service server cli client recipes frontdoor_grpc frontdoor_zookeeper broker_log
   broker_handlers broker_controller broker_coordination broker_server)
@@ -60,29 +74,51 @@ set(broker_protocol_options INPUTS broker/protocol/messages.txt tests/unit/broke
 set(broker_coordination_options DEPS coordinator_server)
 set(broker_server_options DEPS coordinator_server PROGRAMS synod-broker)
 
-# The binary of a library is NAME_test, with broker_ before it for the broker's.
-file(GLOB_RECURSE folders CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/coordinator/*.cc unit/broker/*.cc)
-list(TRANSFORM folders REPLACE "/[^/]*$" "")
-list(REMOVE_DUPLICATES folders)
-foreach(folder ${folders})
-  file(GLOB sources ${CMAKE_CURRENT_SOURCE_DIR}/unit/${folder}/*.cc)
-  get_property(library GLOBAL PROPERTY SYNOD_LIBRARY_OF_${folder})
-  if(NOT library)
-    message(FATAL_ERROR "tests/unit/${folder} does not mirror the folder of a library; move its tests to one that does")
+# A test belongs to the library of its folder, or of the nearest folder above that has one.
+file(GLOB_RECURSE tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/coordinator/*.cc unit/broker/*.cc)
+set(libraries)
+foreach(test ${tests})
+  get_filename_component(folder ${test} DIRECTORY)
+  if(NOT IS_DIRECTORY ${PROJECT_SOURCE_DIR}/${folder})
+    message(FATAL_ERROR "tests/unit/${folder} mirrors no folder of the source tree; move its tests to the folder of what they test")
   endif()
+  set(library "")
+  while(folder AND NOT library)
+    get_property(library GLOBAL PROPERTY SYNOD_LIBRARY_OF_${folder})
+    get_filename_component(folder ${folder} DIRECTORY)
+  endwhile()
+  list(APPEND libraries ${library})
+  list(APPEND tests_of_${library} unit/${test})
+endforeach()
+list(REMOVE_DUPLICATES libraries)
+
+set(binaries)
+foreach(library ${libraries})
   string(REGEX REPLACE "^coordinator_" "" name ${library})
-  set(options DEPS ${library} LABELS asan_long ${${name}_options})
-  foreach(label asan tsan tsan_long)
+  synod_units_of(unit ${library})
+  string(REGEX REPLACE "^coordinator_" "" binary ${unit}_test)
+  list(APPEND binaries ${binary})
+  list(APPEND options_of_${binary} SOURCES ${tests_of_${library}} DEPS ${unit} ${${name}_options})
+  foreach(label lifetimes asan tsan tsan_long)
     if(name IN_LIST ${label}_libraries)
-      list(APPEND options LABELS ${label})
+      list(APPEND options_of_${binary} LABELS ${label})
     endif()
   endforeach()
   if(name IN_LIST slow_libraries)
+    set(is_slow_${binary} ON)
+  endif()
+endforeach()
+list(REMOVE_DUPLICATES binaries)
+
+# The binary of a library or unit is NAME_test, with broker_ before it for the broker's.
+foreach(binary ${binaries})
+  set(options ${options_of_${binary}} LABELS asan_long)
+  if(is_slow_${binary})
     list(APPEND options COST 30)
   else()
     list(APPEND options LABELS always)
   endif()
-  if(folder MATCHES "^broker/")
+  if(binary MATCHES "^broker_")
     list(APPEND options DEPS broker_test_support)
   endif()
   if(SYNOD_SANITIZER)
@@ -90,7 +126,7 @@ foreach(folder ${folders})
   else()
     list(APPEND options SHARE SYNOD_SEARCH_PERCENT=25)
   endif()
-  synod_test(${name}_test SOURCES ${sources} ${options})
+  synod_test(${binary} ${options})
 endforeach()
 target_sources(storage_test PRIVATE support/fault_file_system.cc)
 # It replaces operator new.

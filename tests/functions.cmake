@@ -4,7 +4,7 @@ synod_define_profile(test OPTIONS ${SYNOD_UNOPTIMIZED} HEADERS ${SYNOD_COMMON_HE
   LIBS spdlog::spdlog GTest::gmock)
 
 # What the suites with each label need. scripts/test.sh builds server_tests first, and the rest while those suites run.
-foreach(label release asan tsan asan_long tsan_long server)
+foreach(label release lifetimes asan tsan asan_long tsan_long server)
   add_custom_target(${label}_tests)
 endforeach()
 
@@ -13,7 +13,7 @@ set(one_loop ENVIRONMENT SYNOD_CORES=2)
 
 # All functions here know the same keywords, so that one can pass its arguments on to another. Repeated lists add up.
 macro(synod_parse_test_arguments)
-  cmake_parse_arguments(ARG "OPTIMIZED;SERVERS;SERIAL" "SHARDS;TIMEOUT;COST"
+  cmake_parse_arguments(ARG "OPTIMIZED;SERVERS;SERIAL;ENSEMBLE_ONLY" "SHARDS;TIMEOUT;COST"
     "SOURCES;DEPS;COMMAND;LABELS;ENVIRONMENT;SHARE;PROGRAMS;INPUTS" ${ARGV})
 endmacro()
 
@@ -24,8 +24,10 @@ function(synod_test_sources target scope)
   synod_batches(sources ${target} ${ARG_SOURCES})
   target_sources(${target} PRIVATE ${sources})
   target_link_libraries(${target} ${scope} ${ARG_DEPS} synod_flags)
-  if(ARG_OPTIMIZED)
+  if(ARG_OPTIMIZED AND SYNOD_SANITIZER)
     synod_use_profile(${target} optimized)
+  elseif(ARG_OPTIMIZED)
+    synod_use_profile(${target} moderate)
   else()
     synod_use_profile(${target} test)
   endif()
@@ -47,10 +49,12 @@ function(synod_test_program name)
 endfunction()
 
 # Options of synod_test and synod_script_test:
-#   LABELS       tsan: CI runs it in that tree too; every suite runs in release. asan: `--asan` does. asan_long, tsan_long: only `--long`.
+#   LABELS       Every suite runs in release. lifetimes, tsan: CI also runs it with the address or the thread sanitizer. asan: `--asan`
+#                does. asan_long, tsan_long: only `--long`.
 #                full: `--quick` excludes it. root, helm, static: it needs root or Helm, or is a static check; it is left to CI.
 #                always: in release it is never remembered. disk: a script whose data must be on a disk, not in a tmpfs.
 #   PROGRAMS     the targets that it starts or loads. Its SYNOD_BIN_DIR holds no others.
+#   ENSEMBLE_ONLY  its synod-coordinator and synod are linked without broker/tools, so a change to the broker does not run it again.
 #   INPUTS       the files and folders that it reads, relative to the checkout. Reading others fails. The runner remembers a pass until
 #                one of these or of the PROGRAMS changes.
 #   SERVERS      it starts servers and mostly waits for them. It gets a network namespace, and runs beside other suites.
@@ -72,6 +76,10 @@ function(synod_register_test name)
   endif()
   if(SYNOD_SANITIZER)
     list(REMOVE_ITEM ARG_LABELS always)
+  endif()
+  if(ARG_ENSEMBLE_ONLY AND TARGET synod-ensemble-only)
+    list(TRANSFORM ARG_PROGRAMS REPLACE "^synod(-coordinator)?$" "\\0-ensemble-only")
+    list(TRANSFORM ARG_COMMAND REPLACE "TARGET_FILE:synod-coordinator>" "TARGET_FILE:synod-coordinator-ensemble-only>")
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
   list(APPEND ARG_LABELS release)
@@ -128,7 +136,7 @@ function(synod_script_test name)
     set(program /usr/bin/python3 -B -m ${module})
   endif()
   set(options)
-  foreach(flag SERVERS SERIAL)
+  foreach(flag SERVERS SERIAL ENSEMBLE_ONLY)
     if(ARG_${flag})
       list(APPEND options ${flag})
     endif()
@@ -141,7 +149,8 @@ function(synod_script_test name)
 endfunction()
 
 # synod_script_folder([OPTION...]): each NAME_test.py of the current folder is a suite FOLDER_NAME that starts coordinators and `synod`.
-# The caller's list `with_brokers` names those that start brokers too, and its variable NAME_options has further options of one.
+# The caller's list `with_brokers` names those that start brokers too, `with_kafka_tools` those that only need the Kafka commands or
+# routes of the two programs, and its variable NAME_options has further options of one.
 function(synod_script_folder)
   get_filename_component(area ${CMAKE_CURRENT_SOURCE_DIR} NAME)
   file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
@@ -150,6 +159,8 @@ function(synod_script_folder)
     set(programs synod-coordinator synod)
     if(name IN_LIST with_brokers)
       list(APPEND programs synod-broker)
+    elseif(NOT name IN_LIST with_kafka_tools)
+      list(APPEND programs ENSEMBLE_ONLY)
     endif()
     synod_script_test(${area}_${name} COMMAND ${script} SERVERS LABELS full PROGRAMS ${programs} ${ARGN} ${${name}_options})
   endforeach()

@@ -11,4 +11,9 @@ void CheckFailed(const char* file, int line, const char* condition, const std::s
   std::abort();
 }
 
+CheckMessage::CheckMessage(const char* file, int line, const char* condition)
+    : file_(file), line_(line), condition_(condition) {}
+
+CheckMessage::~CheckMessage() { CheckFailed(file_, line_, condition_, stream_.str()); }
+
 }  // namespace synod::internal

@@ -13,8 +13,9 @@ namespace synod::internal {
 // Collects the text streamed behind a CHECK and aborts when the full expression ends.
 class CheckMessage {
  public:
-  CheckMessage(const char* file, int line, const char* condition) : file_(file), line_(line), condition_(condition) {}
-  [[noreturn]] ~CheckMessage() { CheckFailed(file_, line_, condition_, stream_.str()); }
+  // Not inline: the stream's constructor would be compiled again at every check.
+  [[gnu::cold]] CheckMessage(const char* file, int line, const char* condition);
+  [[noreturn]] ~CheckMessage();
   std::ostream& stream() { return stream_; }
 
  private:

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/tools/cli/commands.h"
+#include "broker/tools/cli/verbs.h"
 #include "coordinator/base/build_version.h"
 #include "coordinator/cli/cli.h"
 #include "coordinator/cli/credential_arguments.h"

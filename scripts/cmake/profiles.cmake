@@ -1,12 +1,18 @@
-# A profile is a set of compiler options and a precompiled header that was built with them. It trades run time for compile time:
-#   optimized  the build type's options; for the servers and for test code that runs long (simulators, searches)
-#   client     the same without the header, which does not fit position-independent code; for the client library
-#   light      less optimization; for product code that mostly waits for the network or the user
+# A profile is a set of compiler options, and perhaps a precompiled header. It trades run time for compile time:
+#   optimized  the build type's options; for the request path
+#   moderate   -O1, which takes a third less to compile; for startup, administration, migration and test code that runs long
+#   throwing   -O1 with exceptions; for such code if it uses a library that throws
+#   light      -Og with exceptions; for product code that mostly waits for the network or the user
+#   client     the build type's options with exceptions; for the client library
 #   test       no optimization; for test code
+# The project throws nothing, and the cleanup code for exceptions is a fifth of the compile time, so the first two have none. Code that
+# includes nlohmann/json or CLI11 needs exceptions: the linker keeps one copy of each inline function, and a copy that was compiled
+# without them would abort where another library expects to catch.
 # Only third-party headers are precompiled, so a change to ours rebuilds no more than it must.
 option(SYNOD_PRECOMPILED_HEADERS "Precompile the most used third-party headers (g++ only)" ${PROJECT_IS_TOP_LEVEL})
 
-# synod_define_profile(NAME [OPTIONS ...] [HEADERS ...] [LIBS ...]): LIBS are the libraries that HEADERS belong to.
+# synod_define_profile(NAME [OPTIONS ...] [HEADERS ...] [LIBS ...]): LIBS are the libraries that HEADERS belong to. Profiles cannot share a
+# precompiled header, because g++ takes some of its optimization options from there.
 function(synod_define_profile name)
   cmake_parse_arguments(ARG "" "" "OPTIONS;HEADERS;LIBS" ${ARGN})
   add_library(profile_${name} INTERFACE)
@@ -44,10 +50,20 @@ if(SYNOD_SANITIZER STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   list(APPEND SYNOD_UNOPTIMIZED --param=asan-instrumentation-with-call-threshold=0)
 endif()
 
-synod_define_profile(optimized HEADERS ${SYNOD_COMMON_HEADERS} LIBS spdlog::spdlog)
-synod_define_profile(client)
-if(SYNOD_SANITIZER)
-  synod_define_profile(light OPTIONS ${SYNOD_UNOPTIMIZED})
-else()
-  synod_define_profile(light OPTIONS $<$<CONFIG:Release>:-Og>)
+# These passes of g++ take a seventh of its time, and do not make the servers measurably faster.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(fewer_passes -fno-tree-pta -fno-ipa-modref -fno-ipa-icf -fno-schedule-insns2)
 endif()
+set(no_exceptions -fno-exceptions -DSPDLOG_NO_EXCEPTIONS)
+if(SYNOD_SANITIZER)
+  set(moderate ${SYNOD_UNOPTIMIZED})
+  set(light ${SYNOD_UNOPTIMIZED})
+else()
+  set(moderate $<$<CONFIG:Release>:-O1> ${fewer_passes})
+  set(light $<$<CONFIG:Release>:-Og>)
+endif()
+synod_define_profile(optimized OPTIONS ${no_exceptions} ${fewer_passes} HEADERS ${SYNOD_COMMON_HEADERS} LIBS spdlog::spdlog)
+synod_define_profile(moderate OPTIONS ${no_exceptions} ${moderate} HEADERS ${SYNOD_COMMON_HEADERS} LIBS spdlog::spdlog)
+synod_define_profile(throwing OPTIONS ${moderate})
+synod_define_profile(light OPTIONS ${light})
+synod_define_profile(client)

@@ -1,6 +1,6 @@
 # How a folder becomes a library or a program.
 
-# synod_batches(OUT TARGET SOURCE...): the sources in batches of 64 or less, each a file that includes them. Headers, and what templates
+# synod_batches(OUT TARGET SOURCE...): the sources in batches of 96 or less, each a file that includes them. Headers, and what templates
 # become, are most of the compiling time, and are paid for once a batch. So names in anonymous namespaces belong to a folder, not to a file.
 # Paths are relative to the checkout: the compiler cache then serves other ones too.
 option(SYNOD_BATCHES "Sources are compiled in batches" ON)
@@ -10,7 +10,7 @@ function(synod_batches out target)
     return()
   endif()
   list(LENGTH ARGN count)
-  math(EXPR batches "(${count} + 63) / 64")
+  math(EXPR batches "(${count} + 95) / 96")
   set(files)
   while(batches GREATER 0)
     math(EXPR size "(${count} + ${batches} - 1) / ${batches}")
@@ -58,36 +58,97 @@ function(synod_folder_sources out folder)
   set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
-# synod_library(NAME FOLDER [DEPS ...] [LIBS ...] [PROFILE NAME] [OPTIMIZED FILE...]): the static library PART_NAME. DEPS are the project's
-# libraries that it may include; LIBS are anything else. PROFILE is one of profiles.cmake, by default `optimized`. OPTIMIZED names the
-# files of a `light` library that must be fast all the same.
-function(synod_library name folder)
-  cmake_parse_arguments(ARG "" "PROFILE" "DEPS;LIBS;OPTIMIZED" ${ARGN})
-  synod_targets_of(name ${name})
-  synod_folder_sources(sources ${folder})
-  list(TRANSFORM ARG_OPTIMIZED PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/)
-  list(REMOVE_ITEM sources "" ${ARG_OPTIMIZED})
-  synod_batches(sources ${name} ${sources})
-  if(ARG_OPTIMIZED)
-    synod_batches(optimized ${name}_optimized ${ARG_OPTIMIZED})
-    set_source_files_properties(${optimized} PROPERTIES COMPILE_OPTIONS $<$<AND:$<CONFIG:Release>,$<NOT:$<BOOL:${SYNOD_SANITIZER}>>>:-O2>)
-    # First, so that the linker takes their copies of inline functions.
-    list(PREPEND sources ${optimized})
+# synod_unit(NAME LIBRARY...): these libraries, which are declared later and have one profile, are compiled together as the static library
+# PART_NAME. tests/lint still holds each to its own DEPS. A sanitized tree has no units, because it builds only some of the libraries.
+option(SYNOD_UNITS "Small libraries are compiled together; OFF makes the first build longer and later ones shorter" ON)
+function(synod_unit name)
+  if(NOT SYNOD_UNITS OR SYNOD_SANITIZER)
+    return()
   endif()
-  add_library(${name} STATIC ${sources})
-  synod_targets_of(deps ${ARG_DEPS} coordinator_base)
-  list(REMOVE_ITEM deps ${name})
-  target_link_libraries(${name} PUBLIC synod_flags ${deps} ${ARG_LIBS})
+  synod_targets_of(libraries ${name} ${ARGN})
+  list(POP_FRONT libraries unit)
+  set_property(GLOBAL PROPERTY SYNOD_UNDECLARED_IN_${unit} ${libraries})
+  foreach(library ${libraries})
+    set_property(GLOBAL PROPERTY SYNOD_UNIT_OF_${library} ${unit})
+  endforeach()
+endfunction()
+
+# synod_units_of(OUT NAME...): as synod_targets_of, but the static libraries that hold their code.
+function(synod_units_of out)
+  synod_targets_of(libraries ${ARGN})
+  set(units)
+  foreach(library ${libraries})
+    get_property(unit GLOBAL PROPERTY SYNOD_UNIT_OF_${library})
+    if(NOT unit)
+      set(unit ${library})
+    endif()
+    list(APPEND units ${unit})
+  endforeach()
+  list(REMOVE_DUPLICATES units)
+  set(${out} ${units} PARENT_SCOPE)
+endfunction()
+
+# synod_library(NAME FOLDER [DEPS ...] [LIBS ...] [PROFILE NAME] [OPTIMIZED FILE...] [GENERATED FILE...] [DEFINES ...]): the library
+# PART_NAME. DEPS are the project's libraries that it may include; LIBS are anything else. PROFILE is one of profiles.cmake, by default
+# `optimized`. OPTIMIZED names the files of a `light` library that must be fast all the same. Its users get DEFINES too.
+function(synod_library name folder)
+  cmake_parse_arguments(ARG "" "PROFILE" "DEPS;LIBS;OPTIMIZED;GENERATED;DEFINES" ${ARGN})
   if(NOT ARG_PROFILE)
     set(ARG_PROFILE optimized)
   endif()
-  synod_use_profile(${name} ${ARG_PROFILE})
-  if(SYNOD_SANITIZER STREQUAL "address")
-    set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS -fsanitize=null,alignment)
+  synod_targets_of(name ${name})
+  synod_units_of(unit ${name})
+  if(NOT TARGET ${unit})
+    add_library(${unit} STATIC)
+    target_link_libraries(${unit} PUBLIC synod_flags)
+    synod_use_profile(${unit} ${ARG_PROFILE})
+    set_property(TARGET ${unit} PROPERTY SYNOD_PROFILE ${ARG_PROFILE})
+  endif()
+  get_property(profile TARGET ${unit} PROPERTY SYNOD_PROFILE)
+  if(NOT profile STREQUAL ARG_PROFILE)
+    message(FATAL_ERROR "${name} has the profile ${ARG_PROFILE}, but its unit ${unit} has ${profile}; put it into another unit")
+  endif()
+  if(NOT name STREQUAL unit)
+    add_library(${name} ALIAS ${unit})
+  endif()
+  synod_units_of(deps ${ARG_DEPS} coordinator_base)
+  list(REMOVE_ITEM deps ${unit})
+  target_link_libraries(${unit} PUBLIC ${deps} ${ARG_LIBS})
+  target_compile_definitions(${unit} PUBLIC ${ARG_DEFINES})
+  if(ARG_GENERATED)
+    target_sources(${unit} PRIVATE ${ARG_GENERATED})
+  endif()
+
+  synod_folder_sources(sources ${folder})
+  list(TRANSFORM ARG_OPTIMIZED PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/)
+  list(REMOVE_ITEM sources "" ${ARG_OPTIMIZED})
+  set_property(TARGET ${unit} APPEND PROPERTY SYNOD_SOURCES ${sources})
+  set_property(TARGET ${unit} APPEND PROPERTY SYNOD_OPTIMIZED_SOURCES ${ARG_OPTIMIZED})
+  get_property(undeclared GLOBAL PROPERTY SYNOD_UNDECLARED_IN_${unit})
+  list(REMOVE_ITEM undeclared ${name})
+  set_property(GLOBAL PROPERTY SYNOD_UNDECLARED_IN_${unit} ${undeclared})
+  if(NOT undeclared)
+    synod_add_batches(${unit})
   endif()
   # For the unit tests, whose folders mirror these.
   file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${folder})
   set_property(GLOBAL PROPERTY SYNOD_LIBRARY_OF_${path} ${name})
+endfunction()
+
+# synod_add_batches(UNIT): gives it its sources, once all of its libraries are declared.
+function(synod_add_batches unit)
+  get_property(sources TARGET ${unit} PROPERTY SYNOD_SOURCES)
+  get_property(optimized TARGET ${unit} PROPERTY SYNOD_OPTIMIZED_SOURCES)
+  synod_batches(sources ${unit} ${sources})
+  if(optimized)
+    synod_batches(optimized ${unit}_optimized ${optimized})
+    set_source_files_properties(${optimized} PROPERTIES COMPILE_OPTIONS $<$<AND:$<CONFIG:Release>,$<NOT:$<BOOL:${SYNOD_SANITIZER}>>>:-O2>)
+  endif()
+  # The optimized ones first, so that the linker takes their copies of inline functions.
+  target_sources(${unit} PRIVATE ${optimized} ${sources})
+  if(SYNOD_SANITIZER STREQUAL "address")
+    set_property(SOURCE ${optimized} ${sources} APPEND PROPERTY COMPILE_OPTIONS -fsanitize=null,alignment)
+  endif()
 endfunction()
 
 # synod_link_time_optimization(PROGRAM LIBRARY...): these libraries are optimized together when the program is linked. Their objects also hold
@@ -97,18 +158,23 @@ function(synod_link_time_optimization program)
   if(NOT SYNOD_LTO OR SYNOD_SANITIZER OR NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
   endif()
-  foreach(library ${ARGN})
+  synod_units_of(units ${ARGN})
+  foreach(library ${units})
     target_compile_options(${library} PRIVATE -O3 -flto -ffat-lto-objects --param=inline-unit-growth=150)
     target_link_options(${library} INTERFACE $<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,${program}>,-flto=auto,-fno-lto>)
   endforeach()
 endfunction()
 
-# synod_binary(TARGET NAME [DEPS ...]): the program whose main.cc is in the folder NAME, which is also the name of its library. DEPS are
-# further libraries that only main.cc may include.
+# synod_binary(TARGET NAME [FAST ...] [DEPS ...]): the program whose main.cc is in the folder NAME, which is also the name of its library. DEPS are
+# further libraries that only main.cc may include. The tests link the object TARGET_main without them too.
+# FAST are the libraries of its request path. They are linked first, because the linker keeps the first copy of each inline function.
 function(synod_binary target name)
-  cmake_parse_arguments(ARG "" "" "DEPS" ${ARGN})
-  synod_targets_of(libraries ${ARG_DEPS} ${name})
-  add_executable(${target} ${name}/main.cc)
-  target_link_libraries(${target} PRIVATE ${libraries} synod_build_version)
-  synod_use_profile(${target} optimized)
+  cmake_parse_arguments(ARG "" "" "DEPS;FAST" ${ARGN})
+  synod_targets_of(libraries ${ARG_DEPS})
+  synod_units_of(own ${ARG_FAST} ${name})
+  add_library(${target}_main OBJECT ${name}/main.cc)
+  target_link_libraries(${target}_main PUBLIC ${own})
+  synod_use_profile(${target}_main optimized)
+  add_executable(${target})
+  target_link_libraries(${target} PRIVATE ${target}_main ${own} ${libraries} synod_build_version)
 endfunction()

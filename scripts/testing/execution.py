@@ -74,13 +74,13 @@ def _tmpfs_is_usable() -> bool:
 
 def _bin_directory(suite: Suite) -> Path:
     """Links to the suite's programs and no others, so that it cannot depend on a program that is missing from its key."""
-    names = [program.name for program in suite.programs if program.parent.name == "bin"]
+    paths = [program.relative_to(suite.tree) for program in suite.programs if program.parent.name != "lib"]
     # Beside bin, because libraries are found as ../lib.
-    directory = suite.tree / f".bin-{hashlib.sha256(repr(names).encode()).hexdigest()[:8]}"
+    directory = suite.tree / f".bin-{hashlib.sha256(repr(paths).encode()).hexdigest()[:8]}"
     directory.mkdir(exist_ok=True)
-    for name in names:
+    for path in paths:
         with contextlib.suppress(FileExistsError):
-            (directory / name).symlink_to(f"../bin/{name}")
+            (directory / path.name).symlink_to(".." / path)
     return directory
 
 

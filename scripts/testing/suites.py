@@ -46,7 +46,7 @@ def _suite(tree: Path, test: dict[str, Any], long_run: bool) -> Suite:
     if not long_run:
         settings += [setting.replace("=set:", "=", 1) for setting in properties.get("ENVIRONMENT_MODIFICATION", [])]
     required = sorted(set(map(Path, properties.get("REQUIRED_FILES", []))))
-    programs = [path for path in required if path.parent in (tree / "bin", tree / "lib")]
+    programs = [path for path in required if path.parent in (tree / "bin", tree / "ensemble-only", tree / "lib")]
     return Suite(
         name=f"{tree.name}/{test['name']}",
         tree=tree,

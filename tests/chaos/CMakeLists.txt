@@ -3,7 +3,7 @@ file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER sources EXCLUDE REGEX "/(tour_test|lock_holder)\\.cc$")
 synod_test_program(lock_holder SOURCES lock_holder.cc DEPS coordinator_recipes)
 synod_test(chaos_test SOURCES ${sources} DEPS test_support real_cluster coordinator_recipes coordinator_client TIMEOUT 900 SERVERS COST 200
-  PROGRAMS synod-coordinator synod lock_holder wall_clock peer_routes)
+  ENSEMBLE_ONLY PROGRAMS synod-coordinator synod lock_holder wall_clock peer_routes)
 
 # A campaign of all workloads and faults at once: scripts/chaos.sh. A short one, in which every kind of fault comes, is a test.
 # It is the secure one, because the other suites here use plaintext.

@@ -66,7 +66,7 @@ TEST_P(Corpus, RunsWholeAndCut) {
     EXPECT_LT(input.size(), 4096u) << "kept inputs are small";
     target.run(target, input);
     // A connection costs a server each time, and a snapshot a tree.
-    const size_t cuts = target.run == RunConnection ? 8 : target.run == RunSnapshot ? 64 : input.size() + 1;
+    const size_t cuts = target.name == "connection" ? 8 : target.name == "snapshot" ? 64 : input.size() + 1;
     const size_t step = 1 + input.size() / cuts;
     for (size_t cut = 0; cut < input.size(); cut += step) target.run(target, input.substr(0, cut));
   }
@@ -107,7 +107,7 @@ TEST_P(Corpus, RunsWithAFewChanges) {
   const Target target = GetParam();
   const std::vector<std::string> inputs = Inputs(target);
   Random random(1);
-  const int runs = target.run == RunConnection ? 100 : target.run == RunSnapshot ? 300 : 3'000;
+  const int runs = target.name == "connection" ? 100 : target.name == "snapshot" ? 300 : 3'000;
   for (int run = 0; run < runs; ++run) {
     target.run(target, Mutated(inputs[random.Below(inputs.size())], inputs, random));
   }

@@ -3,9 +3,10 @@
 #include <algorithm>
 
 namespace synod::fuzz {
+namespace {
 
-const std::vector<Target>& Targets() {
-  static const auto* const kTargets = new std::vector<Target>{
+std::vector<Target> OtherTargets() {
+  return {
       {"connect", RunConnect},
       {"connection", RunConnection},
       {"grpc_session", RunGrpcSession, 0, GrpcSessionSeeds},
@@ -19,14 +20,8 @@ const std::vector<Target>& Targets() {
       {"zookeeper_snapshot", RunZooKeeperSnapshot, 0, ZooKeeperSnapshotSeeds},
       {"zookeeper_log", RunZooKeeperLog, 0, ZooKeeperLogSeeds},
       {"zookeeper_peer", RunZooKeeperPeer},
-      {"kafka_request", RunKafkaRequest},
-      {"kafka_response", RunKafkaResponse},
-      {"kafka_frames", RunKafkaFrames, 0, KafkaFramesSeeds},
-      {"kafka_sasl", RunKafkaSasl, 0, KafkaSaslSeeds},
-      {"record_batch", RunRecordBatch, 0, RecordBatchSeeds},
       {"console_batch", RunConsoleBatch, 0, RecordBatchSeeds},
       {"sasl_message", RunSaslMessage, 0, SaslMessageSeeds},
-      {"partition_log", RunPartitionLog, 0, PartitionLogSeeds},
       {"broker_file", RunBrokerFile, 0, BrokerFileSeeds},
       {"znode", RunZnode, 0, ZnodeSeeds},
       {"configuration", RunConfiguration, 0, ConfigurationSeeds},
@@ -61,6 +56,16 @@ const std::vector<Target>& Targets() {
       {"whoAmI", RunRequest, 107},
       {"closeSession", RunRequest, -11},
   };
+}
+
+}  // namespace
+
+const std::vector<Target>& Targets() {
+  static const auto* const kTargets = [] {
+    auto* targets = new std::vector<Target>(KafkaTargets());
+    for (const Target& target : OtherTargets()) targets->push_back(target);
+    return targets;
+  }();
   return *kTargets;
 }
 

@@ -1,6 +1,9 @@
 # Tests with ZooKeeper's and Kafka's own clients. Each starts its own servers.
 function(synod_interop_test name cost)
-  synod_script_test(${name} COMMAND ${ARGN} SERVERS LABELS full COST ${cost} PROGRAMS synod-coordinator synod INPUTS scripts/cluster.sh)
+  if(NOT name MATCHES "^kafka_")
+    set(ensemble_only ENSEMBLE_ONLY)
+  endif()
+  synod_script_test(${name} COMMAND ${ARGN} ${ensemble_only} SERVERS LABELS full COST ${cost} PROGRAMS synod-coordinator synod INPUTS scripts/cluster.sh)
 endfunction()
 
 # The same scripted sessions against ZooKeeper 3.8.0 and against Synod.

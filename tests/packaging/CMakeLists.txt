@@ -13,4 +13,4 @@ synod_script_test(packaging_dpkg COMMAND dpkg_test.py ${options} COST 60 LABELS 
 add_dependencies(server_tests installable)
 add_dependencies(release_tests installable)
 synod_script_test(packaging_fetch_content COMMAND fetch_content_test.py SERVERS LABELS full TIMEOUT 900 COST 80
-  PROGRAMS synod-coordinator synod INPUTS ${sources} docs/client.md)
+  ENSEMBLE_ONLY PROGRAMS synod-coordinator synod INPUTS ${sources} docs/client.md)

@@ -3,8 +3,8 @@ synod_script_test(static_checks COMMAND /usr/bin/python3 -B ${PROJECT_SOURCE_DIR
   LABELS static INPUTS . COST 100 TIMEOUT 1800 ENVIRONMENT SYNOD_LINT_CHANGED_ONLY=0 SHARE SYNOD_LINT_CHANGED_ONLY=1)
 synod_script_test(static_checks_test COMMAND static_checks_test.py LABELS static
   INPUTS scripts/lint scripts/lint.sh .clang-format .clang-tidy coordinator/server/console/ui coordinator/server/console/openapi.yaml)
-synod_script_test(runner_test COMMAND runner_test.py SERVERS PROGRAMS synod-coordinator synod
-  INPUTS scripts/cluster.sh tests/interop/curator
+synod_script_test(runner_test COMMAND runner_test.py SERVERS ENSEMBLE_ONLY PROGRAMS synod-coordinator synod
+  INPUTS scripts/cluster.sh scripts/requirements.sh tests/interop/curator
          tests/interop/curator/curator_test.py tests/interop/kazoo/kazoo_test.py tests/overload/overload_test.py)
 synod_script_test(remembering_test COMMAND remembering_test.py INPUTS scripts/run_tests.py scripts/testing tests/functions.cmake
   tests/interop/CMakeLists.txt tests/operations/CMakeLists.txt)

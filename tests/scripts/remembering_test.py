@@ -142,15 +142,17 @@ def test_a_suite_cannot_use_what_it_has_not_declared(project, statement, error):
 
 @pytest.fixture(scope="module")
 def real_inputs():
-    only = r"/(kazoo|kafka_clients|kafka_cli|operations_runbooks|consensus_test|broker_handlers_test)$"
+    only = r"/(kazoo|kafka_clients|kafka_cli|operations_runbooks|raft_test|broker_handlers_test)$"
     return subprocess.run([sys.executable, "-B", ROOT / "scripts/run_tests.py", "--list-inputs", "--only", only, BUILD],
                           stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
 @pytest.mark.parametrize(("ending", "want"), [
     ("/libbroker_handlers.a", {"kafka_clients", "kafka_cli", "operations_runbooks", "broker_handlers_test"}),
+    ("/libbroker_formats.a", {"kafka_clients", "kafka_cli", "operations_runbooks", "broker_handlers_test"}),
+    ("/libbroker_tools_cli.a", {"kafka_clients", "kafka_cli", "operations_runbooks"}),
     ("/libcoordinator_server.a", {"kazoo", "kafka_clients", "kafka_cli", "operations_runbooks"}),
-    ("/libcoordinator_base.a", {"kazoo", "kafka_clients", "kafka_cli", "operations_runbooks", "consensus_test", "broker_handlers_test"}),
+    ("/libcoordinator_base.a", {"kazoo", "kafka_clients", "kafka_cli", "operations_runbooks", "raft_test", "broker_handlers_test"}),
     ("/tests/interop/kazoo/kazoo_test.py", {"kazoo"}),
     ("/docs/runbooks.md", {"operations_runbooks"}),
     ("/build_version.cc.o", set()),

@@ -76,6 +76,10 @@ class Builder:
     def library_of(self, path):
         return re.search(r"CMakeFiles/(\w+)\.dir/", self.batch_of(path)["command"].partition(" -o ")[2])[1]
 
+    def test_of(self, path):
+        """The binary with the unit tests of the source `path`."""
+        return self.library_of(path).removeprefix("coordinator_") + "_test"
+
     def batch_of(self, path):
         for command in self.commands:
             with open(command["file"], encoding="utf-8") as source:
@@ -128,7 +132,7 @@ def hunt(builder, objects, mutant, seeds):
 
 def hunt_cores(builder, objects, seeds):
     """The same by the random ensembles of consensus cores, which are small: a hundred seeds of them take as long as one of all."""
-    words = [builder.link(objects, "consensus_test"), "--gtest_filter=RandomEnsemble.*"]
+    words = [builder.link(objects, builder.test_of("coordinator/raft/consensus/core.cc")), "--gtest_filter=RandomEnsemble.*"]
     try:
         said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=PATIENCE, cwd=builder.build,
                               env={**os.environ, "SYNOD_SEEDS": str(seeds)})
@@ -140,9 +144,9 @@ def hunt_cores(builder, objects, seeds):
 
 def ask_test(builder, objects, mutant):
     """The first test of the mutant's own folder that fails, or None."""
-    name = builder.library_of(mutant.file).removeprefix("coordinator_") + "_test"
+    name = builder.test_of(mutant.file)
     if mutant.name.startswith("transactions:"):
-        name = "broker_node_test"  # their scenarios need whole brokers
+        name = builder.test_of("broker/node/node.cc")  # their scenarios need whole brokers
     try:
         said = subprocess.run([builder.link(objects, name), "--gtest_fail_fast"], capture_output=True, text=True, errors="replace", check=False,
                               timeout=PATIENCE, cwd=builder.build)
@@ -183,12 +187,15 @@ def main():
     parser = argparse.ArgumentParser(prog="scripts/mutants.sh")
     parser.add_argument("root")
     parser.add_argument("--seeds", type=int, default=2000)
+    parser.add_argument("--sample", type=int)
     parser.add_argument("words", nargs="*")
     given = parser.parse_intermixed_args()
     mutants = [mutant for mutant in read_mutants(os.path.join(given.root, "tests", "sim", "mutants.txt"))
                if not given.words or any(word in mutant.name for word in given.words)]
     if not mutants:
         parser.error("no mutant has one of these words in its name")
+    if given.sample is not None and 0 < given.sample < len(mutants):
+        mutants = [mutants[index * len(mutants) // given.sample] for index in range(given.sample)]
     count = collections.Counter()
     with tempfile.TemporaryDirectory(prefix="mutants-") as scratch, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         builder = Builder(given.root, scratch)

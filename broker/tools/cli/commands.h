@@ -3,6 +3,7 @@
 #pragma once
 
 #include "broker/tools/cli/stored_cluster.h"
+#include "broker/tools/cli/verbs.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/ensemble/broker_health.h"
 
@@ -24,13 +25,5 @@ void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run);
 // Verbs of `broker`.
 void AddMaintenanceVerb(CLI::App& broker, Environment& env, Run& run);  // maintenance_command.cc
 void AddDisksVerb(CLI::App& broker, Environment& env, Run& run);        // disks_command.cc
-
-// All of them, in the order of the help text.
-inline void AddBrokerVerbs(CLI::App& app, Environment& env, Run& run) {
-  env.monitor_brokers = &MonitorBrokers;
-  for (auto add :
-       {&AddTopic, &AddGroup, &AddTransaction, &AddBroker, &AddUser, &AddProduce, &AddConsume, &AddCluster, &AddHealth})
-    add(app, env, run);
-}
 
 }  // namespace synod::cli
