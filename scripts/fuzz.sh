@@ -17,14 +17,13 @@ jobs=2
 deep=" connection peer_message snapshot commands coordinator_log kafka_request kafka_response record_batch partition_log grpc_session "
 build=build/fuzz
 
-scripts/packages.sh build tests
+scripts/packages.sh build tests fuzzers
 mkdir -p "$build"
 if ! {
-  [[ -f $build/build.ninja ]] || cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=clang++-14 -DSYNOD_FUZZ=ON
+  [[ -f $build/build.ninja ]] || cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=clang++-19 -DSYNOD_FUZZ=ON >/dev/null
   ninja -C "$build" -j "$(nproc)" fuzz
-} >"$build/build.log" 2>&1; then
-  tail -n 40 "$build/build.log"
-  echo "the build failed; the full output is in $build/build.log"
+}; then
+  echo "the build failed; its output is above"
   echo "0 passed, 1 failed"
   exit 1
 fi

@@ -2,7 +2,8 @@
 # Installs the Debian packages that are missing, as root or through sudo. It returns quickly if all are installed.
 #   scripts/packages.sh [GROUP...]          install these groups (default: all)
 #   scripts/packages.sh --list [GROUP...]   print their packages
-# Groups: build (the three programs), packaging (scripts/package.sh), tests (with the real clients and servers), checks (scripts/lint.sh).
+# Groups: build (the three programs), packaging (scripts/package.sh), tests (with the real clients and servers), checks (scripts/lint.sh),
+# fuzzers (scripts/fuzz.sh).
 set -euo pipefail
 
 build=(
@@ -20,7 +21,7 @@ build=(
 )
 packaging=(debhelper dpkg-dev python3-build python3-setuptools python3-wheel python3-venv mypy-protobuf)
 tests=(
-  libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev libclang-rt-14-dev clang-14 python3-pytest iproute2 git e2fsprogs
+  libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev clang-14 python3-pytest iproute2 git e2fsprogs
   # the tests of the packages, and of compatibility
   lintian systemd logrotate man-db groff-base adduser ca-certificates procps python3-grpcio python3-protobuf python3-clang-14
   # the real ZooKeeper and its clients
@@ -38,10 +39,11 @@ tests=(
 # Debian's npm has hundreds of dependencies, and conflicts with other builds of Node.js. Any npm will do.
 command -v npm >/dev/null || build+=(nodejs npm)
 checks=(clang-format-14 clang-tidy-16 shellcheck mypy python3-venv git)
+fuzzers=(clang-19 libclang-rt-19-dev)
 
 list=false
 [[ ${1:-} != --list ]] || { list=true; shift; }
-(($# > 0)) || set -- build packaging tests checks
+(($# > 0)) || set -- build packaging tests checks fuzzers
 packages=()
 for group in "$@"; do
   case "$group" in
@@ -49,7 +51,8 @@ for group in "$@"; do
     packaging) packages+=("${packaging[@]}") ;;
     tests) packages+=("${tests[@]}") ;;
     checks) packages+=("${checks[@]}") ;;
-    *) sed -n '2,5s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+    fuzzers) packages+=("${fuzzers[@]}") ;;
+    *) sed -n '2,6s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
   esac
 done
 

@@ -31,6 +31,7 @@ def main():
     parser.add_argument("--rerun", action="store_true", help="run the suites whose passes are remembered too")
     parser.add_argument("--list-inputs", action="store_true", help="run nothing; print each suite with each file that it depends on")
     parser.add_argument("--build", action="store_true", help="build each tree first, with scripts/build.sh")
+    parser.add_argument("--progress", type=float, default=30, metavar="SECONDS", help="say what is running at this interval (default: 30)")
     parser.add_argument("trees", nargs="+", metavar="BUILD_DIR[:LABEL,...]")
     arguments = parser.parse_args()
 
@@ -42,7 +43,8 @@ def main():
         for suite in (suite for tree in trees for suite in discover(tree.path, False) if re.search(arguments.only, suite.name)):
             print("".join(f"{suite.name} {path}\n" for path in inputs.files(suite)), end="")
         return 0
-    options = Options(arguments.jobs, arguments.build, arguments.long, arguments.rerun or arguments.long, arguments.skip_label, arguments.only)
+    options = Options(arguments.jobs, arguments.build, arguments.long, arguments.rerun or arguments.long, arguments.skip_label, arguments.only,
+                      arguments.progress)
     return 0 if Schedule(options).run(trees) else 1
 
 

@@ -36,7 +36,9 @@ for ((core = 0; core < $(nproc) || core < 2; core++)); do
   build/release/bin/synod-sim "${kind[@]}" --minutes "$minutes" --seed $((first + core * 10000000)) "${arguments[@]}" >"${files[core]}" 2>&1 &
   pids+=($!)
 done
-trap 'kill "${pids[@]}" 2>/dev/null || true' EXIT
+(for ((minute = 1; ; minute++)); do sleep 60 >/dev/null 2>&1; echo "sim.sh: $minute of $minutes minutes; the output so far is in run/sim/$first-*" >&2; done) &
+reporter=$!
+trap 'kill "$reporter" "${pids[@]}" 2>/dev/null || true' EXIT
 failed=0
 for pid in "${pids[@]}"; do wait "$pid" || failed=1; done
 cat "${files[@]}"

@@ -3,9 +3,11 @@
 # they depend on changes. The last line is `N passed, N failed, N skipped`; any failure, any skip, or no test at all is a failure.
 #   scripts/test.sh            the release tree: every suite that needs neither root nor Helm; long searches run a fixed sample
 #   scripts/test.sh --quick    the same without the suites that have the label `full`
-#   scripts/test.sh --ci       what .ci/run does, as root: also the static checks, the thread sanitizer, and the suites that need root or Helm
+#   scripts/test.sh --ci       what .ci/run does, as root: also the static checks, the sanitizers on the riskiest code, and the suites that need
+#                              root or Helm
 #   scripts/test.sh --asan     the simulators, the fuzzers' corpus and the threaded code with the address and undefined-behaviour sanitizers
-#   scripts/test.sh --long     as --ci with nothing remembered: every search in full, link-time optimization, and sanitized servers
+#   scripts/test.sh --long     as --ci with nothing remembered: every search in full, link-time optimization, sanitized servers, and a
+#                              short run of the fuzzers, the benchmarks and a sample of the mutants
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
@@ -15,9 +17,9 @@ arguments=(--skip-label static --skip-label helm --skip-label root build/release
 case "$mode" in
   "") ;;
   --quick) arguments=(--skip-label full "${arguments[@]}") trees=() ;;
-  --ci) everything=true arguments=(build/release build/tsan:tsan) ;;
+  --ci) everything=true arguments=(build/release build/tsan:tsan build/asan:lifetimes) ;;
   --asan) arguments=(build/asan:asan) trees=() ;;
-  --long) everything=true arguments=(--long build/lto "build/asan:asan,asan_long" "build/tsan:tsan,tsan_long") trees=(lto asan) ;;
+  --long) everything=true arguments=(--long build/lto "build/asan:lifetimes,asan,asan_long" "build/tsan:tsan,tsan_long") trees=(lto asan) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac
 
@@ -29,18 +31,32 @@ phase() {
   echo "ok   $1 ($((SECONDS - started)) s)"
 }
 
+if $everything; then needs=ci; else needs=tests; fi
+scripts/requirements.sh "$needs" || echo "test.sh: continuing, but the tests that need the above will fail or be skipped, and either fails this run." >&2
 if $everything; then
-  ((EUID == 0)) || echo "test.sh: $mode needs root for some suites. They will be skipped, which fails this run; use sudo." >&2
-  phase "Debian packages" scripts/packages.sh
+  phase "Debian packages" scripts/packages.sh build packaging tests checks
   phase "linters" scripts/lint.sh --install
   phase "Helm" scripts/helm.sh
 else
-  echo "Left to .ci/run: the static checks, the thread sanitizer, and the suites that need root or Helm. The summary names those suites."
+  echo "Left to .ci/run: the static checks, the sanitizers, and the suites that need root or Helm. The summary names those suites."
   phase "Debian packages" scripts/packages.sh build packaging tests
 fi
+
+# Downloading mostly waits, so the programs are built meanwhile.
+fetch_and_build() {
+  SYNOD_BUILD_DIR=$root/build/$1 /usr/bin/python3 -B -m tests.interop.fetch_clients &
+  local code=0
+  scripts/build.sh "$1" server_tests || code=1
+  wait $! && return "$code"
+}
 for tree in "${trees[@]}"; do
-  phase "clients from Maven, npm and PyPI" env SYNOD_BUILD_DIR="$root/build/$tree" /usr/bin/python3 -B -m tests.interop.fetch_clients
+  phase "clients from Maven, npm and PyPI, and the programs of build/$tree" fetch_and_build "$tree"
 done
+if [[ $mode == --long ]]; then
+  phase "fuzzers" scripts/fuzz.sh 300
+  phase "benchmarks" tests/bench/briefly.sh
+  phase "mutants" scripts/mutants.sh --sample 12
+fi
 
 export ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1 UBSAN_OPTIONS=print_stacktrace=1
 export TSAN_OPTIONS="suppressions=$root/tests/support/tsan.supp:second_deadlock_stack=1"

@@ -11,6 +11,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, wait
 from pathlib import Path
 
 from testing import estimate, execution, history, inputs
+from testing.progress import Progress
 from testing.results import Tally
 from testing.suites import ROOT, Lane, Suite, discover
 from testing.summary import Summary
@@ -32,12 +33,15 @@ class Options:
     rerun: bool  # remembered passes do not count
     skip_labels: list[str]
     only: str  # a regular expression for the names of suites
+    progress_seconds: float
 
 
 class Schedule:
     def __init__(self, options: Options) -> None:
         self._options = options
         self._summary = Summary()
+        self._progress = Progress(self._summary.say)
+        self._finished: list[str] = []
         self._suites: dict[str, Suite] = {}  # all that were selected
         self._builds: list[tuple[Path, str]] = []
         self._servers_done = threading.Event()
@@ -45,6 +49,12 @@ class Schedule:
     def run(self, trees: list[Tree]) -> bool:
         """Whether all has passed."""
         history.forget_old_passes()
+        with self._progress.reporting(self._options.progress_seconds, lambda: f"{len(self._finished)} of {len(self._suites)} suites so far"):
+            self._build_and_run(trees)
+        suites = list(self._suites.values())
+        return self._summary.finish([] if self._options.long_run else estimate.describe(self._builds, suites, self._options.jobs))
+
+    def _build_and_run(self, trees: list[Tree]) -> None:
         jobs = self._options.jobs
         at_once = jobs + 1 if jobs > 1 and execution.has_own_networks() else 1
         with ThreadPoolExecutor(at_once) as servers, ThreadPoolExecutor(jobs) as computers:
@@ -61,7 +71,6 @@ class Schedule:
             future.result()
         for suite in _in_lane(list(self._suites.values()), Lane.ALONE):
             self._run(suite)
-        return self._summary.finish([] if self._options.long_run else estimate.describe(self._builds, list(self._suites.values()), jobs))
 
     def _steps(self, trees: list[Tree]) -> list[tuple[Tree, str, set[Lane]]]:
         """Each target to build, and the lanes whose suites can then run."""
@@ -92,7 +101,8 @@ class Schedule:
         self._summary.say(f"== {name} (output in {log})")
         timed = threading.Event()  # at low priority, but with its timeout from the start
         timed.set()
-        problem, cpu_seconds = execution.run_command(["scripts/build.sh", tree.name, target], str(ROOT), {}, log, BUILD_TIMEOUT, timed)
+        with self._progress.running(name, log):
+            problem, cpu_seconds = execution.run_command(["scripts/build.sh", tree.name, target], str(ROOT), {}, log, BUILD_TIMEOUT, timed)
         self._summary.extend_phase(name, started)
         tally = Tally()
         if problem:
@@ -108,12 +118,15 @@ class Schedule:
         started, key, linked = time.monotonic(), inputs.key(suite), inputs.is_linked(suite)
         if not self._options.rerun and "always" not in suite.labels and (tests := history.passed_tests(key)):
             self._summary.add_remembered(suite.name, tests)
+            self._finished.append(suite.name)
             return
         # Before it runs, because a run that is interrupted may have been about to fail.
         history.forget(key)
         # Suites with threads have deadlines of their own, and must not be starved.
         yields = suite.lane is Lane.COMPUTE and not {"tsan", "tsan_long"} & set(suite.labels) and not self._servers_done.is_set()
-        tally, cost = execution.run(suite, self._servers_done if yields else None)
+        with self._progress.running(suite.name):
+            tally, cost = execution.run(suite, self._servers_done if yields else None)
+        self._finished.append(suite.name)
         if not tally.failed and not tally.skipped:
             if linked and inputs.key(suite) == key:  # nothing was edited meanwhile
                 history.remember(key, tally.passed)

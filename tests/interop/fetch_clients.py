@@ -31,7 +31,8 @@ def main():
         **{name: functools.partial(java.probe, name) for name in java.PROBES},
     }
     code = 0
-    for name, fetch in clients.items():
+    for number, (name, fetch) in enumerate(clients.items(), 1):
+        print(f"fetch_clients.py: {number} of {len(clients)}: {name}", flush=True)
         try:
             fetch()
         except (Unavailable, EnsembleError) as error:

@@ -1,0 +1,19 @@
+#!/usr/bin/env bash
+# Builds every benchmark and runs it for a few seconds, to show that it still works; the results mean nothing. scripts/test.sh --long
+# calls it, as root.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+
+run() { echo "== $*"; "$@"; }
+
+run scripts/build.sh lto failover_bench load_meter_bench
+run build/lto/bin/load_meter_bench --benchmark_min_time=0.01
+for benchmark in zookeeper kafka tls sizing disks; do
+  run scripts/bench.sh "$benchmark" --quick
+done
+run scripts/bench.sh threads --rounds 1 --seconds 1 --warm-up 1
+run scripts/bench.sh backup --znodes 10000 --rounds 1 --seconds 1
+run scripts/bench.sh import --znodes 10000 --rounds 1
+run scripts/bench.sh accounting --rounds 1 --seconds 1
+run scripts/bench.sh python --rounds 1 --seconds 1
+run scripts/bench.sh console --topics 10 --groups 10 --records 1000 --rounds 1
