@@ -208,9 +208,9 @@ TEST_F(LeadershipTest, DamagedLeaderWithoutAnHeirStaysAndTakesOutNobody) {
 
 TEST_F(LeadershipTest, B3MembersOfBothSetsCountWhileAChangeIsOnItsWay) {
   Leadership leadership = Lead({kLeader, kN});
+  Fetch(&leadership, kK, 110, 110);
   leadership.OnSynced(130);
   Fetch(&leadership, kN, 110, 130);
-  Fetch(&leadership, kK, 110, 110);
   ASSERT_EQ(Isr(leadership.BeginChange(130, At(1))), (Ids{kLeader, kN, kK}));
   Fetch(&leadership, kN, 130, 130, /*second=*/2);
   EXPECT_EQ(leadership.high_watermark(), 110) << "K may be in already";
