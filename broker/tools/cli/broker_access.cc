@@ -82,21 +82,16 @@ std::shared_ptr<const KafkaSecurity> BrokerSecurity(Environment& env, int* code)
   return *std::move(security);
 }
 
-BrokerAccess ConnectToBrokers(Environment& env, rd_kafka_type_t type, KafkaOptions options) {
+BrokerAccess ConnectToBrokers(Environment& env, std::shared_ptr<const KafkaSecurity> security) {
   BrokerAccess access;
-  if (options.security == nullptr) options.security = BrokerSecurity(env, &access.code);
-  if (options.security == nullptr) return access;
-  if (options.brokers.empty()) options.brokers = env.settings.brokers;
-  if (options.brokers.empty()) options.brokers = options.security->bootstrap_servers;
-  if (options.brokers.empty())
-    options.brokers = Registered(env, {options.security->protocol, env.settings.broker_listener}, &access.code);
-  if (options.brokers.empty()) return access;
-  options.timeout = env.settings.timeout;
-  auto client = KafkaClient::Create(type, std::move(options));
-  if (client.ok()) {
-    access.client = *std::move(client);
-  } else {
-    access.code = env.UsageError(std::string(client.status().message()));
+  if (security == nullptr) security = BrokerSecurity(env, &access.code);
+  if (security == nullptr) return access;
+  std::string servers = env.settings.brokers.empty() ? security->bootstrap_servers : env.settings.brokers;
+  if (servers.empty()) servers = Registered(env, {security->protocol, env.settings.broker_listener}, &access.code);
+  if (servers.empty()) return access;
+  access.brokers = std::make_unique<BrokerConnections>(std::move(servers), std::move(security), env.settings.timeout);
+  if (const absl::Status connected = access.brokers->Refresh(std::vector<std::string>()); !connected.ok()) {
+    access = {nullptr, env.Fail(connected)};
   }
   return access;
 }

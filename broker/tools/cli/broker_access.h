@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "broker/tools/cli/kafka_client.h"
+#include "broker/tools/cli/broker_connections.h"
 #include "broker/tools/client/registration.h"
 #include "coordinator/cli/environment.h"
 
@@ -17,13 +17,12 @@ using kafka::ListenerChoice;
 std::shared_ptr<const KafkaSecurity> BrokerSecurity(Environment& env, int* code);
 
 struct BrokerAccess {
-  std::unique_ptr<KafkaClient> client;  // null after a message
-  int code = kExitOk;                   // then the exit code
+  std::unique_ptr<BrokerConnections> brokers;  // null after a message
+  int code = kExitOk;                          // then the exit code
 };
-// To the brokers that `options` names, or else --brokers or --command-config, or else to those that are registered in
-// the ensemble, below the chroot of
-// --servers. The timeout is that of the settings.
-BrokerAccess ConnectToBrokers(Environment& env, rd_kafka_type_t type = RD_KAFKA_CONSUMER, KafkaOptions options = {});
+// The result knows no topics yet. It connects to --brokers, or else to those of --command-config, or else to those that
+// are registered in the ensemble, below the chroot of --servers. Without `security` it calls BrokerSecurity.
+BrokerAccess ConnectToBrokers(Environment& env, std::shared_ptr<const KafkaSecurity> security = nullptr);
 
 // Prints what went wrong with a topic or, if the name is empty, with anything else; returns the exit code.
 int FailBrokers(Environment& env, const absl::Status& status, const std::string& topic = "");

@@ -70,23 +70,24 @@ int ListAbsentBrokers(Environment& env, const kafka::ClusterHealth& health, bool
   return env.Refuse(verdict.summary + (verdict.advice.empty() ? "" : " ") + verdict.advice);
 }
 
-int ListLiveBrokers(Environment& env, KafkaOptions options, const kafka::ClusterHealth& stored, bool all) {
-  const BrokerAccess access = ConnectToBrokers(env, RD_KAFKA_CONSUMER, std::move(options));
-  if (access.client == nullptr) return access.code;
-  auto cluster = access.client->Cluster();
-  if (!cluster.ok()) return FailBrokers(env, cluster.status());
+int ListLiveBrokers(Environment& env, std::shared_ptr<const KafkaSecurity> security, const kafka::ClusterHealth& stored,
+                    bool all) {
+  const BrokerAccess access = ConnectToBrokers(env, std::move(security));
+  if (access.brokers == nullptr) return access.code;
+  if (const absl::Status read = access.brokers->Refresh(); !read.ok()) return FailBrokers(env, read);
+  const kafka::Metadata& cluster = access.brokers->metadata();
   std::map<int32_t, BrokerRow> brokers;
   kafka::ClusterHealth health;
   health.known = stored.known;
-  health.has_controller = cluster->controller >= 0;
+  health.has_controller = cluster.controller >= 0;
   for (const int32_t id : stored.known) brokers[id] = {};
-  for (const KafkaBroker& broker : cluster->brokers) {
-    brokers[broker.id].address = broker.address;
-    health.online.insert(broker.id);
+  for (const auto& [id, broker] : cluster.brokers) {
+    brokers[id].address = broker.advertised;
+    health.online.insert(id);
   }
-  for (const auto& [id, load] : CountLoads(cluster->topics)) brokers[id].load = load;
-  for (const KafkaTopic& topic : cluster->topics) {
-    for (const KafkaPartition& p : topic.partitions) health.AddPartition(topic.name, p.leader, p.replicas, p.in_sync);
+  for (const auto& [id, load] : CountLoads(cluster.topics)) brokers[id].load = load;
+  for (const auto& [name, topic] : cluster.topics) {
+    for (const auto& [index, p] : topic.partitions) health.AddPartition(name, p.leader, p.replicas, p.in_sync);
   }
   // Kafka's metadata leaves out the topics that this user may not describe.
   for (const auto& [id, duties] : stored.duties) {
@@ -96,9 +97,10 @@ int ListLiveBrokers(Environment& env, KafkaOptions options, const kafka::Cluster
   }
   health.conditions = stored.conditions;
   for (const auto& [id, condition] : health.conditions) brokers[id].condition = condition;
-  PrintBrokers(env, brokers, cluster->controller, all);
+  PrintBrokers(env, brokers, cluster.controller, all);
   if (env.settings.json) return kExitOk;
-  env.io.out << "Cluster " << env.Shown(cluster->id) << ". " << HealthText(CountReplicas(cluster->topics)) << "\n";
+  env.io.out << "Cluster " << env.Shown(cluster.cluster_id) << ". " << HealthText(CountReplicas(cluster.topics))
+             << "\n";
   if (const kafka::HealthVerdict verdict = health.Assess(); !verdict.advice.empty())
     env.io.out << env.Shown(verdict.summary + " " + verdict.advice) << "\n";
   env.io.out.flush();
@@ -106,12 +108,11 @@ int ListLiveBrokers(Environment& env, KafkaOptions options, const kafka::Cluster
 }
 
 int ListBrokers(Environment& env, bool all) {
-  KafkaOptions options;
   int code = kExitOk;
-  options.security = BrokerSecurity(env, &code);
-  if (options.security == nullptr) return code;
-  if (!env.settings.brokers.empty() || !options.security->bootstrap_servers.empty())
-    return ListLiveBrokers(env, std::move(options), {}, all);
+  auto security = BrokerSecurity(env, &code);
+  if (security == nullptr) return code;
+  if (!env.settings.brokers.empty() || !security->bootstrap_servers.empty())
+    return ListLiveBrokers(env, std::move(security), {}, all);
   client::BlockingClient* const client = env.Reader();
   if (client == nullptr) return kExitUsage;
   // A local read needs no quorum. Only "no broker runs" must be true now.
@@ -127,7 +128,7 @@ int ListBrokers(Environment& env, bool all) {
     env.Notice("the brokers are looked up in the ensemble; use --brokers HOST:PORT to ask them directly");
     return code;
   }
-  return ListLiveBrokers(env, std::move(options), stored.ok() ? stored->health : kafka::ClusterHealth(), all);
+  return ListLiveBrokers(env, std::move(security), stored.ok() ? stored->health : kafka::ClusterHealth(), all);
 }
 
 }  // namespace

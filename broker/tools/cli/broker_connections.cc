@@ -1,27 +1,71 @@
 #include "broker/tools/cli/broker_connections.h"
 
 #include <algorithm>
-#include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
+#include "broker/model/error_code.h"
+#include "broker/tools/cli/kafka_client.h"
+#include "coordinator/base/absl_view.h"
 
 namespace synod::cli {
+namespace {
 
-absl::StatusOr<BrokerConnections> BrokerConnections::Create(KafkaClient& client) {
-  BrokerConnections connections;
-  SYNOD_ASSIGN_OR_RETURN(connections.cluster_, client.BrokersAndTopics());
-  connections.security_ = client.security();
-  connections.timeout_ = absl::Milliseconds(client.timeout_ms());
-  return connections;
+// Takes the forms that librdkafka takes, which gets the same list.
+std::string BootstrapAddress(std::string server) {
+  if (const size_t scheme = server.find("://"); scheme != std::string::npos) server.erase(0, scheme + 3);
+  const size_t port = server.rfind(':');
+  if (server.find(':') != port && !server.starts_with('[')) return "[" + server + "]:9092";
+  if (port == std::string::npos || server.ends_with(']')) return server + ":9092";
+  return port == 0 ? "localhost" + server : server;
+}
+
+absl::StatusOr<std::unique_ptr<kafka::KafkaConnection>> OpenAnswering(const std::string& address,
+                                                                      const KafkaSecurity& security,
+                                                                      absl::Duration timeout) {
+  SYNOD_ASSIGN_OR_RETURN(auto connection, kafka::KafkaConnection::Open(address, security, timeout));
+  // Not ApiVersions, which a SASL listener answers without a login.
+  absl::Status status = kafka::GetMetadata(*connection, std::vector<std::string>()).status();
+  if (status.ok()) return connection;
+  if (absl::StartsWith(status.message(), Sv(client::kTlsMismatch))) return status;
+  return absl::UnavailableError(
+      absl::StrCat(status.message(), "; is it running, with security.protocol ", security.protocol, "?"));
+}
+
+}  // namespace
+
+std::string ToString(const TopicPartition& partition) {
+  return absl::StrCat(partition.topic, "/", partition.partition);
+}
+
+absl::Status BrokerStatus(int16_t error_code, std::string_view what) {
+  return KafkaStatus(static_cast<rd_kafka_resp_err_t>(error_code), what);
+}
+
+BrokerConnections::BrokerConnections(std::string servers, std::shared_ptr<const KafkaSecurity> security,
+                                     absl::Duration timeout)
+    : servers_(std::move(servers)), security_(std::move(security)), timeout_(std::min(timeout, absl::Hours(1))) {}
+
+absl::Status BrokerConnections::Refresh(kafka::TopicNames topics) {
+  SYNOD_ASSIGN_OR_RETURN(metadata_, AskAny([&](auto& to) { return kafka::GetMetadata(to, topics); }));
+  topics_ = std::move(topics);
+  failures_.clear();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<kafka::Topic> BrokerConnections::Topic(const std::string& name) {
+  SYNOD_ASSIGN_OR_RETURN(kafka::Metadata found,
+                         AskAny([&](auto& to) { return kafka::GetMetadata(to, std::vector{name}); }));
+  const auto topic = found.topics.find(name);
+  if (topic == found.topics.end()) return BrokerStatus(Code(broker::ErrorCode::kUnknownTopicOrPartition), name);
+  SYNOD_RETURN_IF_ERROR(BrokerStatus(topic->second.error_code, name));
+  return std::move(topic->second);
 }
 
 int32_t BrokerConnections::LeaderOf(const TopicPartition& partition) const {
-  const auto topic = std::partition_point(cluster_.topics.begin(), cluster_.topics.end(),
-                                          [&](const KafkaTopic& other) { return other.name < partition.topic; });
-  if (topic == cluster_.topics.end() || topic->name != partition.topic) return -1;
-  const auto index = static_cast<size_t>(partition.partition);
-  return index < topic->partitions.size() ? topic->partitions[index].leader : -1;
+  const kafka::Partition* const found = metadata_.Find(partition);
+  return found == nullptr ? -1 : found->leader;
 }
 
 std::map<int32_t, std::vector<TopicPartition>> BrokerConnections::ByLeader(
@@ -32,16 +76,52 @@ std::map<int32_t, std::vector<TopicPartition>> BrokerConnections::ByLeader(
   return led;
 }
 
+absl::StatusOr<int32_t> BrokerConnections::AwaitResponding(const Choice& choose) {
+  const auto probe = [&]() -> absl::StatusOr<int32_t> {
+    SYNOD_ASSIGN_OR_RETURN(const int32_t id, choose());
+    // A paused broker still accepts connections.
+    SYNOD_RETURN_IF_ERROR(Ask(id, [](kafka::KafkaConnection& to) { return to.ReadVersions(); }).status());
+    // The broker's own limit for a change comes first, because its answer says more than silence.
+    connections_.at(id)->set_timeout(timeout_ + absl::Seconds(1));
+    return id;
+  };
+  return Retry([&] { return RetryIfUnavailable(probe()); });
+}
+
+absl::Status BrokerConnections::Bootstrap() {
+  const std::vector<std::string> listed = absl::StrSplit(servers_, absl::ByAnyChar(", "), absl::SkipEmpty());
+  const absl::Duration deadline = client::MonotonicNow() + timeout_;
+  std::string problem, mismatch;
+  size_t mismatches = 0;  // in a row
+  for (size_t turn = 0; mismatches < listed.size() && client::MonotonicNow() < deadline; ++turn) {
+    // A paused server must leave time for the others. The first round gives up on it early.
+    const size_t index = turn % listed.size();
+    absl::Duration wait = (deadline - client::MonotonicNow()) / (listed.size() - index);
+    if (turn + 1 < listed.size()) wait = std::min(wait, absl::Milliseconds(500));
+    const std::string address = BootstrapAddress(listed[index]);
+    auto connection = OpenAnswering(address, *security_, wait);
+    if (connection.ok()) {
+      any_ = *std::move(connection);
+      any_->set_timeout(timeout_);
+      return absl::OkStatus();
+    }
+    problem = absl::StrCat(address, ": ", connection.status().message());
+    if (absl::IsUnauthenticated(connection.status())) return absl::UnauthenticatedError(problem);
+    mismatches = absl::StartsWith(connection.status().message(), Sv(client::kTlsMismatch)) ? mismatches + 1 : 0;
+    if (mismatches > 0) mismatch = problem;
+    if (index + 1 == listed.size()) absl::SleepFor(absl::Milliseconds(100));
+  }
+  if (!mismatch.empty()) return absl::UnavailableError("cannot connect to " + mismatch);
+  return absl::UnavailableError(
+      absl::StrCat("no broker at ", servers_, " responded in time", problem.empty() ? "" : " (" + problem + ")"));
+}
+
 absl::StatusOr<kafka::KafkaConnection*> BrokerConnections::Connect(int32_t broker) {
   if (const auto failure = failures_.find(broker); failure != failures_.end()) return failure->second;
   if (const auto open = connections_.find(broker); open != connections_.end()) return open->second.get();
-  const auto known = std::find_if(brokers().begin(), brokers().end(),
-                                  [broker](const KafkaBroker& other) { return other.id == broker; });
-  if (known == brokers().end()) return Fail(broker, absl::UnavailableError("not online"));
-  std::string address = known->address;
-  const size_t port = address.rfind(':');
-  if (address.find(':') != port && !address.starts_with('[')) address.insert(port, "]").insert(0, 1, '[');
-  auto connection = kafka::KafkaConnection::Open(address, *security_, timeout_);
+  const auto known = metadata_.brokers.find(broker);
+  if (known == metadata_.brokers.end()) return Fail(broker, absl::UnavailableError("not online"));
+  auto connection = kafka::KafkaConnection::Open(known->second.address, *security_, timeout_);
   if (!connection.ok()) return Fail(broker, connection.status());
   return (connections_[broker] = *std::move(connection)).get();
 }

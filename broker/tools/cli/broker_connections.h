@@ -1,27 +1,52 @@
-// Connections to the brokers of a cluster, for what librdkafka cannot ask.
+// Connections to the brokers of a cluster: sends the requests of tools/client to the broker that must answer them.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <type_traits>
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "broker/tools/cli/kafka_client.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "broker/tools/client/connection.h"
+#include "broker/tools/client/groups.h"
+#include "broker/tools/client/metadata.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/client/stream_loop.h"
 
 namespace synod::cli {
 
-// Blocks; one thread. It knows the brokers and leaders of the moment at which it was created.
+using broker::TopicPartition;
+using kafka::KafkaSecurity;
+using kafka::Offsets;
+
+std::string ToString(const TopicPartition& partition);  // orders/2
+
+// KafkaStatus for the error code of a response.
+absl::Status BrokerStatus(int16_t error_code, std::string_view what);
+
+// Blocks; one thread. It knows the brokers of the last Refresh, and the leaders of the topics that it named.
 class BrokerConnections {
  public:
-  // `client` is one of ConnectToBrokers.
-  static absl::StatusOr<BrokerConnections> Create(KafkaClient& client);
+  using Choice = std::function<absl::StatusOr<int32_t>()>;
 
-  const std::vector<KafkaBroker>& brokers() const { return cluster_.brokers; }
-  absl::Duration timeout() const { return timeout_; }
+  // `servers` is Kafka's bootstrap.servers. Connects when it is first used.
+  BrokerConnections(std::string servers, std::shared_ptr<const KafkaSecurity> security, absl::Duration timeout);
+
+  const std::string& servers() const { return servers_; }
+  const std::shared_ptr<const KafkaSecurity>& security() const { return security_; }
+  int32_t timeout_ms() const { return static_cast<int32_t>(absl::ToInt64Milliseconds(timeout_)); }
+  const kafka::Metadata& metadata() const { return metadata_; }
+
+  // Reads the metadata again, and forgets which brokers have failed.
+  absl::Status Refresh(kafka::TopicNames topics = std::nullopt);
+  // NotFound: there is none of this name. Does not change metadata().
+  absl::StatusOr<kafka::Topic> Topic(const std::string& name);
   // -1: it has none, or does not exist.
   int32_t LeaderOf(const TopicPartition& partition) const;
   // Leaves out the partitions without a leader.
@@ -36,15 +61,58 @@ class BrokerConnections {
     return result;
   }
 
+  // The same with any of servers() that has just responded. Unauthenticated: a login failed.
+  template <typename Query>
+  std::invoke_result_t<Query, kafka::KafkaConnection&> AskAny(const Query& query) {
+    if (any_ == nullptr || !any_->ReadVersions().ok()) SYNOD_RETURN_IF_ERROR(Bootstrap());
+    auto result = query(*any_);
+    if (!result.ok()) any_.reset();
+    return result;
+  }
+
+  // Repeats `attempt` and the last Refresh while it is Aborted. After the timeout that becomes Unavailable.
+  template <typename Attempt>
+  std::invoke_result_t<Attempt> Retry(const Attempt& attempt) {
+    for (const absl::Duration deadline = client::MonotonicNow() + timeout_;;) {
+      auto result = attempt();
+      if (!absl::IsAborted(result.status())) return result;
+      if (client::MonotonicNow() >= deadline)
+        return absl::UnavailableError(absl::StrCat(result.status().message(), "; see `synod health`"));
+      absl::SleepFor(absl::Milliseconds(100));
+      SYNOD_RETURN_IF_ERROR(Refresh(topics_));
+    }
+  }
+
+  // Waits until the broker that `choose` names responds, and asks it once. DeadlineExceeded: there was no answer.
+  template <typename Query>
+  std::invoke_result_t<Query, kafka::KafkaConnection&> SendOnce(const Choice& choose, const Query& change) {
+    const absl::StatusOr<int32_t> id = AwaitResponding(choose);
+    auto result = id.ok() ? Ask(*id, change) : id.status();
+    if (absl::IsUnavailable(result.status())) return absl::DeadlineExceededError(result.status().message());
+    return result;
+  }
+
  private:
+  absl::Status Bootstrap();
+  absl::StatusOr<int32_t> AwaitResponding(const Choice& choose);
   absl::StatusOr<kafka::KafkaConnection*> Connect(int32_t broker);
   absl::Status Fail(int32_t broker, const absl::Status& status);
 
-  KafkaCluster cluster_;
-  std::shared_ptr<const KafkaSecurity> security_;
-  absl::Duration timeout_;
-  std::map<int32_t, std::shared_ptr<kafka::KafkaConnection>> connections_;
+  const std::string servers_;
+  const std::shared_ptr<const KafkaSecurity> security_;
+  const absl::Duration timeout_;
+  kafka::TopicNames topics_;  // of metadata_
+  kafka::Metadata metadata_;
+  std::unique_ptr<kafka::KafkaConnection> any_;  // to one of servers_
+  std::map<int32_t, std::unique_ptr<kafka::KafkaConnection>> connections_;
   std::map<int32_t, absl::Status> failures_;
 };
+
+// Makes Unavailable Aborted, for BrokerConnections::Retry.
+template <typename T>
+absl::StatusOr<T> RetryIfUnavailable(absl::StatusOr<T> result) {
+  if (absl::IsUnavailable(result.status())) return absl::AbortedError(result.status().message());
+  return result;
+}
 
 }  // namespace synod::cli

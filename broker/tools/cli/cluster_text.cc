@@ -14,10 +14,10 @@ bool Has(const std::vector<int32_t>& ids, int32_t id) { return std::find(ids.beg
 
 }  // namespace
 
-ReplicaCounts CountReplicas(const std::vector<KafkaTopic>& topics) {
+ReplicaCounts CountReplicas(const kafka::Topics& topics) {
   ReplicaCounts counts;
-  for (const KafkaTopic& topic : topics) {
-    for (const KafkaPartition& p : topic.partitions) {
+  for (const auto& [name, topic] : topics) {
+    for (const auto& [index, p] : topic.partitions) {
       ++counts.partitions;
       counts.replicas = std::max(counts.replicas, static_cast<int>(p.replicas.size()));
       if (p.in_sync.size() < p.replicas.size()) ++counts.not_in_sync;
@@ -37,10 +37,10 @@ std::string HealthText(const ReplicaCounts& counts) {
                       counts.not_in_sync, " lack replicas in sync.");
 }
 
-std::map<int32_t, BrokerLoad> CountLoads(const std::vector<KafkaTopic>& topics) {
+std::map<int32_t, BrokerLoad> CountLoads(const kafka::Topics& topics) {
   std::map<int32_t, BrokerLoad> loads;
-  for (const KafkaTopic& topic : topics) {
-    for (const KafkaPartition& p : topic.partitions) {
+  for (const auto& [name, topic] : topics) {
+    for (const auto& [index, p] : topic.partitions) {
       for (const int32_t id : p.replicas) {
         BrokerLoad& load = loads[id];
         ++(id == p.leader ? load.leads : load.follows);
@@ -71,8 +71,8 @@ absl::StatusOr<TopicChoice> ParseTopicChoice(const std::string& text) {
   return choice;
 }
 
-absl::StatusOr<TopicSettings> ParseSettings(const std::vector<std::string>& texts) {
-  TopicSettings settings;
+absl::StatusOr<kafka::SettingValues> ParseSettings(const std::vector<std::string>& texts) {
+  kafka::SettingValues settings;
   for (const std::string& text : texts) {
     const size_t equals = text.find('=');
     if (equals == 0 || equals == std::string::npos)
@@ -83,11 +83,11 @@ absl::StatusOr<TopicSettings> ParseSettings(const std::vector<std::string>& text
   return settings;
 }
 
-TopicSettings Changed(const std::vector<TopicSetting>& present, const TopicSettings& set,
-                      const std::vector<std::string>& removed) {
-  TopicSettings own;
-  for (const TopicSetting& setting : present) {
-    if (setting.own) own[setting.name] = setting.value;
+kafka::SettingValues Changed(const kafka::Settings& present, const kafka::SettingValues& set,
+                             const std::vector<std::string>& removed) {
+  kafka::SettingValues own;
+  for (const auto& [name, setting] : present) {
+    if (setting.is_own) own[name] = setting.value.value_or("");
   }
   for (const std::string& name : removed) own.erase(name);
   for (const auto& [name, value] : set) own[name] = value;

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "broker/tools/cli/kafka_client.h"
-#include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/client/configs.h"
+#include "broker/tools/client/metadata.h"
 
 namespace synod::cli {
 
@@ -19,7 +19,7 @@ struct ReplicaCounts {
   int not_in_sync = 0;     // partitions that lack replicas in sync
   int without_leader = 0;  // partitions that nobody can write to or read from
 };
-ReplicaCounts CountReplicas(const std::vector<KafkaTopic>& topics);
+ReplicaCounts CountReplicas(const kafka::Topics& topics);
 // "All 12 partitions have a leader and all replicas in sync." or what is missing.
 std::string HealthText(const ReplicaCounts& counts);
 
@@ -28,7 +28,7 @@ struct BrokerLoad {
   int not_in_sync = 0;         // of those it follows
 };
 // By broker id; a broker without partitions is missing.
-std::map<int32_t, BrokerLoad> CountLoads(const std::vector<KafkaTopic>& topics);
+std::map<int32_t, BrokerLoad> CountLoads(const kafka::Topics& topics);
 
 // "1,2,3"; "-" for none.
 std::string IdList(const std::vector<int32_t>& ids);
@@ -44,9 +44,9 @@ struct TopicChoice {
 absl::StatusOr<TopicChoice> ParseTopicChoice(const std::string& text);
 
 // Of --config NAME=VALUE, any number of them. InvalidArgument: one has no =.
-absl::StatusOr<TopicSettings> ParseSettings(const std::vector<std::string>& texts);
+absl::StatusOr<kafka::SettingValues> ParseSettings(const std::vector<std::string>& texts);
 // The topic's own settings after `set` and `removed` have been done to `present`.
-TopicSettings Changed(const std::vector<TopicSetting>& present, const TopicSettings& set,
-                      const std::vector<std::string>& removed);
+kafka::SettingValues Changed(const kafka::Settings& present, const kafka::SettingValues& set,
+                             const std::vector<std::string>& removed);
 
 }  // namespace synod::cli

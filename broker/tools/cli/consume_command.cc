@@ -8,6 +8,8 @@
 #include "absl/time/clock.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
+#include "broker/tools/cli/kafka_client.h"
+#include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/last_records.h"
 #include "broker/tools/cli/record_text.h"
 #include "broker/tools/client/record_filter.h"
@@ -179,14 +181,15 @@ void TellOffsetOutsideLogs(Environment& env, int64_t offset, const std::map<Topi
                             ", so reading starts at the oldest record"));
 }
 
+kafka::Isolation IsolationOf(const ConsumeOptions& o) {
+  return o.isolation == "read_committed" ? kafka::Isolation::kReadCommitted : kafka::Isolation::kReadUncommitted;
+}
+
 // Moves the starts, which are `count` offsets before the ends of the logs, back to `count` records before them.
-void StartAtLastRecords(Environment& env, const ConsumeOptions& o, KafkaClient& client,
+void StartAtLastRecords(Environment& env, const ConsumeOptions& o, BrokerConnections& brokers,
                         const std::map<TopicPartition, LogRange>& logs, int64_t count, Offsets* starts) {
-  const auto isolation =
-      o.isolation == "read_committed" ? kafka::Isolation::kReadCommitted : kafka::Isolation::kReadUncommitted;
-  auto brokers = BrokerConnections::Create(client);
   for (const auto& [partition, log] : logs) {
-    const auto start = brokers.ok() ? StartOfLastRecords(*brokers, partition, log, count, isolation) : brokers.status();
+    const auto start = StartOfLastRecords(brokers, partition, log, count, IsolationOf(o));
     if (start.ok()) {
       (*starts)[partition] = *start;
     } else {
@@ -197,10 +200,11 @@ void StartAtLastRecords(Environment& env, const ConsumeOptions& o, KafkaClient& 
 }
 
 // All partitions, or those named, from where the group is or else from `from`.
-int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const KafkaTopic& topic, LogPosition from) {
+int Assign(Environment& env, const ConsumeOptions& o, BrokerConnections& brokers, KafkaClient& client,
+           const kafka::Topic& topic, LogPosition from) {
   std::vector<TopicPartition> partitions;
-  for (const KafkaPartition& p : topic.partitions) {
-    if (o.partitions.empty()) partitions.push_back({o.topic, p.id});
+  for (const auto& [id, partition] : topic.partitions) {
+    if (o.partitions.empty()) partitions.push_back({o.topic, id});
   }
   for (const int32_t id : o.partitions) {
     if (id >= static_cast<int32_t>(topic.partitions.size()))
@@ -209,13 +213,13 @@ int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const
     partitions.push_back({o.topic, id});
   }
   const bool by_time = from.kind == LogPosition::Kind::kTime;
-  auto logs = client.Logs(partitions, by_time ? std::optional(from.value) : std::nullopt);
+  auto logs = LogsOf(brokers, partitions, by_time ? std::optional(from.value) : std::nullopt, IsolationOf(o));
   if (!logs.ok()) return FailBrokers(env, logs.status(), o.topic);
   Offsets start;
   for (const TopicPartition& partition : partitions) start[partition] = RD_KAFKA_OFFSET_INVALID;
   const PartitionList committed = ToList(start);
   const auto asked = o.group.empty() ? RD_KAFKA_RESP_ERR_NO_ERROR
-                                     : rd_kafka_committed(client.handle(), committed.get(), client.timeout_ms());
+                                     : rd_kafka_committed(client.handle(), committed.get(), brokers.timeout_ms());
   if (asked != RD_KAFKA_RESP_ERR_NO_ERROR) return FailBrokers(env, KafkaStatus(asked, "group " + o.group));
   std::map<TopicPartition, LogRange> without_commit;
   for (const TopicPartition& partition : partitions) {
@@ -228,7 +232,7 @@ int Assign(Environment& env, const ConsumeOptions& o, KafkaClient& client, const
     if (present->offset < 0) without_commit.insert(*log);
   }
   if (from.kind == LogPosition::Kind::kOffset) TellOffsetOutsideLogs(env, from.value, without_commit);
-  if (from.kind == LogPosition::Kind::kLast) StartAtLastRecords(env, o, client, without_commit, from.value, &start);
+  if (from.kind == LogPosition::Kind::kLast) StartAtLastRecords(env, o, brokers, without_commit, from.value, &start);
   const auto error = rd_kafka_assign(client.handle(), ToList(start).get());
   return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
 }
@@ -284,14 +288,17 @@ int Consume(Environment& env, ConsumeOptions o) {
       // A broker holds a question for more than there is for so long: whoever wants no more does not wait for it.
       {"fetch.wait.max.ms", o.until_end ? "10" : "500"},
   };
-  const BrokerAccess access = ConnectToBrokers(env, RD_KAFKA_CONSUMER, std::move(options));
-  if (access.client == nullptr) return access.code;
+  const BrokerAccess access = ConnectToBrokers(env);
+  if (access.brokers == nullptr) return access.code;
   // Asked first: librdkafka would wait for a topic that does not exist.
-  auto topic = access.client->Topic(o.topic);
+  auto topic = access.brokers->Topic(o.topic);
   if (!topic.ok()) return FailBrokers(env, topic.status(), o.topic);
-  int code = member ? Subscribe(env, o, *access.client) : Assign(env, o, *access.client, *topic, *from);
-  if (code == kExitOk) code = Reader(env, o, *access.client).Run();
-  Leave(env, o, *access.client);
+  const auto consumer = KafkaClient::Create(RD_KAFKA_CONSUMER, *access.brokers, std::move(options));
+  if (!consumer.ok()) return env.UsageError(std::string(consumer.status().message()));
+  KafkaClient& client = **consumer;
+  int code = member ? Subscribe(env, o, client) : Assign(env, o, *access.brokers, client, *topic, *from);
+  if (code == kExitOk) code = Reader(env, o, client).Run();
+  Leave(env, o, client);
   return code;
 }
 

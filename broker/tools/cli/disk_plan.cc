@@ -5,7 +5,7 @@
 #include <map>
 
 #include "absl/strings/str_cat.h"
-#include "broker/tools/cli/kafka_client.h"
+#include "broker/tools/cli/broker_connections.h"
 #include "coordinator/cli/format.h"
 
 namespace synod::cli {

@@ -145,23 +145,22 @@ int Disks(Environment& env, const DisksArguments& arguments) {
   const std::optional<absl::Duration> stall_timeout = ParseTime(arguments.stall_timeout);
   if (!stall_timeout.has_value()) return env.UsageError("--stall-timeout: " + NotATime(arguments.stall_timeout));
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
-  auto connections = BrokerConnections::Create(*access.client);
-  if (!connections.ok()) return FailBrokers(env, connections.status());
+  if (access.brokers == nullptr) return access.code;
+  BrokerConnections& connections = *access.brokers;
   std::set<int32_t> ids;
-  for (const KafkaBroker& broker : connections->brokers()) {
-    if (arguments.id < 0 || broker.id == arguments.id) ids.insert(broker.id);
+  for (const auto& [id, broker] : connections.metadata().brokers) {
+    if (arguments.id < 0 || id == arguments.id) ids.insert(id);
   }
   if (arguments.id >= 0 && ids.empty())
     return env.Refuse(absl::StrCat("broker ", arguments.id, " is not running; `synod broker list` lists the brokers"));
-  const StoredCluster stored = StoredBrokersIfKnown(env, *access.client->security());
+  const StoredCluster stored = StoredBrokersIfKnown(env, *access.brokers->security());
   if (!arguments.path.has_value() && throttle.has_value()) {
-    const auto set = connections->Ask(
+    const auto set = connections.Ask(
         arguments.id, [&, rate = *throttle](auto& to) { return SetMoveThrottle(to, arguments.id, rate); });
     if (!set.ok()) return env.Fail(set.status());
   }
-  if (!arguments.path.has_value()) return ListDisks(env, *connections, stored, ids);
-  return EmptyDisk(env, *connections,
+  if (!arguments.path.has_value()) return ListDisks(env, connections, stored, ids);
+  return EmptyDisk(env, connections,
                    {arguments.id, *arguments.path, SlowDirectories(stored, arguments.id), throttle, *stall_timeout});
 }
 

@@ -14,6 +14,7 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/group_reset.h"
 #include "broker/tools/cli/kafka_groups.h"
+#include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/client/list_offsets.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
@@ -32,11 +33,10 @@ int NoSuchGroup(Environment& env, const std::string& group) {
 
 int ListGroups(Environment& env) {
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
-  auto list = ListGroups(*access.client);
-  if (!list.ok()) return FailBrokers(env, list.status());
+  if (access.brokers == nullptr) return access.code;
+  const GroupList list = ListGroups(*access.brokers);
   std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE", "TYPE", "PROTOCOL"}};
-  for (const auto& [name, group] : list->groups) {
+  for (const auto& [name, group] : list.groups) {
     if (env.settings.json) {
       env.io.out << JsonText({{"group", name},
                               {"state", group.state},
@@ -48,8 +48,8 @@ int ListGroups(Environment& env) {
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
   env.io.out.flush();
-  if (!list->failures.empty())
-    return env.Fail(absl::UnavailableError("the list of groups is incomplete: " + absl::StrJoin(list->failures, "; ")));
+  if (!list.failures.empty())
+    return env.Fail(absl::UnavailableError("the list of groups is incomplete: " + absl::StrJoin(list.failures, "; ")));
   if (rows.size() == 1) env.Notice("there are no groups yet; `synod consume TOPIC --group GROUP` creates one");
   return kExitOk;
 }
@@ -58,7 +58,7 @@ int ListGroups(Environment& env) {
 struct PartitionRow {
   std::optional<int64_t> committed, start, end;
   std::optional<broker::PartitionLag> lag;
-  const GroupMember* member = nullptr;
+  const kafka::Member* member = nullptr;
 
   std::optional<int64_t> unread() const { return lag.has_value() ? std::optional(lag->unread) : std::nullopt; }
 };
@@ -67,21 +67,7 @@ struct GroupProgress {
   broker::GroupLag lag;
 };
 
-// A partition without a leader is missing. Unavailable: a leader does not respond.
-absl::StatusOr<kafka::ListedOffsets> OffsetsFromLeaders(BrokerConnections& brokers,
-                                                        const std::vector<TopicPartition>& partitions, int64_t time) {
-  kafka::ListedOffsets all;
-  for (const auto& led : brokers.ByLeader(partitions)) {
-    const auto query = [&](kafka::KafkaConnection& leader) {
-      return kafka::ListOffsets(leader, led.second, time, kafka::Isolation::kReadUncommitted);
-    };
-    SYNOD_ASSIGN_OR_RETURN(kafka::ListedOffsets listed, brokers.Ask(led.first, query));
-    all.Merge(std::move(listed));
-  }
-  return all;
-}
-
-// librdkafka describes every group in the classic form. The protocol stays unknown while the coordinator loads groups.
+// DescribeGroups shows every group in the classic form. The protocol stays unknown while the coordinator loads groups.
 void AddGroupProtocol(BrokerConnections& brokers, const std::string& name, GroupDescription* group) {
   const auto listed = brokers.Ask(group->coordinator, &kafka::ListGroups);
   if (!listed.ok() || !listed->contains(name)) return;
@@ -89,11 +75,11 @@ void AddGroupProtocol(BrokerConnections& brokers, const std::string& name, Group
   if (group->group_protocol != kafka::kClassicProtocol) group->state = listed->at(name).state;
 }
 
-absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, BrokerConnections& brokers, const GroupDescription& group,
+absl::StatusOr<GroupProgress> ProgressOf(BrokerConnections& brokers, const GroupDescription& group,
                                          const Offsets& committed) {
   GroupProgress progress;
   for (const auto& [partition, offset] : committed) progress.rows[partition].committed = offset;
-  for (const GroupMember& member : group.members) {
+  for (const kafka::Member& member : group.members) {
     for (const TopicPartition& partition : member.partitions) progress.rows[partition].member = &member;
   }
   std::vector<TopicPartition> partitions;
@@ -102,15 +88,16 @@ absl::StatusOr<GroupProgress> ProgressOf(KafkaClient& client, BrokerConnections&
     partitions.push_back(partition);
     topics.insert(partition.topic);
   }
+  SYNOD_RETURN_IF_ERROR(brokers.Refresh(std::vector(topics.begin(), topics.end())));
   SYNOD_ASSIGN_OR_RETURN(const auto starts, OffsetsFromLeaders(brokers, partitions, kafka::kEarliest));
   SYNOD_ASSIGN_OR_RETURN(const auto ends, OffsetsFromLeaders(brokers, partitions, kafka::kLatest));
   std::set<std::string> deleted;
-  for (const std::string& name : topics) {
-    const absl::StatusOr<KafkaTopic> topic = client.Topic(name);
-    if (absl::IsUnavailable(topic.status())) return topic.status();
-    if (absl::IsNotFound(topic.status())) deleted.insert(name);
-    for (const KafkaPartition& p : topic.value_or(KafkaTopic()).partitions)
-      progress.lag.unassigned += progress.rows.contains({name, p.id}) ? 0 : 1;
+  for (const auto& [name, topic] : brokers.metadata().topics) {
+    absl::Status status = BrokerStatus(topic.error_code, name);
+    if (absl::IsUnavailable(status)) return status;
+    if (absl::IsNotFound(status)) deleted.insert(name);
+    for (const auto& [id, partition] : topic.partitions)
+      progress.lag.unassigned += progress.rows.contains({name, id}) ? 0 : 1;
   }
   for (auto& [partition, row] : progress.rows) {
     if (starts.offsets.contains(partition) && ends.offsets.contains(partition)) {
@@ -136,7 +123,7 @@ std::string DescriptionJson(const std::string& name, const GroupDescription& gro
                           {"deleted_unread", row.lag.has_value() ? JsonValue(row.lag->deleted) : JsonValue()}});
   }
   JsonValue members = JsonValue::array();
-  for (const GroupMember& member : group.members) {
+  for (const kafka::Member& member : group.members) {
     members.push_back({{"member", member.id},
                        {"client_id", member.client_id},
                        {"host", member.host},
@@ -188,14 +175,14 @@ void PrintDescription(Environment& env, const std::string& name, const GroupDesc
   }
   if (!rows.empty()) env.io.out << AlignedTable(table) << "\n";
   table = {{"MEMBER", "CLIENT", "HOST", "PARTITIONS"}};
-  for (const GroupMember& member : group.members)
+  for (const kafka::Member& member : group.members)
     table.push_back({member.id, member.client_id, member.host, absl::StrCat(member.partitions.size())});
   if (!group.members.empty()) env.io.out << AlignedTable(table) << "\n";
   env.io.out << LagNotes(progress.lag) << env.Shown(name) << ": " << group.state << ", " << group.members.size()
              << (group.members.size() == 1 ? " member" : " members");
   if (!group.assignor.empty()) env.io.out << " (" << env.Shown(group.assignor) << ")";
   env.io.out << (group.group_protocol == kafka::kConsumerProtocol ? ", group.protocol=consumer, " : ", ");
-  if (group.type != kConsumerGroupType) {
+  if (group.type != kafka::kConsumerGroupType) {
     env.io.out << "protocol type " << env.Shown(group.type);
   } else if (rows.empty()) {
     env.io.out << "nothing committed yet";
@@ -210,17 +197,15 @@ void PrintDescription(Environment& env, const std::string& name, const GroupDesc
 
 int Describe(Environment& env, const std::string& name) {
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
-  auto group = DescribeGroup(*access.client, name);
+  if (access.brokers == nullptr) return access.code;
+  auto group = DescribeGroup(*access.brokers, name);
   if (!group.ok()) return FailBrokers(env, group.status());
-  auto committed = CommittedOffsets(*access.client, name);
+  auto committed = CommittedOffsets(*access.brokers, name);
   if (!committed.ok()) return FailBrokers(env, committed.status());
   if (group->state == kNobody && committed->empty()) return NoSuchGroup(env, name);
-  auto brokers = BrokerConnections::Create(*access.client);
-  if (!brokers.ok()) return FailBrokers(env, brokers.status());
-  const auto progress = ProgressOf(*access.client, *brokers, *group, *committed);
+  const auto progress = ProgressOf(*access.brokers, *group, *committed);
   if (!progress.ok()) return FailBrokers(env, progress.status());
-  AddGroupProtocol(*brokers, name, &*group);
+  AddGroupProtocol(*access.brokers, name, &*group);
   if (env.settings.json) {
     env.io.out << DescriptionJson(name, *group, *progress) << std::endl;
   } else {
@@ -236,10 +221,10 @@ struct DeleteOptions {
 
 int Delete(Environment& env, const DeleteOptions& o) {
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
+  if (access.brokers == nullptr) return access.code;
   if (env.io.in_is_terminal && !o.force && !env.Confirm("Delete the group " + o.group + " and its committed offsets?"))
     return env.Refuse("nothing was deleted");
-  const absl::Status deleted = DeleteGroup(*access.client, o.group);
+  const absl::Status deleted = DeleteGroup(*access.brokers, o.group);
   if (absl::IsNotFound(deleted)) return NoSuchGroup(env, o.group);
   if (!deleted.ok()) return FailChange(env, deleted);
   if (env.settings.json) {

@@ -9,6 +9,7 @@
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/kafka_groups.h"
+#include "broker/tools/cli/kafka_topics.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 
@@ -23,17 +24,17 @@ struct ResetOptions {
 };
 
 // The partitions that --topic names, or all that the group has committed.
-absl::StatusOr<std::vector<TopicPartition>> Chosen(KafkaClient& client, const std::vector<TopicChoice>& choices,
+absl::StatusOr<std::vector<TopicPartition>> Chosen(BrokerConnections& brokers, const std::vector<TopicChoice>& choices,
                                                    const Offsets& committed) {
   std::set<TopicPartition> chosen;
   if (choices.empty()) {
     for (const auto& [partition, offset] : committed) chosen.insert(partition);
   }
   for (const TopicChoice& choice : choices) {
-    auto topic = client.Topic(choice.topic);
+    auto topic = brokers.Topic(choice.topic);
     if (!topic.ok()) return topic.status();
     std::set<int32_t> there;
-    for (const KafkaPartition& p : topic->partitions) there.insert(p.id);
+    for (const auto& [id, partition] : topic->partitions) there.insert(id);
     for (const int32_t id : choice.partitions.empty() ? there : choice.partitions) {
       if (there.count(id) == 0)
         return absl::FailedPreconditionError(absl::StrCat(choice.topic, " has no partition ", id));
@@ -75,19 +76,19 @@ int Reset(Environment& env, const ResetOptions& o) {
   }
   const LogPosition target = o.targets[0];
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
-  auto group = DescribeGroup(*access.client, o.group);
+  if (access.brokers == nullptr) return access.code;
+  auto group = DescribeGroup(*access.brokers, o.group);
   if (!group.ok()) return FailBrokers(env, group.status());
   if (!group->members.empty())
     return env.Refuse(absl::StrCat(o.group, " has ", group->members.size(),
                                    " active members; stop them before you reset its offsets"));
-  auto committed = CommittedOffsets(*access.client, o.group);
+  auto committed = CommittedOffsets(*access.brokers, o.group);
   if (!committed.ok()) return FailBrokers(env, committed.status());
-  auto partitions = Chosen(*access.client, choices, *committed);
+  auto partitions = Chosen(*access.brokers, choices, *committed);
   if (!partitions.ok()) return FailBrokers(env, partitions.status());
   if (partitions->empty()) return env.Refuse(o.group + " has no committed offsets; name its topics with --topic");
   const bool by_time = target.kind == LogPosition::Kind::kTime;
-  auto logs = access.client->Logs(*partitions, by_time ? std::optional(target.value) : std::nullopt);
+  auto logs = LogsOf(*access.brokers, *partitions, by_time ? std::optional(target.value) : std::nullopt);
   if (!logs.ok()) return FailBrokers(env, logs.status());
   Offsets plan;
   for (const TopicPartition& partition : *partitions) {
@@ -102,7 +103,7 @@ int Reset(Environment& env, const ResetOptions& o) {
     plan[partition] = *offset;
   }
   if (o.execute) {
-    const absl::Status done = CommitOffsets(*access.client, o.group, plan);
+    const absl::Status done = CommitOffsets(*access.brokers, o.group, plan);
     if (!done.ok()) return FailChange(env, done);
   }
   PrintPlan(env, o, *committed, plan);

@@ -160,9 +160,9 @@ int AddKafkaAcls(Environment& env, const KafkaAclOptions& o) {
   if (o.pattern != PatternType::kLiteral && o.pattern != PatternType::kPrefixed)
     return env.UsageError("--resource-pattern-type must be literal or prefixed when adding ACLs");
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
+  if (access.brokers == nullptr) return access.code;
   absl::Status status;
-  PrintKafkaAcls(env, CreateKafkaAcls(*access.client, *acls, &status));
+  PrintKafkaAcls(env, CreateKafkaAcls(*access.brokers, *acls, &status));
   return status.ok() ? kExitOk : FailChange(env, status);
 }
 
@@ -175,9 +175,9 @@ int RemoveKafkaAcls(Environment& env, const KafkaAclOptions& o) {
     if (!env.Confirm("Remove all ACLs of these resources?")) return env.Refuse("nothing was removed");
   }
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
+  if (access.brokers == nullptr) return access.code;
   absl::Status status;
-  const std::vector<KafkaAcl> removed = DeleteKafkaAcls(*access.client, *filters, &status);
+  const std::vector<KafkaAcl> removed = DeleteKafkaAcls(*access.brokers, *filters, &status);
   PrintKafkaAcls(env, removed);
   if (!status.ok()) return FailChange(env, status);
   if (removed.empty()) env.Notice("no ACL matched; operations, hosts and the pattern type must match exactly");
@@ -186,12 +186,12 @@ int RemoveKafkaAcls(Environment& env, const KafkaAclOptions& o) {
 
 int ShowKafkaAcls(Environment& env, const KafkaAclOptions& o) {
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
+  if (access.brokers == nullptr) return access.code;
   std::vector<KafkaAcl> filters = ChosenResources(o);
   if (filters.empty()) filters.emplace_back();
   std::vector<KafkaAcl> acls;
   for (const KafkaAcl& filter : filters) {
-    const auto found = ListKafkaAcls(*access.client, filter);
+    const auto found = ListKafkaAcls(*access.brokers, filter);
     if (!found.ok()) return FailBrokers(env, found.status());
     acls.insert(acls.end(), found->begin(), found->end());
   }

@@ -13,26 +13,13 @@ namespace {
 
 constexpr int16_t kAclApiVersion = 1;  // the first with pattern types
 
-// Asks the first broker that responds. DeadlineExceeded: the request was sent, but not answered.
+// DeadlineExceeded: the request was sent, but not answered.
 template <typename Request>
-absl::StatusOr<typename Request::Response> AskAboutAcls(KafkaClient& client, const Request& request) {
-  SYNOD_ASSIGN_OR_RETURN(BrokerConnections brokers, BrokerConnections::Create(client));
-  absl::Status failure = absl::UnavailableError("no broker is online");
-  for (const KafkaBroker& asked : brokers.brokers()) {
-    // A paused broker still accepts connections, so a change goes only to one that has just responded.
-    failure = brokers
-                  .Ask(asked.id,
-                       [](kafka::KafkaConnection& connection) {
-                         return kafka::Call(connection, broker::protocol::ApiVersionsRequest(), 0);
-                       })
-                  .status();
-    if (!failure.ok()) continue;
-    auto response = brokers.Ask(
-        asked.id, [&](kafka::KafkaConnection& connection) { return kafka::Call(connection, request, kAclApiVersion); });
-    if (!response.ok()) return absl::DeadlineExceededError(response.status().message());
-    return response;
-  }
-  return failure;
+absl::StatusOr<typename Request::Response> AskAboutAcls(BrokerConnections& brokers, const Request& request) {
+  return brokers.AskAny([&](kafka::KafkaConnection& connection) {
+    auto response = kafka::Call(connection, request, kAclApiVersion);
+    return response.ok() ? std::move(response) : absl::DeadlineExceededError(response.status().message());
+  });
 }
 
 template <typename Result>
@@ -41,7 +28,7 @@ absl::Status AclStatus(const Result& result, const char* need = "changing ACLs n
   if (error == broker::ErrorCode::kNone) return absl::OkStatus();
   if (error == broker::ErrorCode::kClusterAuthorizationFailed)
     return absl::FailedPreconditionError(absl::StrCat("not authorized: ", need, " permission on the cluster"));
-  const absl::Status status = KafkaStatus(static_cast<rd_kafka_resp_err_t>(result.error_code), "ACLs");
+  const absl::Status status = BrokerStatus(result.error_code, "ACLs");
   return result.error_message.value_or("").empty() ? status : absl::Status(status.code(), *result.error_message);
 }
 
@@ -70,13 +57,14 @@ KafkaAcl AclFromWire(const Resource& resource, const Entry& entry) {
 
 }  // namespace
 
-std::vector<KafkaAcl> CreateKafkaAcls(KafkaClient& client, const std::vector<KafkaAcl>& acls, absl::Status* status) {
+std::vector<KafkaAcl> CreateKafkaAcls(BrokerConnections& brokers, const std::vector<KafkaAcl>& acls,
+                                      absl::Status* status) {
   using Request = broker::protocol::CreateAclsRequest;
   Request request;
   request.creations.reserve(acls.size());
   for (const KafkaAcl& acl : acls)
     request.creations.push_back(AclToWire<Request::Creations>(acl, *acl.name, *acl.principal, *acl.host));
-  const auto response = AskAboutAcls(client, request);
+  const auto response = AskAboutAcls(brokers, request);
   *status = response.status();
   std::vector<KafkaAcl> created;
   if (!response.ok()) return created;
@@ -88,13 +76,14 @@ std::vector<KafkaAcl> CreateKafkaAcls(KafkaClient& client, const std::vector<Kaf
   return created;
 }
 
-std::vector<KafkaAcl> DeleteKafkaAcls(KafkaClient& client, const std::vector<KafkaAcl>& filters, absl::Status* status) {
+std::vector<KafkaAcl> DeleteKafkaAcls(BrokerConnections& brokers, const std::vector<KafkaAcl>& filters,
+                                      absl::Status* status) {
   using Request = broker::protocol::DeleteAclsRequest;
   Request request;
   request.filters.reserve(filters.size());
   for (const KafkaAcl& filter : filters)
     request.filters.push_back(AclToWire<Request::Filters>(filter, filter.name, filter.principal, filter.host));
-  const auto response = AskAboutAcls(client, request);
+  const auto response = AskAboutAcls(brokers, request);
   *status = response.status();
   std::vector<KafkaAcl> deleted;
   if (!response.ok()) return deleted;
@@ -108,10 +97,10 @@ std::vector<KafkaAcl> DeleteKafkaAcls(KafkaClient& client, const std::vector<Kaf
   return deleted;
 }
 
-absl::StatusOr<std::vector<KafkaAcl>> ListKafkaAcls(KafkaClient& client, const KafkaAcl& filter) {
+absl::StatusOr<std::vector<KafkaAcl>> ListKafkaAcls(BrokerConnections& brokers, const KafkaAcl& filter) {
   const auto request =
       AclToWire<broker::protocol::DescribeAclsRequest>(filter, filter.name, filter.principal, filter.host);
-  SYNOD_ASSIGN_OR_RETURN(const auto response, AskAboutAcls(client, request));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, AskAboutAcls(brokers, request));
   SYNOD_RETURN_IF_ERROR(AclStatus(response, "listing ACLs needs the Describe"));
   std::vector<KafkaAcl> acls;
   for (const auto& resource : response.resources) {

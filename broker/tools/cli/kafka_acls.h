@@ -1,11 +1,11 @@
-// The brokers' ACLs. The requests bypass librdkafka, whose release 2.0 cannot name a transactional id.
+// The brokers' ACLs.
 #pragma once
 
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "broker/access/acl.h"
-#include "broker/tools/cli/kafka_client.h"
+#include "broker/tools/cli/broker_connections.h"
 
 namespace synod::cli {
 
@@ -13,9 +13,11 @@ namespace synod::cli {
 using KafkaAcl = broker::access::AclFilter;
 
 // Returns those that were created. The first failure is written to `status`; the others may still succeed.
-std::vector<KafkaAcl> CreateKafkaAcls(KafkaClient& client, const std::vector<KafkaAcl>& acls, absl::Status* status);
+std::vector<KafkaAcl> CreateKafkaAcls(BrokerConnections& brokers, const std::vector<KafkaAcl>& acls,
+                                      absl::Status* status);
 // The same for those that were deleted.
-std::vector<KafkaAcl> DeleteKafkaAcls(KafkaClient& client, const std::vector<KafkaAcl>& filters, absl::Status* status);
-absl::StatusOr<std::vector<KafkaAcl>> ListKafkaAcls(KafkaClient& client, const KafkaAcl& filter);
+std::vector<KafkaAcl> DeleteKafkaAcls(BrokerConnections& brokers, const std::vector<KafkaAcl>& filters,
+                                      absl::Status* status);
+absl::StatusOr<std::vector<KafkaAcl>> ListKafkaAcls(BrokerConnections& brokers, const KafkaAcl& filter);
 
 }  // namespace synod::cli

@@ -2,39 +2,36 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "broker/tools/cli/kafka_client.h"
+#include "broker/tools/cli/broker_connections.h"
+#include "broker/tools/cli/log_position.h"
+#include "broker/tools/client/configs.h"
+#include "broker/tools/client/list_offsets.h"
 
 namespace synod::cli {
 
-using TopicSettings = std::map<std::string, std::string>;
+using TopicChange = std::function<absl::StatusOr<kafka::Outcome>(kafka::KafkaConnection&)>;
+// Sends a change of `topic` to the controller. AlreadyExists; NotFound; FailedPrecondition: it refuses, and says why.
+absl::Status ChangeTopic(BrokerConnections& brokers, const std::string& topic, const TopicChange& change);
 
-struct NewTopic {
-  std::string name;
-  int partitions = -1;          // -1: as the brokers' files say
-  int replication_factor = -1;  // -1: the same
-  TopicSettings settings;
-};
+// All that are in force.
+absl::StatusOr<kafka::Settings> SettingsOf(BrokerConnections& brokers, const std::string& topic);
 
-// AlreadyExists; FailedPrecondition: the brokers refuse the name, a number or a setting, and say why.
-absl::Status CreateTopic(KafkaClient& client, const NewTopic& topic);
-// NotFound.
-absl::Status DeleteTopic(KafkaClient& client, const std::string& name);
-// `total` partitions. FailedPrecondition: it has as many or more.
-absl::Status AddPartitions(KafkaClient& client, const std::string& name, int total);
+// The logs of these partitions, with `at_time` if a time (ms since 1970) is given. Those without a leader are missing.
+// Refreshes `brokers` with their topics.
+absl::StatusOr<std::map<TopicPartition, LogRange>> LogsOf(
+    BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
+    std::optional<int64_t> time = std::nullopt, kafka::Isolation isolation = kafka::Isolation::kReadUncommitted);
 
-struct TopicSetting {
-  std::string name, value;
-  bool own = false;         // set for this topic; otherwise as for all topics
-  bool is_default = false;  // nobody has set it anywhere
-};
-// All that are in force, by name.
-absl::StatusOr<std::vector<TopicSetting>> SettingsOf(KafkaClient& client, const std::string& name);
-// The topic's own settings become exactly these.
-absl::Status ReplaceSettings(KafkaClient& client, const std::string& name, const TopicSettings& settings);
+// A partition without a leader, or with an error, is missing. Unavailable: a leader does not respond.
+absl::StatusOr<kafka::ListedOffsets> OffsetsFromLeaders(
+    BrokerConnections& brokers, const std::vector<TopicPartition>& partitions, int64_t time,
+    kafka::Isolation isolation = kafka::Isolation::kReadUncommitted);
 
 }  // namespace synod::cli

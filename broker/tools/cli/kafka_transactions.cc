@@ -4,10 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "broker/model/error_code.h"
 #include "broker/tools/client/call.h"
-#include "coordinator/client/stream_loop.h"
 
 namespace synod::cli {
 namespace {
@@ -51,17 +49,6 @@ absl::Status TransactionStatus(int32_t from, int16_t code) {
   }
 }
 
-// Repeats a read while it is Aborted; after the timeout that becomes Unavailable.
-template <typename Read>
-auto AwaitCoordinator(absl::Duration timeout, const Read& read) -> decltype(read()) {
-  for (const absl::Duration deadline = client::MonotonicNow() + timeout;; absl::SleepFor(absl::Milliseconds(100))) {
-    auto result = read();
-    if (!absl::IsAborted(result.status())) return result;
-    if (client::MonotonicNow() >= deadline)
-      return absl::UnavailableError(absl::StrCat(result.status().message(), "; see `synod health`"));
-  }
-}
-
 // Calls a function of transactions.h, with the arguments that follow the coordinator.
 template <typename Request, typename... Arguments>
 absl::StatusOr<std::vector<KafkaTransaction>> AskCoordinator(BrokerConnections& brokers, int32_t coordinator,
@@ -74,14 +61,12 @@ absl::StatusOr<std::vector<KafkaTransaction>> AskCoordinator(BrokerConnections& 
 }
 
 absl::StatusOr<int32_t> FindTransactionCoordinator(BrokerConnections& brokers, const std::string& id) {
-  broker::protocol::FindCoordinatorRequest request;
-  request.key = id;
-  request.key_type = 1;
   absl::Status failure = absl::UnavailableError("no broker is online");
-  for (const KafkaBroker& asked : brokers.brokers()) {
-    const auto response = CallBroker(brokers, asked.id, request, 3);
-    failure = response.ok() ? TransactionStatus(asked.id, response->error_code) : response.status();
-    if (failure.ok()) return response->node_id;
+  for (const auto& asked : brokers.metadata().brokers) {
+    const auto response = brokers.Ask(
+        asked.first, [&](auto& to) { return kafka::FindCoordinator(to, kafka::CoordinatorType::kTransaction, id); });
+    failure = response.ok() ? TransactionStatus(asked.first, response->error_code) : response.status();
+    if (failure.ok()) return response->id;
     if (response.ok()) break;
   }
   return failure;
@@ -116,10 +101,10 @@ absl::Status SendAbort(BrokerConnections& brokers, const KafkaTransaction& trans
 
 TransactionList ListTransactions(BrokerConnections& brokers, bool unfinished_only) {
   TransactionList list;
-  for (const KafkaBroker& asked : brokers.brokers()) {
-    const auto part = AwaitCoordinator(brokers.timeout(), [&] {
-      return AskCoordinator(brokers, asked.id, kafka::ListTransactions, unfinished_only, SIZE_MAX);
-    });
+  const auto online = brokers.metadata().brokers;  // a copy, because Retry reads them again
+  for (const auto& asked : online) {
+    const auto part = brokers.Retry(
+        [&] { return AskCoordinator(brokers, asked.first, kafka::ListTransactions, unfinished_only, SIZE_MAX); });
     if (part.ok()) {
       list.transactions.insert(list.transactions.end(), part->begin(), part->end());
     } else {
@@ -132,7 +117,7 @@ TransactionList ListTransactions(BrokerConnections& brokers, bool unfinished_onl
 }
 
 absl::StatusOr<KafkaTransaction> DescribeTransaction(BrokerConnections& brokers, const std::string& id) {
-  return AwaitCoordinator(brokers.timeout(), [&]() -> absl::StatusOr<KafkaTransaction> {
+  return brokers.Retry([&]() -> absl::StatusOr<KafkaTransaction> {
     SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, FindTransactionCoordinator(brokers, id));
     SYNOD_ASSIGN_OR_RETURN(auto found,
                            AskCoordinator(brokers, coordinator, kafka::DescribeTransactions, std::vector{id}));

@@ -1,4 +1,4 @@
-// The brokers' transactions, for which librdkafka has no admin requests.
+// The brokers' transactions.
 #pragma once
 
 #include <cstdint>

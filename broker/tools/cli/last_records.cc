@@ -32,7 +32,7 @@ absl::StatusOr<std::vector<OffsetSpan>> DeliveredSpans(BrokerConnections& broker
     if (response.responses.empty() || response.responses[0].partitions.empty())
       return absl::UnavailableError("the leader has throttled or refused the fetch");
     const auto& fetched = response.responses[0].partitions[0];
-    SYNOD_RETURN_IF_ERROR(KafkaStatus(static_cast<rd_kafka_resp_err_t>(fetched.error_code), "fetch"));
+    SYNOD_RETURN_IF_ERROR(BrokerStatus(fetched.error_code, "fetch"));
     auto aborted = kafka::AbortedBatches::Of(fetched);
     for (std::string_view bytes = fetched.records.value_or(""); bytes.size() >= broker::kBatchHeaderBytes;) {
       const auto batch = broker::BatchHeader::Decode(bytes);

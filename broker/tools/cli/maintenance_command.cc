@@ -110,16 +110,12 @@ class MaintenanceCommand {
       }
     }
     if (shared_topics.empty()) return kExitOk;
-    KafkaOptions options;
-    options.security = security_;
-    const BrokerAccess access = ConnectToBrokers(env_, RD_KAFKA_CONSUMER, options);
-    if (access.client == nullptr) return access.code;
-    auto connections = BrokerConnections::Create(*access.client);
-    if (!connections.ok()) return env_.Fail(connections.status());
+    const BrokerAccess access = ConnectToBrokers(env_, security_);
+    if (access.brokers == nullptr) return access.code;
     for (const auto& entry : shared_topics) {
       if (interrupts_.interrupted()) break;
       const auto values =
-          connections->Ask(entry.first, [&](auto& to) { return kafka::DescribeMinInsync(to, entry.second); });
+          access.brokers->Ask(entry.first, [&](auto& to) { return kafka::DescribeMinInsync(to, entry.second); });
       if (absl::IsUnavailable(values.status())) {
         cluster_.health.unreachable[entry.first] = "";
         env_.Notice(std::string(values.status().message()));

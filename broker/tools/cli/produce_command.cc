@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
+#include "broker/tools/cli/kafka_client.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/record_text.h"
 #include "coordinator/cli/input.h"
@@ -119,17 +120,13 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
 
 // The largest batch that the topic takes. librdkafka does not part one that was refused: small records would fail for
 // no fault of theirs.
-int64_t BatchLimit(KafkaClient& client, const std::string& topic, bool exists) {
-  int64_t limit = 1'000'000;  // librdkafka's own, below the brokers' default
-  if (!exists) return limit;  // writing to it may create it
-  auto settings = SettingsOf(client, topic);
-  if (!settings.ok()) return limit;
-  for (const TopicSetting& setting : *settings) {
-    int64_t bytes = 0;
-    if (setting.name == "max.message.bytes" && absl::SimpleAtoi(setting.value, &bytes))
-      limit = std::clamp<int64_t>(bytes, 1, limit);
-  }
-  return limit;
+int64_t BatchLimit(BrokerConnections& brokers, const std::string& topic, bool exists) {
+  const int64_t limit = 1'000'000;  // librdkafka's own, below the brokers' default
+  if (!exists) return limit;        // writing to it may create it
+  auto settings = SettingsOf(brokers, topic);
+  int64_t bytes = 0;
+  if (!settings.ok() || !absl::SimpleAtoi((*settings)["max.message.bytes"].value.value_or(""), &bytes)) return limit;
+  return std::clamp<int64_t>(bytes, 1, limit);
 }
 
 // Changes `options` to those of an idempotent producer.
@@ -161,39 +158,37 @@ int Produce(Environment& env, ProduceOptions o) {
   if (o.key_separator.has_value()) o.key_separator = KeySeparator(*o.key_separator, o.escapes, &notice);
   if (!notice.empty()) env.Notice(notice);
   // Unlike a producer, this client does not create a topic by asking for it.
-  BrokerAccess asking = ConnectToBrokers(env);
-  if (asking.client == nullptr) return asking.code;
-  const absl::Status found = asking.client->Topic(o.topic).status();
+  const BrokerAccess asking = ConnectToBrokers(env);
+  if (asking.brokers == nullptr) return asking.code;
+  const absl::Status found = asking.brokers->Topic(o.topic).status();
   if (absl::IsUnavailable(found) || absl::IsUnauthenticated(found)) return FailBrokers(env, found);
   const bool missing = absl::IsNotFound(found);
   KafkaOptions options;
-  options.brokers = asking.client->brokers();
-  options.security = asking.client->security();
-  options.properties["batch.size"] = absl::StrCat(BatchLimit(*asking.client, o.topic, found.ok()));
-  if (!missing) asking.client.reset();
+  options.properties["batch.size"] = absl::StrCat(BatchLimit(*asking.brokers, o.topic, found.ok()));
   Outcomes outcomes;
   SetProducerProperties(env, o, &options);
   options.on_delivered = [&](const rd_kafka_message_t& message) {
     outcomes.Take(message);
     if (missing && message.err == RD_KAFKA_RESP_ERR_NO_ERROR) outcomes.TellTopicCreated(env, o.topic);
   };
-  const BrokerAccess access = ConnectToBrokers(env, RD_KAFKA_PRODUCER, std::move(options));
-  if (access.client == nullptr) return access.code;
+  const auto producer = KafkaClient::Create(RD_KAFKA_PRODUCER, *asking.brokers, std::move(options));
+  if (!producer.ok()) return env.UsageError(std::string(producer.status().message()));
+  KafkaClient& client = **producer;
   if (env.interrupted()) return env.Interrupted();
   // Ctrl-C ends the reading, not the process: what was read is still written and counted.
   Interrupts interrupts;
   absl::Status stopped;
-  if (o.null) stopped = Send(*access.client, o, o.key, std::nullopt);
+  if (o.null) stopped = Send(client, o, o.key, std::nullopt);
   for (const std::string& value : o.values) {
-    if (stopped.ok()) stopped = Send(*access.client, o, o.key, value);
+    if (stopped.ok()) stopped = Send(client, o, o.key, value);
   }
-  if (o.values.empty() && !o.null) stopped = SendLines(env, *access.client, o, outcomes, interrupts);
+  if (o.values.empty() && !o.null) stopped = SendLines(env, client, o, outcomes, interrupts);
   // Every record has an answer by its timeout.
-  while (rd_kafka_flush(access.client->handle(), 1000) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
+  while (rd_kafka_flush(client.handle(), 1000) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
   }
   const Production& production = outcomes.production();
   // Records that were refused, such as for a partition that does not exist, create the topic too.
-  if (missing && outcomes.Code() == kExitRefused && asking.client->Topic(o.topic).ok())
+  if (missing && outcomes.Code() == kExitRefused && asking.brokers->Topic(o.topic).ok())
     outcomes.TellTopicCreated(env, o.topic);
   if (env.settings.json) {
     env.io.out << production.Json(o.topic) << std::endl;
@@ -201,7 +196,7 @@ int Produce(Environment& env, ProduceOptions o) {
     env.io.out << env.Shown(production.Text(o.topic)) << std::endl;
   }
   if (production.failed() > 0) {
-    const std::string trouble = access.client->TakeTrouble();
+    const std::string trouble = client.TakeTrouble();
     (void)env.Refuse(production.Failures() + (trouble.empty() ? "" : " (" + trouble + ")"));
   }
   if (!stopped.ok()) return FailBrokers(env, stopped, o.topic);

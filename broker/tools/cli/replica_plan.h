@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "broker/tools/cli/kafka_client.h"
+#include "broker/tools/cli/broker_connections.h"
 
 namespace synod::cli {
 

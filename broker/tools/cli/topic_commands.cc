@@ -11,7 +11,9 @@
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/kafka_acl_commands.h"
+#include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/reassignment_commands.h"
+#include "broker/tools/client/topics.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 
@@ -40,9 +42,10 @@ int Create(Environment& env, const TopicOptions& o) {
   auto settings = ParseSettings(o.settings);
   if (!settings.ok()) return env.UsageError(std::string(settings.status().message()));
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
-  const absl::Status created =
-      CreateTopic(*access.client, {o.name, o.partitions, o.replication_factor, *std::move(settings)});
+  if (access.brokers == nullptr) return access.code;
+  const kafka::NewTopic topic{o.name, o.partitions, static_cast<int16_t>(o.replication_factor), *std::move(settings)};
+  const absl::Status created = ChangeTopic(
+      *access.brokers, o.name, [&](auto& to) { return kafka::CreateTopic(to, topic, access.brokers->timeout_ms()); });
   if (o.if_absent && absl::IsAlreadyExists(created)) return Done(env, o.name, "Kept " + o.name, "created", false);
   if (!created.ok()) return FailChange(env, created, o.name);
   return Done(env, o.name, "Created " + o.name, "created");
@@ -50,21 +53,20 @@ int Create(Environment& env, const TopicOptions& o) {
 
 int ListTopics(Environment& env) {
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
-  auto cluster = access.client->Cluster();
-  if (!cluster.ok()) return FailBrokers(env, cluster.status());
+  if (access.brokers == nullptr) return access.code;
+  if (const absl::Status read = access.brokers->Refresh(); !read.ok()) return FailBrokers(env, read);
   std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITIONS", "REPLICAS", "NOT IN SYNC", "WITHOUT LEADER"}};
-  for (const KafkaTopic& topic : cluster->topics) {
-    const ReplicaCounts counts = CountReplicas({topic});
+  for (const auto& [name, topic] : access.brokers->metadata().topics) {
+    const ReplicaCounts counts = CountReplicas({{name, topic}});
     if (env.settings.json) {
-      const JsonValue json = {{"topic", topic.name},
+      const JsonValue json = {{"topic", name},
                               {"partitions", counts.partitions},
                               {"replicas", counts.replicas},
                               {"not_in_sync", counts.not_in_sync},
                               {"without_leader", counts.without_leader}};
       env.io.out << JsonText(json) << "\n";
     }
-    rows.push_back({topic.name, absl::StrCat(counts.partitions), absl::StrCat(counts.replicas),
+    rows.push_back({name, absl::StrCat(counts.partitions), absl::StrCat(counts.replicas),
                     absl::StrCat(counts.not_in_sync), absl::StrCat(counts.without_leader)});
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
@@ -103,53 +105,57 @@ std::string ReplicaNotesText(const ReplicaNotes& notes, int32_t partition) {
   return text;
 }
 
-std::string DescriptionJson(const KafkaTopic& topic, const std::map<TopicPartition, LogRange>& logs,
-                            const std::vector<TopicSetting>& settings, const ReplicaNotes& notes) {
+std::string DescriptionJson(const std::string& name, const kafka::Topic& topic,
+                            const std::map<TopicPartition, LogRange>& logs, const kafka::Settings& settings,
+                            const ReplicaNotes& notes) {
   JsonValue partitions = JsonValue::array();
-  for (const KafkaPartition& p : topic.partitions) {
-    JsonValue json = {{"partition", p.id}, {"leader", p.leader}, {"replicas", p.replicas}, {"in_sync", p.in_sync}};
-    const auto log = logs.find({topic.name, p.id});
+  for (const auto& [id, p] : topic.partitions) {
+    JsonValue json = {{"partition", id}, {"leader", p.leader}, {"replicas", p.replicas}, {"in_sync", p.in_sync}};
+    const auto log = logs.find({name, id});
     if (log != logs.end()) json.update({{"first_offset", log->second.first}, {"end_offset", log->second.end}});
-    if (notes.contains(p.id)) json.update(JsonValue(notes.at(p.id)));
+    if (notes.contains(id)) json.update(JsonValue(notes.at(id)));
     partitions.push_back(std::move(json));
   }
   JsonValue values = JsonValue::object();
-  for (const TopicSetting& setting : settings) values[setting.name] = setting.value;
-  return JsonText({{"topic", topic.name}, {"partitions", partitions}, {"settings", values}});
+  for (const auto& [key, setting] : settings) values[key] = setting.value.value_or("");
+  return JsonText({{"topic", name}, {"partitions", partitions}, {"settings", values}});
 }
 
 int Describe(Environment& env, const TopicOptions& o) {
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
-  auto topic = access.client->Topic(o.name);
+  if (access.brokers == nullptr) return access.code;
+  auto topic = access.brokers->Topic(o.name);
   if (!topic.ok()) return FailBrokers(env, topic.status(), o.name);
   std::vector<TopicPartition> partitions;
-  for (const KafkaPartition& p : topic->partitions) partitions.push_back({o.name, p.id});
-  auto logs = access.client->Logs(partitions);
+  for (const auto& [id, p] : topic->partitions) partitions.push_back({o.name, id});
+  auto logs = LogsOf(*access.brokers, partitions);
   if (!logs.ok()) return FailBrokers(env, logs.status(), o.name);
-  auto settings = SettingsOf(*access.client, o.name);
+  auto settings = SettingsOf(*access.brokers, o.name);
   if (!settings.ok()) return FailBrokers(env, settings.status(), o.name);
-  if (!o.all_settings) std::erase_if(*settings, [](const TopicSetting& setting) { return !setting.own; });
-  const ReplicaNotes notes = ReadReplicaNotes(env, *access.client->security(), o.name);
+  if (!o.all_settings) std::erase_if(*settings, [](const auto& entry) { return !entry.second.is_own; });
+  const ReplicaNotes notes = ReadReplicaNotes(env, *access.brokers->security(), o.name);
   if (env.settings.json) {
-    env.io.out << DescriptionJson(*topic, *logs, *settings, notes) << std::endl;
+    env.io.out << DescriptionJson(o.name, *topic, *logs, *settings, notes) << std::endl;
     return kExitOk;
   }
   std::vector<std::vector<std::string>> rows = {{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "FIRST OFFSET", "END"}};
   if (!notes.empty()) rows[0].emplace_back("NOTES");
-  for (const KafkaPartition& p : topic->partitions) {
-    const auto log = logs->find({o.name, p.id});
+  for (const auto& [id, p] : topic->partitions) {
+    const auto log = logs->find({o.name, id});
     const bool known = log != logs->end();
-    rows.push_back({absl::StrCat(p.id), p.leader < 0 ? "none" : absl::StrCat(p.leader), IdList(p.replicas),
+    rows.push_back({absl::StrCat(id), p.leader < 0 ? "none" : absl::StrCat(p.leader), IdList(p.replicas),
                     IdList(p.in_sync), known ? absl::StrCat(log->second.first) : "-",
                     known ? absl::StrCat(log->second.end) : "-"});
-    if (!notes.empty()) rows.back().push_back(ReplicaNotesText(notes, p.id));
+    if (!notes.empty()) rows.back().push_back(ReplicaNotesText(notes, id));
   }
   env.io.out << AlignedTable(rows);
   rows = {{"SETTING", "VALUE", "SET FOR"}};
-  for (const TopicSetting& setting : *settings)
-    rows.push_back({setting.name, setting.value, setting.own ? "this topic" : setting.is_default ? "" : "all topics"});
-  env.io.out << HealthText(CountReplicas({*topic})) << "\n";
+  for (const auto& [key, setting] : *settings)
+    rows.push_back({key, setting.value.value_or(""),
+                    setting.is_own       ? "this topic"
+                    : setting.is_default ? ""
+                                         : "all topics"});
+  env.io.out << HealthText(CountReplicas({{o.name, *topic}})) << "\n";
   if (rows.size() > 1) env.io.out << "\n" << AlignedTable(rows);
   env.io.out.flush();
   return kExitOk;
@@ -157,15 +163,16 @@ int Describe(Environment& env, const TopicOptions& o) {
 
 int Delete(Environment& env, const TopicOptions& o) {
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
+  if (access.brokers == nullptr) return access.code;
   if (env.io.in_is_terminal && !o.force) {
-    auto topic = access.client->Topic(o.name);
+    auto topic = access.brokers->Topic(o.name);
     if (!topic.ok() && !(o.if_there && absl::IsNotFound(topic.status())))
       return FailBrokers(env, topic.status(), o.name);
     const std::string question = "Delete the topic " + o.name + " and all its records?";
     if (topic.ok() && !env.Confirm(question)) return env.Refuse("nothing was deleted");
   }
-  const absl::Status deleted = DeleteTopic(*access.client, o.name);
+  const absl::Status deleted = ChangeTopic(
+      *access.brokers, o.name, [&](auto& to) { return kafka::DeleteTopic(to, o.name, access.brokers->timeout_ms()); });
   if (o.if_there && absl::IsNotFound(deleted)) return Done(env, o.name, o.name + " was not there", "deleted", false);
   if (!deleted.ok()) return FailChange(env, deleted, o.name);
   return Done(env, o.name, "Deleted " + o.name, "deleted");
@@ -177,16 +184,20 @@ int Alter(Environment& env, const TopicOptions& o) {
   if (o.partitions < 0 && settings->empty() && o.removed.empty())
     return env.UsageError("topic alter needs one of --partitions, --config, --remove-config");
   const BrokerAccess access = ConnectToBrokers(env);
-  if (access.client == nullptr) return access.code;
+  if (access.brokers == nullptr) return access.code;
   if (!settings->empty() || !o.removed.empty()) {
-    // librdkafka 2.0 can only replace all settings at once. Of two who do so at the same moment the later one wins.
-    auto present = SettingsOf(*access.client, o.name);
+    // Kafka before 2.3 can only replace all settings at once. Of two concurrent changes, the later one wins.
+    auto present = SettingsOf(*access.brokers, o.name);
     if (!present.ok()) return FailBrokers(env, present.status(), o.name);
-    const absl::Status replaced = ReplaceSettings(*access.client, o.name, Changed(*present, *settings, o.removed));
+    const absl::Status replaced = ChangeTopic(*access.brokers, o.name, [&](auto& to) {
+      return kafka::ReplaceTopicSettings(to, o.name, Changed(*present, *settings, o.removed));
+    });
     if (!replaced.ok()) return FailChange(env, replaced, o.name);
   }
   if (o.partitions >= 0) {
-    const absl::Status added = AddPartitions(*access.client, o.name, o.partitions);
+    const absl::Status added = ChangeTopic(*access.brokers, o.name, [&](auto& to) {
+      return kafka::CreatePartitions(to, o.name, o.partitions, access.brokers->timeout_ms());
+    });
     if (!added.ok()) return FailChange(env, added, o.name);
   }
   return Done(env, o.name, "Altered " + o.name, "altered");

@@ -52,13 +52,13 @@ bool WritesTo(const KafkaTransaction& transaction, const TopicChoice& choice) {
   });
 }
 
-int RunTransactionList(Environment& env, const TransactionOptions& o, KafkaClient& client, BrokerConnections& brokers) {
+int RunTransactionList(Environment& env, const TransactionOptions& o, BrokerConnections& brokers) {
   const bool unfinished = o.unfinished || !o.topic.empty();
   auto [transactions, failures] = ListTransactions(brokers, unfinished);
   if (!o.topic.empty()) {
     const auto choice = ParseTopicChoice(o.topic);
     if (!choice.ok()) return env.UsageError(std::string(choice.status().message()));
-    const auto topic = client.Topic(choice->topic);
+    const auto topic = brokers.Topic(choice->topic);
     if (!topic.ok()) return FailBrokers(env, topic.status(), choice->topic);
     for (const int32_t id : choice->partitions) {
       if (static_cast<size_t>(id) >= topic->partitions.size())
@@ -84,7 +84,7 @@ int RunTransactionList(Environment& env, const TransactionOptions& o, KafkaClien
   return kExitOk;
 }
 
-int RunTransactionDescribe(Environment& env, const TransactionOptions& o, KafkaClient&, BrokerConnections& brokers) {
+int RunTransactionDescribe(Environment& env, const TransactionOptions& o, BrokerConnections& brokers) {
   const auto transaction = DescribeTransaction(brokers, o.id);
   if (!transaction.ok()) return env.Fail(transaction.status());
   const Offsets firsts = FirstOffsetsOf(brokers, *transaction);
@@ -113,7 +113,7 @@ int RunTransactionDescribe(Environment& env, const TransactionOptions& o, KafkaC
   return kExitOk;
 }
 
-int RunTransactionAbort(Environment& env, const TransactionOptions& o, KafkaClient&, BrokerConnections& brokers) {
+int RunTransactionAbort(Environment& env, const TransactionOptions& o, BrokerConnections& brokers) {
   const auto transaction = DescribeTransaction(brokers, o.id);
   if (!transaction.ok()) return env.Fail(transaction.status());
   if (transaction->decided())
@@ -155,9 +155,9 @@ void AddTransaction(CLI::App& app, Environment& env, Run& run) {
   const auto add = [&](const char* name, const char* description, decltype(&RunTransactionList) action) {
     const Run connected = [o, &env, action] {
       const BrokerAccess access = ConnectToBrokers(env);
-      if (access.client == nullptr) return access.code;
-      auto brokers = BrokerConnections::Create(*access.client);
-      return brokers.ok() ? action(env, *o, *access.client, *brokers) : env.Fail(brokers.status());
+      if (access.brokers == nullptr) return access.code;
+      const absl::Status read = access.brokers->Refresh();
+      return read.ok() ? action(env, *o, *access.brokers) : env.Fail(read);
     };
     return transaction->add_subcommand(name, description)->callback([&run, connected] { run = connected; });
   };

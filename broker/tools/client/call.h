@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "broker/model/error_code.h"
 #include "broker/protocol/headers.h"
@@ -29,6 +30,25 @@ absl::StatusOr<typename Request::Response> Call(KafkaConnection& connection, con
   auto response = broker::protocol::DecodeResponse<typename Request::Response>(*frame, version, kMaxArrayBytes);
   if (!response.ok()) return absl::UnavailableError("the broker's response is malformed");
   return response;
+}
+
+template <typename Request>
+absl::StatusOr<int16_t> VersionOf(KafkaConnection& connection, Versions usable) {
+  return connection.ChooseVersion(static_cast<int16_t>(Request::kKey), Request::kName, usable);
+}
+
+// Call, with the newest of the `usable` versions that the broker serves.
+template <typename Request>
+absl::StatusOr<typename Request::Response> CallNewest(KafkaConnection& connection, const Request& request,
+                                                      Versions usable, size_t max_bytes = 20 << 20) {
+  SYNOD_ASSIGN_OR_RETURN(const int16_t version, VersionOf<Request>(connection, usable));
+  return Call(connection, request, version, max_bytes);
+}
+
+template <typename Result>
+absl::StatusOr<Outcome> OnlyOutcome(const std::vector<Result>& results) {
+  SYNOD_RETURN_IF_ERROR(CheckOneResult(results.size()));
+  return Outcome{results[0].error_code, results[0].error_message.value_or("")};
 }
 
 }  // namespace synod::kafka

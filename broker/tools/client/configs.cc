@@ -7,10 +7,46 @@
 #include "broker/tools/client/call.h"
 
 namespace synod::kafka {
+namespace {
+
+constexpr auto kTopicResource = static_cast<int8_t>(ConfigResource::kTopic);
+constexpr int8_t kTopicSource = 1, kDefaultSource = 5;
+
+}  // namespace
+
+absl::StatusOr<TopicSettings> DescribeTopicSettings(KafkaConnection& connection, const std::string& topic) {
+  broker::protocol::DescribeConfigsRequest request;
+  request.resources.push_back({kTopicResource, topic, std::nullopt});
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, request, {1, 4}));
+  TopicSettings found;
+  SYNOD_ASSIGN_OR_RETURN(found.outcome, OnlyOutcome(response.results));
+  for (const auto& config : response.results[0].configs)
+    found.settings[config.name] = {config.value, config.config_source == kDefaultSource,
+                                   config.config_source == kTopicSource};
+  return found;
+}
+
+absl::StatusOr<Outcome> AlterSettings(KafkaConnection& connection, ConfigResource type, const std::string& name,
+                                      const SettingChanges& changes) {
+  constexpr int8_t kSet = 0, kDelete = 1;
+  broker::protocol::IncrementalAlterConfigsRequest request;
+  request.resources.push_back({static_cast<int8_t>(type), name, {}});
+  for (const auto& [key, value] : changes) request.resources[0].configs.push_back({key, value ? kSet : kDelete, value});
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, request, {0, 1}));
+  return OnlyOutcome(response.responses);
+}
+
+absl::StatusOr<Outcome> ReplaceTopicSettings(KafkaConnection& connection, const std::string& topic,
+                                             const SettingValues& settings) {
+  broker::protocol::AlterConfigsRequest request;
+  request.resources.push_back({kTopicResource, topic, {}});
+  for (const auto& [key, value] : settings) request.resources[0].configs.push_back({key, value});
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, request, {0, 2}));
+  return OnlyOutcome(response.responses);
+}
 
 absl::StatusOr<std::map<std::string, int32_t>> DescribeMinInsync(KafkaConnection& connection,
                                                                  const std::set<std::string>& topics) {
-  constexpr int8_t kTopicResource = 2, kDefaultSource = 5;
   const std::vector<std::string> keys = {"min.insync.replicas"};
   broker::protocol::DescribeConfigsRequest request;
   for (const std::string& topic : topics) request.resources.push_back({kTopicResource, topic, keys});
@@ -31,14 +67,9 @@ absl::StatusOr<std::map<std::string, int32_t>> DescribeMinInsync(KafkaConnection
 
 absl::Status AlterBrokerConfig(KafkaConnection& connection, int32_t id, const std::string& key,
                                const std::optional<std::string>& value) {
-  constexpr int8_t kBrokerResource = 4, kSet = 0, kDelete = 1;
-  broker::protocol::IncrementalAlterConfigsRequest request;
-  request.resources.push_back({kBrokerResource, absl::StrCat(id), {{key, value.has_value() ? kSet : kDelete, value}}});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, 1));
-  for (const auto& result : response.responses) {
-    if (result.error_code != 0) return Refusal("cannot change " + key, result.error_code);
-  }
-  return absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(const Outcome outcome,
+                         AlterSettings(connection, ConfigResource::kBroker, absl::StrCat(id), {{key, value}}));
+  return outcome.error_code == 0 ? absl::OkStatus() : Refusal("cannot change " + key, outcome.error_code);
 }
 
 }  // namespace synod::kafka

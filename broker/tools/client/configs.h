@@ -1,4 +1,4 @@
-// The settings that commands read from, or change on, one particular broker.
+// The settings of topics and brokers.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,31 @@
 #include "broker/tools/client/connection.h"
 
 namespace synod::kafka {
+
+struct Setting {
+  std::optional<std::string> value;
+  bool is_default = false;  // nobody has set it anywhere
+  bool is_own = false;      // set for this topic
+};
+using Settings = std::map<std::string, Setting>;
+using SettingValues = std::map<std::string, std::string>;
+using SettingChanges = std::map<std::string, std::optional<std::string>>;  // nullopt: back to the default
+
+struct TopicSettings {
+  Outcome outcome;
+  Settings settings;  // all that are in force
+};
+absl::StatusOr<TopicSettings> DescribeTopicSettings(KafkaConnection& connection, const std::string& topic);
+
+// The numbers are those of the protocol.
+enum class ConfigResource : int8_t { kTopic = 2, kBroker = 4 };
+
+// Leaves the other settings as they are. Kafka serves it from 2.3 on.
+absl::StatusOr<Outcome> AlterSettings(KafkaConnection& connection, ConfigResource type, const std::string& name,
+                                      const SettingChanges& changes);
+// The topic's own settings become exactly these.
+absl::StatusOr<Outcome> ReplaceTopicSettings(KafkaConnection& connection, const std::string& topic,
+                                             const SettingValues& settings);
 
 // min.insync.replicas of those of `topics` for which it is set anywhere, including the broker's file.
 // FailedPrecondition: the broker refused.

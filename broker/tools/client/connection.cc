@@ -1,13 +1,20 @@
 #include "broker/tools/client/connection.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/tools/client/call.h"
+#include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/client/stream_loop.h"
 
 namespace synod::kafka {
+
+absl::Status CheckOneResult(size_t results) {
+  if (results == 1) return absl::OkStatus();
+  return absl::InternalError(absl::StrCat("expected one result, but the broker's response has ", results));
+}
 
 absl::StatusOr<std::unique_ptr<KafkaConnection>> KafkaConnection::Open(const std::string& address,
                                                                        const KafkaSecurity& security,
@@ -20,14 +27,23 @@ absl::StatusOr<std::unique_ptr<KafkaConnection>> KafkaConnection::Open(const std
 
 absl::Status KafkaConnection::Probe(const std::string& address, const KafkaSecurity& security, absl::Duration timeout) {
   SYNOD_ASSIGN_OR_RETURN(const auto connection, Open(address, security, timeout));
-  return Call(*connection, broker::protocol::ApiVersionsRequest(), 0).status();
+  return connection->ReadVersions().status();
 }
 
-std::string KafkaConnection::TlsProblem(const std::string& address, const client::TlsContext& tls) {
-  KafkaConnection connection(absl::Seconds(3), -1);
-  if (!connection.Connect(address, tls).ok()) return "";
-  const std::string problem(Call(connection, broker::protocol::ApiVersionsRequest(), 0).status().message());
-  return problem.starts_with(client::kTlsMismatch) ? problem : "";
+absl::StatusOr<size_t> KafkaConnection::ReadVersions() {
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(*this, broker::protocol::ApiVersionsRequest(), 0, 1 << 20));
+  for (const auto& api : response.api_keys) served_[api.api_key] = {api.min_version, api.max_version};
+  return served_.size();
+}
+
+absl::StatusOr<int16_t> KafkaConnection::ChooseVersion(int16_t api_key, std::string_view api_name, Versions usable) {
+  if (served_.empty()) SYNOD_RETURN_IF_ERROR(ReadVersions().status());
+  if (const auto served = served_.find(api_key); served != served_.end()) {
+    const int16_t version = std::min(usable.newest, served->second.newest);
+    if (version >= std::max(usable.oldest, served->second.oldest)) return version;
+  }
+  return absl::FailedPreconditionError(absl::StrCat("it serves no version of ", Sv(api_name), " from ", usable.oldest,
+                                                    " to ", usable.newest, "; use the tools of its own release"));
 }
 
 absl::Status KafkaConnection::Connect(const std::string& address, const client::TlsContext& tls) {

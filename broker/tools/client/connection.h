@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,6 +16,22 @@
 
 namespace synod::kafka {
 
+inline constexpr size_t kMaxResponseBytes = 100 << 20;
+
+// The versions of a request, both inclusive.
+struct Versions {
+  int16_t oldest = 0, newest = 0;
+};
+
+// A broker's answer about one topic or group. The status around it tells only whether there was an answer.
+struct Outcome {
+  int16_t error_code = 0;
+  std::string message = {};
+};
+
+// Internal, unless a response about one topic or group has exactly one result.
+absl::Status CheckOneResult(size_t results);
+
 // Blocks; one thread. `timeout` limits each step: connecting, sending and every read.
 class KafkaConnection {
  public:
@@ -25,20 +42,24 @@ class KafkaConnection {
                                                                int cancel = -1);
   // Whether the broker answers a request on a new connection. Errors as for Open.
   static absl::Status Probe(const std::string& address, const KafkaSecurity& security, absl::Duration timeout);
-  // Why TLS with the broker fails; empty if it works, or fails for a reason that has nothing to do with certificates.
-  static std::string TlsProblem(const std::string& address, const client::TlsContext& tls);
 
   // Sends a whole frame, and returns the response without its size; call.h encodes and decodes them. After an error
   // the connection is unusable: Unavailable, or ResourceExhausted for a response of more than `max_bytes`.
   absl::StatusOr<std::string> Exchange(std::string_view request, size_t max_bytes);
+  // Asks which versions the broker serves; returns the number of its APIs.
+  absl::StatusOr<size_t> ReadVersions();
+  // The newest of `usable` that the broker serves. Calls ReadVersions if nobody has. FailedPrecondition: there is none.
+  absl::StatusOr<int16_t> ChooseVersion(int16_t api_key, std::string_view api_name, Versions usable);
+  void set_timeout(absl::Duration timeout) { timeout_ = timeout; }
 
  private:
   KafkaConnection(absl::Duration timeout, int cancel) : timeout_(timeout), cancel_(cancel) {}
   absl::Status Connect(const std::string& address, const client::TlsContext& tls);
   absl::Status Authenticate(const std::string& host, const KafkaSecurity& security);
 
-  const absl::Duration timeout_;
+  absl::Duration timeout_;
   const int cancel_;
+  std::map<int16_t, Versions> served_;  // by API key
   std::unique_ptr<client::TlsRelay> relay_;
   std::optional<client::Descriptor> socket_;
 };

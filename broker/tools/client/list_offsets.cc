@@ -8,6 +8,7 @@ namespace synod::kafka {
 void ListedOffsets::Merge(ListedOffsets other) {
   offsets.merge(other.offsets);
   trailing_markers.merge(other.trailing_markers);
+  if (error_code == 0) error_code = other.error_code;
 }
 
 int64_t ListedOffsets::EndOfRecords(const broker::TopicPartition& partition) const {
@@ -24,10 +25,11 @@ absl::StatusOr<ListedOffsets> ListOffsets(KafkaConnection& leader,
     if (request.topics.empty() || request.topics.back().name != topic) request.topics.push_back({topic, {}});
     request.topics.back().partitions.push_back({.partition_index = id, .timestamp = time});
   }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(leader, request, 6, /*max_bytes=*/20 << 20));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(leader, request, {1, 6}));
   ListedOffsets listed;
   for (const auto& topic : response.topics) {
     for (const auto& p : topic.partitions) {
+      if (listed.error_code == 0) listed.error_code = p.error_code;
       if (p.error_code != 0) continue;
       listed.offsets[{topic.name, p.partition_index}] = p.offset;
       if (p.trailing_markers > 0) listed.trailing_markers[{topic.name, p.partition_index}] = p.trailing_markers;

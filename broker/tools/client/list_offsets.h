@@ -20,6 +20,7 @@ inline constexpr int64_t kEarliest = -2;
 struct ListedOffsets {
   std::map<broker::TopicPartition, int64_t> offsets;           // a partition with an error is missing
   std::map<broker::TopicPartition, int64_t> trailing_markers;  // for kLatest; missing if there are none
+  int16_t error_code = 0;                                      // of the first partition that has one
 
   void Merge(ListedOffsets other);
   // The offset up to which lag is counted. REQUIRES: `offsets` has the partition.

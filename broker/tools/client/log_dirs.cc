@@ -15,15 +15,9 @@ const LogDir* LogDirUsage::Holding(const broker::TopicPartition& name) const {
 }
 
 absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection, bool with_cordons) {
-  constexpr int16_t kDescribeLogDirsKey = 35;
-  int16_t version = 4;
-  if (with_cordons) {
-    SYNOD_ASSIGN_OR_RETURN(const auto served, Call(connection, broker::protocol::ApiVersionsRequest(), 0));
-    for (const auto& api : served.api_keys) {
-      if (api.api_key == kDescribeLogDirsKey && api.max_version >= 5) version = 5;
-    }
-  }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, broker::protocol::DescribeLogDirsRequest(), version));
+  const Versions usable{1, with_cordons ? int16_t{5} : int16_t{4}};
+  SYNOD_ASSIGN_OR_RETURN(const auto response,
+                         CallNewest(connection, broker::protocol::DescribeLogDirsRequest(), usable, 64 << 20));
   if (response.error_code != 0) return Refusal("cannot describe the log directories", response.error_code);
   LogDirUsage usage;
   for (const auto& result : response.results) {

@@ -1,4 +1,4 @@
-// Kafka's requests about log directories, which librdkafka does not offer.
+// Kafka's requests about log directories.
 #pragma once
 
 #include <cstdint>

@@ -33,7 +33,9 @@ absl::Status ReadKafkaTls(const ClientProperties& file, KafkaSecurity* out) {
   }
   SYNOD_ASSIGN_OR_RETURN(out->tls, client::LoadTls(settings));
   if (!settings.cipher_suites.empty() || settings.protocols.size() == 1)
-    out->warning = "ssl.cipher.suites and ssl.enabled.protocols are not applied; TLS 1.2 or 1.3 is used";
+    out->warning =
+        "ssl.cipher.suites and ssl.enabled.protocols are not applied when records are produced or consumed; TLS 1.2 or "
+        "1.3 is used";
   const std::shared_ptr<const tls::Material> material = out->tls->material();
   out->properties["ssl.endpoint.identification.algorithm"] = settings.verify_host_name ? "https" : "none";
   if (!settings.trust_store.empty()) out->properties["ssl.ca.pem"] = material->trusted_pem();

@@ -8,6 +8,7 @@
 #include "absl/time/clock.h"
 #include "broker/model/record_batch.h"
 #include "broker/tools/client/call.h"
+#include "broker/tools/client/topics.h"
 #include "coordinator/base/printable.h"
 
 namespace synod::console::topics {
@@ -16,11 +17,11 @@ namespace {
 // The broker's limit. It is below that of a link's socket, because its answer says more than silence.
 constexpr int32_t kChangeTimeoutMs = 4000;
 
-absl::Status ChangeStatus(int16_t code, const std::optional<std::string>& message = std::nullopt) {
+absl::Status ChangeStatus(const kafka::Outcome& outcome) {
   using Error = broker::ErrorCode;
-  const auto error = static_cast<Error>(code);
+  const auto error = static_cast<Error>(outcome.error_code);
   const std::string text = absl::StrCat("the broker answered ", std::string(broker::ErrorCodeName(error)),
-                                        message.value_or("").empty() ? "" : ": ", message.value_or(""));
+                                        outcome.message.empty() ? "" : ": ", outcome.message);
   switch (error) {
     case Error::kNone:
       return absl::OkStatus();
@@ -51,23 +52,19 @@ absl::Status ChangeStatus(int16_t code, const std::optional<std::string>& messag
   }
 }
 
-// `owner` holds what the request points to.
-template <typename Request>
-absl::StatusOr<typename Request::Response> SendOnce(Cluster& cluster, const Metadata& metadata, int32_t id,
-                                                    Request request, int16_t version,
-                                                    std::shared_ptr<const void> owner = nullptr) {
-  using Response = typename Request::Response;
+template <typename Result>
+absl::StatusOr<Result> SendOnce(Cluster& cluster, const Metadata& metadata, int32_t id, Query<Result> change) {
   const auto broker = metadata.brokers.find(id);
   if (broker == metadata.brokers.end())
     return absl::UnavailableError("the broker that must make this change is offline; check the brokers");
   // Set by the link before it sends, or by the caller when it gives up.
   const auto claimed = std::make_shared<std::atomic_flag>();
-  const Query<Response> query = [claimed, version, request = std::move(request),
-                                 owner = std::move(owner)](KafkaConnection& connection) -> absl::StatusOr<Response> {
+  const Query<Result> query = [claimed,
+                               change = std::move(change)](KafkaConnection& connection) -> absl::StatusOr<Result> {
     // If the broker has closed the connection, this fails while the query can still be repeated.
-    SYNOD_RETURN_IF_ERROR(kafka::Call(connection, broker::protocol::ApiVersionsRequest(), 0).status());
+    SYNOD_RETURN_IF_ERROR(connection.ReadVersions().status());
     if (claimed->test_and_set()) return absl::UnavailableError("the connection was lost");
-    return kafka::Call(connection, request, version);
+    return change(connection);
   };
   auto response =
       cluster.fetch_links().Submit(broker->second.address, query).Take(std::chrono::milliseconds(kChangeTimeoutMs));
@@ -76,7 +73,11 @@ absl::StatusOr<typename Request::Response> SendOnce(Cluster& cluster, const Meta
   return claimed->test_and_set() ? absl::DeadlineExceededError(text) : absl::UnavailableError(text);
 }
 
-absl::Status EmptyResponse() { return absl::DeadlineExceededError("the broker sent an empty response"); }
+absl::Status SendToController(Cluster& cluster, const Metadata& metadata, Query<kafka::Outcome> change) {
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Outcome outcome,
+                         SendOnce(cluster, metadata, metadata.controller, std::move(change)));
+  return ChangeStatus(outcome);
+}
 
 // MurmurHash2, with Kafka's seed.
 uint32_t KeyHash(std::string_view key) {
@@ -101,54 +102,38 @@ uint32_t KeyHash(std::string_view key) {
 absl::Status CreateTopic(Cluster& cluster, const std::string& name, int32_t partitions, int16_t replication_factor,
                          const SettingChanges& settings) {
   SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
-  broker::protocol::CreateTopicsRequest request;
-  request.timeout_ms = kChangeTimeoutMs;
-  request.topics.push_back({name, partitions, replication_factor, {}, {}});
+  kafka::NewTopic topic{name, partitions, replication_factor, {}};
   for (const auto& [key, value] : settings) {
-    if (value) request.topics[0].configs.push_back({key, value});
+    if (value) topic.settings[key] = *value;
   }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, SendOnce(cluster, *metadata, metadata->controller, request, 5));
-  if (response.topics.empty()) return EmptyResponse();
-  return ChangeStatus(response.topics[0].error_code, response.topics[0].error_message);
+  return SendToController(cluster, *metadata,
+                          [topic](auto& to) { return kafka::CreateTopic(to, topic, kChangeTimeoutMs); });
 }
 
 absl::Status AlterTopicSettings(Cluster& cluster, const std::string& name, const SettingChanges& settings) {
-  constexpr int8_t kTopicResource = 2, kSet = 0, kDelete = 1;
   SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(name));
-  broker::protocol::IncrementalAlterConfigsRequest request;
-  request.resources.push_back({kTopicResource, name, {}});
-  for (const auto& [key, value] : settings)
-    request.resources[0].configs.push_back({key, value ? kSet : kDelete, value});
-  SYNOD_ASSIGN_OR_RETURN(const auto response,
-                         SendOnce(cluster, *found.metadata, found.metadata->controller, request, 1));
-  if (response.responses.empty()) return EmptyResponse();
-  return ChangeStatus(response.responses[0].error_code, response.responses[0].error_message);
+  return SendToController(cluster, *found.metadata, [name, settings](auto& to) {
+    return kafka::AlterSettings(to, kafka::ConfigResource::kTopic, name, settings);
+  });
 }
 
 absl::Status CommitOffsets(Cluster& cluster, Groups& groups, const std::string& group, const Offsets& offsets) {
   SYNOD_ASSIGN_OR_RETURN(const auto details, groups.View(group));
   SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
-  broker::protocol::OffsetCommitRequest request;
-  request.group_id = group;
   for (const auto& [partition, offset] : offsets) {
     if (metadata->Find(partition) == nullptr) {
       return absl::NotFoundError(
           absl::StrCat("partition ", Printable(partition.topic), "/", partition.partition, " does not exist"));
     }
-    if (request.topics.empty() || request.topics.back().name != partition.topic)
-      request.topics.push_back({partition.topic, {}});
-    request.topics.back().partitions.push_back({partition.partition, offset, -1, -1, ""});
   }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, SendOnce(cluster, *metadata, details->coordinator, request, 8));
-  absl::Status status;
-  size_t committed = 0;
-  for (const auto& topic : response.topics) {
-    for (const auto& partition : topic.partitions) {
-      status.Update(ChangeStatus(partition.error_code));
-      committed += partition.error_code == 0 ? 1 : 0;
-    }
-  }
-  if (committed == offsets.size() || (committed == 0 && !status.ok())) return status;
+  const Query<kafka::PartitionErrors> commit = [group, offsets](auto& to) {
+    return kafka::CommitOffsets(to, group, offsets);
+  };
+  SYNOD_ASSIGN_OR_RETURN(const auto errors, SendOnce(cluster, *metadata, details->coordinator, commit));
+  if (errors.empty()) return absl::OkStatus();
+  absl::Status status = ChangeStatus({errors.begin()->second});
+  const size_t committed = offsets.size() - std::min(errors.size(), offsets.size());
+  if (committed == 0) return status;
   return absl::DeadlineExceededError(
       absl::StrCat("only ", committed, " of ", offsets.size(), " offsets were reset; ", status.message()));
 }
@@ -169,11 +154,16 @@ absl::StatusOr<RecordPosition> Produce(Cluster& cluster, const std::string& topi
   request.acks = -1;
   request.timeout_ms = kChangeTimeoutMs;
   request.topic_data.push_back({topic, {{id, *batch}}});
+  // The request points into `batch`.
+  const Query<broker::protocol::ProduceResponse> produce = [request, batch](auto& to) {
+    return kafka::Call(to, request, 9);
+  };
   SYNOD_ASSIGN_OR_RETURN(const auto response,
-                         SendOnce(cluster, *found.metadata, found.topic->partitions.at(id).leader, request, 9, batch));
-  if (response.responses.empty() || response.responses[0].partition_responses.empty()) return EmptyResponse();
+                         SendOnce(cluster, *found.metadata, found.topic->partitions.at(id).leader, produce));
+  if (response.responses.empty() || response.responses[0].partition_responses.empty())
+    return absl::DeadlineExceededError("the broker sent an empty response");
   const auto& result = response.responses[0].partition_responses[0];
-  SYNOD_RETURN_IF_ERROR(ChangeStatus(result.error_code, result.error_message));
+  SYNOD_RETURN_IF_ERROR(ChangeStatus({result.error_code, result.error_message.value_or("")}));
   return RecordPosition{id, result.base_offset};
 }
 

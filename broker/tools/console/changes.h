@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,7 +15,7 @@
 
 namespace synod::console::topics {
 
-using SettingChanges = std::map<std::string, std::optional<std::string>>;  // nullopt: back to the default
+using kafka::SettingChanges;
 
 // -1 stands for the brokers' default.
 absl::Status CreateTopic(Cluster& cluster, const std::string& name, int32_t partitions, int16_t replication_factor,

@@ -130,9 +130,9 @@ std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name,
     details.end = OffsetsAt(*found.metadata, partitions, kLatest).offsets;
     const Time last_turn = Now() + kBrokerWait;
     for (const auto& [id, broker] : found.metadata->brokers) {
-      const Query<Settings> query = [name](KafkaConnection& to) { return DescribeTopicSettings(to, name); };
-      absl::StatusOr<Settings> settings = links_.Submit(broker.address, query).Take();
-      if (settings.ok()) details.settings.swap(*settings);
+      const Query<kafka::TopicSettings> query = [name](auto& to) { return kafka::DescribeTopicSettings(to, name); };
+      absl::StatusOr<kafka::TopicSettings> settings = links_.Submit(broker.address, query).Take();
+      if (settings.ok()) details.settings.swap(settings->settings);
       if (settings.ok() || Now() >= last_turn) break;
     }
     return details;

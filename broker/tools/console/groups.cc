@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <list>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -22,6 +23,8 @@ constexpr std::chrono::minutes kHistoryTime{15};
 constexpr int64_t kHistoryMs = std::chrono::milliseconds(kHistoryTime).count();
 constexpr int64_t kMinSampleGapMs = 1500;
 constexpr std::chrono::seconds kFullSampleInterval{10};
+
+constexpr size_t kMaxAssignedPartitions = 100'000;  // of all members in one response
 
 void AddAssigned(const GroupDescription& group, std::set<TopicPartition>* partitions) {
   for (const Member& member : group.members) partitions->insert(member.partitions.begin(), member.partitions.end());
@@ -50,11 +53,18 @@ absl::StatusOr<GroupSummaryMap> Summarize(KafkaConnection& coordinator, const st
   for (size_t first = 0; first < names.size() && Now() < deadline; first += kGroupsPerRequest) {
     const auto batch = std::span(names).subspan(first, std::min(kGroupsPerRequest, names.size() - first));
     std::map<std::string, std::set<TopicPartition>> assigned;
-    SYNOD_RETURN_IF_ERROR(DescribeGroups(coordinator, batch, [&](const auto& name, const GroupDescription& found) {
+    SYNOD_ASSIGN_OR_RETURN(auto described,
+                           kafka::DescribeGroups(coordinator, batch, kMaxResponseBytes, kMaxAssignedPartitions));
+    for (const auto& [name, found] : described) {
+      if (found.error_code != 0) continue;
       groups[name].members = found.members.size();
       AddAssigned(found, &assigned[name]);
-    }));
-    SYNOD_RETURN_IF_ERROR(FetchCommitted(coordinator, batch, [&](const auto& name, const Offsets& committed) {
+    }
+    described.clear();
+    SYNOD_ASSIGN_OR_RETURN(const auto fetched, kafka::FetchCommitted(coordinator, batch, kMaxResponseBytes));
+    for (const auto& [name, found] : fetched) {
+      if (found.error_code != 0) continue;
+      const Offsets& committed = found.offsets;
       GroupSummary& group = groups[name];
       std::set<TopicPartition> partitions = std::move(assigned[name]);
       for (const auto& [partition, offset] : committed) partitions.insert(partition);
@@ -63,23 +73,21 @@ absl::StatusOr<GroupSummaryMap> Summarize(KafkaConnection& coordinator, const st
       for (const TopicPartition& partition : partitions) {
         if (group.topics.size() < kMaxSummaryTopics) group.topics.insert(partition.topic);
       }
-    }));
+    }
   }
   return groups;
 }
 
 absl::StatusOr<GroupDetails> DescribeOne(KafkaConnection& coordinator, const std::string& name) {
+  SYNOD_ASSIGN_OR_RETURN(auto described,
+                         kafka::DescribeGroups(coordinator, {&name, 1}, kMaxResponseBytes, kMaxAssignedPartitions));
+  SYNOD_ASSIGN_OR_RETURN(auto fetched, kafka::FetchCommitted(coordinator, {&name, 1}, kMaxResponseBytes));
+  const auto answered = [&name](const auto& all) { return all.contains(name) && all.at(name).error_code == 0; };
+  if (!answered(described) || !answered(fetched))
+    return absl::AbortedError("it is loading the group, or no longer coordinates it");
   GroupDetails details;
-  int answers = 0;
-  SYNOD_RETURN_IF_ERROR(DescribeGroups(coordinator, {&name, 1}, [&](const auto&, GroupDescription found) {
-    details.description = std::move(found);
-    ++answers;
-  }));
-  SYNOD_RETURN_IF_ERROR(FetchCommitted(coordinator, {&name, 1}, [&](const auto&, Offsets committed) {
-    details.committed = std::move(committed);
-    ++answers;
-  }));
-  if (answers != 2) return absl::AbortedError("it is loading the group, or no longer coordinates it");
+  details.description = std::move(described[name]);
+  details.committed = std::move(fetched[name].offsets);
   return details;
 }
 

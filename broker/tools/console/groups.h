@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "broker/model/group_lag.h"
-#include "broker/tools/client/list_groups.h"
+#include "broker/tools/client/groups.h"
 #include "broker/tools/console/cluster.h"
 
 namespace synod::console::topics {

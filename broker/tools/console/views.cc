@@ -300,7 +300,7 @@ absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
     }
     members.push_back({{"id", member.id},
                        {"client_id", member.client_id},
-                       {"host", member.host},
+                       {"host", member.host.substr(member.host.starts_with('/') ? 1 : 0)},
                        {"partitions", std::move(assigned)}});
   }
   for (const auto& [partition, owner] : owners) {

@@ -5,6 +5,7 @@
 
 #include "broker/tools/cli/kafka_client.h"
 #include "broker/tools/cli/log_position.h"
+#include "tests/support/loopback_server.h"
 #include "tests/unit/coordinator/cli/cli_fixture.h"
 // Needs rdkafka.h before it.
 #include <librdkafka/rdkafka_mock.h>
@@ -173,6 +174,13 @@ TEST_F(KafkaCommandsTest, NobodyThereIsExitCodeThree) {
     EXPECT_EQ(Synod(line), 3) << words[0] << ": " << err_;
     EXPECT_THAT(err_, HasSubstr("127.0.0.1:1")) << words[0];
   }
+}
+
+TEST_F(KafkaCommandsTest, APausedOrAbsentBootstrapServerIsSkipped) {
+  const testing::LoopbackServer paused(&testing::LoopbackServer::Drain);
+  const std::string servers = "127.0.0.1:" + std::to_string(paused.port()) + ",127.0.0.1:1, PLAINTEXT://" + Brokers();
+  EXPECT_EQ(Synod({"--brokers", servers, "topic", "list"}), 0) << err_;
+  EXPECT_THAT(out_, HasSubstr("orders"));
 }
 
 TEST_F(KafkaCommandsTest, BrokersAreFoundInTheEnsemble) {

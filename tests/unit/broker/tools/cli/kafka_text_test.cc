@@ -80,7 +80,7 @@ TEST(ClientAddress, IsTheFirstListenerWithoutTls) {
 }
 
 // Broker 2 follows both partitions and is behind in one; nobody leads t/1.
-std::vector<KafkaTopic> Topics() { return {{"t", {{0, 1, {1, 2}, {1}}, {1, -1, {3, 2}, {3, 2}}}}}; }
+kafka::Topics Topics() { return {{"t", {"", {{0, {1, {1, 2}, {1}}}, {1, {-1, {3, 2}, {3, 2}}}}}}}; }
 
 TEST(ClusterText, CountsWhatIsNotWell) {
   const ReplicaCounts counts = CountReplicas(Topics());
@@ -107,10 +107,10 @@ TEST(ClusterText, ReadsTopicsWithPartitions) {
     EXPECT_FALSE(ParseTopicChoice(bad).ok()) << bad;
 }
 
-// librdkafka 2.0 sends all settings or none.
+// AlterConfigs replaces all of a topic's settings.
 TEST(ClusterText, AChangeKeepsTheTopicsOtherSettingsAndNoOnesElse) {
-  const std::vector<TopicSetting> present = {
-      {"a", "1", true, false}, {"b", "2", true, false}, {"c", "3", true, false}, {"d", "4", false, false}};
+  const kafka::Settings present = {
+      {"a", {"1", false, true}}, {"b", {"2", false, true}}, {"c", {"3", false, true}}, {"d", {"4", false, false}}};
   EXPECT_THAT(Changed(present, {{"a", "5"}, {"e", "6"}}, {"b"}),
               ElementsAre(Pair("a", "5"), Pair("c", "3"), Pair("e", "6")));
   EXPECT_THAT(*ParseSettings({"a=b=c", "d="}), ElementsAre(Pair("a", "b=c"), Pair("d", "")));

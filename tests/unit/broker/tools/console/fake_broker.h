@@ -1,4 +1,4 @@
-// A broker on loopback that knows only Metadata.
+// A broker on loopback that knows only ApiVersions and Metadata.
 #pragma once
 
 #include <atomic>
@@ -33,12 +33,19 @@ class FakeBroker {
       if (size.size() < protocol::kFrameSizeBytes) return;
       const std::string frame = Server::Receive(socket, static_cast<size_t>(protocol::FrameSize(size)));
       const auto header = protocol::ParseRequestHeader(frame);
+      std::string bytes;
+      if (header && header->api_key == static_cast<int16_t>(protocol::ApiKey::kApiVersions)) {
+        protocol::ApiVersionsResponse served;
+        served.api_keys = {{static_cast<int16_t>(protocol::ApiKey::kMetadata), 0, 12}};
+        protocol::AppendResponse(served, header->api_version, header->correlation_id, &bytes);
+        if (!Server::Send(socket, bytes)) return;
+        continue;
+      }
       if (!header || header->api_key != static_cast<int16_t>(protocol::ApiKey::kMetadata)) return;
       ++requests_;
       if (frozen_) return Server::Drain(socket);
       protocol::MetadataResponse response;
       response.topics.emplace_back().name = "orders";
-      std::string bytes;
       protocol::AppendResponse(response, header->api_version, header->correlation_id, &bytes);
       if (!Server::Send(socket, bytes)) return;
     }

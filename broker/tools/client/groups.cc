@@ -1,0 +1,113 @@
+#include "broker/tools/client/groups.h"
+
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "broker/model/error_code.h"
+#include "broker/protocol/consumer_assignment.h"
+#include "broker/tools/client/call.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::kafka {
+namespace {
+
+// The versions of OffsetFetch before 8 have the same fields outside of a list of groups.
+template <typename Group>
+Committed CommittedOf(const Group& group) {
+  Committed committed{group.error_code, {}, {}};
+  for (const auto& topic : group.topics) {
+    for (const auto& p : topic.partitions) {
+      const broker::TopicPartition partition{topic.name, p.partition_index};
+      if (p.error_code != 0) committed.errors[partition] = p.error_code;
+      if (p.error_code == 0 && p.committed_offset >= 0) committed.offsets[partition] = p.committed_offset;
+    }
+  }
+  return committed;
+}
+
+}  // namespace
+
+absl::StatusOr<Coordinator> FindCoordinator(KafkaConnection& connection, CoordinatorType type, const std::string& key) {
+  broker::protocol::FindCoordinatorRequest request;
+  request.key = key;
+  request.key_type = static_cast<int8_t>(type);
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, request, {1, 3}));
+  return Coordinator{response.error_code, response.node_id};
+}
+
+absl::StatusOr<ListedGroups> ListGroups(KafkaConnection& connection) {
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, broker::protocol::ListGroupsRequest(), {0, 5}));
+  if (response.error_code != 0)
+    return absl::AbortedError(
+        absl::StrCat("cannot list its groups now (error code ", response.error_code, "); try again"));
+  ListedGroups groups;
+  for (const auto& group : response.groups) {
+    groups[group.group_id] = {group.group_state, group.protocol_type,
+                              group.group_type.empty() ? kClassicProtocol : absl::AsciiStrToLower(group.group_type)};
+  }
+  return groups;
+}
+
+absl::StatusOr<std::map<std::string, GroupDescription>> DescribeGroups(KafkaConnection& coordinator,
+                                                                       std::span<const std::string> groups,
+                                                                       size_t max_bytes, size_t max_partitions) {
+  broker::protocol::DescribeGroupsRequest request;
+  request.groups.assign(groups.begin(), groups.end());
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(coordinator, request, {0, 5}, max_bytes));
+  std::map<std::string, GroupDescription> found;
+  for (const auto& described : response.groups) {
+    GroupDescription& group = found[described.group_id] = {
+        described.error_code, described.group_state, described.protocol_data, described.protocol_type, {}};
+    for (const auto& m : described.members) {
+      Member member{m.member_id, m.client_id, m.client_host, {}};
+      if (group.type == kConsumerGroupType)
+        member.partitions = broker::protocol::ReadConsumerAssignment(m.member_assignment, max_partitions);
+      max_partitions -= member.partitions.size();
+      group.members.push_back(std::move(member));
+    }
+  }
+  return found;
+}
+
+absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection& coordinator,
+                                                                std::span<const std::string> groups, size_t max_bytes) {
+  constexpr int16_t kManyGroups = 8;
+  broker::protocol::OffsetFetchRequest request;
+  for (const std::string& group : groups) request.groups.emplace_back().group_id = group;
+  const bool single = groups.size() == 1;
+  if (single) request.group_id = groups[0];
+  SYNOD_ASSIGN_OR_RETURN(const auto response,
+                         CallNewest(coordinator, request, {single ? int16_t{2} : kManyGroups, kManyGroups}, max_bytes));
+  std::map<std::string, Committed> found;
+  for (const auto& group : response.groups) found[group.group_id] = CommittedOf(group);
+  if (single && found.empty()) found[groups[0]] = CommittedOf(response);
+  return found;
+}
+
+absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, const std::string& group,
+                                              const Offsets& offsets) {
+  broker::protocol::OffsetCommitRequest request;
+  request.group_id = group;
+  PartitionErrors errors;
+  for (const auto& [partition, offset] : offsets) {
+    if (request.topics.empty() || request.topics.back().name != partition.topic)
+      request.topics.push_back({partition.topic, {}});
+    request.topics.back().partitions.push_back({partition.partition, offset, -1, -1, ""});
+    errors[partition] = Code(broker::ErrorCode::kUnknownServerError);  // unless the response names it
+  }
+  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(coordinator, request, {2, 8}));
+  for (const auto& topic : response.topics) {
+    for (const auto& p : topic.partitions) errors[{topic.name, p.partition_index}] = p.error_code;
+  }
+  std::erase_if(errors, [](const auto& entry) { return entry.second == 0; });
+  return errors;
+}
+
+absl::StatusOr<Outcome> DeleteGroup(KafkaConnection& coordinator, const std::string& group) {
+  SYNOD_ASSIGN_OR_RETURN(const auto response,
+                         CallNewest(coordinator, broker::protocol::DeleteGroupsRequest{{group}}, {0, 2}));
+  return OnlyOutcome(response.results);
+}
+
+}  // namespace synod::kafka
