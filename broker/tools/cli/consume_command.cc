@@ -296,6 +296,10 @@ int Consume(Environment& env, ConsumeOptions o) {
   const auto consumer = KafkaClient::Create(RD_KAFKA_CONSUMER, *access.brokers, std::move(options));
   if (!consumer.ok()) return env.UsageError(std::string(consumer.status().message()));
   KafkaClient& client = **consumer;
+  // Until librdkafka has had metadata, it may look for the leaders of assigned partitions only after a second.
+  const rd_kafka_metadata_t* metadata = nullptr;
+  if (rd_kafka_metadata(client.handle(), 0, nullptr, &metadata, 1000) == RD_KAFKA_RESP_ERR_NO_ERROR)
+    rd_kafka_metadata_destroy(metadata);
   int code = member ? Subscribe(env, o, client) : Assign(env, o, *access.brokers, client, *topic, *from);
   if (code == kExitOk) code = Reader(env, o, client).Run();
   Leave(env, o, client);
