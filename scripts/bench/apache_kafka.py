@@ -5,10 +5,12 @@ import os
 import shutil
 import subprocess
 import uuid
+from typing import Any
 
 import ensembles
 from machine import BenchError
 
+ENSEMBLES: Any = ensembles  # it has no type annotations
 # The heap and the collector of kafka-server-start.sh.
 JAVA = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35"]
 
@@ -30,8 +32,7 @@ class ApacheKafka:
         cluster_id = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
         for node in self._nodes:
             os.makedirs(self._path(node, ""))
-            with open(self._path(node, "server.properties"), "w", encoding="utf-8") as file:
-                file.writelines(f"{key}={value}\n" for key, value in self._settings(node).items())
+            ENSEMBLES.write_config(self._path(node, "server.properties"), self._settings(node))
             command = [*self._java, "kafka.tools.StorageTool", "format", f"--cluster-id={cluster_id}",
                        "--config", self._path(node, "server.properties")]
             done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -41,9 +42,8 @@ class ApacheKafka:
     def start_fresh(self) -> None:
         """Starts the prepared nodes, and does not wait for them."""
         for node in self._nodes:
-            with open(self._path(node, "log"), "ab") as log:
-                self._processes[node] = subprocess.Popen([*self._java, "kafka.Kafka", self._path(node, "server.properties")], stdout=log,
-                                                         stderr=log, stdin=subprocess.DEVNULL, preexec_fn=ensembles.die_with_parent)
+            command = [*self._java, "kafka.Kafka", self._path(node, "server.properties")]
+            self._processes[node] = ENSEMBLES.launch(self._path(node, ""), command)
 
     def stop(self) -> None:
         for process in self._processes.values():

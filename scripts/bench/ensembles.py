@@ -11,8 +11,12 @@ import time
 
 from machine import BenchError
 
-SERVERS = 3
 TESTS = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))), "tests")
+sys.path.append(os.path.dirname(TESTS))
+from tests.harness import registries
+from tests.harness.servers import Process, mode_of, write_config, write_myid
+
+SERVERS = 3
 
 
 def die_with_parent():
@@ -20,10 +24,13 @@ def die_with_parent():
     ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
 
 
+def launch(directory, command, **options):
+    """Starts a server that appends its output to the file `log` in `directory`."""
+    return Process(command[0], directory).launch(command, preexec_fn=die_with_parent, **options).process
+
+
 def maven_class_path(project, name, binaries, *properties):
     """Fetches what a Maven project below tests/ needs into the build tree of `binaries`, as the tests do."""
-    sys.path.append(os.path.dirname(TESTS))
-    from tests.harness import registries
     try:
         return registries.java_class_path(os.path.join(TESTS, project), os.path.join(os.path.dirname(binaries), "tests", "interop", name), *properties)
     except (registries.EnsembleError, registries.Unavailable) as error:
@@ -73,22 +80,15 @@ class Ensemble:
     def server_directory(self, i):
         return os.path.join(self.directory, f"server-{i + 1}")
 
-    def write_myid(self, i):
-        data = os.path.join(self.server_directory(i), "data")
-        os.makedirs(data)
-        with open(os.path.join(data, "myid"), "w") as f:
-            f.write(f"{i + 1}\n")
-
     def write_configs(self):
         for i in range(SERVERS):
             directory = self.server_directory(i)
-            self.write_myid(i)
+            write_myid(f"{directory}/data", i + 1)
             keys = ["tickTime=2000", "initLimit=10", "syncLimit=5", f"dataDir={directory}/data", f"{self.client_port_key}={self.ports[i]}",
                     "maxClientCnxns=0", "4lw.commands.whitelist=*"]
             keys += self.own_keys(i) + self.extra_keys
             keys += [f"server.{k + 1}=127.0.0.1:{self.base + 11 + k}:{self.base + 21 + k}" for k in range(SERVERS)]
-            with open(os.path.join(directory, "zoo.cfg"), "w") as f:
-                f.write("\n".join(keys) + "\n")
+            write_config(f"{directory}/zoo.cfg", {}, keys)
 
     def start_fresh(self):
         """All servers, on empty directories."""
@@ -101,9 +101,7 @@ class Ensemble:
 
     def start(self, i):
         directory = self.server_directory(i)
-        with open(os.path.join(directory, "log"), "ab") as log:
-            self.processes[i] = subprocess.Popen(self.command(os.path.join(directory, "zoo.cfg")), stdin=subprocess.DEVNULL, stdout=log,
-                                                 stderr=log, cwd=directory, preexec_fn=die_with_parent)
+        self.processes[i] = launch(directory, self.command(f"{directory}/zoo.cfg"), cwd=directory)
 
     def roles(self):
         found = []
@@ -141,7 +139,7 @@ class Ensemble:
         """Empties the data directory of a stopped server, except for myid."""
         data = os.path.join(self.server_directory(i), "data")
         shutil.rmtree(data)
-        self.write_myid(i)
+        write_myid(data, i + 1)
 
     def kill(self, i):
         self.processes[i].kill()

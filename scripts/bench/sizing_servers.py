@@ -67,16 +67,13 @@ class Servers:
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
         shutil.rmtree(place.directory, ignore_errors=True)
         for i in self.all:
-            os.makedirs(self._path(i, "data"))
-            with open(self._path(i, "data/myid"), "w") as file:
-                print(i + 1, file=file)
+            ENSEMBLES.write_myid(self._path(i, "data"), i + 1)
             lines = [f"dataDir={self._path(i, 'data')}", f"clientPort={self.ports[i]}", f"grpcPort={place.base_port + 20 + i}",
                      "tickTime=2000", f"admin.serverPort={place.base_port + 30 + i}", "maxClientCnxns=0", *keys]
             for k, port in enumerate(self._peer_ports):
                 role = "participant" if k < voters else "observer"
                 lines.append(f"server.{k + 1}=127.0.0.1:{port if k == i else route(i, k, port)}:1:{role}")
-            with open(self._path(i, "zoo.cfg"), "w") as file:
-                print(*lines, sep="\n", file=file)
+            ENSEMBLES.write_config(self._path(i, "zoo.cfg"), {}, lines)
 
     def __enter__(self) -> "Servers":
         for i in self.all:
@@ -101,10 +98,8 @@ class Servers:
         return os.path.join(self.place.directory, f"server-{i + 1}", name)
 
     def start(self, i: int) -> None:
-        with open(self._path(i, "log"), "ab") as log:
-            command = [os.path.join(self.place.binaries, "synod-coordinator"), self._path(i, "zoo.cfg")]
-            self._processes[i] = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                                  preexec_fn=ensembles.die_with_parent)
+        command = [os.path.join(self.place.binaries, "synod-coordinator"), self._path(i, "zoo.cfg")]
+        self._processes[i] = ENSEMBLES.launch(self._path(i, ""), command)
 
     def signal(self, i: int, number: int) -> None:
         self._processes[i].send_signal(number)
@@ -118,7 +113,7 @@ class Servers:
         roles: list[str] = []
 
         def settled() -> bool:
-            roles[:] = ["".join(re.findall(r"Mode: (\w+)", ENSEMBLES.ask(port, "srvr"))) for port in self.ports]
+            roles[:] = [ENSEMBLES.mode_of(port, 1) or "" for port in self.ports]
             return sorted(roles) == ["follower"] * (self.voters - 1) + ["leader"] + ["observer"] * (len(roles) - self.voters)
 
         wait_until(settled, f"a leader and its followers; see {self.place.directory}/server-*/log")
