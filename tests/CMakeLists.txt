@@ -38,6 +38,9 @@ synod_test_library(sim_disk SOURCES support/sim_file.cc support/memory_snapshot_
 synod_test_library(broker_test_support SOURCES support/memory_ensemble.cc support/memory_tree.cc support/state_judge.cc
   DEPS sim_disk broker_cluster coordinator_storage_files OPTIMIZED)
 
+# Brokers that replicate to each other, for the tests of replication and of the handlers of records.
+synod_test_library(replica_cluster SOURCES support/replica_cluster.cc DEPS broker_handlers broker_test_support GTest::gtest)
+
 # The unit tests of every library run in release. Those of these libraries, which start threads or are called from several, also run
 # with both sanitizers, where searches get a tenth of their seeds; tests/lint checks the list.
 set(tsan_libraries base tls client recipes process storage_files net auth audit http storage transport zkobserver broker_disk
@@ -45,12 +48,12 @@ set(tsan_libraries base tls client recipes process storage_files net auth audit 
 # The same in `--long` only: for their tests, the tree would have to hold half of the product or more.
 set(tsan_long_libraries frontdoor_grpc frontdoor_admin broker_tools_console server cli broker_coordination broker_server)
 # CI repeats these with the address and undefined-behaviour sanitizers: they pass buffers between a broker's sockets, threads and disks.
-set(lifetimes_libraries net broker_log broker_disk broker_frontdoor broker_peers)
+set(lifetimes_libraries net broker_compression broker_log broker_disk broker_frontdoor broker_peers)
 # `--asan` adds these, and `--long` all others. The sanitized simulators and fuzzers run most of their code.
-set(asan_libraries ${lifetimes_libraries} ${tsan_libraries} frontdoor_grpc frontdoor_admin broker_tools_console broker_node)
+set(asan_libraries ${lifetimes_libraries} ${tsan_libraries} frontdoor_grpc frontdoor_admin broker_tools_console broker_transaction broker_node)
 # These take more than a few seconds, so the runner remembers their passes. The others always run.
 set(slow_libraries consensus tree statemachine storage service server cli client recipes frontdoor_grpc frontdoor_zookeeper broker_log
-  broker_handlers broker_controller broker_coordination broker_server)
+  broker_replication broker_handlers broker_controller broker_coordination broker_server)
 
 # Slow tests that CI does not repeat under a sanitizer (`--long` does). The address sanitizer still sees the first of the histories. Those
 # of the second list are slow for their size, not for their threads.
@@ -68,7 +71,9 @@ set(storage_options DEPS sim_disk)
 set(server_options DEPS coordinator_client PROGRAMS synod-coordinator)
 set(cli_options DEPS broker_tools_cli)
 set(broker_cluster_options INPUTS docs/topics.md)
-set(broker_handlers_options DEPS broker_handlers_admin)
+set(broker_replication_options DEPS replica_cluster broker_handlers_admin)
+set(broker_transaction_options DEPS broker_node)
+set(broker_handlers_options DEPS replica_cluster broker_handlers_admin)
 set(broker_node_options INPUTS docs/compatibility.md)
 set(broker_protocol_options INPUTS broker/protocol/messages.txt tests/unit/broker/protocol/recorded)
 set(broker_coordination_options DEPS coordinator_server)

@@ -146,7 +146,7 @@ def ask_test(builder, objects, mutant):
     """The first test of the mutant's own folder that fails, or None."""
     name = builder.test_of(mutant.file)
     if mutant.name.startswith("transactions:"):
-        name = builder.test_of("broker/node/node.cc")  # their scenarios need whole brokers
+        name = builder.test_of("broker/transaction/coordinator.cc")  # those scenarios cover the participants too
     try:
         said = subprocess.run([builder.link(objects, name), "--gtest_fail_fast"], capture_output=True, text=True, errors="replace", check=False,
                               timeout=PATIENCE, cwd=builder.build)

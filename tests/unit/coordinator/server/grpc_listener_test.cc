@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "coordinator/server/grpc_connections.h"
+#include "tests/unit/coordinator/server/config/parsed_config.h"
 #include "tests/unit/coordinator/server/ensemble.h"
-#include "tests/unit/coordinator/server/parsed_config.h"
 
 namespace synod::server {
 namespace {

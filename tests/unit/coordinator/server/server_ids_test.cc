@@ -5,8 +5,8 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/server/offline/verify.h"
 #include "coordinator/server/own_name.h"
+#include "tests/unit/coordinator/server/config/parsed_config.h"
 #include "tests/unit/coordinator/server/ensemble.h"
-#include "tests/unit/coordinator/server/parsed_config.h"
 
 namespace synod::server {
 namespace {
