@@ -158,6 +158,12 @@ void Replicas::UpdateTopic(const std::string& name) {
   hosted_.UpdateSettings(name);
   if (auto hosted = hosted_.topics().find(name); hosted != hosted_.topics().end())
     partitions = std::max(partitions, hosted->second.partitions.size());
+  // No reopened directory brings a broken replica up again, and its topic may be gone.
+  const auto& offline = offline_.all();
+  for (auto it = offline.lower_bound({name, 0}); it != offline.end() && it->first.topic == name; ++it) {
+    if (offline_.LastClosed(it->first, it->second).broken)
+      partitions = std::max(partitions, static_cast<size_t>(it->first.partition) + 1);
+  }
   for (size_t i = 0; i < partitions; ++i) Update({name, static_cast<int32_t>(i)});
 }
 
