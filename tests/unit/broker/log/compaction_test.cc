@@ -24,7 +24,7 @@ struct Found {
   bool operator==(const Found&) const = default;
 };
 
-class CompactionTest : public testing::Test {
+class CompactionTest : public ::testing::Test {
  protected:
   CompactionTest() {
     harness_->settings.compact = true;
@@ -452,7 +452,7 @@ TEST_F(CompactionTest, BatchesWhoseRecordsAreNumberedWronglyStayAndTakeNothingAl
   harness_->log->SetSettings(harness_->settings);
   ASSERT_TRUE(Compact());
   EXPECT_LT(harness_->log->size_bytes(), 2000);
-  EXPECT_THAT(harness_->Ranges(0), testing::IsSupersetOf({"0-0", "1-1", "2-2"}));
+  EXPECT_THAT(harness_->Ranges(0), ::testing::IsSupersetOf({"0-0", "1-1", "2-2"}));
   EXPECT_EQ(harness_->log->damaged_from(), -1);
 }
 

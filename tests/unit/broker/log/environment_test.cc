@@ -14,7 +14,7 @@
 namespace synod::broker::log {
 namespace {
 
-class EnvironmentTest : public testing::Test {
+class EnvironmentTest : public ::testing::Test {
  protected:
   EnvironmentTest() {
     h_.settings.segment_bytes = 1000;
@@ -107,7 +107,7 @@ TEST_F(EnvironmentTest, APartlyWrittenBatchDoesNotCostTheSegmentsAfterIt) {
   ASSERT_TRUE(work.ok());
   h_.Crash(1, sim::CrashKind::kKeepAll);  // before the checkpoint has its name
   h_.Open();
-  EXPECT_THAT(h_.Ranges(0), testing::ElementsAre("0-0", "1-1"));
+  EXPECT_THAT(h_.Ranges(0), ::testing::ElementsAre("0-0", "1-1"));
 }
 
 TEST_F(EnvironmentTest, AppendsStopAtTheReserveAndResumeWhenRetentionHasFreedSpace) {
@@ -115,7 +115,7 @@ TEST_F(EnvironmentTest, AppendsStopAtTheReserveAndResumeWhenRetentionHasFreedSpa
   h_.Append(MakeBatch(1, "v", kNow, From(7, 0, 0)));
   absl::Status status;
   while ((status = TryAppend()).ok()) h_.Sync();
-  EXPECT_THAT(std::string(status.message()), testing::HasSubstr("disk is full"));
+  EXPECT_THAT(std::string(status.message()), ::testing::HasSubstr("disk is full"));
   EXPECT_TRUE(IsShortage(status));
   EXPECT_TRUE(files_->space()->full());
   EXPECT_EQ(files_->space()->refused_appends(), 1u);

@@ -24,14 +24,14 @@ class Model {
   }
 
   void Run() {
-    for (int life = 0; life < 6 && !testing::Test::HasFailure(); ++life) {
+    for (int life = 0; life < 6 && !::testing::Test::HasFailure(); ++life) {
       if (random_.OneIn(3)) {
         h_.disk.StopAfterSyncs(random_.Below(30));
       } else {
         h_.disk.StopAfterWrites(random_.Below(120));
       }
       Live(150);
-      if (testing::Test::HasFailure()) return;
+      if (::testing::Test::HasFailure()) return;
       h_.log.reset();
       h_.disk.Crash(&random_);
       Reopen();
@@ -41,11 +41,11 @@ class Model {
   // Space or descriptors run out at random. Returns how many calls were refused.
   int RunWithShortages() {
     shortages_ = true;
-    for (int life = 0; life < 4 && !testing::Test::HasFailure(); ++life) {
+    for (int life = 0; life < 4 && !::testing::Test::HasFailure(); ++life) {
       Live(static_cast<int>(random_.Between(1, 100)));
       h_.log.reset();
       h_.disk.Crash(&random_);
-      if (!testing::Test::HasFailure()) Reopen();
+      if (!::testing::Test::HasFailure()) Reopen();
     }
     return refused_;
   }
@@ -254,7 +254,7 @@ TEST(LogCrash, B12AShortageAtAnyCallLeavesTheLogIntact) {
 
 // Every write and every sync of some histories, one after the other, fails or is the last. Then the power goes, at once
 // or after another start.
-class EveryCall : public testing::TestWithParam<uint64_t> {
+class EveryCall : public ::testing::TestWithParam<uint64_t> {
  protected:
   static constexpr int kSteps = 60;
   enum class Event { kDeath, kIoError, kDiskFull };
@@ -268,8 +268,8 @@ class EveryCall : public testing::TestWithParam<uint64_t> {
     }
   }
   static void Try(Event event, bool sync, uint64_t call, sim::CrashKind power, bool restart) {
-    SCOPED_TRACE(testing::Message() << (sync ? "sync " : "write ") << call << ", event " << static_cast<int>(event)
-                                    << ", power cut " << static_cast<int>(power) << ", restart " << restart);
+    SCOPED_TRACE(::testing::Message() << (sync ? "sync " : "write ") << call << ", event " << static_cast<int>(event)
+                                      << ", power cut " << static_cast<int>(power) << ", restart " << restart);
     Model model(GetParam());
     LogHarness& h = model.harness();
     Arm(&h.disk, event, sync, call);
@@ -313,7 +313,7 @@ TEST_P(EveryCall, MayFailOrBeTheLastAndNothingSyncedIsLost) {  // D3, D4, D5, D1
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Histories, EveryCall, testing::Range<uint64_t>(1, 1 + SearchShare(8)));
+INSTANTIATE_TEST_SUITE_P(Histories, EveryCall, ::testing::Range<uint64_t>(1, 1 + SearchShare(8)));
 
 TEST(LogCrash, TornTailIsCutAtTheLastGoodBatch) {
   LogHarness h;

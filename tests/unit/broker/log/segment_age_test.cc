@@ -12,7 +12,7 @@ namespace {
 enum class Restart { kNone, kClean, kCrash };
 
 // The second parameter: the first batch has a timestamp.
-class SegmentAge : public testing::TestWithParam<std::tuple<Restart, bool>> {
+class SegmentAge : public ::testing::TestWithParam<std::tuple<Restart, bool>> {
  protected:
   void Write(bool timestamp) {
     const std::string batch = MakeBatch(1, "v", h_.now);
@@ -59,8 +59,8 @@ TEST_P(SegmentAge, OfBatchesWithTimestampsDoesNotDependOnTheWrite) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Restarts, SegmentAge,
-                         testing::Combine(testing::Values(Restart::kNone, Restart::kClean, Restart::kCrash),
-                                          testing::Bool()));
+                         ::testing::Combine(::testing::Values(Restart::kNone, Restart::kClean, Restart::kCrash),
+                                            ::testing::Bool()));
 
 }  // namespace
 }  // namespace synod::broker::log

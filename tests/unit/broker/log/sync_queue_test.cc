@@ -37,7 +37,7 @@ class HeldRunner : public storage::SyncRunner {
   std::deque<Job> jobs_;
 };
 
-class SyncQueueTest : public testing::Test {
+class SyncQueueTest : public ::testing::Test {
  protected:
   SyncQueueTest() : queue_(&runner_, &files_, &loop_, [this](absl::Status status) { fatal_ = std::move(status); }) {
     for (int i = 0; i < 8; ++i) {
@@ -77,11 +77,11 @@ TEST_F(SyncQueueTest, B6WhatComesToALogWhileItIsSyncedIsServedTogetherByTheNext)
   ASSERT_TRUE(runner_.Work().ok());
   EXPECT_EQ(logs_[0]->synced_offset(), 0);
   runner_.Done();
-  EXPECT_THAT(told_, testing::ElementsAre(0));
+  EXPECT_THAT(told_, ::testing::ElementsAre(0));
   EXPECT_EQ(logs_[0]->synced_offset(), 1);  // the others came later
   ASSERT_TRUE(runner_.Work().ok());
   runner_.Done();
-  EXPECT_THAT(told_, testing::ElementsAre(0, 0, 0));
+  EXPECT_THAT(told_, ::testing::ElementsAre(0, 0, 0));
   EXPECT_EQ(logs_[0]->synced_offset(), 3);
   EXPECT_EQ(queue_.rounds(), 2u);
   Sync(0);  // has nothing new
@@ -100,7 +100,7 @@ TEST_F(SyncQueueTest, LogsDoNotWaitForEachOtherUnlessManyAsk) {
   ASSERT_EQ(runner_.running(), 2u);
   ASSERT_TRUE(runner_.Work().ok());
   runner_.Done();
-  EXPECT_THAT(told_, testing::ElementsAre(0));
+  EXPECT_THAT(told_, ::testing::ElementsAre(0));
   EXPECT_EQ(logs_[1]->synced_offset(), 0);
   // The six that wait share the rounds.
   for (int round = 0; round < 4; ++round) {
@@ -108,7 +108,7 @@ TEST_F(SyncQueueTest, LogsDoNotWaitForEachOtherUnlessManyAsk) {
     ASSERT_TRUE(runner_.Work().ok());
     runner_.Done();
   }
-  EXPECT_THAT(told_, testing::ElementsAre(0, 1, 2, 3, 4, 5, 6, 7));
+  EXPECT_THAT(told_, ::testing::ElementsAre(0, 1, 2, 3, 4, 5, 6, 7));
   EXPECT_EQ(runner_.running(), 0u);
 }
 
@@ -126,7 +126,7 @@ TEST_F(SyncQueueTest, WhoeverIsToldMayForgetLogsThatAreToldAfterIt) {
     ASSERT_TRUE(runner_.Work().ok());
     runner_.Done();
   }
-  EXPECT_THAT(told_, testing::ElementsAre(0, 1, 2));
+  EXPECT_THAT(told_, ::testing::ElementsAre(0, 1, 2));
 }
 
 TEST_F(SyncQueueTest, TruncationMakesASyncInFlightVoid) {
@@ -163,7 +163,7 @@ TEST_F(SyncQueueTest, ForgottenLogsAreToldNothing) {
     ASSERT_TRUE(runner_.Work().ok());
     runner_.Done();
   }
-  EXPECT_THAT(told_, testing::ElementsAre(3));
+  EXPECT_THAT(told_, ::testing::ElementsAre(3));
   Append(4);
   Sync(4);
   EXPECT_EQ(runner_.running(), 1u);
@@ -184,7 +184,7 @@ TEST_F(SyncQueueTest, Kafka19571ALogThatIsDeletedWhileItIsSyncedHarmsNobody) {
   Sync(1);
   ASSERT_TRUE(runner_.Work().ok());
   runner_.Done();
-  EXPECT_THAT(told_, testing::ElementsAre(1));
+  EXPECT_THAT(told_, ::testing::ElementsAre(1));
 }
 
 TEST_F(SyncQueueTest, D12AfterAFailedSyncNothingCounts) {
@@ -195,7 +195,7 @@ TEST_F(SyncQueueTest, D12AfterAFailedSyncNothingCounts) {
   runner_.Done();
   EXPECT_FALSE(fatal_.ok());
   EXPECT_EQ(logs_[0]->synced_offset(), 0);
-  EXPECT_THAT(told_, testing::IsEmpty());
+  EXPECT_THAT(told_, ::testing::IsEmpty());
   Append(1);
   Sync(1);
   EXPECT_EQ(runner_.running(), 0u);
@@ -211,7 +211,7 @@ TEST_F(SyncQueueTest, B12ASyncWaitsForDescriptors) {
     ASSERT_TRUE(runner_.Work().ok());
     runner_.Done();
   }
-  EXPECT_THAT(told_, testing::IsEmpty());
+  EXPECT_THAT(told_, ::testing::IsEmpty());
   EXPECT_EQ(logs_[0]->synced_offset(), 0);
   disk_.ClearFaults();
   ASSERT_TRUE(loop_.RunUntil([this] { return runner_.running() == 2; }));
@@ -219,7 +219,7 @@ TEST_F(SyncQueueTest, B12ASyncWaitsForDescriptors) {
     ASSERT_TRUE(runner_.Work().ok());
     runner_.Done();
   }
-  EXPECT_THAT(told_, testing::ElementsAre(0, 1));
+  EXPECT_THAT(told_, ::testing::ElementsAre(0, 1));
   EXPECT_TRUE(fatal_.ok()) << fatal_;
   Random random(1);
   disk_.Crash(&random, sim::CrashKind::kLoseAll);

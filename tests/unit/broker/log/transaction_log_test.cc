@@ -20,7 +20,7 @@ using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::Pair;
 
-struct TransactionLogTest : testing::Test, TransactionHarness {
+struct TransactionLogTest : ::testing::Test, TransactionHarness {
   TransactionLogTest() {
     settings.segment_bytes = 400;  // five batches
     Open();
@@ -96,7 +96,7 @@ TEST_F(TransactionLogTest, T10ATruncatedMarkerReopensItsTransactionForTheNextLea
   }
   Send(1);
   Commit(1);
-  EXPECT_THAT(Consume(), testing::IsSupersetOf({21, 32}));
+  EXPECT_THAT(Consume(), ::testing::IsSupersetOf({21, 32}));
 }
 
 TEST_F(TransactionLogTest, T10TruncationReopensTheTransactionOfAnExpiredProducer) {
@@ -195,7 +195,7 @@ TEST_F(TransactionLogTest, OlderReleasesCanReadTheDirectoryUntilItsFirstTransact
 // ---- the aborted index ----
 
 // Producer 1's transaction spans two blocks of producer 2's aborts. Only the record at kEnd is visible.
-struct AbortedIndexTest : testing::Test, TransactionHarness {
+struct AbortedIndexTest : ::testing::Test, TransactionHarness {
   static constexpr int64_t kEnd = 4 * AbortedIndex::kBlockEntries + 2;
   AbortedIndexTest() {
     settings.segment_bytes = 100'000;
@@ -280,7 +280,7 @@ struct CompactedTransactions : TransactionHarness {
     return offsets;
   }
 };
-struct TransactionCompactionTest : testing::Test, CompactedTransactions {};
+struct TransactionCompactionTest : ::testing::Test, CompactedTransactions {};
 
 // Redpanda 7143 and 10671.
 TEST_F(TransactionCompactionTest, T2RightAfterARestartAbortedAndOpenRecordsSupersedeNothing) {

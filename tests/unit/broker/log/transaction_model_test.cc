@@ -27,7 +27,7 @@ class TransactionModel {
         model.Step();
         model.h_.log->CheckInvariants();
         model.Check();
-        ASSERT_FALSE(testing::Test::HasFailure()) << "seed " << seeds[cleanup] << ", step " << step;
+        ASSERT_FALSE(::testing::Test::HasFailure()) << "seed " << seeds[cleanup] << ", step " << step;
       }
       cleaned += model.h_.log->start_offset() > 0 || model.h_.log->purged_offset() > 0 ? 1 : 0;
     }

@@ -9,7 +9,7 @@ namespace synod::broker::log {
 namespace {
 
 // The parameter: how many of the batches, from the first on, have no max_timestamp.
-class UntimedLookup : public testing::TestWithParam<int> {};
+class UntimedLookup : public ::testing::TestWithParam<int> {};
 
 TEST_P(UntimedLookup, FindsEveryRecord) {
   constexpr int kBatches = 40;
@@ -33,7 +33,7 @@ TEST_P(UntimedLookup, FindsEveryRecord) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(UpgradedAfter, UntimedLookup, testing::Values(0, 1, 7, 10, 25, 40));
+INSTANTIATE_TEST_SUITE_P(UpgradedAfter, UntimedLookup, ::testing::Values(0, 1, 7, 10, 25, 40));
 
 }  // namespace
 }  // namespace synod::broker::log
