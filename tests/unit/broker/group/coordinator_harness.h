@@ -63,7 +63,9 @@ class CoordinatorHarness {
   void Kill(int32_t id) { brokers.erase(id); }
 
   void CheckInvariants() const {
-    for (const auto& [id, broker] : brokers) broker->groups->CheckInvariants();
+    for (const auto& [id, broker] : brokers) {
+      if (broker->groups != nullptr) broker->groups->CheckInvariants();
+    }
   }
   void RunUntil(const std::function<bool()>& done) {
     loop.RunUntil([&] {
