@@ -9,7 +9,11 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/brokers/
 list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
 synod_test_library(broker_sim SOURCES ${sources} OPTIMIZED DEPS sim broker_node broker_frontdoor broker_coordination broker_test_support)
 
-synod_test_program(synod-sim SOURCES main.cc DEPS sim broker_sim)
+# The linker takes each template from the first object that has it. Unoptimized, main.cc would supply std::string to the whole
+# simulator, which then takes a third longer. CLI11 throws, so OPTIMIZED is not possible.
+add_executable(synod-sim main.cc)
+target_link_libraries(synod-sim PRIVATE sim broker_sim synod_flags $<TARGET_NAME_IF_EXISTS:tsan_handoffs>)
+synod_use_profile(synod-sim throwing)
 # Sanitized, a seed costs some ten times as much: fewer of them find the same kinds of fault there.
 if(SYNOD_SANITIZER)
   set(ensemble_seeds ENVIRONMENT SYNOD_SIM_SEEDS=100 SHARE SYNOD_SIM_SEEDS=20 SYNOD_SEARCH_PERCENT=10 GTEST_FILTER=-${not_repeated})
