@@ -4,6 +4,7 @@ project(synod VERSION 0.4.0 LANGUAGES CXX)
 # A project that includes this one (FetchContent, add_subdirectory) gets the client library alone.
 option(SYNOD_BUILD_PROGRAMS "Build synod-coordinator, synod-broker and synod, not only the client library" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_BUILD_TESTS "Build the tests and benchmarks; needs SYNOD_BUILD_PROGRAMS" ${SYNOD_BUILD_PROGRAMS})
+option(SYNOD_LTO "Link-time optimization of the coordinator's request path (g++, release only)" ON)
 set(SYNOD_SANITIZER "" CACHE STRING "Empty, address (with undefined behaviour) or thread")
 
 set(CMAKE_CXX_STANDARD 20)

@@ -2,7 +2,7 @@
 #   optimized  the build type's options; for the request path
 #   moderate   -O1, which takes a third less to compile; for startup, administration, migration and test code that runs long
 #   throwing   -O1 with exceptions; for such code if it uses a library that throws
-#   light      -Og with exceptions; for product code that mostly waits for the network or the user
+#   light      -Og with exceptions, and in build/release without line tables; for product code that mostly waits for the network or the user
 #   client     the build type's options with exceptions; for the client library
 #   test       no optimization; for test code
 # The project throws nothing, and the cleanup code for exceptions is a fifth of the compile time, so the first two have none. Code that
@@ -61,6 +61,9 @@ if(SYNOD_SANITIZER)
 else()
   set(moderate $<$<CONFIG:Release>:-O1> ${fewer_passes})
   set(light $<$<CONFIG:Release>:-Og>)
+  if(NOT SYNOD_LTO)
+    list(APPEND light $<$<CONFIG:Release>:-g0>)
+  endif()
 endif()
 synod_define_profile(optimized OPTIONS ${no_exceptions} ${fewer_passes} HEADERS ${SYNOD_COMMON_HEADERS} LIBS spdlog::spdlog)
 synod_define_profile(moderate OPTIONS ${no_exceptions} ${moderate} HEADERS ${SYNOD_COMMON_HEADERS} LIBS spdlog::spdlog)

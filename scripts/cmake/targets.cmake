@@ -153,7 +153,6 @@ endfunction()
 
 # synod_link_time_optimization(PROGRAM LIBRARY...): these libraries are optimized together when the program is linked. Their objects also hold
 # ordinary code, which the tests link.
-option(SYNOD_LTO "Link-time optimization of the coordinator's request path (g++, release only)" ON)
 function(synod_link_time_optimization program)
   if(NOT SYNOD_LTO OR SYNOD_SANITIZER OR NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
