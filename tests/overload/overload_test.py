@@ -19,6 +19,7 @@ from tests import ROOT
 from tests.harness.ensemble import Ensemble, Scratch, arguments
 from tests.harness.servers import four_letters
 from tests.harness.report import Report, Unavailable, check, equal, eventually
+from tests.overload.stalls import MachineStalls
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
@@ -205,19 +206,23 @@ def retries_end_with_what_caused_them(world):
         make_parent(servers)
         with world.start(servers, 6000, "flood", "--times", 0.6, "--seconds", 25, "--patience", 0.3) as flood:
             flood.line()
-            begun = time.monotonic()
-            time.sleep(5)
-            leader = servers.leader()
-            servers.kill(leader, "STOP")
-            time.sleep(3)
-            servers.kill(leader, "CONT")
-            resumed = math.ceil(time.monotonic() - begun)
-            result = flood.line()
+            with MachineStalls(world.scratch) as stalls:
+                begun = time.monotonic()
+                time.sleep(5)
+                leader = servers.leader()
+                servers.kill(leader, "STOP")
+                time.sleep(3)
+                servers.kill(leader, "CONT")
+                resumed = math.ceil(time.monotonic() - begun)
+                result = flood.line()
             flood.end()
         tell(f"{result['offered']:.0f} writes/s; in each second answered {[round(n) for n in result['answered']]}, "
-             f"made again {[round(n) for n in result['repeated']]}")
+             f"made again {[round(n) for n in result['repeated']]}; the machine stalled in the seconds {stalls.seconds()}")
         check(sum(result["repeated"]) > 0, "nobody lost patience: this tested nothing")
-        # A storm that sustains itself has no calm period. A later stall of the machine, of 300 ms, causes new retries, and is no failure.
+        # A storm must not return. Only a stall of the machine may cause new retries, for three seconds.
+        excused = {second + later for second in stalls.seconds() for later in range(4)}
+        late = sum(count for second, count in list(enumerate(result["repeated"]))[-5:] if second not in excused)
+        check(late < result["offered"] / 20, f"{late:.0f} writes were made again in the last five seconds, and the machine had not stalled")
         periods = [slice(end - 5, end) for end in range(resumed + 5, len(result["repeated"]) + 1)]
         check(any(sum(result["repeated"][period]) < result["offered"] / 20 and sum(result["answered"][period]) > 4 * result["offered"]
                   for period in periods), f"after second {resumed}, the load was never served for five seconds without retries")
