@@ -42,6 +42,5 @@ elif (($# == 0)) || ! ninja -C "$build" -t query "$@" >/dev/null 2>&1; then
 fi
 # For the test runner's estimate of a cold run.
 export CCACHE_PREFIX=$root/scripts/testing/time_compiler.sh SYNOD_COMPILE_TIMES=${XDG_CACHE_HOME:-$HOME/.cache}/synod/compile-times/$kind
-# A large unit takes the compiler up to 3 GB.
-jobs=$(awk -v cores="$(nproc)" '$1 == "MemTotal:" { fit = int($2 / 3000000); print (fit < 1 ? 1 : fit < cores ? fit : cores) }' /proc/meminfo)
+jobs=$(scripts/requirements.sh jobs)
 NINJA_STATUS=${NINJA_STATUS:-'[%f/%t, %e s] '} exec ninja -C "$build" -j "$jobs" "$@"

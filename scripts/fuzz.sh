@@ -18,10 +18,12 @@ deep=" connection peer_message snapshot commands coordinator_log kafka_request k
 build=build/fuzz
 
 scripts/packages.sh build tests fuzzers
+# CMake cannot change a tree's compiler. The inputs that earlier runs found stay.
+grep -qs 'CMAKE_CXX_COMPILER:.*clang++-19$' "$build/CMakeCache.txt" || rm -rf "$build"/{CMakeCache.txt,CMakeFiles,build.ninja}
 mkdir -p "$build"
 if ! {
   [[ -f $build/build.ninja ]] || cmake -S . -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=clang++-19 -DSYNOD_FUZZ=ON >/dev/null
-  ninja -C "$build" -j "$(nproc)" fuzz
+  ninja -C "$build" -j "$(scripts/requirements.sh jobs)" fuzz
 }; then
   echo "the build failed; its output is above"
   echo "0 passed, 1 failed"

@@ -3,12 +3,26 @@
 #   scripts/requirements.sh build    for the three programs
 #   scripts/requirements.sh tests    also for scripts/test.sh
 #   scripts/requirements.sh ci       also for .ci/run
+#   scripts/requirements.sh jobs     only print how many compilers fit into the processors and the memory
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 export PATH=$PATH:/usr/sbin:/sbin
 
+memory=$(awk '$1 == "MemTotal:" { print int($2 / 1024) }' /proc/meminfo)
+limit=$(cat /sys/fs/cgroup/memory.max 2>/dev/null || true)  # of a container
+if [[ $limit =~ ^[0-9]+$ ]] && ((limit >> 20 < memory)); then memory=$((limit >> 20)); fi
+compiler_megabytes=1800
+
 level=${1:-}
 case "$level" in
+  jobs)
+    jobs=$(nproc) fit=$((memory < compiler_megabytes ? 1 : memory / compiler_megabytes))
+    if ((fit < jobs)); then
+      echo "requirements.sh: $memory MB of memory allow compiling on only $fit of the $jobs processors" >&2
+      jobs=$fit
+    fi
+    echo "$jobs"
+    exit 0 ;;
   build) gigabytes=2 ;;
   tests) gigabytes=10 ;;
   ci) gigabytes=15 ;;
@@ -17,8 +31,7 @@ esac
 code=0
 lacks() { echo "requirements.sh: $*" >&2; code=1; }
 
-memory=$(awk '$1 == "MemTotal:" { print int($2 / 1024) }' /proc/meminfo)
-((memory >= 3500)) || lacks "this machine has $memory MB of memory, and the compiler needs up to 3,000; use one with 4 GB or more"
+((memory >= compiler_megabytes)) || lacks "this machine has $memory MB of memory, and the compiler needs $compiler_megabytes; use a larger one"
 # What an earlier run has built need not fit again.
 free=$(($(df -Pk "$root" | awk 'NR == 2 { print $4 }') + $({ du -sk "$root/build" 2>/dev/null || true; } | awk '{ n = $1 } END { print n + 0 }')))
 ((free >> 20 >= gigabytes)) || lacks "the disk of $root has room for $((free >> 20)) GB, and $gigabytes are needed; free some space"

@@ -32,6 +32,7 @@ def main():
     parser.add_argument("--list-inputs", action="store_true", help="run nothing; print each suite with each file that it depends on")
     parser.add_argument("--build", action="store_true", help="build each tree first, with scripts/build.sh")
     parser.add_argument("--progress", type=float, default=30, metavar="SECONDS", help="say what is running at this interval (default: 30)")
+    parser.add_argument("--failed", action="append", default=[], metavar="COMMAND", help="count this earlier step as a failure; repeatable")
     parser.add_argument("trees", nargs="+", metavar="BUILD_DIR[:LABEL,...]")
     arguments = parser.parse_args()
 
@@ -45,7 +46,7 @@ def main():
         return 0
     options = Options(arguments.jobs, arguments.build, arguments.long, arguments.rerun or arguments.long, arguments.skip_label, arguments.only,
                       arguments.progress)
-    return 0 if Schedule(options).run(trees) else 1
+    return 0 if Schedule(options).run(trees, arguments.failed) else 1
 
 
 if __name__ == "__main__":

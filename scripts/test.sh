@@ -42,22 +42,28 @@ else
   phase "Debian packages" scripts/packages.sh build packaging tests
 fi
 
-# Downloading mostly waits, so the programs are built meanwhile.
+# Downloading mostly waits, so the first tree is built meanwhile.
+fetch() { SYNOD_BUILD_DIR=$root/build/$1 /usr/bin/python3 -B -m tests.interop.fetch_clients; }
 fetch_and_build() {
-  SYNOD_BUILD_DIR=$root/build/$1 /usr/bin/python3 -B -m tests.interop.fetch_clients &
-  local code=0
-  scripts/build.sh "$1" server_tests || code=1
-  wait $! && return "$code"
+  /usr/bin/python3 -B tests/support/supervise.py scripts/build.sh "$1" server_tests &
+  local build=$!
+  fetch "$1" || { kill "$build" 2>/dev/null; wait "$build"; echo "test.sh: a client could not be fetched; see the lines of fetch_clients.py above"; return 1; }
+  wait "$build"
 }
-for tree in "${trees[@]}"; do
-  phase "clients from Maven, npm and PyPI, and the programs of build/$tree" fetch_and_build "$tree"
+((${#trees[@]} == 0)) || phase "clients from Maven, npm and PyPI, and the programs" fetch_and_build "${trees[0]}"
+for tree in "${trees[@]:1}"; do
+  phase "clients for build/$tree" fetch "$tree"
 done
+
+# A failure of one of these does not keep the suites from running.
+failed=()
 if [[ $mode == --long ]]; then
-  phase "fuzzers" scripts/fuzz.sh 300
-  phase "benchmarks" tests/bench/briefly.sh
-  phase "mutants" scripts/mutants.sh --sample 12
+  for command in "scripts/fuzz.sh 300" tests/bench/briefly.sh "scripts/mutants.sh --sample 12" "scripts/mutants.sh watermark"; do
+    echo "== $command"
+    $command || failed+=("$command")
+  done
 fi
 
 export ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1 UBSAN_OPTIONS=print_stacktrace=1
 export TSAN_OPTIONS="suppressions=$root/tests/support/tsan.supp:second_deadlock_stack=1"
-exec /usr/bin/python3 -B scripts/run_tests.py --build "${arguments[@]}"
+exec /usr/bin/python3 -B scripts/run_tests.py --build "${failed[@]/#/--failed=}" "${arguments[@]}"

@@ -46,13 +46,18 @@ class Schedule:
         self._builds: list[tuple[Path, str]] = []
         self._servers_done = threading.Event()
 
-    def run(self, trees: list[Tree]) -> bool:
+    def run(self, trees: list[Tree], failed_steps: list[str]) -> bool:
         """Whether all has passed."""
+        for step in failed_steps:
+            self._summary.add(step, Tally(failed=[(step, "it failed before the suites; its output is above")]), "")
         history.forget_old_passes()
-        with self._progress.reporting(self._options.progress_seconds, lambda: f"{len(self._finished)} of {len(self._suites)} suites so far"):
+        with self._progress.reporting(self._options.progress_seconds, self._count):
             self._build_and_run(trees)
         suites = list(self._suites.values())
         return self._summary.finish([] if self._options.long_run else estimate.describe(self._builds, suites, self._options.jobs))
+
+    def _count(self) -> str:
+        return f"{len(self._finished)} of {len(self._suites)} suites so far"
 
     def _build_and_run(self, trees: list[Tree]) -> None:
         jobs = self._options.jobs

@@ -70,6 +70,11 @@ def share_is_lifted_in_a_long_run(tree):
     equal(run(tree, "--long")[0], "9 passed, 0 failed, 0 skipped")
 
 
+def earlier_step_fails_the_run(tree):
+    register(tree, PASSES)
+    equal(run(tree, "--failed=scripts/fuzz.sh 300")[0], "1 passed, 1 failed, 0 skipped")
+
+
 def long_suite_shows_progress(tree):
     """The suite ends only after the runner has named it as running, in a pipe."""
     register(tree, f"until test -e seen; do sleep 0.01; done; {PASSES}", "LABELS script TIMEOUT 60")
@@ -81,7 +86,8 @@ def long_suite_shows_progress(tree):
 
 
 def low_limit_is_named_at_once(_tree):
-    done = subprocess.run(["prlimit", "--nofile=1024:4096", ROOT / "scripts/requirements.sh", "tests"], capture_output=True, text=True, check=False)
+    done = subprocess.run(["prlimit", "--nofile=1024:4096", ROOT / "scripts/requirements.sh", "tests"],
+                          capture_output=True, text=True, check=False)
     equal(done.returncode, 1, done.stderr)
     check("the hard limit on open files is 4096" in done.stderr, done.stderr)
 
@@ -144,7 +150,7 @@ def main():
     os.environ.pop("SYNOD_SUPERVISED", None)
     tests = [(name, is_counted, *case) for name, case in COUNTS.items()]
     tests += [(test.__name__, test) for test in (share_is_lifted_in_a_long_run, missing_registry_is_a_skip, forbidden_mount_is_a_skip,
-                                                 long_suite_shows_progress, low_limit_is_named_at_once,
+                                                 earlier_step_fails_the_run, long_suite_shows_progress, low_limit_is_named_at_once,
                                                  finished_suite_leaves_nothing, suite_that_hangs_leaves_nothing,
                                                  summary_says_why_a_test_failed, test_killed_by_hand_leaves_no_server)]
     tests += [(f"runner killed by {number.name}", killed_runner_leaves_nothing, number) for number in (signal.SIGKILL, signal.SIGINT)]
