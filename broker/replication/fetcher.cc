@@ -157,7 +157,7 @@ void Fetcher::Send() {
 protocol::FetchRequest Fetcher::BuildRequest() {
   const BrokerOptions& options = *parts_.options;
   protocol::FetchRequest request;
-  request.replica_state.emplace();
+  request.replica_state = protocol::FetchRequest::ReplicaState();  // clang rejects emplace() here
   request.replica_state->replica_id = options.id.value();
   request.replica_state->replica_epoch = czxid_;
   request.max_wait_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(options.replica_fetch_wait_max));

@@ -462,7 +462,7 @@ void FetchSession::Describe(const Entry& entry, Answer* answer) const {
   }
   if (entry.error != ErrorCode::kNone) return;
   if (entry.diverging.end_offset >= 0) {
-    answer->diverging_epoch.emplace();
+    answer->diverging_epoch = decltype(answer->diverging_epoch)::value_type();  // clang rejects emplace() here
     answer->diverging_epoch->epoch = entry.diverging.epoch.value();
     answer->diverging_epoch->end_offset = entry.diverging.end_offset;
   }
