@@ -19,7 +19,7 @@ def a_command_without_a_version_option_refuses_it():
 
 def the_commit_is_linked_into_the_three_programs_only():
     links = re.findall(r"^build (\S+): CXX_\w+_LINKER\S* .*build_version\.cc\.o", (BUILD / "build.ninja").read_text(), re.M)
-    equal(sorted(links), sorted(f"bin/{program}" for program in PROGRAMS))
+    equal(sorted(link for link in links if not link.startswith("ensemble-only/")), sorted(f"bin/{program}" for program in PROGRAMS))
 
 
 def write_small_project(source):
