@@ -70,6 +70,12 @@ def share_is_lifted_in_a_long_run(tree):
     equal(run(tree, "--long")[0], "9 passed, 0 failed, 0 skipped")
 
 
+def suite_under_nohup_gets_its_signals(tree):
+    register(tree, f"kill -HUP $$; {PASSES}")
+    done = subprocess.run(["nohup", *RUNNER, tree], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    check("killed by signal 1" in done.stdout, done.stdout)
+
+
 def earlier_step_fails_the_run(tree):
     register(tree, PASSES)
     equal(run(tree, "--failed=scripts/fuzz.sh 300")[0], "1 passed, 1 failed, 0 skipped")
@@ -152,6 +158,7 @@ def main():
     tests += [(test.__name__, test) for test in (share_is_lifted_in_a_long_run, missing_registry_is_a_skip, forbidden_mount_is_a_skip,
                                                  earlier_step_fails_the_run, long_suite_shows_progress, low_limit_is_named_at_once,
                                                  finished_suite_leaves_nothing, suite_that_hangs_leaves_nothing,
+                                                 suite_under_nohup_gets_its_signals,
                                                  summary_says_why_a_test_failed, test_killed_by_hand_leaves_no_server)]
     tests += [(f"runner killed by {number.name}", killed_runner_leaves_nothing, number) for number in (signal.SIGKILL, signal.SIGINT)]
     report = Report()

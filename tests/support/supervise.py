@@ -15,7 +15,8 @@ import sys
 
 MARK = "SYNOD_SUPERVISED"
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
-IGNORED_BY_PYTHON = (signal.SIGPIPE, signal.SIGXFSZ)  # which the command would inherit
+# The command would inherit that these are ignored: by Python, by nohup, and by a shell for its background jobs.
+OFTEN_IGNORED = (signal.SIGPIPE, signal.SIGXFSZ, signal.SIGHUP, signal.SIGINT, signal.SIGQUIT)
 WATCHED = {signal.SIGCHLD, signal.SIGTERM, signal.SIGINT, signal.SIGHUP}
 
 
@@ -71,7 +72,7 @@ def supervise(command, parent):
     if os.getppid() != parent:
         return -signal.SIGTERM
     try:
-        pid = os.posix_spawnp(command[0], command, {**os.environ, MARK: "1"}, setsigmask=(), setsigdef=IGNORED_BY_PYTHON)
+        pid = os.posix_spawnp(command[0], command, {**os.environ, MARK: "1"}, setsigmask=(), setsigdef=OFTEN_IGNORED)
     except OSError as error:
         print(f"supervise.py: cannot start {command[0]}: {error.strerror}", file=sys.stderr, flush=True)
         return 127
@@ -85,7 +86,7 @@ def main():
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     if MARK in os.environ:
-        for number in IGNORED_BY_PYTHON:
+        for number in OFTEN_IGNORED:
             signal.signal(number, signal.SIG_DFL)
         os.execvp(sys.argv[1], sys.argv[1:])
     signal.pthread_sigmask(signal.SIG_BLOCK, WATCHED)
