@@ -35,7 +35,7 @@ class CopyLoop {
     SYNOD_ASSIGN_OR_RETURN(producer_, CopyProducer(load_));
     std::cout << "initialized\n" << std::flush;
     // Otherwise the first record waits for librdkafka's periodic scan of topics.
-    SYNOD_RETURN_IF_ERROR(producer_->Topic(kCopyTopic).status());
+    SYNOD_RETURN_IF_ERROR(FetchMetadata(*producer_, kCopyTopic, absl::Milliseconds(kCopyTimeoutMs)));
     SYNOD_ASSIGN_OR_RETURN(positions_, CopyPositions(load_, *consumer_));
     SYNOD_CHECK(rd_kafka_assign(consumer_->handle(), cli::ToList(positions_).get()) == RD_KAFKA_RESP_ERR_NO_ERROR);
     std::cout << "assigned\n" << std::flush;
@@ -106,13 +106,13 @@ std::unique_ptr<cli::KafkaClient> CopyConsumer(const LoadOptions& load) {
 
 absl::StatusOr<std::unique_ptr<cli::KafkaClient>> CopyProducer(const LoadOptions& load) {
   auto producer = KafkaOf(RD_KAFKA_PRODUCER, load,
-                          {.timeout = absl::Milliseconds(kCopyTimeoutMs),
-                           .properties = {{"transactional.id", "copier"},
+                          {.properties = {{"transactional.id", "copier"},
                                           {"linger.ms", "1"},
                                           {"socket.nagle.disable", "true"},
-                                          {"retry.backoff.ms", "50"}}});
+                                          {"retry.backoff.ms", "50"}}},
+                          absl::Milliseconds(kCopyTimeoutMs));
   // Without a connection, librdkafka looks for the coordinator again only after half a second.
-  SYNOD_RETURN_IF_ERROR(producer->BrokersAndTopics().status());
+  SYNOD_RETURN_IF_ERROR(FetchMetadata(*producer, kCopyTopic, absl::Milliseconds(kCopyTimeoutMs)));
   SYNOD_RETURN_IF_ERROR(TransactionStatus(rd_kafka_init_transactions(producer->handle(), kCopyTimeoutMs)));
   return producer;
 }

@@ -119,10 +119,7 @@ class Copies final : public Load {
   // Up to the high watermarks, which the consumer reaches only if no transaction hangs.
   absl::Status ReadOutput(const cli::KafkaClient& consumer) {
     cli::Offsets reached;
-    std::vector<cli::TopicPartition> partitions;
-    partitions.reserve(kPartitions);
-    for (int32_t i = 0; i < kPartitions; ++i) partitions.push_back({kCopyTopic, i});
-    for (const cli::TopicPartition& partition : partitions) reached[partition] = 0;
+    for (int32_t i = 0; i < kPartitions; ++i) reached[{kCopyTopic, i}] = 0;
     SYNOD_CHECK(rd_kafka_assign(consumer.handle(), cli::ToList(reached).get()) == RD_KAFKA_RESP_ERR_NO_ERROR);
     const auto uncommitted =
         KafkaOf(RD_KAFKA_CONSUMER, options_, {.properties = {{"isolation.level", "read_uncommitted"}}});
@@ -135,10 +132,9 @@ class Copies final : public Load {
         for (const absl::string_view input : absl::StrSplit(value, ' ', absl::SkipEmpty()))
           seen_[static_cast<size_t>(message->partition)].output.emplace_back(input);
       }
-      const auto logs = uncommitted->Logs(partitions);
-      return logs.ok() && logs->size() == kPartitions && std::all_of(logs->begin(), logs->end(), [&](const auto& log) {
-               return reached[log.first] >= log.second.end;
-             });
+      const auto ends = EndOffsets(*uncommitted, kCopyTopic);
+      return ends.ok() &&
+             std::all_of(ends->begin(), ends->end(), [&](const auto& end) { return reached[end.first] >= end.second; });
     });
     return all ? absl::OkStatus() : absl::DeadlineExceededError("read_committed does not reach the end of the output");
   }

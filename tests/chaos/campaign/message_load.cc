@@ -46,12 +46,10 @@ class LogReader {
   }
   // Whether everything that is in the logs was read.
   bool AtEnd() {
-    std::vector<cli::TopicPartition> partitions;
-    for (int32_t i = 0; i < kPartitions; ++i) partitions.push_back({topic_, i});
-    const auto logs = client_->Logs(partitions);
-    if (!logs.ok() || logs->size() != kPartitions) return false;
+    const auto ends = EndOffsets(*client_, topic_);
+    if (!ends.ok()) return false;
     int64_t there = 0;
-    for (const auto& [partition, log] : *logs) there += log.end;
+    for (const auto& [partition, end] : *ends) there += end;
     return static_cast<int64_t>(seen_.messages.size()) >= there;
   }
   const MessagesRead& seen() const { return seen_; }
