@@ -29,6 +29,7 @@ void ReplicaRoles::Set(Partition* partition, const cluster::PartitionInfo& info)
     return epoch != state->leader_epoch && !Contains(info.replicas, parts_.self) &&
            Contains(info.replicas, state->leader);
   };
+  // NOLINTNEXTLINE(bugprone-branch-clone): the first and the last case rest for different reasons
   if (!state.has_value() || state->leader == kNoBroker || parts_.progress->registration().czxid == 0) {
     partition->Rest();
   } else if (state->leader_epoch < partition->log()->last_epoch()) {
