@@ -18,9 +18,10 @@ endif()
 find_program(SYNOD_CCACHE ccache)
 if(SYNOD_CCACHE)
   # All checkouts share the cache: paths are taken relative to this one, and the debug information does not name it. Depend mode saves a
-  # run of the preprocessor on each miss. The sloppiness is what ccache requires for precompiled headers.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 CCACHE_INODECACHE=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros ${SYNOD_CCACHE})
+  # run of the preprocessor on each miss. The sloppiness is what ccache requires for precompiled headers. The locale is part
+  # of the key, and Python sets LC_CTYPE for the test runner's builds, so it is fixed here.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env -u LANG LC_CTYPE=C.UTF-8 CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+      CCACHE_INODECACHE=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${SYNOD_CCACHE})
 endif()
 find_program(SYNOD_MOLD mold)
 if(SYNOD_MOLD)
