@@ -50,8 +50,8 @@ if(SYNOD_SANITIZER STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   list(APPEND SYNOD_UNOPTIMIZED --param=asan-instrumentation-with-call-threshold=0)
 endif()
 
-# These passes of g++ take a seventh of its time, and do not make the servers measurably faster.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+# These passes of g++ take about a seventh of its time. The packages and benchmarks, which are built with SYNOD_LTO, keep them.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND NOT SYNOD_LTO)
   set(fewer_passes -fno-tree-pta -fno-ipa-modref -fno-ipa-icf -fno-schedule-insns2)
 endif()
 set(no_exceptions -fno-exceptions -DSPDLOG_NO_EXCEPTIONS)
