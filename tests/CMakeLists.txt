@@ -48,9 +48,10 @@ set(tsan_libraries base tls client recipes process storage_files net auth audit 
 # The same in `--long` only: for their tests, the tree would have to hold half of the product or more.
 set(tsan_long_libraries frontdoor_grpc frontdoor_admin broker_tools_console server cli broker_coordination broker_server)
 # CI repeats these with the address and undefined-behaviour sanitizers: they pass buffers between a broker's sockets, threads and disks.
-set(lifetimes_libraries net broker_compression broker_log broker_disk broker_frontdoor broker_peers)
+set(lifetimes_libraries net broker_compression broker_log broker_disk)
 # `--asan` adds these, and `--long` all others. The sanitized simulators and fuzzers run most of their code.
-set(asan_libraries ${lifetimes_libraries} ${tsan_libraries} frontdoor_grpc frontdoor_admin broker_tools_console broker_transaction broker_node)
+set(asan_libraries ${lifetimes_libraries} ${tsan_libraries} frontdoor_grpc frontdoor_admin broker_tools_console broker_transaction broker_node
+  broker_frontdoor broker_peers)
 # These take more than a few seconds, so the runner remembers their passes. The others always run.
 set(slow_libraries consensus tree statemachine storage service server cli client recipes frontdoor_grpc frontdoor_zookeeper broker_log
   broker_replication broker_handlers broker_controller broker_coordination broker_server)

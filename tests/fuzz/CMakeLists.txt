@@ -3,8 +3,8 @@
 # a test, and what is like them.
 option(SYNOD_FUZZ "This tree is for the fuzzers; needs clang" OFF)
 
-set(kafka kafka.cc kafka_frames.cc kafka_sasl.cc record_batch.cc partition_log.cc kafka_targets.cc)
-synod_test_library(fuzz_kafka_targets SOURCES ${kafka} DEPS broker_frontdoor broker_log broker_protocol sim_disk)
+set(kafka kafka.cc record_batch.cc partition_log.cc kafka_targets.cc)
+synod_test_library(fuzz_kafka_targets SOURCES ${kafka} DEPS broker_log broker_protocol sim_disk)
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
 list(REMOVE_ITEM sources ${kafka} only_kafka_targets.cc corpus_test.cc main.cc)
 synod_test_library(fuzz_targets SOURCES ${sources}

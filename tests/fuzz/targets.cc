@@ -20,6 +20,8 @@ std::vector<Target> OtherTargets() {
       {"zookeeper_snapshot", RunZooKeeperSnapshot, 0, ZooKeeperSnapshotSeeds},
       {"zookeeper_log", RunZooKeeperLog, 0, ZooKeeperLogSeeds},
       {"zookeeper_peer", RunZooKeeperPeer},
+      {"kafka_frames", RunKafkaFrames, 0, KafkaFramesSeeds},
+      {"kafka_sasl", RunKafkaSasl, 0, KafkaSaslSeeds},
       {"console_batch", RunConsoleBatch, 0, RecordBatchSeeds},
       {"sasl_message", RunSaslMessage, 0, SaslMessageSeeds},
       {"broker_file", RunBrokerFile, 0, BrokerFileSeeds},

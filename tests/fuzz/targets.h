@@ -23,7 +23,7 @@ struct Target {
   std::vector<Seed> (*seeds)() = nullptr;  // null: make_corpus.py writes them
 };
 const std::vector<Target>& Targets();
-// Those of them that reach a broker's network and log code.
+// Those of them that need only Kafka's protocol and the partition log.
 std::vector<Target> KafkaTargets();
 // nullptr: none of that name.
 const Target* FindTarget(std::string_view name);
