@@ -26,6 +26,11 @@ class KafkaCommandsTest : public CliTest {
     keeper_ = rd_kafka_new(RD_KAFKA_PRODUCER, quiet, why, sizeof why);
     cluster_ = rd_kafka_mock_cluster_new(keeper_, 3);
     rd_kafka_mock_topic_create(cluster_, "orders", 2, 3);
+    // The mock picks leaders at random. With one leader, a request names both partitions.
+    for (const int32_t partition : {0, 1}) rd_kafka_mock_partition_set_leader(cluster_, "orders", partition, 2);
+    // From version 4, librdkafka 2.0's mock writes the leader epoch in 8 bytes, which garbles the next partition.
+    constexpr int16_t kListOffsets = 2;
+    rd_kafka_mock_set_apiversion(cluster_, kListOffsets, 0, 3);
   }
   ~KafkaCommandsTest() override {
     rd_kafka_mock_cluster_destroy(cluster_);
