@@ -7,6 +7,7 @@
 #include "broker/cluster/throttle_settings.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/admin/configs/process_settings.h"
+#include "broker/handlers/admin/configs/tuning_keys.h"
 #include "broker/handlers/metadata/topic_name.h"
 
 namespace synod::broker::handlers {
@@ -38,7 +39,9 @@ std::optional<std::string> ConfigResource::ProblemOf(const BrokerOptions& option
   cluster::ConfigText topic_defaults;
   for (const auto& [key, value] : config) {
     if (ProcessKey::Parse(key)) continue;  // ProcessSettings checks it
-    if (!cluster::IsThrottleRate(key)) {
+    if (TuningKeyType(key)) {
+      if (auto problem = ProblemOfTuningValue(key, value)) return problem;
+    } else if (!cluster::IsThrottleRate(key)) {
       topic_defaults.emplace(key, value);
     } else if (!cluster::ParseThrottleRate(value)) {
       return absl::StrCat(key, " must be a whole number of bytes per second, got '", value, "'");

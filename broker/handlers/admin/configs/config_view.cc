@@ -16,6 +16,7 @@
 #include "broker/cluster/throttle_settings.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/admin/configs/broker_settings.h"
+#include "broker/handlers/admin/configs/tuning_keys.h"
 #include "coordinator/base/log_control.h"
 
 namespace synod::broker::handlers {
@@ -69,6 +70,7 @@ class OwnSettings {
   void AddDynamic(const cluster::ConfigText& config, ConfigSource source) {
     for (const auto& [name, value] : config) {
       if (const std::optional<ProcessKey> key = ProcessKey::Parse(name)) Add({name, key->type, value}, source);
+      if (const std::optional<cluster::ConfigType> type = TuningKeyType(name)) Add({name, *type, value}, source);
     }
   }
   void Add(const BrokerSetting& setting, ConfigSource source) {
@@ -82,7 +84,7 @@ class OwnSettings {
     for (const auto& [name, entry] : entries_) {
       const std::optional<ProcessKey> key = ProcessKey::Parse(name);
       DescribedConfig& config = out->emplace_back(Describe({name, entry.type}, name, entry.layers));
-      config.read_only = !key.has_value();
+      config.read_only = !key.has_value() && !TuningKeyType(name).has_value();
       config.documentation.reset();
       config.is_sensitive = entry.secret || (key && key->kind == ProcessKey::Kind::kSecret);
       if (!config.is_sensitive) continue;

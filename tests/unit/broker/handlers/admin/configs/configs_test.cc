@@ -253,6 +253,24 @@ TEST_F(ConfigsTest, BrokersGiveDefaultsToTopics) {
       << "only in the file";
 }
 
+TEST_F(ConfigsTest, TuningKeysAreStoredAndDoNotBlockOtherSettings) {
+  MustCreate("t");
+  ASSERT_EQ(ChangeIt(kBroker, "",
+                     {{"num.io.threads", kSet, "9"},
+                      {"log.cleaner.io.max.bytes.per.second", kSet, "1.5E7"},
+                      {"log.retention.ms", kSet, "300"}}),
+            0);
+  ASSERT_EQ(ChangeIt(kBroker, "1", {{"log.cleaner.backoff.ms", kSet, "900"}}), 0);
+  Settle();
+  EXPECT_EQ(Settings("t").retention_ms, 300);
+  EXPECT_EQ(DescribeOne(kBroker, "", "num.io.threads").value, "9");
+  EXPECT_EQ(DescribeOne(kBroker, "1", "log.cleaner.backoff.ms").value, "900");
+  EXPECT_FALSE(DescribeOne(kBroker, "1", "log.cleaner.backoff.ms").read_only);
+  for (const char* bad : {"-1", "many", "", "1.5", "4294967296"})
+    EXPECT_EQ(ChangeIt(kBroker, "1", {{"num.io.threads", kSet, bad}}), Code(ErrorCode::kInvalidRequest)) << bad;
+  EXPECT_EQ(ChangeIt(kTopic, "t", {{"num.io.threads", kSet, "9"}}), Code(ErrorCode::kInvalidConfig));
+}
+
 TEST_F(ConfigsTest, ABrokerTellsItsOwnSettingsOnly) {
   broker().options.num_partitions = 7;
   broker().options.topic_defaults = {{"segment.bytes", "12345"}};
