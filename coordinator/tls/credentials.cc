@@ -167,7 +167,7 @@ absl::Status ReadAllStores(const Settings& settings, Credentials* credentials) {
     const char* chosen = std::getenv(X509_get_default_cert_file_env());
     trust = {.key = "the system's certificate authorities", .path = chosen ? chosen : X509_get_default_cert_file()};
     // A server that asks for no certificates works without them.
-    if (access(trust.path.c_str(), F_OK) != 0) return absl::OkStatus();
+    if (::access(trust.path.c_str(), F_OK) != 0) return absl::OkStatus();
   }
   return AboutStore(trust, ReadTrusted(trust, credentials));
 }

@@ -74,7 +74,7 @@ absl::Status ReadOAuthTrust(const JaasEntry& entry, OAuthEndpoint* endpoint) {
     return absl::InvalidArgumentError(
         "the trust store of OAUTHBEARER must be a PEM file, with the JAAS option ssl.truststore.type=\"PEM\"");
   }
-  if (access(endpoint->ca_file.c_str(), R_OK) == 0) return absl::OkStatus();
+  if (::access(endpoint->ca_file.c_str(), R_OK) == 0) return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("cannot read the trust store of OAUTHBEARER, ", Printable(endpoint->ca_file)));
 }

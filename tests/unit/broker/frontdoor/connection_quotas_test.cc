@@ -7,7 +7,7 @@
 namespace synod::broker::frontdoor {
 namespace {
 
-class ConnectionQuotasTest : public testing::Test {
+class ConnectionQuotasTest : public ::testing::Test {
  protected:
   // How many of 20 connections are admitted.
   int Admitted(const std::string& address, const std::string& listener = "CLIENTS") {

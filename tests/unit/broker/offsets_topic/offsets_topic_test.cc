@@ -21,8 +21,8 @@ namespace synod::broker::offsets_topic {
 namespace {
 
 using group::Awaited;
-using testing::ElementsAre;
-using testing::IsEmpty;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
 
 // "g t-0=5", "g consumer range client@/10.0.0.1:all", "g t-0 deleted"
 std::string TextOf(const Record& record) {
@@ -58,7 +58,7 @@ struct Decoded {
 };
 
 // Group "g" and its partition, which broker 1 owns at first.
-class OffsetsTopicTest : public testing::Test, public group::CoordinatorHarness {
+class OffsetsTopicTest : public ::testing::Test, public group::CoordinatorHarness {
  protected:
   OffsetsTopicTest() {
     Put(std::string(cluster::kClusterIdPath), cluster::EncodeClusterId("cluster"));
@@ -179,7 +179,7 @@ TEST_F(OffsetsTopicTest, OffsetsOfADeletedTopicGetTombstones) {
   Commit(0, 4);
   Read();
   DeleteTopic("t");
-  EXPECT_THAT(Read(), testing::Contains("g t-0 deleted"));
+  EXPECT_THAT(Read(), ::testing::Contains("g t-0 deleted"));
 }
 
 TEST_F(OffsetsTopicTest, AWaitingFetchGetsACommitAsSoonAsItIsDurable) {

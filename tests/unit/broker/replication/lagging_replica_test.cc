@@ -51,7 +51,7 @@ class LaggingReplicaTest : public ::testing::Test {
     }
   }
   bool Has(int32_t id, const std::string& value) {
-    return testing::Value(cluster_.Log(id), testing::Contains(testing::Pair(testing::_, value)));
+    return ::testing::Value(cluster_.Log(id), ::testing::Contains(::testing::Pair(::testing::_, value)));
   }
   void DeleteAKeyWhile3IsDown() {
     Write("kept", "kept value");

@@ -13,7 +13,7 @@
 namespace synod::server {
 namespace {
 
-class AdminTokenTest : public testing::Test {
+class AdminTokenTest : public ::testing::Test {
  protected:
   using Permissions = std::filesystem::perms;
   AdminTokenTest() { std::filesystem::create_directories(directory_); }
@@ -23,7 +23,7 @@ class AdminTokenTest : public testing::Test {
     std::filesystem::permissions(path_, permissions);
   }
 
-  const std::string directory_ = testing::TempDir() + "admin-token-" + std::to_string(getpid());
+  const std::string directory_ = ::testing::TempDir() + "admin-token-" + std::to_string(getpid());
   const std::string path_ = directory_ + "/synod-admin.token";
 };
 
@@ -33,7 +33,7 @@ TEST_F(AdminTokenTest, IsCreatedOnceAndOnlyItsOwnerReadsIt) {
   ASSERT_TRUE(id.ok()) << id.status();
   std::string line;
   std::getline(std::ifstream(path_), line);
-  EXPECT_THAT(line, testing::MatchesRegex("synod-admin:[0-9a-f]{32}"));
+  EXPECT_THAT(line, ::testing::MatchesRegex("synod-admin:[0-9a-f]{32}"));
   EXPECT_EQ(*id, access::DigestId(line));
   EXPECT_EQ(std::filesystem::status(path_).permissions(), Permissions::owner_read | Permissions::owner_write);
   EXPECT_EQ(LoadAdminToken(directory_).value_or(""), *id);

@@ -180,7 +180,7 @@ TEST_F(ConsumerGroups, Kafka19899ARegexFollowsTopicsUntilItIsCleared) {
   Awaited<std::vector<ErrorCode>> removed;
   coordinator().groups->RemoveOffsets("g", {{"u1", 0}, {"u33", 0}},
                                       [reply = removed.Reply()](ErrorCode, const auto& errors) { reply(errors); });
-  EXPECT_THAT(Await(removed), testing::ElementsAre(ErrorCode::kGroupSubscribedToTopic, ErrorCode::kNone));
+  EXPECT_THAT(Await(removed), ::testing::ElementsAre(ErrorCode::kGroupSubscribedToTopic, ErrorCode::kNone));
   DeleteTopic("u1");
   Run(absl::Milliseconds(50));
   Converge({&a});
@@ -230,7 +230,7 @@ TEST_F(ConsumerGroups, BadRequestsAreRefusedAndHarmNobody) {
 
 TEST_F(ConsumerGroups, B20NeedsTheFeature) {
   Put(std::string(cluster::kFeaturesPath), cluster::EncodeFeatures({}));
-  EXPECT_THAT(Send(a.request).message, testing::HasSubstr("group.protocol=classic"));
+  EXPECT_THAT(Send(a.request).message, ::testing::HasSubstr("group.protocol=classic"));
   EXPECT_FALSE(ensemble.Get(cluster::GroupPath("g")));
 }
 

@@ -9,7 +9,7 @@
 
 namespace synod::broker::group {
 
-class ConsumerHarness : public CoordinatorHarness, public testing::Test {
+class ConsumerHarness : public CoordinatorHarness, public ::testing::Test {
  public:
   using CoordinatorHarness::Run;
   struct Client {

@@ -24,7 +24,7 @@ class Conversion : public ConsumerHarness {
   void ExpectRefusal(const std::string& cause) {
     const HeartbeatAnswer answer = Send(modern.request);
     EXPECT_EQ(answer.error, ErrorCode::kGroupIdNotFound);
-    EXPECT_THAT(answer.message, testing::HasSubstr(cause));
+    EXPECT_THAT(answer.message, ::testing::HasSubstr(cause));
     EXPECT_EQ(ClassicBeat(), ErrorCode::kNone);
   }
 

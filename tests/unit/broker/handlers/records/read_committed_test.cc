@@ -110,7 +110,7 @@ TEST_F(ReadCommittedTest, T2AFetchWaitsUntilTheMarkerIsReplicated) {
   End(1, true);
   Begin(request);
   EXPECT_FALSE(fetched_.has_value());
-  EXPECT_THAT(Await().batches, testing::ElementsAre(0, 1));
+  EXPECT_THAT(Await().batches, ::testing::ElementsAre(0, 1));
   EXPECT_EQ(Await().stable, 2);
 }
 
@@ -131,7 +131,7 @@ TEST_F(ReadCommittedTest, T2InterleavedAbortsAreListedFromEveryOffsetAndUnderTin
   for (int64_t offset = 0; offset < 8; ++offset) {
     EXPECT_EQ(Ask(Request(offset)).aborted, to_the_end[offset]) << offset;
     const Fetched tiny = Ask(Request(offset, 1));
-    EXPECT_THAT(tiny.batches, testing::ElementsAre(offset));
+    EXPECT_THAT(tiny.batches, ::testing::ElementsAre(offset));
     EXPECT_EQ(tiny.aborted, of_one_batch[offset]) << offset;
   }
 }
@@ -222,7 +222,7 @@ class MissedMarkerTest : public ReadCommittedTest {
       cluster_.SendKeyed("other", "filler");
       cluster_.Run(absl::Milliseconds(300));
     }
-    ASSERT_THAT(Ask(Request(0, 1)).batches, testing::ElementsAre(2));
+    ASSERT_THAT(Ask(Request(0, 1)).batches, ::testing::ElementsAre(2));
   }
   void ExpectOnlyTheCommitWhen3Leads() {
     cluster_.Start(3);
@@ -232,7 +232,7 @@ class MissedMarkerTest : public ReadCommittedTest {
     ASSERT_TRUE(cluster_.RunUntil([&] { return leader()->leadership() != nullptr; }));
     Replicate();
     const Fetched fetched = Ask(Request(0, 1));
-    EXPECT_THAT(fetched.batches, testing::ElementsAre(2));
+    EXPECT_THAT(fetched.batches, ::testing::ElementsAre(2));
     EXPECT_TRUE(fetched.aborted.empty());
     EXPECT_EQ(fetched.stable, leader()->high_watermark());
   }

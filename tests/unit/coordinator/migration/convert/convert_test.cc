@@ -16,9 +16,9 @@ namespace synod::migration {
 namespace {
 
 using Kind = zkdata::Lifetime::Kind;
-using testing::ElementsAre;
-using testing::HasSubstr;
-using testing::IsEmpty;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
 
 constexpr int64_t kEpochStart = int64_t{3} << 32, kNowMs = 1'700'000'000'000, kSession = -0x37ffffffffff0000;
 
@@ -215,7 +215,7 @@ TEST(FindingsTest, EachProblemIsCountedAndErrorsComeFirst) {
                                   "other than SHA-1: 1 (/sasl)",
                                   "\"my\\n\", which Synod does not have: 4 (/k1, /k2, /k3, ...)",
                                   "\"sasl\", which is not set up: 1 (/sasl)"};
-  ASSERT_EQ(lines.size(), std::size(expected)) << testing::PrintToString(lines);
+  ASSERT_EQ(lines.size(), std::size(expected)) << ::testing::PrintToString(lines);
   for (size_t i = 0; i < lines.size(); ++i) EXPECT_THAT(lines[i], HasSubstr(expected[i]));
   EXPECT_TRUE(AnyBlocking(findings));
 }

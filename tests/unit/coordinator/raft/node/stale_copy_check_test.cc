@@ -9,7 +9,7 @@ namespace synod::node {
 namespace {
 
 // Server 1 leads three voters, which have all acknowledged its log.
-class StaleCopies : public testing::Test {
+class StaleCopies : public ::testing::Test {
  protected:
   using Type = consensus::MessageType;
 

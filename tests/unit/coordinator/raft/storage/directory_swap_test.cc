@@ -61,9 +61,9 @@ TEST(DirectorySwap, ACrashAtAnyStepLeavesTheOldOrTheNewDirectoryWhole) {  // K3
   for (const DataPaths& paths : {DataPaths{"/data", "/data"}, DataPaths{"/data", "/logs"}}) {
     for (const bool at_sync : {false, true}) {
       uint64_t step = 1;
-      while (!CrashInSwap(paths, at_sync, step) && !testing::Test::HasFailure()) ++step;
+      while (!CrashInSwap(paths, at_sync, step) && !::testing::Test::HasFailure()) ++step;
       EXPECT_GT(step, 10u);
-      ASSERT_FALSE(testing::Test::HasFailure()) << paths.data_log_dir << " " << at_sync << " " << step;
+      ASSERT_FALSE(::testing::Test::HasFailure()) << paths.data_log_dir << " " << at_sync << " " << step;
     }
   }
 }
